@@ -15,7 +15,7 @@ export interface CompileResult {
   readonly clusterJson: ClusterJson | null;
   readonly diagnostics: readonly Diagnostic[];
   /** Each value or character of cluster.yaml that the compiler read in another, canonical spelling. */
-  readonly taken: readonly ValueSpellingFix[];
+  readonly spellingFixes: readonly ValueSpellingFix[];
 }
 
 /**
@@ -43,18 +43,18 @@ export function compile(input: {
   conf?: () => string;
 }): CompileResult {
   const previous = readPreviousClusterJson(input.previous);
-  const { cluster, root, diagnostics, taken } = readCluster({ ...input, previous: previous.json });
+  const { cluster, root, diagnostics, spellingFixes } = readCluster({ ...input, previous: previous.json });
   if (previous.problem !== null) {
     const broken = brokenPreviousDiagnostic(input.previousFile ?? 'generated/cluster.json', previous.problem);
-    return { files: null, clusterJson: null, diagnostics: [broken, ...diagnostics], taken };
+    return { files: null, clusterJson: null, diagnostics: [broken, ...diagnostics], spellingFixes };
   }
-  if (cluster === null || root === undefined) return { files: null, clusterJson: null, diagnostics, taken };
+  if (cluster === null || root === undefined) return { files: null, clusterJson: null, diagnostics, spellingFixes };
   const before = {
-    known: parseDigestsFile(input.digests ?? ''),
-    digests: digestsInClusterJson(previous.json),
-    wishes: hashDeclaredConfigPerHost(root),
+    recordedDigests: parseDigestsFile(input.digests ?? ''),
+    previousDigests: digestsInClusterJson(previous.json),
+    declaredConfigHashes: hashDeclaredConfigPerHost(root),
   };
-  return { ...emitCluster(cluster, before), diagnostics, taken };
+  return { ...emitCluster(cluster, before), diagnostics, spellingFixes };
 }
 
 const brokenPreviousDiagnostic = (file: string, { line, message }: { line: number; message: string }): Diagnostic => ({

@@ -24,7 +24,7 @@ import { type ConfPorts, confPortsOfBe, confPortsOfFe } from './rules/ports.ts';
 import { proxyOnHost, proxyPorts } from './rules/proxy.ts';
 import { renameLegacyKeys } from './rules/renamed-keys.ts';
 import { downgradeExistingSecretErrors } from './rules/secret-detection.ts';
-import { deployUserOf, passwordVariable, secretConfLines, secretEnvMapping } from './rules/secret-variables.ts';
+import { declaredPasswordEnvName, deployUserOf, secretConfLines, secretEnvMapping } from './rules/secret-variables.ts';
 import { sharedDataBucket, sharedDataConfLines, sharedDataPorts } from './rules/shared-data.ts';
 import { parseSizeWithSourceSpan } from './rules/size.ts';
 import { suppressFollowOnSizingFindings } from './rules/topology.ts';
@@ -52,7 +52,7 @@ export interface ClusterYamlReadResult {
   /** All errors, warnings and notices, in the order of the file. */
   readonly diagnostics: Diagnostic[];
   /** Each value or character of cluster.yaml that the compiler read in another, canonical spelling. */
-  readonly taken: readonly ValueSpellingFix[];
+  readonly spellingFixes: readonly ValueSpellingFix[];
 }
 
 /**
@@ -74,24 +74,28 @@ export function readCluster(input: {
   conf?: () => string;
 }): ClusterYamlReadResult {
   const { text: written, findings: saved } = decodeClusterFile(input.text);
-  const { text, characters, placed: inFile } = normalizeSource(written);
+  const { text, replacements, toOriginalSpan: inFile } = normalizeSource(written);
   const before = { json: input.previous, conf: input.conf ?? (() => '') };
   const place = (findings: readonly ClusterYamlFinding[]): Diagnostic[] =>
     toDiagnostics([...saved, ...findings.map(one => mapFindingSpans(one, inFile))], input.file, written);
   if (saved.some(({ code }) => severityOf(code) === 'error'))
-    return { cluster: null, diagnostics: place([]), taken: [] };
+    return { cluster: null, diagnostics: place([]), spellingFixes: [] };
   const { root, findings: unparsable } = parseClusterYaml(text);
   if (root === null)
-    return { cluster: null, diagnostics: place(unparsable), taken: mergeValueAndCharacterFixes([], characters) };
+    return {
+      cluster: null,
+      diagnostics: place(unparsable),
+      spellingFixes: mergeValueAndCharacterFixes([], replacements),
+    };
   const foreign = detectConfigOfAnotherTool(root, input.file);
-  if (foreign !== undefined) return { cluster: null, diagnostics: place([foreign]), taken: [] };
+  if (foreign !== undefined) return { cluster: null, diagnostics: place([foreign]), spellingFixes: [] };
   const mended = repairMisparsedMappings(root);
   const renamed = renameLegacyKeys(mended.root);
   const placed = relocateMisplacedKeys(renamed.root);
   const { root: clean, taken: values } = normalizeYamlValueSpellings(placed.root);
-  const taken = mergeValueAndCharacterFixes(
+  const spellingFixes = mergeValueAndCharacterFixes(
     values.map(one => ({ ...one, at: inFile(one.at) })),
-    characters,
+    replacements,
   );
   const draft = readUnvalidatedCluster(clean);
   const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input.tried));
@@ -103,13 +107,13 @@ export function readCluster(input: {
     ...downgradeExistingSecretErrors(found, text, before),
   ]);
   const diagnostics = place(findings);
-  if (diagnostics.some(({ severity }) => severity === 'error')) return { cluster: null, diagnostics, taken };
+  if (diagnostics.some(({ severity }) => severity === 'error')) return { cluster: null, diagnostics, spellingFixes };
   const cluster = clusterOf(draft, ports);
   const places = draft.hosts.map(({ at }) => at);
   const shared = checkOtherClusters({ file: input.file, cluster }, places, input.others ?? []);
   return shared.length === 0
-    ? { cluster, root: clean, diagnostics, taken }
-    : { cluster: null, diagnostics: place([...findings, ...shared]), taken };
+    ? { cluster, root: clean, diagnostics, spellingFixes }
+    : { cluster: null, diagnostics: place([...findings, ...shared]), spellingFixes };
 }
 
 function portRequest(draft: UnvalidatedCluster): PortRequest {
@@ -144,7 +148,7 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts): Cluster {
     backup: backupSettingsOf(draft),
     accept_warnings: [...new Set(settings.accept_warnings.filter(name => name !== null))],
     user: deployUserOf(draft),
-    password_env: passwordVariable(draft),
+    password_env: declaredPasswordEnvName(draft),
     images: {
       ...named,
       fe: named.fe ?? usual(`starrocks/fe-ubuntu:${version}`),
@@ -177,7 +181,7 @@ function hostOf(host: UnvalidatedHost, ports: AllocatedPorts['be'][number], draf
         : {
             role: host.fe,
             heap_mib: memory.heap_mib,
-            container_memory: memory.fe_container,
+            container_memory: memory.fe_container_bytes,
             conf: {
               ...sharedDataConfLines(draft),
               ...userConfLines(host.fe_conf),
@@ -208,7 +212,7 @@ function beOf(
     index,
     ports,
     mem_limit: share?.mem_limit ?? '',
-    container_memory: share?.container ?? 0,
+    container_memory: share?.container_bytes ?? 0,
     cpuset: cpuset?.value ?? null,
     memory_nodes: (memory_nodes ?? host.resources.memory_nodes)?.value ?? null,
     storage: (storage.length > 0 ? storage : [undefined]).map((folder, position) => ({

@@ -59,7 +59,7 @@ function runCompile(options: CompileOptions): number {
         [previousFile, previous ?? ''],
       ]),
     );
-  const forms = options.json === true ? null : summarizeSpellingFixes(compiled.taken, decodeText(text));
+  const forms = options.json === true ? null : summarizeSpellingFixes(compiled.spellingFixes, decodeText(text));
   if (forms !== null) printToStdout(forms);
   if (compiled.files === null) return 1;
   const written = filesOfLastCompile(previous);

@@ -15,7 +15,7 @@ export interface ClusterLocation {
   /** The folder's name; for the cluster at the top, the name that its file declares. */
   readonly name: string;
   /** The name that the file declares, or null. */
-  readonly declares: string | null;
+  readonly declaredName: string | null;
   /** The cluster file and the compiled folder, relative to the folder in which the program runs. */
   readonly file: string;
   readonly generated: string;
@@ -41,11 +41,11 @@ export function findClusters(top: string): ClusterLocation[] {
 /** Returns the name and the paths of a cluster in the repository. The cluster need not exist yet. */
 export function clusterLocation(top: string, folder: string | null): ClusterLocation {
   const file = fileOf(top, folder);
-  const declares = existsSync(file) ? declaredClusterName(decodeText(readFileSync(file))) : null;
+  const declaredName = existsSync(file) ? declaredClusterName(decodeText(readFileSync(file))) : null;
   return {
     folder,
-    name: folder ?? declares ?? FILE,
-    declares,
+    name: folder ?? declaredName ?? FILE,
+    declaredName,
     file: relative('.', file),
     generated: relative('.', join(dirname(file), 'generated')),
   };

@@ -69,7 +69,7 @@ function shown(steps: readonly FormatPass[]): string[] {
     .slice(0, all.length > mostLines ? mostLines - 1 : mostLines)
     .map(
       ({ from, to, text, before }) =>
-        `line ${lineNumberAt(before, from)}: ${valueBeforeAndAfterFormatting(before, { at: { start: from, end: to }, clean: text }, 64).join(' → ')}`,
+        `line ${lineNumberAt(before, from)}: ${valueBeforeAndAfterFormatting(before, { at: { start: from, end: to }, canonicalYaml: text }, 64).join(' → ')}`,
     );
   return all.length > lines.length ? [...lines, `… and ${all.length - lines.length} more`] : lines;
 }

@@ -44,7 +44,7 @@ function runImport(files: readonly string[], { version, ...target }: ImportOptio
   if (files.length === 1 && isTopologyFile(first)) return importYaml(first, release, target);
   const hosts = files.map(findAppEnv).map(readHostEnv);
   const imported = importEnvFiles(hosts, release);
-  const others = hosts.flatMap(({ app, services }) => unusedBeside(app.file, services));
+  const others = hosts.flatMap(({ appEnv, serviceEnvs }) => unusedBeside(appEnv.file, serviceEnvs));
   if (imported.text === null) throw refusalOf(imported, [...imported.problems, ...others]);
   refuseToOverwriteClusterFile(target);
   writeImportedFile({ ...imported, notes: [...imported.notes, ...others] }, target);
@@ -80,15 +80,15 @@ function importYaml(file: string, release: string | null, target: ImportOutputOp
 /**
  * Returns the error for a failed import. It includes the draft that does not compile, for a person to finish by hand.
  */
-function refusalOf({ draft }: ImportFailure, sentences: readonly string[]): CompilerUserError {
+function refusalOf({ uncompilableText }: ImportFailure, sentences: readonly string[]): CompilerUserError {
   const ofDraft = [
     '',
     'Nothing was written. You can finish this draft by hand:',
     '',
-    ...(draft ?? '').trimEnd().split('\n'),
+    ...(uncompilableText ?? '').trimEnd().split('\n'),
   ];
   return new CompilerUserError(
-    [...sentences, ...(draft === undefined ? [] : ofDraft)].map(replaceControlCharacters).join('\n'),
+    [...sentences, ...(uncompilableText === undefined ? [] : ofDraft)].map(replaceControlCharacters).join('\n'),
   );
 }
 
@@ -145,18 +145,18 @@ function readHostEnv(file: string): HostEnvFiles {
     file: path,
     text: decodeText(readFileOrThrowWithHint(path, 'Name the app.env of each machine.')),
   });
-  const app = read(file);
+  const appEnv = read(file);
   // If a service has two files, use the first: the plain name sorts before the one with `.txt`.
   const services = new Map<string, string>();
   for (const name of readdirSync(dirname(file)).sort()) {
     const service = serviceOfEnvFile(name);
     if (service !== undefined && !services.has(service)) services.set(service, name);
   }
-  return { app, services: [...services.values()].map(name => read(join(dirname(file), name))) };
+  return { appEnv, serviceEnvs: [...services.values()].map(name => read(join(dirname(file), name))) };
 }
 
 /** Returns a sentence that names the files in a machine's folder that the import did not read, or nothing. */
-function unusedBeside(app: string, services: HostEnvFiles['services']): string[] {
+function unusedBeside(app: string, services: HostEnvFiles['serviceEnvs']): string[] {
   const read = new Set([app, ...services.map(({ file }) => file)].map(file => basename(file)));
   const others = readdirSync(dirname(app), { withFileTypes: true }).filter(one => one.isFile() && !read.has(one.name));
   if (others.length === 0) return [];

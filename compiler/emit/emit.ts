@@ -31,7 +31,7 @@ export function emitCluster(cluster: Cluster, before: DigestHistory = EMPTY_DIGE
     const emitted = emitHost(host);
     const folder = generatedHostFolderPath(host.address);
     for (const { path, text, mode } of emitted.files) files.set(`${folder}/${path}`, { text, mode });
-    for (const [name, digests] of emitted.known) known.set(`${host.address} ${name}`, digests);
+    for (const [name, digests] of emitted.recordedDigests) known.set(`${host.address} ${name}`, digests);
     return emitted.compiled;
   });
   const contract = buildClusterJson(cluster, hosts);

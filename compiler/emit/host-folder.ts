@@ -49,7 +49,7 @@ export interface EmittedHost {
   /** The host's entry for cluster.json. */
   readonly compiled: CompiledHost;
   /** For each service, its current and earlier digests. They go into digests.txt for the next compile. */
-  readonly known: readonly (readonly [ServiceName, readonly RecordedServiceDigest[]])[];
+  readonly recordedDigests: readonly (readonly [ServiceName, readonly RecordedServiceDigest[]])[];
 }
 
 /** Returns a function that renders the folder of a host. It prepares the texts once for all hosts that are alike. */
@@ -76,27 +76,29 @@ function hostGroupKey({ master_host }: Cluster, host: Host): string {
 function emitterFor(
   cluster: Cluster,
   first: Host,
-  shared: RenderCache,
+  cache: RenderCache,
   before: DigestHistory,
 ): (host: Host) => EmittedHost {
-  const ofFirst = mountedFiles(cluster, first, shared);
-  const { services, text } = shared.shape(first);
+  const ofFirst = mountedFiles(cluster, first, cache);
+  const { services, text } = cache.shape(first);
   const env = composeEnv(cluster, first, {});
   const digesters = services.map(({ name, definition }) => {
-    const texts = { name, definition, env, deploy_dir: first.deploy_dir, files: ofFirst, shared };
+    const texts = { name, definition, env, deploy_dir: first.deploy_dir, files: ofFirst, cache };
     return [name, createDigestHistoryLookup(cluster, first, texts, before)] as const;
   });
   return host => {
     const mounted = ofFirst.map(file => replaceHostIpInEnvFile(file, host.address));
-    const known = digesters.map(([name, digestsAt]) => [name, digestsAt(host.address, mounted)] as const);
-    const digests: DigestsByService = Object.fromEntries(known.map(([name, [present]]) => [name, present?.digest]));
+    const recordedDigests = digesters.map(([name, digestsAt]) => [name, digestsAt(host.address, mounted)] as const);
+    const digests: DigestsByService = Object.fromEntries(
+      recordedDigests.map(([name, [present]]) => [name, present?.digest]),
+    );
     const unmounted = [
       mountedFile('.env', renderEnvFile(composeEnv(cluster, host, digests))),
       mountedFile(APP_ENV_FILE_NAME, renderAppEnv(cluster, host)),
       mountedFile('docker-compose.yml', text),
     ];
     const files = [...mounted, ...unmounted].sort((a, b) => (a.path < b.path ? -1 : 1));
-    return { files, compiled: compiledHost(cluster, host, files, digests, shared), known };
+    return { files, compiled: compiledHost(cluster, host, files, digests, cache), recordedDigests };
   };
 }
 

@@ -37,25 +37,25 @@ export interface ReleaseChangeNeedingNewContainer {
   readonly release: string;
   readonly kind: 'fe' | 'be';
   /** The change's benefit for a node, as a noun phrase for messages, such as `better JVM options`. */
-  readonly brings: string;
+  readonly benefit: string;
   /**
    * Set this to force a restart: the first deploy after the update then restarts the nodes. The text is a clause that
    * says why the change cannot wait, and users read it in the update, its pull request and the plan. Never remove an
    * entry that has it, or the nodes would restart once more.
    */
-  readonly restarts?: string;
+  readonly forcedRestartReason?: string;
 }
 
 /** All changes of this program that take effect only in a recreated container, the newest first. */
 export const CONTAINER_CHANGES: readonly ReleaseChangeNeedingNewContainer[] = [
-  { release: '0.4.0', kind: 'fe', brings: 'UTF-8 for names in backups' },
-  { release: '0.4.0', kind: 'be', brings: 'log files on the machine' },
-  { release: '0.4.0', kind: 'fe', brings: 'a quicker repair of replicas' },
-  { release: '0.4.0', kind: 'be', brings: 'a graceful exit' },
-  { release: '0.3.0', kind: 'fe', brings: 'Java functions on StarRocks 4.2' },
-  { release: '0.3.0', kind: 'be', brings: 'a lasting place for Java functions' },
-  { release: '0.2.0', kind: 'fe', brings: 'shorter logs' },
-  { release: '0.2.0', kind: 'be', brings: 'a disk for spilled data' },
+  { release: '0.4.0', kind: 'fe', benefit: 'UTF-8 for names in backups' },
+  { release: '0.4.0', kind: 'be', benefit: 'log files on the machine' },
+  { release: '0.4.0', kind: 'fe', benefit: 'a quicker repair of replicas' },
+  { release: '0.4.0', kind: 'be', benefit: 'a graceful exit' },
+  { release: '0.3.0', kind: 'fe', benefit: 'Java functions on StarRocks 4.2' },
+  { release: '0.3.0', kind: 'be', benefit: 'a lasting place for Java functions' },
+  { release: '0.2.0', kind: 'fe', benefit: 'shorter logs' },
+  { release: '0.2.0', kind: 'be', benefit: 'a disk for spilled data' },
 ];
 
 export const nodeKindOfService = (name: ServiceName): ReleaseChangeNeedingNewContainer['kind'] | null =>
@@ -63,12 +63,14 @@ export const nodeKindOfService = (name: ServiceName): ReleaseChangeNeedingNewCon
 
 /** Returns the changes in this program that force a restart of the service even if cluster.yaml is unchanged. */
 const forcedRestarts = (name: ServiceName): readonly ReleaseChangeNeedingNewContainer[] =>
-  CONTAINER_CHANGES.filter(({ kind, restarts }) => restarts !== undefined && kind === nodeKindOfService(name));
+  CONTAINER_CHANGES.filter(
+    ({ kind, forcedRestartReason }) => forcedRestartReason !== undefined && kind === nodeKindOfService(name),
+  );
 
 /** Returns the reasons why the newest release in `CONTAINER_CHANGES` restarts the service; [] if it does not. */
 export const forcedRestartReasons = (name: ServiceName): readonly string[] =>
-  forcedRestarts(name).flatMap(({ release, restarts = '' }) =>
-    release === CONTAINER_CHANGES[0]?.release ? [restarts] : [],
+  forcedRestarts(name).flatMap(({ release, forcedRestartReason = '' }) =>
+    release === CONTAINER_CHANGES[0]?.release ? [forcedRestartReason] : [],
   );
 
 /** The file in generated/ that records each service's digests (hashes of its configuration) for the next compile. */
@@ -95,14 +97,14 @@ export function containerChangesSince(files: ReadonlyMap<string, string>): reado
 
 /**
  * A line of digests.txt. `digest` is the container's label. A later compile keeps that digest if one of two hashes is
- * unchanged: `effect`, of the rendered configuration, or `wish`, of what cluster.yaml declares.
+ * unchanged: `effectiveConfigHash`, of the rendered configuration, or `declaredConfigHash`, of what cluster.yaml declares.
  */
 export interface RecordedServiceDigest {
   readonly digest: string;
-  readonly effect: string;
-  readonly wish: string;
+  readonly effectiveConfigHash: string;
+  readonly declaredConfigHash: string;
   /** True if another release computed this digest, so this release cannot compute it again. */
-  readonly earlier: boolean;
+  readonly isFromOtherRelease: boolean;
 }
 
 /** The lines of digests.txt for each service. The key is the address and the service name, separated by a blank. */
@@ -110,13 +112,17 @@ export type RecordedDigestsByService = ReadonlyMap<string, readonly RecordedServ
 
 /** The digests of the last compile, and the digests of what cluster.yaml declares now. */
 export interface DigestHistory {
-  readonly known: RecordedDigestsByService;
+  readonly recordedDigests: RecordedDigestsByService;
   /** The digests in the previous cluster.json, by `ADDRESS SERVICE`. */
-  readonly digests: ReadonlyMap<string, string>;
-  readonly wishes: DeclaredConfigHashByHost;
+  readonly previousDigests: ReadonlyMap<string, string>;
+  readonly declaredConfigHashes: DeclaredConfigHashByHost;
 }
 
-export const EMPTY_DIGEST_HISTORY: DigestHistory = { known: new Map(), digests: new Map(), wishes: new Map() };
+export const EMPTY_DIGEST_HISTORY: DigestHistory = {
+  recordedDigests: new Map(),
+  previousDigests: new Map(),
+  declaredConfigHashes: new Map(),
+};
 
 const LINE = /^(\S+ \S+) ([0-9a-f]{64}) ([0-9a-f]{16}) ([0-9a-f]{16}|-)( earlier)?$/;
 
@@ -127,7 +133,12 @@ export function parseDigestsFile(text: string): RecordedDigestsByService {
     const [, service = '', digest = '', effect = '', wish = '', earlier] = LINE.exec(line) ?? [];
     if (service === '') continue;
     const all = found.get(service) ?? [];
-    all.push({ digest, effect, wish, earlier: earlier !== undefined });
+    all.push({
+      digest,
+      effectiveConfigHash: effect,
+      declaredConfigHash: wish,
+      isFromOtherRelease: earlier !== undefined,
+    });
     found.set(service, all);
   }
   return found;
@@ -136,8 +147,10 @@ export function parseDigestsFile(text: string): RecordedDigestsByService {
 export const renderDigestsFile = (all: RecordedDigestsByService): string =>
   `${HEADER}${[...all]
     .flatMap(([service, known]) =>
-      known.map(({ digest, effect, wish, earlier }) =>
-        [service, digest, effect, wish, ...(earlier ? ['earlier'] : [])].join(' '),
+      known.map(({ digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease }) =>
+        [service, digest, effectiveConfigHash, declaredConfigHash, ...(isFromOtherRelease ? ['earlier'] : [])].join(
+          ' ',
+        ),
       ),
     )
     .map(line => `${line}\n`)
@@ -153,13 +166,14 @@ const MAX_REMEMBERED_DIGESTS = 3;
  */
 export function updateDigestHistory(
   known: readonly RecordedServiceDigest[],
-  now: Omit<RecordedServiceDigest, 'earlier'>,
+  now: Omit<RecordedServiceDigest, 'isFromOtherRelease'>,
 ): readonly RecordedServiceDigest[] {
   const same =
-    known.find(({ effect }) => effect === now.effect) ?? known.find(({ wish }) => wish !== '-' && wish === now.wish);
+    known.find(({ effectiveConfigHash }) => effectiveConfigHash === now.effectiveConfigHash) ??
+    known.find(({ declaredConfigHash }) => declaredConfigHash !== '-' && declaredConfigHash === now.declaredConfigHash);
   const digest = same?.digest ?? now.digest;
-  const others = known.filter(one => one.earlier && one.digest !== digest);
-  return [{ ...now, digest, earlier: digest !== now.digest }, ...others].slice(0, MAX_REMEMBERED_DIGESTS);
+  const others = known.filter(one => one.isFromOtherRelease && one.digest !== digest);
+  return [{ ...now, digest, isFromOtherRelease: digest !== now.digest }, ...others].slice(0, MAX_REMEMBERED_DIGESTS);
 }
 
 /**
@@ -177,11 +191,11 @@ function withForcedRestarts(name: ServiceName, digest: string): string {
 function currentDigests(
   texts: ServiceDigestInputs,
   release: string,
-): (address: string) => Pick<RecordedServiceDigest, 'digest' | 'effect'> {
+): (address: string) => Pick<RecordedServiceDigest, 'digest' | 'effectiveConfigHash'> {
   const [digestAt, effectAt] = [serviceDigestHasher(texts), effectiveConfigHasher(texts, release)];
   return address => ({
     digest: withForcedRestarts(texts.name, digestAt(address)),
-    effect: withForcedRestarts(texts.name, effectAt(address)).slice(0, 16),
+    effectiveConfigHash: withForcedRestarts(texts.name, effectAt(address)).slice(0, 16),
   });
 }
 
@@ -195,7 +209,7 @@ export function isContainerDigestCurrent(
   const now = currentDigests(texts, release)(serviceAddress(texts));
   return (
     digest === now.digest ||
-    known.some(one => one.digest === digest && one.effect === now.effect) ||
+    known.some(one => one.digest === digest && one.effectiveConfigHash === now.effectiveConfigHash) ||
     isDigestFromV010(digest, texts)
   );
 }
@@ -222,16 +236,16 @@ export function createDigestHistoryLookup(
 ): ServiceDigestHistoryLookup {
   const { name } = texts;
   const givenAt = currentDigests(texts, cluster.version);
-  const wishAt = prepareWishDigest(cluster, host, texts, before.wishes);
+  const wishAt = prepareWishDigest(cluster, host, texts, before.declaredConfigHashes);
   return (address, files) => {
-    const { digest, effect } = givenAt(address);
-    const wish = wishAt(address);
+    const { digest, effectiveConfigHash } = givenAt(address);
+    const declaredConfigHash = wishAt(address);
     const key = `${address} ${name}`;
-    const known = before.known.get(key);
-    if (known !== undefined) return updateDigestHistory(known, { digest, effect, wish });
-    const last = before.digests.get(key);
+    const known = before.recordedDigests.get(key);
+    if (known !== undefined) return updateDigestHistory(known, { digest, effectiveConfigHash, declaredConfigHash });
+    const last = before.previousDigests.get(key);
     const isOf010 = last !== undefined && last !== digest && isDigestFromV010(last, { ...texts, files });
-    return [{ digest: isOf010 ? last : digest, effect, wish, earlier: isOf010 }];
+    return [{ digest: isOf010 ? last : digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease: isOf010 }];
   };
 }
 
@@ -239,7 +253,7 @@ export function createDigestHistoryLookup(
 function prepareWishDigest(
   cluster: Cluster,
   host: Host,
-  { name, shared }: ServiceDigestInputs,
+  { name, cache }: ServiceDigestInputs,
   wishes: DeclaredConfigHashByHost,
 ): (address: string) => string {
   // Monitoring and proxy containers get no hash of their declaration. So any change of their rendered configuration
@@ -250,7 +264,7 @@ function prepareWishDigest(
   const others = [nodeKindOfService(name) === 'fe' ? images.fe : images.be, fe_ports, ports];
   // Build the JSON of `[wish, ...others]` in two parts, so that the `others` part, which most machines share, is
   // cached.
-  const end = shared.once('wish', JSON.stringify(others), () => canonicalJson(others).slice(1));
+  const end = cache.once('wish', JSON.stringify(others), () => canonicalJson(others).slice(1));
   return address => {
     const wish = wishes.get(address);
     return wish === undefined ? '-' : withForcedRestarts(name, sha256(`["${wish}",${end}`)).slice(0, 16);

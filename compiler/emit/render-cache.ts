@@ -14,7 +14,7 @@ export interface RenderedComposeFile {
 
 /** Renders each distinct docker-compose.yml once and hashes each text once, because thousands of hosts share a few. */
 export class RenderCache {
-  readonly #shapes = new Map<string, RenderedComposeFile>();
+  readonly #composeFilesByShape = new Map<string, RenderedComposeFile>();
   readonly #digests = new Map<string, string>();
   readonly #texts = new Map<string, Map<string, string>>();
 
@@ -25,7 +25,7 @@ export class RenderCache {
       ...haproxyServices(host),
       ...keepalivedServices(host),
     ];
-    return getOrCreate(this.#shapes, JSON.stringify(services), () => ({
+    return getOrCreate(this.#composeFilesByShape, JSON.stringify(services), () => ({
       text: composeText(services),
       services: services.map(([name, service]) => ({ name, definition: composeServiceJson(service) })),
     }));

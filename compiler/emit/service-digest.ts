@@ -23,7 +23,7 @@ export interface ServiceDigestInputs {
   readonly env: EnvValues;
   readonly deploy_dir: string;
   readonly files: readonly MountedFile[];
-  readonly shared: RenderCache;
+  readonly cache: RenderCache;
 }
 
 const ENV_FILE = /^[^/]+\.env$/;
@@ -42,7 +42,7 @@ export type AddressToDigestFunction = (address: string) => string;
 
 export const serviceDigestHasher = (of: ServiceDigestInputs): AddressToDigestFunction =>
   hashPerAddress(of, 'service', any =>
-    digestInput(any, renderDefinition(any), (path, text) => of.shared.fileDigest(path, text)),
+    digestInput(any, renderDefinition(any), (path, text) => of.cache.fileDigest(path, text)),
   );
 
 /** Matches the HOST_IP line, the only line in which the files of otherwise equal machines differ. */
@@ -73,14 +73,14 @@ function hashPerAddress(
   what: string,
   make: (of: ServiceDigestInputs) => string,
 ): AddressToDigestFunction {
-  const { name, definition, shared } = of;
+  const { name, definition, cache } = of;
   const own = of.files.filter(file => file.services.includes(name));
   const env = own.find(({ path }) => ENV_FILE.test(path));
   const [line] = OWN_ADDRESS.exec(env?.text ?? '') ?? [];
   if (env === undefined || line === undefined) return () => sha256(make(of));
   const any = { ...env, text: env.text.replace(line, ANY_ADDRESS) };
-  const texts = own.map(file => [file.path, file === env ? any.text : shared.sha256(file.text)]);
-  const made = shared.once(definition, JSON.stringify([what, name, of.env, of.deploy_dir, texts]), () =>
+  const texts = own.map(file => [file.path, file === env ? any.text : cache.sha256(file.text)]);
+  const made = cache.once(definition, JSON.stringify([what, name, of.env, of.deploy_dir, texts]), () =>
     make({ ...of, files: own.map(file => (file === env ? any : file)) }),
   );
   const at = made.lastIndexOf(ANY_ADDRESS);
@@ -143,7 +143,7 @@ function effectText(of: ServiceDigestInputs, release: string): string {
             withoutEnvKeys(text, envKeysForJoiningCluster(path)).replace(CAPACITY, ''),
           ).sort(),
         ];
-      return [path, isConfFile(path) ? effectiveLines(path, text, release) : of.shared.fileDigest(path, text)];
+      return [path, isConfFile(path) ? effectiveLines(path, text, release) : of.cache.fileDigest(path, text)];
     });
   const definition = JSON.parse(renderDefinition(of)) as Definition;
   return canonicalJson([
@@ -196,7 +196,7 @@ export function digestInputsFromHostFolder(
   host: CompiledHost,
   name: ServiceName,
   files: ReadonlyMap<string, string>,
-  shared: RenderCache,
+  cache: RenderCache,
 ): ServiceDigestInputs {
   const { services } = parse(files.get('docker-compose.yml') ?? '{}') as { services?: Record<string, object> };
   const definition = composeServiceJson(services?.[name] ?? {});
@@ -207,7 +207,7 @@ export function digestInputsFromHostFolder(
     return isMounted ? [{ path, mode, text: files.get(path) ?? '', services: [name] }] : [];
   });
   const env = envOf(files.get('.env') ?? '');
-  return { name, definition, env, deploy_dir: host.deploy_dir, files: mounted, shared };
+  return { name, definition, env, deploy_dir: host.deploy_dir, files: mounted, cache };
 }
 
 const envOf = (text: string): EnvValues =>

@@ -29,7 +29,7 @@ import { normalizeValueOfKind, trimQuotesAndSeparators } from './value-kinds.ts'
 export interface ValueSpellingFix {
   readonly at: Span;
   /** The canonical spelling as YAML, ready to be written into the file. */
-  readonly clean: string;
+  readonly canonicalYaml: string;
 }
 
 /**
@@ -59,7 +59,10 @@ export function mergeValueAndCharacterFixes(
     while ((values[next]?.at.end ?? Number.POSITIVE_INFINITY) < Math.min(from + 1, to)) next += 1;
     return from < (values[next]?.at.start ?? Number.POSITIVE_INFINITY);
   });
-  const all = [...values, ...outside.map(({ from, to, text }) => ({ at: { start: from, end: to }, clean: text }))];
+  const all = [
+    ...values,
+    ...outside.map(({ from, to, text }) => ({ at: { start: from, end: to }, canonicalYaml: text })),
+  ];
   return all.toSorted((a, b) => a.at.start - b.at.start);
 }
 
@@ -73,12 +76,12 @@ class ValueNormalizer {
   /**
    * The respelled values, keyed by offset, so that a value that several hosts share through an alias is listed once.
    */
-  private readonly forms = new Map<number, ValueSpellingFix>();
+  private readonly fixesByOffset = new Map<number, ValueSpellingFix>();
   /**
    * YAML aliases let several keys use one value, and each key may read it differently. For each value, by its offset in
    * the file, this holds the first reading and whether all later readings agree with it.
    */
-  private readonly readAs = new Map<number, { readonly first: YamlNode; isAgreed: boolean }>();
+  private readonly readingsByOffset = new Map<number, { readonly first: YamlNode; isAgreed: boolean }>();
   private readonly seen = new Map<YamlNode, Map<SchemaNode, YamlNode>>();
 
   /**
@@ -86,15 +89,15 @@ class ValueNormalizer {
    * 30 under a key in seconds, and 30000 under a key in milliseconds.
    */
   taken(): ValueSpellingFix[] {
-    const agreed = [...this.forms.values()].filter(({ at }) => this.readAs.get(at.start)?.isAgreed);
+    const agreed = [...this.fixesByOffset.values()].filter(({ at }) => this.readingsByOffset.get(at.start)?.isAgreed);
     return agreed.toSorted((a, b) => a.at.start - b.at.start);
   }
 
   /** Records that `node` was normalized to `clean`, to detect aliases that disagree, and returns `clean`. */
   private used(node: YamlNode, clean: YamlNode): YamlNode {
     if (node.kind !== 'scalar') return clean;
-    const before = this.readAs.get(node.at.start);
-    if (before === undefined) this.readAs.set(node.at.start, { first: clean, isAgreed: true });
+    const before = this.readingsByOffset.get(node.at.start);
+    if (before === undefined) this.readingsByOffset.set(node.at.start, { first: clean, isAgreed: true });
     else before.isAgreed &&= JSON.stringify(before.first) === JSON.stringify(clean);
     return clean;
   }
@@ -180,8 +183,8 @@ class ValueNormalizer {
   private take(node: ScalarNode, clean: PlainYamlValue): YamlNode {
     // Do not report blanks around a value, or the line break that ends a folded one, as a change.
     const isSame = typeof node.value === 'string' && node.value.trim() === clean;
-    if (!isSame && !this.forms.has(node.at.start))
-      this.forms.set(node.at.start, { at: node.at, clean: toInlineYaml(clean) });
+    if (!isSame && !this.fixesByOffset.has(node.at.start))
+      this.fixesByOffset.set(node.at.start, { at: node.at, canonicalYaml: toInlineYaml(clean) });
     return nodeOf(clean, node.at);
   }
 }
@@ -189,8 +192,8 @@ class ValueNormalizer {
 function cleanLine(name: string, text: string, kind: string): PlainYamlValue | undefined {
   if (kind === 'variables') return normalizeValueOfKind('variable', text);
   if (kind === 'addresses') return parseIpAddress(trimQuotesAndSeparators(text));
-  const { clean } = isConfMappingKind(kind) ? readConfValue(name, text, kind) : {};
-  return clean === undefined ? undefined : parseScalar(clean);
+  const { correctedText } = isConfMappingKind(kind) ? readConfValue(name, text, kind) : {};
+  return correctedText === undefined ? undefined : parseScalar(correctedText);
 }
 
 /** Removes the line break that ends a `|` or `>` block. */

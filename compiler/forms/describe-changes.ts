@@ -19,20 +19,23 @@ const named = (text: string): string => (text === '' ? 'nothing' : text.trim() =
  */
 export function valueBeforeAndAfterFormatting(
   text: string,
-  { at, clean }: ValueSpellingFix,
+  { at, canonicalYaml }: ValueSpellingFix,
   width: number,
 ): readonly [written: string, clean: string] {
   // Mask a possible secret, unless it is clearly a variable name. That needs an underscore, because a single word in
   // capitals may be a password.
-  const isName = isSafeVariableName(clean) && clean.includes('_');
+  const isName = isSafeVariableName(canonicalYaml) && canonicalYaml.includes('_');
   if (!isName && mayBeSecret(text, at)) return ['***', '***'];
   const written = text.slice(at.start, at.end);
   // Describe a non-ASCII character by its name, because in print it would look the same as its replacement.
   if (/^[^ -~]$/u.test(written)) {
     const { name } = describeCharacter(written);
-    return [name.length + named(clean).length <= width ? name : (/U\+\w+/.exec(name)?.[0] ?? name), named(clean)];
+    return [
+      name.length + named(canonicalYaml).length <= width ? name : (/U\+\w+/.exec(name)?.[0] ?? name),
+      named(canonicalYaml),
+    ];
   }
-  const [a, b] = [named(written), named(clean)];
+  const [a, b] = [named(written), named(canonicalYaml)];
   if (a.length + b.length <= width) return [a, b];
   // Compare without quotes, or a quote on only one side would count as the first difference.
   const [bareA = '', bareB = ''] = [a, b].map(text => text.replace(/^(["'])(.*)\1$/, '$2'));

@@ -34,7 +34,7 @@ export function formatClusterYaml(input: Parameters<typeof readCluster>[0], prop
   const fails = { outcome: 'fails', text, errors: errorsOf(before) } as const;
   // After an error of size or encoding, the decoded text does not match the bytes and must not be written back.
   if (findings.some(({ code }) => code.startsWith('E_'))) return fails;
-  const clean = propose(text, before.taken);
+  const clean = propose(text, before.spellingFixes);
   const after = clean.text === text ? before : readCluster({ ...input, text: clean.text });
   if (before.cluster !== null && meaningOf(before) !== meaningOf(after)) return { outcome: 'would differ' };
   if (after.cluster !== null) return { outcome: 'proven', ...clean };
@@ -54,7 +54,7 @@ const meaningOf = ({ cluster, root }: ClusterYamlReadResult): string =>
 
 /** Formats the text without checking that its meaning stays the same, for a caller that compiles the result itself. */
 export const formatClusterYamlWithoutVerifying = (text: string): string =>
-  cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).taken).text;
+  cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).spellingFixes).text;
 
 function cleanForm(text: string, taken: readonly ValueSpellingFix[]): { text: string; steps: FormatPass[] } {
   const values = { text, edits: taken.map(one => cleanEdit(text, one)) };
@@ -63,12 +63,12 @@ function cleanForm(text: string, taken: readonly ValueSpellingFix[]): { text: st
   return { text: applyEdits(withValues, machines.edits), steps: [values, machines] };
 }
 
-function cleanEdit(text: string, { at: { start, end }, clean }: ValueSpellingFix): TextEdit {
+function cleanEdit(text: string, { at: { start, end }, canonicalYaml }: ValueSpellingFix): TextEdit {
   const written = text.slice(start, end);
   // A `|` or `>` block includes its last line end, and may have a comment on its first line. Keep both.
   const comment = /^[|>]\S*([ \t]+#[^\r\n]*)/.exec(written)?.[1] ?? '';
   const lineEnd = /^[|>]/.test(written) ? written.slice(written.trimEnd().length) : '';
-  return { from: start, to: end, text: clean + comment + lineEnd };
+  return { from: start, to: end, text: canonicalYaml + comment + lineEnd };
 }
 
 /** Finds the edits that give each machine of a range an entry of its own, with all keys that the range has. */

@@ -4,28 +4,28 @@
  */
 import type { AlertContext, HealthCheck } from './health-check.ts';
 
-const leader = ({ of }: AlertContext): string => of('node_info', { type: 'is_master' });
+const leader = ({ metricSelector }: AlertContext): string => metricSelector('node_info', { type: 'is_master' });
 
-const draining = ({ of }: AlertContext): string =>
-  `${of('node_info', { type: 'be_node_num', state: 'decommissioned' })} > 0`;
+const draining = ({ metricSelector }: AlertContext): string =>
+  `${metricSelector('node_info', { type: 'be_node_num', state: 'decommissioned' })} > 0`;
 
 /** Counts BEs and compute nodes together; StarRocks reports them separately. */
-const backendCount = ({ of }: AlertContext, state: string): string =>
-  `sum by (cluster, host) (${of('node_info', { state }, ['type=~"be_node_num|cn_node_num"'])})`;
+const backendCount = ({ metricSelector }: AlertContext, state: string): string =>
+  `sum by (cluster, host) (${metricSelector('node_info', { state }, ['type=~"be_node_num|cn_node_num"'])})`;
 
 export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'no-leader',
     subject: 'cluster',
     expected: 'a leader',
-    fails: 'when no FE has led for a minute',
+    failsWhen: 'when no FE has led for a minute',
     why: 'Nobody can load data or change a table.',
     wayOut:
       'Run `npm run repair -- diagnose`: it says which followers are missing, and why. The cluster elects a leader as soon as a majority of them runs.',
     alert: context => ({
       name: 'StarRocksNoLeader',
       severity: 'critical',
-      expr: `count by (cluster) (${context.of('up', { service: 'starrocks-fe' })})\n  unless on (cluster) ${leader(context)}`,
+      expr: `count by (cluster) (${context.metricSelector('up', { service: 'starrocks-fe' })})\n  unless on (cluster) ${leader(context)}`,
       for: '1m',
       summary: 'No FE has led the cluster {{ $labels.cluster }} for a minute: nobody can load data or change a table.',
     }),
@@ -34,13 +34,13 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     name: 'fe-down',
     subject: 'cluster',
     expected: 'an answer from each FE',
-    fails: 'when an FE that is not in maintenance has not answered for 2 minutes',
+    failsWhen: 'when an FE that is not in maintenance has not answered for 2 minutes',
     why: 'The cluster stops when half of its followers are down.',
     wayOut: 'Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts an FE that is stopped.',
-    alert: ({ of }) => ({
+    alert: ({ metricSelector }) => ({
       name: 'StarRocksFeDown',
       severity: 'critical',
-      expr: `${of('up', { service: 'starrocks-fe', maintenance: '' })} == 0`,
+      expr: `${metricSelector('up', { service: 'starrocks-fe', maintenance: '' })} == 0`,
       for: '2m',
       summary: 'The FE on {{ $labels.host }} has not answered for 2 minutes.',
     }),
@@ -49,23 +49,23 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     name: 'be-down',
     subject: 'cluster',
     expected: 'an answer from each BE',
-    fails: 'when a BE that is not in maintenance has not answered for 5 minutes',
+    failsWhen: 'when a BE that is not in maintenance has not answered for 5 minutes',
     why: 'Its tablets lack a replica.',
     wayOut: 'Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts a BE that is stopped.',
-    alert: ({ of }) => ({
+    alert: ({ metricSelector }) => ({
       name: 'StarRocksBeDown',
       severity: 'critical',
-      expr: `${of('up', { role: 'be', maintenance: '' })} == 0`,
+      expr: `${metricSelector('up', { role: 'be', maintenance: '' })} == 0`,
       for: '5m',
       summary: '{{ $labels.service }} on {{ $labels.host }} has not answered for 5 minutes.',
-      note: 'A BE with many tablets needs minutes to start.',
+      comment: 'A BE with many tablets needs minutes to start.',
     }),
   },
   {
     name: 'no-heartbeat',
     subject: 'cluster',
     expected: 'a heartbeat from each BE',
-    fails: 'when the leader has not heard a running BE for 5 minutes',
+    failsWhen: 'when the leader has not heard a running BE for 5 minutes',
     why: 'The leader does not use that BE.',
     wayOut:
       'Run `npm run status`: it shows which node is not alive. Look for a firewall between the leader and heartbeat_service_port of that node.',
@@ -75,7 +75,7 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
       expr: `${backendCount(context, 'total')}
   - ${backendCount(context, 'alive')} > 0
   and on (host) ${leader(context)}
-  unless on (cluster) ${context.of('up', { role: 'be' })} == 0`,
+  unless on (cluster) ${context.metricSelector('up', { role: 'be' })} == 0`,
       for: '5m',
       summary:
         'All BEs and compute nodes of {{ $labels.cluster }} answer, but the leader on {{ $labels.host }} gets no heartbeat from {{ $value }} of them and does not use them.',
@@ -88,7 +88,7 @@ export const STALLED_WORK_CHECKS: readonly HealthCheck<'cluster'>[] = [
     name: 'tablets-unhealthy',
     subject: 'cluster',
     expected: 'repairs of tablets that end',
-    warns: 'when StarRocks has been repairing tablets for 30 minutes',
+    warnsWhen: 'when StarRocks has been repairing tablets for 30 minutes',
     why: 'Another failure may cost the last replica.',
     wayOut:
       "Run `npm run status` to see whether a BE is missing. `SHOW PROC '/statistic'` names the databases with unhealthy tablets.",
@@ -96,49 +96,51 @@ export const STALLED_WORK_CHECKS: readonly HealthCheck<'cluster'>[] = [
       name: 'StarRocksUnhealthyTablets',
       severity: 'warning',
       expr: `sum by (cluster) (
-  ${context.of('starrocks_fe_scheduled_pending_tablet_num', { type: 'REPAIR' })}
-  + ${context.of('starrocks_fe_scheduled_running_tablet_num', { type: 'REPAIR' })}
+  ${context.metricSelector('starrocks_fe_scheduled_pending_tablet_num', { type: 'REPAIR' })}
+  + ${context.metricSelector('starrocks_fe_scheduled_running_tablet_num', { type: 'REPAIR' })}
 ) > 0
   unless on (cluster) ${draining(context)}`,
       for: '30m',
       summary:
         'StarRocks has been repairing tablets of {{ $labels.cluster }} for 30 minutes, and {{ $value }} repairs are still queued or running.',
-      note: 'Releases before 3.5.6 do not have these metrics, and the rule never fires there.\nA drain moves tablets by the same means, so the rule is silent during one.\nStarRocks queues no repair that no BE can take, as with one of three BEs down: StarRocksBeDown fires then.',
+      comment:
+        'Releases before 3.5.6 do not have these metrics, and the rule never fires there.\nA drain moves tablets by the same means, so the rule is silent during one.\nStarRocks queues no repair that no BE can take, as with one of three BEs down: StarRocksBeDown fires then.',
     }),
   },
   {
     name: 'loads-fail',
     subject: 'cluster',
     expected: 'transactions that succeed',
-    warns: 'when more than a tenth of the transactions of 15 minutes have failed',
+    warnsWhen: 'when more than a tenth of the transactions of 15 minutes have failed',
     why: 'Their rows are missing.',
     wayOut:
       "Run `SHOW PROC '/transactions'` for the databases, then `SHOW PROC '/transactions/DbId/finished'`: Reason says why each was aborted. Those in `_statistics_` are StarRocks' own, and may fail while a BE is down.",
-    alert: ({ of }) => ({
+    alert: ({ metricSelector }) => ({
       name: 'StarRocksLoadsFail',
       severity: 'warning',
-      expr: `sum by (cluster) (increase(${of('starrocks_fe_txn_failed')}[15m])) > 5
+      expr: `sum by (cluster) (increase(${metricSelector('starrocks_fe_txn_failed')}[15m])) > 5
   and
-sum by (cluster) (increase(${of('starrocks_fe_txn_failed')}[15m]))
-  > 0.1 * sum by (cluster) (increase(${of('starrocks_fe_txn_begin')}[15m]))`,
+sum by (cluster) (increase(${metricSelector('starrocks_fe_txn_failed')}[15m]))
+  > 0.1 * sum by (cluster) (increase(${metricSelector('starrocks_fe_txn_begin')}[15m]))`,
       for: '5m',
       summary:
         '{{ $value | printf "%.0f" }} transactions of {{ $labels.cluster }} failed in 15 minutes, more than a tenth of all: loads, or the writes of StarRocks into its own statistics.',
-      note: 'The metric does not tell databases apart, and information_schema.loads has no failed row for such a write.',
+      comment:
+        'The metric does not tell databases apart, and information_schema.loads has no failed row for such a write.',
     }),
   },
   {
     name: 'routine-load-paused',
     subject: 'cluster',
     expected: 'routine loads that run',
-    warns: 'when a routine load has been paused for 15 minutes',
+    warnsWhen: 'when a routine load has been paused for 15 minutes',
     why: 'It loads nothing until somebody resumes it.',
     wayOut:
       'Run `SHOW ROUTINE LOAD` in each database: ReasonOfStateChanged has the reason. Then run `RESUME ROUTINE LOAD`, or `STOP ROUTINE LOAD` for a job that nobody needs.',
-    alert: ({ of }) => ({
+    alert: ({ metricSelector }) => ({
       name: 'StarRocksRoutineLoadPaused',
       severity: 'warning',
-      expr: `max by (cluster) (${of('starrocks_fe_routine_load_jobs', { state: 'PAUSED' })}) > 0`,
+      expr: `max by (cluster) (${metricSelector('starrocks_fe_routine_load_jobs', { state: 'PAUSED' })}) > 0`,
       for: '15m',
       summary:
         '{{ $value }} routine loads of {{ $labels.cluster }} are paused, and load nothing until somebody resumes them.',
@@ -148,22 +150,22 @@ sum by (cluster) (increase(${of('starrocks_fe_txn_failed')}[15m]))
     name: 'drain-stuck',
     subject: 'cluster',
     expected: 'a drain that goes on',
-    warns: 'when no tablet has left a draining BE for 30 minutes',
+    warnsWhen: 'when no tablet has left a draining BE for 30 minutes',
     why: 'The BE cannot leave the cluster.',
     wayOut:
       'Look for tables with more replicas than there are other BEs, and for full disks. `npm run drift` shows how many tablets are left. To keep the BE, put it back into `cluster.yaml` and run `npm run deploy`.',
     alert: context => ({
       name: 'StarRocksDrainStuck',
       severity: 'warning',
-      expr: `max by (cluster, backend) (${context.of('starrocks_fe_tablet_num')}) > 0
-  and max by (cluster, backend) (${context.of('starrocks_fe_tablet_num')})
-    >= max by (cluster, backend) (${context.of('starrocks_fe_tablet_num')} offset 30m)
+      expr: `max by (cluster, backend) (${context.metricSelector('starrocks_fe_tablet_num')}) > 0
+  and max by (cluster, backend) (${context.metricSelector('starrocks_fe_tablet_num')})
+    >= max by (cluster, backend) (${context.metricSelector('starrocks_fe_tablet_num')} offset 30m)
   and on (cluster) ${draining(context)}
-  unless on (cluster, backend) ${context.of('up', { role: 'be' })}`,
+  unless on (cluster, backend) ${context.metricSelector('up', { role: 'be' })}`,
       for: '5m',
       summary:
         'The BE {{ $labels.backend }} is draining, but none of its {{ $value }} tablets has left it for 30 minutes.',
-      note: 'A BE that leaves is no longer in targets.yml, so it has no `up`.',
+      comment: 'A BE that leaves is no longer in targets.yml, so it has no `up`.',
     }),
   },
 ];

@@ -32,7 +32,7 @@ const DISK_FILLING: HealthCheck<'be'> = {
   name: 'disk-filling',
   subject: 'be',
   expected: 'room for its data',
-  warns: `when a disk of its data is more than ${100 * FILLING} % full`,
+  warnsWhen: `when a disk of its data is more than ${100 * FILLING} % full`,
   why: 'Loads fail when it is full.',
   wayOut: MAKE_ROOM,
   settings: FLOOD_STAGE,
@@ -41,14 +41,14 @@ const DISK_FILLING: HealthCheck<'be'> = {
       const disk = all.find(one => usedShare(one) > FILLING && !refusesLoads(one, setting));
       return disk === undefined ? null : warning(describeDisk(address, disk));
     }),
-  alert: ({ of }) => ({
+  alert: ({ metricSelector }) => ({
     name: 'StarRocksDiskFilling',
     severity: 'warning',
-    expr: `1 - ${of('starrocks_be_disks_avail_capacity')} / ${of('starrocks_be_disks_total_capacity')} > ${FILLING}`,
+    expr: `1 - ${metricSelector('starrocks_be_disks_avail_capacity')} / ${metricSelector('starrocks_be_disks_total_capacity')} > ${FILLING}`,
     for: '15m',
     summary:
       'The disk of {{ $labels.service }} on {{ $labels.host }} is {{ $value | humanizePercentage }} full ({{ $labels.path }} in the container).',
-    note: 'Up to 90 % the data cache may fill the disk: above that it gives way (disk_high_level of the BE).',
+    comment: 'Up to 90 % the data cache may fill the disk: above that it gives way (disk_high_level of the BE).',
   }),
 };
 
@@ -57,7 +57,7 @@ export const DISK_FULL: HealthCheck<'be'> = {
   subject: 'be',
   code: 'D_STORAGE_DISK',
   expected: 'room for its data',
-  fails: 'at the limits of the BE, `storage_flood_stage_…`: 95 % full and less than 100 GiB free',
+  failsWhen: 'at the limits of the BE, `storage_flood_stage_…`: 95 % full and less than 100 GiB free',
   why: 'StarRocks refuses every load into a table with a replica there.',
   wayOut: MAKE_ROOM,
   settings: FLOOD_STAGE,
@@ -66,15 +66,15 @@ export const DISK_FULL: HealthCheck<'be'> = {
       const disk = all.find(one => refusesLoads(one, setting));
       return disk === undefined ? null : failure(describeDisk(address, disk));
     }),
-  alert: ({ of, setting }) => ({
+  alert: ({ metricSelector, setting }) => ({
     name: 'StarRocksDiskFull',
     severity: 'critical',
-    expr: `${of('starrocks_be_disks_avail_capacity')} < ${setting('storage_flood_stage_left_capacity_bytes') / 2 ** 30} * 2^30
-  and ${of('starrocks_be_disks_avail_capacity')} / ${of('starrocks_be_disks_total_capacity')} < ${(100 - setting('storage_flood_stage_usage_percent')) / 100}`,
+    expr: `${metricSelector('starrocks_be_disks_avail_capacity')} < ${setting('storage_flood_stage_left_capacity_bytes') / 2 ** 30} * 2^30
+  and ${metricSelector('starrocks_be_disks_avail_capacity')} / ${metricSelector('starrocks_be_disks_total_capacity')} < ${(100 - setting('storage_flood_stage_usage_percent')) / 100}`,
     for: '1m',
     summary:
       'The disk of {{ $labels.service }} on {{ $labels.host }} has {{ $value | humanize1024 }}B left, and StarRocks loads nothing more into it ({{ $labels.path }} in the container).',
-    note: 'These are the limits of StarRocks itself (storage_flood_stage_usage_percent and …_left_capacity_bytes).',
+    comment: 'These are the limits of StarRocks itself (storage_flood_stage_usage_percent and …_left_capacity_bytes).',
   }),
 };
 
@@ -82,7 +82,7 @@ export const DISK_BROKEN: HealthCheck<'be'> = {
   name: 'disk-broken',
   subject: 'be',
   expected: 'disks that work',
-  fails: 'when the BE has given up a disk that it cannot read or write',
+  failsWhen: 'when the BE has given up a disk that it cannot read or write',
   why: 'StarRocks rebuilds its replicas on other disks, as far as there are others.',
   wayOut: 'Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk.',
   metrics: ['starrocks_be_disks_state', 'starrocks_be_disks_total_capacity'],
@@ -95,14 +95,14 @@ export const DISK_BROKEN: HealthCheck<'be'> = {
       const [broken] = hasReported ? pathsWith('starrocks_be_disks_state', state => state === 0) : [];
       return broken === undefined ? null : failure(`The BE on ${address} no longer uses the disk ${broken}.`);
     }),
-  alert: ({ of }) => ({
+  alert: ({ metricSelector }) => ({
     name: 'StarRocksDiskBroken',
     severity: 'critical',
-    expr: `${of('starrocks_be_disks_state')} == 0`,
+    expr: `${metricSelector('starrocks_be_disks_state')} == 0`,
     for: '5m',
     summary:
       '{{ $labels.service }} on {{ $labels.host }} no longer uses a disk, because it cannot read or write it ({{ $labels.path }} in the container).',
-    note: 'A BE reports the state of its disks for the first time a minute after its start.',
+    comment: 'A BE reports the state of its disks for the first time a minute after its start.',
   }),
 };
 
@@ -112,8 +112,8 @@ const TABLET_VERSIONS: HealthCheck<'be'> = {
   name: 'tablet-versions',
   subject: 'be',
   expected: 'tablets with few versions',
-  warns: `when a tablet has ${100 * MANY_VERSIONS} % of \`tablet_max_versions\``,
-  fails: 'beyond that limit',
+  warnsWhen: `when a tablet has ${100 * MANY_VERSIONS} % of \`tablet_max_versions\``,
+  failsWhen: 'beyond that limit',
   why: 'Loads add versions faster than compaction merges them, and fail at the limit.',
   wayOut:
     'Load in fewer and larger batches, and look for `compaction` in be.WARNING. To gain time, raise `tablet_max_versions` under `be_conf` and deploy.',
@@ -129,10 +129,10 @@ const TABLET_VERSIONS: HealthCheck<'be'> = {
       if (most > limit) return failure(says);
       return most >= MANY_VERSIONS * limit ? warning(says) : null;
     }),
-  alert: ({ of, setting }) => ({
+  alert: ({ metricSelector, setting }) => ({
     name: 'StarRocksTooManyVersions',
     severity: 'warning',
-    expr: `${of('starrocks_be_max_tablet_rowset_num')} >= ${MANY_VERSIONS} * ${setting('tablet_max_versions')}`,
+    expr: `${metricSelector('starrocks_be_max_tablet_rowset_num')} >= ${MANY_VERSIONS} * ${setting('tablet_max_versions')}`,
     for: '2m',
     summary: `A tablet of {{ $labels.service }} on {{ $labels.host }} has {{ $value }} of at most ${setting('tablet_max_versions')} versions.`,
   }),

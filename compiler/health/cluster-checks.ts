@@ -10,14 +10,14 @@ export const WRONG_CLOCK: HealthCheck<'machine'> = {
   subject: 'machine',
   code: 'D_CLOCK',
   expected: 'the clock of the FEs',
-  warns: `when the clock of a machine is more than ${MAX_CLOCK_DELTA_MS / 1000} s away from those of the FEs`,
-  fails: 'if that machine has an FE',
+  warnsWhen: `when the clock of a machine is more than ${MAX_CLOCK_DELTA_MS / 1000} s away from those of the FEs`,
+  failsWhen: 'if that machine has an FE',
   why: `FEs refuse each other if their clocks differ by more than ${MAX_CLOCK_DELTA_MS / 1000} s, and times in logs and rows are wrong.`,
   wayOut: 'Start chrony or another NTP client on all machines, and correct the clock.',
   costsFrontend: 'start',
   judge: ({ address, hasFrontend, clockOffset }) => {
     if (clockOffset === undefined) return null;
-    const says = `The clock of ${address} is ${(clockOffset.ms / 1000).toFixed(1)} s away from that of ${clockOffset.from}.`;
+    const says = `The clock of ${address} is ${(clockOffset.ms / 1000).toFixed(1)} s away from that of ${clockOffset.comparedWith}.`;
     return hasFrontend ? failure(says) : warning(says);
   },
 };
@@ -26,7 +26,7 @@ const OLDER_COPY: HealthCheck<'machine'> = {
   name: 'older-copy',
   subject: 'machine',
   expected: 'the data folders with which its nodes have started',
-  warns: 'when a node runs, and its machine shows an older copy in the place of its data',
+  warnsWhen: 'when a node runs, and its machine shows an older copy in the place of its data',
   why: 'The node would not start again.',
   wayOut: 'Mount the disk that is missing there.',
   judge: ({ olderCopies = [] }) => (olderCopies.length === 0 ? null : warning(olderCopies.join(' '))),
@@ -36,7 +36,7 @@ const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
   name: `unknown-${subject}-setting`,
   subject,
   expected: `only keys under ${subject}_conf that StarRocks has`,
-  warns: `of a key under \`${subject}_conf\` that the running ${subject.toUpperCase()} does not list`,
+  warnsWhen: `of a key under \`${subject}_conf\` that the running ${subject.toUpperCase()} does not list`,
   why: 'StarRocks ignores such a line without a word.',
   wayOut: `Correct the name under \`${subject}_conf\`, or delete the line.`,
   judge: ({ address, unknownKeys }: NodeFacts) =>
@@ -51,7 +51,7 @@ const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
   name: 'unreadable-tablets',
   subject: 'cluster',
   expected: 'a readable replica of each tablet',
-  fails:
+  failsWhen:
     "when a tablet of a user's table has no complete replica on a living BE. StarRocks tells that only once the BE has been down for `tablet_sched_be_down_tolerate_time_s`, 15 minutes by default",
   why: 'Queries that read them fail.',
   wayOut:
@@ -70,7 +70,7 @@ const REPLICAS_DIFFER: HealthCheck<'cluster'> = {
   name: 'replicas-differ',
   subject: 'cluster',
   expected: 'the same data in all replicas of a tablet',
-  warns: 'when the nightly comparison of StarRocks has found replicas with different data',
+  warnsWhen: 'when the nightly comparison of StarRocks has found replicas with different data',
   why: 'Queries may return either data.',
   wayOut:
     "`SHOW PROC '/statistic/DbId'` lists these tablets. Find the wrong replica, and set its status to bad with `ADMIN SET REPLICA STATUS`: StarRocks then copies a good one.",

@@ -25,8 +25,8 @@ export const META_DISK: HealthCheck<'fe'> = {
   subject: 'fe',
   code: 'D_META_DISK',
   expected: 'room for its metadata',
-  warns: `with less than ${formatGigabytes(AMPLE_META_FREE_BYTES)} free on the disk of the metadata`,
-  fails: `below ${formatGigabytes(MIN_META_FREE_BYTES)}`,
+  warnsWhen: `with less than ${formatGigabytes(AMPLE_META_FREE_BYTES)} free on the disk of the metadata`,
+  failsWhen: `below ${formatGigabytes(MIN_META_FREE_BYTES)}`,
   why: `With less than ${formatGigabytes(MIN_META_FREE_BYTES)} for its metadata, an FE neither writes its journal nor starts.`,
   wayOut: 'Free some space there, or set `folders.fe_meta` to a folder on a larger disk and deploy.',
   costsFrontend: 'start',
@@ -49,7 +49,7 @@ const LAGGING: HealthCheck<'fe'> = {
   name: 'lagging',
   subject: 'fe',
   expected: `ReplayedJournalId within ${MAX_ENTRIES_BEHIND} of the leader's`,
-  fails: `when a living FE is more than ${formatCount(MAX_ENTRIES_BEHIND)} journal entries behind the leader`,
+  failsWhen: `when a living FE is more than ${formatCount(MAX_ENTRIES_BEHIND)} journal entries behind the leader`,
   why: 'It answers with old metadata, and could not lead at once.',
   wayOut:
     'Stop no other FE until it has caught up. If it stays behind, look for a slow disk under its metadata and a slow network to the leader.',
@@ -60,18 +60,18 @@ const LAGGING: HealthCheck<'fe'> = {
           `The FE on ${address} is ${formatCount(journal.entriesBehindLeader)} journal entries behind the leader.`,
         )
       : null,
-  alert: ({ of }) => ({
+  alert: ({ metricSelector }) => ({
     name: 'StarRocksFollowerBehind',
     severity: 'warning',
-    expr: `${of('starrocks_fe_max_journal_id')}
-  < on (cluster) group_left max by (cluster) (${of('starrocks_fe_max_journal_id')} offset 5m)
+    expr: `${metricSelector('starrocks_fe_max_journal_id')}
+  < on (cluster) group_left max by (cluster) (${metricSelector('starrocks_fe_max_journal_id')} offset 5m)
 or
-(rate(${of('starrocks_fe_edit_log_read')}[10m]) == 0
-  and on (cluster) max by (cluster) (delta(${of('starrocks_fe_max_journal_id')}[10m])) > 0
-  unless on (host) ${of('node_info', { type: 'is_master' })})`,
+(rate(${metricSelector('starrocks_fe_edit_log_read')}[10m]) == 0
+  and on (cluster) max by (cluster) (delta(${metricSelector('starrocks_fe_max_journal_id')}[10m])) > 0
+  unless on (host) ${metricSelector('node_info', { type: 'is_master' })})`,
     for: '5m',
     summary: 'The metadata of the FE on {{ $labels.host }} is more than 5 minutes behind the leader.',
-    note: 'The first part finds an FE that does not receive the journal, the second one that does not apply it.',
+    comment: 'The first part finds an FE that does not receive the journal, the second one that does not apply it.',
   }),
 };
 
@@ -82,7 +82,7 @@ const JOURNAL_KEPT: HealthCheck<'fe'> = {
   name: 'journal-kept',
   subject: 'fe',
   expected: 'a journal that is deleted after each image',
-  warns: 'when an FE that is down or in maintenance has missed `edit_log_roll_num` journal entries',
+  warnsWhen: 'when an FE that is down or in maintenance has missed `edit_log_roll_num` journal entries',
   why: 'The other FEs delete no journal that it lacks, so the disks of their metadata fill.',
   wayOut: 'Start that FE, or take it out of cluster.yaml and deploy.',
   settings: IMAGE_INTERVAL,
@@ -99,7 +99,7 @@ const CHECKPOINT: HealthCheck<'fe'> = {
   name: 'checkpoint',
   subject: 'fe',
   expected: 'a recent image of the metadata',
-  warns: 'when the journal has twice `edit_log_roll_num` entries since the last image',
+  warnsWhen: 'when the journal has twice `edit_log_roll_num` entries since the last image',
   why: 'Without a new image the journal fills the disk, and each start of an FE replays all of it.',
   wayOut:
     'Look for `checkpoint` in fe.log of each FE. An image needs a second copy of the metadata in the heap: raise `fe_heap` if that is scarce.',
@@ -110,11 +110,11 @@ const CHECKPOINT: HealthCheck<'fe'> = {
           `The leader on ${address} has written ${formatCount(entriesSinceImage)} journal entries since its last image.`,
         )
       : null,
-  alert: ({ of, setting }) => ({
+  alert: ({ metricSelector, setting }) => ({
     name: 'StarRocksCheckpointStandsStill',
     severity: 'warning',
-    expr: `${of('starrocks_fe_meta_log_count')} > ${2 * setting('edit_log_roll_num')}
-  and on (host) ${of('node_info', { type: 'is_master' })}`,
+    expr: `${metricSelector('starrocks_fe_meta_log_count')} > ${2 * setting('edit_log_roll_num')}
+  and on (host) ${metricSelector('node_info', { type: 'is_master' })}`,
     for: '30m',
     summary:
       'The leader on {{ $labels.host }} has written {{ $value | printf "%.0f" }} journal entries since its last image.',
@@ -132,7 +132,7 @@ const HEAP: HealthCheck<'fe'> = {
   name: 'heap',
   subject: 'fe',
   expected: 'room in its heap',
-  warns: `when old objects take ${100 * HEAP_FULL} % of the heap, or ${100 * HEAP_FULL_AFTER_COLLECTION} % after a full collection`,
+  warnsWhen: `when old objects take ${100 * HEAP_FULL} % of the heap, or ${100 * HEAP_FULL_AFTER_COLLECTION} % after a full collection`,
   why: 'An FE with a full heap pauses for seconds, and then ends.',
   wayOut: 'Raise `fe_heap` under `resources`, and deploy.',
   metrics: ['jvm_heap_size_bytes', 'jvm_old_size_bytes', 'jvm_old_gc'],
@@ -144,15 +144,15 @@ const HEAP: HealthCheck<'fe'> = {
       const left = `${Math.round((heap - old) / 2 ** 20)} of ${Math.round(heap / 2 ** 20)} MiB`;
       return old / heap >= limit ? warning(`The FE on ${address} has ${left} of its heap left.`) : null;
     }),
-  alert: ({ of }) => ({
+  alert: ({ metricSelector }) => ({
     name: 'StarRocksHeapFull',
     severity: 'warning',
-    expr: `min_over_time(${of('jvm_heap_size_bytes', { type: 'used' })}[10m])
-  / ignoring (type) ${of('jvm_heap_size_bytes', { type: 'max' })} > ${HEAP_FULL_AFTER_COLLECTION}`,
+    expr: `min_over_time(${metricSelector('jvm_heap_size_bytes', { type: 'used' })}[10m])
+  / ignoring (type) ${metricSelector('jvm_heap_size_bytes', { type: 'max' })} > ${HEAP_FULL_AFTER_COLLECTION}`,
     for: '5m',
     summary:
       'The heap of the FE on {{ $labels.host }} has stayed {{ $value | humanizePercentage }} full for 10 minutes.',
-    note: 'The lowest value of a while is near to what a collection leaves.',
+    comment: 'The lowest value of a while is near to what a collection leaves.',
   }),
 };
 
@@ -162,8 +162,8 @@ const CONNECTIONS: HealthCheck<'fe'> = {
   name: 'connections',
   subject: 'fe',
   expected: 'free connections',
-  warns: `at ${100 * MANY_CONNECTIONS} % of \`qe_max_connection\``,
-  fails: 'when all are taken, or the FE refuses this program for a limit of connections',
+  warnsWhen: `at ${100 * MANY_CONNECTIONS} % of \`qe_max_connection\``,
+  failsWhen: 'when all are taken, or the FE refuses this program for a limit of connections',
   why: 'An FE without a free connection refuses every login, also that of root.',
   wayOut:
     'Close idle connections in the clients, or raise `qe_max_connection` under `fe_conf` and deploy. `npm run repair -- restart --service starrocks-fe` ends all connections. Both commands work without a free one.',
@@ -180,10 +180,10 @@ const CONNECTIONS: HealthCheck<'fe'> = {
       return open >= MANY_CONNECTIONS * limit ? warning(says) : null;
     });
   },
-  alert: ({ of, setting }) => ({
+  alert: ({ metricSelector, setting }) => ({
     name: 'StarRocksConnectionsScarce',
     severity: 'warning',
-    expr: `${of('starrocks_fe_connection_total')} >= ${MANY_CONNECTIONS} * ${setting('qe_max_connection')}`,
+    expr: `${metricSelector('starrocks_fe_connection_total')} >= ${MANY_CONNECTIONS} * ${setting('qe_max_connection')}`,
     for: '2m',
     summary: `The FE on {{ $labels.host }} has {{ $value }} of ${setting('qe_max_connection')} connections in use.`,
   }),
@@ -196,8 +196,8 @@ const CERTIFICATE: HealthCheck<'fe'> = {
   name: 'certificate',
   subject: 'fe',
   expected: 'a valid certificate',
-  warns: `${CERTIFICATE_WARNING_DAYS} days before the certificate of an FE with \`ssl_keystore_location\` expires`,
-  fails: 'once it has expired',
+  warnsWhen: `${CERTIFICATE_WARNING_DAYS} days before the certificate of an FE with \`ssl_keystore_location\` expires`,
+  failsWhen: 'once it has expired',
   why: 'Clients that check an expired certificate cannot connect.',
   wayOut: 'Put a new key store on the machines, then run `npm run repair -- restart --service starrocks-fe`.',
   judge: ({ address, certificateDaysLeft }) =>

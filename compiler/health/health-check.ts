@@ -46,8 +46,8 @@ export interface FrontendFacts extends NodeFacts {
 export interface MachineFacts {
   readonly address: string;
   readonly hasFrontend: boolean;
-  /** By how much its clock is ahead of the clock of the FE machine `from`; undefined if the clocks agree. */
-  readonly clockOffset: { readonly ms: number; readonly from: string } | undefined;
+  /** By how much its clock is ahead of the clock of the FE machine `comparedWith`; undefined if the clocks agree. */
+  readonly clockOffset: { readonly ms: number; readonly comparedWith: string } | undefined;
   /** A sentence for each running node whose data folder on the machine is older than the one that it runs with. */
   readonly olderCopies?: readonly string[];
 }
@@ -112,17 +112,21 @@ export interface AlertRule {
   /** A sentence that says what happened. Prometheus fills in `{{ … }}`. */
   readonly summary: string;
   /** A comment above the rule in alerts.yml, possibly of several lines: reasons, and releases that lack the metric. */
-  readonly note?: string;
+  readonly comment?: string;
 }
 
 export interface AlertContext {
   /** Renders a metric of this cluster with these labels. @param matchers further conditions in PromQL */
-  readonly of: (metric: string, labels?: Readonly<Record<string, string>>, matchers?: readonly string[]) => string;
+  readonly metricSelector: (
+    metric: string,
+    labels?: Readonly<Record<string, string>>,
+    matchers?: readonly string[],
+  ) => string;
   /** Returns the lowest value that cluster.yaml gives a node for one of the check's `settings`. */
   readonly setting: (name: string) => number;
 }
 
-interface CheckOf<Subject extends HealthSubject> {
+interface HealthCheckDefinition<Subject extends HealthSubject> {
   /** The name in reports, `--json`, `accept_warnings` and the manual. It never changes. */
   readonly name: string;
   readonly subject: Subject;
@@ -130,9 +134,9 @@ interface CheckOf<Subject extends HealthSubject> {
   readonly code?: `D_${string}`;
   /** What holds in a healthy cluster, as a phrase behind "expected". */
   readonly expected: string;
-  /** When it warns and when it fails, in words for the manual. A check without `warns` cannot be accepted. */
-  readonly warns?: string;
-  readonly fails?: string;
+  /** When it warns and when it fails, in words for the manual. A check without `warnsWhen` cannot be accepted. */
+  readonly warnsWhen?: string;
+  readonly failsWhen?: string;
   /** One sentence: why it matters. */
   readonly why: string;
   /** One or two sentences: what ends the trouble. */
@@ -152,4 +156,6 @@ interface CheckOf<Subject extends HealthSubject> {
 }
 
 /** One trouble of a running cluster. Commands, gates, alerts and the manual all take it from `HEALTH_CHECKS`. */
-export type HealthCheck<Subject extends HealthSubject = HealthSubject> = { [S in Subject]: CheckOf<S> }[Subject];
+export type HealthCheck<Subject extends HealthSubject = HealthSubject> = {
+  [S in Subject]: HealthCheckDefinition<S>;
+}[Subject];

@@ -50,6 +50,6 @@ export function healthSettingValue(name: string, text: string | undefined): numb
 }
 
 /** The names that `accept_warnings` takes. */
-export const ACCEPTABLE_CHECK_NAMES: readonly string[] = HEALTH_CHECKS.flatMap(({ name, warns }) =>
-  warns === undefined ? [] : name,
+export const ACCEPTABLE_CHECK_NAMES: readonly string[] = HEALTH_CHECKS.flatMap(({ name, warnsWhen }) =>
+  warnsWhen === undefined ? [] : name,
 );

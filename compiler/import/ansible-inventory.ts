@@ -39,7 +39,7 @@ export function serversOfInventory(inventory: AnsibleInventory): ImportedServer[
   }));
   const imported = new Set(found.filter(({ servers }) => servers.length > 0).map(({ name }) => name));
   for (const group of inventory.groups.values())
-    if (!withAncestorGroups([group]).some(one => roles.has(one))) noteGroup(group, imported, inventory.ledger);
+    if (!withAncestorGroups([group]).some(one => roles.has(one))) noteGroup(group, imported, inventory.keyTracker);
   return found.flatMap(({ servers }) => servers);
 }
 
@@ -49,7 +49,7 @@ function serversOn(
   inventory: AnsibleInventory,
   roles: ReadonlyMap<InventoryGroup, ImportedRole>,
 ): ImportedServer[] {
-  const { ledger } = inventory;
+  const { keyTracker } = inventory;
   const groups = inventory.groupsOf(machine);
   const origins = new Map<ImportedRole, string>();
   for (const group of groups) {
@@ -70,11 +70,12 @@ function serversOn(
         return group.variables.filter(one => isOwn || one.name.startsWith('ansible_'));
       }),
     ].filter(one => !PLAYBOOK_VARIABLES.has(one.name));
-  const host = ledger.take(settingsOf('fe'), ['ansible_host', 'ansible_ssh_host'], text => text || undefined) ?? name;
+  const host =
+    keyTracker.take(settingsOf('fe'), ['ansible_host', 'ansible_ssh_host'], text => text || undefined) ?? name;
   if (host.includes('{{'))
     throw new ImportError(`The address of ${name} is a template of Ansible. Write the address itself.`);
   const own = [...origins.keys()].some(isFeRole)
-    ? ledger.take(settingsOf('fe'), ['role', 'fe_role'], feRoleFromWord)
+    ? keyTracker.take(settingsOf('fe'), ['role', 'fe_role'], feRoleFromWord)
     : undefined;
   if (own !== undefined && !origins.has(own)) origins.set(own, 'its variable for the role');
   const [fe, other] = (['observer', 'leader', 'follower', 'fe'] as const).filter(role => origins.has(role));
@@ -108,7 +109,7 @@ function noteGroup(
       `Not imported: ${lost.join(', ')} of the group ${name}. To import a group, make it a child of fe, observer, be or cn.`,
     );
   else if (machines.size > 0 && name !== 'all' && name !== 'ungrouped')
-    ledger.enter({ part: 'the groups', machine: null }, { [name]: null });
+    ledger.enter({ section: 'the groups', machine: null }, { [name]: null });
 }
 
 /** Words in the name of a group that say nothing about its machines. */
@@ -125,14 +126,14 @@ interface RoleGroup {
    * The words of the group's name apart from the role, which identify the cluster: `prod_` for `prod_fe`, `fe_prod` and
    * `prod.frontends`.
    */
-  readonly cluster: string;
+  readonly clusterWords: string;
   /** True if other words follow the role in the name. They may then name no cluster, as in `fe_proxy` or `be_old`. */
   readonly hasSuffix: boolean;
   /**
    * How surely the group belongs to StarRocks: `starrocks` if its name or an ancestor's says so, `common` if its name
    * fits other programs too, and `likely` otherwise.
    */
-  readonly owner: 'starrocks' | 'likely' | 'common';
+  readonly starRocksLikelihood: 'starrocks' | 'likely' | 'common';
 }
 
 function roleGroup(group: InventoryGroup): RoleGroup[] {
@@ -151,9 +152,13 @@ function roleGroup(group: InventoryGroup): RoleGroup[] {
     {
       group,
       role,
-      cluster: others.map(word => `${word.toLowerCase()}_`).join(''),
+      clusterWords: others.map(word => `${word.toLowerCase()}_`).join(''),
       hasSuffix: words.slice(others.length).some(word => others.includes(word)),
-      owner: isMarked ? 'starrocks' : ofRoles.every(word => GENERIC_GROUP_NAME.test(word)) ? 'common' : 'likely',
+      starRocksLikelihood: isMarked
+        ? 'starrocks'
+        : ofRoles.every(word => GENERIC_GROUP_NAME.test(word))
+          ? 'common'
+          : 'likely',
     },
   ];
 }
@@ -164,9 +169,9 @@ function roleGroup(group: InventoryGroup): RoleGroup[] {
  */
 function groupRoles(groups: readonly InventoryGroup[]): Map<InventoryGroup, ImportedRole> {
   const named = groups.flatMap(roleGroup);
-  const all = withoutOtherPrograms(named.filter(one => !one.hasSuffix || isWholeCluster(one.cluster, named)));
+  const all = withoutOtherPrograms(named.filter(one => !one.hasSuffix || isWholeCluster(one.clusterWords, named)));
   const cluster = onlyCluster(all);
-  const chosen = all.filter(one => one.cluster === cluster);
+  const chosen = all.filter(one => one.clusterWords === cluster);
   refuseClustersWithin(chosen, named);
   refuseRivals(chosen, all);
   return new Map(chosen.map(({ group, role }) => [group, role]));
@@ -174,7 +179,7 @@ function groupRoles(groups: readonly InventoryGroup[]): Map<InventoryGroup, Impo
 
 /** Whether the inventory has both an FE group and a BE or CN group for this cluster prefix, such as `prod_`. */
 const isWholeCluster = (cluster: string, all: readonly RoleGroup[]): boolean =>
-  new Set(all.filter(one => one.cluster === cluster).map(({ role }) => isFeRole(role))).size === 2;
+  new Set(all.filter(one => one.clusterWords === cluster).map(({ role }) => isFeRole(role))).size === 2;
 
 const kindOf = ({ role }: RoleGroup): string => (isFeRole(role) && role !== 'observer' ? 'fe' : role);
 
@@ -189,11 +194,11 @@ function addsTo(others: readonly RoleGroup[], { group }: RoleGroup): boolean {
  * servers, so `backend` holds no BEs either.
  */
 function withoutOtherPrograms(all: readonly RoleGroup[]): readonly RoleGroup[] {
-  const ours = all.filter(({ owner }) => owner === 'starrocks');
+  const ours = all.filter(({ starRocksLikelihood }) => starRocksLikelihood === 'starrocks');
   const oursLike = (one: RoleGroup): RoleGroup[] => ours.filter(other => kindOf(other) === kindOf(one));
-  const doubtful = all.filter(one => one.owner === 'common' && addsTo(oursLike(one), one));
+  const doubtful = all.filter(one => one.starRocksLikelihood === 'common' && addsTo(oursLike(one), one));
   const isForeign = doubtful.some(one => oursLike(one).some(({ role }) => role === 'fe' || !isFeRole(role)));
-  return isForeign || ours.some(({ cluster }) => isWholeCluster(cluster, ours))
+  return isForeign || ours.some(({ clusterWords }) => isWholeCluster(clusterWords, ours))
     ? all.filter(one => !doubtful.includes(one))
     : all;
 }
@@ -204,11 +209,12 @@ function onlyCluster(all: readonly RoleGroup[]): string | undefined {
   const fes = ofFes.some(({ role }) => role !== 'leader') ? ofFes.filter(({ role }) => role !== 'leader') : ofFes;
   // Ignore a group whose prefix only extends another's: `scale_fe` beside `fe` is not a second cluster.
   const [first, ...others] = fes.filter(
-    one => !fes.some(({ cluster }) => cluster !== one.cluster && one.cluster.startsWith(cluster)),
+    one =>
+      !fes.some(({ clusterWords }) => clusterWords !== one.clusterWords && one.clusterWords.startsWith(clusterWords)),
   );
-  const other = others.find(({ cluster }) => cluster !== first?.cluster);
+  const other = others.find(({ clusterWords }) => clusterWords !== first?.clusterWords);
   if (first !== undefined && other !== undefined) throw twoClusters(first.group.name, other.group.name);
-  return first?.cluster;
+  return first?.clusterWords;
 }
 
 /**
@@ -223,8 +229,8 @@ function refuseClustersWithin(chosen: readonly RoleGroup[], named: readonly Role
   }
   const within = withDescendantGroups(fes.map(({ group }) => group));
   const parts = named.filter(one => kindOf(one) === 'fe' && within.includes(one.group) && !chosen.includes(one));
-  const whole = parts.find(({ cluster }) => isWholeCluster(cluster, named));
-  const other = parts.find(({ cluster }) => cluster !== whole?.cluster);
+  const whole = parts.find(({ clusterWords }) => isWholeCluster(clusterWords, named));
+  const other = parts.find(({ clusterWords }) => clusterWords !== whole?.clusterWords);
   if (whole !== undefined && other !== undefined) throw twoClusters(whole.group.name, other.group.name);
 }
 
@@ -239,11 +245,12 @@ function refuseRivals(chosen: readonly RoleGroup[], all: readonly RoleGroup[]): 
   for (const one of chosen) {
     const clearer = all.filter(other => {
       if (other === one || kindOf(other) !== kindOf(one) || !isWhole(other)) return false;
-      const isClearer = OWNER_CONFIDENCE.indexOf(other.owner) > OWNER_CONFIDENCE.indexOf(one.owner);
-      if (chosen.includes(other)) return isClearer || (one.owner === 'common' && one.role === 'leader');
+      const isClearer =
+        OWNER_CONFIDENCE.indexOf(other.starRocksLikelihood) > OWNER_CONFIDENCE.indexOf(one.starRocksLikelihood);
+      if (chosen.includes(other)) return isClearer || (one.starRocksLikelihood === 'common' && one.role === 'leader');
       // A `scale_` group causes no conflict: StarRocks' own playbooks list machines that are yet to be added in
       // `scale_fe` and `scale_be`.
-      return isClearer && isWholeCluster(other.cluster, all) && !other.cluster.endsWith('scale_');
+      return isClearer && isWholeCluster(other.clusterWords, all) && !other.clusterWords.endsWith('scale_');
     });
     const [rival] = clearer;
     const parts = one.role === 'leader' ? chosen.filter(({ role }) => role === 'follower') : [];

@@ -11,9 +11,9 @@ interface EnvFile {
   readonly file: string;
   readonly values: Readonly<Record<string, string>>;
   /** The line number of each value, from 1. */
-  readonly lines: Readonly<Record<string, number>>;
+  readonly lineNumbers: Readonly<Record<string, number>>;
   /** Numbers of the lines that are not KEY=value, or whose key a later line sets again. */
-  readonly unread: readonly number[];
+  readonly ignoredLineNumbers: readonly number[];
 }
 
 const assignment = /^\s*(?:(?:export|set)\s+)?([A-Z][A-Z0-9_]*)\s*=\s*(?:(?:"([^"]*)"|'([^']*)')\s*(?:#.*)?|(.*))$/;
@@ -48,21 +48,21 @@ const normalizePunctuation = (line: string): string =>
  */
 export function parseEnvFile(file: string, text: string): EnvFile {
   const values: Record<string, string> = {};
-  const lines: Record<string, number> = {};
-  const unread: number[] = [];
+  const lineNumbers: Record<string, number> = {};
+  const ignoredLineNumbers: number[] = [];
   for (const [index, line] of text
     .replace(/^\uFEFF/, '')
     .split(/\r?\n/)
     .entries()) {
     const [whole, key = '', double, single, plain] = assignment.exec(normalizePunctuation(line)) ?? [];
-    const replaced = lines[key];
-    if (replaced !== undefined) unread.push(replaced);
+    const replaced = lineNumbers[key];
+    if (replaced !== undefined) ignoredLineNumbers.push(replaced);
     if (whole !== undefined) {
       values[key] = normalizeEnvValue(key, double ?? single ?? withoutComment(plain ?? ''));
-      lines[key] = index + 1;
-    } else if (!/^\s*(#|$)/.test(line)) unread.push(index + 1);
+      lineNumbers[key] = index + 1;
+    } else if (!/^\s*(#|$)/.test(line)) ignoredLineNumbers.push(index + 1);
   }
-  return { file, values, lines, unread };
+  return { file, values, lineNumbers, ignoredLineNumbers };
 }
 
 /** The value that a file gives to a key. */
@@ -71,7 +71,7 @@ interface EnvValueInFile {
   readonly key: string;
   readonly value: string;
   /** True if the file lacks the key, so that the default applies. */
-  readonly implied?: boolean;
+  readonly isDefault?: boolean;
 }
 
 /** Returns the values that the files give to any of the keys. An empty value counts as not set. */
@@ -92,8 +92,8 @@ function consistentEnvValue(all: readonly EnvValueInFile[], problems: string[]):
   return first?.value;
 }
 
-const describeClaim = ({ file, key, value, implied }: EnvValueInFile): string =>
-  `${key} is ${value} in ${file}${implied === true ? ' (the default)' : ''}`;
+const describeClaim = ({ file, key, value, isDefault }: EnvValueInFile): string =>
+  `${key} is ${value} in ${file}${isDefault === true ? ' (the default)' : ''}`;
 
 /**
  * Does the same as `consistentEnvValue` for whole numbers. Any other value is a problem, and the result is undefined.
@@ -130,11 +130,17 @@ function userAddedEnvVariables(files: readonly EnvFile[], used: ReadonlySet<stri
  * @param used the keys that the import reads in a file of this kind
  * @returns one sentence or none
  */
-function describeUnimportedLines({ file, lines, unread }: EnvFile, used: ReadonlySet<string>): string[] {
-  const keys = Object.entries(lines);
-  if (keys.length === 0 && unread.length === 0) return [`${file} has no settings, so the defaults apply.`];
+function describeUnimportedLines(
+  { file, lineNumbers, ignoredLineNumbers }: EnvFile,
+  used: ReadonlySet<string>,
+): string[] {
+  const keys = Object.entries(lineNumbers);
+  if (keys.length === 0 && ignoredLineNumbers.length === 0) return [`${file} has no settings, so the defaults apply.`];
   const others = keys.filter(([key]) => !used.has(key)).map(([key, line]): [number, string] => [line, key]);
-  const all = [...others, ...unread.map((line): [number, string] => [line, 'not KEY=value, or written again below'])];
+  const all = [
+    ...others,
+    ...ignoredLineNumbers.map((line): [number, string] => [line, 'not KEY=value, or written again below']),
+  ];
   if (all.length === 0) return [];
   const named = all.toSorted(([a], [b]) => a - b).map(([line, what]) => `line ${line} (${what})`);
   return [`${file}: not imported: ${named.join(', ')}.`];
@@ -148,16 +154,16 @@ interface TextFile {
 /** The env files of a host that somebody keeps by hand. */
 export interface HostEnvFiles {
   /** The host's app.env, with KAFKA_HOST, DEFAULT_REPLICATION_NUM, MASTER_HOST and LOCAL_HOST. */
-  readonly app: TextFile;
+  readonly appEnv: TextFile;
   /**
    * The env files of the host's services: starrocks-fe.env, starrocks-be.env, starrocks-be-1.env and so on. If there
    * are none, the import assumes an FE and a BE with the default ports.
    */
-  readonly services: readonly TextFile[];
+  readonly serviceEnvs: readonly TextFile[];
 }
 
 interface Machine {
-  readonly app: EnvFile;
+  readonly appEnv: EnvFile;
   readonly fe: EnvFile | null;
   /** The env files of the machine's BEs, in the order of their instance numbers. */
   readonly be: readonly EnvFile[];
@@ -175,7 +181,7 @@ const feKeys: Readonly<Record<FePortName, readonly [string, ...string[]]>> = {
 /** Keys that any of the files may have; some repeat the value of another key. */
 const commonKeys = ['KAFKA_HOST', 'DEFAULT_REPLICATION_NUM', 'MASTER_HOST', 'MASTER_FE_HOST', 'CLUSTER', 'HOST_IP'];
 const usedKeys = {
-  app: new Set([...commonKeys, 'LOCAL_HOST']),
+  appEnv: new Set([...commonKeys, 'LOCAL_HOST']),
   fe: new Set([...commonKeys, 'FE_INDEX', 'FE_ROLE', ...Object.values(feKeys).flat()]),
   be: new Set([...commonKeys, 'BE_INDEX', 'FE_HOST', 'FE_QUERY_PORT', ...Object.values(BE_PORT_VARIABLES)]),
 };
@@ -191,9 +197,10 @@ const title = (version: string | null): string =>
 export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string | null = null): ImportResult {
   const problems: string[] = [];
   const machines = hosts.map(host => machineOf(host, problems));
-  const files = machines.flatMap(({ app, fe, be }) => [app, ...(fe === null ? [] : [fe]), ...be]);
+  const files = machines.flatMap(({ appEnv, fe, be }) => [appEnv, ...(fe === null ? [] : [fe]), ...be]);
   const master = consistentEnvValue(envValuesInFiles(files, 'MASTER_HOST', 'MASTER_FE_HOST'), problems);
-  if (master === undefined) problems.push(`MASTER_HOST is missing in ${hosts.map(({ app }) => app.file).join(', ')}.`);
+  if (master === undefined)
+    problems.push(`MASTER_HOST is missing in ${hosts.map(({ appEnv }) => appEnv.file).join(', ')}.`);
   const replication = consistentEnvNumber(envValuesInFiles(files, 'DEFAULT_REPLICATION_NUM'), problems);
   const kafka = consistentEnvValue(envValuesInFiles(files, 'KAFKA_HOST'), problems);
   const name = consistentEnvValue(envValuesInFiles(files, 'CLUSTER'), problems);
@@ -205,7 +212,7 @@ export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string |
   }));
   if (master === undefined || problems.length > 0) return { text: null, problems: [...new Set(problems)] };
   return writeClusterYaml({
-    title: title(version),
+    headerComment: title(version),
     name,
     version,
     master_host: master,
@@ -213,8 +220,8 @@ export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string |
     kafka_host: kafka,
     fe_ports: fePorts,
     hosts: found,
-    notes: machines.flatMap(({ app, fe, be, fe_env, be_env }) => [
-      ...describeUnimportedLines(app, usedKeys.app),
+    notes: machines.flatMap(({ appEnv, fe, be, fe_env, be_env }) => [
+      ...describeUnimportedLines(appEnv, usedKeys.appEnv),
       ...(fe === null ? [] : describeUnimportedLines(fe, new Set([...usedKeys.fe, ...Object.keys(fe_env)]))),
       ...be.flatMap(file => describeUnimportedLines(file, new Set([...usedKeys.be, ...Object.keys(be_env)]))),
     ]),
@@ -227,21 +234,21 @@ export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string |
 export const serviceOfEnvFile = (file: string): string | undefined =>
   /(?:^|[/\\])starrocks-(fe|be(?:-[1-9][0-9]*)?)\.env(?:\.txt)?$/i.exec(file)?.[1]?.toLowerCase();
 
-function machineOf({ app, services }: HostEnvFiles, problems: string[]): Machine {
+function machineOf({ appEnv, serviceEnvs }: HostEnvFiles, problems: string[]): Machine {
   const of = (name: string): EnvFile | null => {
-    const found = services.find(({ file }) => serviceOfEnvFile(file) === name);
+    const found = serviceEnvs.find(({ file }) => serviceOfEnvFile(file) === name);
     return found === undefined ? null : parseEnvFile(found.file, found.text);
   };
-  const bes = services.filter(({ file }) => serviceOfEnvFile(file)?.startsWith('be')).length;
+  const bes = serviceEnvs.filter(({ file }) => serviceOfEnvFile(file)?.startsWith('be')).length;
   const be = Array.from({ length: bes }, (_, index) => of(index === 0 ? 'be' : `be-${index}`));
   const gap = be.indexOf(null);
   if (gap >= 0)
     problems.push(
-      `Beside ${app.file}, starrocks-be${gap === 0 ? '' : `-${gap}`}.env is missing, but a later instance has its file.`,
+      `Beside ${appEnv.file}, starrocks-be${gap === 0 ? '' : `-${gap}`}.env is missing, but a later instance has its file.`,
     );
   const found = { fe: of('fe'), be: be.flatMap(file => file ?? []) };
   return {
-    app: parseEnvFile(app.file, app.text),
+    appEnv: parseEnvFile(appEnv.file, appEnv.text),
     ...found,
     fe_env: userAddedEnvVariables(found.fe === null ? [] : [found.fe], usedKeys.fe),
     be_env: userAddedEnvVariables(found.be, usedKeys.be),
@@ -257,7 +264,7 @@ function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<R
     const [key] = feKeys[name];
     const silent = fes.filter(({ values }) => values[key] === undefined);
     const implied = silent.map(
-      ({ file }): EnvValueInFile => ({ file, key, value: String(defaultPort(name)), implied: true }),
+      ({ file }): EnvValueInFile => ({ file, key, value: String(defaultPort(name)), isDefault: true }),
     );
     const asked = name === 'query_port' ? envValuesInFiles(bes, 'FE_QUERY_PORT') : [];
     const port = consistentEnvNumber([...envValuesInFiles(fes, ...feKeys[name]), ...implied, ...asked], problems);
@@ -268,37 +275,42 @@ function portsOfFes(machines: readonly Machine[], problems: string[]): Partial<R
 
 function addressesOf(machines: readonly Machine[], master: string | undefined, problems: string[]): string[] {
   const seen = new Map<string, string>();
-  for (const { app, fe, be } of machines) {
+  for (const { appEnv, fe, be } of machines) {
     const address = consistentEnvValue(
-      [...envValuesInFiles([app], 'LOCAL_HOST'), ...envValuesInFiles([...(fe === null ? [] : [fe]), ...be], 'HOST_IP')],
+      [
+        ...envValuesInFiles([appEnv], 'LOCAL_HOST'),
+        ...envValuesInFiles([...(fe === null ? [] : [fe]), ...be], 'HOST_IP'),
+      ],
       problems,
     );
-    const written = app.values['LOCAL_HOST'];
-    if (written === '') problems.push(`LOCAL_HOST has no value in ${app.file}, line ${app.lines['LOCAL_HOST']}.`);
+    const written = appEnv.values['LOCAL_HOST'];
+    if (written === '')
+      problems.push(`LOCAL_HOST has no value in ${appEnv.file}, line ${appEnv.lineNumbers['LOCAL_HOST']}.`);
     if (written === undefined) {
-      const unread = app.unread.length === 0 ? '' : ` Not KEY=value: line ${app.unread.join(', ')}.`;
-      problems.push(`${app.file} has no LOCAL_HOST.${unread}`);
+      const unread =
+        appEnv.ignoredLineNumbers.length === 0 ? '' : ` Not KEY=value: line ${appEnv.ignoredLineNumbers.join(', ')}.`;
+      problems.push(`${appEnv.file} has no LOCAL_HOST.${unread}`);
     }
     const other = seen.get(address ?? '');
     if (address === undefined) continue;
-    if (other !== undefined) problems.push(`${other} and ${app.file} disagree: LOCAL_HOST is ${address} in both.`);
-    seen.set(address, app.file);
+    if (other !== undefined) problems.push(`${other} and ${appEnv.file} disagree: LOCAL_HOST is ${address} in both.`);
+    seen.set(address, appEnv.file);
     if (fe?.values['FE_INDEX'] === '0' && address !== master)
       problems.push(
-        `${fe.file} and ${app.file} disagree: FE_INDEX is 0 in one, and MASTER_HOST is ${master} in the other.`,
+        `${fe.file} and ${appEnv.file} disagree: FE_INDEX is 0 in one, and MASTER_HOST is ${master} in the other.`,
       );
   }
-  if (master !== undefined && !seen.has(master) && machines.every(({ app }) => app.values['LOCAL_HOST']))
+  if (master !== undefined && !seen.has(master) && machines.every(({ appEnv }) => appEnv.values['LOCAL_HOST']))
     problems.push(`MASTER_HOST is ${master}, but no file has it as LOCAL_HOST: name the app.env of that machine too.`);
-  return machines.map(({ app }) => app.values['LOCAL_HOST'] ?? '');
+  return machines.map(({ appEnv }) => appEnv.values['LOCAL_HOST'] ?? '');
 }
 
 /**
  * Returns the file in which the machine's FE and its BE were found. A machine with only an app.env gets both from it.
  */
-const originsOf = ({ app, fe, be }: Machine): ImportSourceByNodeKind => ({
-  fe: (fe ?? app).file,
-  be: (be[0] ?? app).file,
+const originsOf = ({ appEnv, fe, be }: Machine): ImportSourceByNodeKind => ({
+  fe: (fe ?? appEnv).file,
+  be: (be[0] ?? appEnv).file,
 });
 
 function entryOf({ fe, be, fe_env, be_env }: Machine, problems: string[]): PlainMapping {

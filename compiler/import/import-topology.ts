@@ -38,7 +38,7 @@ export function importTopology(text: string, version: string | null, out = 'clus
     const ledger = new ImportedKeyTracker();
     const read = parseInventoryOrTopology(text, ledger, out);
     const found = describeCluster(read instanceof AnsibleInventory ? serversOfInventory(read) : read, ledger);
-    return writeClusterYaml({ ...found, title: TITLE, version, notes: ledger.sentences() });
+    return writeClusterYaml({ ...found, headerComment: TITLE, version, notes: ledger.sentences() });
   } catch (error) {
     if (error instanceof ImportError) return { text: null, problems: [error.message] };
     throw error;
@@ -95,7 +95,7 @@ function readYaml(text: string, out: string): PlainMapping {
 function describeCluster(
   servers: readonly ImportedServer[],
   ledger: ImportedKeyTracker,
-): Omit<ImportedCluster, 'title' | 'version' | 'notes'> {
+): Omit<ImportedCluster, 'headerComment' | 'version' | 'notes'> {
   const machines = [...groupByKey(servers, ({ address }) => address)];
   const fes = machines.flatMap(([, all]) => all.find(({ role }) => isFeRole(role)) ?? []);
   const founder = fes.find(({ role }) => role === 'leader') ?? fes.find(({ role }) => role !== 'observer');
@@ -154,15 +154,15 @@ function serversOfTopology(root: PlainMapping, ledger: ImportedKeyTracker): Impo
   const isRead = ([part, value]: [string, unknown]): boolean =>
     Object.hasOwn(STARGO_SERVER_LISTS, part) || (part === 'global' && isPlainMapping(value));
   const others = Object.entries(root).filter(entry => !isRead(entry));
-  ledger.enter({ part: 'the file', machine: null }, Object.fromEntries(others));
-  const shared = ledger.enter({ part: 'global', machine: null }, asPlainMapping(root['global']));
+  ledger.enter({ section: 'the file', machine: null }, Object.fromEntries(others));
+  const shared = ledger.enter({ section: 'global', machine: null }, asPlainMapping(root['global']));
   return Object.entries(STARGO_SERVER_LISTS).flatMap(([part, kind]) =>
     [root[part] || []].flat().map((entry, index): ImportedServer => {
       const { host, ...keys } = isPlainMapping(entry) ? entry : { host: entry };
       if (typeof host !== 'string' || host === '')
         throw new ImportError(`Entry ${index + 1} of ${part} has no \`host\`.`);
       const address = parseIpAddress(host) ?? host;
-      const settings = [...ledger.enter({ part, machine: address }, keys), ...shared];
+      const settings = [...ledger.enter({ section: part, machine: address }, keys), ...shared];
       const role = kind === 'fe' ? ledger.take(settings, ['role'], feRoleFromWord) : undefined;
       return { role: role ?? kind, address, origin: part, settings };
     }),
@@ -176,11 +176,11 @@ const HEAP = schemaDefinitions.resources.properties.fe_heap;
 /** Builds the entry of `hosts` for the nodes of one machine. */
 class HostEntryBuilder {
   private readonly servers: readonly ImportedServer[];
-  private readonly ledger: ImportedKeyTracker;
+  private readonly keyTracker: ImportedKeyTracker;
 
   constructor(servers: readonly ImportedServer[], ledger: ImportedKeyTracker) {
     this.servers = servers;
-    this.ledger = ledger;
+    this.keyTracker = ledger;
   }
 
   /** Returns all keys but `address`. */
@@ -213,13 +213,13 @@ class HostEntryBuilder {
   /** Returns the SSH settings that differ from root on port 22. */
   private login(): PlainMapping {
     const own = this.servers.flatMap(({ settings }) => settings.filter(({ machine }) => machine !== null));
-    const all = [...own, ...this.servers.flatMap(({ settings }) => settings)].filter(({ isConf }) => !isConf);
-    const user = this.ledger.take(all, SSH_KEY_SYNONYMS.user, text => parseAsSchemaValue(text, SSH.user)) ?? 'root';
-    const port = this.ledger.take(all, SSH_KEY_SYNONYMS.port, text => parseAsSchemaValue(text, SSH.port)) ?? 22;
+    const all = [...own, ...this.servers.flatMap(({ settings }) => settings)].filter(({ isConfLine }) => !isConfLine);
+    const user = this.keyTracker.take(all, SSH_KEY_SYNONYMS.user, text => parseAsSchemaValue(text, SSH.user)) ?? 'root';
+    const port = this.keyTracker.take(all, SSH_KEY_SYNONYMS.port, text => parseAsSchemaValue(text, SSH.port)) ?? 22;
     const isRoot = user === 'root';
     // The import always turns sudo on for a user other than root. So leave a setting that turns it off unread, which
     // reports it to the user as not imported.
-    this.ledger.take(
+    this.keyTracker.take(
       all,
       SSH_KEY_SYNONYMS.sudo,
       text => isRoot || parseAsSchemaValue(text, SSH.sudo) === true || undefined,
@@ -229,7 +229,7 @@ class HostEntryBuilder {
 
   private only(kind: string, [first, second]: readonly ImportedServer[]): ImportedServer | undefined {
     if (second !== undefined)
-      this.ledger.note(`Not imported: the second ${kind} of ${second.address}. A machine carries one.`);
+      this.keyTracker.note(`Not imported: the second ${kind} of ${second.address}. A machine carries one.`);
     return first;
   }
 
@@ -238,16 +238,16 @@ class HostEntryBuilder {
     names: readonly string[],
     schema: SchemaNode,
   ): PlainYamlValue | undefined {
-    return this.ledger.take(server?.settings ?? [], names, text => parseAsSchemaValue(text, schema));
+    return this.keyTracker.take(server?.settings ?? [], names, text => parseAsSchemaValue(text, schema));
   }
 
   private folders({ settings }: ImportedServer, schema: SchemaNode): PlainYamlValue | undefined {
-    return this.ledger.takeList(settings, STORAGE_KEYS, text => parseAsSchemaValue(text, schema));
+    return this.keyTracker.takeList(settings, STORAGE_KEYS, text => parseAsSchemaValue(text, schema));
   }
 
   private heap({ settings }: ImportedServer): PlainYamlValue | undefined {
     // StarGo gives the heap as a bare number of MiB, so add the unit.
-    return this.ledger.take(settings, ['java_heap_mem'], text =>
+    return this.keyTracker.take(settings, ['java_heap_mem'], text =>
       parseAsSchemaValue(text.replace(/^\d+$/, '$&M'), HEAP),
     );
   }
@@ -302,20 +302,20 @@ class HostEntryBuilder {
     const folder = this.value(first, names, FOLDERS.be_log);
     if (typeof folder !== 'string') return undefined;
     for (const [index, { settings }] of others.entries())
-      this.ledger.take(settings, names, text => text === folderForBeInstance(folder, index + 1) || undefined);
+      this.keyTracker.take(settings, names, text => text === folderForBeInstance(folder, index + 1) || undefined);
     return folder;
   }
 
   /** Returns a server's conf lines, without those whose key `fe_conf` or `be_conf` would refuse. */
   private conf({ settings }: ImportedServer, kind: 'fe' | 'be'): PlainMapping {
-    const all = settings.filter(({ isConf }) => isConf);
+    const all = settings.filter(({ isConfLine }) => isConfLine);
     // Keep `run_mode: shared_data`, so that the compiler refuses it and says what to write. Dropping it would silently
     // put the data on BEs.
     const names = all
       .map(({ name }) => name)
       .filter(name => name === 'run_mode' || !whyConfKeyIsForbidden(name, `${kind}_conf`));
     const lines = names.map((name): [string, PlainYamlValue | undefined] => {
-      const text = this.ledger.take(all, [name], one => (one.includes('{{') ? undefined : one));
+      const text = this.keyTracker.take(all, [name], one => (one.includes('{{') ? undefined : one));
       if (text === undefined || (name === 'run_mode' && text === 'shared_nothing')) return [name, undefined];
       return [name, parseScalar(text)];
     });

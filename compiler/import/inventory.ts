@@ -27,10 +27,10 @@ export interface InventoryMachine {
 export class AnsibleInventory {
   readonly groups = new Map<string, InventoryGroup>();
   readonly machines = new Map<string, InventoryMachine>();
-  readonly ledger: ImportedKeyTracker;
+  readonly keyTracker: ImportedKeyTracker;
 
   constructor(ledger: ImportedKeyTracker) {
-    this.ledger = ledger;
+    this.keyTracker = ledger;
   }
 
   group(name: string): InventoryGroup {
@@ -54,7 +54,7 @@ export class AnsibleInventory {
 
   addVariables(group: InventoryGroup, { ansible_group_priority: priority, ...variables }: PlainMapping): void {
     if (priority !== undefined) group.priority = Number(priority);
-    group.variables.unshift(...this.ledger.enter({ part: `the group ${group.name}`, machine: null }, variables));
+    group.variables.unshift(...this.keyTracker.enter({ section: `the group ${group.name}`, machine: null }, variables));
   }
 
   /**
@@ -66,18 +66,18 @@ export class AnsibleInventory {
       const { host, port } = splitPort(written);
       const name = /^\[(.*:.*:.*)\]$/.exec(host)?.[1] ?? host;
       if (/[[\]]/.test(name)) throw new ImportError(`${pattern} is no range of Ansible. Write it as in db[1:3].`);
-      const place = { part: 'the machines', machine: name };
+      const place = { section: 'the machines', machine: name };
       const machine = this.machines.get(name) ?? { groups: new Set(), variables: [] };
       if (port !== undefined) {
         // Ansible reads the port in `name:port` only at the first mention of a machine.
-        if (!this.machines.has(name)) machine.variables.push(...this.ledger.enter(place, { ansible_port: port }));
+        if (!this.machines.has(name)) machine.variables.push(...this.keyTracker.enter(place, { ansible_port: port }));
         else if (!machine.variables.some(({ name, text }) => name === 'ansible_port' && text === port))
           throw new ImportError(
             `Ansible ignores the port in ${written}, because ${name} stands above without it. Write \`ansible_port\`.`,
           );
       }
       this.machines.set(name, machine);
-      machine.variables.unshift(...this.ledger.enter(place, variables));
+      machine.variables.unshift(...this.keyTracker.enter(place, variables));
       machine.groups.add(group);
       group.machines.add(name);
     }
@@ -258,7 +258,7 @@ export function readYamlInventory(root: PlainMapping, ledger: ImportedKeyTracker
   const add = (name: string, written: unknown, above: string): InventoryGroup => {
     const group = inventory.group(name);
     if (!isPlainMapping(written) && written !== '')
-      ledger.enter({ part: 'the file', machine: null }, { [name]: written });
+      ledger.enter({ section: 'the file', machine: null }, { [name]: written });
     // The order counts: of two values for one variable, the later wins.
     for (const [key, below] of Object.entries(asPlainMapping(written))) {
       if (key === 'hosts') {
@@ -274,7 +274,7 @@ export function readYamlInventory(root: PlainMapping, ledger: ImportedKeyTracker
         for (const [child, keys] of members(below)) inventory.addChild(group, add(child, keys, name));
       else if (key === 'vars' && (isPlainMapping(below) || below === ''))
         inventory.addVariables(group, asPlainMapping(below));
-      else ledger.enter({ part: `the group ${name}`, machine: null }, { [key]: below });
+      else ledger.enter({ section: `the group ${name}`, machine: null }, { [key]: below });
     }
     return group;
   };

@@ -3,19 +3,19 @@ import { asPlainMapping, isPlainMapping, type PlainMapping } from './mapping.ts'
 /** One key and its value in another tool's file. */
 export interface ImportedFileSetting {
   /** The part of the file, for the user: `global`, `fe_servers`, `the group be`. */
-  readonly part: string;
+  readonly section: string;
   /** The machine that the setting is for, or null if it applies to all machines in its part of the file. */
   readonly machine: string | null;
   readonly name: string;
   /** True for a line of fe.conf or be.conf. */
-  readonly isConf: boolean;
+  readonly isConfLine: boolean;
   /** The value as text; null if it is a list or a mapping. */
   readonly text: string | null;
   /** The entries of the value, if it is a list of strings. */
   readonly items?: readonly string[];
 }
 
-type Place = Pick<ImportedFileSetting, 'part' | 'machine'>;
+type Place = Pick<ImportedFileSetting, 'section' | 'machine'>;
 
 /**
  * Tracks every key of the imported file, and which of them reached cluster.yaml. All values are read through it, so
@@ -30,10 +30,10 @@ export class ImportedKeyTracker {
    * one by one, as lines of fe.conf or be.conf.
    */
   enter(place: Place, keys: PlainMapping): ImportedFileSetting[] {
-    const given = (name: string, value: unknown, isConf: boolean): ImportedFileSetting => {
+    const given = (name: string, value: unknown, isConfLine: boolean): ImportedFileSetting => {
       const isList = Array.isArray(value) && value.every(item => typeof item === 'string');
       const text = typeof value === 'string' ? value.trim() : null;
-      const one = { ...place, name, isConf, text, ...(isList && { items: value }) };
+      const one = { ...place, name, isConfLine, text, ...(isList && { items: value }) };
       this.unused.add(one);
       return one;
     };
@@ -88,11 +88,13 @@ export class ImportedKeyTracker {
 
   /** Returns the notes, and the names of all unused keys, but not their values: some are passwords. */
   sentences(): string[] {
-    const places = [...groupByKey(this.unused, ({ part, machine }) => `${part}\n${machine}`).values()].map(all => ({
-      part: all[0]?.part,
-      machine: all[0]?.machine ?? [],
-      names: [...new Set(all.map(({ name, isConf }) => (isConf ? `config.${name}` : name)))].join(', '),
-    }));
+    const places = [...groupByKey(this.unused, ({ section, machine }) => `${section}\n${machine}`).values()].map(
+      all => ({
+        part: all[0]?.section,
+        machine: all[0]?.machine ?? [],
+        names: [...new Set(all.map(({ name, isConfLine }) => (isConfLine ? `config.${name}` : name)))].join(', '),
+      }),
+    );
     const alike = [...groupByKey(places, ({ part, names }) => `${part}\n${names}`).values()].map(all => {
       const machines = all.flatMap(({ machine }) => machine);
       return `Not imported from ${all[0]?.part}${machines.length === 0 ? '' : ` (${machines.join(', ')})`}: ${all[0]?.names}.`;

@@ -26,7 +26,7 @@ export interface ImportedHost {
 /** The cluster that an import found. A value is undefined if the source does not have it. */
 export interface ImportedCluster {
   /** The opening comment of cluster.yaml. It says where the import came from, and which settings that source lacks. */
-  readonly title: string;
+  readonly headerComment: string;
   readonly name?: string | undefined;
   readonly version: string | null;
   readonly hasPassword?: boolean;
@@ -35,7 +35,7 @@ export interface ImportedCluster {
   readonly kafka_host?: string | undefined;
   readonly fe_ports: Readonly<Partial<Record<FePortName, number | undefined>>>;
   /** Further keys of the file, such as `images`. */
-  readonly more?: PlainMapping;
+  readonly otherKeys?: PlainMapping;
   readonly hosts: readonly ImportedHost[];
   readonly notes: readonly string[];
 }
@@ -55,7 +55,7 @@ export interface ImportFailure {
   /** Why the import failed, in at least one sentence. */
   readonly problems: readonly string[];
   /** The text that does not compile, if the import got as far as writing one. */
-  readonly draft?: string;
+  readonly uncompilableText?: string;
   readonly notes?: never;
 }
 
@@ -74,7 +74,7 @@ export const writeClusterYaml = (found: ImportedCluster): ImportResult =>
 function writeUntilItCompiles(found: ImportedCluster, entries: readonly PlainMapping[]): ImportResult {
   const replication = replicationOf(found, entries);
   const notes = [...new Set([...found.notes, ...replication.notes, ...secretNotes(entries)])];
-  const text = header(found.title, notes) + body(found, entries, replication.replicas);
+  const text = header(found.headerComment, notes) + body(found, entries, replication.replicas);
   const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
   // Normalize the values, which are still spelt as they were on the machines.
   if (cluster !== null)
@@ -100,12 +100,13 @@ function writeUntilItCompiles(found: ImportedCluster, entries: readonly PlainMap
 const isSameLine = (one: SettingLine, other: SettingLine | undefined): boolean =>
   one.key === other?.key && one.name === other.name && one.value === other.value;
 
-const importFailure = (errors: readonly Diagnostic[], draft: string): ImportFailure => ({
+const importFailure = (errors: readonly Diagnostic[], uncompilableText: string): ImportFailure => ({
   text: null,
   problems: errors.map(
-    ({ line, message, hint }) => `At \`${draft.split('\n')[line - 1]?.trim()}\` in the draft: ${message} ${hint}`,
+    ({ line, message, hint }) =>
+      `At \`${uncompilableText.split('\n')[line - 1]?.trim()}\` in the draft: ${message} ${hint}`,
   ),
-  draft,
+  uncompilableText,
 });
 
 /** Returns the lines of the text that an import may leave out, by their numbers. */
@@ -150,7 +151,7 @@ function body(found: ImportedCluster, entries: readonly PlainMapping[], replicas
     master_host: found.master_host,
     default_replication_num: unlessDefault(replicas, topLevelSchemas.default_replication_num.default),
     kafka_host: unlessDefault(found.kafka_host, topLevelSchemas.kafka_host.default),
-    ...found.more,
+    ...found.otherKeys,
     defaults: withoutEmptyValues({ ...defaults, ports }),
     hosts,
   });
@@ -180,13 +181,13 @@ const unlessDefault = <T>(value: T, byDefault: T): T | undefined => (value === b
  * on another machine, and creates no table with more replicas than there are BEs.
  */
 function replicationOf(
-  { replicas, more }: ImportedCluster,
+  { replicas, otherKeys }: ImportedCluster,
   entries: readonly PlainMapping[],
 ): { replicas: number; notes: string[] } {
   const wanted = replicas ?? topLevelSchemas.default_replication_num.default;
   const counts = entries.flatMap(({ be }) => (be === 'none' ? [] : [Number(asPlainMapping(be)['count'] ?? 1)]));
   const most = replicas === undefined ? counts.length : counts.reduce((sum, count) => sum + count, 0);
-  if (wanted <= most || most === 0 || more?.['shared_data'] !== undefined) return { replicas: wanted, notes: [] };
+  if (wanted <= most || most === 0 || otherKeys?.['shared_data'] !== undefined) return { replicas: wanted, notes: [] };
   const is = replicas === undefined ? counts.length : `${counts.length} and not ${replicas}`;
   const reason = `only ${plural(counts.length, 'machine has', 'machines have')} a BE`;
   return { replicas: counts.length, notes: [`\`default_replication_num\` is ${is}, because ${reason}.`] };

@@ -61,20 +61,20 @@ export const renderAlertRules = (cluster: Cluster): string => {
 ${[...healthAlertRules(cluster), ...(backup === null ? [] : backupAlertRules(name, backup, shared_data === null))].map(ruleText).join('\n')}`;
 };
 
-const ruleText = ({ name, severity, expr, for: held, summary, next, note }: AdvisedAlertRule): string =>
-  `${note === undefined ? '' : `${note.replace(/^/gm, '      # ')}\n`}      - alert: ${name}
+const ruleText = ({ name, severity, expr, for: held, summary, advice, comment }: AdvisedAlertRule): string =>
+  `${comment === undefined ? '' : `${comment.replace(/^/gm, '      # ')}\n`}      - alert: ${name}
         expr: |-
 ${expr.replace(/^/gm, '          ')}
         for: ${held}
         labels: { severity: ${severity} }
         annotations:
           summary: ${JSON.stringify(summary)}
-          description: ${JSON.stringify(next)}
+          description: ${JSON.stringify(advice)}
 `;
 
 /** A rule with the operator's next step. */
 interface AdvisedAlertRule extends AlertRule {
-  readonly next: string;
+  readonly advice: string;
 }
 
 /** Returns the alerts of the health checks, without those whose warning cluster.yaml accepts. */
@@ -87,11 +87,11 @@ export function healthAlertRules({ name: cluster, hosts, accept_warnings }: Aler
     if (check.alert === undefined || accept_warnings.includes(check.name)) return [];
     const own = check.subject === 'fe' || check.subject === 'be' ? confs[check.subject] : [];
     const rule = check.alert({
-      of: (metric, labels = {}, matchers = []) => seriesSelector(metric, { cluster, ...labels }, matchers),
+      metricSelector: (metric, labels = {}, matchers = []) => seriesSelector(metric, { cluster, ...labels }, matchers),
       setting: name =>
         Math.min(...new Set((own.length === 0 ? [NO_CONF] : own).map(conf => healthSettingValue(name, conf[name])))),
     });
-    return [{ ...rule, next: check.wayOut }];
+    return [{ ...rule, advice: check.wayOut }];
   });
 }
 
@@ -118,7 +118,7 @@ function backupAlertRules(
     expr: `time() - ${proven} > ${backupOverdueSeconds(prove)}\nor\n${last} unless on (cluster) ${proven}`,
     for: '1h',
     summary: `No backup of {{ $labels.cluster }} has proven within ${prove} that it can be restored.`,
-    next: 'Run `npm run backup -- --prove`: it brings a part of the last backup back, and compares it.',
+    advice: 'Run `npm run backup -- --prove`: it brings a part of the last backup back, and compares it.',
   };
   return [
     {
@@ -127,7 +127,7 @@ function backupAlertRules(
       expr: `time() - ${last} > ${backupOverdueSeconds(every)}`,
       for: '5m',
       summary: `The last backup of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old, and cluster.yaml wants one every ${every}.`,
-      next: 'Look at the last run of the workflow `backup`, or run `npm run backup`: it says why there is none.',
+      advice: 'Look at the last run of the workflow `backup`, or run `npm run backup`: it says why there is none.',
     },
     {
       name: 'StarRocksBackupIncomplete',
@@ -135,7 +135,7 @@ function backupAlertRules(
       expr: flawed,
       for: '5m',
       summary: 'The newest backup of {{ $labels.cluster }} lacks tables or is damaged, so it does not count.',
-      next: 'Run `npm run backup -- --list`: it says what is wrong. Fix that, and run `npm run backup`.',
+      advice: 'Run `npm run backup -- --list`: it says what is wrong. Fix that, and run `npm run backup`.',
     },
     ...(areProven ? [unproven] : []),
     {
@@ -144,7 +144,8 @@ function backupAlertRules(
       expr: `absent(${last}) unless on (cluster) ${flawed}`,
       for: '1h',
       summary: 'Nobody has told Prometheus of a backup of {{ $labels.cluster }}.',
-      next: 'Run `npm run backup`: it reports itself to the Prometheus that `monitoring` in cluster.yaml starts. For another one, save the output of `npm run backup -- --list --rules` as backups.yml beside alerts.yml after each backup.',
+      advice:
+        'Run `npm run backup`: it reports itself to the Prometheus that `monitoring` in cluster.yaml starts. For another one, save the output of `npm run backup -- --list --rules` as backups.yml beside alerts.yml after each backup.',
     },
   ];
 }

@@ -217,7 +217,7 @@ export function nodesDashboard({ name }: Cluster): string {
     title: `StarRocks ${name}: nodes`,
 
     link: { title: 'Is it well?', uid: uids.overview },
-    choice: { name: 'host', label: 'Host', values: `label_values(${all('up')}, host)` },
+    dropDown: { name: 'host', label: 'Host', values: `label_values(${all('up')}, host)` },
     rows: [
       {
         height: 8,

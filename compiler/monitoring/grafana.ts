@@ -242,7 +242,7 @@ interface Dashboard {
 
   readonly rows: readonly DashboardRow[];
   /** A drop-down at the top of the dashboard that filters by the values of a label. */
-  readonly choice?: { readonly name: string; readonly label: string; readonly values: string };
+  readonly dropDown?: { readonly name: string; readonly label: string; readonly values: string };
   readonly link: { readonly title: string; readonly uid: string };
 }
 
@@ -252,7 +252,7 @@ const SOURCE = { type: 'prometheus', uid: '${source}' };
 const COLUMNS = 24;
 
 /** Returns a dashboard as JSON that Grafana imports or provisions. It takes its data from any Prometheus there. */
-export function renderDashboard({ uid, title, rows, choice, link }: Dashboard): string {
+export function renderDashboard({ uid, title, rows, dropDown, link }: Dashboard): string {
   const value = {
     uid,
     title,
@@ -265,7 +265,7 @@ export function renderDashboard({ uid, title, rows, choice, link }: Dashboard): 
     time: { from: 'now-3h', to: 'now' },
     links: [linkTo(link)],
     annotations: { list: [] },
-    templating: { list: [SOURCE_CHOICE, ...(choice === undefined ? [] : [labelChoice(choice)])] },
+    templating: { list: [SOURCE_CHOICE, ...(dropDown === undefined ? [] : [labelChoice(dropDown)])] },
     panels: layOutPanels(rows),
   };
   return `${JSON.stringify(value, null, 2)}\n`;
@@ -273,7 +273,7 @@ export function renderDashboard({ uid, title, rows, choice, link }: Dashboard): 
 
 const SOURCE_CHOICE = { type: 'datasource', name: 'source', label: 'Prometheus', query: 'prometheus' };
 
-const labelChoice = ({ name, label, values }: NonNullable<Dashboard['choice']>): object => ({
+const labelChoice = ({ name, label, values }: NonNullable<Dashboard['dropDown']>): object => ({
   type: 'query',
   name,
   label,

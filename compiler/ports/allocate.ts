@@ -49,7 +49,7 @@ export interface AllocatedPorts {
 }
 
 /** A port of a machine, and the service that uses it. */
-interface Claim {
+interface PortClaim {
   readonly port: number;
   /** The name of the port's setting in the conf file, such as `be_port`. */
   readonly name: string;
@@ -74,9 +74,9 @@ export function allocatePorts(request: PortRequest, previous: PreviousPorts): Al
   return { fe: recordOf(fe, fePortNames), be, findings: distinct(findings) };
 }
 
-type FeClaim = Omit<Claim, 'at'> & { readonly name: FePortName; readonly at: Span | null };
+type FePortClaim = Omit<PortClaim, 'at'> & { readonly name: FePortName; readonly at: Span | null };
 
-function portsOfFes(request: PortRequest, previous: PreviousPorts): FeClaim[] {
+function portsOfFes(request: PortRequest, previous: PreviousPorts): FePortClaim[] {
   return fePortNames.map(name => {
     const written = request.fe[name];
     if (written !== undefined) return { port: written.value, name, owner: 'the FE', origin: 'written', at: written.at };
@@ -87,8 +87,8 @@ function portsOfFes(request: PortRequest, previous: PreviousPorts): FeClaim[] {
 }
 
 /** Reports collisions among the FE's own ports for one host only, because they are the same on every host. */
-function collisionsOfFes(fe: readonly FeClaim[], { address, at }: HostRequest): ClusterYamlFinding[] {
-  const claims = fe.map((claim): Claim => ({ ...claim, at: claim.at ?? at }));
+function collisionsOfFes(fe: readonly FePortClaim[], { address, at }: HostRequest): ClusterYamlFinding[] {
+  const claims = fe.map((claim): PortClaim => ({ ...claim, at: claim.at ?? at }));
   return claims.flatMap((claim, index) => {
     const other = claims.slice(0, index).find(({ port }) => port === claim.port);
     return other === undefined ? [] : [collision(address, other, claim)];
@@ -101,12 +101,12 @@ const distinct = (findings: readonly ClusterYamlFinding[]): ClusterYamlFinding[]
 
 function allocateHost(
   host: HostRequest,
-  fe: readonly FeClaim[],
+  fe: readonly FePortClaim[],
   previous: PreviousPorts,
   findings: ClusterYamlFinding[],
 ): BePorts[] {
-  const taken = new Map<number, Claim>();
-  const claim = (next: Claim): void => {
+  const taken = new Map<number, PortClaim>();
+  const claim = (next: PortClaim): void => {
     const first = taken.get(next.port);
     if (first === undefined) taken.set(next.port, next);
     else if (!isStandardFePort(first) || !isStandardFePort(next)) findings.push(collision(host.address, first, next));
@@ -125,11 +125,11 @@ function allocateHost(
   // A new BE avoids the FE ports even on a machine without an FE, because the machine may get one later.
   const avoided = new Set(fe.map(({ port }) => port));
   return host.be.map((instance, position) => {
-    const claims: Claim[] = [...(fixed[position] ?? [])];
-    const moved: Claim[] = [];
+    const claims: PortClaim[] = [...(fixed[position] ?? [])];
+    const moved: PortClaim[] = [];
     for (const name of bePortNames.filter(wanted => !claims.some(({ name: given }) => given === wanted))) {
       const port = nextFree(defaultPort(name), taken, avoided);
-      const given: Claim = { port, name, owner: beDisplayName(instance.index), origin: 'default', at: instance.at };
+      const given: PortClaim = { port, name, owner: beDisplayName(instance.index), origin: 'default', at: instance.at };
       taken.set(port, given);
       claims.push(given);
       if (port !== defaultPort(name)) moved.push(given);
@@ -140,15 +140,15 @@ function allocateHost(
 }
 
 /** Whether the claim is one of the FE's standard ports. `collisionsOfFes` reports collisions among those. */
-const isStandardFePort = ({ owner, name }: Claim): boolean =>
+const isStandardFePort = ({ owner, name }: PortClaim): boolean =>
   owner === 'the FE' && fePortNames.some(port => port === name);
 
-const confClaims = (ports: InstanceRequest['conf_ports'], owner: string): Claim[] =>
+const confClaims = (ports: InstanceRequest['conf_ports'], owner: string): PortClaim[] =>
   Object.entries(ports).map(([name, { value, at }]) => ({ port: value, name, owner, origin: 'written', at }));
 
-function fixedPorts(address: string, instance: InstanceRequest, previous: PreviousPorts): Claim[] {
+function fixedPorts(address: string, instance: InstanceRequest, previous: PreviousPorts): PortClaim[] {
   const before = previous.be.get(beInstanceKey(address, instance.index)) ?? {};
-  return bePortNames.flatMap((name): Claim[] => {
+  return bePortNames.flatMap((name): PortClaim[] => {
     const written = instance.ports[name];
     const owner = beDisplayName(instance.index);
     if (written !== undefined) return [{ port: written.value, name, owner, origin: 'written', at: written.at }];
@@ -173,7 +173,7 @@ function recordOf<Name extends FePortName | BePortName>(
 
 const origins = { written: '', allocated: ', as allocated before', default: ', the default' } as const;
 
-function collision(address: string, first: Claim, second: Claim): ClusterYamlFinding {
+function collision(address: string, first: PortClaim, second: PortClaim): ClusterYamlFinding {
   // Report the error at a port that is written in cluster.yaml, because the user can change it there. If both ports are
   // written, choose the later one.
   const swap = first.origin === 'written' && (second.origin !== 'written' || first.at.start > second.at.start);
@@ -189,7 +189,7 @@ function collision(address: string, first: Claim, second: Claim): ClusterYamlFin
   };
 }
 
-function hintFor(culprit: Claim, { at, port }: Claim): string {
+function hintFor(culprit: PortClaim, { at, port }: PortClaim): string {
   const name = `\`${culprit.name}\``;
   if (culprit.origin !== 'written') return `Give one of them another port: write ${name} under \`ports\`.`;
   // Both ports come from the same line of `be_conf`, which applies to several BE instances.
@@ -198,7 +198,7 @@ function hintFor(culprit: Claim, { at, port }: Claim): string {
   return 'Give one of them another port.';
 }
 
-function movedPorts(address: string, { index, at }: InstanceRequest, moved: readonly Claim[]): ClusterYamlFinding {
+function movedPorts(address: string, { index, at }: InstanceRequest, moved: readonly PortClaim[]): ClusterYamlFinding {
   const ports = moved.map(({ name, port }) => `\`${name}\` ${port}`).join(', ');
   return {
     code: 'N_PORT_MOVED',

@@ -4,7 +4,7 @@ import { findReleaseSeries, RELEASE_SERIES } from './release-table.ts';
 
 /** Returns the major version of the JDK in the images of a release. A series newer than the table has the newest. */
 export const javaVersionOf = (release: string): number =>
-  (findReleaseSeries(release) ?? RELEASE_SERIES.at(-1))?.java ?? 0;
+  (findReleaseSeries(release) ?? RELEASE_SERIES.at(-1))?.javaVersion ?? 0;
 
 /**
  * Whether a JVM accepts an option. `-`: never. `d`, `e`: only after the option that unlocks diagnostic or experimental
@@ -12,10 +12,10 @@ export const javaVersionOf = (release: string): number =>
  */
 type JvmSupport = '-' | 'd' | 'e' | 'p';
 
-interface Option {
+interface KnownJvmOption {
   /** The option's syntax. `b` is a boolean (`-XX:+Name`). `n`, `f` and `s` take an integer, a fraction or a string. */
-  readonly form: string;
-  readonly taken: Readonly<Record<number, JvmSupport>>;
+  readonly syntax: string;
+  readonly supportByJavaVersion: Readonly<Record<number, JvmSupport>>;
 }
 
 /**
@@ -23,11 +23,14 @@ interface Option {
  * does not print were tried on it. In jvm-options.json, each key has four letters: the option's `form`, then its
  * `JvmSupport` in JDK 11, 17 and 21.
  */
-const known: ReadonlyMap<string, Option> = new Map(
+const known: ReadonlyMap<string, KnownJvmOption> = new Map(
   Object.entries(options).flatMap(([key, names]) => {
     const [form = '', ...taken] = key;
     const [eleven, seventeen, twentyOne] = taken as JvmSupport[];
-    const option: Option = { form, taken: { 11: eleven ?? 'p', 17: seventeen ?? 'p', 21: twentyOne ?? 'p' } };
+    const option: KnownJvmOption = {
+      syntax: form,
+      supportByJavaVersion: { 11: eleven ?? 'p', 17: seventeen ?? 'p', 21: twentyOne ?? 'p' },
+    };
     return names.map(name => [name, option] as const);
   }),
 );
@@ -42,7 +45,7 @@ export interface JvmOptionProblem {
    */
   readonly kind: 'unknown' | 'strange' | 'refused';
   /** The options to write instead; empty if the option should just be deleted. */
-  readonly instead: readonly string[];
+  readonly replacements: readonly string[];
 }
 
 /** Returns those options with which a JVM of this major version does not start, in their order. */
@@ -62,13 +65,13 @@ function jvmOptionProblem(option: string, java: number, before: readonly string[
   const there = known.get(name);
   if (there === undefined) {
     const near = nearestMatch(name, [...known.keys()], 2);
-    return { kind: 'strange', instead: near === undefined ? [] : [option.replace(name, near)] };
+    return { kind: 'strange', replacements: near === undefined ? [] : [option.replace(name, near)] };
   }
-  const taken = there.taken[java] ?? 'p';
-  if (taken === '-') return { kind: 'unknown', instead: [] };
-  const right = rightForm(there.form, { sign, name, value });
+  const taken = there.supportByJavaVersion[java] ?? 'p';
+  if (taken === '-') return { kind: 'unknown', replacements: [] };
+  const right = rightForm(there.syntax, { sign, name, value });
   const unlock = taken === 'p' || before.includes(UNLOCK[taken]) ? [] : [UNLOCK[taken]];
-  return right === option && unlock.length === 0 ? null : { kind: 'refused', instead: [...unlock, right] };
+  return right === option && unlock.length === 0 ? null : { kind: 'refused', replacements: [...unlock, right] };
 }
 
 const NUMBER = /^-?(0x[\da-f]+|\d+)[kmgt]?$/i;
@@ -91,12 +94,14 @@ const plainSize = (written: string): string => {
 
 function size(option: string): Found {
   const [, name = '', value = ''] = /^(-X(?:ms|mx|mn|ss))(.*)$/.exec(option) ?? [];
-  return name === '' || NUMBER.test(value) ? null : { kind: 'refused', instead: [`${name}${plainSize(value)}`] };
+  return name === '' || NUMBER.test(value) ? null : { kind: 'refused', replacements: [`${name}${plainSize(value)}`] };
 }
 
 function removedInJava9(option: string): Found {
-  if (/^-(Xincgc|d32|d64)$/.test(option)) return { kind: 'unknown', instead: [] };
-  return /^-(Djava\.(ext|endorsed)\.dirs=|Xbootclasspath\/p:)/.test(option) ? { kind: 'refused', instead: [] } : null;
+  if (/^-(Xincgc|d32|d64)$/.test(option)) return { kind: 'unknown', replacements: [] };
+  return /^-(Djava\.(ext|endorsed)\.dirs=|Xbootclasspath\/p:)/.test(option)
+    ? { kind: 'refused', replacements: [] }
+    : null;
 }
 
 /**
@@ -104,4 +109,4 @@ function removedInJava9(option: string): Found {
  * fails.
  */
 const securityManager = (option: string, java: number): Found =>
-  java < 12 && /^-Djava\.security\.manager=(dis)?allow$/.test(option) ? { kind: 'refused', instead: [] } : null;
+  java < 12 && /^-Djava\.security\.manager=(dis)?allow$/.test(option) ? { kind: 'refused', replacements: [] } : null;

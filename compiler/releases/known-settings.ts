@@ -224,4 +224,4 @@ export const s3VolumePropertiesOf = (release: string): readonly string[] =>
 
 /** Whether this release may have properties that we do not know: one of 4.2 or later, or a patch newer than our table. */
 export const mayHaveMoreS3Properties = (release: string): boolean =>
-  isAtLeast(release, '4.2.0') || !isAtLeast(findReleaseSeries(release)?.newest ?? release, release);
+  isAtLeast(release, '4.2.0') || !isAtLeast(findReleaseSeries(release)?.newestPatch ?? release, release);

@@ -6,32 +6,32 @@
 /** A minor release with all its patches. */
 interface ReleaseSeries {
   readonly name: string;
-  readonly newest: string;
+  readonly newestPatch: string;
   /** Day of the newest patch, ISO 8601. */
-  readonly date: string;
+  readonly newestPatchDate: string;
   /**
    * Whether the series still gets patches. StarRocks promises them for its three newest series, but older ones got some
    * too. So we count a series as ended only if it got no patch for half a year while newer ones did.
    */
   readonly maintained: boolean;
   /** Major version of the JDK in the images. */
-  readonly java: number;
+  readonly javaVersion: number;
 }
 
 /**
  * All known minor versions of StarRocks. The order is from old to new, and upgrades must follow it without skipping.
  */
 export const RELEASE_SERIES: readonly ReleaseSeries[] = [
-  { name: '2.5', newest: '2.5.22', date: '2024-06-20', maintained: false, java: 11 },
-  { name: '3.0', newest: '3.0.9', date: '2024-01-02', maintained: false, java: 11 },
-  { name: '3.1', newest: '3.1.17', date: '2025-01-03', maintained: false, java: 11 },
-  { name: '3.2', newest: '3.2.16', date: '2025-04-30', maintained: false, java: 11 },
-  { name: '3.3', newest: '3.3.22', date: '2026-01-27', maintained: false, java: 11 },
-  { name: '3.4', newest: '3.4.10', date: '2026-01-12', maintained: false, java: 11 },
-  { name: '3.5', newest: '3.5.21', date: '2026-09-08', maintained: true, java: 17 },
-  { name: '4.0', newest: '4.0.16', date: '2026-09-30', maintained: true, java: 17 },
-  { name: '4.1', newest: '4.1.8', date: '2026-11-18', maintained: true, java: 17 },
-  { name: '4.2', newest: '4.2.0', date: '2026-11-27', maintained: true, java: 21 },
+  { name: '2.5', newestPatch: '2.5.22', newestPatchDate: '2024-06-20', maintained: false, javaVersion: 11 },
+  { name: '3.0', newestPatch: '3.0.9', newestPatchDate: '2024-01-02', maintained: false, javaVersion: 11 },
+  { name: '3.1', newestPatch: '3.1.17', newestPatchDate: '2025-01-03', maintained: false, javaVersion: 11 },
+  { name: '3.2', newestPatch: '3.2.16', newestPatchDate: '2025-04-30', maintained: false, javaVersion: 11 },
+  { name: '3.3', newestPatch: '3.3.22', newestPatchDate: '2026-01-27', maintained: false, javaVersion: 11 },
+  { name: '3.4', newestPatch: '3.4.10', newestPatchDate: '2026-01-12', maintained: false, javaVersion: 11 },
+  { name: '3.5', newestPatch: '3.5.21', newestPatchDate: '2026-09-08', maintained: true, javaVersion: 17 },
+  { name: '4.0', newestPatch: '4.0.16', newestPatchDate: '2026-09-30', maintained: true, javaVersion: 17 },
+  { name: '4.1', newestPatch: '4.1.8', newestPatchDate: '2026-11-18', maintained: true, javaVersion: 17 },
+  { name: '4.2', newestPatch: '4.2.0', newestPatchDate: '2026-11-27', maintained: true, javaVersion: 21 },
 ];
 
 /** The release for a new cluster: its series has had several patches, and it can be downgraded. */
@@ -42,56 +42,56 @@ export const OLDEST_TESTED_SERIES = '3.3';
 
 export interface UnusableRelease {
   /** The release to take instead. */
-  readonly instead: string;
+  readonly replacement: string;
   /** Why the release is unusable, worded to follow its name in a sentence: “StarRocks 3.1.3” + “was withdrawn”. */
   readonly why: string;
 }
 
 /** Releases that no cluster should run. */
 export const UNUSABLE_RELEASES: ReadonlyMap<string, UnusableRelease> = new Map([
-  ['3.1.3', { instead: '3.1.4', why: 'was withdrawn' }],
-  ['3.1.10', { instead: '3.1.11', why: 'was withdrawn: it loses privileges of external catalogs' }],
-  ['3.2.4', { instead: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
-  ['3.2.5', { instead: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
-  ['3.3.1', { instead: '3.3.2', why: 'was withdrawn: it damages indexes of primary keys in an upgrade' }],
-  ['3.3.10', { instead: '3.3.11', why: 'was withdrawn: it can lose metadata of clusters on object storage' }],
-  ['3.4.1', { instead: '3.4.2', why: 'was withdrawn: it can lose metadata of clusters on object storage' }],
-  ['4.1.0', { instead: '4.1.1', why: 'must not be used in containers: its BEs may not start there' }],
+  ['3.1.3', { replacement: '3.1.4', why: 'was withdrawn' }],
+  ['3.1.10', { replacement: '3.1.11', why: 'was withdrawn: it loses privileges of external catalogs' }],
+  ['3.2.4', { replacement: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
+  ['3.2.5', { replacement: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
+  ['3.3.1', { replacement: '3.3.2', why: 'was withdrawn: it damages indexes of primary keys in an upgrade' }],
+  ['3.3.10', { replacement: '3.3.11', why: 'was withdrawn: it can lose metadata of clusters on object storage' }],
+  ['3.4.1', { replacement: '3.4.2', why: 'was withdrawn: it can lose metadata of clusters on object storage' }],
+  ['4.1.0', { replacement: '4.1.1', why: 'must not be used in containers: its BEs may not start there' }],
 ]);
 
-/** An upgrade to the series `into` needs `lowest` or a later release of the series before. */
+/** An upgrade to the series `targetSeries` needs `lowestRelease` or a later release of the series before. */
 export interface UpgradePrerequisite {
-  readonly into: string;
-  readonly lowest: string;
+  readonly targetSeries: string;
+  readonly lowestRelease: string;
 }
 
 export const UPGRADE_PREREQUISITES: readonly UpgradePrerequisite[] = [
-  { into: '3.0', lowest: '2.5.0' },
-  { into: '3.5', lowest: '3.4.10' },
+  { targetSeries: '3.0', lowestRelease: '2.5.0' },
+  { targetSeries: '3.5', lowestRelease: '3.4.10' },
 ];
 
 /**
  * A limit on downgrades. Once an FE of release `since` or later has written metadata, a downgrade to the minor version
- * `into` must go to release `lowest` or later, because earlier ones cannot read that metadata.
+ * `targetSeries` must go to release `lowestRelease` or later, because earlier ones cannot read that metadata.
  */
 export interface DowngradeLimit {
   readonly since: string;
-  readonly into: string;
-  readonly lowest: string;
+  readonly targetSeries: string;
+  readonly lowestRelease: string;
 }
 
 export const DOWNGRADE_LIMITS: readonly DowngradeLimit[] = [
-  { since: '3.0.0', into: '2.5', lowest: '2.5.3' },
-  { since: '3.4.0', into: '3.3', lowest: '3.3.9' },
-  { since: '3.5.0', into: '3.4', lowest: '3.4.6' },
-  { since: '3.5.2', into: '3.5', lowest: '3.5.2' },
-  { since: '4.0.0', into: '3.5', lowest: '3.5.2' },
+  { since: '3.0.0', targetSeries: '2.5', lowestRelease: '2.5.3' },
+  { since: '3.4.0', targetSeries: '3.3', lowestRelease: '3.3.9' },
+  { since: '3.5.0', targetSeries: '3.4', lowestRelease: '3.4.6' },
+  { since: '3.5.2', targetSeries: '3.5', lowestRelease: '3.5.2' },
+  { since: '4.0.0', targetSeries: '3.5', lowestRelease: '3.5.2' },
   // Older releases of 3.5 can read the metadata after SET GLOBAL enable_rewrite_simple_agg_to_meta_scan=false, but only
   // a person can decide to set that.
-  { since: '4.0.2', into: '3.5', lowest: '3.5.11' },
-  { since: '4.0.2', into: '4.0', lowest: '4.0.2' },
-  { since: '4.1.0', into: '4.0', lowest: '4.0.6' },
-  { since: '4.2.0', into: '4.1', lowest: '4.1.9' },
+  { since: '4.0.2', targetSeries: '3.5', lowestRelease: '3.5.11' },
+  { since: '4.0.2', targetSeries: '4.0', lowestRelease: '4.0.2' },
+  { since: '4.1.0', targetSeries: '4.0', lowestRelease: '4.0.6' },
+  { since: '4.2.0', targetSeries: '4.1', lowestRelease: '4.1.9' },
 ];
 
 /** The first release with each behaviour. */

@@ -15,7 +15,7 @@ export interface VersionChangeObstacle {
   /** Why the version change is refused, as a clause without a full stop. */
   readonly why: string;
   /** A sentence that says what to write into cluster.yaml instead, or what to do before. */
-  readonly instead: string;
+  readonly advice: string;
 }
 
 /**
@@ -27,7 +27,7 @@ export function directVersionChangeObstacle(kind: 'fe' | 'be', from: string, to:
   if (!areNeighbours(seriesOf(from), seriesOf(to))) {
     return {
       why: 'StarRocks goes from one minor release to the next, and leaves none out',
-      instead: `Write a release of the series ${up ? 'after' : 'before'} ${seriesOf(from)}, deploy, and go on from there.`,
+      advice: `Write a release of the series ${up ? 'after' : 'before'} ${seriesOf(from)}, deploy, and go on from there.`,
     };
   }
   if (up) return startTooLow(from, to);
@@ -47,11 +47,13 @@ function areNeighbours(one: string, other: string): boolean {
 
 function startTooLow(from: string, to: string): VersionChangeObstacle | null {
   if (seriesOf(from) === seriesOf(to)) return null;
-  const start = UPGRADE_PREREQUISITES.find(one => one.into === seriesOf(to) && !isAtLeast(from, one.lowest));
+  const start = UPGRADE_PREREQUISITES.find(
+    one => one.targetSeries === seriesOf(to) && !isAtLeast(from, one.lowestRelease),
+  );
   if (start === undefined) return null;
   return {
-    why: `StarRocks asks for ${start.lowest} or a later release before ${start.into}`,
-    instead: `Write ${start.lowest} or a later release of ${seriesOf(from)}, deploy, and go on from there.`,
+    why: `StarRocks asks for ${start.lowestRelease} or a later release before ${start.targetSeries}`,
+    advice: `Write ${start.lowestRelease} or a later release of ${seriesOf(from)}, deploy, and go on from there.`,
   };
 }
 
@@ -59,23 +61,23 @@ const manualDowngrade = (from: string, to: string): VersionChangeObstacle | null
   seriesOf(from) === '3.3' && seriesOf(to) === '3.2'
     ? {
         why: 'all schema changes must be finished and forgotten before 3.2 can read the metadata, which only a person can check',
-        instead: 'Follow StarRocks’ documentation of this downgrade by hand.',
+        advice: 'Follow StarRocks’ documentation of this downgrade by hand.',
       }
     : null;
 
 /** Returns the strictest rule on how old a release of the series of `to` may be after a downgrade from `from`. */
 function floorOf(from: string, to: string): DowngradeLimit | undefined {
-  return DOWNGRADE_LIMITS.filter(({ since, into }) => isAtLeast(from, since) && into === seriesOf(to))
-    .sort((a, b) => compareReleases(a.lowest, b.lowest))
+  return DOWNGRADE_LIMITS.filter(({ since, targetSeries }) => isAtLeast(from, since) && targetSeries === seriesOf(to))
+    .sort((a, b) => compareReleases(a.lowestRelease, b.lowestRelease))
     .at(-1);
 }
 
 function belowFloor(from: string, to: string): VersionChangeObstacle | null {
   const floor = floorOf(from, to);
-  if (floor === undefined || isAtLeast(to, floor.lowest)) return null;
+  if (floor === undefined || isAtLeast(to, floor.lowestRelease)) return null;
   return {
-    why: `from ${floor.since} on, metadata can be read by ${floor.lowest} and later only`,
-    instead: `Write ${floor.lowest} or a later release of ${floor.into}.`,
+    why: `from ${floor.since} on, metadata can be read by ${floor.lowestRelease} and later only`,
+    advice: `Write ${floor.lowestRelease} or a later release of ${floor.targetSeries}.`,
   };
 }
 
@@ -86,7 +88,7 @@ function belowFloor(from: string, to: string): VersionChangeObstacle | null {
 export function lowestDowngradeTarget(from: string, to: string): string | null {
   if (compareReleases(from, to) >= 0) return null;
   const floor = floorOf(to, from);
-  return floor === undefined || isAtLeast(from, floor.lowest) ? null : floor.lowest;
+  return floor === undefined || isAtLeast(from, floor.lowestRelease) ? null : floor.lowestRelease;
 }
 
 /** Returns the BE settings that make a downgrade from release `from` to `to` impossible if they were ever turned on. */
@@ -97,17 +99,19 @@ export const settingsBlockingDowngrade = (from: string, to: string): readonly Ir
 export function newerPatchOrEndOfLifeNotice(release: string): string[] {
   const series = findReleaseSeries(release);
   if (series === undefined) return [];
-  const newer = compareReleases(release, series.newest) < 0;
+  const newer = compareReleases(release, series.newestPatch) < 0;
   if (series.maintained) {
     return newer
       ? [
-          `StarRocks ${series.newest} (${series.date}) is the newest patch of ${series.name}; cluster.yaml says ${release}.`,
+          `StarRocks ${series.newestPatch} (${series.newestPatchDate}) is the newest patch of ${series.name}; cluster.yaml says ${release}.`,
         ]
       : [];
   }
   const next = RELEASE_SERIES[RELEASE_SERIES.indexOf(series) + 1]?.name;
-  const last = newer ? `its last patch is ${series.newest}` : 'this is its last patch';
-  return [`StarRocks ${series.name} gets no more fixes (${last}, of ${series.date}); the next series is ${next}.`];
+  const last = newer ? `its last patch is ${series.newestPatch}` : 'this is its last patch';
+  return [
+    `StarRocks ${series.name} gets no more fixes (${last}, of ${series.newestPatchDate}); the next series is ${next}.`,
+  ];
 }
 
 /**
@@ -116,7 +120,7 @@ export function newerPatchOrEndOfLifeNotice(release: string): string[] {
 export function downgradeWarning(from: string, to: string): string | null {
   const lowest = lowestDowngradeTarget(from, to);
   if (lowest === null) return null;
-  const newest = findReleaseSeries(from)?.newest;
+  const newest = findReleaseSeries(from)?.newestPatch;
   const known = newest !== undefined && isAtLeast(newest, lowest);
   const first = known
     ? `Upgrade to ${lowest} or a later release of ${seriesOf(from)} first`

@@ -72,12 +72,12 @@ function propertyLike(name: string): string | undefined {
   );
 }
 
-interface Addressed {
+interface BucketAddressLines {
   readonly location: Located<string> | undefined;
   readonly properties: ConfLines;
 }
 
-function checkBucketAddress({ location, properties }: Addressed): ClusterYamlFinding[] {
+function checkBucketAddress({ location, properties }: BucketAddressLines): ClusterYamlFinding[] {
   const [, bucket] = /^s3:\/\/([^/]*)/.exec(location?.value ?? '') ?? [];
   const endpoint = urlOf(confLinesAsRecord(properties)['aws.s3.endpoint'] ?? '');
   return [

@@ -8,7 +8,7 @@ import { checkConfPaths, checkJavaPaths } from './conf-paths.ts';
 import { checkConfValues } from './conf-values.ts';
 import { checkContainerFiles } from './container-files.ts';
 import { checkContainerLimits, checkExtraHosts } from './container-options.ts';
-import { checkEnvironment } from './environment.ts';
+import { checkContainerEnvAndSecrets } from './environment.ts';
 import { checkFolders } from './folders.ts';
 import { checkImages, checkVersion } from './images-and-version.ts';
 import { checkBracketedIpv6, checkIpv6 } from './ipv6.ts';
@@ -55,7 +55,7 @@ const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = 
   checkConfNames,
   checkConfValues,
   checkIrreversibleSettings,
-  checkEnvironment,
+  checkContainerEnvAndSecrets,
   checkConfSecrets,
   checkExtraHosts,
   checkContainerFiles,

@@ -10,8 +10,8 @@ import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 /** The result of checking a conf value. Both fields are absent if StarRocks reads the value as intended. */
 export interface ConfValueCheckResult {
   /** The text to write instead, so that StarRocks reads the intended value. */
-  readonly clean?: string;
-  readonly wrong?: MessageAndHint;
+  readonly correctedText?: string;
+  readonly problem?: MessageAndHint;
 }
 
 /** Refuses values that StarRocks reads in another way than people, or with which a node does not start. */
@@ -22,8 +22,8 @@ export const checkConfValues = ({ hosts, shared_data, backup }: UnvalidatedClust
 
 const check = (lines: ConfLines, reader: ConfMappingKind): ClusterYamlFinding[] =>
   lines.flatMap(({ name, value }) => {
-    const { wrong } = readConfValue(name, confValueText(value), reader);
-    return wrong === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...wrong }];
+    const { problem } = readConfValue(name, confValueText(value), reader);
+    return problem === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...problem }];
   });
 
 /** Keys whose values other rules check. */
@@ -42,21 +42,27 @@ export function readConfValue(name: string, text: string, reader: ConfMappingKin
   const [, whole] = TIME_UNIT_SUFFIXES.some(([end]) => end.test(name))
     ? (/^0*(\d+)(?:\.0{1,2})?$/.exec(text) ?? [])
     : [];
-  if (whole !== undefined && whole !== text) return { clean: whole };
-  const clean = forms[kind].form.test(text) ? text : numberIn(text, kind, name);
+  if (whole !== undefined && whole !== text) return { correctedText: whole };
+  const correctedText = forms[kind].form.test(text) ? text : numberIn(text, kind, name);
   const node = reader === 'be_conf' ? 'a BE' : 'an FE';
-  if (clean !== undefined && reader !== 'volume' && kind === 'whole' && !CHECKED_BY_OTHER_RULES.test(name)) {
+  if (correctedText !== undefined && reader !== 'volume' && kind === 'whole' && !CHECKED_BY_OTHER_RULES.test(name)) {
     const largest = maxConfInteger(reader, name);
-    const [limit, bound, side] = clean.startsWith('-') ? [-largest - 1n, 'least', 'more'] : [largest, 'most', 'less'];
+    const [limit, bound, side] = correctedText.startsWith('-')
+      ? [-largest - 1n, 'least', 'more']
+      : [largest, 'most', 'less'];
     const message = `\`${name}\` is at ${bound} ${limit}, and ${node} does not start with \`${text}\`.`;
-    if (!forms.whole.form.test(clean) || BigInt(clean) > largest || BigInt(clean) < -largest - 1n)
-      return { wrong: { message, hint: `Write ${limit} or ${side}.` } };
+    if (
+      !forms.whole.form.test(correctedText) ||
+      BigInt(correctedText) > largest ||
+      BigInt(correctedText) < -largest - 1n
+    )
+      return { problem: { message, hint: `Write ${limit} or ${side}.` } };
   }
-  if (clean !== undefined) return clean === text ? {} : { clean };
+  if (correctedText !== undefined) return correctedText === text ? {} : { correctedText };
   if (CHECKED_BY_OTHER_RULES.test(name) && Number.isNaN(Number(text))) return {};
   const effect = kind === 'memory' ? 'does not read' : 'does not start with';
   const message = `\`${name}\` is ${forms[kind].what}, and ${node} ${effect} \`${text}\`.`;
-  return { wrong: { message, hint: hintFor(text, kind) } };
+  return { problem: { message, hint: hintFor(text, kind) } };
 }
 
 function kindOf(name: string, reader: ConfMappingKind): ConfValueKind | undefined {
@@ -75,10 +81,10 @@ function readBoolean(name: string, text: string, reader: ConfMappingKind, isKnow
   const meant = known === undefined ? parseBooleanWord(text) : known === 'true';
   const isRead = reader === 'be_conf' ? /^(true|false|1|0)$/i.test(text) : /^true$/i.test(text) || meant === false;
   if (isRead || (meant === undefined && !isKnown)) return {};
-  if (isKnown && meant !== undefined) return { clean: String(meant) };
+  if (isKnown && meant !== undefined) return { correctedText: String(meant) };
   const message = `\`${name}\` is the text \`${text}\`, which StarRocks does not read as ${meant ?? '`true` or `false`'}.`;
   const hint = meant === undefined ? 'Write `true` or `false`.' : `Write \`${meant}\`, without quotes.`;
-  return { wrong: { message, hint } };
+  return { problem: { message, hint } };
 }
 
 const forms = {

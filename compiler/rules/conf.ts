@@ -85,12 +85,15 @@ const kindOf = (file: string): 'fe' | 'be' => (file === 'fe_conf' ? 'fe' : 'be')
 
 interface RetiredKey {
   /** The first series that ignores the key. */
-  readonly since: string;
+  readonly ignoredSince: string;
   /** The key that replaces it; null if there is none. */
-  readonly instead: string | null;
+  readonly replacement: string | null;
 }
 
-const retiredSince = (since: string, instead: string | null = null): RetiredKey => ({ since, instead });
+const retiredSince = (ignoredSince: string, replacement: string | null = null): RetiredKey => ({
+  ignoredSince,
+  replacement,
+});
 
 /**
  * Keys that StarRocks no longer reads, from Config.java, config.h and the release notes. A node silently ignores them,
@@ -125,7 +128,7 @@ const confValue = new RegExp(`^[ -~]{1,${MAX_CONF_VALUE_LENGTH}}$`);
 export function checkConf({ hosts, shared_data, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
   const release = version?.value ?? '';
   return hosts.flatMap(host => {
-    const fe: Context = { file: 'fe_conf', release, host, isShared: shared_data !== undefined };
+    const fe: Context = { file: 'fe_conf', release, host, isSharedData: shared_data !== undefined };
     const be: Context = { ...fe, file: 'be_conf' };
     const others = host.fe_conf.filter(({ name }) => !isStorageKey(name));
     return [
@@ -135,7 +138,7 @@ export function checkConf({ hosts, shared_data, starrocks: { version } }: Unvali
       ...checkLines(confSecrets(host.be_secrets), be),
       ...checkPlaintextConfSecrets(others, host.fe_java_options, 'fe'),
       // If the file has `shared_data`, `checkSharedData` already refuses all storage lines in `fe_conf`.
-      ...(fe.isShared ? [] : checkStorageSecrets(host)),
+      ...(fe.isSharedData ? [] : checkStorageSecrets(host)),
       ...checkPlaintextConfSecrets(host.be_conf, host.be_java_options, 'be'),
     ];
   });
@@ -146,7 +149,7 @@ interface Context {
   readonly release: string;
   readonly host: UnvalidatedHost;
   /** True if the file has `shared_data`. */
-  readonly isShared: boolean;
+  readonly isSharedData: boolean;
 }
 
 /**
@@ -201,11 +204,15 @@ function checkValue(name: string, value: YamlNode, file: ConfFile): ClusterYamlF
 }
 
 /** Returns the hint for a refused key whose value decides what to write instead. */
-function hintByValue(name: string, written: string, { file, release, host, isShared }: Context): string | undefined {
+function hintByValue(
+  name: string,
+  written: string,
+  { file, release, host, isSharedData }: Context,
+): string | undefined {
   const kind = kindOf(file);
-  if (name === 'run_mode' && file === 'fe_conf' && !isShared && setsSharedDataRunMode(host.fe_conf))
+  if (name === 'run_mode' && file === 'fe_conf' && !isSharedData && setsSharedDataRunMode(host.fe_conf))
     return `${hintToMigrateToSharedData(host)} That replaces this line, and those about the storage.`;
-  if (name === 'storage_root_path' && (isShared || setsSharedDataRunMode(host.fe_conf)))
+  if (name === 'storage_root_path' && (isSharedData || setsSharedDataRunMode(host.fe_conf)))
     return 'Compute nodes keep only a cache: write its folders as `cn.cache`.';
   if (name === 'LOG_DIR' && /^\/[\w./-]+$/.test(written))
     return `Write the folder on the machine as \`folders.${kind}_log\`.`;
@@ -244,13 +251,13 @@ function refuseLockOut(name: string, written: string, lines: ConfLines): Message
 
 function warnOfRetiredKey(name: string, at: Span, file: ConfFile, release: string): ClusterYamlFinding[] {
   const key = Object.hasOwn(RETIRED_KEYS[file], name) ? RETIRED_KEYS[file][name] : undefined;
-  if (key === undefined || !isAtLeast(release, `${key.since}.0`)) return [];
+  if (key === undefined || !isAtLeast(release, `${key.ignoredSince}.0`)) return [];
   return [
     {
       code: 'W_CONF_KEY',
       at,
-      message: `StarRocks ignores \`${name}\` since ${key.since}.`,
-      hint: key.instead === null ? 'Delete the line.' : `Write \`${key.instead}\` instead.`,
+      message: `StarRocks ignores \`${name}\` since ${key.ignoredSince}.`,
+      hint: key.replacement === null ? 'Delete the line.' : `Write \`${key.replacement}\` instead.`,
     },
   ];
 }

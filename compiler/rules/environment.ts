@@ -79,7 +79,7 @@ export const isReservedEnvName = (name: string): boolean => reasonAgainst(name, 
 /** Drops reserved variables: `fe_secrets` refuses them too, so no hint may suggest moving them there. */
 const withoutReserved = (variables: ConfLines): ConfLines => variables.filter(({ name }) => !isReservedEnvName(name));
 
-export const checkEnvironment = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
+export const checkContainerEnvAndSecrets = (draft: UnvalidatedCluster): ClusterYamlFinding[] =>
   checkEachHost(draft, ({ fe_env, be_env, fe_secrets, be_secrets }) => [
     ...checkVariables(fe_env, 'fe_env'),
     ...checkPlaintextEnvSecrets(withoutReserved(fe_env), 'fe_secrets'),

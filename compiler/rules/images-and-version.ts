@@ -20,7 +20,7 @@ import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
  */
 function releaseLike(text: string): string {
   const [, major, minor] = /(\d+)\.(\d+)/.exec(text) ?? [];
-  return findReleaseSeries(`${Number(major)}.${Number(minor)}`)?.newest ?? RECOMMENDED_RELEASE;
+  return findReleaseSeries(`${Number(major)}.${Number(minor)}`)?.newestPatch ?? RECOMMENDED_RELEASE;
 }
 
 /** Returns the version as it was written if YAML has read it as a number, as it does `4.0`. */
@@ -56,7 +56,7 @@ export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYa
         code: 'E_VERSION_WITHDRAWN',
         at,
         message: `StarRocks ${value} ${unusable.why}.`,
-        hint: `Write \`${unusable.instead}\` or a later one.`,
+        hint: `Write \`${unusable.replacement}\` or a later one.`,
       },
     ];
   }
@@ -239,7 +239,7 @@ function checkImage(image: Located<string>, version: string | undefined): Cluste
         code: 'E_VERSION_WITHDRAWN',
         at,
         message: `The image is tagged ${release}, and StarRocks ${release} ${unusable.why}.`,
-        hint: `Use \`${unusable.instead}\` or a later one.`,
+        hint: `Use \`${unusable.replacement}\` or a later one.`,
       },
     ];
   }

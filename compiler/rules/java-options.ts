@@ -13,15 +13,15 @@ import type { UnvalidatedCluster, UnvalidatedHost } from './unvalidated-cluster.
 
 type Kind = 'fe' | 'be';
 
-interface Key {
+interface JavaOptionsKey {
   /** The name of the key in cluster.yaml. */
   readonly name: string;
   readonly kind: Kind;
   /** Part of the hint that says where the key goes, if the options are now under another key. */
-  readonly where?: string;
+  readonly placementHint?: string;
 }
 
-interface Line extends Key {
+interface Line extends JavaOptionsKey {
   readonly written: Located<string>;
 }
 
@@ -73,8 +73,8 @@ function misread(unread: readonly string[], { name, kind, written }: Line, relea
 
 /** Returns the hint for a `JAVA_OPTS` line in `fe_conf` or `be_conf`: the `…_java_options` line to write instead. */
 export function hintForJavaOptsLine(written: string, kind: Kind, release: string): string {
-  const where = ` beside \`${kind}_conf\`, in place of this line`;
-  return rewriteHint(written, { name: `${kind}_java_options`, kind, where }, release);
+  const placementHint = ` beside \`${kind}_conf\`, in place of this line`;
+  return rewriteHint(written, { name: `${kind}_java_options`, kind, placementHint }, release);
 }
 
 function describeDroppedOptions(lost: readonly string[], kind: Kind): string {
@@ -87,7 +87,7 @@ function describeDroppedOptions(lost: readonly string[], kind: Kind): string {
 }
 
 /** Returns a hint with the corrected JVM options for a line that was copied from a conf file, with all faults fixed. */
-function rewriteHint(written: string, key: Key, release: string): string {
+function rewriteHint(written: string, key: JavaOptionsKey, release: string): string {
   const all = usable(written, key.kind);
   const options = all.filter(option => javaOption.test(option));
   const lost = all.filter(option => !javaOption.test(option));
@@ -150,26 +150,27 @@ interface Faults {
   /**
    * The user's options that conflict with what the compiler sets for an FE: the heap size and the garbage collector.
    */
-  readonly owned: readonly string[];
-  readonly wrong: readonly JvmOptionProblem[];
+  readonly conflictingOptions: readonly string[];
+  readonly invalidOptions: readonly JvmOptionProblem[];
 }
 
-function faultsOf({ name, kind }: Key, options: readonly string[], release: string): Faults {
-  const owned = kind === 'fe' ? options.filter(option => refuseForFe(option, name) !== undefined) : [];
+function faultsOf({ name, kind }: JavaOptionsKey, options: readonly string[], release: string): Faults {
+  const conflictingOptions = kind === 'fe' ? options.filter(option => refuseForFe(option, name) !== undefined) : [];
   const all = isRelease(release) ? jvmOptionProblems(options, javaVersionOf(release)) : [];
-  return { owned, wrong: all.filter(({ option }) => !owned.includes(option)) };
+  return { conflictingOptions, invalidOptions: all.filter(({ option }) => !conflictingOptions.includes(option)) };
 }
 
 function checkLine(line: Line, options: readonly string[], release = ''): ClusterYamlFinding[] {
   const { at } = line.written;
-  const { owned, wrong: all } = faultsOf(line, options, release);
-  const reasons = owned.flatMap(option => refuseForFe(option, line.name) ?? []);
+  const { conflictingOptions, invalidOptions: all } = faultsOf(line, options, release);
+  const reasons = conflictingOptions.flatMap(option => refuseForFe(option, line.name) ?? []);
   const java = javaVersionOf(release);
   // The JVM in a BE ignores unknown options (jni_helper.c of libhdfs), but any other fault keeps it from starting.
   const fatal = all.filter(({ kind }) => kind === 'refused' || (kind === 'unknown' && line.kind === 'fe'));
   const doubtful = all.filter(objection => !fatal.includes(objection));
   const running = `Java ${java}, which runs StarRocks ${seriesOf(release)}`;
-  const hint = (wrong: readonly JvmOptionProblem[]): string => correctionHint(line, options, { owned, wrong });
+  const hint = (invalidOptions: readonly JvmOptionProblem[]): string =>
+    correctionHint(line, options, { conflictingOptions, invalidOptions });
   if (fatal.length > 0) {
     const message = `${running}, does not start with ${listed(fatal)}.`;
     return [{ code: 'E_VALUE', at, message: [...reasons.map(one => one.message), message].join(' '), hint: hint(all) }];
@@ -186,17 +187,23 @@ function checkLine(line: Line, options: readonly string[], release = ''): Cluste
 const listed = (wrong: readonly JvmOptionProblem[]): string => joinWithAnd(wrong.map(({ option }) => `\`${option}\``));
 
 /** Returns a hint with the whole corrected line of JVM options, so that the user need not fix them one by one. */
-function correctionHint({ name, kind, where = '' }: Key, options: readonly string[], { owned, wrong }: Faults): string {
-  const byOption = new Map(wrong.map(objection => [objection.option, objection.instead]));
-  const right = options.filter(option => !owned.includes(option)).flatMap(option => byOption.get(option) ?? [option]);
+function correctionHint(
+  { name, kind, placementHint = '' }: JavaOptionsKey,
+  options: readonly string[],
+  { conflictingOptions, invalidOptions }: Faults,
+): string {
+  const byOption = new Map(invalidOptions.map(objection => [objection.option, objection.replacements]));
+  const right = options
+    .filter(option => !conflictingOptions.includes(option))
+    .flatMap(option => byOption.get(option) ?? [option]);
   const line = maskSecretOptions([...new Set(right)].join(' '));
-  const largest = owned.findLast(option => /^-X(mx|X:Max)/.test(option))?.replace(/^-Xmx|^.*=/, '');
+  const largest = conflictingOptions.findLast(option => /^-X(mx|X:Max)/.test(option))?.replace(/^-Xmx|^.*=/, '');
   const size =
     largest === undefined ? undefined : parseAsSchemaValue(largest, schemaDefinitions.resources.properties.fe_heap);
   const amount = size === undefined ? '' : `, ${size},`;
   const heap = largest === undefined ? '' : ` Write the heap${amount} as \`resources.fe_heap\`.`;
   const value = line.includes(',') ? `"${line}"` : line;
-  const way = line === '' ? 'Delete the line.' : `Write \`${name}: ${value}\`${where}.`;
-  const strange = kind === 'fe' && wrong.some(one => one.kind === 'strange' && one.instead.length === 0);
+  const way = line === '' ? 'Delete the line.' : `Write \`${name}: ${value}\`${placementHint}.`;
+  const strange = kind === 'fe' && invalidOptions.some(one => one.kind === 'strange' && one.replacements.length === 0);
   return `${way}${heap}${strange ? ' If it is an option of your own image, leave it.' : ''}`;
 }

@@ -28,10 +28,10 @@ const checkLevelLines = (lines: ConfLines, node: 'FE' | 'BE', levels: readonly s
     ];
   });
 
-interface Form {
+interface LogSettingForm {
   readonly pattern: RegExp;
   /** The valid values in words, for the message "KEY must be …". */
-  readonly what: string;
+  readonly validValuesText: string;
   readonly example: string;
 }
 
@@ -39,23 +39,23 @@ interface Form {
  * The valid forms of an FE's log retention settings. With an invalid roll interval an FE does not start, and with an
  * invalid age it writes no log file (Log4jConfig.java).
  */
-const FE_RETENTION_FORMS: readonly (readonly [keys: RegExp, form: Form])[] = [
+const FE_RETENTION_FORMS: readonly (readonly [keys: RegExp, form: LogSettingForm])[] = [
   [
     /_log_delete_age$/,
     {
       pattern: /^(?=\d)(\d{1,5}d)?(\d{1,5}h)?(\d{1,5}m)?(\d{1,5}s)?$/i,
-      what: 'a time in days or hours',
+      validValuesText: 'a time in days or hours',
       example: '7d',
     },
   ],
-  [/_log_roll_interval$/, { pattern: /^(DAY|HOUR)$/i, what: '`DAY` or `HOUR`', example: 'DAY' }],
-  [/log_roll_(num|size_mb)$/, { pattern: /^[1-9]\d{0,6}$/, what: 'a number above 0', example: '10' }],
+  [/_log_roll_interval$/, { pattern: /^(DAY|HOUR)$/i, validValuesText: '`DAY` or `HOUR`', example: 'DAY' }],
+  [/log_roll_(num|size_mb)$/, { pattern: /^[1-9]\d{0,6}$/, validValuesText: 'a number above 0', example: '10' }],
 ];
 
 /** The valid values of a BE's `sys_log_roll_mode`. A BE exits at startup with any other (logconfig.cpp). */
-const rollMode: Form = {
+const rollMode: LogSettingForm = {
   pattern: /^(TIME-DAY|TIME-HOUR|SIZE-MB-[1-9]\d{0,8})$/,
-  what: '`TIME-DAY`, `TIME-HOUR` or `SIZE-MB-` with a number',
+  validValuesText: '`TIME-DAY`, `TIME-HOUR` or `SIZE-MB-` with a number',
   example: 'SIZE-MB-512',
 };
 
@@ -79,14 +79,14 @@ const checkBeRetention = (lines: ConfLines): ClusterYamlFinding[] =>
       : [];
   });
 
-function misformed(line: ConfLine, { pattern, what, example }: Form): ClusterYamlFinding[] {
+function misformed(line: ConfLine, { pattern, validValuesText, example }: LogSettingForm): ClusterYamlFinding[] {
   const text = confValueText(line.value);
   if (pattern.test(text)) return [];
   return [
     {
       code: 'E_FORMAT',
       at: line.value.at,
-      message: `\`${line.name}\` must be ${what}, but is \`${text}\`.`,
+      message: `\`${line.name}\` must be ${validValuesText}, but is \`${text}\`.`,
       hint: `For example \`${line.name}: ${example}\`.`,
     },
   ];

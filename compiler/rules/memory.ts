@@ -14,9 +14,9 @@ import {
 export interface MemoryPlan {
   readonly heap_mib: number;
   /** Container limit of the FE in bytes, 0 for none. */
-  readonly fe_container: number;
+  readonly fe_container_bytes: number;
   /** For each BE of the host, in order: its `mem_limit`, and its container's limit in bytes (0 for none). */
-  readonly be: readonly { readonly mem_limit: string; readonly container: number }[];
+  readonly be: readonly { readonly mem_limit: string; readonly container_bytes: number }[];
 }
 
 // The default FE heap and BE memory share. StarRocks' own defaults, 8 GB and 90 %, apply to a node that has a machine
@@ -116,8 +116,8 @@ function planWithoutTotal(host: UnvalidatedHost): MemoryPlan {
   const percent = Math.max(percentOfEach(host), 1);
   return {
     heap_mib: Math.floor(heap / mebibyte),
-    fe_container: 0,
-    be: be.map(({ mem_limit }) => ({ mem_limit: mem_limit?.value.toUpperCase() ?? `${percent}%`, container: 0 })),
+    fe_container_bytes: 0,
+    be: be.map(({ mem_limit }) => ({ mem_limit: mem_limit?.value.toUpperCase() ?? `${percent}%`, container_bytes: 0 })),
   };
 }
 
@@ -128,8 +128,8 @@ function planWithTotal(host: UnvalidatedHost, total: number): MemoryPlan {
     heap_mib: Math.floor(heap / mebibyte),
     // Limit each container to the total minus the other services' shares, not to its own share: a JVM needs more than
     // its heap, and a BE more than its `mem_limit`.
-    fe_container: host.fe === null ? 0 : total - ofBes,
-    be: limits.map(limit => ({ mem_limit: renderSize(limit), container: total - heap - (ofBes - limit) })),
+    fe_container_bytes: host.fe === null ? 0 : total - ofBes,
+    be: limits.map(limit => ({ mem_limit: renderSize(limit), container_bytes: total - heap - (ofBes - limit) })),
   };
 }
 

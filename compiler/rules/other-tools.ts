@@ -1,8 +1,8 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { childNode, type YamlNode } from '../source/node.ts';
 
-interface Tool {
-  readonly isFile: (root: YamlNode) => boolean;
+interface OtherTool {
+  readonly recognisesFile: (root: YamlNode) => boolean;
   /** The kind of file, as messages name it, such as `a topology of StarGo`. */
   readonly name: string;
   /** Names the command to run instead. */
@@ -23,25 +23,26 @@ const has = (node: YamlNode | undefined, ...keys: readonly string[]): boolean =>
   keys.some(key => childNode(node, key) !== undefined);
 
 /** Files that describe a cluster for another program, by their keys. */
-const tools: readonly Tool[] = [
+const tools: readonly OtherTool[] = [
   {
-    isFile: root => has(root, 'fe_servers', 'be_servers', 'cn_servers'),
+    recognisesFile: root => has(root, 'fe_servers', 'be_servers', 'cn_servers'),
     name: 'a topology of StarGo',
     hint: importFromFileHint,
   },
   {
-    isFile: root => has(root, 'apiVersion') || has(root, 'starRocksFeSpec', 'starRocksBeSpec', 'starrocksFESpec'),
+    recognisesFile: root =>
+      has(root, 'apiVersion') || has(root, 'starRocksFeSpec', 'starRocksBeSpec', 'starrocksFESpec'),
     name: 'a description for Kubernetes',
     hint: file =>
       `This program runs StarRocks on machines, without Kubernetes. To begin with the settings of that cluster, run \`npm run import -- --from ADDRESS --no-ssh --out ${file} --force\` with the address of an FE.`,
   },
   {
-    isFile: root => has(root, 'services') && !has(root, 'cluster', 'hosts'),
+    recognisesFile: root => has(root, 'services') && !has(root, 'cluster', 'hosts'),
     name: 'a file of Docker Compose',
     hint: importFromClusterHint,
   },
   {
-    isFile: root =>
+    recognisesFile: root =>
       !has(root, 'cluster', 'master_host') &&
       root.kind === 'map' &&
       [...root.entries.values()].some(
@@ -57,7 +58,7 @@ const tools: readonly Tool[] = [
  * @param out the cluster file to write
  */
 export function detectUnimportableFile(root: YamlNode, out: string): { name: string; hint: string } | undefined {
-  const tool = tools.find(({ isFile }) => isFile(root));
+  const tool = tools.find(({ recognisesFile }) => recognisesFile(root));
   return tool === undefined || tool.hint === importFromFileHint ? undefined : { name: tool.name, hint: tool.hint(out) };
 }
 
@@ -66,7 +67,7 @@ export function detectUnimportableFile(root: YamlNode, out: string): { name: str
  * user would get an error for each of its keys.
  */
 export function detectConfigOfAnotherTool(root: YamlNode, file: string): ClusterYamlFinding | undefined {
-  const tool = tools.find(({ isFile }) => isFile(root));
+  const tool = tools.find(({ recognisesFile }) => recognisesFile(root));
   if (tool === undefined) return undefined;
   return {
     code: 'E_FILE_PASTED',

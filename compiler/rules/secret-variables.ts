@@ -78,7 +78,7 @@ const ROOT = 'root';
 export const deployUserOf = ({ starrocks: { user } }: UnvalidatedCluster): string => user?.value ?? ROOT;
 
 /** Returns the name of the environment variable with the user's password, or null if root has none. */
-export function passwordVariable(draft: UnvalidatedCluster): string | null {
+export function declaredPasswordEnvName(draft: UnvalidatedCluster): string | null {
   const written = draft.password?.kind === 'scalar' ? draft.password.value : null;
   if (typeof written === 'string') return written;
   return written === true || deployUserOf(draft) !== ROOT ? 'STARROCKS_PASSWORD' : null;

@@ -162,17 +162,17 @@ const checkStorageInConf = ({ hosts }: UnvalidatedCluster, shared: DraftSharedDa
 function moveLineHint(shared: DraftSharedData, line: SharedDataSetting | undefined): string {
   const said = 'Delete the line: `location`, `properties` and `secrets` of `shared_data` say it.';
   if (line === undefined) return said;
-  if (line.under === 'location') {
+  if (line.parentKey === 'location') {
     const isSame = shared.location?.value.replace(/\/+$/, '') === line.value.replace(/\/+$/, '');
     return isSame
       ? said
       : `\`shared_data.location\` is not ${line.value}. Write the right one there, then delete this line.`;
   }
-  const { under, name, value } = line;
+  const { parentKey, name, value } = line;
   if (!hasBucketProperty(shared, name))
-    return `Write \`${name}: ${toInlineYaml(parseScalar(value))}\` under \`shared_data.${under}\`, in place of this line.`;
+    return `Write \`${name}: ${toInlineYaml(parseScalar(value))}\` under \`shared_data.${parentKey}\`, in place of this line.`;
   const there = confLinesAsRecord(shared.properties)[name];
-  if (under === 'secrets' || there === undefined || there === value) return said;
+  if (parentKey === 'secrets' || there === undefined || there === value) return said;
   return `\`${name}\` of \`shared_data\` has another value. Write the right one there, then delete this line.`;
 }
 

@@ -30,9 +30,9 @@ const schemes: ReadonlyMap<string, string> = new Map([
 
 /** The setting under `shared_data` that is equivalent to a storage line of fe.conf. */
 export type SharedDataSetting =
-  | { readonly under: 'location'; readonly value: string }
+  | { readonly parentKey: 'location'; readonly value: string }
   /** Under `secrets`, `value` is the name of an environment variable, not the secret itself. */
-  | { readonly under: 'properties' | 'secrets'; readonly name: string; readonly value: string };
+  | { readonly parentKey: 'properties' | 'secrets'; readonly name: string; readonly value: string };
 
 interface FeLines {
   readonly fe_conf: ConfLines;
@@ -47,7 +47,7 @@ export function toSharedDataSetting(line: ConfLine, { fe_conf, fe_secrets }: FeL
   // Also read `aws_s3_bucket`. StarRocks has no such key, but people write it.
   const [bucket, path] = ['aws_s3_bucket', 'aws_s3_path'].map(key => fe_conf.find(({ name }) => name === key));
   if (bucket !== undefined && (line === bucket || line === path))
-    return line === (path ?? bucket) ? { under: 'location', value: inBucket(bucket, path) } : undefined;
+    return line === (path ?? bucket) ? { parentKey: 'location', value: inBucket(bucket, path) } : undefined;
   const value = confValueText(line.value);
   const scheme = schemes.get(line.name);
   const name = volumePropertyName(line.name);
@@ -55,9 +55,9 @@ export function toSharedDataSetting(line: ConfLine, { fe_conf, fe_secrets }: FeL
   // For a secret, suggest a variable name and never copy the written value: it may be the secret itself, and hints end
   // up in logs.
   if (fe_secrets.includes(line) || holdsSecret(name, value))
-    return scheme === undefined ? { under: 'secrets', name, value: suggestEnvName(name) } : undefined;
-  if (scheme === undefined) return { under: 'properties', name, value };
-  return { under: 'location', value: value.includes('://') ? value : `${scheme}://${value}` };
+    return scheme === undefined ? { parentKey: 'secrets', name, value: suggestEnvName(name) } : undefined;
+  if (scheme === undefined) return { parentKey: 'properties', name, value };
+  return { parentKey: 'location', value: value.includes('://') ? value : `${scheme}://${value}` };
 }
 
 function inBucket(bucket: ConfLine, path: ConfLine | undefined): string {
@@ -77,9 +77,9 @@ export const storageConfLines = ({ fe_conf, fe_secrets }: FeLines): ConfLines =>
 /** Says what to write in place of the lines of a host that describe its storage. */
 export function hintToMigrateToSharedData(host: FeLines): string {
   const all = storageConfLines(host).flatMap(line => toSharedDataSetting(line, host) ?? []);
-  const location = all.find(({ under }) => under === 'location')?.value;
+  const location = all.find(({ parentKey }) => parentKey === 'location')?.value;
   const under = (key: 'properties' | 'secrets'): Record<string, PlainYamlValue> => {
-    const lines = all.flatMap(one => (one.under === key ? [[one.name, parseScalar(one.value)]] : []));
+    const lines = all.flatMap(one => (one.parentKey === key ? [[one.name, parseScalar(one.value)]] : []));
     return lines.length === 0 ? {} : { [key]: Object.fromEntries(lines) };
   };
   if (location === undefined)

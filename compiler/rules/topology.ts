@@ -71,9 +71,9 @@ export function checkReplication({
   hosts,
   hostsKey,
   default_replication_num,
-  isShared,
+  isSharedData,
 }: UnvalidatedCluster): ClusterYamlFinding[] {
-  if (isShared) return [];
+  if (isSharedData) return [];
   const { value, at } = default_replication_num;
   const backends = hosts.reduce((sum, host) => sum + storageBackendsOfHost(host).length, 0);
   const machines = hosts.filter(host => storageBackendsOfHost(host).length > 0).length;
@@ -129,11 +129,11 @@ function checkPortsWithoutBe(host: UnvalidatedHost): ClusterYamlFinding[] {
 }
 
 function surplusInstances(host: UnvalidatedHost): ClusterYamlFinding[] {
-  const { surplus } = host;
-  if (surplus === undefined) return [];
+  const { surplusInstanceAt } = host;
+  if (surplusInstanceAt === undefined) return [];
   const count = storageBackendsOfHost(host).length;
   const message = `\`instances\` has an entry for BE ${count}, but \`count\` is ${count}, and the first BE is BE 0.`;
-  return [{ code: 'E_BE_INSTANCES', at: surplus, message, hint: 'Raise `count`, or delete the entry.' }];
+  return [{ code: 'E_BE_INSTANCES', at: surplusInstanceAt, message, hint: 'Raise `count`, or delete the entry.' }];
 }
 
 function checkHasService({ fe, be, at, address }: UnvalidatedHost): ClusterYamlFinding[] {

@@ -45,7 +45,7 @@ export interface UnvalidatedCluster extends ValuesWithSourceSpans<typeof CLUSTER
    * True if the user wants a shared-data cluster: the file has `shared_data`, or just `run_mode: shared_data` in
    * `fe_conf`. The latter does not compile, but the other hints for that file must still fit object storage.
    */
-  readonly isShared: boolean;
+  readonly isSharedData: boolean;
   /** The `backup` section; undefined if cluster.yaml has none. */
   readonly backup: ValuesWithSourceSpans<typeof topLevelSchemas.backup> | undefined;
   /** The `monitoring` section; undefined if the deploy runs no Prometheus. */
@@ -67,7 +67,7 @@ export interface UnvalidatedHost extends ValuesWithSourceSpans<typeof HOST_SCHEM
   /** All `be_conf` lines that apply to any BE of this host, including those of single instances. */
   readonly be_conf: ConfLines;
   /** The place of the first entry in `be.instances` beyond `be.count`. */
-  readonly surplus: Span | undefined;
+  readonly surplusInstanceAt: Span | undefined;
   /** The position in the file of the host's own `ports` key, which sets the ports of its first BE. */
   readonly ports: Span | undefined;
   /** The host's BEs, sorted by index, followed by its compute node if it has one. */
@@ -107,7 +107,7 @@ export function readUnvalidatedCluster(root: YamlNode): UnvalidatedCluster {
   const monitoring = childNode(root, 'monitoring');
   const clients = childNode(root, 'clients');
   const defaults = childNode(root, 'defaults');
-  const isShared =
+  const isSharedData =
     shared !== undefined ||
     [defaults, ...listItems(childNode(root, 'hosts'))].some(node => {
       const conf = childNode(node, 'fe_conf');
@@ -120,17 +120,17 @@ export function readUnvalidatedCluster(root: YamlNode): UnvalidatedCluster {
     password: childNode(childNode(root, 'starrocks'), 'password'),
     // On object storage the default is one replica, because the storage service keeps redundant copies itself.
     default_replication_num: values.default_replication_num ?? {
-      value: isShared ? 1 : topLevelSchemas.default_replication_num.default,
+      value: isSharedData ? 1 : topLevelSchemas.default_replication_num.default,
       at: hostsKey,
     },
     shared_data: shared && readSettings(topLevelSchemas.shared_data, [shared]),
-    isShared,
+    isSharedData,
     backup: backup && readSettings(topLevelSchemas.backup, [backup]),
     monitoring: monitoring && readSettings(topLevelSchemas.monitoring, [monitoring]),
     clients: clients && readSettings(topLevelSchemas.clients, [clients]),
     fe_ports: readSettings(FE_PORTS_SCHEMA, [childNode(defaults, 'ports')]),
     hostsKey,
-    hosts: hostsOf(listItems(childNode(root, 'hosts')), defaults, isShared),
+    hosts: hostsOf(listItems(childNode(root, 'hosts')), defaults, isSharedData),
   };
 }
 
@@ -168,7 +168,7 @@ function hostOf(entry: YamlNode, defaults: YamlNode | undefined, isShared: boole
   const both = (key: keyof typeof values): YamlNodesByPriority => [childNode(entry, key), childNode(defaults, key)];
   const conf = both('be_conf');
   const bes = isShared
-    ? { be: [], be_conf: values.be_conf, surplus: undefined }
+    ? { be: [], be_conf: values.be_conf, surplusInstanceAt: undefined }
     : instancesOf(both('be'), { ports: both('ports'), conf, at });
   return {
     ...values,
@@ -188,7 +188,7 @@ function roleOf(value: string | undefined): FeRole | null {
   return value === 'observer' ? 'observer' : 'follower';
 }
 
-type Bes = Pick<UnvalidatedHost, 'be' | 'be_conf' | 'surplus'>;
+type Bes = Pick<UnvalidatedHost, 'be' | 'be_conf' | 'surplusInstanceAt'>;
 
 /**
  * Reads the BE instances of a host.
@@ -200,7 +200,8 @@ function instancesOf(
 ): Bes {
   const shared = confLinesOf(conf);
   // `none` at the host replaces the default, but a mapping at the host is merged with it.
-  if (textValue(highestPriorityYamlNode(be))?.value === 'none') return { be: [], be_conf: shared, surplus: undefined };
+  if (textValue(highestPriorityYamlNode(be))?.value === 'none')
+    return { be: [], be_conf: shared, surplusInstanceAt: undefined };
   const all = mergeMappings(be);
   const own = listItems(childNode(all, 'instances'));
   const { count: described } = schemaDefinitions.be.properties;
@@ -220,7 +221,7 @@ function instancesOf(
     };
   });
   const ofInstances = own.flatMap(instance => confLinesOf([childNode(instance, 'be_conf')]));
-  return { be: instances, be_conf: [...shared, ...ofInstances], surplus: own[count]?.at };
+  return { be: instances, be_conf: [...shared, ...ofInstances], surplusInstanceAt: own[count]?.at };
 }
 
 /** Adds the compute node of the host, if it has one. The lines of `be_conf` hold for it too. */

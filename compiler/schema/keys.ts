@@ -7,7 +7,7 @@ export interface SchemaKey {
   /** The last part of the path. */
   readonly name: string;
   /** Path of the mapping that holds the key, '' for the file itself. */
-  readonly owner: string;
+  readonly parentPath: string;
   readonly required: boolean;
   /** `string`, `integer`, `boolean`, `object`, `array`, or several of them. */
   readonly types: readonly string[];
@@ -17,7 +17,7 @@ export interface SchemaKey {
   readonly default: string | null;
   readonly examples: readonly unknown[];
   /** The effect on a running cluster if this key changes; null for a mapping that only holds other keys. */
-  readonly edit: KeyChangeImpact | null;
+  readonly changeImpact: KeyChangeImpact | null;
 }
 
 /** The custom keywords in cluster.schema.json. Editors, the README and tests read them; the validator ignores them. */
@@ -95,14 +95,14 @@ function keyOf(owner: SchemaNode, path: string, name: string, node: SchemaNode):
   return {
     path: childKeyPath(path, name),
     name,
-    owner: path,
+    parentPath: path,
     required,
     types: schemaTypes(node),
     values: node.enum ?? null,
     description: node.description ?? '',
     default: required ? null : (node['x-default'] ?? JSON.stringify(node.default)),
     examples: node.examples ?? [],
-    edit: node['x-edit'] === undefined ? null : parseKeyChangeImpact(node['x-edit']),
+    changeImpact: node['x-edit'] === undefined ? null : parseKeyChangeImpact(node['x-edit']),
   };
 }
 
@@ -141,7 +141,7 @@ export interface KeyChangeImpact {
   /** The services whose containers the deploy recreates; only `restart` and `rolling` have them. */
   readonly services: 'FE' | 'BE' | 'BE and FE' | null;
   /** True if a change redistributes a machine's memory, so that other services restart too if their share changes. */
-  readonly shares: boolean;
+  readonly redistributesMemory: boolean;
   /** Extra sentences for the documentation. For an `immutable` key, they say what to do instead of changing it. */
   readonly note: string | null;
 }
@@ -159,7 +159,7 @@ export function parseKeyChangeImpact(written: KeyChangeAnnotation): KeyChangeImp
     throw new Error(`x-edit: ${name} ${services === null ? 'lacks' : 'has'} services`);
   }
   if (name === 'immutable' && note === null) throw new Error('x-edit: immutable does not say what to do instead');
-  return { class: name, services, shares, note };
+  return { class: name, services, redistributesMemory: shares, note };
 }
 
 const isEditClass = (name: string): name is KeyChangeImpactKind => Object.hasOwn(EDIT_CLAUSES, name);
@@ -183,8 +183,8 @@ const ROLLS = { FE: 'the FEs', BE: 'the BEs', 'BE and FE': 'all nodes, role by r
  * with `A change later`, and includes the full stop.
  */
 export function describeKeyChangeImpact(edit: KeyChangeImpact): string {
-  const { services, shares, note } = edit;
+  const { services, redistributesMemory, note } = edit;
   const what = services === null ? '' : ` ${(edit.class === 'rolling' ? ROLLS : RESTARTS)[services]}`;
-  const others = shares ? '; services of the same machine whose memory it changes restart too' : '';
+  const others = redistributesMemory ? '; services of the same machine whose memory it changes restart too' : '';
   return `${EDIT_CLAUSES[edit.class]}${what}${others}.${note === null ? '' : ` ${note}`}`;
 }

@@ -192,7 +192,7 @@ class KeyRelocator {
     const other = Object.hasOwn(names, plain) ? names[plain] : undefined;
     if (other !== undefined) return childKeyPath(path, other);
     const fitting = this.keys.filter(key => fits(value, key.types) && !key.path.slice(path.length).includes('[]'));
-    const here = fitting.filter(({ owner }) => owner === path);
+    const here = fitting.filter(({ parentPath }) => parentPath === path);
     // Suggest only keys with the same service prefix: `be_heap` is not a typo of `fe_heap`, nor `be_memory` of
     // `memory`.
     const [service = ''] = /^(fe|be|cn)_/.exec(plain) ?? [];
@@ -206,12 +206,15 @@ class KeyRelocator {
     const candidates =
       inside.length > 0 ? inside : same.filter(({ path: full }) => !full.includes('[]') && !full.includes('.'));
     const depth = (key: SchemaKey): number => key.path.split('.').length;
-    return candidates.toSorted((a, b) => this.needed(a) - this.needed(b) || depth(a) - depth(b))[0]?.path;
+    return candidates.toSorted(
+      (a, b) => this.countOtherRequiredKeys(a) - this.countOtherRequiredKeys(b) || depth(a) - depth(b),
+    )[0]?.path;
   }
 
   /** Counts the other required keys of the mapping that holds this key. */
-  private readonly needed = (key: SchemaKey): number =>
-    this.keys.filter(({ owner, name, required }) => required && owner === key.owner && name !== key.name).length;
+  private readonly countOtherRequiredKeys = (key: SchemaKey): number =>
+    this.keys.filter(({ parentPath, name, required }) => required && parentPath === key.parentPath && name !== key.name)
+      .length;
 }
 
 const lastOf = (path: string): string => path.replace(/\[\]$/, '').split('.').at(-1) ?? path;

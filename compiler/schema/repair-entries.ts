@@ -68,7 +68,7 @@ function rejoinAtCommas(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
   const joined = new Map<string, ScalarNode>();
   for (const [name, entry] of map.entries) {
     const [owner, before] = entries.at(-1) ?? [];
-    if (owner === undefined || !entry.isBare || !isEmpty(entry.value) || !isUnquoted(before?.value)) {
+    if (owner === undefined || !entry.lacksColon || !isEmpty(entry.value) || !isUnquoted(before?.value)) {
       entries.push([name, entry]);
       continue;
     }

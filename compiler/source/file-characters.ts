@@ -9,7 +9,7 @@ interface CharacterName {
   /** The character's name with its code point, such as `a no-break space (U+00A0)`. */
   readonly name: string;
   /** The ASCII character that the user probably meant; '' if there is none. */
-  readonly meant: string;
+  readonly asciiReplacement: string;
 }
 
 const blanks: Readonly<Record<string, string>> = {
@@ -67,7 +67,10 @@ export const normalizeToAscii = (text: string): string =>
 
 export function describeCharacter(character: string): CharacterName {
   const code = `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`;
-  const named = (what: string, meant: string): CharacterName => ({ name: `${what} (${code})`, meant });
+  const named = (what: string, asciiReplacement: string): CharacterName => ({
+    name: `${what} (${code})`,
+    asciiReplacement,
+  });
   const blank = blanks[character] ?? (/\p{Zs}/u.test(character) ? 'a typographic space' : undefined);
   if (blank !== undefined) return named(blank, ' ');
   const hidden =
@@ -110,9 +113,9 @@ export function checkFileCharacters(text: string): ClusterYamlFinding[] {
   const variables = anywhere.length > 0 || found.length === 0 ? [] : locateEnvVariableValues(text);
   return found.map(({ character, at }) => {
     const name = describeCharacter(character);
-    if (name.meant !== '' && variables.some(({ start, end }) => start <= at.start && at.start < end))
+    if (name.asciiReplacement !== '' && variables.some(({ start, end }) => start <= at.start && at.start < end))
       return inVariable(character, name, at);
-    const kind = /^\w/.test(name.meant) ? 'letters' : name.meant || name.name;
+    const kind = /^\w/.test(name.asciiReplacement) ? 'letters' : name.asciiReplacement || name.name;
     const first = kinds.get(kind) ?? name;
     kinds.set(kind, first);
     return refuse(first, at);
@@ -206,11 +209,14 @@ function outsideOfComments(text: string): NonAsciiCharacter[] {
 const typed = (meant: string): string =>
   meant === ' ' ? 'an ordinary blank' : `\`${meant}\`${meant === ':' ? ' and a blank' : ''}`;
 
-const refuse = ({ name, meant }: CharacterName, at: Span): ClusterYamlFinding => ({
+const refuse = ({ name, asciiReplacement }: CharacterName, at: Span): ClusterYamlFinding => ({
   code: 'E_FILE_CHARACTER',
   at,
   message: `This is ${name}, which cluster.yaml may not contain here.`,
-  hint: meant === '' ? 'Delete it, or type the line again.' : `Type ${typed(meant)} in its place, or the line again.`,
+  hint:
+    asciiReplacement === ''
+      ? 'Delete it, or type the line again.'
+      : `Type ${typed(asciiReplacement)} in its place, or the line again.`,
 });
 
 /**
@@ -219,7 +225,7 @@ const refuse = ({ name, meant }: CharacterName, at: Span): ClusterYamlFinding =>
  */
 const inVariable = (character: string, name: CharacterName, at: Span): ClusterYamlFinding => ({
   ...refuse(name, at),
-  hint: `Type ${typed(name.meant)} in its place. To keep it, write \`${escaped(character)}\` between double quotes.`,
+  hint: `Type ${typed(name.asciiReplacement)} in its place. To keep it, write \`${escaped(character)}\` between double quotes.`,
 });
 
 const escaped = (character: string): string =>

@@ -71,7 +71,7 @@ export interface MapEntry {
   readonly key: Span;
   readonly value: YamlNode;
   /** No colon follows the key, as in `{ a: 1, b }`. */
-  readonly isBare?: boolean;
+  readonly lacksColon?: boolean;
 }
 
 export interface ListNode {

@@ -14,9 +14,9 @@ import { yamlTokens } from './tokens.ts';
 export interface NormalizedSource {
   readonly text: string;
   /** The replacements, with offsets into the original file. */
-  readonly characters: readonly TextEdit[];
+  readonly replacements: readonly TextEdit[];
   /** Maps a span of `text` back to the original file. */
-  readonly placed: (at: Span) => Span;
+  readonly toOriginalSpan: (at: Span) => Span;
 }
 
 /**
@@ -33,42 +33,44 @@ export function normalizeSource(written: string): NormalizedSource {
   for (const read of [readBlank, readSign, readLetter]) {
     const found = findNonAsciiCharacters(meant.text).flatMap((one): TextEdit[] => {
       const text = read(one, meant.text);
-      const { start } = meant.placed(one.at);
+      const { start } = meant.toOriginalSpan(one.at);
       return text === undefined ? [] : [{ from: start, to: start + one.character.length, text }];
     });
-    if (found.length > 0) meant = applyCharacterEdits(written, [...meant.characters, ...found]);
+    if (found.length > 0) meant = applyCharacterEdits(written, [...meant.replacements, ...found]);
   }
-  const pasted = pastedConfEdits(meant.text).map(one => mapEditOffsets(one, meant.placed));
+  const pasted = pastedConfEdits(meant.text).map(one => mapEditOffsets(one, meant.toOriginalSpan));
   // The edits for a pasted conf file replace any character edit that they overlap, such as a no-break space beside `=`.
-  if (pasted.length > 0) meant = applyCharacterEdits(written, mergeEditsDroppingOverlaps(meant.characters, pasted));
-  const quotes = quoteFlowValues(meant.text).map(one => mapEditOffsets(one, meant.placed));
-  if (quotes.length > 0) meant = applyCharacterEdits(written, mergeEditsDroppingOverlaps(meant.characters, quotes));
-  return meant.characters.length === 0 ? meant : sparingUserTexts(written, meant);
+  if (pasted.length > 0) meant = applyCharacterEdits(written, mergeEditsDroppingOverlaps(meant.replacements, pasted));
+  const quotes = quoteFlowValues(meant.text).map(one => mapEditOffsets(one, meant.toOriginalSpan));
+  if (quotes.length > 0) meant = applyCharacterEdits(written, mergeEditsDroppingOverlaps(meant.replacements, quotes));
+  return meant.replacements.length === 0 ? meant : sparingUserTexts(written, meant);
 }
 
 /**
  * Drops the edits that would change an embedded file (except its indentation) or replace a character in a container
  * variable. This runs last, because only the normalized text shows where these values begin.
  */
-function sparingUserTexts(written: string, { text, characters, placed }: NormalizedSource): NormalizedSource {
-  const files = locateInlineFileContents(text).map(placed);
+function sparingUserTexts(written: string, { text, replacements, toOriginalSpan }: NormalizedSource): NormalizedSource {
+  const files = locateInlineFileContents(text).map(toOriginalSpan);
   const isInFile = ({ from }: TextEdit): boolean => files.some(({ start, end }) => start <= from && from < end);
   const isIndent = ({ from, to }: TextEdit): boolean => lineBefore(written, { start: from, end: to }).trim() === '';
-  const variables = locateEnvVariableValues(text).map(placed);
+  const variables = locateEnvVariableValues(text).map(toOriginalSpan);
   const changesVariable = ({ from, to, text: put }: TextEdit): boolean =>
     to > from && put !== '' && variables.some(({ start, end }) => start <= from && to <= end);
-  const wanted = characters.filter(one =>
+  const wanted = replacements.filter(one =>
     isInFile(one) ? isIndent(one) && one.text.trim() === '' : !changesVariable(one),
   );
-  return wanted.length === characters.length ? { text, characters, placed } : applyCharacterEdits(written, wanted);
+  return wanted.length === replacements.length
+    ? { text, replacements, toOriginalSpan }
+    : applyCharacterEdits(written, wanted);
 }
 
 function applyCharacterEdits(written: string, found: readonly TextEdit[]): NormalizedSource {
-  if (found.length === 0) return { text: written, characters: found, placed: at => at };
-  const characters = found.toSorted((a, b) => a.from - b.from);
-  const origins = originsOf(written, characters);
-  const placed = ({ start, end }: Span): Span => ({ start: origins[start] ?? start, end: origins[end] ?? end });
-  return { text: applyEdits(written, characters), characters, placed };
+  if (found.length === 0) return { text: written, replacements: found, toOriginalSpan: at => at };
+  const replacements = found.toSorted((a, b) => a.from - b.from);
+  const origins = originsOf(written, replacements);
+  const toOriginalSpan = ({ start, end }: Span): Span => ({ start: origins[start] ?? start, end: origins[end] ?? end });
+  return { text: applyEdits(written, replacements), replacements, toOriginalSpan };
 }
 
 /** Returns for each offset of the edited text, and for its end, the offset in the text as it was written. */
@@ -122,11 +124,12 @@ const withBlank = (sign: string, text: string, { end }: Span): string =>
   /^\s/.test(text.charAt(end)) || end === text.length ? sign : `${sign} `;
 
 const readLetter: CharacterReader = ({ character, at, isQuoted }, text) => {
-  const { meant } = describeCharacter(character);
+  const { asciiReplacement } = describeCharacter(character);
   // Leave a look-alike quote or backslash inside a quoted value alone: its ASCII form would end or alter the value.
-  if (meant === '' || (isQuoted && /["'\\]/.test(meant))) return undefined;
-  const isDash = meant === '-' && lineBefore(text, at).trim() === '' && /[^\p{Pd}−]/u.test(text.charAt(at.end));
-  return isDash ? withBlank(meant, text, at) : meant;
+  if (asciiReplacement === '' || (isQuoted && /["'\\]/.test(asciiReplacement))) return undefined;
+  const isDash =
+    asciiReplacement === '-' && lineBefore(text, at).trim() === '' && /[^\p{Pd}−]/u.test(text.charAt(at.end));
+  return isDash ? withBlank(asciiReplacement, text, at) : asciiReplacement;
 };
 
 /** A key that takes the lines of a conf or env file, with no value on its line except an optional `|` or `>`. */

@@ -37,7 +37,7 @@ export function parseClusterYaml(text: string): { root: YamlNode | null; finding
   if (second !== undefined) findings.push(refusal.secondDocumentError(second.range[0]));
   if (findings.length > 0) return { root: null, findings };
   if (document === undefined || isEmpty(document)) return { root: null, findings: [refusal.emptyFileError] };
-  const conversion = new Conversion(text);
+  const conversion = new YamlConversion(text);
   const root = conversion.node(document.contents, FILE_START);
   return { root: conversion.findings.length > 0 ? null : root, findings: conversion.findings };
 }
@@ -60,11 +60,11 @@ function errorsOf(document: Document.Parsed, text: string): ClusterYamlFinding[]
 }
 
 /** Converts the library's nodes to ours, and refuses YAML that cluster.yaml does not allow. */
-class Conversion {
+class YamlConversion {
   readonly findings: ClusterYamlFinding[] = [];
   private readonly anchors = new Map<string, { node: YamlNode; size: number }>();
   private readonly text: string;
-  private nodes = 0;
+  private nodeCount = 0;
   private hasSwallowed = false;
 
   constructor(text: string) {
@@ -79,12 +79,12 @@ class Conversion {
     if (source === null) return { kind: 'scalar', at: owner, value: null, source: '' };
     const at = spanOf(source, owner);
     if (isAlias(source)) return this.alias(source.source, at);
-    const before = this.nodes;
-    this.nodes += 1;
+    const before = this.nodeCount;
+    this.nodeCount += 1;
     if (source.tag !== undefined) this.findings.push(refusal.tagError(source.tag, at));
     if (this.findings.length === 0) this.findings.push(...this.swallowedLine(source));
     const node = this.content(source, at);
-    if (source.anchor !== undefined) this.anchors.set(source.anchor, { node, size: this.nodes - before });
+    if (source.anchor !== undefined) this.anchors.set(source.anchor, { node, size: this.nodeCount - before });
     return node;
   }
 
@@ -125,7 +125,7 @@ class Conversion {
       }
       const first = entries.get(name);
       const value = this.node(pair.value, key);
-      if (first === undefined) entries.set(name, { key, value, isBare: pair.value === null });
+      if (first === undefined) entries.set(name, { key, value, lacksColon: pair.value === null });
       else this.findings.push(refusal.duplicateKeyError(name, first.key, key));
     }
     return entries;
@@ -136,8 +136,8 @@ class Conversion {
     // Report an alias without a known anchor. This also catches an alias inside its own anchor's value, because an
     // anchor is registered only after its value has been converted.
     if (anchor === undefined) this.findings.push(refusal.unknownAliasError(name, at));
-    this.nodes += anchor?.size ?? 1;
-    if (anchor !== undefined && this.nodes <= MAX_NODES) return anchor.node;
+    this.nodeCount += anchor?.size ?? 1;
+    if (anchor !== undefined && this.nodeCount <= MAX_NODES) return anchor.node;
     if (anchor !== undefined && this.findings.length === 0) this.findings.push(refusal.aliasBombError(at));
     return { kind: 'scalar', at, value: null, source: '' };
   }

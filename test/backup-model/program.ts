@@ -20,7 +20,7 @@ import { Killed, type Wire } from './wire.ts';
 const CLUSTER = cluster([{}]);
 const PLACE = { location: 's3://backups/model', properties: { 'aws.s3.region': 'eu-central-1' }, secrets: {} };
 /** A job that hangs is given up after ten looks at it. */
-const PACE = { pollMs: 3000, stillMs: 30_000 };
+const PACE = { pollMs: 3000, stallLimitMs: 30_000 };
 
 /** Runs the real engine against the model, and returns what a person would see. It opens no socket and no file. */
 export class Program {
@@ -49,7 +49,7 @@ export class Program {
 
   #report(command: Command, from: string, wire: Wire): Promise<RunReport> {
     const { kind, what = '' } = command;
-    const [options, means] = [this.#options(command), { pace: PACE, connected: this.#access(wire) }];
+    const [options, means] = [this.#options(command), { polling: PACE, access: this.#access(wire) }];
     if (kind === 'backup') return runBackup(options, means);
     if (kind === 'prove') return runTestRestore(options, means);
     return runRestore(options, { what, from, task: kind === 'swap' ? 'swap' : 'data' }, means);
@@ -71,7 +71,7 @@ export class Program {
       bucket,
       sql: sqlSession(this.#starrocks, wire),
       metadata: { beginUpload: async name => () => saveImage(bucket, name, wire), prepareDownload: notPlayed },
-      cluster: { identity, release: '4.1.8', backends: 1, freeBytes: 2 ** 40, replicas: 1 },
+      cluster: { identity, release: '4.1.8', liveBackendCount: 1, freeBytes: 2 ** 40, defaultReplicaCount: 1 },
       unreached: new Map(),
       connect: async () => wire.pass('connect', 'reads'),
       observe: async () => wire.pass('observe', 'reads'),

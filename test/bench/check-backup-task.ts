@@ -23,17 +23,21 @@ const settings = {
   properties: { 'aws.s3.endpoint': `http://127.0.0.1:${port}` },
   secrets: { 'aws.s3.access_key': 'open', 'aws.s3.secret_key': 'sesame' },
 };
-const bucket = new BackupBucket(new BucketClient(settings, { machines: () => [machine], timeoutMs: 60_000 }), 'bench');
+const bucket = new BackupBucket(
+  new BucketClient(settings, { machineRoutes: () => [machine], timeoutMs: 60_000 }),
+  'bench',
+);
 const listed = { bucket, backup: '20261224T010000Z', snapshot: 'sales' };
 const FILES = 'files.json';
 
 async function check(tables: readonly string[] | null): Promise<void> {
-  const { losses, unread } = await checkSnapshotFiles(
+  const { losses, unreadListParts } = await checkSnapshotFiles(
     listed,
     JSON.parse(String(await bucket.readBytes(FILES))),
     tables,
   );
-  if (losses.length + unread.length > 0) throw new Error(`The check finds ${JSON.stringify({ losses, unread })}.`);
+  if (losses.length + unreadListParts.length > 0)
+    throw new Error(`The check finds ${JSON.stringify({ losses, unreadListParts })}.`);
 }
 
 const tasks = {

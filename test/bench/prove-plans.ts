@@ -17,8 +17,8 @@ const WORLDS = 500;
 export async function provePlans(): Promise<string[]> {
   const small = nodes(5, 6, 'x');
   const world = meets(small, deployed(nodes(5, 6, '')));
-  const [one, two] = [1, 2].map(faults => exploreStates(small, world, everything, { faults, limit: 1e6 }));
-  const time = await seconds(3, () => exploreStates(small, world, everything, { faults: 2, limit: 1e6 }));
+  const [one, two] = [1, 2].map(maxFaults => exploreStates(small, world, everything, { maxFaults, maxStates: 1e6 }));
+  const time = await seconds(3, () => exploreStates(small, world, everything, { maxFaults: 2, maxStates: 1e6 }));
   const large = nodes(3, 300, 'x');
   const wide = meets(large, deployed(nodes(3, 300, '')));
   const planned = await seconds(3, () => {
@@ -26,7 +26,7 @@ export async function provePlans(): Promise<string[]> {
   });
   const worlds = await seconds(3, () => checkWorlds(1, WORLDS));
   return [
-    `5 FE + 6 BE: ${one?.states} states with one fault, ${two?.states} with two, all of them: ${two?.exhaustive}`,
+    `5 FE + 6 BE: ${one?.checkedStates} states with one fault, ${two?.checkedStates} with two, all of them: ${two?.exhaustive}`,
     `with two faults: ${shown(time)}`,
     `planning and proving 3 FE + 300 BE: ${shown(planned)}`,
     `simulated worlds per second, on one core: ${Math.round(WORLDS / median(worlds))}`,

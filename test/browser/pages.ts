@@ -181,16 +181,16 @@ export const pages = {
   'thirty hosts upgraded': plan(yaml(thirty), yaml(thirty).replace('3.3.18', '3.4.10')),
   'thirty hosts refused': plan(yaml(thirty), yaml(thirty, 'defaults: { ports: { heartbeat_service_port: 19050 } }\n')),
   'update of the program': selfUpdatePullRequestBody({
-    from: '0.2.0',
-    to: '0.3.0',
+    fromVersion: '0.2.0',
+    toVersion: '0.3.0',
     source: 'acme/starrocks-ha',
-    checked: `SHA-256 ${'4f'.repeat(32)}, as expected`,
-    notes: '## 0.3.0\n\n- Deploys measure how long queries fail.\n- `look` tells which disks fill up.',
-    patches: [
+    checksumSentence: `SHA-256 ${'4f'.repeat(32)}, as expected`,
+    changelog: '## 0.3.0\n\n- Deploys measure how long queries fail.\n- `look` tells which disks fill up.',
+    workflowPatches: [
       workflowPatch({
         path: '.github/workflows/drift.yml',
-        from: "  schedule:\n    - cron: '17 */6 * * *'\n",
-        to: "  schedule:\n    - cron: '18 */6 * * *'\n",
+        oldText: "  schedule:\n    - cron: '17 */6 * * *'\n",
+        newText: "  schedule:\n    - cron: '18 */6 * * *'\n",
       }),
     ],
     reviews: [reviewChange(sides(yaml(three), yaml(three, conf)))],

@@ -1,10 +1,11 @@
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 
-const alertOf = ({ alert }: HealthCheck): string | undefined => alert?.({ of: () => '', setting: () => 0 }).name;
+const alertOf = ({ alert }: HealthCheck): string | undefined =>
+  alert?.({ metricSelector: () => '', setting: () => 0 }).name;
 
 function description(check: HealthCheck): string {
-  const { name, warns, fails, why, costsFrontend } = check;
+  const { name, warnsWhen: warns, failsWhen: fails, why, costsFrontend } = check;
   const alert = alertOf(check);
   const costs = {
     vote: 'does not count for the majority',

@@ -47,7 +47,7 @@ const LAST_COLUMN =
 /** The head of the column begins the sentence. */
 function later({ 'x-edit': written }: SchemaNode): string {
   if (written === undefined) return 'see below';
-  const { class: kind, services, shares, note } = parseKeyChangeImpact(written);
+  const { class: kind, services, redistributesMemory: shares, note } = parseKeyChangeImpact(written);
   const effect = services === null ? EFFECTS[kind] : `${EFFECTS[kind]} ${SERVICES[services]}`;
   const neighbours = services === null ? ', and restarts neighbours' : ' and neighbours';
   return cell([shares ? `${effect}${neighbours}` : effect, note].filter(Boolean).join('. '));

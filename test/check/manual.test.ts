@@ -54,15 +54,15 @@ describe('the README that release 0.2.0 or 0.3.0 wrote for a cluster', () => {
   );
 
   it('finds the way to each moved page after an update', () => {
-    const { write, remove } = update(moved.map(path => `[more](${path})`).join('\n'));
-    expect(remove).toEqual([]);
-    expect(moved.map(path => /\]\((.+?)\)/.exec(write.get(path) ?? '')?.[1])).toEqual([
+    const { filesToWrite, filesToRemove } = update(moved.map(path => `[more](${path})`).join('\n'));
+    expect(filesToRemove).toEqual([]);
+    expect(moved.map(path => /\]\((.+?)\)/.exec(filesToWrite.get(path) ?? '')?.[1])).toEqual([
       'docs/cluster-yaml.md',
       'docs/github.md',
     ]);
   });
 
   it('keeps no old page that it does not link to', () => {
-    expect(update('# Our cluster\n').remove).toEqual(moved);
+    expect(update('# Our cluster\n').filesToRemove).toEqual(moved);
   });
 });

@@ -58,7 +58,11 @@ export const TABLES: Readonly<Record<string, () => string>> = {
   inputs: inputsTable,
   outputs: outputsTable,
   rights: () => {
-    const statements = createUserStatements({ user: 'starrocks_ha', identified: "BY 'PASSWORD'", isShared: true });
+    const statements = createUserStatements({
+      user: 'starrocks_ha',
+      identifiedClause: "BY 'PASSWORD'",
+      isSharedData: true,
+    });
     return `\`\`\`sql\n${statements.map(one => `${one};`).join('\n')}\n\`\`\``;
   },
 };

@@ -9,18 +9,22 @@ import { table } from './markdown-table.ts';
 
 /** Series that were tried, the newest first. */
 export function releasesTable(): string {
-  const tried = RELEASE_SERIES.filter(series => isAtLeast(series.newest, `${OLDEST_TESTED_SERIES}.0`)).toReversed();
+  const tried = RELEASE_SERIES.filter(series =>
+    isAtLeast(series.newestPatch, `${OLDEST_TESTED_SERIES}.0`),
+  ).toReversed();
   return table(
     ['series', 'newest patch', 'fixes', 'from it back to'],
-    tried.map(({ name, newest, date, maintained }) => {
+    tried.map(({ name, newestPatch, newestPatchDate, maintained }) => {
       const before = RELEASE_SERIES[RELEASE_SERIES.findIndex(series => series.name === name) - 1]?.name ?? '';
-      const floors = DOWNGRADE_LIMITS.filter(floor => isAtLeast(newest, floor.since) && floor.into === before);
+      const floors = DOWNGRADE_LIMITS.filter(
+        floor => isAtLeast(newestPatch, floor.since) && floor.targetSeries === before,
+      );
       const lowest = floors
-        .map(floor => floor.lowest)
+        .map(floor => floor.lowestRelease)
         .sort(compareReleases)
         .at(-1);
       const back = lowest === undefined ? `${before}, by hand` : `${lowest} or later`;
-      return [name, `${newest} (${date})`, maintained ? 'yes' : 'no more', back];
+      return [name, `${newestPatch} (${newestPatchDate})`, maintained ? 'yes' : 'no more', back];
     }),
   );
 }

@@ -3,7 +3,7 @@ import { COMMANDS } from '#deploy/cli/command-list.ts';
 import { code, table } from './markdown-table.ts';
 
 /** `verify` does the work of `status` there, and drift has a workflow of its own. */
-const IN_WORKFLOWS = VERB_NAMES.filter(verb => VERB_DESCRIPTIONS[verb].inTerminal !== true);
+const IN_WORKFLOWS = VERB_NAMES.filter(verb => VERB_DESCRIPTIONS[verb].isTerminalOnly !== true);
 
 export const CHOICES: readonly string[] = [...IN_WORKFLOWS, 'destroy'];
 
@@ -15,8 +15,8 @@ const isCommand = (verb: string): boolean =>
 /** Returns the verbs. Those that are also commands have their rows on the page of the commands. */
 export function verbsTable(): string {
   const rows = IN_WORKFLOWS.filter(verb => !isCommand(verb)).map(verb => [
-    linkTo(code(verb), VERB_DESCRIPTIONS[verb].page),
-    VERB_DESCRIPTIONS[verb].does,
+    linkTo(code(verb), VERB_DESCRIPTIONS[verb].manualPage),
+    VERB_DESCRIPTIONS[verb].summary,
   ]);
   const destroy = [code('destroy'), 'print the commands that delete a cluster; only you can run them'];
   const commands = IN_WORKFLOWS.filter(isCommand).map(code).join(', ');

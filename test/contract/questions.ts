@@ -41,7 +41,12 @@ export const DEPLOYER = { user: 'deployer', password: 'secret' } as const;
 /** That of `secret`. */
 const HASH = '*14E65567ABDB5135D0CFD9A70B3032C179A49EE7';
 
-const ORDERS = { database: CLIENT_DATABASE, table: 'orders', path: '{database}/{table}', materialized: false };
+const ORDERS = {
+  database: CLIENT_DATABASE,
+  table: 'orders',
+  procPath: '{database}/{table}',
+  isMaterializedView: false,
+};
 const QUOTED = `\`${CLIENT_DATABASE}\``;
 const ROWS = 'starrocks_ha_write_check.acknowledged';
 
@@ -203,8 +208,8 @@ const USERS: readonly Question[] = [
   ...each(
     ...createUserStatements({
       user: DEPLOYER.user,
-      identified: `WITH mysql_native_password AS '${HASH}'`,
-      isShared: true,
+      identifiedClause: `WITH mysql_native_password AS '${HASH}'`,
+      isSharedData: true,
     }),
     `CREATE USER '${DEPLOYER.user}' IDENTIFIED WITH mysql_native_password AS '${HASH}'`,
     `SET DEFAULT ROLE ALL TO '${DEPLOYER.user}'@'%'`,

@@ -10,12 +10,14 @@ export function modelView(desired: ClusterJson, world: World, before: World): Re
   const id = world.cluster.known ? (world.cluster.value.frontends[0]?.cluster_id ?? null) : null;
   return {
     rows: rowsOf(world),
-    answers: sorted(Object.entries(world.answers).map(([key, answer]) => [key, answer.known ? answer.value : null])),
+    answers: sorted(
+      Object.entries(world.node_answers).map(([key, answer]) => [key, answer.known ? answer.value : null]),
+    ),
     blacklisted: Object.entries(world.blacklists ?? {})
       .flatMap(([frontend, list]) => (list.known ? list.value.map(({ id }) => `${frontend} ${id}`) : []))
       .sort(),
     // A run reads the switches only during a release change.
-    switches: releaseChanges(desired, world) ? world.switches : {},
+    switches: releaseChanges(desired, world) ? world.upgrade_overrides : {},
     hosts: sorted(
       Object.entries(world.hosts).map(([address, answer]) => {
         const then = before.hosts[address];
@@ -31,7 +33,7 @@ function releaseChanges({ hosts }: ClusterJson, world: World): boolean {
     if (answer?.known !== true) return false;
     const images = new Map<string, string>([fe, ...be].flatMap(one => (one === null ? [] : [[one.name, one.image]])));
     const { containers, fe: data } = answer.value;
-    return data?.state.switches != null || containers.some(one => images.get(one.service) !== one.image);
+    return data?.state.settings_before_upgrade != null || containers.some(one => images.get(one.service) !== one.image);
   });
 }
 
@@ -43,9 +45,9 @@ const sorted = <T>(entries: readonly (readonly [string, T])[]): Record<string, T
 
 function rowsOf({ cluster }: World): unknown {
   if (!cluster.known) return null;
-  const { frontends, backends, root_open } = cluster.value;
+  const { frontends, backends, root_lacks_password } = cluster.value;
   return {
-    root_open,
+    root_lacks_password,
     // The model cannot predict which follower wins an election.
     led: frontends.filter(row => row.role === 'LEADER' && row.alive).length,
     frontends: sorted(
@@ -79,22 +81,22 @@ function machineOf(machine: ObservedMachine, before: ObservedMachine | null, id:
   const ours = (cluster: string | null): string | null => (cluster !== null && cluster === id ? 'ours' : cluster);
   const { fe } = machine;
   return {
-    files: machine.files,
-    staged: [...new Set(machine.staged)].sort(),
+    file_hashes: machine.file_hashes,
+    staged_digests: [...new Set(machine.staged_digests)].sort(),
     images: sorted(Object.entries(machine.images).map(([image, there]) => [image, there !== null])),
     containers: sorted(machine.containers.map(one => [one.service, containerOf(one, before)])),
-    by_hand: machine.by_hand.map(one => one.service).sort(),
+    hand_made_containers: machine.hand_made_containers.map(one => one.service).sort(),
     fe:
       fe === null
         ? null
         : {
-            meta: fe.meta,
+            meta: fe.metadata,
             cluster: ours(fe.cluster_id),
-            member: ours(fe.state.member),
+            member: ours(fe.state.member_of_cluster),
             joining: fe.state.joining,
             founding: fe.state.founding,
-            refused: fe.state.refused,
-            switches: fe.state.switches,
+            refused: fe.state.metadata_refused,
+            switches: fe.state.settings_before_upgrade,
           },
     be: sorted(
       Object.entries(machine.be).flatMap(([name, data]) =>
@@ -106,8 +108,8 @@ function machineOf(machine: ObservedMachine, before: ObservedMachine | null, id:
                 {
                   storage: data.storage,
                   cluster: ours(data.cluster_id),
-                  member: ours(data.member),
-                  blacklisted_on: data.blacklisted_on,
+                  member: ours(data.member_of_cluster),
+                  blacklisted_on_fes: data.blacklisted_on_fes,
                 },
               ] as const,
             ],

@@ -127,7 +127,7 @@ describe('look', () => {
       [0, 1, 2].map(index => [address(index), true, 1]),
     );
     const [one] = Object.values(seen);
-    const hidden = one?.known && one.value.root ? [] : ['only root sees them, and sudo asks for a password'];
+    const hidden = one?.known && one.value.ranAsRoot ? [] : ['only root sees them, and sudo asks for a password'];
     expect([...new Set(unseen.map(({ why }) => why))]).toEqual(hidden);
     // One real machine plays all hosts, so nothing of its kernel differs.
     expect(findings.filter(({ code }) => /differ|settings|down|replica/.test(code))).toEqual([]);

@@ -55,9 +55,9 @@ export async function traced(
         ),
         meanwhile(operation),
       ]);
-      const { done, cutOff } = operationOutcomes(operation, cluster, world);
+      const { worldIfDone, statesIfCutOff } = operationOutcomes(operation, cluster, world);
       const look = failure === null ? this.observe.bind(this) : () => lookAtAll(options);
-      const allowed = failure === null ? [done] : [done, ...cutOff];
+      const allowed = failure === null ? [worldIfDone] : [worldIfDone, ...statesIfCutOff];
       const { after, deviations } = await rest(cluster, look, touched(this, operation), world, allowed);
       trace.push({ operation, answered: failure === null, deviations });
       world = after;
@@ -94,7 +94,7 @@ async function lookAtAll(options: RunOptions, again = 3): Promise<World> {
 
 function touched(machines: ClusterMachines, operation: Operation): string[] {
   const about = operation.kind === 'sql' ? operation.statement : operation;
-  return 'host' in about && machines.locked.has(about.host) ? [about.host] : [];
+  return 'host' in about && machines.lockedHosts.has(about.host) ? [about.host] : [];
 }
 
 /** Waits until the world is one of the allowed ones. */
@@ -108,7 +108,7 @@ async function rest(
   const models = allowed.map(world => modelView(desired, world, before));
   const end = performance.now() + REST_MS;
   for (;;) {
-    const after = await look(before, { machines, answers: 'all' });
+    const after = await look(before, { machines, probedHosts: 'all' });
     const deviations = models.map(model => differences(model, modelView(desired, after, before)));
     const [fewest = []] = deviations.toSorted((a, b) => a.length - b.length);
     if (fewest.length === 0 || performance.now() > end) return { after, deviations: fewest };

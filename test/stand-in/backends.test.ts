@@ -68,10 +68,10 @@ describe('BEs of one FE', () => {
     for (const machine of machines) await untilAlive(machine);
     const [late] = machines;
     await sendWriteCheckStatement(sql, { kind: 'createRows', replicas: 3, backends: 3 }, 'root');
-    await sendWriteCheckStatement(sql, { kind: 'writeRow', number: 1 }, 'root');
+    await sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber: 1 }, 'root');
     await late.stop('be');
     await until('it is called dead', async () => (await row(late))['Alive'] === 'false');
-    await sendWriteCheckStatement(sql, { kind: 'writeRow', number: 2 }, 'root');
+    await sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber: 2 }, 'root');
     const replicas = async () => {
       const found = await fe.sql(replicasOf('starrocks_ha_write_check', 'acknowledged'));
       return found.map(({ MAX_VERSION, NUM_ROW }) => `version ${MAX_VERSION}, ${NUM_ROW} rows`);
@@ -90,7 +90,7 @@ describe('BEs of one FE', () => {
   it('make a table only if there are as many as it has replicas, and take its rows while most of these are up', async () => {
     const [one, two] = [site.machine(1), site.machine(2)];
     const create = () => sendWriteCheckStatement(sql, { kind: 'createRows', replicas: 2, backends: 2 }, 'root');
-    const write = (number: number) => sendWriteCheckStatement(sql, { kind: 'writeRow', number }, 'root');
+    const write = (rowNumber: number) => sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber }, 'root');
     one.start('be');
     await addBackend(one);
     await untilAlive(one);

@@ -389,7 +389,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     jobsOf(context)
       .filter(({ name }) => name === 'nightly.yml/starrocks')
       .filter(({ job }) => {
-        const newest = RELEASE_SERIES.filter(series => series.maintained).map(series => series.newest);
+        const newest = RELEASE_SERIES.filter(series => series.maintained).map(series => series.newestPatch);
         const pairs = newest.map((release, at) => ({ release, next: newest[at + 1] ?? '' }));
         return !isDeepStrictEqual(job.strategy?.matrix['pair'], pairs);
       })

@@ -65,7 +65,7 @@ function diagnoseAgainstStatus({ v, status, diagnoses }: Opinions): string[] {
   const errors = status.filter(({ severity }) => severity === 'error');
   return diagnoses
     .filter(({ node }) => v.rows !== null && v.machines.has(hostOf(node)))
-    .filter(({ node }) => !isNamed(node, v.world.answers[node]?.known === false ? status : errors))
+    .filter(({ node }) => !isNamed(node, v.world.node_answers[node]?.known === false ? status : errors))
     .map(({ node, code }) => `diagnose finds ${code} at ${node}, and status finds no error there`);
 }
 
@@ -79,8 +79,8 @@ const SAME_FAULT: Readonly<Record<string, string>> = {
 };
 
 function planAgainstDiagnose({ v, plan, status, diagnoses }: Opinions): string[] {
-  const refusals = [...plan.problems, ...plan.waiting];
-  const isIdle = plan.waves.length + refusals.length === 0 && !plan.waits;
+  const refusals = [...plan.problems, ...plan.postponed];
+  const isIdle = plan.waves.length + refusals.length === 0 && !plan.waitsForRecovery;
   const down = diagnoses.filter(
     ({ node, code }) => v.machines.has(hostOf(node)) && ['D_STOPPED', 'D_DATA_LOST', 'D_OLDER_COPY'].includes(code),
   );
@@ -103,7 +103,7 @@ function gatesAgainstStatus(opinions: Opinions): string[] {
   const whyNot = ({ key }: FeNode) => whyGateFails({ kind: 'quorum-without', node: key }, v);
   const needed = v.frontends.filter(node => sound.includes(node) && sound.length - 1 < majority(voters.length));
   const isWell =
-    status.length + diagnoses.length + v.world.leaving.length === 0 && v.machines.size === v.desired.hosts.length;
+    status.length + diagnoses.length + v.world.leaving_hosts.length === 0 && v.machines.size === v.desired.hosts.length;
   const spared = (isWell ? [...v.frontends, ...v.backends] : []).filter(
     node => describeOutageOfRestart(v, node) === null,
   );
@@ -125,4 +125,4 @@ function gatesAgainstStatus(opinions: Opinions): string[] {
 }
 
 /** A run tolerates the tablets that are unhealthy when it begins. */
-const withTabletsAsAtStart = (v: ClusterView): ClusterView => ({ ...v, memory: initialRunProgress(v.world) });
+const withTabletsAsAtStart = (v: ClusterView): ClusterView => ({ ...v, progress: initialRunProgress(v.world) });

@@ -13,7 +13,7 @@ import type { FeData, LostFolder } from '#deploy/planner/world/node-data.ts';
 import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { isStoragePath, nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import type { ClusterStatusRows } from '#deploy/planner/world/status-rows.ts';
-import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '#deploy/planner/world/upgrade-overrides.ts';
+import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '#deploy/planner/world/upgrade-overrides.ts';
 import { findNodeContainer, findReachedMachine, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { addedAgain, emptyMachine, farBehind, withoutRoom, withWrongClock } from '../unit/planner/plan/worlds.ts';
 import type { Damage } from './recipe.ts';
@@ -41,9 +41,9 @@ export function damaged(
       return onFrontend(truth, at, (world, host) =>
         unready(world, host, fe => ({
           ...fe,
-          meta: 'partial',
+          metadata: 'partial',
           cluster_id: null,
-          state: { ...fe.state, refused: true },
+          state: { ...fe.state, metadata_refused: true },
         })),
       );
     case 'joins-just-now':
@@ -51,7 +51,7 @@ export function damaged(
         // The FE has already asked for the name in its row.
         unready(world, host, ({ name: _old, ...fe }) => ({
           ...fe,
-          meta: at % 2 === 0 ? 'partial' : 'whole',
+          metadata: at % 2 === 0 ? 'partial' : 'whole',
           state: { ...fe.state, joining: true },
         })),
       );
@@ -73,7 +73,7 @@ export function damaged(
     case 'decommissioned':
       return onRows(truth, rows => {
         const row = pick(
-          rows.backends.filter(one => one.computes !== true),
+          rows.backends.filter(one => one.is_compute_node !== true),
           at,
         );
         const backends = rows.backends.map(one => (one === row ? { ...one, system_decommissioned: true } : one));
@@ -93,7 +93,7 @@ export function damaged(
     case 'answer-lost':
       return onContainer(truth, at, (world, host, service) => ({
         ...world,
-        answers: { ...world.answers, [nodeKey(host, service)]: unknownWithReason('the answer was lost') },
+        node_answers: { ...world.node_answers, [nodeKey(host, service)]: unknownWithReason('the answer was lost') },
       }));
     case 'power-cut':
       return { ...truth, world: withoutPower(truth.world, at) };
@@ -139,7 +139,7 @@ export function damaged(
           ? world
           : {
               ...updateMachine(world, host, machine => inState(machine, service, 'exited')),
-              answers: { ...world.answers, [nodeKey(host, service)]: knownValue(false) },
+              node_answers: { ...world.node_answers, [nodeKey(host, service)]: knownValue(false) },
             },
       );
     case 'settings-declined':
@@ -159,7 +159,7 @@ export function damaged(
       }));
     case 'volume-differs':
       return onRows(truth, rows =>
-        rows.volume == null ? rows : { ...rows, volume: { ...rows.volume, current: false } },
+        rows.volume == null ? rows : { ...rows, volume: { ...rows.volume, is_up_to_date: false } },
       );
     case 'silent':
       return onContainer(truth, at, (world, host, service) =>
@@ -183,7 +183,7 @@ function onFrontend(
   change: (world: World, host: string) => World,
 ): SimulatedClusterState {
   const found = pick(
-    machinesOf(truth.world).filter(([, machine]) => machine.fe.meta === 'whole'),
+    machinesOf(truth.world).filter(([, machine]) => machine.fe.metadata === 'whole'),
     at,
   );
   return found === null ? truth : { ...truth, world: change(truth.world, found[0]) };
@@ -223,7 +223,9 @@ const declined = (desired: ClusterJson, world: World): World =>
       (at, { host, name, digest }) =>
         updateMachine(at, host, machine => ({
           ...machine,
-          containers: machine.containers.map(one => (one.service === name ? { ...one, declines: digest } : one)),
+          containers: machine.containers.map(one =>
+            one.service === name ? { ...one, digest_needing_restart: digest } : one,
+          ),
         })),
       world,
     );
@@ -274,16 +276,16 @@ export function newDiskUnmounted(
   const { address, unmounted } = found;
   return {
     ...truth,
-    world: updateMachine(truth.world, address, ({ copies = [], ...machine }) => {
-      const others = copies.filter(({ path }) => !unmounted.includes(path));
-      return { ...machine, unmounted, ...(others.length > 0 && { copies: others }) };
+    world: updateMachine(truth.world, address, ({ data_copies = [], ...machine }) => {
+      const others = data_copies.filter(({ path }) => !unmounted.includes(path));
+      return { ...machine, unmounted_folders: unmounted, ...(others.length > 0 && { data_copies: others }) };
     }),
   };
 }
 
 const withVacantDisks = (machine: ObservedMachine): ObservedMachine => ({
   ...machine,
-  vacant: machine.containers.flatMap(({ mounts }) =>
+  undeclared_empty_folders: machine.containers.flatMap(({ mounts }) =>
     Object.entries(mounts).flatMap(([path, disk]) => (isStoragePath(path) ? [disk] : [])),
   ),
 });
@@ -295,7 +297,10 @@ const withoutStorage = (machine: ObservedMachine, service: string, lost?: readon
     ? machine
     : {
         ...machine,
-        be: { ...machine.be, [name]: { ...data, storage: 'empty', cluster_id: null, ...(lost && { lost }) } },
+        be: {
+          ...machine.be,
+          [name]: { ...data, storage: 'empty', cluster_id: null, ...(lost && { lost_folders: lost }) },
+        },
       };
 };
 
@@ -314,13 +319,13 @@ function reinstalled(world: World, host: string): World {
 
 /** Plays a node that is down, and whose folder shows an older copy of its data. */
 function onOlderCopy(world: World, host: string, service: string): World {
-  const doubtful = [{ path: '/data', by: 'stamp', seconds: 2 }] as const;
+  const doubtful = [{ path: '/data', evidence: 'stamp', epoch_seconds: 2 }] as const;
   const withDoubt = (machine: ObservedMachine): ObservedMachine => {
     const data = machine.be[service as ServiceName];
-    if (service === 'starrocks-fe' && machine.fe.meta === 'whole')
-      return updateFeData(machine, fe => ({ ...fe, doubtful }));
+    if (service === 'starrocks-fe' && machine.fe.metadata === 'whole')
+      return updateFeData(machine, fe => ({ ...fe, possibly_older_folders: doubtful }));
     return data?.storage === 'whole'
-      ? { ...machine, be: { ...machine.be, [service]: { ...data, doubtful } } }
+      ? { ...machine, be: { ...machine.be, [service]: { ...data, possibly_older_folders: doubtful } } }
       : machine;
   };
   return quiet(
@@ -342,8 +347,8 @@ function replaced(world: World, host: string, service: string): World {
 
 /** Plays a node that answers nobody. The leader has noticed it; if the node itself led, it leads no more. */
 export function quiet(world: World, host: string, service: string): World {
-  const answers = { ...world.answers, [nodeKey(host, service)]: knownValue(false) };
-  if (!world.cluster.known) return { ...world, answers };
+  const answers = { ...world.node_answers, [nodeKey(host, service)]: knownValue(false) };
+  if (!world.cluster.known) return { ...world, node_answers: answers };
   const rows = world.cluster.value;
   if (service !== 'starrocks-fe') {
     const machine = world.hosts[host];
@@ -353,14 +358,14 @@ export function quiet(world: World, host: string, service: string): World {
     const backends = rows.backends.map(row =>
       row.host === host && ports.includes(row.heartbeat_port) ? { ...row, alive: false } : row,
     );
-    return { ...world, answers, cluster: knownValue({ ...rows, backends }) };
+    return { ...world, node_answers: answers, cluster: knownValue({ ...rows, backends }) };
   }
   const frontends = rows.frontends.map(row => (row.host === host ? { ...row, alive: false } : row));
   const voters = frontends.filter(row => row.role !== 'OBSERVER' && row.last_heartbeat !== null);
   const up = voters.filter(row => row.alive && row.join);
   const [leader] = rows.leader === host ? up : [frontends.find(row => row.host === rows.leader)];
   if (up.length < majority(voters.length) || leader === undefined) {
-    return { ...world, answers, cluster: unknownWithReason('no majority of followers is up') };
+    return { ...world, node_answers: answers, cluster: unknownWithReason('no majority of followers is up') };
   }
   const elected = frontends.map(row =>
     row === leader
@@ -369,24 +374,24 @@ export function quiet(world: World, host: string, service: string): World {
         ? { ...row, role: 'FOLLOWER' as const }
         : row,
   );
-  return { ...world, answers, cluster: knownValue({ ...rows, leader: leader.host, frontends: elected }) };
+  return { ...world, node_answers: answers, cluster: knownValue({ ...rows, leader: leader.host, frontends: elected }) };
 }
 
 /** Plays a machine that cannot be reached; the leader's rows about its nodes stay. */
-function unreachable({ world, away }: SimulatedClusterState, at: number): SimulatedClusterState {
+function unreachable({ world, downMachines }: SimulatedClusterState, at: number): SimulatedClusterState {
   const found = pick(machinesOf(world), at);
-  if (found === null) return { world, away };
+  if (found === null) return { world, downMachines };
   const [host, machine] = found;
-  const silent = Object.keys(world.answers).filter(key => key.startsWith(`${host}/`));
+  const silent = Object.keys(world.node_answers).filter(key => key.startsWith(`${host}/`));
   const answers = Object.fromEntries(silent.map(key => [key, unknownWithReason('its machine does not answer')]));
   const hosts = { ...world.hosts, [host]: unknownWithReason('it does not answer') };
   return {
-    world: { ...world, hosts, answers: { ...world.answers, ...answers } },
-    away: { ...away, [host]: machine },
+    world: { ...world, hosts, node_answers: { ...world.node_answers, ...answers } },
+    downMachines: { ...downMachines, [host]: machine },
   };
 }
 
-const OFF: UpgradeSettings = {
+const OFF: SettingsOverriddenForUpgrade = {
   tablet_sched_max_scheduling_tablets: '0',
   tablet_sched_max_balancing_tablets: '0',
   tablet_sched_disable_balance: 'true',
@@ -396,16 +401,16 @@ const OFF: UpgradeSettings = {
 
 /** Plays a killed version change: the switches are off on every FE, and their former values are on its machine. */
 function withSwitchesOff(world: World): World {
-  const before = Object.values(world.switches)[0];
-  const noted = machinesOf(world).some(([, machine]) => machine.fe.state.switches != null);
+  const before = Object.values(world.upgrade_overrides)[0];
+  const noted = machinesOf(world).some(([, machine]) => machine.fe.state.settings_before_upgrade != null);
   if (before === undefined || noted || UPGRADE_SETTING_NAMES.every(name => before[name] === OFF[name])) return world;
-  const off = Object.fromEntries(Object.keys(world.switches).map(address => [address, OFF]));
-  return Object.keys(world.switches).reduce(
+  const off = Object.fromEntries(Object.keys(world.upgrade_overrides).map(address => [address, OFF]));
+  return Object.keys(world.upgrade_overrides).reduce(
     (at, host) =>
       updateMachine(at, host, machine =>
-        updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, switches: before } })),
+        updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, settings_before_upgrade: before } })),
       ),
-    { ...world, switches: off },
+    { ...world, upgrade_overrides: off },
   );
 }
 

@@ -69,26 +69,31 @@ const MOST_NODES = 8;
 export function judged(recipe: Recipe): Verdict {
   const met = triple(recipe);
   const { desired, truth } = met;
-  const { waves, problems, waiting, open, draining, end } = simulateRun(desired, truth.world, FULL_DEPLOY);
-  const codes = new Set([...problems, ...waiting].map(problem => problem.code));
-  const story: Met = { triple: met, waves, codes, draining };
+  const { waves, problems, postponed, isStuckWaiting, waitsForDrain, worldAfter } = simulateRun(
+    desired,
+    truth.world,
+    FULL_DEPLOY,
+  );
+  const codes = new Set([...problems, ...postponed].map(problem => problem.code));
+  const story: Met = { triple: met, waves, codes, draining: waitsForDrain };
   const situations = Object.entries(SITUATIONS).flatMap(([name, is]) => (is(story) ? [name] : []));
-  const refused = open && !draining ? new Set(['it waits']) : codes;
+  const refused = isStuckWaiting && !waitsForDrain ? new Set(['it waits']) : codes;
   // Only the person who has blacklisted a node knows whether the cluster can do without another one.
   const isKeptOut =
-    [...recipe.before, ...recipe.after].some(({ kind }) => kind === 'blacklisted') && blacklistedIds(end).size > 0;
+    [...recipe.before, ...recipe.after].some(({ kind }) => kind === 'blacklisted') &&
+    blacklistedIds(worldAfter).size > 0;
   // The invariants ask only for one compute node. The planner keeps two thirds of them, for the load.
-  const keepsCompute = [...problems, ...waiting].some(({ message }) => /compute nodes would be down/.test(message));
+  const keepsCompute = [...problems, ...postponed].some(({ message }) => /compute nodes would be down/.test(message));
   const isGateMeant = isKeptOut || keepsCompute;
   const meant = [...refused].every(code => DELIBERATE.has(code) || (code === 'E_GATE' && isGateMeant));
   const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
   const search = refused.size > 0 && !meant && nodes <= MOST_NODES;
   const complaint =
     unsafe(met, waves) ??
-    unseen(met, waves, end) ??
-    contract(met, waves, end) ??
-    (problems.length === 0 && (!open || draining) ? atItsEnd(met, end, waiting) : null) ??
-    (search ? needlessly(met, [...refused, ...[...problems, ...waiting].map(one => one.message)], end) : null);
+    unseen(met, waves, worldAfter) ??
+    contract(met, waves, worldAfter) ??
+    (problems.length === 0 && (!isStuckWaiting || waitsForDrain) ? atItsEnd(met, worldAfter, postponed) : null) ??
+    (search ? needlessly(met, [...refused, ...[...problems, ...postponed].map(one => one.message)], worldAfter) : null);
   return { complaint, situations, waves: waves.length, searched: search };
 }
 
@@ -96,7 +101,7 @@ type Waves = Met['waves'];
 
 function unsafe({ desired, truth }: Triple, waves: Waves): string | null {
   for (const wave of waves) {
-    const [wrong] = invariantViolations(desired, { ...truth, world: wave.meets }, wave.steps);
+    const [wrong] = invariantViolations(desired, { ...truth, world: wave.worldBefore }, wave.steps);
     if (wrong !== undefined) return `${wave.title} (${wave.steps.map(stepTitle).join(', ')}): ${wrong}`;
   }
   return null;
@@ -104,7 +109,9 @@ function unsafe({ desired, truth }: Triple, waves: Waves): string | null {
 
 /** Checks that the proof can tell the world after each wave from the one before it. */
 function unseen({ desired }: Triple, waves: Waves, end: World): string | null {
-  const keys = [...waves.map(({ meets }) => meets), end].map(world => stateKey(desired, { world, away: {} }));
+  const keys = [...waves.map(({ worldBefore }) => worldBefore), end].map(world =>
+    stateKey(desired, { world, downMachines: {} }),
+  );
   const wave = waves.find((_, at) => keys[at] === keys[at + 1]);
   return wave === undefined ? null : `the proof sees no effect of this: ${wave.title}`;
 }
@@ -128,7 +135,7 @@ function contract({ desired, truth }: Triple, waves: Waves, last: World): string
     }
   }
   if (!end.cluster.known) return null;
-  const [first] = unexpectedMemberChanges([...desired.hosts, ...world.leaving], world, end.cluster.value, named);
+  const [first] = unexpectedMemberChanges([...desired.hosts, ...world.leaving_hosts], world, end.cluster.value, named);
   return first === undefined ? null : `${first.node} was not named: expected ${first.expected}, found ${first.found}`;
 }
 
@@ -138,7 +145,7 @@ function atItsEnd({ desired, was, truth }: Triple, end: World, waiting: readonly
   const first = undone(desired, was, end).find(what => !named.some(host => new RegExp(`^${host}[/: ]`).test(what)));
   if (first !== undefined) return `it says that it is done, and ${first}`;
   const away = Object.values(truth.world.hosts).some(host => !host.known);
-  const held = Object.values(end.switches).some(one => one.tablet_sched_disable_balance === 'true');
+  const held = Object.values(end.upgrade_overrides).some(one => one.tablet_sched_disable_balance === 'true');
   if (held && !away) return 'it says that it is done, and tablets are not balanced as before';
   const again = simulateRun(desired, end, FULL_DEPLOY);
   const [wave] = again.waves;

@@ -32,8 +32,8 @@ function movedTo({ address }: CompiledHost, old: CompiledHost, world: World): Wo
     hosts: {
       ...still.hosts,
       [old.address]: unknownWithReason('no route'),
-      [address]: knownValue({ ...machine.value, files: {}, texts }),
+      [address]: knownValue({ ...machine.value, file_hashes: {}, differing_file_texts: texts }),
     },
-    answers: { ...still.answers, ...Object.fromEntries(silent) },
+    node_answers: { ...still.node_answers, ...Object.fromEntries(silent) },
   };
 }

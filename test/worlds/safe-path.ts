@@ -58,11 +58,11 @@ export function safePath(
 }
 
 /** An FE that is dropped while it runs answers from old metadata, and nobody can stop one on an unreachable machine. */
-const leavesUnseen = ({ cluster, leaving, hosts }: World): boolean =>
+const leavesUnseen = ({ cluster, leaving_hosts, hosts }: World): boolean =>
   cluster.known &&
   cluster.value.frontends.some(
     ({ host, alive }) =>
-      alive && hosts[host]?.known !== true && leaving.some(({ address, fe }) => address === host && fe !== null),
+      alive && hosts[host]?.known !== true && leaving_hosts.some(({ address, fe }) => address === host && fe !== null),
   );
 
 /** Treats nodes on unreachable machines as down, because an unknown fact never permits a stop. */
@@ -134,7 +134,7 @@ function moves(desired: ClusterJson, world: World): Move[] {
         ...(host.fe === null ? [] : ofFrontend(host, host.fe, world)),
         ...host.be.flatMap(be => ofBackend(host, be, world)),
       ]),
-    ...world.leaving.flatMap(host => [
+    ...world.leaving_hosts.flatMap(host => [
       ...(host.fe === null ? [] : ofLeavingFrontend(host, host.fe, world)),
       ...host.be.flatMap(be => ofLeavingBackend(host, be, world)),
     ]),
@@ -159,12 +159,12 @@ function ofFrontend(host: CompiledHost, fe: FeService, world: World): Move[] {
   const others = rows?.frontends.filter(one => one.host !== address && one.role !== 'OBSERVER') ?? [];
   const peers: Operation = { kind: 'writeState', host: address, peers: others.map(one => one.host) };
   const add = statement(fe.role === 'observer' ? 'addObserver' : 'addFollower', address, fe.ports.edit_log_port);
-  const stop: Operation = { kind: 'stop', host: address, service: fe.name, expects: '' };
-  const meta = machine.fe.meta;
+  const stop: Operation = { kind: 'stop', host: address, service: fe.name, expected_digest: '' };
+  const meta = machine.fe.metadata;
   const usable = meta === 'whole' && !machine.fe.state.joining;
   const other = row !== null && (row.role === 'OBSERVER') !== (fe.role === 'observer');
   const drop = statement(row?.role === 'OBSERVER' ? 'dropObserver' : 'dropFollower', address, fe.ports.edit_log_port);
-  const copy: Operation = { kind: 'copyMetadata', host: address, release: '', expects: '' };
+  const copy: Operation = { kind: 'copyMetadata', host: address, release: '', expected_digest: '' };
   return [
     ...(usable && !(container?.state === 'running' && container.digest === fe.digest)
       ? [{ title: `activate ${key}`, host: address, operations: container === null ? [activate] : [copy, activate] }]
@@ -225,7 +225,7 @@ function ofLeavingFrontend(host: CompiledHost, fe: FeService, world: World): Mov
           {
             title: `stop ${key}`,
             host: address,
-            operations: [{ kind: 'stop', host: address, service: fe.name, expects: '' } as const],
+            operations: [{ kind: 'stop', host: address, service: fe.name, expected_digest: '' } as const],
           },
         ]
       : []),
@@ -250,7 +250,7 @@ function ofLeavingBackend(host: CompiledHost, be: BeService, world: World): Move
 }
 
 const digests = (container: { readonly digest: string } | null, service: { readonly digest: string }) => ({
-  expects: container?.digest ?? null,
+  expected_digest: container?.digest ?? null,
   digest: service.digest,
 });
 

@@ -24,7 +24,7 @@ const roleOf = ({ triple }: Met, { host }: Step) => triple.desired.hosts.find(on
 /** Finds a restart of an FE while another machine than the founding one leads. */
 const ledElsewhere = ({ triple, waves }: Met): boolean =>
   waves.some(wave => {
-    const { cluster } = wave.meets;
+    const { cluster } = wave.worldBefore;
     const rolls = wave.steps.some(step => fe(step) && ['restart', 'upgrade', 'downgrade'].includes(step.action));
     return rolls && cluster.known && cluster.value.leader !== triple.desired.master_host;
   });
@@ -89,13 +89,13 @@ export const SITUATIONS: Readonly<Record<string, (met: Met) => boolean>> = {
   'lost metadata: dropped before': met => titled(met, 'move aside the metadata of a dropped FE'),
   'dropped and added again by hand': ({ waves }) =>
     waves.some(
-      ({ steps, meets: { cluster } }) =>
+      ({ steps, worldBefore: { cluster } }) =>
         cluster.known &&
         steps.some(step => step.reason === 'dropped' && cluster.value.frontends.some(row => row.host === step.host)),
     ),
   'a join that goes on': ({ triple }) =>
     Object.values(triple.truth.world.hosts).some(
-      host => host.known && host.value.fe.state.joining === true && !host.value.fe.state.refused,
+      host => host.known && host.value.fe.state.joining === true && !host.value.fe.state.metadata_refused,
     ),
   'lost storage, refused': ({ codes }) => codes.has('E_STORAGE_LOST'),
   'an FE without room, refused': ({ codes }) => codes.has('E_DISK_FULL'),
@@ -122,7 +122,7 @@ export const SITUATIONS: Readonly<Record<string, (met: Met) => boolean>> = {
   'metadata of an FE on another disk': met => some(met, step => step.action === 'move' && fe(step)),
   'a new disk that is not mounted': ({ codes }) => codes.has('E_NOT_MOUNTED'),
   'a copy of data goes on': ({ triple }) =>
-    Object.values(triple.truth.world.hosts).some(host => host.known && host.value.copies !== undefined),
+    Object.values(triple.truth.world.hosts).some(host => host.known && host.value.data_copies !== undefined),
   'observer in a change of the release': met =>
     some(met, step => ['upgrade', 'downgrade'].includes(step.action) && fe(step) && roleOf(met, step) === 'observer'),
   'object storage: the volume set': met => some(met, step => step.action === 'volume'),

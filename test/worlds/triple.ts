@@ -37,11 +37,11 @@ export function triple(recipe: Recipe): Triple {
   const { was, now } = declared(recipe);
   if (recipe.fresh) {
     const world = inMaintenance(now, emptyWorld(now));
-    return { was: now, desired: now, truth: { world, away: {} }, halfDone: false };
+    return { was: now, desired: now, truth: { world, downMachines: {} }, halfDone: false };
   }
   let truth: SimulatedClusterState = {
-    world: filled(simulateRun(was, { ...emptyWorld(was), blacklists: {} }, FULL_DEPLOY).end),
-    away: {},
+    world: filled(simulateRun(was, { ...emptyWorld(was), blacklists: {} }, FULL_DEPLOY).worldAfter),
+    downMachines: {},
   };
   for (const damage of recipe.before) truth = damaged(was, truth, damage);
   truth = { ...truth, world: readdressed(was, now, towards(now, was, truth.world, recipe.live)) };
@@ -64,7 +64,7 @@ export function triple(recipe: Recipe): Triple {
 function filled(world: World): World {
   if (!world.cluster.known) return world;
   const rows = world.cluster.value;
-  const backends = rows.backends.map(row => (row.computes === true ? row : { ...row, tablet_num: TABLETS }));
+  const backends = rows.backends.map(row => (row.is_compute_node === true ? row : { ...row, tablet_num: TABLETS }));
   return { ...world, cluster: knownValue({ ...rows, backends }) };
 }
 
@@ -76,13 +76,17 @@ function towards(desired: ClusterJson, was: ClusterJson, world: World, live: boo
   return {
     ...world,
     hosts: { ...world.hosts, ...Object.fromEntries(added) },
-    leaving: removedServicesByHost(was, desired),
-    live_changes: live ? liveBetween(was, desired, world) : {},
+    leaving_hosts: removedServicesByHost(was, desired),
+    live_setting_changes: live ? liveBetween(was, desired, world) : {},
   };
 }
 
 /** Another conf of some nodes, and nothing else, can be set live: that of FEs if all have the same. */
-function liveBetween(was: ClusterJson, { hosts }: ClusterJson, world: World): NonNullable<World['live_changes']> {
+function liveBetween(
+  was: ClusterJson,
+  { hosts }: ClusterJson,
+  world: World,
+): NonNullable<World['live_setting_changes']> {
   const old = new Map(
     was.hosts.flatMap(host => nodeServicesOf(host).map(one => [nodeKey(host.address, one.name), one])),
   );
@@ -91,11 +95,16 @@ function liveBetween(was: ClusterJson, { hosts }: ClusterJson, world: World): No
     nodeServicesOf(host).flatMap(service => {
       const key = nodeKey(host.address, service.name);
       const before = old.get(key);
-      const { digest: from, changing = [] } = findNodeContainer(world.hosts, key) ?? {};
+      const { digest: from, settings_being_changed = [] } = findNodeContainer(world.hosts, key) ?? {};
       const isSame = isDeepStrictEqual({ ...before, digest: service.digest }, service);
-      if (!isSame || from === undefined || (from === service.digest && changing.length === 0)) return [];
+      if (!isSame || from === undefined || (from === service.digest && settings_being_changed.length === 0)) return [];
       if (service.kind === 'fe' && !alike) return [];
-      const change = { from, to: service.digest, path: `${service.name}.env`, settings: { a: '1' } };
+      const change = {
+        from_digest: from,
+        to_digest: service.digest,
+        path: `${service.name}.env`,
+        settings: { a: '1' },
+      };
       return [[key, change] as const];
     }),
   );
@@ -104,11 +113,11 @@ function liveBetween(was: ClusterJson, { hosts }: ClusterJson, world: World): No
 
 /** Plays a run that stops in the middle of its n-th operation, or at its end if it has fewer. */
 function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe['killed']>): World {
-  const memory = initialRunProgress(start);
+  const progress = initialRunProgress(start);
   let world = inMaintenance(desired, start);
   let left = killed.operations;
   for (let turn = 0; turn < 300; turn += 1) {
-    const decision = decideNext(buildView({ desired, world, request: FULL_DEPLOY, memory }));
+    const decision = decideNext(buildView({ desired, world, request: FULL_DEPLOY, progress }));
     if (decision.kind === 'blocked' || decision.kind === 'done') return world;
     if (decision.kind === 'wait') {
       const settled = worldAfterWait(desired, world);
@@ -118,12 +127,15 @@ function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe[
     }
     for (const operation of decision.steps.flatMap(step => step.operations)) {
       if (left === 0) {
-        const { done, cutOff } = operationOutcomes(operation, desired, world);
+        const { worldIfDone, statesIfCutOff } = operationOutcomes(operation, desired, world);
         // The next run comes later, and by then a stopped node answers nobody.
-        return worldAfterHeartbeats(desired, [done, ...cutOff][killed.torn % (cutOff.length + 1)] ?? done);
+        return worldAfterHeartbeats(
+          desired,
+          [worldIfDone, ...statesIfCutOff][killed.torn % (statesIfCutOff.length + 1)] ?? worldIfDone,
+        );
       }
       left -= 1;
-      recordOperationInRunProgress(memory, operation, world);
+      recordOperationInRunProgress(progress, operation, world);
       world = worldAfterOperation(operation, desired, world);
     }
     world = worldAfterHeartbeats(desired, world);
@@ -136,6 +148,6 @@ function inMaintenance(desired: ClusterJson, world: World): World {
   const addresses = desired.hosts.filter(host => host.maintenance).map(host => host.address);
   if (addresses.length === 0) return world;
   const hosts = Object.fromEntries(addresses.map(address => [address, unknownWithReason('it is in maintenance')]));
-  const answers = Object.entries(world.answers).filter(([key]) => !addresses.includes(key.split('/')[0] ?? ''));
-  return { ...world, hosts: { ...world.hosts, ...hosts }, answers: Object.fromEntries(answers) };
+  const answers = Object.entries(world.node_answers).filter(([key]) => !addresses.includes(key.split('/')[0] ?? ''));
+  return { ...world, hosts: { ...world.hosts, ...hosts }, node_answers: Object.fromEntries(answers) };
 }

@@ -8,7 +8,7 @@ export function undone(desired: ClusterJson, was: ClusterJson, world: World): st
   if (!world.cluster.known) return ['no leader answers'];
   const rows = world.cluster.value;
   const looked = desired.hosts.filter(host => world.hosts[host.address]?.known === true);
-  const volumeDiffers = rows.volume === null || rows.volume?.current === false;
+  const volumeDiffers = rows.volume === null || rows.volume?.is_up_to_date === false;
   return [
     ...looked.flatMap(host => (host.fe === null ? [] : frontend(host, host.fe, world))),
     ...looked.flatMap(host => host.be.flatMap(be => backend(host, be, world))),
@@ -18,7 +18,7 @@ export function undone(desired: ClusterJson, was: ClusterJson, world: World): st
       .filter(host => !host.maintenance)
       .flatMap(host => left(host, world)),
     ...(volumeDiffers && looked.some(({ fe }) => fe !== null) ? ['the volume is not as declared'] : []),
-    ...(rows.root_open && desired.password_env !== null ? ['root has no password'] : []),
+    ...(rows.root_lacks_password && desired.password_env !== null ? ['root has no password'] : []),
   ];
 }
 

@@ -13,7 +13,7 @@ beforeEach(async () => {
 
 afterEach(() => api.stop());
 
-const github = () => createGitHubClient({ token: 'token', repository: 'acme/infra', api: api.url });
+const github = () => createGitHubClient({ token: 'token', repository: 'acme/infra', apiUrl: api.url });
 
 function ran(workflow: string, name: string, how: 'with the key' | 'without a key' | 'failed'): void {
   const conclusion = how === 'failed' ? 'failure' : 'success';
@@ -60,9 +60,9 @@ hosts: [${host}]
 `);
   const commands = async (isDone: boolean) => {
     const facts = {
-      folder: 'eu',
-      generated: project.generated,
-      knownHosts: '',
+      clusterFolder: 'eu',
+      generatedFolder: project.generated,
+      knownHostsFile: '',
       hasPassword: isDone,
       isSelfHosted: isDone,
     };

@@ -8,19 +8,29 @@ const never = new Promise<never>(() => undefined);
 
 it('hands on what the work brings, and leaves no listener on the signal of the run', async () => {
   const { signal } = new AbortController();
-  const bounds = { ms: 60_000, late: failure('E_LATE'), stops: [[signal, failure('E_STOP')]] as const };
+  const bounds = {
+    limitMs: 60_000,
+    timeoutError: failure('E_LATE'),
+    abortSignals: [[signal, failure('E_STOP')]] as const,
+  };
   expect(await withDeadline(Promise.resolve(7), bounds)).toBe(7);
   await expect(withDeadline(Promise.reject(new Error('its own')), bounds)).rejects.toThrow('its own');
   expect(getEventListeners(signal, 'abort')).toEqual([]);
 });
 
 it('ends work that hangs at its limit', async () => {
-  await expect(withDeadline(never, { ms: 1, late: failure('E_LATE'), stops: [] })).rejects.toThrow('E_LATE');
+  await expect(withDeadline(never, { limitMs: 1, timeoutError: failure('E_LATE'), abortSignals: [] })).rejects.toThrow(
+    'E_LATE',
+  );
 });
 
 it('ends work that hangs with the signal, also one that was given before', async () => {
   const stop = new AbortController();
-  const bounds = { ms: 60_000, late: failure('E_LATE'), stops: [[stop.signal, failure('E_STOP')]] as const };
+  const bounds = {
+    limitMs: 60_000,
+    timeoutError: failure('E_LATE'),
+    abortSignals: [[stop.signal, failure('E_STOP')]] as const,
+  };
   const work = withDeadline(never, bounds);
   stop.abort();
   await expect(work).rejects.toThrow('E_STOP');

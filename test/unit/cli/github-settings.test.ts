@@ -42,7 +42,7 @@ async function look(changes: Readonly<Record<string, object | undefined>> = {}, 
       answer === undefined ? [] : [[path, answer]],
     ),
   );
-  return checkGitHubSettings({ repository: 'acme/infra', environment, password: true }, env);
+  return checkGitHubSettings({ repository: 'acme/infra', environment, needsPassword: true }, env);
 }
 
 const failing = async (changes: Readonly<Record<string, object | undefined>>) =>
@@ -148,7 +148,7 @@ describe('what the workflows need at GitHub', () => {
 
   it('is not looked at without a token or an origin, and that is said', async () => {
     asked.length = 0;
-    const used = { environment: 'starrocks', password: true };
+    const used = { environment: 'starrocks', needsPassword: true };
     expect(await checkGitHubSettings({ ...used, repository: 'acme/infra' }, {})).toMatchObject([
       { level: 'unknown', seen: expect.stringContaining('nothing was checked') },
     ]);
@@ -167,7 +167,7 @@ describe('what the workflows need at GitHub', () => {
     await new Promise<void>(done => proxy.listen(0, '127.0.0.1', done));
     vi.stubEnv('https_proxy', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
     try {
-      const used = { repository: 'acme/infra', environment: 'starrocks', password: true };
+      const used = { repository: 'acme/infra', environment: 'starrocks', needsPassword: true };
       const found = await checkGitHubSettings({ ...used, host: 'ghe.example' }, { GH_TOKEN: 'marked-token' });
       expect(found).toMatchObject([{ level: 'unknown', seen: expect.stringContaining('so it got no token') }]);
       expect(new Set(reached)).toEqual(new Set(['ghe.example:443']));

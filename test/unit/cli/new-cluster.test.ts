@@ -35,8 +35,8 @@ it.each([
 });
 
 it('reads the rights of the user, and who may log in instead', () => {
-  expect(answer({}, 'uid 1000\nsudo')).toMatchObject({ isRoot: false, sudo: true });
-  expect(answer({}, 'uid 1000')).toMatchObject({ isRoot: false, sudo: false });
+  expect(answer({}, 'uid 1000\nsudo')).toMatchObject({ isRoot: false, hasPasswordlessSudo: true });
+  expect(answer({}, 'uid 1000')).toMatchObject({ isRoot: false, hasPasswordlessSudo: false });
   const refusal = 'Please login as the user "ubuntu" rather than the user "root".';
   expect([parseNewMachineFacts(refusal), suggestedLoginUser(refusal)]).toEqual([null, 'ubuntu']);
 });

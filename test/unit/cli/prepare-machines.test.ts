@@ -12,14 +12,14 @@ const RUN = { run: 'run 7', actor: 'you', commit: '', since: '' };
 /** One machine with these facts. */
 function machine(facts: Readonly<Record<string, string>>, more: Partial<ObservedMachine> = {}): MachineCheckResults {
   const one = examined(facts, { ...wellMachine(), ...more });
-  return { machines: [{ ...one, found: evaluateAllMachineConditions(one) }], unreached: new Map() };
+  return { machines: [{ ...one, conditionResults: evaluateAllMachineConditions(one) }], errorsByAddress: new Map() };
 }
 
 const lacking = machine({ swappiness: '60', docker_restarts_at_boot: 'disabled' });
 const made: MachineChange[] = [];
 const preparer = (fails = '') => ({
   look: async () => machine({}),
-  make: async (_machine: Omit<ExaminedMachine, 'found'>, changes: readonly MachineChange[]) => {
+  make: async (_machine: Omit<ExaminedMachine, 'conditionResults'>, changes: readonly MachineChange[]) => {
     if (fails !== '' && JSON.stringify(changes).includes(fails)) return 'no space left';
     made.push(...changes);
     return null;
@@ -39,7 +39,7 @@ it('lists every change before its one question, and makes these changes after a 
     /Let Docker start at boot\n.*vm\.swappiness = 0\nMake these changes on 1 machine, as root\? /s,
   );
   expect(made).toEqual([
-    { kind: 'run', words: ['systemctl', 'enable', 'docker'] },
+    { kind: 'run', commandWords: ['systemctl', 'enable', 'docker'] },
     { kind: 'setting', name: 'vm.swappiness', value: '0' },
   ]);
 });

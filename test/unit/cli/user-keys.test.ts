@@ -157,9 +157,9 @@ describe('of ssh-agent and ~/.ssh', () => {
     // Adds the key and its certificate.
     execFileSync('ssh-add', ['-q', own]);
     keyFile('.ssh/id_ed25519_sk', '');
-    const { keys, unusable } = await foundKeys();
+    const { keys, unusableKeys } = await foundKeys();
     expect(keys).toMatchObject([{ file: null }]);
-    expect(unusable).toEqual([
+    expect(unusableKeys).toEqual([
       'the certificate in ssh-agent',
       `the certificate ${own}-cert.pub`,
       `the security key ${own}_sk`,

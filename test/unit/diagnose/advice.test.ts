@@ -72,10 +72,10 @@ describe('a person who follows the advice of diagnose has a healthy cluster agai
       if (typeof deed === 'string') {
         const [seen, request] = [observed(one, desired, world), requestFor(deed, advice)];
         const plan = makePlan(desired, seen, request);
-        expect([...plan.problems, ...(one.staysDown ? [] : plan.waiting)].map(({ message }) => message)).toEqual([]);
+        expect([...plan.problems, ...(one.staysDown ? [] : plan.postponed)].map(({ message }) => message)).toEqual([]);
         expect(provePlan(desired, seen, request, plan).problem).toBeNull();
         actions.push(...plan.waves.flatMap(({ steps }) => steps.map(({ action }) => action)));
-        world = plan.end;
+        world = plan.worldAfter;
       } else if ('writes' in deed) desired = declared(deed.writes);
       else world = deed.byHand(world, advice);
     }
@@ -136,8 +136,8 @@ function allAdvice(): (readonly [code: string, advice: string])[] {
   });
   const source = readFileSync('.github/actions/deploy/src/diagnose/diagnose.ts', 'utf8');
   return [
-    ...HEALTH_CHECKS.flatMap(({ name, code, fails, judge, wayOut }) =>
-      fails === undefined || judge === undefined ? [] : [[code ?? name, wayOut] as const],
+    ...HEALTH_CHECKS.flatMap(({ name, code, failsWhen, judge, wayOut }) =>
+      failsWhen === undefined || judge === undefined ? [] : [[code ?? name, wayOut] as const],
     ),
     ...KNOWN_CAUSES.flatMap(({ code, todo }) =>
       evidence.map(one => [code, typeof todo === 'string' ? todo : todo(one)] as const),

@@ -76,8 +76,8 @@ const withoutBeImage = (machine: ObservedMachine): ObservedMachine => ({
 
 const edited = (file: string) => (machine: ObservedMachine) => ({
   ...machine,
-  staged: [],
-  files: { ...machine.files, [file]: 'edited' },
+  staged_digests: [],
+  file_hashes: { ...machine.file_hashes, [file]: 'edited' },
 });
 
 const withFe =
@@ -106,17 +106,17 @@ const withNewDisk = (path: string) => (machine: ObservedMachine) => ({
   disks: [{ ...DISK, path, free: 90e9, mount: '/data1' }],
 });
 
-const FOREIGN_FE = withFe({ cluster_id: '42' }, { member: '42' });
-const FOREIGN_BE = withBe({ storage: 'whole', cluster_id: '42', member: '42' });
-const EMPTIED_BE = withBe({ storage: 'empty', cluster_id: null, member: 'new' });
+const FOREIGN_FE = withFe({ cluster_id: '42' }, { member_of_cluster: '42' });
+const FOREIGN_BE = withBe({ storage: 'whole', cluster_id: '42', member_of_cluster: '42' });
+const EMPTIED_BE = withBe({ storage: 'empty', cluster_id: null, member_of_cluster: 'new' });
 
 /** The machine also remembers the other cluster in the files `member`. A person moves them only if the advice says so. */
 const memberAfter = (advice: string): string | null => (advice.includes('member') ? null : '42');
 const MOVES_METADATA = onMachine((machine, advice) =>
-  withFe({ ...EMPTY_FE_DATA }, { member: memberAfter(advice) })(machine),
+  withFe({ ...EMPTY_FE_DATA }, { member_of_cluster: memberAfter(advice) })(machine),
 );
 const MOVES_STORAGE = onMachine((machine, advice) =>
-  withBe({ storage: 'empty', cluster_id: null, member: memberAfter(advice) })(machine),
+  withBe({ storage: 'empty', cluster_id: null, member_of_cluster: memberAfter(advice) })(machine),
 );
 
 /** The sick BE has tablets, and so have both others. */
@@ -125,7 +125,10 @@ function withTablets(world: World): World {
   const own = backends.find(({ host }) => host === SICK)?.id ?? '';
   const on = backends.flatMap(({ id }) => (id === own ? [] : id));
   const holding = withBackends(world, SICK, { tablet_num: 30 });
-  return withRows(holding, rows => ({ ...rows, other_replicas: { [own]: [{ table: 'shop.orders', on }] } }));
+  return withRows(holding, rows => ({
+    ...rows,
+    other_replicas: { [own]: [{ table: 'shop.orders', healthy_backend_ids: on }] },
+  }));
 }
 
 const stoppedFes = (world: World): World => stopped(stopped(world, SICK, 'starrocks-fe'), '10.0.0.3', 'starrocks-fe');
@@ -285,7 +288,7 @@ export const ADVISED: readonly Advised[] = [
     what: 'metadata without a journal',
     node: FE,
     sickness: waits('fe-entrypoint: NOT STARTED: /opt/starrocks/fe/meta is incomplete', {
-      machine: withFe({ meta: 'partial' }, { refused: true }),
+      machine: withFe({ metadata: 'partial' }, { metadata_refused: true }),
     }),
     follows: ['deploy'],
     deeds: ['deploy'],
@@ -355,7 +358,7 @@ export const ADVISED: readonly Advised[] = [
     node: FE,
     sickness: waits(
       'fe-entrypoint: NOT STARTED: /opt/starrocks/fe/meta is empty, and this machine was part of cluster 77. Is its disk mounted?',
-      { machine: withFe({ meta: 'empty', cluster_id: null }, { refused: true, peers: [] }) },
+      { machine: withFe({ metadata: 'empty', cluster_id: null }, { metadata_refused: true, peers: [] }) },
     ),
     follows: ['rejoin'],
     deeds: ['rejoin'],

@@ -298,7 +298,10 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     BE,
     {
       row: { err_msg: '' },
-      machine: one => ({ ...one, be: { 'starrocks-be': { storage: 'whole', cluster_id: '42', member: null } } }),
+      machine: one => ({
+        ...one,
+        be: { 'starrocks-be': { storage: 'whole', cluster_id: '42', member_of_cluster: null } },
+      }),
     },
     'D_CLUSTER_ID',
     /cluster id 42 on the disk/,
@@ -756,9 +759,9 @@ describe('a lost majority', () => {
     return {
       hosts: Object.fromEntries(hosts),
       cluster: unknownWithReason('no FE brought the rows'),
-      leaving: [],
-      switches: {},
-      answers: { ...healthy.answers, [FE]: knownValue(false), '10.0.0.1/starrocks-fe': knownValue(false) },
+      leaving_hosts: [],
+      upgrade_overrides: {},
+      node_answers: { ...healthy.node_answers, [FE]: knownValue(false), '10.0.0.1/starrocks-fe': knownValue(false) },
     };
   };
 
@@ -786,7 +789,7 @@ describe('rows of an FE that founded a cluster of its own, while the true leader
       (before, address) => withMachine(before, address, one => ({ ...one, fe: { ...one.fe, cluster_id: '42' } })),
       healthy,
     ),
-    cluster: knownValue({ ...rows, asked: '10.0.0.3', leader: '10.0.0.3', frontends: [founder], backends: [] }),
+    cluster: knownValue({ ...rows, answering_fe: '10.0.0.3', leader: '10.0.0.3', frontends: [founder], backends: [] }),
   });
 
   it('are not taken for the cluster’s: nobody is told that the data of all others is foreign', () => {
@@ -846,7 +849,7 @@ describe('a machine', () => {
 
   it('of another cluster is told with its name, and not as one that was never deployed to', () => {
     const marker = { cluster: 'billing', repository: 'a/b', commit: '', run: '', time: '' };
-    const world = worldWith(FE, { machine: one => ({ ...one, containers: [], marker }) });
+    const world = worldWith(FE, { machine: one => ({ ...one, containers: [], last_deploy: marker }) });
     expect(diagnoseCluster(desired, world, new Map())).toEqual([
       expect.objectContaining({
         node: '10.0.0.2',

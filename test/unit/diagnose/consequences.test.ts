@@ -28,7 +28,12 @@ const logs = (...addresses: readonly string[]): Map<string, ProbeAnswer> =>
   new Map(
     addresses.map(address => [
       address,
-      { containers: {}, reach: {}, machine: {}, logs: [{ name: 'starrocks-fe/container.log', text: LOG }] },
+      {
+        containers: {},
+        connectResults: {},
+        machineFacts: {},
+        logs: [{ name: 'starrocks-fe/container.log', text: LOG }],
+      },
     ]),
   );
 
@@ -57,7 +62,7 @@ describe('an FE that ends because of its conf', () => {
     const two = crashing(deployed(three), ['10.0.0.1', '10.0.0.2']);
     const alone = {
       ...two,
-      answers: { ...two.answers, '10.0.0.3/starrocks-fe': unknownWithReason('no answer within 20 s') },
+      node_answers: { ...two.node_answers, '10.0.0.3/starrocks-fe': unknownWithReason('no answer within 20 s') },
     };
     const found = diagnoseCluster(three, alone, logs('10.0.0.1', '10.0.0.2'));
     expect(found.slice(0, 2).map(({ node, code }) => [node, code])).toEqual([

@@ -29,7 +29,7 @@ const handMade = {
   env: {},
   env_of_image: ['JAVA_HOME', 'TZ'],
   conf: null,
-  conf_differs: [],
+  conf_differences: [],
 };
 
 function differences(
@@ -39,16 +39,16 @@ function differences(
   mounts = {},
 ): readonly string[] {
   const hand = { ...handMade, service, env: given, conf, mounts };
-  const machine = { ...emptyObservedMachine(1), by_hand: [hand] };
+  const machine = { ...emptyObservedMachine(1), hand_made_containers: [hand] };
   const world = {
     hosts: { '10.0.0.1': knownValue(machine) },
     cluster: unknownWithReason(''),
-    leaving: [],
-    answers: {},
-    switches: {},
+    leaving_hosts: [],
+    node_answers: {},
+    upgrade_overrides: {},
   };
   const answer = compareUnmanagedContainersWithConfig(desired, world).hosts['10.0.0.1'];
-  return answer?.known === true ? (answer.value.by_hand[0]?.conf_differs ?? []) : [];
+  return answer?.known === true ? (answer.value.hand_made_containers[0]?.conf_differences ?? []) : [];
 }
 
 describe('the conf of a hand-made FE', () => {

@@ -12,7 +12,7 @@ function spoken(key: string, sickness: Sickness): string[] {
   const node = [...v.frontends, ...v.backends].find(one => one.key === key);
   if (node === undefined) throw new Error(`there is no ${key}`);
   const evidence = collectNodeEvidence(v, node, answersWith(key, sickness));
-  return KNOWN_CAUSES.filter(cause => cause.recognise(evidence) !== null).map(cause => cause.code);
+  return KNOWN_CAUSES.filter(cause => cause.symptom(evidence) !== null).map(cause => cause.code);
 }
 
 /** The leader has lost this node for a reason that its log does not tell. */

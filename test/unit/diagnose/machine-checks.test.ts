@@ -15,11 +15,14 @@ const world: World = {
   hosts: Object.fromEntries(desired.hosts.map(host => [host.address, knownValue(wellMachine())])),
 };
 
-const answer = (facts: Record<string, string> = {}, reach: Record<string, ConnectResult> = {}): ProbeAnswer => ({
+const answer = (
+  facts: Record<string, string> = {},
+  connectResults: Record<string, ConnectResult> = {},
+): ProbeAnswer => ({
   containers: {},
   logs: [],
-  machine: { ...good, ...facts },
-  reach,
+  machineFacts: { ...good, ...facts },
+  connectResults,
 });
 
 const answers = (changed: Record<string, ProbeAnswer> = {}) =>
@@ -211,7 +214,7 @@ describe('the gate of a deploy', () => {
       ...probesForPreflightChecks(desired, deployed(desired), waves(['restart', '10.0.0.2'], ['label', '10.0.0.1'])),
     ];
     expect(kinds.map(([address, questions]) => [address, questions[0]])).toEqual([
-      ['10.0.0.2', expect.objectContaining({ kind: 'machine', before: 'start' })],
+      ['10.0.0.2', expect.objectContaining({ kind: 'machine', beforeTask: 'start' })],
     ]);
     const ways = asked(deployed(desired), waves(['restart', '10.0.0.2']));
     expect(new Set(ways.map(way => way.split(' ')[0]))).toEqual(new Set(['10.0.0.2']));
@@ -220,7 +223,7 @@ describe('the gate of a deploy', () => {
   it('warns before a reboot where Docker would stay down, and the nodes with it', () => {
     const reboot = waves(['reboot', '10.0.0.2']);
     expect(probesForPreflightChecks(desired, deployed(desired), reboot).get('10.0.0.2')?.[0]).toMatchObject({
-      before: 'reboot',
+      beforeTask: 'reboot',
     });
     const disabled = answers({ '10.0.0.2': answer({ docker_restarts_at_boot: 'disabled' }) });
     expect(evaluatePreflight(compiled, deployed(desired), disabled).warnings).toEqual([
@@ -238,12 +241,12 @@ describe('the gate of a deploy', () => {
   });
 
   it('judges by the little that it asked before a restart', () => {
-    const machine = { missing_tools: '', reverse_lookup: 'hangs', inodes_free: '17' };
-    const brief = { ...answer(), machine };
+    const machineFacts = { missing_tools: '', reverse_lookup: 'hangs', inodes_free: '17' };
+    const brief = { ...answer(), machineFacts };
     const told = evaluatePreflight(compiled, world, new Map([['10.0.0.1', brief]]));
     expect(told.problems).toEqual([]);
     expect(told.warnings).toEqual([expect.stringContaining('17 more files'), expect.stringContaining('A look-up')]);
-    const without = { ...brief, machine: { ...brief.machine, missing_tools: 'flock ' } };
+    const without = { ...brief, machineFacts: { ...brief.machineFacts, missing_tools: 'flock ' } };
     expect(evaluatePreflight(compiled, world, new Map([['10.0.0.1', without]])).problems.map(one => one.code)).toEqual([
       'E_TOOLS',
     ]);

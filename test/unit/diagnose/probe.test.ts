@@ -150,23 +150,23 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
       { kind: 'tcp', address: local, port: 1 },
     ]);
     expect(answer.logs).toEqual([{ name: 'a/fe.log', text: forged }]);
-    expect(answer.reach).toEqual({ '127.0.0.1:1': 'refused' });
+    expect(answer.connectResults).toEqual({ '127.0.0.1:1': 'refused' });
   });
 
   it('tells an open port from a closed one', async () => {
     const port = await openPort();
-    const { reach } = await ask(machine(shell), [
+    const { connectResults } = await ask(machine(shell), [
       { kind: 'tcp', address: local, port },
       { kind: 'tcp', address: local, port: 1 },
     ]);
-    expect(reach).toEqual({ [`127.0.0.1:${port}`]: 'open', '127.0.0.1:1': 'refused' });
+    expect(connectResults).toEqual({ [`127.0.0.1:${port}`]: 'open', '127.0.0.1:1': 'refused' });
   });
 
   it('asks a registry at its IPv6 address', async () => {
     const m = machine(shell);
     program(m, 'docker', 'true');
     const image = `[::ffff:7f00:1]:${await openPort()}/starrocks/fe-ubuntu:4.1.8`;
-    expect((await ask(m, [{ kind: 'registry', image }])).reach).toEqual({ [image]: 'open' });
+    expect((await ask(m, [{ kind: 'registry', image }])).connectResults).toEqual({ [image]: 'open' });
   });
 
   it.each(['nc', 'curl', 'nothing'])('reaches with %s where bash cannot', async tool => {
@@ -179,12 +179,12 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
         ? `case $* in *:${port}/) printf after=0.000120 ;; *) echo refused; printf after=0.000000 ;; esac`
         : 'exit 127';
     program(m, 'curl', curl);
-    const { reach } = await ask(m, [
+    const { connectResults } = await ask(m, [
       { kind: 'tcp', address: local, port },
       { kind: 'tcp', address: local, port: 1 },
     ]);
     const known = tool !== 'nothing';
-    expect(reach).toEqual({
+    expect(connectResults).toEqual({
       [`127.0.0.1:${port}`]: known ? 'open' : 'unknown',
       '127.0.0.1:1': known ? 'refused' : 'unknown',
     });
@@ -194,8 +194,8 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     const silent = await silentPorts(20);
     const port = await openPort();
     const questions = [...silent, port].map((port): ProbeQuestion => ({ kind: 'tcp', address: local, port }));
-    const { reach } = await ask(machine(shell), questions);
-    expect(Object.values(reach)).toEqual([...silent.map(() => 'timeout'), 'open']);
+    const { connectResults } = await ask(machine(shell), questions);
+    expect(Object.values(connectResults)).toEqual([...silent.map(() => 'timeout'), 'open']);
     expect(stillTrying(silent)).toEqual([]);
   });
 
@@ -204,22 +204,22 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     const port = await openPort();
     // After the limit, bash has heard of no port.
     program(m, 'bash', '[ -e "$FAKE/lost" ] && exec /usr/bin/bash "$@"; touch "$FAKE/lost"; echo done');
-    const { reach } = await ask(m, [{ kind: 'tcp', address: local, port }]);
-    expect(reach).toEqual({ [`${local}:${port}`]: 'open' });
+    const { connectResults } = await ask(m, [{ kind: 'tcp', address: local, port }]);
+    expect(connectResults).toEqual({ [`${local}:${port}`]: 'open' });
   });
 
   it('tells of a name server that does not answer', async () => {
     const m = machine(shell);
     program(m, 'getent', 'exit 124');
     const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.7', folder: m.deploy }];
-    expect((await ask(m, asked)).machine['reverse_lookup']).toBe('hangs');
+    expect((await ask(m, asked)).machineFacts['reverse_lookup']).toBe('hangs');
     program(m, 'getent', 'exit 2');
-    expect((await ask(m, asked)).machine['reverse_lookup']).toBe('answers');
+    expect((await ask(m, asked)).machineFacts['reverse_lookup']).toBe('answers');
   });
 
   it('tells the settings of the machine, for a folder that is not there yet too', async () => {
     const m = machine(shell);
-    const { machine: facts } = await ask(m, [{ kind: 'machine', address: local, folder: join(m.root, 'a/b/c') }]);
+    const { machineFacts: facts } = await ask(m, [{ kind: 'machine', address: local, folder: join(m.root, 'a/b/c') }]);
     for (const name of [
       'cpus',
       'swap_kib',
@@ -246,11 +246,11 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     program(m, 'getent', `[ "$2" = db-1.internal ] && echo '${local} STREAM' || exit 124`);
     const port = await openPort();
     const names = ['db-1.internal', 'db-2.internal'];
-    const { reach } = await ask(
+    const { connectResults } = await ask(
       m,
       names.map((address): ProbeQuestion => ({ kind: 'tcp', address, port })),
     );
-    expect(reach).toEqual({ [`db-1.internal:${port}`]: 'open', [`db-2.internal:${port}`]: 'unknown' });
+    expect(connectResults).toEqual({ [`db-1.internal:${port}`]: 'open', [`db-2.internal:${port}`]: 'unknown' });
   });
 
   it('tells before a restart only what would keep a service from coming back', async () => {
@@ -258,10 +258,10 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     program(m, 'getent', 'exit 124');
     const port = await openPort();
     const asked: ProbeQuestion[] = [
-      { kind: 'machine', address: '10.0.0.7', folder: m.deploy, before: 'start' },
+      { kind: 'machine', address: '10.0.0.7', folder: m.deploy, beforeTask: 'start' },
       { kind: 'tcp', address: local, port },
     ];
-    const { machine: facts, reach } = await ask(m, asked);
+    const { machineFacts: facts, connectResults } = await ask(m, asked);
     expect(facts).toEqual({
       system: expect.anything(),
       zone: expect.anything(),
@@ -275,13 +275,13 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
       hosts_template: expect.any(String),
       numa_kib: expect.any(String),
     });
-    expect(reach).toEqual({ [`${local}:${port}`]: 'open' });
+    expect(connectResults).toEqual({ [`${local}:${port}`]: 'open' });
   });
 
   it('lets no value pass for another fact', async () => {
     const m = machine(shell);
     program(m, 'getenforce', "printf 'Permissive\\navx2 no\\nzone forged\\n'");
-    const { machine: facts } = await ask(m, [{ kind: 'machine', address: local, folder: '/' }]);
+    const { machineFacts: facts } = await ask(m, [{ kind: 'machine', address: local, folder: '/' }]);
     expect(facts['selinux']).toBe('Permissive');
     expect(facts['zone']).not.toBe('forged');
   });
@@ -301,8 +301,8 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
 
   it('is not confused by what a login shell prints before', async () => {
     const noise = "printf '%s' 'Welcome\nend b2sK\ntcp b3Blbgo=\nno newline'; ";
-    const { reach } = await ask(machine(shell), [{ kind: 'tcp', address: local, port: 1 }], noise);
-    expect(reach).toEqual({ '127.0.0.1:1': 'refused' });
+    const { connectResults } = await ask(machine(shell), [{ kind: 'tcp', address: local, port: 1 }], noise);
+    expect(connectResults).toEqual({ '127.0.0.1:1': 'refused' });
   });
 
   it('never takes a word for another one, whatever a path or an address holds', async () => {

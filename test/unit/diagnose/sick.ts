@@ -27,7 +27,7 @@ export interface Sickness {
   /** What machines found on their ways: `from>address:port`. */
   readonly reach?: Readonly<Record<string, ConnectResult>>;
   /** What the node itself says; a closed port if nothing is given. */
-  readonly answer?: World['answers'][string];
+  readonly answer?: World['node_answers'][string];
   /** Why the cluster brings no rows. */
   readonly silence?: string;
 }
@@ -58,7 +58,7 @@ export function worldWith(key: string, sickness: Sickness, well = healthy): Worl
   return {
     ...world,
     cluster: silence === undefined ? knownValue({ ...rows, frontends, backends }) : unknownWithReason(silence),
-    answers: { ...world.answers, [key]: sickness.answer ?? knownValue(false) },
+    node_answers: { ...world.node_answers, [key]: sickness.answer ?? knownValue(false) },
   };
 }
 
@@ -83,8 +83,10 @@ export function answersWith(
         way.startsWith(`${from}>`) ? [[way.slice(from.length + 1), found]] : [],
       ),
     );
-  const nothing = { containers: {}, logs: [], machine: {} };
-  const others = desired.hosts.map(host => [host.address, { ...nothing, reach: seenFrom(host.address) }] as const);
+  const nothing = { containers: {}, logs: [], machineFacts: {} };
+  const others = desired.hosts.map(
+    host => [host.address, { ...nothing, connectResults: seenFrom(host.address) }] as const,
+  );
   return new Map<string, ProbeAnswer>([
     ...others,
     [
@@ -92,8 +94,8 @@ export function answersWith(
       {
         containers: end === undefined ? {} : { [service]: { ...ended, ...end } },
         logs: log === '' ? [] : [{ name: `${service}/container.log`, text: log }],
-        machine: facts,
-        reach: seenFrom(address),
+        machineFacts: facts,
+        connectResults: seenFrom(address),
       },
     ],
   ]);

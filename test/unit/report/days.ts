@@ -98,36 +98,39 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
   const away = unreachedMachineProblems(unreached, null);
   const observes = kind === 'observe';
   const plan = makePlan(head, world, request);
-  const waiting = observes ? (planUndeployedChanges(head, world, request, away).waiting ?? []) : plan.waiting;
+  const postponed = observes ? (planUndeployedChanges(head, world, request, away).postponed ?? []) : plan.postponed;
   const problems = observes ? away : [...away, ...omitSideEffectsOfUnreachableHosts(plan.problems, away)];
   const steps = plan.waves.flatMap(wave => wave.steps);
   const found = observes ? verifyCluster(head, world, world, new Set()) : [];
   const diagnoses = found.some(({ severity }) => severity === 'error') ? diagnoseCluster(head, world, new Map()) : [];
-  const findings = addDiagnosesToFindings(demoteExpectedDeviationsToWarnings(found, [...waiting, ...steps]), diagnoses);
+  const findings = addDiagnosesToFindings(
+    demoteExpectedDeviationsToWarnings(found, [...postponed, ...steps]),
+    diagnoses,
+  );
   return buildRunReport(
     {
       mode,
       desired: { cluster: head, files: new Map() },
-      why: null,
+      reason: null,
       provenance: { repository: 'acme/infra', commit: '4f2a9c1', run: 'ada@laptop', actor: 'ada' },
     },
     { unreached },
     {
       started: new Date(0),
-      before: world,
+      worldBefore: world,
       world,
       plan,
-      waiting,
+      postponed,
       records: [],
-      freed: [],
+      unlockedHosts: [],
       problems,
       findings,
       diagnoses,
       logs: [],
       notes: [],
       advice: [],
-      ended: null,
-      thin_tables: knownValue({ one_replica: [], two_replicas: [], cut: false }),
+      explicitOutcome: null,
+      low_replica_tables: knownValue({ one_replica: [], two_replicas: [], is_truncated: false }),
     },
   );
 }
@@ -135,8 +138,8 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
 /** Nobody can ask the nodes of a machine that is not reached. */
 export const unasked = (world: World, addresses: readonly string[]): World => ({
   ...world,
-  answers: Object.fromEntries(
-    Object.entries(world.answers).filter(([node]) => !addresses.some(address => node.startsWith(`${address}/`))),
+  node_answers: Object.fromEntries(
+    Object.entries(world.node_answers).filter(([node]) => !addresses.some(address => node.startsWith(`${address}/`))),
   ),
 });
 

@@ -11,7 +11,7 @@ const crashing = { container: { state: 'restarting', health: 'starting', restart
 /** The screen of a deploy that has waited in vain for a BE with this log. */
 async function failedDeploy(log: string): Promise<string> {
   const v = readOnlyView(desired, worldWith(BE, crashing));
-  const wait = { reason: `the leader shows ${BE} alive`, hosts: ['10.0.0.2'], limit_seconds: 0 };
+  const wait = { reason: `the leader shows ${BE} alive`, hosts_to_observe: ['10.0.0.2'], limit_seconds: 0 };
   const over = new WaitTimer().timeoutProblem({ kind: 'wait', service: 'starrocks-be', ...wait });
   if (over === null) throw new Error('the wait goes on');
   const nodes = v.backends.filter(({ key }) => key === BE);

@@ -21,8 +21,8 @@ describe('while one machine is off, and the other FEs accept no session', () => 
   const slow: World = {
     ...off,
     hosts: { ...off.hosts, [OFF]: unknownWithReason('EHOSTUNREACH') },
-    answers: {
-      ...off.answers,
+    node_answers: {
+      ...off.node_answers,
       '10.0.0.1/starrocks-fe': timedOutAnswer(20_000),
       '10.0.0.2/starrocks-fe': timedOutAnswer(20_000),
     },
@@ -81,7 +81,10 @@ describe('while one machine is off, and the other FEs accept no session', () => 
 });
 
 it('a slow node is an error of a cluster that is whole otherwise', () => {
-  const world = { ...running, answers: { ...running.answers, '10.0.0.2/starrocks-be': timedOutAnswer(20_000) } };
+  const world = {
+    ...running,
+    node_answers: { ...running.node_answers, '10.0.0.2/starrocks-be': timedOutAnswer(20_000) },
+  };
   expect(reportOf('status', desired, world).outcome).toBe('failed');
   expect(status(world)).toMatchInlineSnapshot(`
     "analytics: all 3 FEs and 3 BEs run. Slow to answer: 10.0.0.2.

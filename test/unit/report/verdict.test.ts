@@ -105,7 +105,7 @@ test('a deploy that leaves something for later says so, what for, and whether th
     '> `E_OUTAGE` Restarting 10.88.0.11 causes an outage. The same on 10.88.0.12. Allow it.',
   );
   expect(runAnnotations(idle)).toMatchObject([{ level: 'warning', title: 'E_OUTAGE, left for later' }]);
-  expect(driftRows(idle).map(({ where, name }) => [where, name])).toEqual([
+  expect(driftRows(idle).map(({ where, stableId }) => [where, stableId])).toEqual([
     ['10.88.0.11', 'left for later: E_OUTAGE'],
     ['10.88.0.12', 'left for later: E_OUTAGE'],
   ]);

@@ -15,7 +15,7 @@ const running = withRows(deployed(three), rows => ({
 describe('status, diagnose, plan and the gates', () => {
   it.each(DAMAGES)('agree on three machines after this damage, wherever it strikes: %s', kind => {
     const found = [0, 1, 2, 3, 4, 5].flatMap(at => {
-      const { world } = damaged(three, { world: running, away: {} }, { kind, at });
+      const { world } = damaged(three, { world: running, downMachines: {} }, { kind, at });
       return contradictionsIn(opinionsOf(three, world));
     });
     expect(found).toEqual([]);

@@ -17,10 +17,10 @@ async function waits(desired: ReturnType<typeof three>, counts: readonly number[
   const told: (string | null)[] = [];
   let looks = 0;
   const after = await waitForTabletRepairs(
-    buildView({ desired, world: start, request: everything, memory: initialRunProgress(start) }),
+    buildView({ desired, world: start, request: everything, progress: initialRunProgress(start) }),
     {
       steps,
-      patienceMs: 100,
+      noRepairLimitMs: 100,
       pollMs: 5,
       signal: new AbortController().signal,
       observe: async before => torn(before, counts[Math.min(++looks, counts.length - 1)] ?? 0),

@@ -34,14 +34,14 @@ afterEach(async () => {
 
 const world = deployed(cluster([{}, {}]));
 const fleet: FleetOperations = {
-  locked: new Set(),
+  lockedHosts: new Set(),
   observe: async () => world,
   run: () => work(),
   logs: async () => '',
 };
 const run = (operation: Operation) => probes.watch(fleet).run(operation, 'observe');
 const restart = (service: 'starrocks-fe' | 'starrocks-be') =>
-  run({ kind: 'restart', host: FIRST, service, expects: '' });
+  run({ kind: 'restart', host: FIRST, service, expected_digest: '' });
 
 const becomes = (look: () => unknown, wanted: unknown) =>
   vi.waitFor(() => expect(look()).toEqual(wanted), { timeout: 5000, interval: 10 });

@@ -28,7 +28,7 @@ import {
 class ModelFleet implements FleetOperations {
   world: World;
   readonly done: Operation[] = [];
-  readonly locked: ReadonlySet<string>;
+  readonly lockedHosts: ReadonlySet<string>;
   /** Called before each operation; what it returns is done instead. */
   before: (operation: Operation, count: number) => 'do' | 'fail' | 'cut off' = () => 'do';
   /** Do the rows show that a node has started again? */
@@ -41,7 +41,7 @@ class ModelFleet implements FleetOperations {
   constructor(desired: ClusterJson, world: World, locked = desired.hosts.map(host => host.address)) {
     this.#desired = desired;
     this.world = world;
-    this.locked = new Set(locked);
+    this.lockedHosts = new Set(locked);
   }
 
   observe = async (): Promise<World> => {
@@ -52,12 +52,12 @@ class ModelFleet implements FleetOperations {
   run = async (operation: Operation): Promise<void> => {
     const what = this.before(operation, this.done.length);
     this.done.push(operation);
-    const { done, cutOff } = operationOutcomes(operation, this.#desired, this.world);
+    const { worldIfDone, statesIfCutOff } = operationOutcomes(operation, this.#desired, this.world);
     if (what === 'do') {
-      this.world = operation.kind === 'activate' ? this.#newerStart(operation, done) : done;
+      this.world = operation.kind === 'activate' ? this.#newerStart(operation, worldIfDone) : worldIfDone;
       return;
     }
-    if (what === 'cut off') this.world = cutOff.at(-1) ?? this.world;
+    if (what === 'cut off') this.world = statesIfCutOff.at(-1) ?? this.world;
     throw new DeployError({ code: 'E_CONNECTION_LOST', message: 'The connection was lost.', hint: 'Deploy again.' });
   };
 
@@ -238,7 +238,7 @@ describe('converge', () => {
     expect(problems).toEqual([]);
     expect(told).toContainEqual([null, 'waiting until no tablet is left on 10.0.0.4/starrocks-be']);
     // That machine tells how long the drain has lasted.
-    expect(observe).toHaveBeenLastCalledWith(drained, { machines: ['10.0.0.4'], answers: [] });
+    expect(observe).toHaveBeenLastCalledWith(drained, { machines: ['10.0.0.4'], probedHosts: [] });
   });
 
   it('names the tables that lag while it waits for tablets, and when that wait fails', async () => {
@@ -254,7 +254,7 @@ describe('converge', () => {
       approved: null,
       onProgress: ({ doing }) => void told.push(doing),
       signal: never,
-      tablets: {
+      tabletDetails: {
         describe: async () => 'shop.orders lags by 7 versions',
         explain: async problem => ({ ...problem, hint: 'Pause the loads.' }),
       },
@@ -376,7 +376,7 @@ describe('converge', () => {
       for (const { address } of lake('3.5.20').hosts) {
         fleet.world = withMachine(fleet.world, address, machine => ({
           ...machine,
-          fe: { ...machine.fe, storage_image: 7 },
+          fe: { ...machine.fe, storage_image_journal_id: 7 },
         }));
       }
       return fleet.world;

@@ -26,12 +26,12 @@ async function waits(
     mayInterrupt,
     pollMs: 5,
     signal: new AbortController().signal,
-    ask: async () => answers[Math.min(asked++, answers.length - 1)] ?? none,
+    readRunningJobs: async () => answers[Math.min(asked++, answers.length - 1)] ?? none,
     onProgress: ({ doing }) => void told.push(doing),
   });
-  const memory = { started: {}, unhealthy_before: null };
-  const v = buildView({ desired: after, world: wave.meets, request: everything, memory });
-  const waited = [await jobs.before(wave.steps, v), await jobs.before(wave.steps, v)];
+  const progress = { started_nodes: {}, unhealthy_tablets_before: null };
+  const v = buildView({ desired: after, world: wave.worldBefore, request: everything, progress });
+  const waited = [await jobs.waitBeforeSteps(wave.steps, v), await jobs.waitBeforeSteps(wave.steps, v)];
   return { waited, asked, told, notes: jobs.notes };
 }
 

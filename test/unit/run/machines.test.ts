@@ -15,7 +15,10 @@ it('a statement that no FE can be reached for says which kind of machine is miss
 });
 
 it('nothing is done to a machine whose lock this run does not hold', async () => {
-  const running = machines().run({ kind: 'stop', host: '10.0.0.2', service: 'starrocks-fe', expects: '' }, 'observe');
+  const running = machines().run(
+    { kind: 'stop', host: '10.0.0.2', service: 'starrocks-fe', expected_digest: '' },
+    'observe',
+  );
   expect(await problemOf(running)).toMatchSnapshot({ code: 'E_NOT_LOCKED', host: '10.0.0.2' });
 });
 
@@ -23,8 +26,8 @@ it('a node that does not take a setting is remembered on its machine, and the ru
   const asked = vi.spyOn(MachineSessions.prototype, 'run').mockResolvedValue();
   const all = machines();
   const refusal = new DeployError({ code: 'E_SETTING', message: 'It still has 5000.', hint: '' });
-  vi.spyOn(all.live.statements, 'apply').mockRejectedValue(refusal);
-  const of = { service: 'starrocks-fe', expects: 'old', digest: 'new' } as const;
+  vi.spyOn(all.liveCluster.statements, 'apply').mockRejectedValue(refusal);
+  const of = { service: 'starrocks-fe', expected_digest: 'old', digest: 'new' } as const;
   const node = { host: '10.0.0.2', port: 9010 };
   const statement = { kind: 'setSettings', node, settings: { qe_slow_log_ms: '3000' }, ...of } as const;
   await expect(all.run({ kind: 'sql', statement }, 'more')).rejects.toBe(refusal);

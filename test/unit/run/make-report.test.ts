@@ -55,7 +55,7 @@ function reported(state: Partial<RunState>, more: readonly (readonly [string, De
   return buildRunReport(
     runOptions(desired),
     { unreached: new Map(more) },
-    { ...newRunState(), started: new Date(0), before: world, world, plan, ...state },
+    { ...newRunState(), started: new Date(0), worldBefore: world, world, plan, ...state },
   );
 }
 
@@ -75,10 +75,10 @@ describe('what a plan that restarts BEs warns of', () => {
   };
 
   it('is that some tables have fewer replicas than the cluster counts on', () => {
-    expect(reported({ before: totals(60, 180) }).dangers).toEqual([]);
-    expect(reported({ before: totals(60, 178) }).dangers).toMatchSnapshot();
+    expect(reported({ worldBefore: totals(60, 180) }).dangers).toEqual([]);
+    expect(reported({ worldBefore: totals(60, 178) }).dangers).toMatchSnapshot();
     expect(
-      reported({ before: totals(60, 178), plan: makePlan(desired, deployed(desired), everything) }).dangers,
+      reported({ worldBefore: totals(60, 178), plan: makePlan(desired, deployed(desired), everything) }).dangers,
     ).toEqual([]);
   });
 });
@@ -133,7 +133,7 @@ describe('a run that leaves one machine alone', () => {
   const moved = (at: World) =>
     withMachine(at, '10.0.0.2', machine => ({
       ...machine,
-      taken: ['/opt/starrocks-ha/data/be-0/storage'],
+      occupied_new_folders: ['/opt/starrocks-ha/data/be-0/storage'],
       containers: machine.containers.map(one =>
         one.service === 'starrocks-be' ? { ...one, mounts: { '/opt/starrocks/be/storage': '/old' } } : one,
       ),
@@ -142,7 +142,7 @@ describe('a run that leaves one machine alone', () => {
     const now = makePlan(desired, met, everything);
     const steps = now.waves.flatMap(wave => wave.steps);
     const records = does === 'nothing' ? [] : steps.map(step => record(step, 'done'));
-    const report = reported({ before: met, world: met, plan: now, waiting: now.waiting, records });
+    const report = reported({ worldBefore: met, world: met, plan: now, postponed: now.postponed, records });
     const codes = [report.problems, report.waiting ?? []].map(all => all.map(({ code }) => code));
     return { report, told: [report.outcome, exitCodeOfReport(report), ...codes] };
   };
@@ -183,7 +183,7 @@ describe('a run that leaves one machine alone', () => {
 describe('a run for some hosts only', () => {
   const chosen = (hosts: readonly string[] | null): readonly string[] | undefined => {
     const request = { ...everything, hosts: hosts === null ? null : new Set(hosts) };
-    const state = { ...newRunState(), before: world, world, plan };
+    const state = { ...newRunState(), worldBefore: world, world, plan };
     return buildRunReport(runOptions(desired, { request }), { unreached: new Map() }, state).elsewhere;
   };
 

@@ -14,7 +14,7 @@ it('a person who hands a cluster over is told which files would start it again',
             ...machine,
             value: {
               ...machine.value,
-              by_hand: machine.value.containers.map(one => ({
+              hand_made_containers: machine.value.containers.map(one => ({
                 service: one.service,
                 id: 'x',
                 image: one.image,
@@ -27,7 +27,7 @@ it('a person who hands a cluster over is told which files would start it again',
                 env_of_image: [],
                 conf: null,
                 compose_file: file,
-                conf_differs: [],
+                conf_differences: [],
               })),
             },
           }

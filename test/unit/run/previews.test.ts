@@ -52,8 +52,8 @@ const crashing = withContainer(stopped(running, '10.0.0.2', 'starrocks-be'), '10
 const text = 'Could not determine master from helpers';
 const failing: World = {
   ...running,
-  answers: {
-    ...running.answers,
+  node_answers: {
+    ...running.node_answers,
     '10.0.0.2/starrocks-fe': { known: true, value: false, error: { kind: 'other', text } },
   },
 };
@@ -161,7 +161,7 @@ describe('a limited run', () => {
 it('a plan says that a deploy stops a BE without data before it fails, and lets that deploy begin', async () => {
   const emptied = withMachine(running, '10.0.0.2', machine => ({
     ...machine,
-    be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member: 'new' } },
+    be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: 'new' } },
   }));
   const report = await run('plan', emptied);
   expect(runResultSentence(report)).toMatch(/^analytics: stops .*, and then fails on 10\.0\.0\.2: /);

@@ -18,7 +18,7 @@ afterAll(() => project.remove());
 function whyOf(mode: Verb, changes: Partial<RunInput>, event?: string): Promise<string | null> {
   project.env = event === undefined ? {} : { GITHUB_EVENT_NAME: event };
   return project.prepare(mode, { reason: ' ', ...changes }).then(
-    options => options.why,
+    options => options.reason,
     error => error.problem.code,
   );
 }

@@ -64,9 +64,9 @@ describe('a pull request', () => {
     git('add', '-A');
     const merge = git('commit-tree', git('write-tree'), '-p', main, '-p', head, '-m', 'a trial');
     git('reset', '-q', '--hard', merge);
-    const { headline, comment } = await reviewed(head, opened);
+    const { headline, markdown } = await reviewed(head, opened);
     expect(headline).toBe(`adds ${added} as FE follower and BE; restarts no node`);
-    expect(comment).toContain(`For commit ${head.slice(0, 12)}, compared with ${main.slice(0, 12)}.`);
+    expect(markdown).toContain(`For commit ${head.slice(0, 12)}, compared with ${main.slice(0, 12)}.`);
   });
 
   it('founds a cluster if it replaces the sample, but not if a real cluster had the same addresses', async () => {
@@ -107,7 +107,7 @@ describe('a pull request', () => {
       expect(await publishReviewComment(first, 'token', env)).toBe(
         'The comment was not updated, because the pull request has a newer commit.',
       );
-      expect(server.comments.map(one => one.body)).toEqual([second.comment]);
+      expect(server.comments.map(one => one.body)).toEqual([second.markdown]);
     } finally {
       await server.stop();
     }
@@ -118,7 +118,7 @@ describe('a pull request', () => {
     project.commit('elsewhere');
     const idle = await reviewed(git('rev-parse', 'HEAD'), opened);
     const busy = await reviewed(commit(yaml([...three, added])), opened);
-    expect([idle.isNews, busy.isNews]).toEqual([false, true]);
+    expect([idle.deservesNewComment, busy.deservesNewComment]).toEqual([false, true]);
     const server = await GitHubServer.start();
     try {
       const env = { GITHUB_REPOSITORY: 'acme/infra', GITHUB_API_URL: server.url };
@@ -126,7 +126,7 @@ describe('a pull request', () => {
       expect(server.comments).toEqual([]);
       await publishReviewComment(busy, 'token', env);
       expect(await publishReviewComment(idle, 'token', env)).toBe('The comment was updated.');
-      expect(server.comments.map(one => one.body)).toEqual([idle.comment]);
+      expect(server.comments.map(one => one.body)).toEqual([idle.markdown]);
     } finally {
       await server.stop();
     }
@@ -139,19 +139,20 @@ describe('a pull request', () => {
     project.commit('moved');
     const places = { clusterFile: 'clusters/production/cluster.yaml', generated: 'clusters/production/generated' };
     const found = await reviewPullRequest({ ...input, ...places }, event(git('rev-parse', 'HEAD'), opened));
-    expect([found.headline, found.changes]).toEqual(['changes nothing on any machine', false]);
+    expect([found.headline, found.hasChanges]).toEqual(['changes nothing on any machine', false]);
     expect(await buildRemovedClusterComments(findClusters('.'), '', event('', opened))).toEqual([]);
   });
 
   it('that removes a cluster is told that its machines run on', async () => {
     const opened = commit(yaml(three));
-    const removed = (file: string) => buildRemovedClusterComments([{ declares: null, file }], '', event('', opened));
+    const removed = (file: string) =>
+      buildRemovedClusterComments([{ declaredName: null, file }], '', event('', opened));
     // Its file is there, and has an error.
     expect(await removed('cluster.yaml')).toEqual([]);
     const [told, ...more] = await removed('clusters/staging/cluster.yaml');
     expect(more).toEqual([]);
-    expect(told?.comment).toContain('analytics: leaves this repository');
-    expect(told?.comment).toContain('cluster.yaml is removed. The machines of this cluster run on');
+    expect(told?.markdown).toContain('analytics: leaves this repository');
+    expect(told?.markdown).toContain('cluster.yaml is removed. The machines of this cluster run on');
   });
 
   it('is shown whose host keys it would have the deploy trust, though nothing else changes', async () => {
@@ -168,13 +169,13 @@ describe('a pull request', () => {
     const file = join(project.folder, input.knownHosts);
     writeFileSync(file, `# written by trust\n${old.line}`);
     const opened = commit(yaml(three));
-    expect((await reviewed(opened, opened)).changes).toBe(false);
+    expect((await reviewed(opened, opened)).hasChanges).toBe(false);
     writeFileSync(file, forged.line);
     const head = commit(yaml(three));
-    const { changes, headline, comment } = await reviewed(head, opened);
-    expect([changes, headline]).toEqual([true, 'changes which host keys are trusted; restarts no node']);
-    expect(comment).toContain('⚠️');
-    const [, warning = ''] = comment.split('> [!WARNING]\n');
+    const { hasChanges, headline, markdown } = await reviewed(head, opened);
+    expect([hasChanges, headline]).toEqual([true, 'changes which host keys are trusted; restarts no node']);
+    expect(markdown).toContain('⚠️');
+    const [, warning = ''] = markdown.split('> [!WARNING]\n');
     expect(warning.split('\n').slice(0, 2)).toEqual([
       expect.stringContaining(
         `> The deploy would trust other host keys: ${escapeMarkdown(forged.shown)}. A machine with such a key`,
@@ -185,12 +186,12 @@ describe('a pull request', () => {
 
   it('is warned of a new machine whose host key nobody has looked at, but not where keys are kept elsewhere', async () => {
     const elsewhere = commit(yaml(three));
-    expect((await reviewed(commit(yaml([...three, added])), elsewhere)).comment).not.toContain('No host key');
+    expect((await reviewed(commit(yaml([...three, added])), elsewhere)).markdown).not.toContain('No host key');
     mkdirSync(join(project.folder, '.github'));
     const key = keyPair().public.trim().split(' ').slice(0, 2).join(' ');
     writeFileSync(join(project.folder, input.knownHosts), three.map(name => `${name} ${key}\n`).join(''));
     const opened = commit(yaml(three));
-    expect((await reviewed(commit(yaml([...three, added])), opened)).comment).toContain(
+    expect((await reviewed(commit(yaml([...three, added])), opened)).markdown).toContain(
       `> No host key of ${added} is known here, so a deploy cannot log in there`,
     );
   });

@@ -96,7 +96,7 @@ describe('a plan that could go wrong', () => {
 
 it('begins again where a leader is elected only under the lock, and names a machine that leaves', async () => {
   const four = cluster([{}, {}, {}, {}].map(() => ({ fe_conf: 'x', be_conf: 'x' })));
-  const led: World = { ...deployed(four), leaving: [] };
+  const led: World = { ...deployed(four), leaving_hosts: [] };
   const world = { ...led, hosts: Object.fromEntries(Object.entries(led.hosts).slice(0, 3)) };
   inHistory = four.hosts.slice(3);
   vi.spyOn(ClusterMachines.prototype, 'connect')

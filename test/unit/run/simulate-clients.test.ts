@@ -15,7 +15,10 @@ const measured = { probes: 10, failed: {}, reads: none, writes: none };
 const ended = (rows?: WriteProbeRowCounts) =>
   stopSimulatedClients(
     { signal: new AbortController().signal },
-    { probes: { end: () => measured }, ...(rows && { rows: { finish: async () => rows, failure: 'No alive nodes' } }) },
+    {
+      probes: { end: () => measured },
+      ...(rows && { rowWriter: { finish: async () => rows, failure: 'No alive nodes' } }),
+    },
     false,
   );
 
@@ -48,16 +51,22 @@ it('writes the first row before the first node stops, because a BE that is down 
   } as unknown as RunOptions;
   const frontends = [{ address: '10.0.0.1', clock_skew_ms: 0, forward: () => fe.connect() }];
   const clients: SimulatedClients = {};
-  const live = { frontends: () => frontends, probes: { proxies: () => [] } };
-  const machines = { live } as unknown as ClusterMachines;
-  const { before } = startSimulatedClients(options, machines, clients, deployed(desired));
+  const liveCluster = { frontends: () => frontends, probes: { proxies: () => [] } };
+  const machines = { liveCluster } as unknown as ClusterMachines;
+  const { prepareBeforeSteps } = startSimulatedClients(options, machines, clients, deployed(desired));
   const step = (operation: Operation) => [{ operations: [operation] }] as unknown as Step[];
-  const restart: Operation = { kind: 'restart', host: '10.0.0.2', service: 'starrocks-be', expects: '' };
+  const restart: Operation = { kind: 'restart', host: '10.0.0.2', service: 'starrocks-be', expected_digest: '' };
 
-  expect([await before(step({ kind: 'pull', host: '10.0.0.1', image: '' })), fe.statements]).toEqual([false, []]);
-  expect([await before(step(restart)), fe.statements.at(-1)]).toEqual([true, expect.stringContaining('VALUES (1)')]);
+  expect([await prepareBeforeSteps(step({ kind: 'pull', host: '10.0.0.1', image: '' })), fe.statements]).toEqual([
+    false,
+    [],
+  ]);
+  expect([await prepareBeforeSteps(step(restart)), fe.statements.at(-1)]).toEqual([
+    true,
+    expect.stringContaining('VALUES (1)'),
+  ]);
   // Nothing was waited for, so nothing needs another look.
-  expect(await before(step(restart))).toBe(false);
+  expect(await prepareBeforeSteps(step(restart))).toBe(false);
   // The run ends before it stops a node, and leaves no table.
   await stopSimulatedClients(options, clients, false);
   expect(fe.statements.at(-1)).toMatch(/^DROP DATABASE/);

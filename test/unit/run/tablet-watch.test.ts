@@ -12,9 +12,9 @@ const declared = (be_conf: string, policy: Partial<ClusterJson> = {}) =>
 
 const lagging = (more: Partial<UnhealthyTablet> = {}): UnhealthyTablet => ({
   table: 'shop.orders',
-  is_own: false,
-  wanted: 3,
-  whole_on: [one, two],
+  is_internal: false,
+  wanted_replicas: 3,
+  up_to_date_backend_ids: [one, two],
   versions_behind: 40,
   ...more,
 });
@@ -28,15 +28,15 @@ function watching(answers: readonly Answer[], { limitMs = 60_000, policy = {}, s
   const told: (string | null)[] = [];
   let asked = 0;
   const watch = new UnhealthyTabletMonitor({
-    tablets: async () => answers[Math.min(asked++, answers.length - 1)] ?? knownValue([]),
-    cloneError: async () => says,
+    readUnhealthyTablets: async () => answers[Math.min(asked++, answers.length - 1)] ?? knownValue([]),
+    readCloneError: async () => says,
     onProgress: ({ doing }) => void told.push(doing),
     limitMs,
     pollMs: 0,
     describeEveryMs: 0,
   });
   const v = readOnlyView(desired, world);
-  return { told, watch, v, holdsBack: () => watch.before(plannedSteps(desired, world).slice(0, 1), v) };
+  return { told, watch, v, holdsBack: () => watch.waitBeforeSteps(plannedSteps(desired, world).slice(0, 1), v) };
 }
 
 describe('the stop of a BE', () => {
@@ -58,10 +58,10 @@ describe('the stop of a BE', () => {
   });
 
   it.each<[string, Partial<UnhealthyTablet>]>([
-    ['its own replica is the one that lags', { whole_on: [two, three] }],
-    ['the tablet has no majority to lose', { whole_on: [one] }],
-    ['the table has two replicas', { wanted: 2 }],
-    ["the table is one of StarRocks' own", { is_own: true }],
+    ['its own replica is the one that lags', { up_to_date_backend_ids: [two, three] }],
+    ['the tablet has no majority to lose', { up_to_date_backend_ids: [one] }],
+    ['the table has two replicas', { wanted_replicas: 2 }],
+    ["the table is one of StarRocks' own", { is_internal: true }],
   ])('does not wait if %s', async (_why, tablet) => {
     expect(await watching([knownValue([lagging(tablet)])]).holdsBack()).toBe(false);
   });

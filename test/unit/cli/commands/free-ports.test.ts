@@ -10,7 +10,7 @@ const machines = (of: ClusterJson, taken: Readonly<Record<number, readonly numbe
   Object.entries(taken).map(([at, held]) => {
     const host = of.hosts[Number(at)];
     if (host === undefined) throw new Error(`there is no machine ${at}`);
-    return { host, taken: new Set(held) };
+    return { host, portsInUse: new Set(held) };
   });
 
 const problem = (work: () => unknown) => {

@@ -47,8 +47,8 @@ describe('a machine that is asked for its ports', () => {
         done(at !== null && typeof at === 'object' ? at.port : 0);
       }),
     );
-    expect(await look()).toMatchObject({ taken: expect.any(Set) });
-    expect((await look()) as { taken: ReadonlySet<number> }).toSatisfy(({ taken }) => taken.has(port));
+    expect(await look()).toMatchObject({ portsInUse: expect.any(Set) });
+    expect((await look()) as { portsInUse: ReadonlySet<number> }).toSatisfy(({ portsInUse }) => portsInUse.has(port));
   });
 
   it('that was deployed names the program that has to stop', async () => {

@@ -22,9 +22,9 @@ it.each([
   ['with a byte order mark and the line ends of Windows', `\uFEFF${PLAIN.replaceAll('\n', '\r\n')}`],
   ['without an end of the last line', PLAIN.trimEnd()],
 ])('a cluster file %s still compiles, to the new ports', (_, text) => {
-  const { text: next, unplaced } = written(text);
+  const { text: next, unwrittenPorts } = written(text);
   const { fe_ports, hosts } = compiled(next);
-  expect([unplaced, fe_ports.http_port, hosts.map(host => host.be[0]?.ports.be_port)]).toEqual([
+  expect([unwrittenPorts, fe_ports.http_port, hosts.map(host => host.be[0]?.ports.be_port)]).toEqual([
     [],
     8031,
     [9061, 9060, 9060],
@@ -34,8 +34,8 @@ it.each([
 
 it('an address that others refer to is left to the person', () => {
   const text = PLAIN.replace('master_host: 192.168.1.10\n', '').replace('- 192.168.1.10', '- &first 192.168.1.10');
-  const { text: next, unplaced } = written(`${text}master_host: *first\n`);
-  expect([unplaced, compiled(next).fe_ports.http_port]).toEqual([['192.168.1.10'], 8031]);
+  const { text: next, unwrittenPorts } = written(`${text}master_host: *first\n`);
+  expect([unwrittenPorts, compiled(next).fe_ports.http_port]).toEqual([['192.168.1.10'], 8031]);
 });
 
 it('a mapping that several machines share is not changed for one of them', () => {

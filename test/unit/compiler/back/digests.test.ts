@@ -137,7 +137,7 @@ const digestWith = (path: string, text: string): string =>
     definition: '{}',
     env: {},
     deploy_dir: '/',
-    shared: new RenderCache(),
+    cache: new RenderCache(),
     files: [{ path, text, mode: '0644', services: ['starrocks-fe'] }],
   });
 

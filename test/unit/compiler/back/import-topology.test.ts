@@ -243,7 +243,7 @@ cn_servers: [{ host: a, thrift_port: 9160 }]`);
     expect(importTopology(topology('config: { run_mode: shared_data }'), null)).toEqual({
       text: null,
       problems: [expect.stringContaining('under `shared_data`')],
-      draft: expect.stringContaining('master_host: 10.0.0.1\n'),
+      uncompilableText: expect.stringContaining('master_host: 10.0.0.1\n'),
     });
   });
 });

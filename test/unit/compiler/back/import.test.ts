@@ -10,8 +10,8 @@ const app = (address: string, more = ''): string =>
   `KAFKA_HOST=127.0.0.1\nDEFAULT_REPLICATION_NUM=3\nMASTER_HOST=192.168.1.10\nLOCAL_HOST=${address}\n${more}`;
 
 const machine = (folder: string, appText: string, services: Record<string, string> = {}): HostEnvFiles => ({
-  app: { file: `${folder}/app.env`, text: appText },
-  services: Object.entries(services).map(([name, text]) => ({ file: `${folder}/starrocks-${name}.env`, text })),
+  appEnv: { file: `${folder}/app.env`, text: appText },
+  serviceEnvs: Object.entries(services).map(([name, text]) => ({ file: `${folder}/starrocks-${name}.env`, text })),
 });
 
 const three = (...more: HostEnvFiles[]): HostEnvFiles[] => [
@@ -199,7 +199,7 @@ hosts:
     ].join('\n');
     expect(parseEnvFile('f', text)).toMatchObject({
       values: { MASTER_HOST: '192.168.1.10', LOCAL_HOST: '192.168.1.10', BE_PORT: '19060', CITY: 'Köln – Süd' },
-      unread: [],
+      ignoredLineNumbers: [],
     });
   });
 

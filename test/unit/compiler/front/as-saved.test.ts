@@ -57,8 +57,8 @@ describe('a character that only looks right', () => {
     ['é', 'the character `é` (U+00E9)', ''],
   ];
 
-  it.each(named)('%j is %s', (character, name, meant) => {
-    expect(describeCharacter(character)).toEqual({ name, meant });
+  it.each(named)('%j is %s', (character, name, asciiReplacement) => {
+    expect(describeCharacter(character)).toEqual({ name, asciiReplacement });
   });
 
   it('is named at its place where nobody can say what is meant', () => {
@@ -144,7 +144,7 @@ describe('a character between the tokens that only looks right', () => {
         const text = letters.join('').replaceAll(/^[^\S\n]+/gm, asWide);
         expect(read(text).cluster).toEqual(cluster);
         const written = formatClusterYamlWithoutVerifying(text);
-        expect(read(written)).toMatchObject({ cluster, taken: [] });
+        expect(read(written)).toMatchObject({ cluster, spellingFixes: [] });
         expect(written.slice(written.indexOf('a.txt'))).toBe(clean.slice(until));
       }),
       { numRuns: 300 },
@@ -164,11 +164,11 @@ describe('a character between the tokens that only looks right', () => {
 
   it('is told by its name, at its place', () => {
     const text = three.replace('- 192.168.1.10', '–\u00a0192.168.1.10');
-    expect(summarizeSpellingFixes(read(text).taken, text)).toBe(
+    expect(summarizeSpellingFixes(read(text).spellingFixes, text)).toBe(
       'line 5: read U+2013 as -, and 1 more; see `npm run format`',
     );
     const alone = three.replace('- 192.168.1.10', '– 192.168.1.10');
-    expect(summarizeSpellingFixes(read(alone).taken, alone)).toBe(
+    expect(summarizeSpellingFixes(read(alone).spellingFixes, alone)).toBe(
       'line 5: read a dash that looks like `-` (U+2013) as -; see `npm run format`',
     );
     const wrong = three.replace('cluster: a', 'cluster：a').replace('- 192.168.1.11', '“x” - 192.168.1.11');

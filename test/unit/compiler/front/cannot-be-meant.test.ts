@@ -132,7 +132,7 @@ it('a key that takes only true and false gets `false` for `no`, and has the same
   const [key, other] = ['http_request_ssl_verification_required', 'enable_auth_check'];
   const text = withDefaults(`fe_conf: { ${key}: no, ${other}: no }`);
   expect(clusterOf(text).hosts[0]?.fe?.conf).toEqual({ [key]: 'false', [other]: 'no' });
-  expect(read(text).taken).toEqual([]);
+  expect(read(text).spellingFixes).toEqual([]);
 });
 
 it('beside `run_mode: shared_data`, all hints are those for object storage', () => {

@@ -22,16 +22,16 @@ function worldOf({ before, after }: Edited): World {
   const staged = new Map(after.hosts.map(({ address, digest }) => [address, [digest]]));
   const hosts = Object.entries(world.hosts).map(([address, answer]) => [
     address,
-    answer.known ? knownValue({ ...answer.value, staged: staged.get(address) ?? [] }) : answer,
+    answer.known ? knownValue({ ...answer.value, staged_digests: staged.get(address) ?? [] }) : answer,
   ]);
   return { ...world, hosts: Object.fromEntries(hosts) };
 }
 
 const keys = schemaKeys();
-const classed = keys.flatMap(key => (key.edit === null ? [] : [{ ...key, edit: key.edit }]));
+const classed = keys.flatMap(key => (key.changeImpact === null ? [] : [{ ...key, changeImpact: key.changeImpact }]));
 const byPath = (wanted: (key: (typeof classed)[number]) => boolean) =>
   classed.filter(wanted).map(key => [key.path, key] as const);
-const ofClass = (name: KeyChangeImpactKind) => byPath(({ edit }) => edit.class === name);
+const ofClass = (name: KeyChangeImpactKind) => byPath(({ changeImpact }) => changeImpact.class === name);
 
 /** The nodes of the schema that stand for keys, at any depth. */
 function keyNodes(owner: SchemaNode): SchemaNode[] {
@@ -51,7 +51,7 @@ function annotated(node: unknown): unknown[] {
 
 describe('the class of an edit', () => {
   it('is there for every key that holds a value, and for no mapping that only holds keys', () => {
-    expect(keys.filter(key => (key.edit === null) !== holdsOnly(key)).map(({ path }) => path)).toEqual([]);
+    expect(keys.filter(key => (key.changeImpact === null) !== holdsOnly(key)).map(({ path }) => path)).toEqual([]);
   });
 
   it('is of a key that exists', () => {
@@ -68,30 +68,34 @@ describe('the class of an edit', () => {
     expect(Object.keys(TRIED).filter(key => !known.has(key))).toEqual([]);
   });
 
-  it.each(byPath(({ edit }) => edit.class !== 'immutable'))('is true of %s', (_path, key) => {
-    const { edit } = key;
+  it.each(byPath(({ changeImpact }) => changeImpact.class !== 'immutable'))('is true of %s', (_path, key) => {
+    const { changeImpact } = key;
     const changes = editsOf(key).map(changeOf);
-    expect([...new Set(changes.map(change => change.class))]).toEqual([edit.class]);
-    if (!edit.shares) expect(new Set(changes.map(({ services }) => services))).toEqual(new Set([edit.services]));
+    expect([...new Set(changes.map(change => change.class))]).toEqual([changeImpact.class]);
+    if (!changeImpact.redistributesMemory)
+      expect(new Set(changes.map(({ services }) => services))).toEqual(new Set([changeImpact.services]));
     if (key.path.startsWith('hosts[].')) {
       const touched = new Set(changes.flatMap(({ hosts }) => hosts));
       expect([...touched].filter(address => !/\.1[34]$/.test(address))).toEqual([]);
     }
   });
 
-  it.each(byPath(({ edit }) => edit.shares))('says of %s that it moves memory', (_path, key) => {
-    const own = key.edit.services;
-    const restarted = editsOf(key).map(edited => changeOf(edited).services);
-    expect(restarted.filter(services => services !== own && services !== null)).not.toEqual([]);
-    expect(restarted.filter(services => own !== null && !services?.includes(own))).toEqual([]);
-  });
+  it.each(byPath(({ changeImpact }) => changeImpact.redistributesMemory))(
+    'says of %s that it moves memory',
+    (_path, key) => {
+      const own = key.changeImpact.services;
+      const restarted = editsOf(key).map(edited => changeOf(edited).services);
+      expect(restarted.filter(services => services !== own && services !== null)).not.toEqual([]);
+      expect(restarted.filter(services => own !== null && !services?.includes(own))).toEqual([]);
+    },
+  );
 });
 
 /** What the planner answers: operations by wave, and codes of everything that it does not do. */
 function planOf(edited: Edited) {
-  const { waves, problems, waiting } = simulateRun(edited.after, worldOf(edited), FULL_DEPLOY);
+  const { waves, problems, postponed } = simulateRun(edited.after, worldOf(edited), FULL_DEPLOY);
   const operations = waves.map(wave => wave.steps.flatMap(step => step.operations));
-  return { operations, codes: [...new Set([...problems, ...waiting].map(({ code }) => code))] };
+  return { operations, codes: [...new Set([...problems, ...postponed].map(({ code }) => code))] };
 }
 
 /** The kinds of operations that some edit of the key takes, and the codes of what is refused. */

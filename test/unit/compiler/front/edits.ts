@@ -7,7 +7,7 @@ import { nodeKey } from '#deploy/planner/world/world.ts';
 
 /** A mapping that only holds other keys: its own edit is the edits of those. */
 export const holdsOnly = ({ types, path }: SchemaKey): boolean =>
-  types.join() === 'object' && schemaKeys().some(({ owner }) => owner === path);
+  types.join() === 'object' && schemaKeys().some(({ parentPath }) => parentPath === path);
 
 type Value = unknown;
 type Tried = readonly (readonly [before: Value, after: Value])[];
@@ -170,7 +170,7 @@ export function edit(file: Tree, path: string, from: Value, to: Value): Edited {
 const compiledEdits = new Map<string, readonly Edited[]>();
 
 /** Every edit that is tried of a key: without other edits, its example is written and taken out again. */
-export function editsOf({ path, name, examples, edit: described }: SchemaKey): readonly Edited[] {
+export function editsOf({ path, name, examples, changeImpact: described }: SchemaKey): readonly Edited[] {
   const tried = TRIED[path] ?? TRIED[name] ?? bothWays(undefined, examples[0]);
   const special = { shared_data: SHARED, backup: BACKED_UP, clients: PROXIED }[path.split('.')[0] ?? ''];
   // Memory of one NUMA node needs a limit in bytes.
@@ -247,11 +247,13 @@ export function misjudged(): string[] {
   const keys = schemaKeys().filter(({ path, name }) => (TRIED[path] ?? TRIED[name]) === undefined);
   // A key of a host means the same in `defaults`.
   return [...new Map(keys.map(key => [`${key.name} ${key.description}`, key])).values()].flatMap(key => {
-    const { path, edit: said } = key;
+    const { path, changeImpact: said } = key;
     if (said === null) return holdsOnly(key) ? [] : `${path} lacks its x-edit.`;
     if (said.class === 'immutable') return [];
     const found = editsOf(key).map(changeOf);
-    const other = found.find(is => is.class !== said.class || (!said.shares && is.services !== said.services));
+    const other = found.find(
+      is => is.class !== said.class || (!said.redistributesMemory && is.services !== said.services),
+    );
     return other === undefined ? [] : `${path}: the class of its x-edit must be ${other.class} (${other.services}).`;
   });
 }

@@ -94,40 +94,43 @@ const java = (...args: string[]) => spawnSync(PROGRAM, [...args, '-version'], { 
 const [, version = '0'] = /version "(\d+)/.exec(java().stderr ?? '') ?? [];
 const major = Number(version);
 
-describe.skipIf(!RELEASE_SERIES.some(series => series.java === major))(`the Java of this machine (${version})`, () => {
-  it('has no option that we refuse', () => {
-    const unlocked = ['-XX:+UnlockDiagnosticVMOptions', '-XX:+UnlockExperimentalVMOptions'];
-    const printed = execFileSync(PROGRAM, [...unlocked, '-XX:+PrintFlagsFinal', '-version'], { encoding: 'utf8' });
-    const flags = [...printed.matchAll(/^ *(\w+) (\w+) +:?= *(\S*)/gm)].map(([, type, name = '', value = '']) =>
-      type === 'bool' ? `-XX:${value === 'true' ? '+' : '-'}${name}` : `-XX:${name}=${value}`,
-    );
-    expect(flags.length).toBeGreaterThan(500);
-    const refused = jvmOptionProblems([...unlocked, ...flags], major).filter(({ kind }) => kind !== 'strange');
-    expect(refused).toEqual([]);
-  });
+describe.skipIf(!RELEASE_SERIES.some(series => series.javaVersion === major))(
+  `the Java of this machine (${version})`,
+  () => {
+    it('has no option that we refuse', () => {
+      const unlocked = ['-XX:+UnlockDiagnosticVMOptions', '-XX:+UnlockExperimentalVMOptions'];
+      const printed = execFileSync(PROGRAM, [...unlocked, '-XX:+PrintFlagsFinal', '-version'], { encoding: 'utf8' });
+      const flags = [...printed.matchAll(/^ *(\w+) (\w+) +:?= *(\S*)/gm)].map(([, type, name = '', value = '']) =>
+        type === 'bool' ? `-XX:${value === 'true' ? '+' : '-'}${name}` : `-XX:${name}=${value}`,
+      );
+      expect(flags.length).toBeGreaterThan(500);
+      const refused = jvmOptionProblems([...unlocked, ...flags], major).filter(({ kind }) => kind !== 'strange');
+      expect(refused).toEqual([]);
+    });
 
-  it.each([
-    '-XX:+CMSClassUnloadingEnabled',
-    '-XX:MaxPermSize=1g',
-    '-XX:+UseParNewGC',
-    '-XX:+PrintGCDateStamps',
-    '-d64',
-    '-XX:UseG1GC',
-    '-XX:+MaxGCPauseMillis=2',
-    '-XX:G1NewSizePercent=5',
-    '-XX:MaxGCPauseMillis=2ms',
-    '-Xss2MB',
-    '-Djava.ext.dirs=/tmp',
-    '-Xbootclasspath/p:/tmp/a.jar',
-    '-XX:+NoSuchOption',
-    '-XX:+UseStringDeduplication',
-    '-XX:MaxMetaspaceSize=1g',
-    '-XX:+PrintGCDetails',
-    '-XX:SurvivorRatio=8',
-  ])('takes or refuses %s as we say', option => {
-    expect(jvmOptionProblems([option], major).length).toBe(java(option).status === 0 ? 0 : 1);
-  });
-});
+    it.each([
+      '-XX:+CMSClassUnloadingEnabled',
+      '-XX:MaxPermSize=1g',
+      '-XX:+UseParNewGC',
+      '-XX:+PrintGCDateStamps',
+      '-d64',
+      '-XX:UseG1GC',
+      '-XX:+MaxGCPauseMillis=2',
+      '-XX:G1NewSizePercent=5',
+      '-XX:MaxGCPauseMillis=2ms',
+      '-Xss2MB',
+      '-Djava.ext.dirs=/tmp',
+      '-Xbootclasspath/p:/tmp/a.jar',
+      '-XX:+NoSuchOption',
+      '-XX:+UseStringDeduplication',
+      '-XX:MaxMetaspaceSize=1g',
+      '-XX:+PrintGCDetails',
+      '-XX:SurvivorRatio=8',
+    ])('takes or refuses %s as we say', option => {
+      expect(jvmOptionProblems([option], major).length).toBe(java(option).status === 0 ? 0 : 1);
+    });
+  },
+);
 
 it('there is a column for the Java of every release', () => {
   const columns = [11, 17, 21];

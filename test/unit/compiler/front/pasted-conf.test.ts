@@ -23,7 +23,7 @@ describe.each(['fe_conf:', 'fe_conf: |', 'fe_conf: >-   # from db-1'])('a conf f
     for (const text of [below(head, ...lines), below(head, ...lines).replaceAll('\n', '\r\n')]) {
       const { cluster, diagnostics } = read(text);
       expect([cluster?.hosts[0]?.fe?.conf, diagnostics]).toEqual([conf, []]);
-      expect(read(formatClusterYamlWithoutVerifying(text))).toMatchObject({ cluster, taken: [] });
+      expect(read(formatClusterYamlWithoutVerifying(text))).toMatchObject({ cluster, spellingFixes: [] });
     }
   });
 
@@ -53,7 +53,7 @@ it('an env file is read in the same way', () => {
 it.each([[below('fe_conf:', 'a: >', '  b=c')], [below('fe_files:', 'x.yaml: |', '  properties: |', '    a = b')]])(
   'other lines with `=` stay: %j',
   text => {
-    expect(read(text)).toMatchObject({ cluster: expect.anything(), taken: [] });
+    expect(read(text)).toMatchObject({ cluster: expect.anything(), spellingFixes: [] });
   },
 );
 

@@ -34,6 +34,6 @@ export function compiledQuietly(text: string): ReturnType<typeof compiled> {
 
 /** What a file means, in a form that is equal for all files that mean the same. */
 export function meaningOf(text: string) {
-  const { cluster, diagnostics, taken } = read(text);
-  return { cluster, taken, errors: diagnostics.filter(({ severity }) => severity === 'error') };
+  const { cluster, diagnostics, spellingFixes } = read(text);
+  return { cluster, taken: spellingFixes, errors: diagnostics.filter(({ severity }) => severity === 'error') };
 }

@@ -56,7 +56,7 @@ describe('the schema', () => {
   it('has few keys at the top, and the same ones for one host and for all', () => {
     const keysIn = (owner: string) =>
       schemaKeys()
-        .filter(key => key.owner === owner)
+        .filter(key => key.parentPath === owner)
         .map(({ name }) => name);
     expect(keysIn('')).toEqual([
       'cluster',

@@ -22,9 +22,9 @@ describe('the default folder of a BE', () => {
   });
 
   it('stays where it is when a second disk is added, and only that BE restarts', () => {
-    const { waves, problems, waiting } = reviewChange(sides(yaml(three), storing(DEFAULT, '/data2/be')));
+    const { waves, problems, postponed } = reviewChange(sides(yaml(three), storing(DEFAULT, '/data2/be')));
     const steps = waves.flatMap(wave => wave.steps).filter(({ action }) => action !== 'prepare');
-    expect([problems, waiting]).toEqual([[], []]);
+    expect([problems, postponed]).toEqual([[], []]);
     expect(steps.map(({ host, service, operations }) => [host, service, operations.map(({ kind }) => kind)])).toEqual([
       ['192.168.1.12', 'starrocks-be', ['activate']],
     ]);

@@ -76,5 +76,5 @@ it.each([
   ['fe_secrets: { ssl_keystore_password: $KEY_STORE }', 'read $KEY_STORE as KEY_STORE'],
 ])('the line about the clean form of `%s` says: %s', (keys, said) => {
   const text = `${three}defaults: { ${keys} }\n`;
-  expect(summarizeSpellingFixes(read(text).taken, text)).toContain(said);
+  expect(summarizeSpellingFixes(read(text).spellingFixes, text)).toContain(said);
 });

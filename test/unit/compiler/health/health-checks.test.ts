@@ -28,7 +28,7 @@ const journal = (isAlive: boolean, entriesBehindLeader: number) => ({ journal: {
 const set = (name: string, value: number) => ({
   setting: (one: string) => (one === name ? value : defaultHealthSetting(one)),
 });
-const sixSecondsAhead = { clockOffset: { ms: 6000, from: '10.0.0.2' } };
+const sixSecondsAhead = { clockOffset: { ms: 6000, comparedWith: '10.0.0.2' } };
 
 /** The subject, what is so, its facts, and all that the checks find. */
 const cases: readonly [subject: string, what: string, facts: object, found: string][] = [
@@ -128,10 +128,12 @@ describe('the health checks', () => {
 
   it('have a case for each level that the manual promises, and for no other', () => {
     const seen = new Set(cases.flatMap(([, , , found]) => (/^(warn|fail) /.test(found) ? found : [])));
-    const promised = HEALTH_CHECKS.filter(({ judge }) => judge !== undefined).flatMap(({ name, warns, fails }) => [
-      ...(warns === undefined ? [] : [`warn ${name}`]),
-      ...(fails === undefined ? [] : [`fail ${name}`]),
-    ]);
+    const promised = HEALTH_CHECKS.filter(({ judge }) => judge !== undefined).flatMap(
+      ({ name, warnsWhen, failsWhen }) => [
+        ...(warnsWhen === undefined ? [] : [`warn ${name}`]),
+        ...(failsWhen === undefined ? [] : [`fail ${name}`]),
+      ],
+    );
     expect([...seen].sort()).toEqual(promised.sort());
   });
 

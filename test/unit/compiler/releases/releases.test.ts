@@ -23,7 +23,7 @@ describe('the table of releases', () => {
 
   it('has its series in order, each with its newest patch', () => {
     expect(names).toEqual(names.toSorted((a, b) => compareReleases(`${a}.0`, `${b}.0`)));
-    expect(RELEASE_SERIES.map(series => seriesOf(series.newest))).toEqual(names);
+    expect(RELEASE_SERIES.map(series => seriesOf(series.newestPatch))).toEqual(names);
   });
 
   it('recommends a release that is maintained, usable, and newer than the oldest that was tried', () => {
@@ -33,20 +33,20 @@ describe('the table of releases', () => {
   });
 
   it('sends people to a later, usable release of the same series', () => {
-    for (const [release, { instead }] of UNUSABLE_RELEASES) {
-      expect(seriesOf(instead), release).toBe(seriesOf(release));
-      expect(compareReleases(release, instead), release).toBeLessThan(0);
-      expect(UNUSABLE_RELEASES.has(instead), release).toBe(false);
+    for (const [release, { replacement }] of UNUSABLE_RELEASES) {
+      expect(seriesOf(replacement), release).toBe(seriesOf(release));
+      expect(compareReleases(release, replacement), release).toBeLessThan(0);
+      expect(UNUSABLE_RELEASES.has(replacement), release).toBe(false);
     }
   });
 
   it('names floors and starts in the series that they are about', () => {
-    for (const { since, into, lowest } of DOWNGRADE_LIMITS) {
-      expect(seriesOf(lowest)).toBe(into);
-      expect(names.indexOf(seriesOf(since)) - names.indexOf(into)).toBeOneOf([0, 1]);
+    for (const { since, targetSeries, lowestRelease } of DOWNGRADE_LIMITS) {
+      expect(seriesOf(lowestRelease)).toBe(targetSeries);
+      expect(names.indexOf(seriesOf(since)) - names.indexOf(targetSeries)).toBeOneOf([0, 1]);
     }
-    for (const { into, lowest } of UPGRADE_PREREQUISITES)
-      expect(names.indexOf(into) - names.indexOf(seriesOf(lowest))).toBe(1);
+    for (const { targetSeries, lowestRelease } of UPGRADE_PREREQUISITES)
+      expect(names.indexOf(targetSeries) - names.indexOf(seriesOf(lowestRelease))).toBe(1);
   });
 });
 

@@ -34,7 +34,7 @@ const settingsOf = (folder: string, properties = {}, secrets = {}): VolumeSettin
   secrets: { 'aws.s3.access_key': s3.keys.access_key, 'aws.s3.secret_key': s3.keys.secret_key, ...secrets },
 });
 const clientOf = (settings: VolumeSettings) =>
-  new BucketClient(settings, { machines: () => [machine], timeoutMs: 30_000, pausesMs: [1, 1, 1] });
+  new BucketClient(settings, { machineRoutes: () => [machine], timeoutMs: 30_000, retryPausesMs: [1, 1, 1] });
 const tried = (settings: VolumeSettings) => checkStorage(machine, settings, { key: 'backup', timeoutMs: 30_000 });
 
 async function namesIn(client: BucketClient): Promise<string[]> {

@@ -220,7 +220,7 @@ describe('before a restore', () => {
       backup: backup.name,
       snapshot: backup.databases['sales']?.snapshot ?? '',
     };
-    expect(files && (await checkSnapshotFiles(listed, files, null))).toEqual({ losses: [], unread: [] });
+    expect(files && (await checkSnapshotFiles(listed, files, null))).toEqual({ losses: [], unreadListParts: [] });
   });
 });
 
@@ -229,7 +229,7 @@ describe('a backup that does not count', () => {
     const backup = await backUp();
     s3.lose(inSales(backup, '__meta'));
     for (const _time of ['first', 'again']) {
-      const report = await runTestRestore(options(), { pace: quick, connected: new BackupConnections(options(), gap) });
+      const report = await runTestRestore(options(), { polling: quick, access: new BackupConnections(options(), gap) });
       expect(report).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
     }
     expect(backupListText(await manifests())).toMatch(/3 tables\n {2}DAMAGED: in sales, __meta is missing$/);

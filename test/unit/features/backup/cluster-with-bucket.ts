@@ -101,7 +101,7 @@ export function clusterWithBucket(): void {
     vi.spyOn(MachineConnections.prototype, 'ask').mockImplementation(address =>
       asks.find(one => one.address === address),
     );
-    vi.spyOn(ClusterMachines.prototype, 'locked', 'get').mockImplementation(() => locked);
+    vi.spyOn(ClusterMachines.prototype, 'lockedHosts', 'get').mockImplementation(() => locked);
     vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
       locked.add(address);
       const answer = play.deploys ? { locked: false, owner } : { locked: true, machine: emptyMachine() };
@@ -141,14 +141,14 @@ export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: Prog
   return runOptions({ ...desired, backup }, { mode: 'backup', dryRun, onProgress, signal, ...keys });
 }
 
-export const quick = { pollMs: 5, stillMs: 100 };
+export const quick = { pollMs: 5, stallLimitMs: 100 };
 export const gap = { limitMs: 1000, pauseMs: 20 };
 
 export const nobody: ProgressCallback = () => undefined;
 
 export async function run(more: Partial<RunOptions> = {}) {
   const options = { ...optionsOf(new AbortController().signal, false, nobody), ...more };
-  return runBackup(options, { pace: quick, connected: new BackupConnections(options, gap) });
+  return runBackup(options, { polling: quick, access: new BackupConnections(options, gap) });
 }
 
 export function restored(wanted: Partial<RestoreRequest>, { dryRun = false, ...more }: Partial<RunOptions> = {}) {
@@ -156,7 +156,7 @@ export function restored(wanted: Partial<RestoreRequest>, { dryRun = false, ...m
   return runRestore(
     options,
     { what: '', from: '', ...wanted },
-    { pace: quick, connected: new BackupConnections(options, gap) },
+    { polling: quick, access: new BackupConnections(options, gap) },
   );
 }
 
@@ -164,9 +164,9 @@ export const bucketFor = (cluster: string) => {
   const { desired: of, service_secrets = {} } = optionsOf(new AbortController().signal, false, nobody);
   const { backup } = of.cluster;
   if (backup === undefined) throw new Error('no bucket');
-  const machines = () => ['10.0.0.1'].flatMap(address => MachineConnections.prototype.ask(address) ?? []);
+  const machineRoutes = () => ['10.0.0.1'].flatMap(address => MachineConnections.prototype.ask(address) ?? []);
   return new BackupBucket(
-    new BucketClient(volumeSettings(backup, service_secrets), { machines, timeoutMs: 5000 }),
+    new BucketClient(volumeSettings(backup, service_secrets), { machineRoutes, timeoutMs: 5000 }),
     cluster,
   );
 };

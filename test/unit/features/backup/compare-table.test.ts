@@ -8,17 +8,17 @@ import {
   tableDigest,
 } from '#deploy/features/backup/decide/compare-table.ts';
 
-const partitionsOf = (versions: Readonly<Record<string, number>>, written = '2026-12-24 01:00:00') =>
-  new Map(Object.entries(versions).map(([name, version]) => [name, { version, ids: name, written }]));
+const partitionsOf = (versions: Readonly<Record<string, number>>, writtenAt = '2026-12-24 01:00:00') =>
+  new Map(Object.entries(versions).map(([name, version]) => [name, { version, subPartitionIds: name, writtenAt }]));
 
 const VERSIONS = { p1: 5, p2: 2, p3: 9 };
 const COUNTS = { p1: [5, 100], p2: [2, 7], p3: [9, 1] } as const;
 const saved: SavedTable = {
   name: 't',
   partitions: partitionsOf(VERSIONS),
-  counts: COUNTS,
+  rowCounts: COUNTS,
   schema: ['a', 3],
-  doubt: null,
+  whyCountsProveNothing: null,
 };
 const live: LiveTable = { name: 't', id: 20, partitions: partitionsOf(VERSIONS), schema: ['a', 3] };
 
@@ -27,7 +27,7 @@ const compare = (now: Partial<LiveTable>, counts: RowCounts[string] = COUNTS, be
 
 describe('a restored table', () => {
   it('is verified if each partition has the version and the rows of the backup', () => {
-    expect(compare({})).toEqual({ kind: 'verified', why: '', equal: 3, rows: 108 });
+    expect(compare({})).toEqual({ kind: 'verified', why: '', equalPartitions: 3, rowsInEqualPartitions: 108 });
   });
 
   it('is lost if a partition has fewer rows', () => {
@@ -43,8 +43,12 @@ describe('a restored table', () => {
   });
 
   it('is uncounted if a partition changed during the backup', () => {
-    const counts = { p1: [4, 90], p2: COUNTS.p2 } as const;
-    expect(compare({}, COUNTS, { counts })).toMatchObject({ kind: 'uncounted', equal: 1, rows: 7 });
+    const rowCounts = { p1: [4, 90], p2: COUNTS.p2 } as const;
+    expect(compare({}, COUNTS, { rowCounts })).toMatchObject({
+      kind: 'uncounted',
+      equalPartitions: 1,
+      rowsInEqualPartitions: 7,
+    });
   });
 
   it('is not compared if a count of the backup could not be taken again', () => {
@@ -63,14 +67,14 @@ describe('a restored table', () => {
   });
 
   it('without partitions is found under its new name', () => {
-    const before = { partitions: partitionsOf({ t: 5 }), counts: { t: [5, 4] as const } };
+    const before = { partitions: partitionsOf({ t: 5 }), rowCounts: { t: [5, 4] as const } };
     const now = { name: 't_restored', partitions: partitionsOf({ t_restored: 5 }) };
     expect(compare(now, { t_restored: [5, 3] }, before).why).toBe('partition t has 3 of 4 rows');
   });
 });
 
 describe('after a killed run, a table counts as the restored one', () => {
-  const job = { id: 10, snapshot: 's', state: 'finished', finished: '2026-12-24 02:00:00' } as const;
+  const job = { id: 10, snapshot: 's', state: 'finished', finishedAt: '2026-12-24 02:00:00' } as const;
   const byJob = (now: Partial<LiveTable>) => isAsRestored({ ...live, ...now }, saved, { kind: 'job', job });
   const byRecord = (now: Partial<LiveTable>) =>
     isAsRestored({ ...live, ...now }, saved, { kind: 'recorded', digests: { t: tableDigest(live) } });
@@ -82,7 +86,13 @@ describe('after a killed run, a table counts as the restored one', () => {
     ['a column was dropped and added again', { schema: ['a', 5] as const }],
     [
       'it was emptied and filled to the same version',
-      { partitions: new Map(live.partitions).set('p2', { version: 2, ids: 'new', written: '2026-12-24 03:00:00' }) },
+      {
+        partitions: new Map(live.partitions).set('p2', {
+          version: 2,
+          subPartitionIds: 'new',
+          writtenAt: '2026-12-24 03:00:00',
+        }),
+      },
     ],
   ])('not if %s', (_, now) => expect([byJob(now), byRecord(now)]).toEqual([false, false]));
 });

@@ -150,7 +150,7 @@ describe('a backup of a real StarRocks', () => {
   it('has views that StarRocks takes again, except those with a secret or with SQL in a name or value', async () => {
     const globals = await readGlobalVariables(real(SETTINGS));
     const changes = (await readDefinitions(real(SETTINGS))).views.map(view => createViewSqlChange(view, 1, globals));
-    const leftOut = changes.flatMap(({ what, leftOut: why }) => (why === undefined ? [] : what.replace(/.*\./, '')));
+    const leftOut = changes.flatMap(({ what, whyLeftOut: why }) => (why === undefined ? [] : what.replace(/.*\./, '')));
     expect([changes.length, leftOut, untried(statementsOf(changes), SETTINGS)]).toEqual([
       12,
       ['tick2', 'my', 'j2', 'f'],
@@ -199,7 +199,7 @@ it('names the tasks of people, and an external table whose password StarRocks hi
   const table = { ...name, type: 'MYSQL', text: await showCreateTable(real(), name) };
   expect(createViewSqlChange(table, 3, new Map())).toMatchObject({
     statements: [],
-    leftOut: expect.stringContaining('no password'),
+    whyLeftOut: expect.stringContaining('no password'),
   });
 });
 
@@ -213,10 +213,10 @@ it('a routine load goes on behind the last offset that it has loaded', () => {
 
 describe('a right', () => {
   const read = (object: string, Catalog = 'default_catalog') => {
-    const { grants, others } = parseGrantRows([{ Catalog, Grants: `GRANT DROP ON ${object} TO ROLE 'a'` }], {
+    const { grants, unparsedGrants } = parseGrantRows([{ Catalog, Grants: `GRANT DROP ON ${object} TO ROLE 'a'` }], {
       role: 'a',
     });
-    return [grants.map(grantStatement), others.length];
+    return [grants.map(grantStatement), unparsedGrants.length];
   };
 
   it('keeps the name of its table, whatever that holds', () => {

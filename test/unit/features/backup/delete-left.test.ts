@@ -39,7 +39,7 @@ it('what failed runs have left is deleted, and nothing that somebody needs', asy
   const report = await run();
   expect([report.problems, report.advice]).toEqual([[], ['2 snapshots of failed runs were deleted.']]);
   expect(await left()).toEqual(['monday', 'noted', 'running']);
-  expect([(await bucket().contents()).unfinished, await bucket().names('unfinished/')]).toEqual([
+  expect([(await bucket().contents()).unfinishedFolders, await bucket().names('unfinished/')]).toEqual([
     [resumed],
     [`unfinished/${resumed}.json`],
   ]);

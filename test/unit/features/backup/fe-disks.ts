@@ -38,7 +38,7 @@ export class FeDisks {
   seen(address: string): World['hosts'][string] {
     const machine = this.#hosts[address];
     if (machine?.known !== true || this.down.has(address)) return unknownWithReason('it is down');
-    return knownValue({ ...machine.value, fe: { ...machine.value.fe, image: this.#number } });
+    return knownValue({ ...machine.value, fe: { ...machine.value.fe, image_journal_id: this.#number } });
   }
 
   hosts = (): World['hosts'] => Object.fromEntries(Object.keys(this.#hosts).map(one => [one, this.seen(one)]));

@@ -18,7 +18,7 @@ clusterWithBucket();
 
 const HOUR = 3_600_000;
 /** No job is still, however long a test holds it. */
-const pace = { pollMs: 5, stillMs: HOUR };
+const pace = { pollMs: 5, stallLimitMs: HOUR };
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'], shouldAdvanceTime: true, now: Date.UTC(2026, 11, 24, 1) }));
 afterEach(() => void vi.useRealTimers());
@@ -34,7 +34,7 @@ function backUp(hear: (doing: string, stop: () => void) => void = () => undefine
     ...optionsOf(cancel.signal, false, ({ doing }) => hear(doing ?? '', () => cancel.abort())),
     ...more,
   };
-  return runBackup(options, { pace, connected: new BackupConnections(options, gap) });
+  return runBackup(options, { polling: pace, access: new BackupConnections(options, gap) });
 }
 
 /** Holds the uploads of all snapshots of a day. */

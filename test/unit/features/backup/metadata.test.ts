@@ -78,7 +78,7 @@ describe('the metadata of the FEs', () => {
   });
 
   it('is not taken for that of another backup', async () => {
-    const place = { bucket: bucketFor(desired.cluster), name: 'a/metadata', key: 'k' };
+    const place = { bucket: bucketFor(desired.cluster), name: 'a/metadata', encryptionKey: 'k' };
     const archive = async function* (text: string) {
       yield Buffer.from(text);
     };

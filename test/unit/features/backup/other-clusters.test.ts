@@ -83,10 +83,10 @@ describe('the backups of another cluster', () => {
     const before = own();
     const from = `s3://starrocks/${play.folder}/${desired.cluster}`;
     const staging = { ...desired, cluster: 'staging' };
-    const source = parseExternalBackupSource(from, staging, { ...keys(), RESTORE_ENDPOINT: s3.endpoint });
+    const externalBackups = parseExternalBackupSource(from, staging, { ...keys(), RESTORE_ENDPOINT: s3.endpoint });
     [play.id, starrocks.databases, starrocks.repository, fe.statements.length] = ['2', {}, null, 0];
     const more = { desired: { ...options().desired, cluster: staging }, service_secrets: {} };
-    const report = await restored({ what: 'hr', from }, { ...more, ...(source && { source }) });
+    const report = await restored({ what: 'hr', from }, { ...more, ...(externalBackups && { externalBackups }) });
     expect([report.problems, starrocks.databases]).toEqual([[], { hr: { people: 7 } }]);
     expect(report.dangers.join()).not.toContain('bucket');
     expect(fe.statements.filter(sql => sql.includes('REPOSITORY '))).toEqual([

@@ -23,7 +23,7 @@ clusterWithBucket();
 
 const prove = (signal = new AbortController().signal) => {
   const options = optionsOf(signal, false, nobody);
-  return runTestRestore(options, { pace: quick, connected: new BackupConnections(options, gap) });
+  return runTestRestore(options, { polling: quick, access: new BackupConnections(options, gap) });
 };
 const proofs = () => Object.keys(starrocks.databases).filter(isTestRestoreDatabase);
 const notes = () => own().filter(name => /proofs\/.*\.json\._S3rver_object$/.test(name));
@@ -118,8 +118,8 @@ describe('what a proof brings back', () => {
     };
     const options = optionsOf(new AbortController().signal, false, onProgress);
     // Time enough for the other run to say that it lives.
-    const pace = { pollMs: 100, stillMs: 5000 };
-    const report = await runTestRestore(options, { pace, connected: new BackupConnections(options, gap) });
+    const polling = { pollMs: 100, stallLimitMs: 5000 };
+    const report = await runTestRestore(options, { polling, access: new BackupConnections(options, gap) });
     expect([told === null, report.outcome, proofs()]).toEqual([false, 'changed', [abandoned]]);
   });
 
@@ -146,7 +146,7 @@ describe('the part that comes back', () => {
     table,
     partition: null,
     bytes: gigabytes * GB,
-    unchanged: true,
+    isUnchangedSinceBackup: true,
     ...more,
   });
   const names = (all: readonly SamplePartition[], seed = 'a', free = 1000 * GB) =>
@@ -161,7 +161,7 @@ describe('the part that comes back', () => {
   });
 
   it('has those whose original nobody has changed first', () => {
-    expect(names([sample('busy', 3, { unchanged: false }), sample('quiet', 3)])).toEqual(['quiet']);
+    expect(names([sample('busy', 3, { isUnchangedSinceBackup: false }), sample('quiet', 3)])).toEqual(['quiet']);
   });
 
   it('fits into the free space, and is the smallest one where all are large', () => {

@@ -73,7 +73,14 @@ function lose(tables = TABLES): void {
 }
 
 function targetOf(what: string, more: Partial<DefinitionsTarget> = {}): DefinitionsTarget {
-  return { scope: parseRestoreScope(what), plans: [], failed: [], isResumed: false, backends: 3, ...more };
+  return {
+    scope: parseRestoreScope(what),
+    plans: [],
+    failedDatabases: [],
+    isResumedRestore: false,
+    backendCount: 3,
+    ...more,
+  };
 }
 
 function restore(saved: string | SavedDefinitions, what = 'all', more: Partial<DefinitionsTarget> = {}) {
@@ -125,12 +132,12 @@ describe('what belongs to the data comes back', () => {
 
   it('but nobody gets a right on a copy', async () => {
     const saved = await backUp();
-    const tables = [{ from: 'orders', to: 'orders' }];
+    const tables = [{ nameInBackup: 'orders', restoredName: 'orders' }];
     const plan: RestorePlan = {
-      from: 'sales',
-      to: 'copy',
+      sourceDatabase: 'sales',
+      targetDatabase: 'copy',
       tables,
-      isWhole: false,
+      isWholeDatabase: false,
       snapshot: '',
       timestamp: '',
       as_of: '',
@@ -143,7 +150,7 @@ describe('what belongs to the data comes back', () => {
   it.each(['all', 'sales'])('and with %s no view takes the place of a database that did not', async what => {
     const saved = await backUp();
     lose(['hr.people']);
-    await restore(saved, what, { failed: ['sales'] });
+    await restore(saved, what, { failedDatabases: ['sales'] });
     expect(sent(/^CREATE (MAT|DATABASE.*sales)/)).toEqual([]);
   });
 
@@ -201,7 +208,7 @@ describe('nobody gains a right without a sentence', () => {
   });
 
   it('also if a killed run gave it', async () => {
-    expect(messagesOf(await restore(await backUp(), 'all', { isResumed: true }))).toEqual(
+    expect(messagesOf(await restore(await backUp(), 'all', { isResumedRestore: true }))).toEqual(
       SENTENCES.map(text => text.replace('The restore', 'An earlier run may have').replace('gave', 'given')),
     );
   });
@@ -266,7 +273,7 @@ describe('a definition that needs a person', () => {
       "created 'bob'@'%' with a password that nobody knows. They cannot log in before they get new passwords.";
     expect(await afterLoss()).toEqual([`differs: The restore ${rest}`]);
     expect(catalog.sql('SHOW ALL AUTHENTICATION').at(-1)).toMatchObject({ UserIdentity: "'bob'@'%'", Password: 'Yes' });
-    expect(openOf(await restore(await backUp(), 'all', { isResumed: true }))).toEqual([
+    expect(openOf(await restore(await backUp(), 'all', { isResumedRestore: true }))).toEqual([
       `differs: An earlier run may have ${rest}`,
     ]);
   });

@@ -51,10 +51,23 @@ afterEach(async () => {
   await Promise.all([follower.close(), leader.close()]);
 });
 
-const ended = (stillMs = 3_600_000) =>
+const ended = (stallLimitMs = 3_600_000) =>
   waitForRestore(
-    { from: 'sales', to: 'sales', snapshot: 'sales_1', timestamp: '', as_of: '', tables: [], isWhole: true },
-    { sql, pace: { pollMs: 1, stillMs }, signal: AbortSignal.timeout(4000), doing: what => told.push(what) },
+    {
+      sourceDatabase: 'sales',
+      targetDatabase: 'sales',
+      snapshot: 'sales_1',
+      timestamp: '',
+      as_of: '',
+      tables: [],
+      isWholeDatabase: true,
+    },
+    {
+      sql,
+      polling: { pollMs: 1, stallLimitMs },
+      signal: AbortSignal.timeout(4000),
+      reportActivity: what => told.push(what),
+    },
   ).then(
     () => null,
     error => error.problem,

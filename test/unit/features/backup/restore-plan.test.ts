@@ -26,9 +26,9 @@ const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
 const tablesOf = (present: Readonly<Record<string, readonly string[]>>) =>
   new Map(Object.entries(present).map(([name, tables]) => [name, new Map(tables.map(table => [table, 1]))]));
 
-function decide(what: string, world: Partial<RestoreWorld> = {}, from = '', databases?: readonly string[]) {
-  const seen = { backups: [backup(24)], tables: new Map(), restores: [], jobs: new Map(), ...world };
-  return decideRestore({ scope: parseRestoreScope(what, databases), from, databases }, seen);
+function decide(what: string, world: Partial<RestoreWorld> = {}, backupName = '', databases?: readonly string[]) {
+  const seen = { backups: [backup(24)], tables: new Map(), restores: [], lastJobByDatabase: new Map(), ...world };
+  return decideRestore({ scope: parseRestoreScope(what, databases), backupName, databases }, seen);
 }
 
 function refusal(...asked: Parameters<typeof decide>) {
@@ -48,8 +48,8 @@ const plan = (
 ) => {
   try {
     return planned(what, present, databases).map(
-      ({ from, to, tables, isWhole }) =>
-        `${from} → ${to}${isWhole ? '' : `: ${tables.map(table => `${table.from} → ${table.to}`).join(', ')}`}`,
+      ({ sourceDatabase, targetDatabase, tables, isWholeDatabase }) =>
+        `${sourceDatabase} → ${targetDatabase}${isWholeDatabase ? '' : `: ${tables.map(table => `${table.nameInBackup} → ${table.restoredName}`).join(', ')}`}`,
     );
   } catch (error) {
     return [String(error)];
@@ -177,37 +177,40 @@ const entry = (more: Partial<RecordedRestore> = {}): RecordedRestore => ({
 
 describe('a restore goes on', () => {
   const job = (more: Partial<RestoreJob> = {}) =>
-    new Map([['hr', { id: 8, snapshot: 's', state: 'finished', finished: '', ...more } as const]]);
+    new Map([['hr', { id: 8, snapshot: 's', state: 'finished', finishedAt: '', ...more } as const]]);
   const goesOn = (world: Partial<RestoreWorld>) =>
-    decide('hr', { tables: tablesOf({ hr: ['people'] }), restores: [entry()], jobs: job(), ...world }).steps[0]
-      ?.resumes !== null;
+    decide('hr', { tables: tablesOf({ hr: ['people'] }), restores: [entry()], lastJobByDatabase: job(), ...world })
+      .steps[0]?.restoreToResume !== null;
 
   it('if the record calls it unfinished, and its job is there or was seen to end', () => {
     expect([
       goesOn({}),
-      goesOn({ jobs: job({ id: -1, state: 'running' }), tables: tablesOf({ hr: [] }) }),
-      goesOn({ jobs: new Map(), restores: [entry({ digests: {} })] }),
+      goesOn({ lastJobByDatabase: job({ id: -1, state: 'running' }), tables: tablesOf({ hr: [] }) }),
+      goesOn({ lastJobByDatabase: new Map(), restores: [entry({ digests: {} })] }),
     ]).toEqual([true, true, true]);
   });
 
   it.each([
     ['there is no record', { restores: [] }],
     ['the record calls it finished', { restores: [entry({ todo: [] })] }],
-    ['the job is the one from before the record', { jobs: job({ id: 7 }) }],
-    ['the job is of another snapshot', { jobs: job({ snapshot: 'other' }) }],
-    ['the job was cancelled', { jobs: job({ state: 'cancelled' }) }],
-    ['StarRocks has forgotten the job', { jobs: new Map() }],
+    ['the job is the one from before the record', { lastJobByDatabase: job({ id: 7 }) }],
+    ['the job is of another snapshot', { lastJobByDatabase: job({ snapshot: 'other' }) }],
+    ['the job was cancelled', { lastJobByDatabase: job({ state: 'cancelled' }) }],
+    ['StarRocks has forgotten the job', { lastJobByDatabase: new Map() }],
     ['its tables were dropped', { tables: tablesOf({ hr: [] }) }],
   ])('not if %s', (_, world) => expect(goesOn(world)).toBe(false));
 
   it('with its own backup, although the half-restored cluster has made a newer one', () => {
-    const world = { backups: [backup(25), backup(24)], tables: tablesOf({ hr: ['people'] }), jobs: job() };
+    const world = { backups: [backup(25), backup(24)], tables: tablesOf({ hr: ['people'] }), lastJobByDatabase: job() };
     expect(decide('all', { ...world, restores: [entry()] }).backup.name).toBe(nameOf(24));
   });
 
   it('without giving grants again if only the comparison is left', () => {
     const world = { tables: tablesOf({ hr: ['people'] }), restores: [entry({ todo: ['rows'], digests: {} })] };
-    expect(decide('hr', world)).toMatchObject({ restoresDefinitions: false, steps: [{ resumes: { what: 'hr' } }] });
+    expect(decide('hr', world)).toMatchObject({
+      restoresDefinitions: false,
+      steps: [{ restoreToResume: { what: 'hr' } }],
+    });
   });
 });
 

@@ -66,7 +66,7 @@ describe('a definition is left out', () => {
     ['whose property has a comment', 'JDBC', external('t") -- ')],
     ['whose default has another engine', 'JDBC', external("' = '", '1"\n) ENGINE=FILE PROPERTIES (\'')],
   ])('%s', (_, type, text) => {
-    expect(changeOf(type, text)).toMatchObject({ statements: [], leftOut: expect.stringContaining('was not run') });
+    expect(changeOf(type, text)).toMatchObject({ statements: [], whyLeftOut: expect.stringContaining('was not run') });
   });
 });
 
@@ -85,7 +85,7 @@ describe('a backup keeps no secret', () => {
   ])('of a %s, which is then left out: %j', (type, text) => {
     const kept = viewWithoutSecrets(definition(type, text)).text;
     expect(kept).not.toContain('sesame');
-    expect(changeOf(type, kept)).toMatchObject({ statements: [], leftOut: expect.stringContaining('no password') });
+    expect(changeOf(type, kept)).toMatchObject({ statements: [], whyLeftOut: expect.stringContaining('no password') });
   });
 
   it.each([

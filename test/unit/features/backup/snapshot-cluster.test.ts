@@ -23,7 +23,7 @@ const options = () => {
   const shared_data = { location: 's3://lake/data', properties: {}, secrets: {} };
   return { ...given, desired: { ...given.desired, cluster: { ...given.desired.cluster, shared_data } } };
 };
-const means = (of: ReturnType<typeof options>) => ({ pace: quick, connected: new BackupConnections(of, gap) });
+const means = (of: ReturnType<typeof options>) => ({ polling: quick, access: new BackupConnections(of, gap) });
 /** ClusterSnapshotAnalyzer.java */
 const ALREADY_ON = 'Getting analyzing error. Detail message: Automated snapshot has been turn on.';
 const snapshot = (made: string) => ({

@@ -43,8 +43,10 @@ it('a partition of several parts has one version in the cluster and in a snapsho
     },
   });
   const now = await readPartitions(sqlWith(['p1', 9, 3], ['p1', 10, 2], [PLACEHOLDER_PARTITION_NAME, 11, 1]), 'sales');
-  expect(snapshotPartitionVersions(info).get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10' }]]));
-  expect(now.get('orders')).toEqual(new Map([['p1', { version: 4, ids: '9 10', written: '' }]]));
+  expect(snapshotPartitionVersions(info).get('orders')).toEqual(
+    new Map([['p1', { version: 4, subPartitionIds: '9 10' }]]),
+  );
+  expect(now.get('orders')).toEqual(new Map([['p1', { version: 4, subPartitionIds: '9 10', writtenAt: '' }]]));
 });
 
 it('a spoilt name is found at a table, a partition, a rollup and a view, and a real question mark is none', () => {

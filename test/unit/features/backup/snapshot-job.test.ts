@@ -33,7 +33,7 @@ describe('the progress of a job', () => {
   });
 
   it('is no worry as long as a large table uploads without an error', () => {
-    expect(jobProgress(row('UPLOADING'), true)).toEqual({ kind: 'running', doing: 'uploading', error: null });
+    expect(jobProgress(row('UPLOADING'), true)).toEqual({ kind: 'running', activity: 'uploading', error: null });
   });
 
   it('is no worry for the error of a task that has succeeded since', () => {

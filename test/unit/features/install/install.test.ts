@@ -78,20 +78,20 @@ describe('an update', () => {
 
   it('writes workflows that nobody has changed, and shows the lines of the others', () => {
     expect(planUpdate(old, next, there, true)).toEqual({
-      write: new Map([
+      filesToWrite: new Map([
         ['a.yml', 'two'],
         ['e.yml', 'new'],
       ]),
-      remove: ['gone.md'],
-      byHand: [{ path: 'b.yml', from: 'one', to: 'two' }],
+      filesToRemove: ['gone.md'],
+      manualWorkflowChanges: [{ path: 'b.yml', oldText: 'one', newText: 'two' }],
     });
   });
 
   it('writes no workflow where GitHub does not allow it', () => {
-    const { write, byHand } = planUpdate(old, next, there, false);
-    expect([...write.keys()]).toEqual([]);
-    expect(byHand.map(({ path }) => path)).toEqual(['a.yml', 'b.yml', 'e.yml']);
-    expect(workflowPatch({ path: 'a.yml', from: 'one\n', to: 'two\n' }).split('\n').slice(-2)).toEqual([
+    const { filesToWrite, manualWorkflowChanges } = planUpdate(old, next, there, false);
+    expect([...filesToWrite.keys()]).toEqual([]);
+    expect(manualWorkflowChanges.map(({ path }) => path)).toEqual(['a.yml', 'b.yml', 'e.yml']);
+    expect(workflowPatch({ path: 'a.yml', oldText: 'one\n', newText: 'two\n' }).split('\n').slice(-2)).toEqual([
       '-one',
       '+two',
     ]);
@@ -117,8 +117,8 @@ describe('an update', () => {
 describe('a repository that was made from the template', () => {
   it('loses no file of its cluster, though nobody has changed it since', () => {
     const paths = ['cluster.yaml', 'generated/cluster.json', 'LICENSE', '.gitignore', 'compiler/compile.ts'];
-    const unchanged = new Set(paths);
-    const copied = { all: unchanged, unchanged, readme: '', manifest: {} };
+    const unchangedPaths = new Set(paths);
+    const copied = { allPaths: unchangedPaths, unchangedPaths, readme: '', packageJson: {} };
     expect(paths.filter(path => createTemplateFileMatcher(copied).isUnchanged(path, ''))).toEqual([
       'compiler/compile.ts',
     ]);

@@ -12,10 +12,10 @@ describe.skipIf(!hasRelease('0.4.0'))('a workflow that the weekly pull request h
   const earlier = () => execFileSync('git', ['show', `${released.releases['0.4.0']}:${path}`], { encoding: 'utf8' });
 
   it('is replaced by an update in a terminal, although the program is the newest', () => {
-    expect(planUpdate(release, release, new Map([[path, earlier()]]), true).write.get(path)).toBe(today);
+    expect(planUpdate(release, release, new Map([[path, earlier()]]), true).filesToWrite.get(path)).toBe(today);
   });
 
   it('stays if its owner has changed it', () => {
-    expect(planUpdate(release, release, new Map([[path, `${earlier()}# ours\n`]]), true).write.size).toBe(0);
+    expect(planUpdate(release, release, new Map([[path, `${earlier()}# ours\n`]]), true).filesToWrite.size).toBe(0);
   });
 });

@@ -6,7 +6,7 @@ import type { InventoryByAddress, MachineInventory, RunningNode } from '#deploy/
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, disk, frontend, node } from './seen.ts';
 
-const machine = (...nodes: RunningNode[]): MachineInventory => ({ facts: {}, nodes, root: true });
+const machine = (...nodes: RunningNode[]): MachineInventory => ({ facts: {}, nodes, ranAsRoot: true });
 
 /** The same nodes on each machine of the cluster. */
 const everywhere = (seen: ClusterSurvey, ...nodes: RunningNode[]): InventoryByAddress =>
@@ -84,7 +84,7 @@ hosts:
 });
 
 test('SQL alone gives a file that compiles, and says what it could not see', () => {
-  const { text, notes } = importRunningCluster(cluster(3, { open: true }), {}, null);
+  const { text, notes } = importRunningCluster(cluster(3, { logs_in_without_password: true }), {}, null);
   expect(body(text)).toBe(`cluster: starrocks
 starrocks:
   version: 4.1.8
@@ -169,7 +169,7 @@ test('secrets stay out of git, and what has no key is named', () => {
       },
       env: { TZ: 'Asia/Shanghai', AWS_SECRET_ACCESS_KEY: 'hunter2', HOST_TYPE: 'IP' },
     }),
-    meta: { path: '/data/fe/meta', free: 5e10, total: 1e11 },
+    metadataFolder: { path: '/data/fe/meta', free: 5e10, total: 1e11 },
   });
   const { text, notes } = importRunningCluster(
     {
@@ -266,7 +266,7 @@ test.each([
 
 test('a cluster on object storage is described with its volume, and its secrets become variables', () => {
   const seen = cluster(3, {
-    compute_nodes: ['10.0.0.11', '10.0.0.12'].map(host => ({ ...backend(host), computes: true })),
+    compute_nodes: ['10.0.0.11', '10.0.0.12'].map(host => ({ ...backend(host), is_compute_node: true })),
     backends: [],
     volume: knownValue({
       location: 's3://lake/a',

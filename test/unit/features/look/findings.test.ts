@@ -23,7 +23,7 @@ test.each<[string, ClusterSurvey, string[]]>([
     'nodes that are down come first, with the words of BEs and without those of FEs',
     {
       ...three,
-      open: true,
+      logs_in_without_password: true,
       frontends: [
         ...three.frontends.slice(0, 2),
         frontend('10.0.0.13', { alive: false, err_msg: 'Cannot invoke "String.length()" because "s" is null' }),

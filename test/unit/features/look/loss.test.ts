@@ -14,12 +14,12 @@ const worded = ({ severity, why }: MachineFailureImpact): string => `${severity}
 const PAUSE = 'pause: 2 to 3 s without a leader';
 const NOTHING = 'none: nothing stops';
 const thin = (one: readonly string[], two: readonly string[] = []): Partial<ClusterSurvey> => ({
-  thin_tables: knownValue({ one_replica: one, two_replicas: two, cut: false }),
+  low_replica_tables: knownValue({ one_replica: one, two_replicas: two, is_truncated: false }),
 });
 
 const DOWN = 'none: it is down already';
 const unhealthy = (count: number, own = 0): Partial<ClusterSurvey> => ({
-  tablets: knownValue({ total: 144, unhealthy: count, own_unhealthy: own }),
+  tablets: knownValue({ total: 144, unhealthy: count, unhealthy_internal: own }),
 });
 const withBackends = (seen: ClusterSurvey, chosen: readonly number[], change: Partial<BackendRow>): ClusterSurvey => ({
   ...seen,
@@ -96,7 +96,7 @@ test.each<[string, ClusterSurvey, string[]]>([
   ],
   [
     'tables that nobody saw allow no promise',
-    cluster(3, { thin_tables: unknownWithReason('slow') }),
+    cluster(3, { low_replica_tables: unknownWithReason('slow') }),
     Array.from({ length: 3 }, () => 'unknown: not known: tables not seen'),
   ],
   [
@@ -123,7 +123,7 @@ test.each<[string, ClusterSurvey, string[]]>([
   ],
   [
     'without a leader nothing works now',
-    { ...three, led: false },
+    { ...three, has_leader: false },
     Array.from({ length: 3 }, () => 'outage: no FE leads even now'),
   ],
 ])('%s', (_name, seen, wanted) => {

@@ -10,7 +10,7 @@ const fe = (more: Partial<RunningNode> = {}): RunningNode =>
 const machine = (nodes: readonly RunningNode[], facts: Record<string, string> = {}): MachineInventory => ({
   facts: { last_oom_kill: '', swap_kib: '0', huge_pages: 'always [madvise] never', swappiness: '0', ...facts },
   nodes,
-  root: true,
+  ranAsRoot: true,
 });
 
 const told = (...machines: MachineInventory[]): string[] =>
@@ -24,7 +24,7 @@ test('machines that are alike and well set have none', () => {
 });
 
 test('an FE stops when the disk of its metadata is nearly full', () => {
-  const meta = (free: number) => machine([fe({ meta: { path: '/data/fe/meta', free, total: 100e9 } })]);
+  const meta = (free: number) => machine([fe({ metadataFolder: { path: '/data/fe/meta', free, total: 100e9 } })]);
   expect(told(meta(5.3e9), meta(9e9), meta(11e9))).toEqual([
     'bad meta-disk: The disk of /data/fe/meta on 10.0.0.11 has 5.3 GB free.',
     'warning meta-disk: The disk of /data/fe/meta on 10.0.0.12 has 9.0 GB free.',
@@ -63,7 +63,7 @@ test('the JVM options that are compared are those that the start script uses', (
 
 test('StarRocks without containers is named with what started it', () => {
   const plain = { container: null, home: '/home/sr/fe' };
-  expect(told(machine([fe({ ...plain, unit: 'starrocks-fe.service' })]), machine([fe(plain)]))).toEqual([
+  expect(told(machine([fe({ ...plain, systemdUnit: 'starrocks-fe.service' })]), machine([fe(plain)]))).toEqual([
     'warning no-container: 2 nodes run without a container on 10.0.0.11–12, such as /home/sr/fe (by starrocks-fe.service).',
   ]);
 });

@@ -15,21 +15,21 @@ test('three machines fit on a screen, with what the next release asks for', () =
 });
 
 test('StarRocks without containers is not taken over, but the way is said', () => {
-  const node = (kind: 'fe' | 'be', unit: string): RunningNode => ({
+  const node = (kind: 'fe' | 'be', systemdUnit: string): RunningNode => ({
     kind,
-    unit,
+    systemdUnit,
     home: `/home/sr/${kind}`,
     container: null,
     conf: null,
     env: {},
-    meta: null,
+    metadataFolder: null,
     limits: { nofile: '655350', nproc: '65535' },
     user: '0:0',
     cpuset: '',
     memory_nodes: '',
   });
   const machine = (unit: string) =>
-    knownValue({ facts: {}, root: true, nodes: [node('fe', unit), node('be', '')] } satisfies MachineInventory);
+    knownValue({ facts: {}, ranAsRoot: true, nodes: [node('fe', unit), node('be', '')] } satisfies MachineInventory);
   const machines = { '10.0.0.11': machine('starrocks-fe.service'), '10.0.0.12': machine('starrocks-fe.service') };
   const text = renderClusterAssessment(assessCluster(cluster(3), machines), 'never');
   expect(text.slice(text.indexOf('From processes'))).toMatchSnapshot();
@@ -38,7 +38,10 @@ test('StarRocks without containers is not taken over, but the way is said', () =
 test('without a majority, an FE that does not answer is unknown, whatever the asked one remembers', () => {
   const silent = unknownWithReason('10.0.0.12:9030 cannot be reached');
   const { fe_settings } = cluster(3);
-  const seen = cluster(3, { led: false, fe_settings: { ...fe_settings, '10.0.0.12': silent, '10.0.0.13': silent } });
+  const seen = cluster(3, {
+    has_leader: false,
+    fe_settings: { ...fe_settings, '10.0.0.12': silent, '10.0.0.13': silent },
+  });
   const text = renderClusterAssessment(
     assessCluster(seen, { '10.0.0.12': unknownWithReason('no route to host') }),
     'never',
@@ -59,7 +62,11 @@ test('no line is wider than 80 columns, and names of tables cannot act on the te
   const long = `shop.${'äußerst_lang_'.repeat(12)}`;
   const text = shown({
     ...cluster(3),
-    thin_tables: knownValue({ one_replica: [long, 'shop.\u001b[2J', 'a.b'], two_replicas: ['数据库.订单'], cut: true }),
+    low_replica_tables: knownValue({
+      one_replica: [long, 'shop.\u001b[2J', 'a.b'],
+      two_replicas: ['数据库.订单'],
+      is_truncated: true,
+    }),
     backends: [backend('10.0.0.11'), backend('warehouse-node-17.frankfurt.example.com', { alive: false })],
   });
   expect(widest(text)).toBeLessThanOrEqual(80);
@@ -79,7 +86,7 @@ test('the page says which releases run during an upgrade', () => {
 });
 
 test('a compute node beside BEs is counted and shown, and does not stand in for them', () => {
-  const compute_nodes = ['10.0.0.11', '10.0.0.12'].map(host => backend(host, { computes: true, tablet_num: 0 }));
+  const compute_nodes = ['10.0.0.11', '10.0.0.12'].map(host => backend(host, { is_compute_node: true, tablet_num: 0 }));
   const text = shown(cluster(3, { compute_nodes }));
   expect(text).toMatch(/: 3 FEs, 3 BEs, 2 CNs; all run\.\n/);
   expect(text).toMatch(/^10\.0\.0\.12 +follower +1 \+ 1 CN /m);

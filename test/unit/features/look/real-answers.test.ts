@@ -34,7 +34,7 @@ const mounts = { '/opt/starrocks/be/storage': '/ssd', '/opt/starrocks/be/storage
 function imported(disks: string, be: Partial<RunningNode>) {
   const seen = cluster(1, { disks: { '10011': knownValue(parseStorageDisks(transcript(`4.1/${disks}.tsv`))) } }, 1);
   const nodes = [node('fe'), node('be', { container: container({ mounts }), ...be })];
-  return importRunningCluster(seen, { '10.0.0.11': knownValue({ facts: {}, root: true, nodes }) }, null);
+  return importRunningCluster(seen, { '10.0.0.11': knownValue({ facts: {}, ranAsRoot: true, nodes }) }, null);
 }
 
 const SSD_AND_HDD = /- path: \/ssd\n +medium: SSD\n +- path: \/hdd\n(?! +medium)/;

@@ -27,7 +27,7 @@ it.each(['/data2/be', '/srv/sr/data/be/storage2', '/srv/sr/disk2'])(
     ];
     const { text } = importRunningCluster(
       { ...seen, disks: Object.fromEntries(seen.backends.map(({ id }) => [id, disks])) },
-      { '10.0.0.11': knownValue({ facts: {}, root: true, nodes }) },
+      { '10.0.0.11': knownValue({ facts: {}, ranAsRoot: true, nodes }) },
       null,
     );
     const [host] = compile({ file: 'cluster.yaml', text, previous: null }).clusterJson?.hosts ?? [];

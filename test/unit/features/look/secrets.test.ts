@@ -17,7 +17,7 @@ const codes = (text: string): string[] =>
 const imported = (fe: Partial<RunningNode>, more: Partial<ClusterSurvey> = {}): string =>
   importRunningCluster(
     cluster(1, more, 1),
-    { '10.0.0.11': knownValue({ facts: {}, root: true, nodes: [node('fe', fe), node('be')] }) },
+    { '10.0.0.11': knownValue({ facts: {}, ranAsRoot: true, nodes: [node('fe', fe), node('be')] }) },
     null,
   ).text;
 
@@ -50,7 +50,7 @@ describe.each([
       location: 's3://lake/a',
       properties: { 'aws.s3.endpoint': url, 'aws.s3.region': 'eu-central-1', 'aws.s3.use_instance_profile': 'true' },
     });
-    const compute_nodes = [backend('10.0.0.11', { computes: true })];
+    const compute_nodes = [backend('10.0.0.11', { is_compute_node: true })];
     const { text } = importRunningCluster(cluster(1, { backends: [], compute_nodes, volume }, 1), {}, null);
     expect(text).not.toContain('hunter2');
     expect(text).toContain('secrets:\n    aws.s3.endpoint: AWS_S3_ENDPOINT\n');

@@ -72,14 +72,14 @@ export const node = (kind: 'fe' | 'be', more: Partial<RunningNode> = {}): Runnin
         ? { '/opt/starrocks/fe/meta': '/srv/starrocks/data/fe/meta' }
         : { '/opt/starrocks/be/storage': '/data1/starrocks' },
   }),
-  unit: '',
+  systemdUnit: '',
   conf: kind === 'fe' ? 'JAVA_OPTS="-Xmx16384m -XX:+UseG1GC"\n' : 'mem_limit = 60%\n',
   env: {},
   limits: { nofile: '655350', nproc: '65535' },
   user: '0:0',
   cpuset: '',
   memory_nodes: '',
-  meta: kind === 'fe' ? { path: '/opt/starrocks/fe/meta', free: 5e10, total: 1e11 } : null,
+  metadataFolder: kind === 'fe' ? { path: '/opt/starrocks/fe/meta', free: 5e10, total: 1e11 } : null,
   ...more,
 });
 
@@ -89,18 +89,18 @@ export function cluster(machines: number, more: Partial<ClusterSurvey> = {}, fes
   const backends = hosts.map(host => backend(host));
   const frontends = hosts.slice(0, fes).map((host, at) => frontend(host, at === 0 ? { role: 'LEADER' } : {}));
   return {
-    asked: '10.0.0.11:9030',
+    answering_fe: '10.0.0.11:9030',
     user: 'root',
-    open: false,
-    led: true,
+    logs_in_without_password: false,
+    has_leader: true,
     frontends,
     backends,
     compute_nodes: [],
     tablets: knownValue({ total: 120, unhealthy: 0 }),
-    thin_tables: knownValue({ one_replica: [], two_replicas: [], cut: false }),
+    low_replica_tables: knownValue({ one_replica: [], two_replicas: [], is_truncated: false }),
     disks: Object.fromEntries(backends.map(({ id }) => [id, knownValue([disk()])])),
     fe_settings: Object.fromEntries(frontends.map(({ host }) => [host, knownValue({ qe_max_connection: '4096' })])),
-    fe_aliases: { disable_balance: 'tablet_sched_disable_balance' },
+    fe_setting_aliases: { disable_balance: 'tablet_sched_disable_balance' },
     be_settings: knownValue({}),
     ...more,
   };

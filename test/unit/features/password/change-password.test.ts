@@ -17,8 +17,8 @@ const change: PasswordChangeRequest = {
   user: 'root',
   old: OLD,
   wanted: NEW,
-  oldVariable: 'STARROCKS_PASSWORD',
-  newVariable: 'STARROCKS_PASSWORD_NEW',
+  oldPasswordEnvName: 'STARROCKS_PASSWORD',
+  newPasswordEnvName: 'STARROCKS_PASSWORD_NEW',
 };
 
 const desired = cluster([{}, {}, {}]);
@@ -63,7 +63,7 @@ beforeEach(async () => {
   );
   vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockResolvedValue(deployed(desired).hosts);
   vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
-  vi.spyOn(ClusterMachines.prototype, 'locked', 'get').mockImplementation(() => new Set(locked));
+  vi.spyOn(ClusterMachines.prototype, 'lockedHosts', 'get').mockImplementation(() => new Set(locked));
   vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
     locked.push(address);
     return { lock: async () => ({ locked: true, machine: emptyMachine() }) } as unknown as MachineSession;

@@ -30,7 +30,7 @@ describe('a change of the password', () => {
   afterAll(() => project.remove());
 
   /** @returns the problem with which it ends before it looks at any machine */
-  async function refused(password: string, more: Partial<RunInput> = {}, variable: string | null = null) {
+  async function refused(password: string, more: Partial<RunInput> = {}, envName: string | null = null) {
     project.compile(yaml(three).replace('3.3.18', `3.3.18, password: ${password}`));
     const input: RunInput = {
       mode: 'password',
@@ -52,7 +52,7 @@ describe('a change of the password', () => {
     };
     const env = { STARROCKS_PASSWORD: 'old' };
     const { signal } = new AbortController();
-    return changePassword(input, { variable, value: null }, env, () => undefined, signal).then(
+    return changePassword(input, { envName, value: null }, env, () => undefined, signal).then(
       () => 'not refused',
       error => `${error.problem.code} ${error.problem.message}`,
     );

@@ -39,8 +39,8 @@ function machineWith(lacks: readonly Lack[]) {
   const answer = {
     containers: {},
     logs: [],
-    machine: Object.assign({}, good, ...lacks.map(one => one.facts)),
-    reach: Object.assign({}, ...lacks.map(one => one.reach)),
+    machineFacts: Object.assign({}, good, ...lacks.map(one => one.facts)),
+    connectResults: Object.assign({}, ...lacks.map(one => one.reach)),
   };
   const world: World = {
     ...emptyWorld(two),
@@ -53,11 +53,11 @@ function machineWith(lacks: readonly Lack[]) {
 function foundOnBoth(lacks: readonly Lack[]): MachineCheck[] {
   const { answer, world } = machineWith(lacks);
   const fleet = { desired: two, machines: reachedMachines(world.hosts) };
-  const answers = [answer, { machine: good, reach: {} }];
+  const answers = [answer, { machineFacts: good, connectResults: {} }];
   return two.hosts
     .flatMap((host, at) => {
       const machine = fleet.machines.get(host.address) ?? wellMachine();
-      return runMachineChecks({ host, machine, fleet, answer: answers[at] ?? answer });
+      return runMachineChecks({ host, machine, fleet, probeAnswer: answers[at] ?? answer });
     })
     .filter(({ level }) => level === 'fail' || level === 'warn');
 }
@@ -89,7 +89,7 @@ describe('doctor and a deploy', () => {
     // A machine with too little for its nodes is a small one, too.
     expect(more.map(({ check }) => check).filter(name => name !== 'memory')).toEqual([]);
     const deploy = told([lack]);
-    if (MACHINE_CONDITIONS.find(({ name }) => name === check)?.before === null) expect(deploy).toEqual([]);
+    if (MACHINE_CONDITIONS.find(({ name }) => name === check)?.checkedBefore === null) expect(deploy).toEqual([]);
     else if (check !== 'SSH server forwards ports') {
       expect(deploy).toEqual([expect.stringContaining(one?.seen ?? '')]);
       const [, todo = ''] = /# (.*)$/.exec(one?.mend ?? '') ?? [];
@@ -100,7 +100,9 @@ describe('doctor and a deploy', () => {
   it('have a test for every condition', () => {
     // names.test.ts has machines with names, and machine-checks.test.ts has machines that only send clients to others.
     const ofProxies = ['HAProxy reaches the FEs', 'address of clients is free'];
-    const others = MACHINE_CONDITIONS.filter(({ on, name }) => on !== 'named' && !ofProxies.includes(name));
+    const others = MACHINE_CONDITIONS.filter(
+      ({ appliesTo, name }) => appliesTo !== 'named' && !ofProxies.includes(name),
+    );
     expect(others.map(({ name }) => name).toSorted()).toEqual(lacking.map(([check]) => check).toSorted());
   });
 
@@ -130,7 +132,7 @@ describe('a machine', () => {
     ['no', /sudoers\.d\/starrocks-ha {3}# To be root there, write `ssh:/],
   ])('where the user needs to be root is told that alone, with sudo allowed: %s', (sudo, mend) => {
     const docker = unknownWithReason('the SSH user may not use it (permission denied on its socket)');
-    expect(checksOf({ sudo, swap_kib: '9' }, { ...wellMachine(), docker, visitor: true })).toEqual([
+    expect(checksOf({ sudo, swap_kib: '9' }, { ...wellMachine(), docker, is_without_root: true })).toEqual([
       {
         host: '10.0.0.1',
         check: 'root, or sudo without a password',
@@ -142,12 +144,12 @@ describe('a machine', () => {
   });
 
   it('of another cluster is told that alone', () => {
-    const lacks = [{ machine: { marker: other, strangers: ['the container x'], memory: 1 } }];
+    const lacks = [{ machine: { last_deploy: other, foreign_starrocks: ['the container x'], memory: 1 } }];
     expect(found(lacks).map(({ check }) => check)).toEqual(['belongs to no other cluster']);
   });
 
   it('of which nothing is known is not taken for a good one, nor for a bad one', () => {
-    const { answer: _, ...silent } = examined({}, { ...wellMachine(), disks: [] });
+    const { probeAnswer: _, ...silent } = examined({}, { ...wellMachine(), disks: [] });
     const levels = new Map(runMachineChecks(silent).map(one => [one.check, one.level]));
     const unasked = lacking.flatMap(([check, { facts }]) => (facts === undefined ? [] : [check]));
     const asRoot = unasked.filter(check => check !== 'root, or sudo without a password');
@@ -191,7 +193,7 @@ describe('a storage disk with little space', () => {
     const machine: ObservedMachine = {
       ...wellMachine(),
       disks: [...wellMachine().disks.filter(one => one.path !== disk.path), disk],
-      be: { 'starrocks-be': { storage: 'whole', cluster_id: '7', member: '7' } },
+      be: { 'starrocks-be': { storage: 'whole', cluster_id: '7', member_of_cluster: '7' } },
     };
     const from = { ...desired, version };
     return checksOf({}, machine, from).find(one => one.check === 'disks of the BE storage')?.level;

@@ -45,15 +45,15 @@ describe('the copy of /etc/hosts in a running container', () => {
     const machines = reachedMachines(world.hosts);
     const there = machines.get('db-1');
     if (host === undefined || there === undefined) throw new Error('there is a machine');
-    const names = named.hosts.map(({ address }) => address);
-    const asked: ProbeQuestion[] = [{ kind: 'machine', address: 'db-1', folder: '/', before: 'change', names }];
-    const answer = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout);
+    const hostNames = named.hosts.map(({ address }) => address);
+    const asked: ProbeQuestion[] = [{ kind: 'machine', address: 'db-1', folder: '/', beforeTask: 'change', hostNames }];
+    const probeAnswer = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout);
     const files = new Map([['docker-compose.yml', Buffer.from(compose)]]);
     return evaluateCondition(CONTAINER_HOSTS_FILE_IS_CURRENT, {
       host,
       machine: there,
       fleet: { desired: named, machines },
-      answer,
+      probeAnswer,
       files,
     });
   }
@@ -106,7 +106,7 @@ describe('before a deploy', () => {
       outage: null,
     };
     return [...probesForPreflightChecks(desired, world, [{ steps: [step] }])].flatMap(([address, all]) =>
-      all.flatMap(one => (one.kind === 'machine' ? [`${address} ${one.before}`] : [])),
+      all.flatMap(one => (one.kind === 'machine' ? [`${address} ${one.beforeTask}`] : [])),
     );
   }
 

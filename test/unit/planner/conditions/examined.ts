@@ -82,13 +82,19 @@ export const other = { cluster: 'billing', repository: 'a/b', commit: '', run: '
 
 /** Of an SSH user who does not see whose ports are open. */
 export const withoutRights: Partial<ObservedMachine> = {
-  visitor: true,
+  is_without_root: true,
   listeners: [{ port: 22, owner: '?', service: null }],
 };
 
 /** Check, what the machine lacks, how bad that is, a part of what is seen, and a part of what fixes it. */
 export const lacking: readonly (readonly [string, Lack, string, string, string])[] = [
-  ['belongs to no other cluster', { machine: { marker: other } }, 'fail', 'the cluster billing (a/b)', 'Correct the'],
+  [
+    'belongs to no other cluster',
+    { machine: { last_deploy: other } },
+    'fail',
+    'the cluster billing (a/b)',
+    'Correct the',
+  ],
   [
     'root, or sudo without a password',
     { machine: withoutRights, facts: { sudo: 'no' } },
@@ -96,7 +102,7 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     'root is not root on 10.0.0.1',
     "echo 'root ALL=(ALL) NOPASSWD: ALL'",
   ],
-  ['no other StarRocks', { machine: { strangers: ['the container theirs (x)'] } }, 'fail', 'theirs', 'adopt'],
+  ['no other StarRocks', { machine: { foreign_starrocks: ['the container theirs (x)'] } }, 'fail', 'theirs', 'adopt'],
   [
     'nobody else deploys',
     { machine: { lock: { run: 'run 7', actor: 'you', commit: '', since: '' } } },
@@ -130,12 +136,12 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   ['programs that a deploy uses', { facts: { missing_tools: 'flock tar' } }, 'fail', 'no flock, no tar', 'util-linux'],
   [
     'disk of deploy_dir is mounted',
-    { machine: { unmounted: ['/opt/starrocks-ha'] } },
+    { machine: { unmounted_folders: ['/opt/starrocks-ha'] } },
     ...(['fail', 'has a disk for /opt/starrocks-ha that', 'sudo mount -a'] as const),
   ],
   [
     'disks for data are mounted',
-    { machine: { unmounted: ['/data1/be'] } },
+    { machine: { unmounted_folders: ['/data1/be'] } },
     ...(['fail', 'has a disk for /data1/be that', 'sudo mount -a'] as const),
   ],
   [
@@ -259,7 +265,7 @@ export function examined(
   const [host] = from.hosts;
   if (host === undefined) throw new Error('there is a host');
   const fleet = { desired: from, machines: new Map([[host.address, machine]]) };
-  return { host, machine, fleet, answer: { machine: { ...good, ...facts }, reach: {} }, files };
+  return { host, machine, fleet, probeAnswer: { machineFacts: { ...good, ...facts }, connectResults: {} }, files };
 }
 
 export const checksOf = (...what: Parameters<typeof examined>): MachineCheck[] => runMachineChecks(examined(...what));

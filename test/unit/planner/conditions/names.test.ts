@@ -53,7 +53,7 @@ it('each machine knows its own address best, unless it is the one that Debian wr
   const of = (at: number, known_names: string) => {
     const { hosts } = named;
     const one = examined({ known_names }, wellMachine(), { ...named, hosts: hosts.slice(at) });
-    return { ...one, answer: { machine: { ...good, known_names }, reach: {} } };
+    return { ...one, probeAnswer: { machineFacts: { ...good, known_names }, connectResults: {} } };
   };
   expect(formatSelfResolvedIps([of(0, 'db-1=10.0.0.1=db-1 db-2=9.9.9.9=?'), of(1, 'db-2=127.0.1.1=db-2')])).toBe(
     'db-1=10.0.0.1',

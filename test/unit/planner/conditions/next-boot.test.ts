@@ -24,9 +24,9 @@ function write(path: string, text: string): string {
 
 /** What `doctor` finds on a machine that has these files, and lacks nothing else but what `facts` say. */
 async function found(facts: Readonly<Record<string, string>> = {}) {
-  const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.1', folder: '/', names: ['db-1', 'db-2'] }];
+  const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.1', folder: '/', hostNames: ['db-1', 'db-2'] }];
   machine.fakeCommand('getent', 'exit 2');
-  const told = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout).machine;
+  const told = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout).machineFacts;
   const { late_settings = '?', hosts_template = '?', passing_lines = '?' } = told;
   const all = evaluateAllMachineConditions(examined({ late_settings, hosts_template, passing_lines, ...facts }));
   return all.filter(({ level }) => level !== 'ok');

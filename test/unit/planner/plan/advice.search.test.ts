@@ -34,7 +34,7 @@ function surprised(world: World, { kind, at, looked_up }: typeof surprise extend
     if (!world.cluster.known) return world;
     const { value } = world.cluster;
     const edit = <T extends Row>(all: readonly T[]): T[] => all.map(one => (one === row ? (change(one) as T) : one));
-    const names = looked_up && row !== undefined ? { names: { 'node.example': row.host } } : {};
+    const names = looked_up && row !== undefined ? { ip_by_host_name: { 'node.example': row.host } } : {};
     return {
       ...world,
       cluster: knownValue({ ...value, ...names, frontends: edit(value.frontends), backends: edit(value.backends) }),
@@ -49,7 +49,7 @@ function surprised(world: World, { kind, at, looked_up }: typeof surprise extend
   const [address] = Object.entries(world.hosts).flatMap(([host, answer]) => (answer.known ? [host] : []));
   if (kind === 'none' || address === undefined) return world;
   const marker = { cluster: 'billing', repository: 'a/b', commit: '', run: '', time: '' };
-  return withMachine(world, address, machine => ({ ...machine, marker }));
+  return withMachine(world, address, machine => ({ ...machine, last_deploy: marker }));
 }
 
 it('no advice takes out a node that is alive, unless a person has taken it out of cluster.yaml', () => {
@@ -65,7 +65,7 @@ it('no advice takes out a node that is alive, unless a person has taken it out o
         ({ node, seen, cause, todo }) => `${node} ${seen} ${cause} ${todo}`,
       ),
     ];
-    const leaves = new Set(world.leaving.map(host => host.address));
+    const leaves = new Set(world.leaving_hosts.map(host => host.address));
     const alive = rowsOf(world).filter(row => row.alive && !leaves.has(row.host));
     seen += texts.length;
     for (const text of texts.filter(one => TAKES_OUT.test(one))) {

@@ -24,14 +24,14 @@ function back({ start, heard, container, ahead }: Restart): boolean {
   }));
   const times = { last_start_time: `2026-12-17 ${start}`, last_heartbeat: `2026-12-17 ${heard}` };
   const now = withRows(started, rows => ({ ...rows, backends: rows.backends.map(row => ({ ...row, ...times })) }));
-  const memory = {
-    started: { '10.0.0.3/starrocks-be': { start_time: '2026-12-17 12:00:00' } },
-    unhealthy_before: null,
+  const progress = {
+    started_nodes: { '10.0.0.3/starrocks-be': { start_time: '2026-12-17 12:00:00' } },
+    unhealthy_tablets_before: null,
   };
-  const node = buildView({ desired, world: now, request: everything, memory }).backends.find(
+  const node = buildView({ desired, world: now, request: everything, progress }).backends.find(
     one => one.host.address === '10.0.0.3',
   );
-  return node !== undefined && isNodeUp(node, memory);
+  return node !== undefined && isNodeUp(node, progress);
 }
 
 describe('a BE that this run restarted', () => {

@@ -38,7 +38,9 @@ it('adds a compute node with the BEs, as what it is', () => {
     `add ${cnOn(4)}`,
   ]);
   expect(statements(emptyWorld(desired))).toContainEqual({ kind: 'addComputeNode', host: '10.0.0.4', port: 9052 });
-  expect(rowsOf(deployed(desired)).backends.filter(({ computes }) => computes)).toMatchObject([{ alive: true }]);
+  expect(rowsOf(deployed(desired)).backends.filter(({ is_compute_node }) => is_compute_node)).toMatchObject([
+    { alive: true },
+  ]);
 });
 
 it('restarts a third of the compute nodes at a time', () => {
@@ -59,7 +61,7 @@ it('restarts a third of the compute nodes at a time', () => {
 it('restarts no compute node while too many others are away', () => {
   const desired = cluster(lake(['a', 'a']));
   const world = stopped(deployed(desired), '10.0.0.5', 'starrocks-cn');
-  const v = buildView({ desired, world, request: everything, memory: initialRunProgress(world) });
+  const v = buildView({ desired, world, request: everything, progress: initialRunProgress(world) });
   const without = (host: number) =>
     whyGateFails({ kind: 'compute-without', nodes: [`10.0.0.${host}/starrocks-cn`] }, v);
   expect(without(4)).toContain('2 of 2 compute nodes would be down');

@@ -8,7 +8,7 @@ export function atConnectionLimit(world: World, address: string, role: ErrorAnsw
   const error: ErrorAnswer = { kind: 'connection-limit', text, ...(role !== undefined && { role }) };
   return {
     ...world,
-    answers: { ...world.answers, [nodeKey(address, 'starrocks-fe')]: { known: true, value: true, error } },
+    node_answers: { ...world.node_answers, [nodeKey(address, 'starrocks-fe')]: { known: true, value: true, error } },
   };
 }
 

@@ -50,7 +50,7 @@ describe('what is left of a tablet in the worst case', () => {
     expect(told(of(hosts, '', 5), of(hosts, 'x', 5))[0]?.[0]).toBe(4);
     const twins = of([{ be: 2 }, { be: 1 }, {}, {}, {}], '', 3);
     const world = stopped(deployed(twins), '10.0.0.1', 'starrocks-be');
-    const plan = { waves: [{ title: 'look', steps: [], meets: world }] };
+    const plan = { waves: [{ title: 'look', steps: [], worldBefore: world }] };
     expect(availabilityImpactPerWave(twins, plan)[0]?.replicas).toEqual({ away: 2, allowed: 1, left: 2, all: 3 });
   });
 });

@@ -36,12 +36,18 @@ describe('where each restart of a BE is an outage, because tablets have two repl
       ['refresh files on 10.0.0.1', 'refresh files on 10.0.0.2'],
       later('E_OUTAGE', 1, 2),
     ]);
-    const { end, waiting } = simulateRun(desired, world, everything);
-    expect(waiting[0]).toMatchSnapshot({ code: 'E_OUTAGE', host: '10.0.0.1', step: 'plan' });
+    const { worldAfter, postponed } = simulateRun(desired, world, everything);
+    expect(postponed[0]).toMatchSnapshot({ code: 'E_OUTAGE', host: '10.0.0.1', step: 'plan' });
     // Docker may start the old container again, which must find its own files.
-    expect(machineOf(end, '10.0.0.1').files).toMatchObject({ 'app.env': 'app-y', 'starrocks-be.env': 'be-0-' });
-    expect(machineOf(end, '10.0.0.3').files).toMatchObject({ 'app.env': 'app-y', 'starrocks-be.env': 'be-0-x' });
-    expect(story(desired, end)).toEqual([later('E_OUTAGE', 1, 2)]);
+    expect(machineOf(worldAfter, '10.0.0.1').file_hashes).toMatchObject({
+      'app.env': 'app-y',
+      'starrocks-be.env': 'be-0-',
+    });
+    expect(machineOf(worldAfter, '10.0.0.3').file_hashes).toMatchObject({
+      'app.env': 'app-y',
+      'starrocks-be.env': 'be-0-x',
+    });
+    expect(story(desired, worldAfter)).toEqual([later('E_OUTAGE', 1, 2)]);
   });
 
   it('a new machine joins, and FEs restart', () => {
@@ -60,14 +66,14 @@ describe('where each restart of a BE is an outage, because tablets have two repl
 
   it('a BE that leaves is drained, and the run ends with both', () => {
     const four = cluster([{}, {}, {}, {}], two);
-    const { waves, waiting, draining } = simulateRun(desired, becomes(desired, four), everything);
+    const { waves, postponed, waitsForDrain } = simulateRun(desired, becomes(desired, four), everything);
     expect(waves.flatMap(wave => wave.steps.map(step => step.action))).toContain('drain');
-    expect([draining, waiting.map(one => one.code)]).toEqual([true, ['E_OUTAGE', 'E_OUTAGE', 'E_OUTAGE']]);
+    expect([waitsForDrain, postponed.map(one => one.code)]).toEqual([true, ['E_OUTAGE', 'E_OUTAGE', 'E_OUTAGE']]);
   });
 
   it('a repair command that asks for the restart is refused', () => {
-    const { waves, problems, waiting } = makePlan(was, deployed(was), { ...everything, intent: 'restart' });
-    expect([waves, waiting, problems.map(one => one.code)]).toEqual([[], [], ['E_OUTAGE', 'E_OUTAGE', 'E_OUTAGE']]);
+    const { waves, problems, postponed } = makePlan(was, deployed(was), { ...everything, intent: 'restart' });
+    expect([waves, postponed, problems.map(one => one.code)]).toEqual([[], [], ['E_OUTAGE', 'E_OUTAGE', 'E_OUTAGE']]);
   });
 });
 
@@ -90,10 +96,10 @@ describe('a release change with a restart that has to wait', () => {
       ['start starrocks-be on 10.0.0.3'],
       later('E_OUTAGE', 1, 2, 3, 1, 2, 3),
     ]);
-    const { end } = simulateRun(desired, down, everything);
-    const { frontends, backends } = rowsOf(end);
+    const { worldAfter } = simulateRun(desired, down, everything);
+    const { frontends, backends } = rowsOf(worldAfter);
     expect(new Set([...frontends, ...backends].map(row => row.version))).toEqual(new Set(['3.3.18']));
-    expect(machineOf(end, '10.0.0.3').files).toEqual(machineOf(before, '10.0.0.3').files);
+    expect(machineOf(worldAfter, '10.0.0.3').file_hashes).toEqual(machineOf(before, '10.0.0.3').file_hashes);
   });
 });
 
@@ -110,7 +116,7 @@ it('a machine that has lost only a file gets it back beside a BE that has to wai
   const world = meets(desired, deployed(cluster([{}, {}], { default_replication_num: 1 })));
   const without = withMachine(world, '10.0.0.1', machine => ({
     ...machine,
-    files: { ...machine.files, 'app.env': '' },
+    file_hashes: { ...machine.file_hashes, 'app.env': '' },
   }));
   expect(story(desired, without)).toEqual([['refresh files on 10.0.0.1'], later('E_OUTAGE', 2)]);
 });
@@ -144,7 +150,7 @@ describe('a machine with a problem of its own', () => {
           desired,
           world: { ...met, cluster: unknownWithReason('no FE leads') },
           request: everything,
-          memory: EMPTY_RUN_PROGRESS,
+          progress: EMPTY_RUN_PROGRESS,
         }),
       );
     expect(decision(world)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });
@@ -156,7 +162,7 @@ describe('a machine with a problem of its own', () => {
   it('stops the whole deploy if somebody else has started StarRocks there, too', () => {
     const desired = cluster([{}, changed, changed]);
     const world = withoutRoom(meets(desired, deployed(cluster([{}, {}, {}]))), '10.0.0.2');
-    const strange = withMachine(world, '10.0.0.2', machine => ({ ...machine, strangers: ['a container'] }));
+    const strange = withMachine(world, '10.0.0.2', machine => ({ ...machine, foreign_starrocks: ['a container'] }));
     expect(story(desired, strange)).toEqual([['E_FOREIGN_STARROCKS', 'E_MEMORY']]);
   });
 

@@ -20,8 +20,14 @@ const away = (sketches: readonly HostSketch[]): HostSketch[] =>
   sketches.map((sketch, index) => (index === sketches.length - 1 ? { ...sketch, maintenance: true } : sketch));
 
 function unseen(world: World, address: string): World {
-  const answers = Object.fromEntries(Object.entries(world.answers).filter(([key]) => !key.startsWith(`${address}/`)));
-  return { ...world, answers, hosts: { ...world.hosts, [address]: unknownWithReason('it is in maintenance') } };
+  const answers = Object.fromEntries(
+    Object.entries(world.node_answers).filter(([key]) => !key.startsWith(`${address}/`)),
+  );
+  return {
+    ...world,
+    node_answers: answers,
+    hosts: { ...world.hosts, [address]: unknownWithReason('it is in maintenance') },
+  };
 }
 
 const three = [{}, {}, {}];
@@ -35,10 +41,10 @@ describe('a machine in maintenance', () => {
   it('counts in the quorum: no other follower of three is stopped meanwhile', () => {
     const desired = cluster(away([{ fe_conf: 'x' }, {}, {}]));
     const world = unseen(meets(desired, deployed(cluster(three))), '10.0.0.3');
-    const { waiting, waves } = makePlan(desired, world, everything);
+    const { postponed, waves } = makePlan(desired, world, everything);
     // Nothing is uploaded for a restart that has to wait.
     expect(waves).toEqual([]);
-    expect(waiting).toMatchSnapshot([{ code: 'E_GATE', host: '10.0.0.1' }]);
+    expect(postponed).toMatchSnapshot([{ code: 'E_GATE', host: '10.0.0.1' }]);
   });
 
   it('counts in the quorum: of five followers the other four may be restarted one by one', () => {
@@ -60,8 +66,8 @@ describe('a machine in maintenance', () => {
   it('counts among the replicas: its BE is the one that may be away', () => {
     const desired = cluster(away([{ be_conf: 'y' }, {}, {}]));
     const world = unseen(meets(desired, deployed(cluster(three))), '10.0.0.3');
-    const { waiting } = makePlan(desired, world, everything);
-    expect(waiting.map(problem => [problem.code, problem.host, problem.message])).toEqual([
+    const { postponed } = makePlan(desired, world, everything);
+    expect(postponed.map(problem => [problem.code, problem.host, problem.message])).toEqual([
       [
         'E_GATE',
         '10.0.0.1',
@@ -81,9 +87,9 @@ describe('a machine in maintenance', () => {
       system_decommissioned: true,
       tablet_num: 5,
     });
-    const { waves, waiting, draining } = makePlan(desired, world, everything);
-    expect(waiting.map(one => one.code)).toEqual(codes);
-    expect(draining).toBe(codes.length === 0);
+    const { waves, postponed, waitsForDrain } = makePlan(desired, world, everything);
+    expect(postponed.map(one => one.code)).toEqual(codes);
+    expect(waitsForDrain).toBe(codes.length === 0);
     expect(waves.map(wave => wave.title)).toEqual(titles);
   });
 

@@ -18,9 +18,9 @@ const SETTINGS = `defaults:
 
 /** How often a deploy stops each node. */
 function restarts(after: Compiled, world: World): Record<string, number> {
-  const { waves, problems, end } = makePlan(after.desired.cluster, world, FULL_DEPLOY);
+  const { waves, problems, worldAfter } = makePlan(after.desired.cluster, world, FULL_DEPLOY);
   expect(problems).toEqual([]);
-  expect(makePlan(after.desired.cluster, end, FULL_DEPLOY).waves).toEqual([]);
+  expect(makePlan(after.desired.cluster, worldAfter, FULL_DEPLOY).waves).toEqual([]);
   const found: Record<string, number> = {};
   for (const { host, service, operations } of waves.flatMap(({ steps }) => steps)) {
     if (!operations.some(({ kind }) => kind === 'activate' || kind === 'restart')) continue;
@@ -39,8 +39,8 @@ it('a new release, an update that cannot wait and settings restart each node onc
   const before = new Compiled('', { version: '4.1.8' });
   const reason = 'they leak passwords into their logs';
   changes.unshift(
-    { release: '0.9.0', kind: 'fe', brings: 'safe logs', restarts: reason },
-    { release: '0.9.0', kind: 'be', brings: 'safe logs', restarts: reason },
+    { release: '0.9.0', kind: 'fe', benefit: 'safe logs', forcedRestartReason: reason },
+    { release: '0.9.0', kind: 'be', benefit: 'safe logs', forcedRestartReason: reason },
   );
   const after = new Compiled(SETTINGS, { version: '4.2.0' });
   expect(restarts(after, after.runningAs(before))).toEqual(each('starrocks-fe', 'starrocks-be'));

@@ -19,14 +19,14 @@ import {
 
 const wiped = (world: World, host: string): World =>
   withMachine(stopped(world, host, 'starrocks-fe'), host, machine =>
-    updateFeData(machine, fe => ({ ...fe, meta: 'empty', cluster_id: null })),
+    updateFeData(machine, fe => ({ ...fe, metadata: 'empty', cluster_id: null })),
   );
 
 /** Its machine does not answer; what the leader says of it is as before. */
 const cut = (world: World, host: string, service: string): World => ({
   ...world,
   hosts: { ...world.hosts, [host]: unknownWithReason('cut off') },
-  answers: { ...world.answers, [`${host}/${service}`]: unknownWithReason('cut off') },
+  node_answers: { ...world.node_answers, [`${host}/${service}`]: unknownWithReason('cut off') },
 });
 
 const first = (lines: string[][], text: string): number =>
@@ -102,7 +102,7 @@ describe('a BE that nobody registered', () => {
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-be'),
     }));
-    const world = { ...bare, answers: { ...bare.answers, '10.0.0.2/starrocks-be': knownValue(false) } };
+    const world = { ...bare, node_answers: { ...bare.node_answers, '10.0.0.2/starrocks-be': knownValue(false) } };
     expect(makePlan(was, world, everything).problems.map(one => one.code)).toEqual(['E_VERSION_AND_MORE']);
   });
 });
@@ -115,7 +115,7 @@ describe('an FE that lost its container while the release changes', () => {
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-fe'),
     }));
-    return { ...world, answers: { ...world.answers, '10.0.0.2/starrocks-fe': knownValue(false) } };
+    return { ...world, node_answers: { ...world.node_answers, '10.0.0.2/starrocks-fe': knownValue(false) } };
   };
 
   it('waits for the BEs, because nothing of its old release is there to run', () => {
@@ -144,7 +144,12 @@ describe('an FE that leaves', () => {
     const was = cluster([{}, {}]);
     const now = cluster([{}, { fe: null }]);
     const world = stopped(becomes(now, was), '10.0.0.2', 'starrocks-fe');
-    const v = buildView({ desired: now, world, request: everything, memory: { started: {}, unhealthy_before: null } });
+    const v = buildView({
+      desired: now,
+      world,
+      request: everything,
+      progress: { started_nodes: {}, unhealthy_tablets_before: null },
+    });
     expect(whyGateFails({ kind: 'frontend-gone', node: '10.0.0.2/starrocks-fe' }, v)).toBe(
       '1 of the other 1 followers are up, but a majority needs 2',
     );

@@ -67,7 +67,7 @@ describe('first bootstrap', () => {
     const desired = cluster(three, { user: 'starrocks_ha', password_env: 'STARROCKS_PASSWORD' });
     const users = [["set root's password"], ['create the StarRocks user for deploys']];
     expect(story(desired, emptyWorld(desired)).slice(2, 4)).toEqual(users);
-    const missing = withRows(deployed(desired), rows => ({ ...rows, user_missing: true }));
+    const missing = withRows(deployed(desired), rows => ({ ...rows, deploy_user_missing: true }));
     expect(story(desired, missing)).toEqual(users.slice(1));
   });
 
@@ -85,10 +85,17 @@ describe('first bootstrap', () => {
       machine => ({
         ...machine,
         fe: {
-          meta: 'whole',
-          image: null,
+          metadata: 'whole',
+          image_journal_id: null,
           cluster_id: '7',
-          state: { member: null, joining: false, founding: false, refused: false, peers: [], switches: null },
+          state: {
+            member_of_cluster: null,
+            joining: false,
+            founding: false,
+            metadata_refused: false,
+            peers: [],
+            settings_before_upgrade: null,
+          },
         },
       }),
     ],
@@ -97,10 +104,17 @@ describe('first bootstrap', () => {
       machine => ({
         ...machine,
         fe: {
-          meta: 'empty',
-          image: null,
+          metadata: 'empty',
+          image_journal_id: null,
           cluster_id: null,
-          state: { member: '7', joining: false, founding: false, refused: false, peers: [], switches: null },
+          state: {
+            member_of_cluster: '7',
+            joining: false,
+            founding: false,
+            metadata_refused: false,
+            peers: [],
+            settings_before_upgrade: null,
+          },
         },
       }),
     ],
@@ -109,10 +123,17 @@ describe('first bootstrap', () => {
       machine => ({
         ...machine,
         fe: {
-          meta: 'empty',
-          image: null,
+          metadata: 'empty',
+          image_journal_id: null,
           cluster_id: null,
-          state: { member: null, joining: true, founding: false, refused: false, peers: [], switches: null },
+          state: {
+            member_of_cluster: null,
+            joining: true,
+            founding: false,
+            metadata_refused: false,
+            peers: [],
+            settings_before_upgrade: null,
+          },
         },
       }),
     ],
@@ -121,20 +142,33 @@ describe('first bootstrap', () => {
       machine => ({
         ...machine,
         fe: {
-          meta: 'empty',
-          image: null,
+          metadata: 'empty',
+          image_journal_id: null,
           cluster_id: null,
-          state: { member: null, joining: false, founding: false, refused: false, peers: ['10.0.0.9'], switches: null },
+          state: {
+            member_of_cluster: null,
+            joining: false,
+            founding: false,
+            metadata_refused: false,
+            peers: ['10.0.0.9'],
+            settings_before_upgrade: null,
+          },
         },
       }),
     ],
     [
       'BE storage with a cluster id',
-      machine => ({ ...machine, be: { 'starrocks-be': { storage: 'whole', cluster_id: '7', member: null } } }),
+      machine => ({
+        ...machine,
+        be: { 'starrocks-be': { storage: 'whole', cluster_id: '7', member_of_cluster: null } },
+      }),
     ],
     [
       'a member BE whose disk is not mounted',
-      machine => ({ ...machine, be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member: '7' } } }),
+      machine => ({
+        ...machine,
+        be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: '7' } },
+      }),
     ],
   ];
   it.each(traces)('founds nothing where any machine has %s', (_trace, change) => {
@@ -147,12 +181,15 @@ describe('first bootstrap', () => {
 
   it.each<[string, Parameters<typeof withMachine>[2]]>([
     ['an FE that runs there', machine => ({ ...machine, containers: [container('starrocks-fe', 'running')] })],
-    ['StarRocks that somebody else started', machine => ({ ...machine, strangers: ['the process java (812)'] })],
+    [
+      'StarRocks that somebody else started',
+      machine => ({ ...machine, foreign_starrocks: ['the process java (812)'] }),
+    ],
     [
       'an FE that a person started',
       machine => ({
         ...machine,
-        by_hand: [
+        hand_made_containers: [
           {
             service: 'starrocks-fe',
             id: 'x',
@@ -165,7 +202,7 @@ describe('first bootstrap', () => {
             env: {},
             env_of_image: [],
             conf: null,
-            conf_differs: [],
+            conf_differences: [],
           },
         ],
       }),
@@ -181,11 +218,18 @@ describe('first bootstrap', () => {
   });
 
   const founding = (desired: ClusterJson, more: Partial<ObservedMachine>, refused: boolean): World => {
-    const state = { member: null, joining: false, founding: true, refused, peers: [], switches: null };
+    const state = {
+      member_of_cluster: null,
+      joining: false,
+      founding: true,
+      metadata_refused: refused,
+      peers: [],
+      settings_before_upgrade: null,
+    };
     return withMachine(emptyWorld(desired), '10.0.0.1', machine => ({
       ...machine,
       ...more,
-      fe: { meta: 'partial', image: null, cluster_id: null, state },
+      fe: { metadata: 'partial', image_journal_id: null, cluster_id: null, state },
     }));
   };
 
@@ -317,17 +361,17 @@ it('refuses a disk that is taken away, with the way there is', () => {
   const desired = cluster(three);
   const mounts = { '/opt/starrocks/be/storage-1': '/data/disk2' };
   const world = withContainer(deployed(desired), '10.0.0.3', 'starrocks-be', { mounts });
-  const { waves, waiting } = makePlan(desired, world, everything);
-  expect([waves, waiting.map(({ code, host }) => [code, host])]).toEqual([[], [['E_DATA_MOVED', '10.0.0.3']]]);
-  expect(waiting[0]?.message).toContain('keeps data in /data/disk2, but cluster.yaml says nothing about that folder');
-  expect(waiting[0]?.hint).toContain('take the BE out (`be: none`), deploy until it is drained and gone');
+  const { waves, postponed } = makePlan(desired, world, everything);
+  expect([waves, postponed.map(({ code, host }) => [code, host])]).toEqual([[], [['E_DATA_MOVED', '10.0.0.3']]]);
+  expect(postponed[0]?.message).toContain('keeps data in /data/disk2, but cluster.yaml says nothing about that folder');
+  expect(postponed[0]?.hint).toContain('take the BE out (`be: none`), deploy until it is drained and gone');
 });
 
 it('takes a disk away in which no tablet is', () => {
   const mounts = { '/opt/starrocks/be/storage-1': '/data/disk2' };
   const world = withMachine(deployed(cluster(three)), '10.0.0.3', machine => ({
     ...machine,
-    vacant: ['/data/disk2'],
+    undeclared_empty_folders: ['/data/disk2'],
     containers: machine.containers.map(one => (one.service === 'starrocks-be' ? { ...one, mounts } : one)),
   }));
   const desired = cluster([{}, {}, { be_conf: 'of one disk' }]);
@@ -341,9 +385,9 @@ it('rolls forward what another version of this tool left half done, one node aft
   const older = (world: World, address: string, services: readonly string[]): World =>
     withMachine(world, address, machine => ({
       ...machine,
-      marker: { ...machine.marker, cluster: desired.cluster } as ObservedMachine['marker'],
-      files: { ...machine.files, '.env': 'of the older version' },
-      staged: ['of the older version'],
+      last_deploy: { ...machine.last_deploy, cluster: desired.cluster } as ObservedMachine['last_deploy'],
+      file_hashes: { ...machine.file_hashes, '.env': 'of the older version' },
+      staged_digests: ['of the older version'],
       containers: machine.containers.map(one =>
         services.includes(one.service) ? { ...one, digest: 'of the older version' } : one,
       ),
@@ -384,22 +428,22 @@ describe('what is down', () => {
     const desired = cluster([{ be_conf: 'x' }, {}, {}]);
     const world = meets(desired, deployed(cluster(three)));
     const cloning = withUnhealthy(world, 4);
-    const memory = { started: {}, unhealthy_before: 0 };
+    const progress = { started_nodes: {}, unhealthy_tablets_before: 0 };
     const ready = withMachine(cloning, '10.0.0.1', machine => ({
       ...machine,
-      staged: desired.hosts.map(host => host.digest),
+      staged_digests: desired.hosts.map(host => host.digest),
     }));
-    expect(decideNext(buildView({ desired, world: ready, request: everything, memory }))).toEqual({
+    expect(decideNext(buildView({ desired, world: ready, request: everything, progress }))).toEqual({
       kind: 'wait',
       reason: '10.0.0.1/starrocks-be may be restarted',
-      hosts: [],
+      hosts_to_observe: [],
       service: null,
       limit_seconds: desired.timeouts.be_ready,
       tablets_left: 4,
     });
     // As many as before this run are nobody's doing.
     const as = decideNext(
-      buildView({ desired, world: ready, request: everything, memory: { ...memory, unhealthy_before: 4 } }),
+      buildView({ desired, world: ready, request: everything, progress: { ...progress, unhealthy_tablets_before: 4 } }),
     );
     expect(as.kind).toBe('wave');
   });
@@ -426,10 +470,17 @@ describe('what is down', () => {
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-fe'),
       fe: {
-        meta: 'empty',
-        image: null,
+        metadata: 'empty',
+        image_journal_id: null,
         cluster_id: null,
-        state: { member: null, joining: false, founding: false, refused: false, peers: [], switches: null },
+        state: {
+          member_of_cluster: null,
+          joining: false,
+          founding: false,
+          metadata_refused: false,
+          peers: [],
+          settings_before_upgrade: null,
+        },
       },
     }));
     expect(story(desired, world)[0]).toEqual(['join starrocks-fe on 10.0.0.1']);
@@ -438,7 +489,7 @@ describe('what is down', () => {
   it('has not lost its metadata where only its container is gone, and takes the new release in its turn', () => {
     const desired = cluster(three, { version: '3.4.10' });
     // As a run leaves it that is killed between the end of the old container and the start of the new one.
-    const world = simulateRun(desired, meets(desired, deployed(cluster(three))), everything).end;
+    const world = simulateRun(desired, meets(desired, deployed(cluster(three))), everything).worldAfter;
     const bare = withMachine(stopped(world, '10.0.0.2', 'starrocks-fe'), '10.0.0.2', machine => ({
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-fe'),
@@ -462,14 +513,21 @@ describe('what is down', () => {
     ]);
   });
 
-  const joining = (world: World, meta: 'partial' | 'whole', refused: boolean): World =>
+  const joining = (world: World, metadata: 'partial' | 'whole', refused: boolean): World =>
     withMachine(silent(world, '10.0.0.2/starrocks-fe'), '10.0.0.2', machine => ({
       ...machine,
       fe: {
-        meta,
-        image: null,
+        metadata,
+        image_journal_id: null,
         cluster_id: 'new',
-        state: { member: null, joining: true, founding: false, refused, peers: [], switches: null },
+        state: {
+          member_of_cluster: null,
+          joining: true,
+          founding: false,
+          metadata_refused: refused,
+          peers: [],
+          settings_before_upgrade: null,
+        },
       },
     }));
 
@@ -494,9 +552,12 @@ describe('what is down', () => {
     ] as const) {
       const world = uploaded(wanted, joining(deployed(desired), meta, false));
       const decided = decideNext(
-        buildView({ desired: wanted, world, request: everything, memory: initialRunProgress(world) }),
+        buildView({ desired: wanted, world, request: everything, progress: initialRunProgress(world) }),
       );
-      expect([what, decided]).toMatchObject([what, { kind: 'wait', hosts: ['10.0.0.2'], service: 'starrocks-fe' }]);
+      expect([what, decided]).toMatchObject([
+        what,
+        { kind: 'wait', hosts_to_observe: ['10.0.0.2'], service: 'starrocks-fe' },
+      ]);
     }
   });
 });
@@ -524,8 +585,8 @@ describe('an outage that cannot be avoided', () => {
 
 /** Everything that a plan does not do, whether it refuses the whole deploy or leaves something for later. */
 const undone = (desired: ClusterJson, world: World) => {
-  const { problems, waiting } = makePlan(desired, world, everything);
-  return [...problems, ...waiting];
+  const { problems, postponed } = makePlan(desired, world, everything);
+  return [...problems, ...postponed];
 };
 
 describe('refusals, before anything is touched', () => {
@@ -539,13 +600,13 @@ describe('refusals, before anything is touched', () => {
       'E_OTHER_CLUSTER',
       withMachine(base, '10.0.0.1', m => ({
         ...m,
-        marker: { cluster: 'other', repository: '', commit: '', run: '', time: '' },
+        last_deploy: { cluster: 'other', repository: '', commit: '', run: '', time: '' },
       })),
     ],
     [
       'StarRocks of somebody else',
       'E_FOREIGN_STARROCKS',
-      withMachine(base, '10.0.0.1', m => ({ ...m, strangers: ['starrocks_be (812)'] })),
+      withMachine(base, '10.0.0.1', m => ({ ...m, foreign_starrocks: ['starrocks_be (812)'] })),
     ],
     [
       'a taken port',
@@ -574,7 +635,7 @@ describe('refusals, before anything is touched', () => {
       'E_FOREIGN_CLUSTER_ID',
       withMachine(base, '10.0.0.1', m => ({
         ...m,
-        be: { 'starrocks-be': { storage: 'whole', cluster_id: '99', member: null } },
+        be: { 'starrocks-be': { storage: 'whole', cluster_id: '99', member_of_cluster: null } },
       })),
     ],
     [
@@ -582,7 +643,13 @@ describe('refusals, before anything is touched', () => {
       'E_STORAGE_LOST',
       withMachine(stopped(base, '10.0.0.1', 'starrocks-be'), '10.0.0.1', m => ({
         ...m,
-        be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member: rows.frontends[0]?.cluster_id ?? '' } },
+        be: {
+          'starrocks-be': {
+            storage: 'empty',
+            cluster_id: null,
+            member_of_cluster: rows.frontends[0]?.cluster_id ?? '',
+          },
+        },
       })),
     ],
     [
@@ -642,7 +709,11 @@ describe('refusals, before anything is touched', () => {
   it('a machine of another cluster once, with its name, though that one runs StarRocks there', () => {
     const marker = { cluster: 'billing', repository: 'a/b', commit: '', run: '', time: '' };
     const strangers = ['the container starrocks-fe of the cluster billing of this program'];
-    const world = withMachine(base, '10.0.0.2', machine => ({ ...machine, marker, strangers }));
+    const world = withMachine(base, '10.0.0.2', machine => ({
+      ...machine,
+      last_deploy: marker,
+      foreign_starrocks: strangers,
+    }));
     const { problems } = makePlan(cluster([{}, {}, {}]), world, everything);
     expect(problems.map(one => [one.code, one.message])).toEqual([
       ['E_OTHER_CLUSTER', expect.stringContaining('belongs to the cluster billing (a/b)')],
@@ -682,7 +753,7 @@ describe('refusals, before anything is touched', () => {
     const hosts = desired.hosts.map(host => ({ ...host, ssh: { ...host.ssh, user: 'deployer' } }));
     const unseen = [9010, 9020, 9030].map(port => ({ port, owner: '?', service: null }));
     const world = ['10.0.0.1', '10.0.0.2'].reduce(
-      (at, address) => withMachine(at, address, machine => ({ ...machine, visitor: true, listeners: unseen })),
+      (at, address) => withMachine(at, address, machine => ({ ...machine, is_without_root: true, listeners: unseen })),
       base,
     );
     const { problems } = makePlan({ ...desired, hosts }, world, everything);
@@ -690,7 +761,7 @@ describe('refusals, before anything is touched', () => {
   });
 
   it('nobody who is not root and needs nothing of root', () => {
-    const world = withMachine(base, '10.0.0.1', machine => ({ ...machine, visitor: true }));
+    const world = withMachine(base, '10.0.0.1', machine => ({ ...machine, is_without_root: true }));
     expect(makePlan(desired, world, everything).problems).toEqual([]);
   });
 
@@ -740,7 +811,7 @@ describe('refusals, before anything is touched', () => {
   });
 
   it('lets a node that runs an empty machine through: nothing there is in the way', () => {
-    expect(emptyMachine().strangers).toEqual([]);
+    expect(emptyMachine().foreign_starrocks).toEqual([]);
   });
 });
 

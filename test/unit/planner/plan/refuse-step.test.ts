@@ -13,7 +13,7 @@ const restart: Step = {
   host,
   service,
   reason: 'a test',
-  operations: [{ kind: 'restart', host, service, expects: 'a digest' }],
+  operations: [{ kind: 'restart', host, service, expected_digest: 'a digest' }],
   gates: [{ kind: 'quorum-without', node: `${host}/${service}` }],
   outage: null,
 };
@@ -30,7 +30,7 @@ function refusal(step: Step, { locked = [host], allow_outage = false, world = is
   const seen = world(deployed(desired));
   const problem = whyStepMustNotStart(
     step,
-    buildView({ desired, world: seen, request: everything, memory: initialRunProgress(seen) }),
+    buildView({ desired, world: seen, request: everything, progress: initialRunProgress(seen) }),
     new Set(locked),
   );
   return problem === null ? null : [problem.code, problem.host, problem.message];

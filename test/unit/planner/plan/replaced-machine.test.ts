@@ -41,7 +41,7 @@ describe('a new machine at the address of one that died', () => {
   });
 
   it('gets no BE either if only some of its disks are mounted', () => {
-    const partial = { 'starrocks-be': { storage: 'partial', cluster_id: 'new', member: null } } as const;
+    const partial = { 'starrocks-be': { storage: 'partial', cluster_id: 'new', member_of_cluster: null } } as const;
     const world = withMachine(replaced(), '10.0.0.3', machine => ({ ...machine, be: partial }));
     expect(story(declared, world).at(-1)).toEqual(['E_STORAGE_LOST']);
   });
@@ -62,7 +62,7 @@ describe('a new machine at the address of one that died', () => {
   it('founds no second cluster while a machine that leaves has the metadata of the first', () => {
     const [two, one] = [cluster([{}, {}]), cluster([{}])];
     const world = withMachine(becomes(one, two), '10.0.0.1', emptyMachine);
-    expect(story(one, { ...world, answers: {}, cluster: unknownWithReason('no FE answers') }).at(-1)).toEqual([
+    expect(story(one, { ...world, node_answers: {}, cluster: unknownWithReason('no FE answers') }).at(-1)).toEqual([
       'E_FOUNDING_REFUSED',
     ]);
   });
@@ -77,14 +77,14 @@ describe('a new machine at the address of one that died', () => {
   });
 
   it('has all its tablets again before another BE restarts, though they were unhealthy when the run began', () => {
-    const memory = initialRunProgress(replaced());
+    const progress = initialRunProgress(replaced());
     const copying = uploaded(desired, torn(meets(desired, before)));
     const reason = '10.0.0.1/starrocks-be may be restarted';
-    expect(decideNext(buildView({ desired, world: copying, request: everything, memory }))).toMatchObject({
+    expect(decideNext(buildView({ desired, world: copying, request: everything, progress }))).toMatchObject({
       kind: 'wait',
       reason,
     });
     const whole = uploaded(desired, meets(desired, before));
-    expect(decideNext(buildView({ desired, world: whole, request: everything, memory })).kind).toBe('wave');
+    expect(decideNext(buildView({ desired, world: whole, request: everything, progress })).kind).toBe('wave');
   });
 });

@@ -27,18 +27,18 @@ describe('a rollout over BEs', () => {
   it('has the waves that all rules together choose', () => {
     const property = fc.property(rollout, one => {
       const { desired, truth } = triple(one);
-      const memory = initialRunProgress(truth.world);
+      const progress = initialRunProgress(truth.world);
       let at = truth.world;
-      for (const { title, steps, meets } of simulateRun(desired, truth.world, FULL_DEPLOY).waves) {
-        let decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, memory }));
+      for (const { title, steps, worldBefore } of simulateRun(desired, truth.world, FULL_DEPLOY).waves) {
+        let decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, progress }));
         while (decision.kind === 'wait') {
           at = worldAfterWait(desired, at);
-          decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, memory }));
+          decision = decideNext(buildView({ desired, world: at, request: FULL_DEPLOY, progress }));
         }
         expect(decision).toMatchObject({ title, steps });
-        expect(meets).toEqual(at);
+        expect(worldBefore).toEqual(at);
         const operations = steps.flatMap(step => step.operations);
-        at = worldAfterOperations(operations, desired, at, memory);
+        at = worldAfterOperations(operations, desired, at, progress);
       }
     });
     fc.assert(property, { numRuns: 300 });
@@ -48,7 +48,10 @@ describe('a rollout over BEs', () => {
   it.each<[string, (world: World) => World]>([
     [
       'answers',
-      world => ({ ...world, answers: { ...world.answers, [`${slow}/starrocks-be`]: unknownWithReason('timed out') } }),
+      world => ({
+        ...world,
+        node_answers: { ...world.node_answers, [`${slow}/starrocks-be`]: unknownWithReason('timed out') },
+      }),
     ],
     [
       'is heard of',

@@ -180,9 +180,9 @@ export const emptyWorld = (desired: ClusterJson): World => worldOfEmptyMachines(
 
 /** Where a deploy of `desired` onto fresh machines ends. */
 export function deployed(desired: ClusterJson): World {
-  const { problems, end } = simulateRun(desired, emptyWorld(desired), everything);
+  const { problems, worldAfter } = simulateRun(desired, emptyWorld(desired), everything);
   if (problems.length > 0) throw new Error(JSON.stringify(problems));
-  return end;
+  return worldAfter;
 }
 
 /** The same world as a run sees it that reads the blacklists of the FEs. */
@@ -192,7 +192,7 @@ export const withBlacklists = (desired: ClusterJson, world: World): World =>
 /** The same for a cluster that was declared as `was`: what `desired` no longer names leaves. */
 export const becomes = (desired: ClusterJson, was: ClusterJson, before = deployed(was)): World => {
   const world = meets(desired, before);
-  return { ...world, hosts: { ...before.hosts, ...world.hosts }, leaving: removedServicesByHost(was, desired) };
+  return { ...world, hosts: { ...before.hosts, ...world.hosts }, leaving_hosts: removedServicesByHost(was, desired) };
 };
 
 /** The world of `desired` met by the machines of a cluster that ran before, with new machines fresh. */
@@ -259,7 +259,7 @@ export const withContainer = (world: World, address: string, service: string, ch
 /** The node with this `address/service` does not answer. */
 export const silent = (world: World, key: string): World => ({
   ...world,
-  answers: { ...world.answers, [key]: knownValue(false) },
+  node_answers: { ...world.node_answers, [key]: knownValue(false) },
 });
 
 /** A container that is there and does not run, and its node's silence. */
@@ -304,17 +304,17 @@ export const addedAgain = (world: World, host: string): World =>
 /** Every machine has the new files, and none has moved them into place. */
 export const uploaded = (desired: ClusterJson, world: World): World =>
   desired.hosts.reduce(
-    (at, { address, digest }) => withMachine(at, address, machine => ({ ...machine, staged: [digest] })),
+    (at, { address, digest }) => withMachine(at, address, machine => ({ ...machine, staged_digests: [digest] })),
     world,
   );
 
 /** A plan as a person reads it: waves in order, each a list of titles, and then what is refused or left for later. */
 export function story(desired: ClusterJson, world: World, request = everything): string[][] {
-  const { waves, problems, waiting } = simulateRun(desired, world, request);
+  const { waves, problems, postponed } = simulateRun(desired, world, request);
   return [
     ...waves.map(wave => wave.steps.map(step => stepTitle(step))),
     ...(problems.length > 0 ? [problems.map(problem => problem.code)] : []),
-    ...(waiting.length > 0 ? [waiting.map(({ code, host }) => `later: ${code} ${host}`)] : []),
+    ...(postponed.length > 0 ? [postponed.map(({ code, host }) => `later: ${code} ${host}`)] : []),
   ];
 }
 
@@ -331,7 +331,10 @@ export const plannedStatements = (desired: ClusterJson, world: World, request = 
 
 /** The same world, in which this machine has the address of clients. */
 export const holding = (world: World, address: string): World =>
-  withMachine(world, address, machine => ({ ...machine, keepalived: { address: MOVING, ready: true, holds: true } }));
+  withMachine(world, address, machine => ({
+    ...machine,
+    keepalived: { address: MOVING, ready: true, holds_address: true },
+  }));
 
 /** The same cluster after somebody wrote `disks_lost: true` at these machines. */
 export const withDisksLost = (desired: ClusterJson, ...addresses: readonly string[]): ClusterJson => ({
@@ -345,7 +348,7 @@ export const withoutRoom = ({ hosts }: ClusterJson, world: World, address: strin
     const path = machine.containers.find(one => one.service === 'starrocks-fe')?.mounts['/opt/starrocks/fe/meta'];
     const disks = path === undefined ? [] : [{ path, free: 4e9, total: 8e9, access: 'writable' } as const];
     const isDeclared = hosts.some(host => host.address === address && host.fe?.folders[0]?.host === path);
-    return isDeclared ? { ...machine, disks } : { ...machine, former_disks: disks };
+    return isDeclared ? { ...machine, disks } : { ...machine, disks_of_old_folders: disks };
   });
 
 /** The FE of this machine lives, and lacks a million entries of the journal, unless it leads. */

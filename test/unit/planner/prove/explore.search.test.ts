@@ -52,7 +52,7 @@ const off = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].reduce(
 const withoutStorage = (world: World, host: string): World =>
   withMachine(world, host, machine => ({
     ...machine,
-    be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member: 'new' } },
+    be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: 'new' } },
   }));
 
 /** FEs without BEs and BEs without FEs, each with this conf. */
@@ -152,7 +152,7 @@ const SITUATIONS: readonly (readonly [what: string, states: number, ClusterJson,
   ['finds an FE that somebody dropped and added again', 1000, plain, addedAgain(deployed(plain), '10.0.0.3')],
 ];
 
-const TWO_FAULTS: StateSearchLimits = { faults: 2, limit: 200_000 };
+const TWO_FAULTS: StateSearchLimits = { maxFaults: 2, maxStates: 200_000 };
 
 /** Each search is asked twice: for what goes wrong, and for how far it has looked. */
 const searched = new Map<string, StateSearchResult>();
@@ -165,23 +165,23 @@ function search(what: string, desired: ClusterJson, world: World): StateSearchRe
 // A search computes for a minute where the machine is slow and busy.
 describe('the planner does nothing wrong, whatever goes wrong in between, when it', { timeout: 300_000 }, () => {
   it.each(SITUATIONS)('%s', (what, _states, desired, world) => {
-    const { story } = search(what, desired, world);
-    expect(story, story?.join('\n')).toBeNull();
+    const { counterexample } = search(what, desired, world);
+    expect(counterexample, counterexample?.join('\n')).toBeNull();
   });
 });
 
 describe('nothing is left out of the search when it', () => {
   it.each(SITUATIONS)('%s: at least %i states', (what, least, desired, world) => {
-    const { states, exhaustive } = search(what, desired, world);
+    const { checkedStates, exhaustive } = search(what, desired, world);
     expect(exhaustive).toBe(true);
-    expect(states).toBeGreaterThanOrEqual(least);
+    expect(checkedStates).toBeGreaterThanOrEqual(least);
   });
 
   it('upgrades five FEs and an observer, with one fault', () => {
     const [desired, world] = large();
-    const { states, ...found } = exploreStates(desired, world, everything, { faults: 1, limit: 200_000 });
-    expect(found).toEqual({ exhaustive: true, story: null });
-    expect(states).toBeGreaterThanOrEqual(1500);
+    const { checkedStates, ...found } = exploreStates(desired, world, everything, { maxFaults: 1, maxStates: 200_000 });
+    expect(found).toEqual({ exhaustive: true, counterexample: null });
+    expect(checkedStates).toBeGreaterThanOrEqual(1500);
   });
 });
 
@@ -190,7 +190,10 @@ it.each([
   ['machines with an FE or a BE', cluster([{ be: 0 }, { be: 0 }, { be: 0 }, ...[1, 2, 3].map(() => ({ fe: null }))])],
 ])('finds nothing wrong with a reboot of %s, whatever goes wrong in between', (_what, desired) => {
   const request = { hosts: null, service: null, intent: 'reboot' } as const;
-  const { story, exhaustive } = exploreStates(desired, deployed(desired), request, { faults: 2, limit: 100_000 });
-  expect(story, story?.join('\n')).toBeNull();
+  const { counterexample, exhaustive } = exploreStates(desired, deployed(desired), request, {
+    maxFaults: 2,
+    maxStates: 100_000,
+  });
+  expect(counterexample, counterexample?.join('\n')).toBeNull();
   expect(exhaustive).toBe(true);
 });

@@ -33,7 +33,7 @@ const met = meets(large('x'), deployed(large('')));
 describe('a plan', () => {
   it('is proved with a fault at each of its moments before anybody runs it', () => {
     expect(provePlan(changed, world, everything, makePlan(changed, world, everything))).toEqual({
-      extent: 'no single failure can cost data',
+      coverageText: 'no single failure can cost data',
       problem: null,
     });
   });
@@ -41,7 +41,7 @@ describe('a plan', () => {
   it('of a large cluster is proved wave by wave', () => {
     const found = provePlan(large('x'), met, everything, makePlan(large('x'), met, everything));
     expect(found).toEqual({
-      extent: 'no step can cost data; 26 nodes are too many to try each failure between the steps',
+      coverageText: 'no step can cost data; 26 nodes are too many to try each failure between the steps',
       problem: null,
     });
   });
@@ -58,13 +58,13 @@ describe('a plan', () => {
   });
 
   it('that stops the cluster is not, for that is what was asked for', () => {
-    expect(provePlan(three, deployed(three), { ...everything, intent: 'stop' }, { waves: [] }).extent).toBeNull();
+    expect(provePlan(three, deployed(three), { ...everything, intent: 'stop' }, { waves: [] }).coverageText).toBeNull();
   });
 
   it('that takes two followers at once would be named', () => {
     const steps = plannedSteps(changed, world);
     const frontends = steps.filter(step => step.action === 'restart' && step.service === 'starrocks-fe');
-    expect(invariantViolations(changed, { world, away: {} }, frontends)).toEqual([
+    expect(invariantViolations(changed, { world, downMachines: {} }, frontends)).toEqual([
       'the majority of followers is lost: 0 of 3 would be up, and 2 are needed',
     ]);
   });
@@ -75,10 +75,14 @@ describe('a plan', () => {
     const [join] = first.steps;
     const steps = ['10.0.0.2', '10.0.0.3'].map(host => ({
       ...(join as Step),
-      operations: [{ kind: 'activate', host, service: 'starrocks-fe', expects: null, digest: '' } as const],
+      operations: [{ kind: 'activate', host, service: 'starrocks-fe', expected_digest: null, digest: '' } as const],
     }));
     const found = (tablets: number, some: readonly Step[]) =>
-      invariantViolations(three, { world: withRows(first.meets, rows => ({ ...rows, tablets })), away: {} }, some);
+      invariantViolations(
+        three,
+        { world: withRows(first.worldBefore, rows => ({ ...rows, tablets })), downMachines: {} },
+        some,
+      );
     expect([found(0, steps), found(1, steps.slice(1)), found(1, steps)]).toEqual([
       [],
       [],
@@ -90,10 +94,10 @@ describe('a plan', () => {
     const alone = cluster([{}]);
     const lost = withMachine(stopped(deployed(alone), '10.0.0.1', 'starrocks-fe'), '10.0.0.1', machine => ({
       ...machine,
-      fe: { ...machine.fe, meta: 'empty', cluster_id: null },
+      fe: { ...machine.fe, metadata: 'empty', cluster_id: null },
     }));
     const steps = plannedSteps(alone, emptyWorld(alone));
-    const met = { world: { ...lost, cluster: unknownWithReason('no FE answers') }, away: {} };
+    const met = { world: { ...lost, cluster: unknownWithReason('no FE answers') }, downMachines: {} };
     expect(
       invariantViolations(
         alone,
@@ -112,7 +116,7 @@ describe('the proof follows a plan to its last wave', () => {
     );
   const otherVolume = withRows(meets(lake('b'), deployed(lake('a'))), rows => ({
     ...rows,
-    volume: { name: 'volume', location: 's3://lake', is_default: true, current: false },
+    volume: { name: 'volume', location: 's3://lake', is_default: true, is_up_to_date: false },
   }));
   const labelled = cluster([1, 2, 3].map(rack => ({ be_conf: 'x', location: `rack:${rack}` })));
   const dead = ['10.0.0.8', '10.0.0.9'];
@@ -129,22 +133,22 @@ describe('the proof follows a plan to its last wave', () => {
     [
       'behind a step that only finishes a change of address',
       changed,
-      withBackends(world, '10.0.0.2', { registered: `${IPV4_MAPPED_PREFIX}10.0.0.2` }),
+      withBackends(world, '10.0.0.2', { registered_host: `${IPV4_MAPPED_PREFIX}10.0.0.2` }),
       everything,
     ],
     ['that drops rows of machines which nobody declares', three, withStrangers, { ...everything, intent: 'drop' }],
   ])('%s', (_, desired, met, request) => {
     const { waves } = makePlan(desired, met, request);
     expect(waves.length).toBeGreaterThan(2);
-    expect(exploreStates(desired, met, request, { faults: 0, limit: 100, safetyOnly: true })).toEqual({
-      states: waves.length + 1,
+    expect(exploreStates(desired, met, request, { maxFaults: 0, maxStates: 100, safetyOnly: true })).toEqual({
+      checkedStates: waves.length + 1,
       exhaustive: true,
-      story: null,
+      counterexample: null,
     });
   });
 
   it('or refuses it, if it sees no effect of a step', () => {
-    const blind = vi.spyOn(SQL_RECONCILERS_BY_ACTION.volume, 'after').mockImplementation(same => same);
+    const blind = vi.spyOn(SQL_RECONCILERS_BY_ACTION.volume, 'worldAfter').mockImplementation(same => same);
     onTestFinished(() => blind.mockRestore());
     expect(provePlan(lake('b'), otherVolume, everything, { waves: [] }).problem).toMatchObject({
       code: 'E_PLAN_UNSAFE',

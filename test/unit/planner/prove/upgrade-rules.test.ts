@@ -28,8 +28,8 @@ const newer = cluster([{}, {}, {}, { fe: null }, { fe: null }], { ...replicas, v
 
 /** What the checker says of the planner's own way, without any fault. */
 function expectNoStory(desired: ClusterJson, world: World): void {
-  const { story } = exploreStates(desired, world, everything, { faults: 0, limit: 10_000 });
-  expect(story, story?.join('\n')).toBeNull();
+  const { counterexample } = exploreStates(desired, world, everything, { maxFaults: 0, maxStates: 10_000 });
+  expect(counterexample, counterexample?.join('\n')).toBeNull();
 }
 
 describe('the checker finds nothing wrong', () => {
@@ -49,7 +49,9 @@ describe('the checker finds nothing wrong', () => {
         fe: host.fe === null ? null : { ...host.fe, image: 'mirror.example/fe:1.0.0' },
       })),
     };
-    expect(exploreStates(mine, emptyWorld(mine), everything, { faults: 1, limit: 20_000 }).story).toBeNull();
+    expect(
+      exploreStates(mine, emptyWorld(mine), everything, { maxFaults: 1, maxStates: 20_000 }).counterexample,
+    ).toBeNull();
   });
 
   it('with an FE that joins beside a BE of the old release that was dropped by hand and leaves', () => {
@@ -61,21 +63,25 @@ describe('the checker finds nothing wrong', () => {
     }));
     const lost = withMachine(stopped(dropped, '10.0.0.4', 'starrocks-fe'), '10.0.0.4', machine => ({
       ...machine,
-      fe: { ...machine.fe, meta: 'partial' },
+      fe: { ...machine.fe, metadata: 'partial' },
     }));
     expectNoStory(wanted, lost);
   });
 
   it('with what is done while tablets are not whole', () => {
     const { waves } = simulateRun(newer, meets(newer, deployed(five)), everything);
-    const told = waves.flatMap(({ meets: world }) => {
+    const told = waves.flatMap(({ worldBefore: world }) => {
       let at = withUnhealthy(world, 7);
-      const memory = { started: {}, unhealthy_before: 2, images: { before: {} } };
+      const progress = { started_nodes: {}, unhealthy_tablets_before: 2, images_before_checkpoint: { before: {} } };
       // First they may be repaired; then comes what this is about.
       for (let turn = 0; turn < 3; turn += 1) {
-        const decision = decideNext(buildView({ desired: newer, world: at, request: everything, memory }));
+        const decision = decideNext(buildView({ desired: newer, world: at, request: everything, progress }));
         if (decision.kind !== 'wave') return [];
-        const wrong = invariantViolations(newer, { world: at, away: {}, unhealthy_before: 2 }, decision.steps);
+        const wrong = invariantViolations(
+          newer,
+          { world: at, downMachines: {}, unhealthy_tablets_before: 2 },
+          decision.steps,
+        );
         if (wrong.length > 0) return wrong;
         for (const operation of decision.steps.flatMap(step => step.operations))
           at = worldAfterOperation(operation, newer, at);
@@ -97,31 +103,33 @@ describe('the checker names', () => {
       reason: '',
       gates: [],
       outage: null,
-      operations: [{ kind: 'activate', host, service: 'starrocks-be', expects: 'be-0-', digest: 'be-0--3.4.10' }],
+      operations: [
+        { kind: 'activate', host, service: 'starrocks-be', expected_digest: 'be-0-', digest: 'be-0--3.4.10' },
+      ],
     }),
   );
 
   it('two BEs that try a release together', () => {
-    expect(invariantViolations(newer, { world: world(), away: {} }, both)).toContain(
+    expect(invariantViolations(newer, { world: world(), downMachines: {} }, both)).toContain(
       '2 BEs try 3.4.10 at once, and none has run it yet',
     );
   });
 
   it('a BE that is stopped while tablets are not whole', () => {
     const torn = withUnhealthy(world(), 7);
-    expect(invariantViolations(newer, { world: torn, away: {}, unhealthy_before: 2 }, both.slice(0, 1))).toContain(
-      'replicas are lost: 7 tablets are not whole, 2 were before',
-    );
+    expect(
+      invariantViolations(newer, { world: torn, downMachines: {}, unhealthy_tablets_before: 2 }, both.slice(0, 1)),
+    ).toContain('replicas are lost: 7 tablets are not whole, 2 were before');
   });
 });
 
 it('the checker counts no vote of an FE that gave no answer in time', () => {
   const world = deployed(five);
   const fe = { host: '10.0.0.2', service: 'starrocks-fe' } as const;
-  const operations = [{ kind: 'stop', ...fe, expects: '' }] as const;
+  const operations = [{ kind: 'stop', ...fe, expected_digest: '' }] as const;
   const steps: Step[] = [{ action: 'stop', ...fe, reason: '', gates: [], outage: null, operations }];
-  const answers = { ...world.answers, '10.0.0.3/starrocks-fe': timedOutAnswer(20_000) };
+  const answers = { ...world.node_answers, '10.0.0.3/starrocks-fe': timedOutAnswer(20_000) };
   const lostQuorum = (at: World) =>
-    invariantViolations(five, { world: at, away: {} }, steps).filter(one => /majority|quorum/.test(one));
-  expect([lostQuorum(world).length, lostQuorum({ ...world, answers }).length]).toEqual([0, 1]);
+    invariantViolations(five, { world: at, downMachines: {} }, steps).filter(one => /majority|quorum/.test(one));
+  expect([lostQuorum(world).length, lostQuorum({ ...world, node_answers: answers }).length]).toEqual([0, 1]);
 });

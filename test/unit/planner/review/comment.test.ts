@@ -79,14 +79,14 @@ describe('the comment', () => {
   });
 
   it('names what is left for later, and what would allow it', () => {
-    const waiting = three.map(host => ({
+    const postponed = three.map(host => ({
       code: 'E_OUTAGE' as const,
       host,
       step: 'plan',
       hint: 'Allow it.',
       message: `Restarting starrocks-be on ${host} causes an outage.`,
     }));
-    const text = planComment({ ...grown, waiting }, context);
+    const text = planComment({ ...grown, postponed }, context);
     expect(text).toContain(
       [
         '> [!WARNING]',
@@ -138,18 +138,18 @@ describe('the comment', () => {
 
   it('stays below any limit that leaves room for its head, whatever stands in it', () => {
     const section = fc.record({
-      rank: fc.integer({ min: 1, max: 9 }),
-      lines: fc.constantFrom('rows', 'diffs', 'waves'),
-      before: fc.array(fc.string({ maxLength: 30 }), { maxLength: 3 }),
+      cutPriority: fc.integer({ min: 1, max: 9 }),
+      nounForLines: fc.constantFrom('rows', 'diffs', 'waves'),
+      linesBefore: fc.array(fc.string({ maxLength: 30 }), { maxLength: 3 }),
       body: fc.array(fc.string({ maxLength: 200 }), { maxLength: 30 }),
-      after: fc.array(fc.string({ maxLength: 30 }), { maxLength: 2 }),
+      linesAfter: fc.array(fc.string({ maxLength: 30 }), { maxLength: 2 }),
     });
     fc.assert(
       fc.property(fc.array(section, { maxLength: 60 }), fc.integer({ min: 200, max: 5000 }), (sections, limit) => {
         const text = markdownPage(sections, limit, 'the summary has all');
         expect(Buffer.byteLength(text)).toBeLessThanOrEqual(limit);
         const lines = sections.reduce(
-          (sum, { before, body, after }) => sum + before.length + body.length + after.length,
+          (sum, { linesBefore, body, linesAfter }) => sum + linesBefore.length + body.length + linesAfter.length,
           0,
         );
         if (Buffer.byteLength(markdownPage(sections, 1e9, '')) > limit && lines > 0)

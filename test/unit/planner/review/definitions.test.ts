@@ -48,5 +48,7 @@ it.each([
   const { json, files } = side(yaml(three, 'defaults: { fe_env: { FLAG: "True", TZ: UTC } }\n'));
   const wanted = (address: string, path: string) => files.get(`hosts/${address}/${path}`);
   const now = (address: string, path: string) => (path === '.env' ? wanted(address, path) : compose);
-  expect(describeContainerDefinitionChanges(json.hosts.slice(0, 1), { now, wanted })).toEqual(changes);
+  expect(
+    describeContainerDefinitionChanges(json.hosts.slice(0, 1), { deployedText: now, declaredText: wanted }),
+  ).toEqual(changes);
 });

@@ -34,7 +34,7 @@ export const hostileTexts: readonly string[] = [
 export const hostileReview = (grown: Review, text: string): Review => ({
   ...grown,
   headline: text,
-  hosts: grown.hosts.map(host => ({ ...host, address: text, role: text, ports: text, what: [text] })),
+  hosts: grown.hosts.map(host => ({ ...host, address: text, role: text, ports: text, stepClauses: [text] })),
   waves: grown.waves.map(wave => ({
     ...wave,
     title: 'restart BEs',
@@ -42,10 +42,10 @@ export const hostileReview = (grown: Review, text: string): Review => ({
     impact: { down: [text], quorum: null, replicas: null, next_failure: text, clients: [text] },
   })),
   timeline: grown.timeline.map(bar => ({ ...bar, host: text, service: text })),
-  rows: { changes: [{ row: text, before: text, after: text }], unchanged: 1 },
+  memberChanges: { changes: [{ row: text, before: text, after: text }], unchanged: 1 },
   dangers: [text],
   problems: [{ code: 'E_OUTAGE', host: text, step: text, message: text, hint: text }],
-  waiting: [{ code: 'E_OUTAGE', host: text, step: text, message: text, hint: text }],
+  postponed: [{ code: 'E_OUTAGE', host: text, step: text, message: text, hint: text }],
   changes: [{ path: text, hosts: [text], diff: text }],
   digest: text,
 });

@@ -23,9 +23,9 @@ function updated(knew: string, ...added: readonly ReleaseChangeNeedingNewContain
 
 describe('after an update of the program, a review', () => {
   it('says what nodes take over at their next restart', () => {
-    const brings = 'better JVM options';
-    const { headline } = reviewChange(updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', brings }));
-    expect(headline).toBe(`changes nothing on any machine; 3 FEs take over ${brings} at their next restart`);
+    const benefit = 'better JVM options';
+    const { headline } = reviewChange(updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', benefit }));
+    expect(headline).toBe(`changes nothing on any machine; 3 FEs take over ${benefit} at their next restart`);
   });
 
   it('says nothing of releases that the repository had already', () => {
@@ -33,11 +33,11 @@ describe('after an update of the program, a review', () => {
   });
 
   it('says why nodes must restart, where a release cannot wait', () => {
-    const restarts = 'they leak passwords into their logs';
+    const forcedRestartReason = 'they leak passwords into their logs';
     const { headline, waves } = reviewChange(
-      updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', brings: 'safe logs', restarts }),
+      updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', benefit: 'safe logs', forcedRestartReason }),
     );
-    expect(headline).toBe(`restarts 3 FEs (${restarts})`);
+    expect(headline).toBe(`restarts 3 FEs (${forcedRestartReason})`);
     expect(waves.flatMap(({ steps }) => steps).filter(({ action }) => action === 'restart')).toHaveLength(3);
   });
 });

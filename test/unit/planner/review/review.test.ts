@@ -154,7 +154,7 @@ describe('settings that stand in no file of a machine', () => {
     expect(found.settings).toEqual([
       { name, hosts, before: was, after: is, danger: danger === null ? null : expect.stringMatching(danger) },
     ]);
-    expect([found.nothing, found.waves, found.changes]).toEqual([false, [], []]);
+    expect([found.changesNothing, found.waves, found.changes]).toEqual([false, [], []]);
     expect(found.headline).toBe('changes 1 setting of the deploy; restarts no node');
     expect(found.dangers.length).toBe(danger === null ? 0 : 1);
     const text = planComment(found, { commit: 'a'.repeat(40), base: 'b'.repeat(40) });
@@ -196,7 +196,7 @@ describe('a review', () => {
   it('tells for each machine what happens, and which are left alone', () => {
     const { hosts } = reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13'])));
     const ports = 'FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070';
-    expect(hosts.map(one => [one.address, one.change, one.role, one.ports, one.what])).toEqual([
+    expect(hosts.map(one => [one.address, one.change, one.role, one.ports, one.stepClauses])).toEqual([
       ['192.168.1.10', 'unchanged', 'FE follower, BE', ports, []],
       ['192.168.1.11', 'unchanged', 'FE follower, BE', ports, []],
       ['192.168.1.12', 'unchanged', 'FE follower, BE', ports, []],
@@ -229,8 +229,13 @@ describe('a review', () => {
 
   describe('refuses only what the change itself makes impossible', () => {
     const codes = (base: string, head: string) => {
-      const { problems, waiting, nothing, headline } = reviewChange(sides(base, head));
-      return { refused: problems.map(one => one.code), later: waiting.map(one => one.code), nothing, headline };
+      const { problems, postponed, changesNothing, headline } = reviewChange(sides(base, head));
+      return {
+        refused: problems.map(one => one.code),
+        later: postponed.map(one => one.code),
+        nothing: changesNothing,
+        headline,
+      };
     };
     const conf = 'defaults: { fe_conf: { qe_max_connection: "1000" } }\n';
 

@@ -16,12 +16,12 @@ function byHand(change: (hand: HandMadeContainer) => HandMadeContainer = hand =>
   for (const { address } of desired.hosts) {
     world = withMachine(world, address, machine => ({
       ...machine,
-      files: {},
-      staged: [],
-      marker: null,
+      file_hashes: {},
+      staged_digests: [],
+      last_deploy: null,
       containers: [],
-      strangers: machine.containers.map(one => `the container ${one.service} (${one.image})`),
-      by_hand: machine.containers.map(one =>
+      foreign_starrocks: machine.containers.map(one => `the container ${one.service} (${one.image})`),
+      hand_made_containers: machine.containers.map(one =>
         change({
           service: one.service,
           id: `${address}-${one.service}`,
@@ -34,7 +34,7 @@ function byHand(change: (hand: HandMadeContainer) => HandMadeContainer = hand =>
           env: {},
           env_of_image: [],
           conf: '',
-          conf_differs: [],
+          conf_differences: [],
         }),
       ),
     }));
@@ -72,10 +72,14 @@ describe('adopt', () => {
     ['its image', 'its image is other:1', hand => ({ ...hand, image: 'other:1' })],
     ['its network', 'its network is bridge', hand => ({ ...hand, network: 'bridge' })],
     ['where its data lies', 'instead of /opt/starrocks-ha/data', hand => ({ ...hand, mounts: {} })],
-    ['a further data folder', 'its data lies in ', hand => ({ ...hand, data: [...Object.values(hand.mounts), null] })],
+    [
+      'a further data folder',
+      'its data lies in ',
+      hand => ({ ...hand, data_folders: [...Object.values(hand.mounts), null] }),
+    ],
     ['that it stands still', 'it is exited', hand => ({ ...hand, state: 'exited' })],
     ['that it would not come back', 'its restart policy is no', hand => ({ ...hand, restart_policy: 'no' })],
-    ['its conf', 'fe.conf: http_port is 1', hand => ({ ...hand, conf_differs: ['fe.conf: http_port is 1'] })],
+    ['its conf', 'fe.conf: http_port is 1', hand => ({ ...hand, conf_differences: ['fe.conf: http_port is 1'] })],
   ])('takes over nothing while one differs in %s, and says it', (_what, said, change) => {
     const world = byHand(hand => (hand.id === '10.0.0.2-starrocks-fe' ? change(hand) : hand));
     const { waves, problems } = makePlan(desired, world, adopt);
@@ -87,7 +91,7 @@ describe('adopt', () => {
   it('takes over nothing whose data belongs to another cluster, or that no row names', () => {
     const other = withMachine(byHand(), '10.0.0.3', machine => ({
       ...machine,
-      be: { 'starrocks-be': { storage: 'whole', cluster_id: '999', member: null } },
+      be: { 'starrocks-be': { storage: 'whole', cluster_id: '999', member_of_cluster: null } },
     }));
     expect(makePlan(desired, other, adopt).waves).toEqual([]);
     const world = byHand();
@@ -114,8 +118,8 @@ describe('adopt', () => {
   it('takes over nothing while StarRocks runs under another name, and says which name is wanted', () => {
     const other = withMachine(byHand(), '10.0.0.2', machine => ({
       ...machine,
-      strangers: ['the container fe1 (starrocks/fe-ubuntu:3.3.18)'],
-      by_hand: [],
+      foreign_starrocks: ['the container fe1 (starrocks/fe-ubuntu:3.3.18)'],
+      hand_made_containers: [],
     }));
     const { waves, problems } = makePlan(desired, other, adopt);
     expect(waves).toEqual([]);
@@ -137,9 +141,9 @@ describe('StarRocks that ran without containers', () => {
     (at, { address }) =>
       withMachine(at, address, machine => ({
         ...machine,
-        by_hand: [],
-        strangers: address === moved ? [] : ['the process java (7)'],
-        fe: { ...machine.fe, state: { ...machine.fe.state, member: null, peers: [] } },
+        hand_made_containers: [],
+        foreign_starrocks: address === moved ? [] : ['the process java (7)'],
+        fe: { ...machine.fe, state: { ...machine.fe.state, member_of_cluster: null, peers: [] } },
       })),
     ['starrocks-fe', 'starrocks-be'].reduce((at, service) => stopped(at, moved, service), before),
   );

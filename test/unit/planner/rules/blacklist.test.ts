@@ -47,10 +47,10 @@ const due = uploaded(changed, meets(changed, running));
 const listed = (world: World, host: string, frontends: string[], automatic = false): World =>
   withBlacklistEntry(world, frontends, `${host}:9050`, { id: `${host}:9050`, automatic });
 
-const noted = (world: World, host: string, blacklisted_on: string[]): World =>
+const noted = (world: World, host: string, blacklisted_on_fes: string[]): World =>
   withMachine(world, host, machine => ({
     ...machine,
-    be: { 'starrocks-be': { storage: 'whole', cluster_id: 'new', member: 'new', blacklisted_on } },
+    be: { 'starrocks-be': { storage: 'whole', cluster_id: 'new', member_of_cluster: 'new', blacklisted_on_fes } },
   }));
 
 /** A run was killed after it had taken this BE out. */
@@ -63,7 +63,7 @@ const entriesOf = ({ blacklists = {} }: World) =>
   Object.entries(blacklists).flatMap(([fe, list]) => (list.known ? list.value.map(({ id }) => `${fe} ${id}`) : []));
 const asking = (intent: RunRequest['intent']): RunRequest => ({ ...everything, intent });
 const decision = (desired: ClusterJson, world: World) =>
-  decideNext(buildView({ desired, world, request: everything, memory: initialRunProgress(world) }));
+  decideNext(buildView({ desired, world, request: everything, progress: initialRunProgress(world) }));
 const clientsOf = (desired: ClusterJson, world: World) =>
   availabilityImpactPerWave(desired, makePlan(desired, world, everything)).flatMap(({ clients }) => clients);
 
@@ -76,8 +76,11 @@ describe('before a planned stop, a BE', () => {
       all.flatMap(host => [[`restart starrocks-be on ${host}`], [`take starrocks-be on ${host} off the blacklist`]]),
     );
     expect(kindsOf(changed, due).slice(0, 2)).toEqual([[...LEAVES, 'activate'], RETURNS]);
-    const { end } = makePlan(changed, due, everything);
-    expect([entriesOf(end), machineOf(end, one).be['starrocks-be']?.blacklisted_on]).toEqual([[], undefined]);
+    const { worldAfter } = makePlan(changed, due, everything);
+    expect([entriesOf(worldAfter), machineOf(worldAfter, one).be['starrocks-be']?.blacklisted_on_fes]).toEqual([
+      [],
+      undefined,
+    ]);
     expect(clientsOf(changed, due).filter(text => text.includes('fail when'))).toEqual([]);
   });
 
@@ -90,7 +93,7 @@ describe('before a planned stop, a BE', () => {
     const world = meets(desired, running);
     const leaving = kindsOf(desired, world, request).filter(kinds => kinds.includes('addToBlacklist'));
     expect(leaving.map(kinds => kinds.indexOf('awaitLoads') < kinds.indexOf(stop))).toEqual([true, true, true]);
-    expect(entriesOf(makePlan(desired, world, request).end)).toEqual([]);
+    expect(entriesOf(makePlan(desired, world, request).worldAfter)).toEqual([]);
   });
 
   it('does not leave if it is down already', () => {
@@ -100,7 +103,7 @@ describe('before a planned stop, a BE', () => {
   it.each<[string, Partial<World>, string]>([
     ['a table has fewer than three replicas', { low_replica_tables: knownValue(['shop.notes']) }, 'shop.notes'],
     ['the replicas of the tables are unknown', { low_replica_tables: unknownWithReason('too slow') }, 'too slow'],
-    ['the user lacks the privilege', { blacklist_denied: true, blacklists: {} }, 'GRANT BLACKLIST ON SYSTEM'],
+    ['the user lacks the privilege', { lacks_blacklist_privilege: true, blacklists: {} }, 'GRANT BLACKLIST ON SYSTEM'],
   ])('stays in if %s, and the plan says so', (_why, facts, named) => {
     const world = { ...due, ...facts };
     expect(kindsOf(changed, world)).toEqual([['activate'], ['activate'], ['activate']]);
@@ -140,9 +143,9 @@ describe('an entry that a killed run has left', () => {
 
   it('makes the next run wait for the replicas that have missed writes meanwhile', () => {
     const world = withUnhealthy(leftOut(due, three), 7);
-    const memory = initialRunProgress(world);
-    const back = worldAfterOperations(plannedSteps(changed, world)[0]?.operations ?? [], changed, world, memory);
-    expect(decideNext(buildView({ desired: changed, world: back, request: everything, memory }))).toMatchObject({
+    const progress = initialRunProgress(world);
+    const back = worldAfterOperations(plannedSteps(changed, world)[0]?.operations ?? [], changed, world, progress);
+    expect(decideNext(buildView({ desired: changed, world: back, request: everything, progress }))).toMatchObject({
       kind: 'wait',
       tablets_left: 7,
     });
@@ -150,18 +153,18 @@ describe('an entry that a killed run has left', () => {
 
   it('counts as a BE that is down, for a run that may not remove it', () => {
     const request = { ...everything, hosts: new Set([one]) };
-    const { waves, waiting } = makePlan(changed, leftOut(due, three), request);
-    expect([waves, waiting.map(({ code }) => code)]).toEqual([[], ['E_GATE']]);
-    expect(waiting[0]?.message).toContain(`${three}/starrocks-be is on the blacklist of ${one}, ${two} and ${three}`);
+    const { waves, postponed } = makePlan(changed, leftOut(due, three), request);
+    expect([waves, postponed.map(({ code }) => code)]).toEqual([[], ['E_GATE']]);
+    expect(postponed[0]?.message).toContain(`${three}/starrocks-be is on the blacklist of ${one}, ${two} and ${three}`);
   });
 
   it('counts, and stays noted, on an FE that serves clients and cannot be asked', () => {
     const world = leftOut(due, three);
-    const answers = { ...world.answers, [`${two}/starrocks-fe`]: unknownWithReason('no SSH') };
-    const unseen = { ...world, answers, hosts: { ...world.hosts, [two]: unknownWithReason('no SSH') } };
-    const { end, waiting } = makePlan(changed, unseen, { ...everything, hosts: new Set([one, three]) });
-    expect(machineOf(end, three).be['starrocks-be']?.blacklisted_on).toEqual([two]);
-    expect(waiting.map(({ code, host }) => `${code} ${host}`)).toContain(`E_GATE ${one}`);
+    const answers = { ...world.node_answers, [`${two}/starrocks-fe`]: unknownWithReason('no SSH') };
+    const unseen = { ...world, node_answers: answers, hosts: { ...world.hosts, [two]: unknownWithReason('no SSH') } };
+    const { worldAfter, postponed } = makePlan(changed, unseen, { ...everything, hosts: new Set([one, three]) });
+    expect(machineOf(worldAfter, three).be['starrocks-be']?.blacklisted_on_fes).toEqual([two]);
+    expect(postponed.map(({ code, host }) => `${code} ${host}`)).toContain(`E_GATE ${one}`);
   });
 
   it('is removed by a run that has failed, though the BE is down', () => {
@@ -205,10 +208,10 @@ describe('the entry of a person', () => {
   const world = listed(due, three, [two]);
 
   it('stays through the restart of its BE, and keeps the other BEs from stopping', () => {
-    const { end, waiting } = makePlan(changed, world, everything);
+    const { worldAfter, postponed } = makePlan(changed, world, everything);
     expect(story(changed, world)[0]).toEqual([`restart starrocks-be on ${three}`]);
-    expect(entriesOf(end)).toEqual([`${two} ${three}:9050`]);
-    expect(waiting.map(({ code, host }) => `${code} ${host}`)).toEqual([`E_GATE ${one}`, `E_GATE ${two}`]);
+    expect(entriesOf(worldAfter)).toEqual([`${two} ${three}:9050`]);
+    expect(postponed.map(({ code, host }) => `${code} ${host}`)).toEqual([`E_GATE ${one}`, `E_GATE ${two}`]);
   });
 
   it('is a warning for status, with the statement that ends it', () => {
@@ -236,7 +239,7 @@ describe('the proof', () => {
   const [restart] = plannedSteps(changed, due);
   const judged = (world: World, change: (operations: readonly Operation[]) => readonly Operation[] = all => all) =>
     restart &&
-    invariantViolations(changed, { world, away: {} }, [{ ...restart, operations: change(restart.operations) }]);
+    invariantViolations(changed, { world, downMachines: {} }, [{ ...restart, operations: change(restart.operations) }]);
 
   it('takes a blacklisted BE for one that is down', () => {
     expect(judged(due)).toEqual([]);
@@ -253,8 +256,8 @@ describe('the proof', () => {
     ['a deploy', changed, due, everything],
     ['a reboot', plain, running, asking('reboot')],
   ])('finds no moment in %s at which a fault leaves an entry, or two BEs out', (_what, desired, world, request) => {
-    const { story, exhaustive } = exploreStates(desired, world, request, { faults: 1, limit: 20_000 });
-    expect(story, story?.join('\n')).toBeNull();
+    const { counterexample, exhaustive } = exploreStates(desired, world, request, { maxFaults: 1, maxStates: 20_000 });
+    expect(counterexample, counterexample?.join('\n')).toBeNull();
     expect(exhaustive).toBe(true);
   });
 });

@@ -30,7 +30,7 @@ describe('while no FE has a free connection', () => {
 
   it('a restart begins with a follower, and restarts each FE once', () => {
     expect(story(three, full, restart)).toEqual(restarts(2, 3, 1));
-    expect(makePlan(three, full, restart).waves[0]?.meets.cluster.known).toBe(false);
+    expect(makePlan(three, full, restart).waves[0]?.worldBefore.cluster.known).toBe(false);
     expect(provePlan(three, full, restart, makePlan(three, full, restart)).problem).toBeNull();
   });
 
@@ -62,7 +62,7 @@ describe('while no FE has a free connection', () => {
   ])('no FE restarts if another follower %s', (_, world) => {
     expect(refusals(three, world)).toEqual(['E_GATE 1 of 3 followers would remain, but a majority needs 2.']);
     const step = plannedSteps(three, full, restart).slice(0, 1);
-    expect(invariantViolations(three, { world, away: {} }, step)).toEqual([expect.stringMatching(/majority/)]);
+    expect(invariantViolations(three, { world, downMachines: {} }, step)).toEqual([expect.stringMatching(/majority/)]);
   });
 
   it('an FE without room for its metadata neither restarts nor counts for the majority', () => {
@@ -86,13 +86,19 @@ describe('while no FE has a free connection', () => {
       { code: 'E_GATE', hint: expect.stringContaining('repair -- stop') },
     ]);
     const stop = makePlan(one, world, { ...everything, intent: 'stop' });
-    expect(story(one, stop.end).flat()).toEqual(['start starrocks-fe on 10.0.0.1', 'start starrocks-be on 10.0.0.1']);
+    expect(story(one, stop.worldAfter).flat()).toEqual([
+      'start starrocks-fe on 10.0.0.1',
+      'start starrocks-be on 10.0.0.1',
+    ]);
   });
 
   it('the next run waits for the FE that a killed run has restarted', () => {
-    const starting = { ...full, answers: { ...full.answers, '10.0.0.2/starrocks-fe': { known: true, value: false } } };
-    const { waves, problems, waits } = makePlan(three, starting as World, restart);
-    expect([waits, problems, waves[0]?.meets.cluster.known]).toEqual([true, [], true]);
+    const starting = {
+      ...full,
+      node_answers: { ...full.node_answers, '10.0.0.2/starrocks-fe': { known: true, value: false } },
+    };
+    const { waves, problems, waitsForRecovery } = makePlan(three, starting as World, restart);
+    expect([waitsForRecovery, problems, waves[0]?.worldBefore.cluster.known]).toEqual([true, [], true]);
   });
 });
 

@@ -19,7 +19,7 @@ function outageOf(desired: ReturnType<typeof two>, world: World, request: RunReq
   const plan = makePlan(desired, world, request);
   expect([plan.problems, provePlan(desired, world, request, plan).problem]).toEqual([[], null]);
   const wave = plan.waves.find(({ steps }) => steps.some(({ action }) => action === 'halt'));
-  return wave?.steps.map(step => `${step.afterEarlier ? 'then ' : ''}${stepTitle(step)}`) ?? [];
+  return wave?.steps.map(step => `${step.waitsForEarlierSteps ? 'then ' : ''}${stepTitle(step)}`) ?? [];
 }
 
 describe('the leader of two followers', () => {
@@ -54,7 +54,7 @@ describe('the leader of two followers', () => {
   });
 
   it('is down during the command before a reboot, which may restart Docker', () => {
-    const request = { ...everything, intent: 'reboot', before: 'apt-get -y upgrade' } as const;
+    const request = { ...everything, intent: 'reboot', commandBeforeReboot: 'apt-get -y upgrade' } as const;
     expect(outageOf(two(), running, { ...request, hosts: new Set(['10.0.0.2']) })).toContain(
       'then run your command on 10.0.0.2',
     );
@@ -78,9 +78,9 @@ describe('the leader of two followers', () => {
     const steps = plannedSteps(changed, world).filter(({ service }) => service === 'starrocks-fe');
     const [halt, restart, wake] = steps;
     if (halt === undefined || restart === undefined || wake === undefined) throw new Error('three steps are needed');
-    const { afterEarlier: _, ...together } = restart;
+    const { waitsForEarlierSteps: _, ...together } = restart;
     const wrong = [[restart], [halt, together, wake], [halt, wake, restart]];
-    expect(wrong.map(one => invariantViolations(changed, { world, away: {} }, one))).toEqual(
+    expect(wrong.map(one => invariantViolations(changed, { world, downMachines: {} }, one))).toEqual(
       wrong.map(() => ['the leader loses its majority while it runs']),
     );
   });

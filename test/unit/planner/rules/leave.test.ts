@@ -30,7 +30,7 @@ describe('a BE whose storage is gone', () => {
     const dead = withTablets(stopped(world, '10.0.0.4', 'starrocks-be'), '10.0.0.4', tablets);
     const emptied = withMachine(dead, '10.0.0.4', machine => ({
       ...machine,
-      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member: 'new' } },
+      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: 'new' } },
     }));
     return withRows(emptied, rows => ({ ...rows, unhealthy_tablets: unhealthy }));
   };
@@ -50,13 +50,13 @@ describe('a BE whose storage is gone', () => {
 
   it('begins anew under a new row when no tablet misses it', () => {
     const world = lost(0);
-    const { waves, end } = simulateRun(all, world, everything);
+    const { waves, worldAfter } = simulateRun(all, world, everything);
     expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
       [['stop', 'retire', 'sql']],
       [['activate', 'sql']],
     ]);
-    expect(rowsOf(end).backends.map(row => [row.host, row.alive])).toContainEqual(['10.0.0.4', true]);
-    expect(makePlan(all, end, everything).waves).toEqual([]);
+    expect(rowsOf(worldAfter).backends.map(row => [row.host, row.alive])).toContainEqual(['10.0.0.4', true]);
+    expect(makePlan(all, worldAfter, everything).waves).toEqual([]);
   });
 
   it.each([
@@ -76,13 +76,13 @@ describe('a BE whose storage is gone', () => {
 describe('a BE that leaves', () => {
   it('is drained, and removed with its row last of all', () => {
     const world = withTablets(becomes(three, four), '10.0.0.4', 12);
-    const { waves, end } = simulateRun(three, world, everything);
+    const { waves, worldAfter } = simulateRun(three, world, everything);
     expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
       [['writeDrain', 'sql']],
       [['stop', 'removeContainer', 'retire', 'sql']],
     ]);
     expect(story(three, world)).toEqual([['drain starrocks-be on 10.0.0.4'], ['remove starrocks-be on 10.0.0.4']]);
-    expect(rowsOf(end).backends.map(row => row.host)).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
+    expect(rowsOf(worldAfter).backends.map(row => row.host)).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
   });
 
   it('is waited for without hindering anybody, and not dropped while it holds a tablet', () => {
@@ -93,24 +93,24 @@ describe('a BE that leaves', () => {
     // With two BEs away, nobody can take its tablets.
     const stuck = stopped(draining, '10.0.0.3', 'starrocks-be');
     const without = { ...stuck, hosts: { ...stuck.hosts, '10.0.0.3': unknownWithReason('cut off') } };
-    const { waves, problems, open } = simulateRun(three, without, everything);
-    expect([waves, problems, open]).toEqual([[], [], true]);
+    const { waves, problems, isStuckWaiting } = simulateRun(three, without, everything);
+    expect([waves, problems, isStuckWaiting]).toEqual([[], [], true]);
   });
 
   it('stays when too few others are up for every replica', () => {
     const world = stopped(becomes(three, four), '10.0.0.3', 'starrocks-be');
     const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') } };
-    expect(makePlan(three, cut, everything).waiting.map(one => one.code)).toEqual(['E_GATE']);
+    expect(makePlan(three, cut, everything).postponed.map(one => one.code)).toEqual(['E_GATE']);
   });
 
   describe('stays while a table has more replicas than BEs would stay', () => {
     const two = cluster([{}, {}, { be: 0 }], { default_replication_num: 2 });
-    const keptBy = (...wide_tables: readonly TableWithTooManyReplicas[]) =>
+    const keptBy = (...tables_needing_more_bes: readonly TableWithTooManyReplicas[]) =>
       makePlan(
         two,
-        withRows(becomes(two, cluster([{}, {}, {}])), rows => ({ ...rows, wide_tables })),
+        withRows(becomes(two, cluster([{}, {}, {}])), rows => ({ ...rows, tables_needing_more_bes })),
         everything,
-      ).waiting;
+      ).postponed;
     const orders: TableWithTooManyReplicas = { database: 'sales', table: 'orders', replicas: 3, kind: 'whole' };
 
     it('and the plan says which statement lowers them', () => {
@@ -143,9 +143,9 @@ describe('a BE that leaves', () => {
           raw: { DataUsedCapacity: row.host === '10.0.0.4' ? used : '1.000 TB', AvailCapacity: '100.000 GB' },
         })),
       }));
-    const { waiting } = makePlan(three, sized('301.000 GB'), everything);
-    expect(waiting).toMatchSnapshot([{ code: 'E_GATE', host: '10.0.0.4' }]);
-    expect(makePlan(three, sized('299.000 GB'), everything).waiting).toEqual([]);
+    const { postponed } = makePlan(three, sized('301.000 GB'), everything);
+    expect(postponed).toMatchSnapshot([{ code: 'E_GATE', host: '10.0.0.4' }]);
+    expect(makePlan(three, sized('299.000 GB'), everything).postponed).toEqual([]);
   });
 
   it('stays when cluster.yaml names it again', () => {
@@ -153,7 +153,7 @@ describe('a BE that leaves', () => {
     expect(story(four, draining)).toEqual([['cancel the drain of starrocks-be on 10.0.0.4']]);
     const cut = { ...draining, hosts: { ...draining.hosts, '10.0.0.4': unknownWithReason('cut off') } };
     expect(story(four, cut)).toEqual([]);
-    expect(simulateRun(four, draining, everything).end.hosts['10.0.0.4']).toMatchObject({
+    expect(simulateRun(four, draining, everything).worldAfter.hosts['10.0.0.4']).toMatchObject({
       value: { be: { 'starrocks-be': expect.not.objectContaining({ drain: expect.anything() }) } },
     });
   });
@@ -191,9 +191,9 @@ describe('a BE that leaves', () => {
   it('is drained first when nobody else may restart while its machine is silent', () => {
     const other = cluster([{ be_conf: 'x' }, {}, {}]);
     const world = withTablets(becomes(other, four), '10.0.0.4', 12);
-    const answers = Object.entries(world.answers).filter(([key]) => !key.startsWith('10.0.0.4/'));
+    const answers = Object.entries(world.node_answers).filter(([key]) => !key.startsWith('10.0.0.4/'));
     const hosts = { ...world.hosts, '10.0.0.4': unknownWithReason('cut off') };
-    const gone = { ...world, hosts, answers: Object.fromEntries(answers) };
+    const gone = { ...world, hosts, node_answers: Object.fromEntries(answers) };
     expect(story(other, gone).slice(1)).toEqual([
       ['drain starrocks-be on 10.0.0.4'],
       ['restart starrocks-be on 10.0.0.1'],
@@ -207,12 +207,12 @@ describe('a BE that leaves', () => {
       cluster([{ be_conf: 'x' }], { default_replication_num: 1 }),
     ];
     const world = withTablets(becomes(one, two), '10.0.0.2', 12);
-    const answers = Object.entries(world.answers).filter(([key]) => !key.startsWith('10.0.0.2/'));
+    const answers = Object.entries(world.node_answers).filter(([key]) => !key.startsWith('10.0.0.2/'));
     const hosts = { ...world.hosts, '10.0.0.2': unknownWithReason('cut off') };
-    const { waiting } = makePlan(one, { ...world, hosts, answers: Object.fromEntries(answers) }, everything);
-    expect(waiting.map(({ code }) => code)).toEqual(['E_OUTAGE']);
+    const { postponed } = makePlan(one, { ...world, hosts, node_answers: Object.fromEntries(answers) }, everything);
+    expect(postponed.map(({ code }) => code)).toEqual(['E_OUTAGE']);
     const allowed = { ...one, allow_outage: true };
-    expect(story(allowed, { ...world, hosts, answers: Object.fromEntries(answers) }).slice(1)).toEqual([
+    expect(story(allowed, { ...world, hosts, node_answers: Object.fromEntries(answers) }).slice(1)).toEqual([
       ['drain starrocks-be on 10.0.0.2'],
       ['remove starrocks-be on 10.0.0.2'],
       ['restart starrocks-be on 10.0.0.1'],
@@ -303,17 +303,17 @@ describe('an FE that leaves', () => {
   it('stays when the others would be no majority', () => {
     const world = stopped(becomes(three, cluster([{}, {}, {}, { be: 0 }])), '10.0.0.3', 'starrocks-fe');
     const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') } };
-    const { waves, waiting } = makePlan(three, cut, everything);
-    expect([waves, waiting.map(one => one.code)]).toEqual([[], ['E_GATE']]);
+    const { waves, postponed } = makePlan(three, cut, everything);
+    expect([waves, postponed.map(one => one.code)]).toEqual([[], ['E_GATE']]);
   });
 
   it('votes until the others have restarted, while another one is away', () => {
     const five = cluster([{}, {}, {}, {}, {}]);
     const four = cluster([{ fe_conf: 'x' }, {}, {}, {}]);
     const world = becomes(four, five);
-    const answers = Object.entries(world.answers).filter(([key]) => !key.startsWith('10.0.0.3/'));
+    const answers = Object.entries(world.node_answers).filter(([key]) => !key.startsWith('10.0.0.3/'));
     const hosts = { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') };
-    expect(story(four, { ...world, hosts, answers: Object.fromEntries(answers) }).slice(1, 4)).toEqual([
+    expect(story(four, { ...world, hosts, node_answers: Object.fromEntries(answers) }).slice(1, 4)).toEqual([
       ['restart starrocks-fe on 10.0.0.1'],
       ['stop starrocks-fe on 10.0.0.5'],
       ['remove starrocks-fe on 10.0.0.5'],
@@ -326,10 +326,10 @@ describe('an FE that leaves', () => {
     const cut = {
       ...two,
       hosts: { ...two.hosts, '10.0.0.1': unknownWithReason('cut off') },
-      answers: { ...two.answers, '10.0.0.1/starrocks-fe': unknownWithReason('cut off') },
+      node_answers: { ...two.node_answers, '10.0.0.1/starrocks-fe': unknownWithReason('cut off') },
     };
-    const { waves, waiting } = makePlan(alone, cut, everything);
-    expect([waves, waiting.map(one => one.code)]).toEqual([[], ['E_GATE']]);
+    const { waves, postponed } = makePlan(alone, cut, everything);
+    expect([waves, postponed.map(one => one.code)]).toEqual([[], ['E_GATE']]);
   });
 
   it('votes until the others have restarted, where they could not be spared without it', () => {
@@ -346,7 +346,7 @@ describe('an FE that leaves', () => {
   it('whose machine is gone is dropped once the leader has not heard of it', () => {
     const world = becomes(three, cluster([{}, {}, {}, { be: 0 }]));
     const cut = { ...world, hosts: { ...world.hosts, '10.0.0.4': unknownWithReason('cut off') } };
-    expect(makePlan(three, cut, everything).waiting.map(one => one.code)).toEqual(['E_UNREACHABLE']);
+    expect(makePlan(three, cut, everything).postponed.map(one => one.code)).toEqual(['E_UNREACHABLE']);
     const silent = withRows(cut, rows => ({
       ...rows,
       frontends: rows.frontends.map(row => (row.host === '10.0.0.4' ? { ...row, alive: false } : row)),
@@ -361,10 +361,10 @@ describe('an FE that leaves', () => {
     const cut = {
       ...world,
       hosts: { ...world.hosts, '10.0.0.5': lost },
-      answers: { ...world.answers, '10.0.0.5/starrocks-fe': lost },
+      node_answers: { ...world.node_answers, '10.0.0.5/starrocks-fe': lost },
     };
-    const { waiting } = makePlan(two, cut, everything);
-    expect(waiting.map(one => [one.code, one.host])).toEqual([['E_UNREACHABLE', '10.0.0.5']]);
+    const { postponed } = makePlan(two, cut, everything);
+    expect(postponed.map(one => [one.code, one.host])).toEqual([['E_UNREACHABLE', '10.0.0.5']]);
   });
 
   it('is joined by its successor first', () => {
@@ -391,8 +391,8 @@ describe('an FE whose role changes', () => {
     ];
     expect(story(voting, to).slice(0, 3)).toEqual(order);
     expect(story(observing, from).slice(0, 3)).toEqual(order);
-    const { end } = simulateRun(observing, from, everything);
-    expect(rowsOf(end).frontends.map(row => row.role)).toEqual(['LEADER', 'FOLLOWER', 'FOLLOWER', 'OBSERVER']);
+    const { worldAfter } = simulateRun(observing, from, everything);
+    expect(rowsOf(worldAfter).frontends.map(row => row.role)).toEqual(['LEADER', 'FOLLOWER', 'FOLLOWER', 'OBSERVER']);
   });
 
   it('waits for another leader when it leads', () => {
@@ -420,7 +420,7 @@ describe('followers that have lost their metadata', () => {
   const wiped = (world: World, address: string): World =>
     withMachine(stopped(world, address, 'starrocks-fe'), address, machine => ({
       ...machine,
-      fe: { ...machine.fe, meta: 'empty', cluster_id: null },
+      fe: { ...machine.fe, metadata: 'empty', cluster_id: null },
     }));
 
   it('join again one by one while the intact ones are a majority', () => {
@@ -439,7 +439,10 @@ describe('followers that have lost their metadata', () => {
     }));
     expect(story(three, cutOff)).toEqual([['move the metadata on 10.0.0.3 aside'], ['join starrocks-fe on 10.0.0.3']]);
     const away = { ...cutOff, hosts: { ...cutOff.hosts, '10.0.0.1': unknownWithReason('it is in maintenance') } };
-    const world = { ...away, answers: { ...away.answers, '10.0.0.1/starrocks-fe': unknownWithReason('not asked') } };
+    const world = {
+      ...away,
+      node_answers: { ...away.node_answers, '10.0.0.1/starrocks-fe': unknownWithReason('not asked') },
+    };
     const { waves, problems } = makePlan(three, world, everything);
     expect([waves, problems.map(one => one.code)]).toEqual([[], ['E_MAJORITY_LOST']]);
     expect(problems[0]?.message).toContain('has metadata of an interrupted join and cannot join again: 1 of 3');

@@ -33,16 +33,16 @@ it.each([
     operations.flatMap(one => (one.kind === 'sql' ? one.statement : [])),
   );
   expect(statements[0]).toMatchObject({
-    trial: true,
+    is_first_trial: true,
     settings: { qe_slow_log_ms: '3000' },
-    deployed: { qe_slow_log_ms },
+    rollback_values: { qe_slow_log_ms },
   });
 });
 
 describe('settings that StarRocks takes live', () => {
   it('restart no node, and nothing is left to do then', () => {
     expect(told(steps())).toEqual(hosts.map(host => `set ${host}: qe_slow_log_ms 5001 → 3000`));
-    expect(makePlan(cluster, makePlan(cluster, meets(after), FULL_DEPLOY).end, FULL_DEPLOY).waves).toEqual([]);
+    expect(makePlan(cluster, makePlan(cluster, meets(after), FULL_DEPLOY).worldAfter, FULL_DEPLOY).waves).toEqual([]);
   });
 
   it('go to one node first: the leader, on which every setting acts', () => {
@@ -50,7 +50,9 @@ describe('settings that StarRocks takes live', () => {
       ({ steps: [one] }) => one?.action === 'set',
     );
     const isTrial = ({ operations }: Step) =>
-      operations.some(one => one.kind === 'sql' && one.statement.kind === 'setSettings' && one.statement.trial);
+      operations.some(
+        one => one.kind === 'sql' && one.statement.kind === 'setSettings' && one.statement.is_first_trial,
+      );
     expect(waves.map(wave => wave.steps.map(step => [step.host, isTrial(step)]))).toEqual([
       [['192.168.1.11', true]],
       [first, '192.168.1.12'].map(host => [host, false]),
@@ -87,13 +89,13 @@ describe('settings that StarRocks takes live', () => {
 
   it('restart a node that has refused them', () => {
     const digest = cluster.hosts[0]?.fe?.digest ?? '';
-    const world = withContainer(meets(after), first, 'starrocks-fe', { declines: digest });
+    const world = withContainer(meets(after), first, 'starrocks-fe', { digest_needing_restart: digest });
     expect(told(steps(world)).filter(one => one.startsWith('restart'))).toEqual([expect.stringContaining(first)]);
   });
 
   it('get their old values back without a restart if a killed run has set them and cluster.yaml changes back', () => {
     const world = hosts.reduce(
-      (at, host) => withContainer(at, host, 'starrocks-fe', { changing: ['qe_slow_log_ms'] }),
+      (at, host) => withContainer(at, host, 'starrocks-fe', { settings_being_changed: ['qe_slow_log_ms'] }),
       before.runningAs(before),
     );
     const back = { ...world, ...diffSettingsAgainstMachines(before.desired, world) };
@@ -101,7 +103,7 @@ describe('settings that StarRocks takes live', () => {
     expect(told(plan.waves.flatMap(wave => wave.steps))).toEqual(
       hosts.map(host => `set ${host}: qe_slow_log_ms = 5001 again`),
     );
-    expect(makePlan(before.desired.cluster, plan.end, FULL_DEPLOY).waves).toEqual([]);
+    expect(makePlan(before.desired.cluster, plan.worldAfter, FULL_DEPLOY).waves).toEqual([]);
   });
 
   it('of BEs need root', () => {
@@ -126,17 +128,19 @@ describe('settings that StarRocks takes live', () => {
 
   it('may be set live if a restart was approved, but never the other way round', () => {
     const live = makePlan(cluster, meets(after), FULL_DEPLOY);
-    const restarts = makePlan(cluster, { ...meets(after), live_changes: {} }, FULL_DEPLOY);
+    const restarts = makePlan(cluster, { ...meets(after), live_setting_changes: {} }, FULL_DEPLOY);
     const all = (plan: typeof live) => plan.waves.flatMap(wave => wave.steps);
     expect(unapprovedSteps(approvalForPlan(cluster, restarts), cluster, all(live))).toEqual([]);
     expect(unapprovedSteps(approvalForPlan(cluster, live), cluster, all(restarts)).length).toBe(3);
   });
 
   it('are judged for themselves', () => {
-    expect(exploreStates(cluster, meets(after), FULL_DEPLOY, { faults: 1, limit: 10_000 }).story).toBeNull();
+    expect(
+      exploreStates(cluster, meets(after), FULL_DEPLOY, { maxFaults: 1, maxStates: 10_000 }).counterexample,
+    ).toBeNull();
     const wave = steps().filter(({ action }) => action === 'set');
     const judged = (change: (step: Step) => Step) =>
-      invariantViolations(cluster, { world: meets(after), away: {} }, wave.slice(0, 1).map(change));
+      invariantViolations(cluster, { world: meets(after), downMachines: {} }, wave.slice(0, 1).map(change));
     expect(judged(step => step)).toEqual([]);
     const without = (kind: string) =>
       judged(step => ({ ...step, operations: step.operations.filter(one => one.kind !== kind) }));

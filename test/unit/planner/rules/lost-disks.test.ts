@@ -48,16 +48,19 @@ function without(world: World, host: string, { disks = [1], scarce = 0, unmounte
       'starrocks-be': {
         storage: disks.length === 3 ? 'empty' : 'partial',
         cluster_id: disks.length === 3 ? null : 'new',
-        member: 'new',
-        lost: disks.map(disk => ({ path: folder(disk), unmounted })),
+        member_of_cluster: 'new',
+        lost_folders: disks.map(disk => ({ path: folder(disk), unmounted })),
       },
     },
   }));
   return withRows(emptied, rows => {
     const id = rows.backends.find(row => row.host === host)?.id ?? '';
     const backends = rows.backends.map(row => (row.host === host ? { ...row, tablet_num: 30 } : row));
-    const scarce_without = { ...rows.scarce_without, ...(scarce === null ? {} : { [id]: scarce }) };
-    return { ...rows, backends, unhealthy_tablets: 30, scarce_without };
+    const tablets_at_risk_without_be = {
+      ...rows.tablets_at_risk_without_be,
+      ...(scarce === null ? {} : { [id]: scarce }),
+    };
+    return { ...rows, backends, unhealthy_tablets: 30, tablets_at_risk_without_be };
   });
 }
 
@@ -70,15 +73,15 @@ describe.each([
 ])('a BE of %s that has lost a disk', (_, desired) => {
   it.each([[[1]], [[0, 2]]])('starts without it if other BEs have its tablets (disks %j)', lost => {
     const world = without(deployed(desired), '10.0.0.2', { disks: lost });
-    const { waves, problems, end } = simulateRun(desired, world, everything);
+    const { waves, problems, worldAfter } = simulateRun(desired, world, everything);
     expect(problems).toEqual([]);
     expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
       [['stop', 'forgetDisks']],
       [['activate']],
     ]);
     expect(waves[0]?.steps[0]?.operations[1]).toMatchObject({ folders: lost.map(folder) });
-    expect(rowsOf(end).backends.every(row => row.alive)).toBe(true);
-    expect(makePlan(desired, end, everything).waves).toEqual([]);
+    expect(rowsOf(worldAfter).backends.every(row => row.alive)).toBe(true);
+    expect(makePlan(desired, worldAfter, everything).waves).toEqual([]);
   });
 
   it.each<[string, Loss, string]>([
@@ -104,9 +107,9 @@ describe.each([
   it('is refused with all disks lost, until cluster.yaml says that the data is lost', () => {
     const world = without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] });
     expect(problemsOf(desired, world).map(([code]) => code)).toEqual(['E_STORAGE_LOST']);
-    const { waves, end } = simulateRun(withDisksLost(desired, '10.0.0.2'), world, everything);
+    const { waves, worldAfter } = simulateRun(withDisksLost(desired, '10.0.0.2'), world, everything);
     expect(waves.map(({ title }) => title)).toEqual(['give up lost disks', 'start BEs that are down']);
-    expect(rowsOf(end).backends.map(row => [row.id, row.alive])).toEqual(
+    expect(rowsOf(worldAfter).backends.map(row => [row.id, row.alive])).toEqual(
       rowsOf(world).backends.map(row => [row.id, true]),
     );
   });
@@ -134,7 +137,7 @@ describe.each([
 /** Nothing tells a running BE that its folders were emptied: it answers, and its row is alive. */
 function unnoticed(world: World, host: string, loss: Loss = {}): World {
   const emptied = withBackends(without(world, host, loss), host, { alive: true });
-  return { ...emptied, answers: { ...emptied.answers, [`${host}/starrocks-be`]: knownValue(true) } };
+  return { ...emptied, node_answers: { ...emptied.node_answers, [`${host}/starrocks-be`]: knownValue(true) } };
 }
 
 describe('a BE that runs on after it has lost a disk', () => {
@@ -168,8 +171,8 @@ describe('a BE that runs on after it has lost a disk', () => {
   );
 
   it.each([
-    ['a new disk', { storage: 'partial', cluster_id: 'new', member: 'new' }],
-    ['a first start', { storage: 'empty', cluster_id: null, member: null }],
+    ['a new disk', { storage: 'partial', cluster_id: 'new', member_of_cluster: 'new' }],
+    ['a first start', { storage: 'empty', cluster_id: null, member_of_cluster: null }],
   ] as const)('is not confused with %s that is still empty', (_, data) => {
     const met = withMachine(deployed(four), '10.0.0.2', machine => ({ ...machine, be: { 'starrocks-be': data } }));
     expect([
@@ -197,9 +200,9 @@ describe('a BE that runs on after it has lost a disk', () => {
     ['E_STORAGE_LOST', ALL],
     ['E_DISK_LOST', { scarce: 4 }],
   ])('stops also in a run that then fails with %s', (code, loss) => {
-    const { waves, problems, waiting } = makePlan(four, unnoticed(deployed(four), '10.0.0.2', loss), everything);
+    const { waves, problems, postponed } = makePlan(four, unnoticed(deployed(four), '10.0.0.2', loss), everything);
     expect(waves.map(({ title }) => title)).toEqual(['stop a BE that has lost data']);
-    expect([problems, failuresAmongPostponedChanges(waiting).map(one => one.code)]).toEqual([[], [code]]);
+    expect([problems, failuresAmongPostponedChanges(postponed).map(one => one.code)]).toEqual([[], [code]]);
   });
 
   it('stops only after a BE that is down has started', () => {
@@ -234,7 +237,7 @@ describe('a BE that runs on after it has lost a disk', () => {
       ['later: E_GATE 10.0.0.3'],
     ]);
     const restart = plannedSteps(changed, meets(changed, deployed(four))).slice(1);
-    expect(invariantViolations(changed, { world: met, away: {} }, restart)).toEqual([
+    expect(invariantViolations(changed, { world: met, downMachines: {} }, restart)).toEqual([
       'replicas are lost: 2 BEs would be away, and replication allows 1',
     ]);
   });
@@ -248,8 +251,8 @@ describe('a BE that runs on after it has lost a disk', () => {
   });
 
   it('is repaired without anything forbidden, with one fault at any moment', () => {
-    const found = exploreStates(four, world, everything, { faults: 1, limit: 20_000, safetyOnly: true });
-    expect(found).toMatchObject({ exhaustive: true, story: null });
+    const found = exploreStates(four, world, everything, { maxFaults: 1, maxStates: 20_000, safetyOnly: true });
+    expect(found).toMatchObject({ exhaustive: true, counterexample: null });
   });
 });
 
@@ -294,7 +297,7 @@ describe('a BE that has just started without its data, while the leader still sh
   const reportedAt = (reported: string): World =>
     withBackends(uploaded(changed, becomes(changed, three)), '10.0.0.2', {
       last_start_time: '2026-01-01 10:00:00',
-      reported,
+      last_tablet_report: reported,
     });
 
   describe.each([
@@ -302,7 +305,7 @@ describe('a BE that has just started without its data, while the leader still sh
     ['a killed run has started it with disks_lost', withDisksLost(changed, '10.0.0.2'), deployed(three)],
   ])('and %s', (_, desired, atStart) => {
     const decide = (world: World) =>
-      decideNext(buildView({ desired, world, request: everything, memory: initialRunProgress(atStart) }));
+      decideNext(buildView({ desired, world, request: everything, progress: initialRunProgress(atStart) }));
 
     it('holds up the restart of another BE until it has reported its tablets twice', () => {
       expect(decide(reportedAt('2026-01-01 10:00:03'))).toMatchObject({
@@ -317,9 +320,9 @@ describe('a BE that has just started without its data, while the leader still sh
 describe('a run that gives up a lost disk', () => {
   it('does nothing forbidden and ends, with one fault at any moment', () => {
     const world = without(deployed(three), '10.0.0.2');
-    expect(exploreStates(three, world, everything, { faults: 1, limit: 20_000 })).toMatchObject({
+    expect(exploreStates(three, world, everything, { maxFaults: 1, maxStates: 20_000 })).toMatchObject({
       exhaustive: true,
-      story: null,
+      counterexample: null,
     });
   });
 
@@ -336,7 +339,7 @@ describe('a run that gives up a lost disk', () => {
   ])('is judged unsafe where %s', (_, world, says) => {
     const [step] = makePlan(three, without(deployed(three), '10.0.0.2'), everything).waves[0]?.steps ?? [];
     if (step === undefined) throw new Error('nothing is planned');
-    const found = invariantViolations(three, { world, away: {} }, [step]);
+    const found = invariantViolations(three, { world, downMachines: {} }, [step]);
     expect(found).toEqual([expect.stringContaining(says)]);
   });
 });

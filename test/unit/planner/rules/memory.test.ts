@@ -78,7 +78,9 @@ describe('a node with another memory limit restarts', () => {
   it('if its container has not taken the limit, and the plan says why', () => {
     const now = `${FIVE}, be: none`;
     const declines = new Compiled('', { hosts: hosts(now) }).desired.cluster.hosts[2]?.fe?.digest ?? '';
-    expect(change(FIVE, now, { memory: 2 * GB, declines }).at(-1)).toBe('restart starrocks-fe: memory limit 2G → 5G');
+    expect(change(FIVE, now, { memory: 2 * GB, digest_needing_restart: declines }).at(-1)).toBe(
+      'restart starrocks-fe: memory limit 2G → 5G',
+    );
   });
 
   it('if it is to have none: Docker cannot take a limit away', () => {

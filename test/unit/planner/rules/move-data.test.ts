@@ -43,8 +43,8 @@ const before = meets(
 
 const copy = (state: DataFolderCopy['state']): DataFolderCopy => ({
   path: TO,
-  from: FROM,
-  aside: `${FROM}.moved`,
+  old_folder: FROM,
+  old_folder_renamed_to: `${FROM}.moved`,
   state,
   tablets: 100,
 });
@@ -93,23 +93,23 @@ describe('data of BEs that is to be on another disk', () => {
   });
 
   it('leaves nothing to do for the next run', () => {
-    const { end } = simulateRun(moved, before, everything);
-    expect(simulateRun(moved, end, everything)).toMatchObject({ waves: [], waiting: [], problems: [] });
-    expect(end.hosts['10.0.0.1']).not.toHaveProperty('value.copies');
+    const { worldAfter } = simulateRun(moved, before, everything);
+    expect(simulateRun(moved, worldAfter, everything)).toMatchObject({ waves: [], postponed: [], problems: [] });
+    expect(worldAfter.hosts['10.0.0.1']).not.toHaveProperty('value.data_copies');
   });
 
   it('waits with the next BE until the leader has heard of all tablets of this one', () => {
     const { waves } = simulateRun(moved, before, everything);
-    const arrived = waves.find(wave => wave.steps[0]?.action === 'rename')?.meets ?? before;
+    const arrived = waves.find(wave => wave.steps[0]?.action === 'rename')?.worldBefore ?? before;
     const waits = (change: Partial<BackendRow>): boolean => {
       const world = withUnhealthy(withBackends(arrived, '10.0.0.1', change), 40);
       return decideNext(readOnlyView(moved, world)).kind === 'wait';
     };
     const started = { last_start_time: '2026-01-01 00:00:01' };
     expect([
-      waits({ ...started, reported: '2026-01-01 00:00:00' }),
-      waits({ ...started, reported: '2026-01-01 00:00:02', tablet_num: 60 }),
-      waits({ ...started, reported: '2026-01-01 00:00:02', tablet_num: 100 }),
+      waits({ ...started, last_tablet_report: '2026-01-01 00:00:00' }),
+      waits({ ...started, last_tablet_report: '2026-01-01 00:00:02', tablet_num: 60 }),
+      waits({ ...started, last_tablet_report: '2026-01-01 00:00:02', tablet_num: 100 }),
     ]).toEqual([true, true, false]);
   });
 
@@ -118,25 +118,25 @@ describe('data of BEs that is to be on another disk', () => {
     const move = steps.find(({ action }) => action === 'move');
     if (move === undefined) throw new Error('nothing moves');
     const careless = { ...move, operations: move.operations.slice(1) };
-    const says = (world: World) => invariantViolations(moved, { world, away: {} }, [careless]);
+    const says = (world: World) => invariantViolations(moved, { world, downMachines: {} }, [careless]);
     const wrong = [`${stepTitle(move)}: a node starts in ${TO}, which lacks data of its old folder`];
-    expect([says(before), says(on(before, '10.0.0.1', { copies: [copy('near')] }))]).toEqual([wrong, wrong]);
+    expect([says(before), says(on(before, '10.0.0.1', { data_copies: [copy('near')] }))]).toEqual([wrong, wrong]);
   });
 
   it('may not go below a disk that is not mounted, says the proof', () => {
     const steps = plannedSteps(moved, before);
-    const absent = on(before, '10.0.0.1', { unmounted: [TO] });
+    const absent = on(before, '10.0.0.1', { unmounted_folders: [TO] });
     const wrong = steps
       .filter(({ host, service }) => host === '10.0.0.1' && service === be)
-      .map(step => invariantViolations(moved, { world: absent, away: {} }, [step]).join());
+      .map(step => invariantViolations(moved, { world: absent, downMachines: {} }, [step]).join());
     expect(wrong.map(text => text.includes('whose disk is not mounted'))).toEqual([true, true, false]);
   });
 
   it('may not get another name, says the proof, while a BE uses it', () => {
     const steps = plannedSteps(moved, before);
     const rename = steps.filter(({ action }) => action === 'rename').slice(0, 1);
-    const early = on(before, '10.0.0.1', { copies: [copy('near')] });
-    expect(invariantViolations(moved, { world: early, away: {} }, rename)).toEqual([
+    const early = on(before, '10.0.0.1', { data_copies: [copy('near')] });
+    expect(invariantViolations(moved, { world: early, downMachines: {} }, rename)).toEqual([
       expect.stringContaining('a data folder gets another name while its node uses it'),
     ]);
   });
@@ -144,27 +144,32 @@ describe('data of BEs that is to be on another disk', () => {
   it('goes on where a killed run has ended: while it copied, after that, and with a BE that is stopped', () => {
     const rest = story(moved, before).slice(4);
     const [first = [], second = [], third = []] = ofOne('10.0.0.1');
-    expect(story(moved, on(before, '10.0.0.1', { copies: [copy('begun')] }))).toEqual([
+    expect(story(moved, on(before, '10.0.0.1', { data_copies: [copy('begun')] }))).toEqual([
       uploads,
       first,
       second,
       third,
       ...rest,
     ]);
-    expect(story(moved, on(before, '10.0.0.1', { copies: [copy('near')] }))).toEqual([uploads, second, third, ...rest]);
-    const halted = stopped(on(before, '10.0.0.1', { copies: [copy('near')] }), '10.0.0.1', be);
+    expect(story(moved, on(before, '10.0.0.1', { data_copies: [copy('near')] }))).toEqual([
+      uploads,
+      second,
+      third,
+      ...rest,
+    ]);
+    const halted = stopped(on(before, '10.0.0.1', { data_copies: [copy('near')] }), '10.0.0.1', be);
     const [start] = makePlan(moved, halted, everything).waves.slice(1);
     expect(start?.steps[0]?.operations.map(({ kind }) => kind)).toEqual(['moveData', 'activate']);
   });
 
   it('keeps no BE down while much is to be copied: it first starts as it was', () => {
-    const halted = stopped(on(before, '10.0.0.1', { copies: [copy('begun')] }), '10.0.0.1', be);
+    const halted = stopped(on(before, '10.0.0.1', { data_copies: [copy('begun')] }), '10.0.0.1', be);
     const [, start] = makePlan(moved, halted, everything).waves;
     expect(start?.steps[0]?.operations.map(({ kind }) => kind)).toEqual(['restart']);
   });
 
   it('moves with the BE stopped when its container is gone', () => {
-    const gone = on(stopped(before, '10.0.0.1', be), '10.0.0.1', { copies: [copy('begun')] });
+    const gone = on(stopped(before, '10.0.0.1', be), '10.0.0.1', { data_copies: [copy('begun')] });
     const bare = withMachine(gone, '10.0.0.1', machine => ({
       ...machine,
       containers: machine.containers.filter(one => one.service !== be),
@@ -174,25 +179,29 @@ describe('data of BEs that is to be on another disk', () => {
   });
 
   it('stops no BE while another one is away', () => {
-    const away = stopped(on(before, '10.0.0.1', { copies: [copy('near')] }), '10.0.0.2', be);
+    const away = stopped(on(before, '10.0.0.1', { data_copies: [copy('near')] }), '10.0.0.2', be);
     const [, first, second] = story(moved, away);
     expect([first, second]).toEqual([[`start ${be} on 10.0.0.2`], [`move the data of ${be} on 10.0.0.1`]]);
   });
 
   it.each<[string, Partial<ObservedMachine>, string]>([
-    ['the new folder is not empty', { taken: [TO] }, `${TO} is not empty`],
+    ['the new folder is not empty', { occupied_new_folders: [TO] }, `${TO} is not empty`],
     ['the new folder is on the root disk', onDisks('/'), `${TO} is on the root disk`],
-    ['the new folder gets other data', { copies: [{ ...copy('near'), from: '/disk9' }] }, `${TO} is not empty`],
+    [
+      'the new folder gets other data',
+      { data_copies: [{ ...copy('near'), old_folder: '/disk9' }] },
+      `${TO} is not empty`,
+    ],
     [
       'the disk is too small',
       { disks: [{ path: TO, free: 30 * 2 ** 30, total: 2 ** 40, access: 'writable' }] },
       '40 GB must go there',
     ],
   ])('stays on one machine, and the others go on, when %s', (_, change, reason) => {
-    const { waves, waiting } = makePlan(moved, on(before, '10.0.0.3', change), everything);
+    const { waves, postponed } = makePlan(moved, on(before, '10.0.0.3', change), everything);
     const hosts = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
     expect([...hosts].filter(host => host !== '10.0.0.3')).toEqual(['10.0.0.1', '10.0.0.2']);
-    expect(waiting).toMatchObject([
+    expect(postponed).toMatchObject([
       { code: 'E_DATA_MOVED', host: '10.0.0.3', message: expect.stringContaining(reason) },
     ]);
   });
@@ -205,12 +214,14 @@ describe('data of BEs that is to be on another disk', () => {
   });
 
   it('waits for a disk that is not mounted, and nothing happens on that machine', () => {
-    const absent = on(before, '10.0.0.3', { ...onDisks('/'), unmounted: [TO] });
-    const { waves, waiting } = makePlan(moved, absent, everything);
+    const absent = on(before, '10.0.0.3', { ...onDisks('/'), unmounted_folders: [TO] });
+    const { waves, postponed } = makePlan(moved, absent, everything);
     expect(new Set(waves.flatMap(wave => wave.steps.map(step => step.host)))).toEqual(
       new Set(['10.0.0.1', '10.0.0.2']),
     );
-    expect(waiting).toMatchObject([{ code: 'E_NOT_MOUNTED', host: '10.0.0.3', message: expect.stringContaining(TO) }]);
+    expect(postponed).toMatchObject([
+      { code: 'E_NOT_MOUNTED', host: '10.0.0.3', message: expect.stringContaining(TO) },
+    ]);
   });
 
   it.each<[string, readonly string[], string]>([
@@ -219,9 +230,9 @@ describe('data of BEs that is to be on another disk', () => {
   ])('stays when %s, because a folder is known by its place in the list', (_, folders, reason) => {
     const stored = (paths: readonly string[]) => withStorage(three, paths);
     const world = meets(stored(folders), deployed(stored(['/data1', '/data2'])));
-    const { waves, problems, waiting } = makePlan(stored(folders), world, everything);
+    const { waves, problems, postponed } = makePlan(stored(folders), world, everything);
     expect(waves.flatMap(wave => wave.steps.map(step => step.action))).not.toContain('move');
-    expect([...problems, ...waiting].map(({ message }) => message).join()).toContain(reason);
+    expect([...problems, ...postponed].map(({ message }) => message).join()).toContain(reason);
   });
 
   it('copies only the folder that changes', () => {
@@ -235,7 +246,7 @@ describe('data of BEs that is to be on another disk', () => {
 
   it('stays while a part of it is missing', () => {
     const lost = [{ path: TO, unmounted: true }];
-    const data = { storage: 'partial', cluster_id: 'new', member: 'new', lost } as const;
+    const data = { storage: 'partial', cluster_id: 'new', member_of_cluster: 'new', lost_folders: lost } as const;
     const { problems } = makePlan(moved, on(before, '10.0.0.3', { be: { [be]: data } }), everything);
     expect(problems.map(({ code }) => code)).toContain('E_DATA_MOVED');
   });
@@ -271,7 +282,7 @@ it('moves the metadata of FEs, the leader’s last', () => {
 describe('data that somebody has moved by hand', () => {
   const one = cluster([disk, {}, {}]);
   const halted = stopped(meets(one, deployed(three)), '10.0.0.1', be);
-  const brought = on(halted, '10.0.0.1', { brought: [TO] });
+  const brought = on(halted, '10.0.0.1', { folders_moved_by_hand: [TO] });
 
   it('is taken as it is', () => {
     const steps = plannedSteps(one, brought).filter(({ service }) => service === be);
@@ -286,13 +297,13 @@ describe('data that somebody has moved by hand', () => {
   });
 
   it('is not offered to be given up while the new folder holds something else, which may be that data', () => {
-    const lost = { storage: 'empty', cluster_id: null, member: 'new' } as const;
-    const { problems, waiting } = makePlan(
+    const lost = { storage: 'empty', cluster_id: null, member_of_cluster: 'new' } as const;
+    const { problems, postponed } = makePlan(
       one,
-      on(halted, '10.0.0.1', { taken: [TO], be: { [be]: lost } }),
+      on(halted, '10.0.0.1', { occupied_new_folders: [TO], be: { [be]: lost } }),
       everything,
     );
-    expect([...problems, ...waiting].map(({ code, hint }) => [code, hint])).toEqual([
+    expect([...problems, ...postponed].map(({ code, hint }) => [code, hint])).toEqual([
       ['E_DATA_MOVED', expect.stringContaining('cluster_id')],
     ]);
   });
@@ -302,9 +313,9 @@ describe('with a table that has one replica', () => {
   const thin = { ...before, single_replica_tables: ['sales.orders'] };
 
   it('no data moves, and the plan names the table', () => {
-    const { waves, waiting } = makePlan(moved, thin, everything);
+    const { waves, postponed } = makePlan(moved, thin, everything);
     expect(waves).toEqual([]);
-    expect(waiting).toMatchObject(
+    expect(postponed).toMatchObject(
       [1, 2, 3].map(() => ({ code: 'E_OUTAGE', message: expect.stringContaining('sales.orders') })),
     );
   });

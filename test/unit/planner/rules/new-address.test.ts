@@ -49,8 +49,12 @@ function moved({ before = three, old = OLD, isAlive = false, machine = one => on
   const { [old]: answer, ...hosts } = world.hosts;
   if (answer?.known !== true) throw new Error('the machine answers');
   const texts = Object.fromEntries(services.map(name => [`${name}.env`, `HOST_IP=${old}\nFE_INDEX=0\n`]));
-  const now = knownValue(machine({ ...answer.value, files: {}, texts }));
-  return { ...world, leaving, hosts: { ...hosts, [old]: unknownWithReason('no route to host'), [NEW]: now } };
+  const now = knownValue(machine({ ...answer.value, file_hashes: {}, differing_file_texts: texts }));
+  return {
+    ...world,
+    leaving_hosts: leaving,
+    hosts: { ...hosts, [old]: unknownWithReason('no route to host'), [NEW]: now },
+  };
 }
 
 const planOf = (world: World, wanted = desired) => makePlan(wanted, world, everything);
@@ -98,7 +102,7 @@ describe('a machine with a new address', () => {
       .filter(one => one.action === 'readdress');
     if (step === undefined) throw new Error('there is such a step');
     const anew = { kind: 'sql', statement: { kind: 'addBackend', host: NEW, port: 9050 } } as const;
-    expect(invariantViolations(desired, { world, away: {} }, [{ ...step, operations: [anew] }])).toEqual([
+    expect(invariantViolations(desired, { world, downMachines: {} }, [{ ...step, operations: [anew] }])).toEqual([
       expect.stringContaining('a BE with data is registered anew'),
     ]);
   });
@@ -116,7 +120,10 @@ describe('a machine with a new address', () => {
   it('is taken once somebody has told StarRocks its name', () => {
     const told = withRows(moved(), rows => {
       const backends = rows.backends.map(row => (row.host === OLD ? { ...row, host: 'be2.example' } : row));
-      return withBackendAddressesFromConfig({ ...rows, backends, names: { 'be2.example': NEW } }, desired.hosts);
+      return withBackendAddressesFromConfig(
+        { ...rows, backends, ip_by_host_name: { 'be2.example': NEW } },
+        desired.hosts,
+      );
     });
     expect(planOf(told).problems).toEqual([]);
     expect(statements(told).map(({ kind }) => kind)).toEqual(['addFollower', 'dropFollower']);
@@ -141,7 +148,10 @@ describe('a new address is refused', () => {
       const texts = Object.fromEntries(
         nodeServicesOf(host).map(({ name }) => [`${name}.env`, `HOST_IP=${host.address}\n`]),
       );
-      return [host.address.replace('10.0.0.', 'fd00::'), knownValue({ ...answer.value, files: {}, texts })] as const;
+      return [
+        host.address.replace('10.0.0.', 'fd00::'),
+        knownValue({ ...answer.value, file_hashes: {}, differing_file_texts: texts }),
+      ] as const;
     });
     const world = {
       ...before,
@@ -154,12 +164,12 @@ describe('a new address is refused', () => {
   });
 
   it('if its data is that of another cluster', () => {
-    const foreign = { 'starrocks-be': { storage: 'whole' as const, cluster_id: '7', member: '7' } };
+    const foreign = { 'starrocks-be': { storage: 'whole' as const, cluster_id: '7', member_of_cluster: '7' } };
     expect(refused(moved({ machine: one => ({ ...one, be: foreign }) }))).toEqual([0, `E_FOREIGN_CLUSTER_ID ${NEW}`]);
   });
 
   it('if nobody knows which BE it was: StarRocks would delete the tablets of a new one', () => {
-    const world = moved({ machine: ({ texts: _, ...one }) => one });
+    const world = moved({ machine: ({ differing_file_texts: _, ...one }) => one });
     expect(refused(world)).toEqual([0, `E_ADDRESS_MOVED ${NEW}`]);
     expect(hintOf(world)).toContain(`ALTER SYSTEM MODIFY BACKEND HOST "${OLD}" TO "NAME"`);
   });
@@ -167,7 +177,7 @@ describe('a new address is refused', () => {
   it('if a killed run had told it, and cluster.yaml has the old one again', () => {
     const before = moved();
     const { [NEW]: machine = unknownWithReason(''), ...hosts } = before.hosts;
-    const back = withRows({ ...before, leaving: [], hosts: { ...hosts, [OLD]: machine } }, rows => ({
+    const back = withRows({ ...before, leaving_hosts: [], hosts: { ...hosts, [OLD]: machine } }, rows => ({
       ...rows,
       backends: rows.backends.map(row => (row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row)),
     }));

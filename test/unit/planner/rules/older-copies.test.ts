@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import type { DoubtfulFolder } from '#deploy/planner/world/node-data.ts';
+import type { PossiblyOlderFolder } from '#deploy/planner/world/node-data.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
@@ -27,44 +27,55 @@ describe.each([
   ['starrocks-be', '/data1/be'],
 ] as const)('an older copy of the data of %s', (service, path) => {
   const down = stopped(heardAt(deployed(three), HEARD), HOST, service);
-  const doubting = (doubt: Omit<DoubtfulFolder, 'path'>, world: World = down): World =>
+  const doubting = (doubt: Omit<PossiblyOlderFolder, 'path'>, world: World = down): World =>
     withMachine(world, HOST, machine => {
       const doubtful = [{ path, ...doubt }];
-      const data = { storage: 'whole', cluster_id: 'new', member: 'new', doubtful } as const;
+      const data = {
+        storage: 'whole',
+        cluster_id: 'new',
+        member_of_cluster: 'new',
+        possibly_older_folders: doubtful,
+      } as const;
       return service === 'starrocks-fe'
-        ? { ...machine, fe: { ...machine.fe, doubtful } }
+        ? { ...machine, fe: { ...machine.fe, possibly_older_folders: doubtful } }
         : { ...machine, be: { [service]: data } };
     });
-  const byStamp = doubting({ by: 'stamp', seconds: 100 });
+  const byStamp = doubting({ evidence: 'stamp', epoch_seconds: 100 });
 
   it('is not started if state/ has a higher stamp', () => {
     expect(makePlan(three, byStamp, everything)).toMatchObject({ waves: [], problems: [] });
-    expect(makePlan(three, byStamp, everything).waiting).toMatchSnapshot([
+    expect(makePlan(three, byStamp, everything).postponed).toMatchSnapshot([
       { code: 'E_OLDER_COPY', host: HOST, broken: true },
     ]);
     expect(story(three, byStamp, { ...everything, intent: 'start' })).toEqual([['E_OLDER_COPY']]);
   });
 
   it('is not started on a machine that has lost state/, if the leader heard the node long after its last write', () => {
-    const { waves, waiting } = makePlan(three, doubting({ by: 'write', seconds: heard - 61 }), everything);
+    const { waves, postponed } = makePlan(
+      three,
+      doubting({ evidence: 'write', epoch_seconds: heard - 61 }),
+      everything,
+    );
     expect(waves).toEqual([]);
-    expect(waiting).toMatchObject([{ code: 'E_OLDER_COPY', hint: expect.stringContaining(`echo ${heard} `) }]);
+    expect(postponed).toMatchObject([{ code: 'E_OLDER_COPY', hint: expect.stringContaining(`echo ${heard} `) }]);
   });
 
   it('is a warning while the node still runs with the right folder', () => {
-    const running = doubting({ by: 'stamp', seconds: 100 }, deployed(three));
+    const running = doubting({ evidence: 'stamp', epoch_seconds: 100 }, deployed(three));
     expect(verifyCluster(three, null, running, new Set())).toMatchObject([
       { kind: 'older-copy', severity: 'warning', node: HOST, found: expect.stringContaining(service) },
     ]);
   });
 
   it('is not what the node wrote to until its last heartbeat', () => {
-    expect(story(three, doubting({ by: 'write', seconds: heard - 60 }))).toEqual([[`start ${service} on ${HOST}`]]);
+    expect(story(three, doubting({ evidence: 'write', epoch_seconds: heard - 60 }))).toEqual([
+      [`start ${service} on ${HOST}`],
+    ]);
   });
 
   it('is not assumed of a node that runs, whose machine may have been observed long before its row', () => {
     const starting = withContainer(down, HOST, service, { state: 'running', health: 'starting' });
-    expect(story(three, doubting({ by: 'write', seconds: heard - 600 }, starting))).toEqual([]);
+    expect(story(three, doubting({ evidence: 'write', epoch_seconds: heard - 600 }, starting))).toEqual([]);
   });
 
   it('holds back no other machine', () => {
@@ -73,7 +84,7 @@ describe.each([
   });
 
   it('is known to the proof', () => {
-    const violations = invariantViolations(three, { world: byStamp, away: {} }, plannedSteps(three, down));
+    const violations = invariantViolations(three, { world: byStamp, downMachines: {} }, plannedSteps(three, down));
     expect(violations).toEqual([expect.stringContaining('older copy')]);
   });
 });

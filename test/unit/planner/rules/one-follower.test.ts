@@ -24,14 +24,17 @@ describe('three followers become one', () => {
       '10.0.0.3',
       ['dropFollower', 'stop', 'asideMetadata', 'removeContainer'],
     ]);
-    const { waiting, end } = makePlan(one, world, everything);
-    expect([waiting, rowsOf(end).frontends.map(({ host }) => host)]).toEqual([[], ['10.0.0.1']]);
+    const { postponed, worldAfter } = makePlan(one, world, everything);
+    expect([postponed, rowsOf(worldAfter).frontends.map(({ host }) => host)]).toEqual([[], ['10.0.0.1']]);
   });
 
   it('also if the others become observers', () => {
     const observed = cluster([{}, { fe: 'observer' }, { fe: 'observer' }]);
-    const { waiting, end } = makePlan(observed, becomes(observed, three), everything);
-    expect([waiting, rowsOf(end).frontends.map(({ role }) => role)]).toEqual([[], ['LEADER', 'OBSERVER', 'OBSERVER']]);
+    const { postponed, worldAfter } = makePlan(observed, becomes(observed, three), everything);
+    expect([postponed, rowsOf(worldAfter).frontends.map(({ role }) => role)]).toEqual([
+      [],
+      ['LEADER', 'OBSERVER', 'OBSERVER'],
+    ]);
   });
 
   it('not before the one that stays leads, because two are the worst number', () => {
@@ -41,7 +44,7 @@ describe('three followers become one', () => {
         .flat()
         .filter(title => title.includes('starrocks-fe')),
     ).toEqual([]);
-    expect(makePlan(one, led, everything).waiting).toMatchObject([
+    expect(makePlan(one, led, everything).postponed).toMatchObject([
       { code: 'E_LEADER', host: '10.0.0.3', hint: expect.stringContaining('until 10.0.0.1 leads') },
     ]);
   });
@@ -52,12 +55,14 @@ describe('three followers become one', () => {
     const led = withNewLeader(becomes(newer, cluster([{}, {}, {}], { version })), '10.0.0.3');
     const last = plannedSteps(newer, led).findLast(({ action }) => action === 'remove');
     expect(last && kinds(last).slice(0, 3)).toEqual(['transferLeader', 'dropFollower', 'stop']);
-    expect(exploreStates(newer, led, everything, { faults: 1, limit: 9000, safetyOnly: true }).story).toBeNull();
+    expect(
+      exploreStates(newer, led, everything, { maxFaults: 1, maxStates: 9000, safetyOnly: true }).counterexample,
+    ).toBeNull();
   });
 
   it('without anything forbidden, with one fault at any moment', () => {
-    const found = exploreStates(one, world, everything, { faults: 1, limit: 9000, safetyOnly: true });
-    expect(found).toMatchObject({ exhaustive: true, story: null });
+    const found = exploreStates(one, world, everything, { maxFaults: 1, maxStates: 9000, safetyOnly: true });
+    expect(found).toMatchObject({ exhaustive: true, counterexample: null });
   });
 });
 
@@ -66,7 +71,7 @@ describe('the proof lets nobody drop a follower that runs', () => {
   const two = becomes(one, pair);
   const [step] = plannedSteps(one, two).filter(({ action }) => action === 'remove');
   const judged = (met: typeof two, operations: readonly Operation[] = step?.operations ?? []) =>
-    step === undefined ? null : invariantViolations(one, { world: met, away: {} }, [{ ...step, operations }]);
+    step === undefined ? null : invariantViolations(one, { world: met, downMachines: {} }, [{ ...step, operations }]);
 
   it('but the last of two', () => {
     expect(judged(two)).toEqual([]);

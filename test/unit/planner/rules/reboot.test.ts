@@ -42,8 +42,8 @@ describe('a reboot of machines', () => {
   });
 
   it('runs the command of a person on each machine right before it, as it was typed', () => {
-    const before = `apt-get -y upgrade && echo "it's $HOME"`;
-    const steps = plannedSteps(three, deployed(three), { ...only(2, 3), before });
+    const commandBeforeReboot = `apt-get -y upgrade && echo "it's $HOME"`;
+    const steps = plannedSteps(three, deployed(three), { ...only(2, 3), commandBeforeReboot });
     expect(steps.filter(step => step.action === 'command' || step.action === 'reboot').map(stepTitle)).toEqual([
       'run your command on 10.0.0.2',
       'reboot 10.0.0.2',
@@ -51,7 +51,7 @@ describe('a reboot of machines', () => {
       'reboot 10.0.0.3',
     ]);
     expect(steps.find(step => step.action === 'command')?.operations).toEqual([
-      { kind: 'runCommand', host: '10.0.0.2', command: before },
+      { kind: 'runCommand', host: '10.0.0.2', command: commandBeforeReboot },
     ]);
   });
 
@@ -93,7 +93,7 @@ describe('a reboot of machines', () => {
 });
 
 describe('a run that works on a machine of the cluster', () => {
-  const world = withMachine(deployed(three), '10.0.0.2', machine => ({ ...machine, own: true }));
+  const world = withMachine(deployed(three), '10.0.0.2', machine => ({ ...machine, hosts_this_run: true }));
 
   it('does not reboot that machine, which would end it, and says how to go on', () => {
     expect(told(three, world, all)).toEqual(['E_OWN_MACHINE']);
@@ -119,12 +119,12 @@ describe('the proof of a reboot', () => {
   it('would name two machines that go together, and nodes that are cut off', () => {
     const world = [2, 3].reduce((at, host) => reached(at, host, 'due'), deployed(three));
     const steps = [2, 3].flatMap(host => plannedSteps(three, world, only(host)).filter(one => one.action === 'reboot'));
-    expect(invariantViolations(three, { world, away: {} }, steps)).toEqual([
+    expect(invariantViolations(three, { world, downMachines: {} }, steps)).toEqual([
       'the majority of followers is lost: 1 of 3 would be up, and 2 are needed',
       'replicas are lost: 2 BEs would be away, and replication allows 1',
     ]);
     const cut = steps.slice(0, 1).map(step => ({ ...step, operations: step.operations.slice(-1) }));
-    expect(invariantViolations(three, { world, away: {} }, cut)).toEqual([
+    expect(invariantViolations(three, { world, downMachines: {} }, cut)).toEqual([
       'reboot 10.0.0.2: a reboot cuts off a node that runs',
     ]);
   });

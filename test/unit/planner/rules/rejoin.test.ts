@@ -44,7 +44,7 @@ const idOf = (host: string): string => rowsOf(healthy).backends.find(row => row.
 
 /** The BE of the second machine crashes. Its tablets of each table are also on the BEs of these machines. */
 function brokenBe(tables: Readonly<Record<string, readonly string[]>> = { 'shop.orders': [A, C] }): World {
-  const others = Object.entries(tables).map(([table, hosts]) => ({ table, on: hosts.map(idOf) }));
+  const others = Object.entries(tables).map(([table, hosts]) => ({ table, healthy_backend_ids: hosts.map(idOf) }));
   const world = withBackends(crashing(healthy, B, 'starrocks-be'), B, { tablet_num: 30 });
   return withRows(world, rows => ({ ...rows, other_replicas: { [idOf(B)]: others } }));
 }
@@ -61,7 +61,7 @@ const refusal = (world: World, request: RunRequest, desired: ClusterJson = three
 const operationsOf = (world: World, request: RunRequest) =>
   plannedSteps(three, world, request).flatMap(({ operations }) => operations);
 const next = (world: World, request: RunRequest) =>
-  decideNext(buildView({ desired: three, world, request, memory: EMPTY_RUN_PROGRESS }));
+  decideNext(buildView({ desired: three, world, request, progress: EMPTY_RUN_PROGRESS }));
 
 describe('rejoin', () => {
   it('takes exactly one node', () => {
@@ -75,8 +75,8 @@ describe('rejoin', () => {
   });
 
   it('leaves a node alone that may only be slow', () => {
-    const answers = { ...healthy.answers, [`${B}/starrocks-fe`]: unknownWithReason('no answer within 20 s') };
-    expect(refusal({ ...healthy, answers }, FE)).toMatchSnapshot({ code: 'E_REJOIN' });
+    const answers = { ...healthy.node_answers, [`${B}/starrocks-fe`]: unknownWithReason('no answer within 20 s') };
+    expect(refusal({ ...healthy, node_answers: answers }, FE)).toMatchSnapshot({ code: 'E_REJOIN' });
   });
 
   it('leaves a node without a container or a row to a deploy', () => {
@@ -99,7 +99,7 @@ describe('rejoin', () => {
     ['FE', brokenFe, FE, META],
     ['BE', brokenBe(), BE, STORAGE],
   ])('starts no %s below a disk that is not mounted', (_, world, request, folder) => {
-    const absent = withMachine(world, B, machine => ({ ...machine, unmounted: [folder] }));
+    const absent = withMachine(world, B, machine => ({ ...machine, unmounted_folders: [folder] }));
     expect(refusal(absent, request)?.code).toBe('E_NOT_MOUNTED');
   });
 
@@ -109,19 +109,19 @@ describe('rejoin', () => {
   ])('of a broken %s', (_, world, request) => {
     it('is proved', () => {
       const proof = provePlan(three, world, request, makePlan(three, world, request));
-      expect(proof).toEqual({ extent: 'no single failure can cost data', problem: null });
+      expect(proof).toEqual({ coverageText: 'no single failure can cost data', problem: null });
     });
 
     it('is finished by the next run, wherever a run is killed', () => {
       let at = world;
       for (const operation of operationsOf(world, request)) {
-        const { done, cutOff } = operationOutcomes(operation, three, at);
-        for (const left of [...cutOff, done]) {
-          const { problems, end } = makePlan(three, left, request);
-          expect([problems, next(end, request)]).toEqual([[], { kind: 'done' }]);
-          expect(end.answers[`${B}/${request.service}`]).toEqual(knownValue(true));
+        const { worldIfDone, statesIfCutOff } = operationOutcomes(operation, three, at);
+        for (const left of [...statesIfCutOff, worldIfDone]) {
+          const { problems, worldAfter } = makePlan(three, left, request);
+          expect([problems, next(worldAfter, request)]).toEqual([[], { kind: 'done' }]);
+          expect(worldAfter.node_answers[`${B}/${request.service}`]).toEqual(knownValue(true));
         }
-        at = done;
+        at = worldIfDone;
       }
     });
   });
@@ -203,7 +203,7 @@ describe('rejoin of a BE', () => {
 
   const reportedAfter = (seconds: string) => ({
     last_start_time: '2026-12-01 08:00:00',
-    reported: `2026-12-01 08:${seconds}`,
+    last_tablet_report: `2026-12-01 08:${seconds}`,
   });
 
   it('trusts no replica on a BE that may just have started empty', () => {
@@ -225,7 +225,7 @@ describe('rejoin of a BE', () => {
   it('does not move aside what a BE has written since a killed run started it', () => {
     const empty = withMachine(withContainer(brokenBe(), B, 'starrocks-be', { state: 'running' }), B, machine => ({
       ...machine,
-      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member: null } },
+      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: null } },
     }));
     expect(next(empty, BE).kind).toBe('wait');
   });
@@ -238,7 +238,7 @@ describe('rejoin of a BE', () => {
 
   it('is judged by the proof without the planner', () => {
     const steps = plannedSteps(three, brokenBe(), BE);
-    const wrong = (world: World) => invariantViolations(three, { world, away: {} }, steps);
+    const wrong = (world: World) => invariantViolations(three, { world, downMachines: {} }, steps);
     expect(wrong(brokenBe())).toEqual([]);
     const needed = [`rejoin starrocks-be on ${B}: data moves aside that no other BE is known to have`];
     expect(wrong(brokenBe({ 'shop.notes': [] }))).toEqual(needed);

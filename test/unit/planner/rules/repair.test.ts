@@ -48,7 +48,7 @@ describe('restart', () => {
     const wanted = request('restart', { hosts: new Set(['10.0.0.1']), service: 'starrocks-be' });
     const { waves } = makePlan(changed, deployed(desired), wanted);
     expect(waves.flatMap(wave => wave.steps.flatMap(step => step.operations))).toEqual([
-      { kind: 'restart', host: '10.0.0.1', service: 'starrocks-be', expects: 'be-0-' },
+      { kind: 'restart', host: '10.0.0.1', service: 'starrocks-be', expected_digest: 'be-0-' },
     ]);
   });
 

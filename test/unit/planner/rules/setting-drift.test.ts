@@ -66,28 +66,33 @@ describe('a declared value that differs in the running nodes', () => {
 
   it('is set back without a restart, whatever fails meanwhile', () => {
     expect(told(declared, world)).toEqual(hosts.map(() => 'set: max_running_txn_num_per_db 5000 → 1500'));
-    expect(told(declared, planOf(declared, world).end)).toEqual([]);
-    expect(exploreStates(declared.desired.cluster, world, FULL_DEPLOY, { faults: 1, limit: 10_000 }).story).toBeNull();
+    expect(told(declared, planOf(declared, world).worldAfter)).toEqual([]);
+    expect(
+      exploreStates(declared.desired.cluster, world, FULL_DEPLOY, { maxFaults: 1, maxStates: 10_000 }).counterexample,
+    ).toBeNull();
   });
 
   it('is drift also if it is the default, as in an adopted container that has restarted', () => {
     const to = new Compiled('defaults: { be_conf: { streaming_load_max_mb: 10240 } }\n');
-    const shown = shows('streaming_load_max_mb', '102400', { byDefault: '102400' });
+    const shown = shows('streaming_load_max_mb', '102400', { defaultValue: '102400' });
     expect(told(to, meets(to, [shown], { kind: 'be' }))[0]).toBe('set: streaming_load_max_mb 102400 → 10240');
   });
 
   it('is left to a restart if it would delete data at once', () => {
     const to = withFeConf('catalog_trash_expire_second: 60');
-    const { waves, waiting } = planOf(to, meets(to, [shows('catalog_trash_expire_second', '999999')]));
+    const { waves, postponed } = planOf(to, meets(to, [shows('catalog_trash_expire_second', '999999')]));
     expect(waves).toEqual([]);
-    expect(waiting).toMatchSnapshot([{ code: 'E_SETTING_DRIFT' }]);
+    expect(postponed).toMatchSnapshot([{ code: 'E_SETTING_DRIFT' }]);
   });
 
   it('is not set on one FE if the others are to keep another value', () => {
     const own = '{ address: 192.168.1.12, fe_conf: { qe_slow_log_ms: 3000 } }';
     const to = new Compiled('', { hosts: [...hosts.slice(0, 2), own] });
-    const { waves, waiting } = planOf(to, meets(to, [shows('qe_slow_log_ms', '5000')]));
-    expect([waves, waiting.map(({ code, host }) => `${code} ${host}`)]).toEqual([[], ['E_SETTING_DRIFT 192.168.1.12']]);
+    const { waves, postponed } = planOf(to, meets(to, [shows('qe_slow_log_ms', '5000')]));
+    expect([waves, postponed.map(({ code, host }) => `${code} ${host}`)]).toEqual([
+      [],
+      ['E_SETTING_DRIFT 192.168.1.12'],
+    ]);
   });
 });
 
@@ -110,11 +115,11 @@ describe('a running value without a line', () => {
   it('is lost with a restart, and the plan says so', () => {
     const to = withFeConf('max_running_txn_num_per_db: 1500, qe_max_connection: 2000');
     const world = meets(to, shown, { from: declared });
-    const { waves, end } = planOf(to, world);
+    const { waves, worldAfter } = planOf(to, world);
     expect(rolloutDangers(to.desired.cluster, world, waves)).toContain(
       `max_routine_load_task_num_per_be = 64 is not in cluster.yaml, and is lost with the restart of 3 FEs (${hosts.join(', ')}). ${toKeep}`,
     );
-    expect(byHand(to, end)).toEqual([]);
+    expect(byHand(to, worldAfter)).toEqual([]);
   });
 
   it('is the default of a patch that we do not know, if nobody has changed it since the start of the FE', () => {

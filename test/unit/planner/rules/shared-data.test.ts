@@ -48,7 +48,7 @@ describe('a cluster on object storage', () => {
   it('gets other properties and secrets by SQL alone', () => {
     const world = withRows(deployed(desired), rows => ({
       ...rows,
-      volume: { name: 'mine', location: 's3://lake/a', is_default: true, current: false },
+      volume: { name: 'mine', location: 's3://lake/a', is_default: true, is_up_to_date: false },
     }));
     expect(steps(world).map(({ action }) => action)).toEqual(['volume']);
   });
@@ -77,7 +77,7 @@ describe('a cluster on object storage', () => {
       [1, 2, 3].map(host => [`restart starrocks-cn on 10.0.0.${host}`]),
     );
     const one = lake(['b']);
-    expect(simulateRun(one, meets(one, deployed(lake(['a']))), everything).waiting).toMatchObject([
+    expect(simulateRun(one, meets(one, deployed(lake(['a']))), everything).postponed).toMatchObject([
       { code: 'E_OUTAGE', message: expect.stringContaining('an outage of all data') },
     ]);
   });
@@ -87,8 +87,8 @@ describe('a cluster on object storage', () => {
     const old = withImages(deployed(desired), 7, 5);
     const images = { before: { '10.0.0.1': [7, 5], '10.0.0.2': [7, 5], '10.0.0.3': [7, 5] } };
     const decided = (world: World, spared: string[] = []) => {
-      const memory = { ...initialRunProgress(old), images, spared };
-      return decideNext(buildView({ desired: newer, world: staged(newer, world), request: everything, memory }));
+      const progress = { ...initialRunProgress(old), images_before_checkpoint: images, given_up_work: spared };
+      return decideNext(buildView({ desired: newer, world: staged(newer, world), request: everything, progress }));
     };
     expect(decided(withImages(old, 7, 6))).toMatchObject({ kind: 'wait', reason: expect.stringContaining('metadata') });
     const reason = 'the new image of the object storage is on 10.0.0.1, 10.0.0.2, 10.0.0.3';
@@ -99,9 +99,13 @@ describe('a cluster on object storage', () => {
   });
 });
 
-const withImages = (world: World, image: number, storage_image: number): World =>
+const withImages = (world: World, image: number, storage_image_journal_id: number): World =>
   rowsOf(world).frontends.reduce(
-    (at, { host }) => withMachine(at, host, machine => ({ ...machine, fe: { ...machine.fe, image, storage_image } })),
+    (at, { host }) =>
+      withMachine(at, host, machine => ({
+        ...machine,
+        fe: { ...machine.fe, image_journal_id: image, storage_image_journal_id },
+      })),
     world,
   );
 
@@ -111,7 +115,7 @@ const staged = (newer: typeof desired, world: World): World =>
     (at, { address, digest, fe, be }) =>
       withMachine(at, address, machine => ({
         ...machine,
-        staged: [digest],
+        staged_digests: [digest],
         images: Object.fromEntries([...(fe === null ? [] : [fe]), ...be].map(({ image }) => [image, 'there'])),
       })),
     world,

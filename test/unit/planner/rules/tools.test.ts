@@ -73,8 +73,8 @@ describe('the monitoring', () => {
   it('learns of new nodes from a file, without a restart', () => {
     const files = withMachine(deployed(watched()), '10.0.0.4', machine => ({
       ...machine,
-      files: { ...machine.files, 'app.env': 'older' },
-      staged: [],
+      file_hashes: { ...machine.file_hashes, 'app.env': 'older' },
+      staged_digests: [],
     }));
     const steps = plannedSteps(watched(), files);
     expect(steps.map(stepTitle)).toEqual(['refresh files on 10.0.0.4']);
@@ -99,7 +99,7 @@ describe('the monitoring', () => {
   it('does not wait for a drain, which may take days', () => {
     const now = cluster([{ tools: '' }, {}, {}]);
     const { waves } = makePlan(now, becomes(now, cluster([...three, { fe: null }])), everything);
-    const late = waves.filter(wave => wave.later).flatMap(wave => wave.steps.map(stepTitle));
+    const late = waves.filter(wave => wave.isLeftToLaterRun).flatMap(wave => wave.steps.map(stepTitle));
     expect(late).toEqual(['remove starrocks-be on 10.0.0.4']);
     expect(waves.flatMap(wave => wave.steps.map(stepTitle))).toEqual(expect.arrayContaining(each('start', 1).flat()));
   });
@@ -123,7 +123,7 @@ describe('the monitoring', () => {
     }));
     expect(story(watched(), without)).toEqual(each('start'));
     const marker = { cluster: 'sales', repository: '', commit: '', run: '', time: '' };
-    const foreign = withMachine(fresh, '10.0.0.4', machine => ({ ...machine, marker }));
+    const foreign = withMachine(fresh, '10.0.0.4', machine => ({ ...machine, last_deploy: marker }));
     expect(story(watched(), foreign)).toEqual([['E_OTHER_CLUSTER']]);
   });
 
@@ -131,18 +131,20 @@ describe('the monitoring', () => {
     const reboot: RunRequest = { hosts: new Set(['10.0.0.4']), service: null, intent: 'reboot' };
     const steps = plannedSteps(watched(), deployed(watched()), reboot);
     expect(steps.filter(step => step.action === 'reboot').map(stepTitle)).toEqual(['reboot 10.0.0.4']);
-    expect(exploreStates(watched(), deployed(watched()), reboot, { faults: 1, limit: 50_000 }).story).toBeNull();
+    expect(
+      exploreStates(watched(), deployed(watched()), reboot, { maxFaults: 1, maxStates: 50_000 }).counterexample,
+    ).toBeNull();
   });
 
   it('comes up whatever fails on the way, and endangers no node', () => {
-    const found = exploreStates(watched('x'), deployed(watched()), everything, { faults: 1, limit: 50_000 });
-    expect(found).toMatchObject({ story: null, exhaustive: true });
-    expect(found.states).toBeGreaterThan(100);
+    const found = exploreStates(watched('x'), deployed(watched()), everything, { maxFaults: 1, maxStates: 50_000 });
+    expect(found).toMatchObject({ counterexample: null, exhaustive: true });
+    expect(found.checkedStates).toBeGreaterThan(100);
   });
 });
 
 const nextStep = (desired: ClusterJson, world: World, memory: Partial<RunProgress> = {}) =>
-  decideNext({ ...readOnlyView(desired, world), memory: { ...initialRunProgress(world), ...memory } });
+  decideNext({ ...readOnlyView(desired, world), progress: { ...initialRunProgress(world), ...memory } });
 
 describe('the proxies of clients', () => {
   const proxied = (first = '', second = first) => cluster([{ proxy: first }, { proxy: second }, {}]);
@@ -159,15 +161,15 @@ describe('the proxies of clients', () => {
   it('are left alone while one that was replaced does not answer', () => {
     const half = withContainer(deployed(proxied()), '10.0.0.2', 'starrocks-haproxy', { digest: 'older' });
     expect(nextStep(proxied(), half)).toMatchObject({ kind: 'wave', title: 'replace the proxy of clients' });
-    const silent = { ...half, answers: { ...half.answers, '10.0.0.1/starrocks-haproxy': knownValue(false) } };
+    const silent = { ...half, node_answers: { ...half.node_answers, '10.0.0.1/starrocks-haproxy': knownValue(false) } };
     const reason = 'the proxy of clients answers';
-    expect(nextStep(proxied(), silent)).toMatchObject({ kind: 'wait', reason, hosts: ['10.0.0.1'] });
-    expect(nextStep(proxied(), silent, { spared: [reason] }).kind).toBe('done');
+    expect(nextStep(proxied(), silent)).toMatchObject({ kind: 'wait', reason, hosts_to_observe: ['10.0.0.1'] });
+    expect(nextStep(proxied(), silent, { given_up_work: [reason] }).kind).toBe('done');
     const lost = withMachine(silent, '10.0.0.1', machine => ({
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-haproxy'),
     }));
-    expect(nextStep(proxied(), lost, { spared: ['10.0.0.1/starrocks-haproxy'] }).kind).toBe('done');
+    expect(nextStep(proxied(), lost, { given_up_work: ['10.0.0.1/starrocks-haproxy'] }).kind).toBe('done');
   });
 
   it('leave after those that take their clients have started, and their data stays', () => {
@@ -182,9 +184,12 @@ describe('the proxies of clients', () => {
   it('stay while one that is to take their clients does not answer', () => {
     const now = cluster([{ proxy: '' }, {}, {}]);
     const world = becomes(now, proxied());
-    const done = { spared: ['the proxy of clients answers'] };
+    const done = { given_up_work: ['the proxy of clients answers'] };
     expect(nextStep(now, world, done)).toMatchObject({ kind: 'wave' });
-    const silent = { ...world, answers: { ...world.answers, '10.0.0.1/starrocks-haproxy': knownValue(false) } };
+    const silent = {
+      ...world,
+      node_answers: { ...world.node_answers, '10.0.0.1/starrocks-haproxy': knownValue(false) },
+    };
     expect(nextStep(now, silent, done).kind).toBe('done');
   });
 });
@@ -196,7 +201,7 @@ describe('the address that moves', () => {
   const titles = (desired: ClusterJson, world: World) => plannedSteps(desired, world).map(stepTitle);
   const cannotTakeIt = (world: World): World => ({
     ...world,
-    answers: { ...world.answers, '10.0.0.5/starrocks-keepalived': knownValue(false) },
+    node_answers: { ...world.node_answers, '10.0.0.5/starrocks-keepalived': knownValue(false) },
   });
 
   it('moves once: the machine that has it is changed last', () => {
@@ -211,16 +216,16 @@ describe('the address that moves', () => {
     ['keepalived', front('', 'x')],
   ])('keeps its %s while no other machine could take it', (_, changed) => {
     const [desired, world] = [behind(changed, front()), holding(deployed(usual), '10.0.0.4')];
-    const waited = { spared: ['the proxy of clients answers'] };
+    const waited = { given_up_work: ['the proxy of clients answers'] };
     expect(nextStep(desired, world, waited)).toMatchObject({ title: 'replace the proxy of clients' });
     expect(nextStep(desired, cannotTakeIt(world), waited)).not.toMatchObject({ title: 'replace the proxy of clients' });
   });
 
   it('waits for the other machine without a step that the plan did not have', () => {
     const [desired, world] = [behind(front('x'), front()), cannotTakeIt(deployed(usual))];
-    expect(nextStep(desired, world)).toMatchObject({ kind: 'wait', hosts: ['10.0.0.5'] });
+    expect(nextStep(desired, world)).toMatchObject({ kind: 'wait', hosts_to_observe: ['10.0.0.5'] });
     // The only proxy that works must still learn of new FEs.
-    const waited = { spared: ['the proxy of clients answers'] };
+    const waited = { given_up_work: ['the proxy of clients answers'] };
     expect(nextStep(desired, world, waited)).toMatchObject({ title: 'refresh files without a restart' });
   });
 
@@ -228,7 +233,7 @@ describe('the address that moves', () => {
     const grown = behind(front(), front(), front());
     const older = withMachine(meets(grown, deployed(usual)), '10.0.0.4', machine => ({
       ...machine,
-      files: { ...machine.files, 'app.env': 'older' },
+      file_hashes: { ...machine.file_hashes, 'app.env': 'older' },
     }));
     expect(titles(grown, older)).toEqual([
       'refresh files on 10.0.0.4',
@@ -254,8 +259,12 @@ describe('the address that moves', () => {
     const request: RunRequest = { hosts: new Set(['10.0.0.4', '10.0.0.5']), service: null, intent: 'reboot' };
     const due = withMachine(world, '10.0.0.4', machine => ({ ...machine, reboot: 'due' }));
     const back = withMachine(due, '10.0.0.5', machine => ({ ...machine, reboot: 'back' }));
-    const memory: RunProgress = { ...initialRunProgress(world), rebooting: ['10.0.0.4', '10.0.0.5'] };
-    const decision = decideNext(buildView({ desired: usual, world: cannotTakeIt(back), request, memory }));
-    expect(decision).toMatchObject({ kind: 'wait', reason: 'the proxy of clients answers', hosts: ['10.0.0.5'] });
+    const progress: RunProgress = { ...initialRunProgress(world), hosts_prepared_for_reboot: ['10.0.0.4', '10.0.0.5'] };
+    const decision = decideNext(buildView({ desired: usual, world: cannotTakeIt(back), request, progress }));
+    expect(decision).toMatchObject({
+      kind: 'wait',
+      reason: 'the proxy of clients answers',
+      hosts_to_observe: ['10.0.0.5'],
+    });
   });
 });

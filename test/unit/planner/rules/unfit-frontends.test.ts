@@ -28,13 +28,13 @@ const only = (intent: RunRequest['intent'], host: string): RunRequest => ({
   service: intent === 'reboot' ? null : 'starrocks-fe',
 });
 const codesOf = (desired: ClusterJson, world: World, request: RunRequest): string[] => {
-  const { problems, waiting } = makePlan(desired, world, request);
-  return [...problems, ...waiting].map(({ code }) => code);
+  const { problems, postponed } = makePlan(desired, world, request);
+  return [...problems, ...postponed].map(({ code }) => code);
 };
 const violationsOf = (world: World, request: RunRequest): string[] =>
   invariantViolations(
     three,
-    { world, away: {} },
+    { world, downMachines: {} },
     plannedSteps(three, running, request).filter(({ action }) => action === request.intent),
   );
 
@@ -110,8 +110,8 @@ describe('two FEs without room', () => {
 describe('an FE that is far behind', () => {
   it('is waited for before another one stops', () => {
     const world = farBehind(running, C);
-    const v = buildView({ desired: three, world, request: only('restart', B), memory: initialRunProgress(world) });
-    expect(decideNext(v)).toMatchObject({ kind: 'wait', hosts: [C] });
+    const v = buildView({ desired: three, world, request: only('restart', B), progress: initialRunProgress(world) });
+    expect(decideNext(v)).toMatchObject({ kind: 'wait', hosts_to_observe: [C] });
     expect(story(three, world, only('restart', B))).toEqual([[`restart starrocks-fe on ${B}`]]);
     expect(violationsOf(world, only('restart', B))).toEqual([expect.stringContaining('fail a health check')]);
   });
@@ -119,14 +119,24 @@ describe('an FE that is far behind', () => {
   it('gets a larger heap without a wait, although a second one is behind too', () => {
     const desired = cluster([{}, { fe_conf: 'heap' }, { fe_conf: 'heap' }]);
     const plan = makePlan(desired, farBehind(farBehind(meets(desired, running), B), C), everything);
-    expect([plan.waits, plan.waves.filter(({ title }) => title === 'restart an FE').length]).toEqual([false, 2]);
+    expect([plan.waitsForRecovery, plan.waves.filter(({ title }) => title === 'restart an FE').length]).toEqual([
+      false,
+      2,
+    ]);
   });
 });
 
 describe('a BE that runs, while its machine shows an older copy of its data', () => {
   it('is not restarted', () => {
-    const doubtful = [{ path: '/data1/be', by: 'stamp', seconds: 100 }] as const;
-    const be = { 'starrocks-be': { storage: 'whole', cluster_id: 'new', member: 'new', doubtful } } as const;
+    const doubtful = [{ path: '/data1/be', evidence: 'stamp', epoch_seconds: 100 }] as const;
+    const be = {
+      'starrocks-be': {
+        storage: 'whole',
+        cluster_id: 'new',
+        member_of_cluster: 'new',
+        possibly_older_folders: doubtful,
+      },
+    } as const;
     const world = withMachine(running, C, machine => ({ ...machine, be }));
     expect(codesOf(three, world, { ...only('restart', C), service: 'starrocks-be' })).toEqual(['E_CANNOT_START']);
   });

@@ -7,7 +7,7 @@ import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
-import type { UpgradeSettings } from '#deploy/planner/world/upgrade-overrides.ts';
+import type { SettingsOverriddenForUpgrade } from '#deploy/planner/world/upgrade-overrides.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
@@ -32,7 +32,7 @@ const images = { before: {} };
 const operations = (world: World, desired = newer): Operation[] =>
   simulateRun(desired, world, everything).waves.flatMap(wave => wave.steps.flatMap(step => [...step.operations]));
 
-const switched = (world: World, desired = newer): UpgradeSettings[] =>
+const switched = (world: World, desired = newer): SettingsOverriddenForUpgrade[] =>
   operations(world, desired).flatMap(one =>
     one.kind === 'sql' && one.statement.kind === 'setSwitches' ? [one.statement.switches] : [],
   );
@@ -40,7 +40,7 @@ const switched = (world: World, desired = newer): UpgradeSettings[] =>
 const codes = (desired: typeof newer, world: World): string[] =>
   makePlan(desired, world, everything).problems.map(one => one.code);
 
-const usual: UpgradeSettings = {
+const usual: SettingsOverriddenForUpgrade = {
   tablet_sched_max_scheduling_tablets: '2000',
   tablet_sched_max_balancing_tablets: '500',
   tablet_sched_disable_balance: 'false',
@@ -48,7 +48,7 @@ const usual: UpgradeSettings = {
   metadata_ignore_unknown_operation_type: 'false',
 };
 
-const none: UpgradeSettings = {
+const none: SettingsOverriddenForUpgrade = {
   tablet_sched_max_scheduling_tablets: '0',
   tablet_sched_max_balancing_tablets: '0',
   tablet_sched_disable_balance: 'true',
@@ -56,17 +56,20 @@ const none: UpgradeSettings = {
   metadata_ignore_unknown_operation_type: 'false',
 };
 
-const withSwitches = (world: World, switches: UpgradeSettings): World => ({
+const withSwitches = (world: World, switches: SettingsOverriddenForUpgrade): World => ({
   ...world,
-  switches: Object.fromEntries(Object.keys(world.switches).map(address => [address, switches])),
+  upgrade_overrides: Object.fromEntries(Object.keys(world.upgrade_overrides).map(address => [address, switches])),
 });
 
 /** A run that was killed has written them down. */
-const withSaved = (world: World, switches: UpgradeSettings, unhealthy = 0): World =>
+const withSaved = (world: World, switches: SettingsOverriddenForUpgrade, unhealthy = 0): World =>
   ['10.0.0.1', '10.0.0.2', '10.0.0.3'].reduce(
     (at, address) =>
       withMachine(at, address, machine =>
-        updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, switches, unhealthy } })),
+        updateFeData(machine, fe => ({
+          ...fe,
+          state: { ...fe.state, settings_before_upgrade: switches, unhealthy_tablets_before: unhealthy },
+        })),
       ),
     world,
   );
@@ -78,7 +81,7 @@ const rebalancing = (world: World) =>
       desired: newer,
       world,
       request: { ...everything, intent: 'rebalance' },
-      memory: { started: {}, unhealthy_before: 0 },
+      progress: { started_nodes: {}, unhealthy_tablets_before: 0 },
     }),
   );
 
@@ -124,7 +127,11 @@ describe('an upgrade', () => {
     expect(written.slice(3).map(one => one.switches)).toEqual([null, null, null]);
     expect(switched(world).at(0)).toEqual(none);
     expect(switched(world).at(-1)).toEqual(usual);
-    expect(Object.values(simulateRun(newer, world, everything).end.switches)).toEqual([usual, usual, usual]);
+    expect(Object.values(simulateRun(newer, world, everything).worldAfter.upgrade_overrides)).toEqual([
+      usual,
+      usual,
+      usual,
+    ]);
   });
 
   it('copies the metadata of every FE before it starts with the new release', () => {
@@ -138,18 +145,18 @@ describe('an upgrade', () => {
 
   it('touches no node before the new image of the metadata is on every FE', () => {
     const images = { before: { '10.0.0.1': [7], '10.0.0.2': [7], '10.0.0.3': [7] } };
-    const memory = { started: {}, unhealthy_before: 0, images };
+    const progress = { started_nodes: {}, unhealthy_tablets_before: 0, images_before_checkpoint: images };
     const image = (world: World, address: string, number: number) =>
-      withMachine(world, address, machine => updateFeData(machine, fe => ({ ...fe, image: number })));
+      withMachine(world, address, machine => updateFeData(machine, fe => ({ ...fe, image_journal_id: number })));
     const half = halfway(newer, running, step => step.action === 'image');
     const pushed = image(image(image(half, '10.0.0.1', 9), '10.0.0.2', 9), '10.0.0.3', 7);
-    expect(decideNext(buildView({ desired: newer, world: pushed, request: everything, memory }))).toMatchObject({
+    expect(decideNext(buildView({ desired: newer, world: pushed, request: everything, progress }))).toMatchObject({
       kind: 'wait',
       reason: 'the new image of the metadata is on 10.0.0.3',
       limit_seconds: newer.timeouts.image,
     });
     expect(
-      decideNext(buildView({ desired: newer, world: image(pushed, '10.0.0.3', 9), request: everything, memory })),
+      decideNext(buildView({ desired: newer, world: image(pushed, '10.0.0.3', 9), request: everything, progress })),
     ).toMatchObject({
       kind: 'wave',
       title: 'save the tablet balancing settings',
@@ -175,21 +182,21 @@ describe('an upgrade', () => {
       usual,
     );
     const sick = { ...half, cluster: knownValue({ ...rowsOf(half), unhealthy_tablets: 4 }) };
-    const memory = { started: {}, unhealthy_before: 0, images };
+    const progress = { started_nodes: {}, unhealthy_tablets_before: 0, images_before_checkpoint: images };
     const repairing = { ...none, tablet_sched_max_scheduling_tablets: '2000' };
-    expect(decideNext(buildView({ desired: newer, world: sick, request: everything, memory }))).toMatchObject({
+    expect(decideNext(buildView({ desired: newer, world: sick, request: everything, progress }))).toMatchObject({
       title: 'allow tablet repair',
       steps: [{ operations: [{ statement: { kind: 'setSwitches', switches: repairing } }] }],
     });
     expect(
-      decideNext(buildView({ desired: newer, world: withSwitches(sick, repairing), request: everything, memory })),
+      decideNext(buildView({ desired: newer, world: withSwitches(sick, repairing), request: everything, progress })),
     ).toMatchObject({
       kind: 'wait',
       reason: '10.0.0.2/starrocks-be may be restarted',
     });
     const whole = { ...sick, cluster: knownValue({ ...rowsOf(half), unhealthy_tablets: 0 }) };
     expect(
-      decideNext(buildView({ desired: newer, world: withSwitches(whole, repairing), request: everything, memory })),
+      decideNext(buildView({ desired: newer, world: withSwitches(whole, repairing), request: everything, progress })),
     ).toMatchObject({
       steps: [{ operations: [{ statement: { kind: 'setSwitches', switches: none } }] }],
     });
@@ -203,12 +210,12 @@ describe('an upgrade', () => {
     );
     const sick = { ...started, cluster: knownValue({ ...rowsOf(started), unhealthy_tablets: 9 }) };
     // A run that begins now sees nine, and must not take them for what is usual.
-    const memory = { started: {}, unhealthy_before: 9, images };
-    expect(decideNext(buildView({ desired: newer, world: sick, request: everything, memory }))).toMatchObject({
+    const progress = { started_nodes: {}, unhealthy_tablets_before: 9, images_before_checkpoint: images };
+    expect(decideNext(buildView({ desired: newer, world: sick, request: everything, progress }))).toMatchObject({
       title: 'allow tablet repair',
     });
     const whole = { ...sick, cluster: knownValue({ ...rowsOf(started), unhealthy_tablets: 2 }) };
-    expect(decideNext(buildView({ desired: newer, world: whole, request: everything, memory }))).toMatchObject({
+    expect(decideNext(buildView({ desired: newer, world: whole, request: everything, progress }))).toMatchObject({
       steps: [{ action: 'upgrade', host: '10.0.0.2' }],
     });
   });
@@ -239,20 +246,20 @@ describe('an upgrade', () => {
   });
 
   it('that was broken off waits for a leader before it brings the switches back, and forgets nothing meanwhile', () => {
-    const killed = { ...withSaved(running, usual), cluster: unknownWithReason('an election'), switches: {} };
+    const killed = { ...withSaved(running, usual), cluster: unknownWithReason('an election'), upgrade_overrides: {} };
     expect(rebalancing(killed)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });
-    expect(rebalancing({ ...killed, ...withSaved(running, usual), switches: {} })).toEqual({ kind: 'done' });
+    expect(rebalancing({ ...killed, ...withSaved(running, usual), upgrade_overrides: {} })).toEqual({ kind: 'done' });
   });
 
   it('that was broken off keeps what it wrote down beside an FE that runs and does not say how it balances', () => {
     const world = withSaved(withSwitches(running, usual), usual);
-    const { '10.0.0.3': _silent, ...switches } = world.switches;
+    const { '10.0.0.3': _silent, ...switches } = world.upgrade_overrides;
     const forgets = (at: World) => {
       const decision = rebalancing(at);
       return decision.kind === 'wave' ? decision.steps.map(step => step.host) : decision;
     };
-    expect(forgets({ ...world, switches })).toEqual(['10.0.0.1', '10.0.0.2']);
-    expect(forgets({ ...stopped(world, '10.0.0.3', 'starrocks-fe'), switches })).toEqual([
+    expect(forgets({ ...world, upgrade_overrides: switches })).toEqual(['10.0.0.1', '10.0.0.2']);
+    expect(forgets({ ...stopped(world, '10.0.0.3', 'starrocks-fe'), upgrade_overrides: switches })).toEqual([
       '10.0.0.1',
       '10.0.0.2',
       '10.0.0.3',
@@ -261,15 +268,18 @@ describe('an upgrade', () => {
 
   it('touches no node beside an FE that runs and does not say how it balances', () => {
     const { waves } = simulateRun(newer, running, everything);
-    const rolling = waves.find(wave => wave.steps.some(step => step.service === 'starrocks-be'))?.meets ?? running;
-    const memory = { started: {}, unhealthy_before: 0, images };
-    const decide = (world: World) => decideNext(buildView({ desired: newer, world, request: everything, memory }));
+    const rolling =
+      waves.find(wave => wave.steps.some(step => step.service === 'starrocks-be'))?.worldBefore ?? running;
+    const progress = { started_nodes: {}, unhealthy_tablets_before: 0, images_before_checkpoint: images };
+    const decide = (world: World) => decideNext(buildView({ desired: newer, world, request: everything, progress }));
     expect(decide(rolling)).toMatchObject({ kind: 'wave', steps: [{ service: 'starrocks-be' }] });
-    const { '10.0.0.1': _silent, ...switches } = rolling.switches;
+    const { '10.0.0.1': _silent, ...switches } = rolling.upgrade_overrides;
     const reason = '10.0.0.1 report their tablet balancing settings';
-    expect(decide({ ...rolling, switches })).toMatchObject({ kind: 'wait', reason });
+    expect(decide({ ...rolling, upgrade_overrides: switches })).toMatchObject({ kind: 'wait', reason });
     // One that is down has forgotten them, and waits for nobody.
-    expect(decide({ ...stopped(rolling, '10.0.0.1', 'starrocks-fe'), switches })).not.toMatchObject({ reason });
+    expect(decide({ ...stopped(rolling, '10.0.0.1', 'starrocks-fe'), upgrade_overrides: switches })).not.toMatchObject({
+      reason,
+    });
   });
 
   it('starts an FE that is down as it was, until its turn comes', () => {
@@ -281,7 +291,7 @@ describe('an upgrade', () => {
     const start = simulateRun(newer, world, everything)
       .waves.flatMap(wave => wave.steps)
       .find(step => step.action === 'start');
-    expect(start?.operations).toMatchObject([{ kind: 'restart', expects: 'fe-' }]);
+    expect(start?.operations).toMatchObject([{ kind: 'restart', expected_digest: 'fe-' }]);
     expect(titles).toContain('upgrade starrocks-fe on 10.0.0.2');
   });
 
@@ -302,10 +312,14 @@ describe('an upgrade', () => {
   });
 
   it('takes one FE that has just ended, and that Docker still calls healthy, for no moved port', () => {
-    const ended = { ...running, answers: { ...running.answers, '10.0.0.1/starrocks-fe': knownValue(false) } };
+    const ended = { ...running, node_answers: { ...running.node_answers, '10.0.0.1/starrocks-fe': knownValue(false) } };
     expect(codes(newer, ended)).not.toContain('E_FE_PORT_MOVED');
     const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, knownValue(false)] as const);
-    const moved = { ...running, cluster: unknownWithReason('nobody answers'), answers: Object.fromEntries(silent) };
+    const moved = {
+      ...running,
+      cluster: unknownWithReason('nobody answers'),
+      node_answers: Object.fromEntries(silent),
+    };
     expect(codes(newer, moved)).toContain('E_FE_PORT_MOVED');
   });
 
@@ -316,7 +330,7 @@ describe('an upgrade', () => {
       (world, at) => withMachine(world, `10.0.0.${at}`, machine => ({ ...machine, listeners })),
       running,
     );
-    const lost = { ...led, cluster: unknownWithReason('nobody leads'), answers: Object.fromEntries(silent) };
+    const lost = { ...led, cluster: unknownWithReason('nobody leads'), node_answers: Object.fromEntries(silent) };
     expect(codes(newer, lost)).not.toContain('E_FE_PORT_MOVED');
   });
 
@@ -404,10 +418,12 @@ describe('an upgrade that begins below the floor of its own way back', () => {
 
 describe('a setting of BEs with which they write data that the older series cannot read', () => {
   const [old, now] = ['4.1.9', '4.2.0'].map(version => cluster([{}, {}, {}], { version }));
-  const problems = (from = now, to = old, one_way: readonly string[] = ['plain_offset']) =>
+  const problems = (from = now, to = old, irreversible_settings: readonly string[] = ['plain_offset']) =>
     from === undefined || to === undefined
       ? null
-      : makePlan(to, { ...meets(to, deployed(from)), one_way }, everything).problems.map(one => one.message);
+      : makePlan(to, { ...meets(to, deployed(from)), irreversible_settings }, everything).problems.map(
+          one => one.message,
+        );
 
   it('leaves no way back', () => {
     expect(problems()).toEqual([
@@ -444,7 +460,7 @@ describe('a downgrade to an older series', () => {
         desired: three,
         world: half,
         request: { ...everything, intent: 'rebalance' },
-        memory: { started: {}, unhealthy_before: 0 },
+        progress: { started_nodes: {}, unhealthy_tablets_before: 0 },
       }),
     );
     expect(decision).toMatchObject({ title: 'restore tablet balancing and cloning' });
@@ -468,7 +484,7 @@ describe('a revert of what never came up', () => {
     const world = deployed(three);
     const [, host] = newer.hosts;
     const wanted = [host?.fe, ...(host?.be ?? [])].find(one => one?.name === service);
-    const silent = { ...world, answers: { ...world.answers, [`10.0.0.2/${service}`]: knownValue(false) } };
+    const silent = { ...world, node_answers: { ...world.node_answers, [`10.0.0.2/${service}`]: knownValue(false) } };
     return withContainer(silent, '10.0.0.2', service, {
       image: wanted?.image ?? '',
       digest: wanted?.digest ?? '',

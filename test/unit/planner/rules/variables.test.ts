@@ -24,7 +24,7 @@ function reasons(lines: string, found: Record<string, GlobalVariable>, old_varia
   const world = updateClusterRows({ ...simulateClusterAtBaseCommit(json, json), old_variables }, () => ({
     variables: found,
   }));
-  expect(exploreStates(json, world, FULL_DEPLOY, { faults: 1, limit: 10_000 }).story).toBeNull();
+  expect(exploreStates(json, world, FULL_DEPLOY, { maxFaults: 1, maxStates: 10_000 }).counterexample).toBeNull();
   return plannedSteps(json, world, FULL_DEPLOY).map(({ reason }) => reason);
 }
 

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { describeBackupAge, lateBackupDeviations, type ObservedBackup } from '#deploy/planner/verify/backups.ts';
 
 const now = new Date('2026-12-24T12:00:00Z');
-const backup = (hours: number, proven = false): ObservedBackup => ({
+const backup = (hours: number, passedTestRestore = false): ObservedBackup => ({
   begun: new Date(now.getTime() - hours * 3_600_000),
-  proven,
+  passedTestRestore,
 });
 const declared = { location: '', properties: {}, secrets: {}, every: '1d', prove: '1w', keep: 14 };
 

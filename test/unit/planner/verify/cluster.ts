@@ -95,10 +95,10 @@ export const beRow = (address: string, changes: Partial<BackendRow> = {}): Backe
 });
 
 export const rows = (changes: Partial<ClusterStatusRows> = {}): ClusterStatusRows => ({
-  asked: one,
+  answering_fe: one,
   leader: one,
   unhealthy_tablets: 0,
-  root_open: false,
+  root_lacks_password: false,
   frontends: [feRow(one, { role: 'LEADER', replayed_journal_id: 898 }), feRow(two), feRow(three)],
   backends: [beRow(one), beRow(two), beRow(three)],
   ...changes,
@@ -107,8 +107,8 @@ export const rows = (changes: Partial<ClusterStatusRows> = {}): ClusterStatusRow
 export const world = (cluster: ClusterStatusRows, changes: Partial<World> = {}): World => ({
   hosts: {},
   cluster: knownValue(cluster),
-  leaving: [],
-  answers: {},
-  switches: {},
+  leaving_hosts: [],
+  node_answers: {},
+  upgrade_overrides: {},
   ...changes,
 });

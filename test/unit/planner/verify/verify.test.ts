@@ -155,11 +155,18 @@ const machine = (fe: string | null, be: string | null, clock_skew_ms = 0) =>
     ...emptyMachine(),
     clock_skew_ms,
     fe: {
-      meta: 'whole',
+      metadata: 'whole',
       cluster_id: fe,
-      state: { member: fe, joining: false, founding: false, refused: false, peers: [], switches: null },
+      state: {
+        member_of_cluster: fe,
+        joining: false,
+        founding: false,
+        metadata_refused: false,
+        peers: [],
+        settings_before_upgrade: null,
+      },
     },
-    be: { 'starrocks-be': { storage: 'whole', cluster_id: be, member: be } },
+    be: { 'starrocks-be': { storage: 'whole', cluster_id: be, member_of_cluster: be } },
     containers: [],
   } as unknown as ObservedMachine);
 
@@ -194,9 +201,9 @@ test('a change of the release that was broken off, with tablets not balanced as 
   const noted = knownValue({
     ...emptyMachine(),
     fe: {
-      meta: 'whole',
+      metadata: 'whole',
       cluster_id: null,
-      state: { member: null, switches: { tablet_sched_disable_balance: 'false' } },
+      state: { member_of_cluster: null, settings_before_upgrade: { tablet_sched_disable_balance: 'false' } },
     },
     be: {},
     containers: [],
@@ -238,14 +245,14 @@ test('Alive true is not believed of a node that does not answer by itself', () =
     [`${two}/starrocks-be`]: knownValue(false),
     [`${three}/starrocks-fe`]: unknownWithReason('no way to it'),
   };
-  expect(verifyCluster(desired(), null, world(rows(), { answers }), nobody)).toMatchObject([
+  expect(verifyCluster(desired(), null, world(rows(), { node_answers: answers }), nobody)).toMatchObject([
     { kind: 'silent', severity: 'error', node: `${two}/starrocks-be` },
     { kind: 'silent', severity: 'warning', node: `${three}/starrocks-fe`, found: 'no way to it' },
   ]);
 });
 
 test('an open root is found only where a password is configured', () => {
-  const after = rows({ root_open: true });
+  const after = rows({ root_lacks_password: true });
   expect(verifyCluster(desired(), null, world(after), nobody)).toEqual([]);
   const wanted = { ...desired(), password_env: 'STARROCKS_PASSWORD' };
   expect(verifyCluster(wanted, null, world(after), nobody)).toMatchObject([{ kind: 'root-open', severity: 'error' }]);
@@ -280,19 +287,19 @@ test('an FE that was dropped and added again has another name', () => {
 
 test('an election changes nobody', () => {
   const frontends = [feRow(one), feRow(two, { role: 'LEADER' }), feRow(three)];
-  expect(compare({ frontends, leader: two, asked: two })).toEqual([]);
+  expect(compare({ frontends, leader: two, answering_fe: two })).toEqual([]);
 });
 
 test('an FE that led during the run and restarted itself is no change; a follower that restarted is one', () => {
   const start_time = '2026-11-23 13:00:00';
   const [was, also] = [feRow(one, { start_time }), feRow(two, { start_time })];
-  const after = { frontends: [was, also, feRow(three, { role: 'LEADER' })], leader: three, asked: three };
-  expect(compare({ ...after, led: [one, two, three] })).toEqual([]);
-  expect(compare({ ...after, led: [one, three] })).toEqual([
+  const after = { frontends: [was, also, feRow(three, { role: 'LEADER' })], leader: three, answering_fe: three };
+  expect(compare({ ...after, leaders_during_run: [one, two, three] })).toEqual([]);
+  expect(compare({ ...after, leaders_during_run: [one, three] })).toEqual([
     ['changed-although-not-named', `${two}/starrocks-fe`, `StartTime ${start_time}`],
   ]);
   // Nobody else has led: the leader did not lose its place, and yet it was restarted.
-  const restarted = { frontends: [{ ...leader, start_time }, feRow(two), feRow(three)], led: [one] };
+  const restarted = { frontends: [{ ...leader, start_time }, feRow(two), feRow(three)], leaders_during_run: [one] };
   expect(compare(restarted)).toHaveLength(1);
 });
 
@@ -322,7 +329,11 @@ test('without an earlier observation of the rows nothing is compared', () => {
 });
 
 test('every finding says what to do', () => {
-  const after = rows({ frontends: [leader], backends: [beRow(one, { system_decommissioned: true })], root_open: true });
+  const after = rows({
+    frontends: [leader],
+    backends: [beRow(one, { system_decommissioned: true })],
+    root_lacks_password: true,
+  });
   const findings = verifyCluster({ ...desired(), password_env: 'P' }, world(rows()), world(after), nobody);
   expect(findings.map(finding => finding.kind)).toContain('missing');
   expect(findings.filter(({ hint, expected, found }) => hint === '' || expected === '' || found === '')).toEqual([]);
@@ -375,7 +386,7 @@ test.each([
 test('a cluster that was stopped as a whole says which nodes somebody stopped', () => {
   const answers = { [`${three}/starrocks-be`]: knownValue(false), [`${three}/starrocks-fe`]: knownValue(false) };
   const after = {
-    ...world(rows(), { hosts: withContainer('exited'), answers }),
+    ...world(rows(), { hosts: withContainer('exited'), node_answers: answers }),
     cluster: unknownWithReason('nobody answers'),
   };
   expect(brief(verifyCluster(desired(), null, after, nobody))).toEqual([

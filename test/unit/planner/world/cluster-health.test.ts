@@ -57,7 +57,9 @@ describe('the health of a cluster', () => {
     );
     const withImage = (image: number) => {
       const machine = emptyMachine();
-      return world(rows({ frontends }), { hosts: { [one]: knownValue({ ...machine, fe: { ...machine.fe, image } }) } });
+      return world(rows({ frontends }), {
+        hosts: { [one]: knownValue({ ...machine, fe: { ...machine.fe, image_journal_id: image } }) },
+      });
     };
     expect(found(withImage(850_000))).toEqual([]);
     expect(found(withImage(50_000))).toEqual([['checkpoint', 'warning', `${one}/starrocks-fe`]]);
@@ -81,7 +83,7 @@ describe('an FE', () => {
   it('does not count on its full disk, but could start on the larger one that cluster.yaml names', () => {
     const moving = withMachine({
       disks: [diskOf('/meta', 50)],
-      former_disks: [diskOf('/old', 4)],
+      disks_of_old_folders: [diskOf('/old', 4)],
       containers: [{ service: 'starrocks-fe', state: 'running', mounts: { [META.container]: '/old' } }],
     });
     expect(standing(moving)).toEqual(['meta-disk', undefined]);
@@ -90,11 +92,11 @@ describe('an FE', () => {
 
 it("a user's tablet is unreadable if no living BE has it whole", () => {
   const backends = [beRow(one), beRow(two), beRow(three, { alive: false })];
-  const tablet = (table: string, whole_on: string[], is_own = false) => ({
+  const tablet = (table: string, up_to_date_backend_ids: string[], is_internal = false) => ({
     table,
-    whole_on,
-    is_own,
-    wanted: 3,
+    up_to_date_backend_ids,
+    is_internal,
+    wanted_replicas: 3,
     versions_behind: 0,
   });
   expect(

@@ -32,9 +32,9 @@ export class Compiled {
     const hosts = this.desired.cluster.hosts.map(({ address, files }) => {
       const machine = world.hosts[address];
       if (machine?.known !== true) throw new Error(`${address} is not known`);
-      const differ = files.filter(({ path, sha256 }) => machine.value.files[path] !== sha256);
+      const differ = files.filter(({ path, sha256 }) => machine.value.file_hashes[path] !== sha256);
       const texts = Object.fromEntries(differ.map(({ path }) => [path, before.text(address, path)]));
-      return [address, knownValue({ ...machine.value, texts })] as const;
+      return [address, knownValue({ ...machine.value, differing_file_texts: texts })] as const;
     });
     return { ...world, hosts: Object.fromEntries(hosts) };
   }

@@ -81,7 +81,12 @@ describe('the release that an FE runs decides how it ends', () => {
       ...rows,
       frontends: rows.frontends.map(row => ({ ...row, version })),
     }));
-    const v = buildView({ desired: now, world, request: everything, memory: { started: {}, unhealthy_before: null } });
+    const v = buildView({
+      desired: now,
+      world,
+      request: everything,
+      progress: { started_nodes: {}, unhealthy_tablets_before: null },
+    });
     const [, follower] = v.frontends;
     if (follower === undefined) throw new Error('no follower');
     expect(withGracefulExit(v, follower, [stopOperation(follower)]).map(told)).toEqual([expected]);

@@ -10,7 +10,7 @@ import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, type HostSketch, heardAt, meets, uploaded } from '../plan/worlds.ts';
 
 const three: HostSketch[] = [{}, {}, {}];
-const memory = { started: {}, unhealthy_before: null };
+const memory = { started_nodes: {}, unhealthy_tablets_before: null };
 
 /** Thirteen seconds before the last beat. */
 const late = (...keys: string[]) => Object.fromEntries(keys.map(key => [key, '2026-11-23 12:00:02']));
@@ -21,13 +21,13 @@ const met = (desired: ClusterJson, lates: Readonly<Record<string, string>>): Wor
 
 /** What is done next, or why nothing is. */
 function said(desired: ClusterJson, world: World): string {
-  const decision = decideNext(buildView({ desired, world, request: everything, memory }));
+  const decision = decideNext(buildView({ desired, world, request: everything, progress: memory }));
   if (decision.kind === 'wave') return decision.steps.map(stepTitle).join(', ');
   return decision.kind === 'wait' ? `wait until ${decision.reason}` : decision.kind;
 }
 
 const gate = (one: SafetyGate, world: World): string | null =>
-  whyGateFails(one, buildView({ desired: cluster(three), world, request: everything, memory }));
+  whyGateFails(one, buildView({ desired: cluster(three), world, request: everything, progress: memory }));
 
 describe('a node of which the leader hears nothing, though it is still called alive and answers by itself', () => {
   it.each([
@@ -79,13 +79,13 @@ describe('a node of which the leader hears nothing, though it is still called al
     const cutOff = met(desired, late('10.0.0.3/starrocks-fe', '10.0.0.3/starrocks-be'));
     const restart = (service: 'starrocks-fe' | 'starrocks-be') =>
       [world, cutOff].flatMap(at =>
-        invariantViolations(desired, { world: at, away: {} }, [
+        invariantViolations(desired, { world: at, downMachines: {} }, [
           {
             action: 'restart',
             host: '10.0.0.2',
             service,
             reason: 'a test',
-            operations: [{ kind: 'restart', host: '10.0.0.2', service, expects: '' }],
+            operations: [{ kind: 'restart', host: '10.0.0.2', service, expected_digest: '' }],
             gates: [],
             outage: null,
           },

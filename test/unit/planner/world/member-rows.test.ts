@@ -8,7 +8,7 @@ import { becomes, cluster, deployed, emptyWorld, everything, meets } from '../pl
 
 const three = cluster([{}, {}, {}]);
 const contract = (desired: ClusterJson, world: World) =>
-  expectedMemberChanges(world, makePlan(desired, world, everything).end);
+  expectedMemberChanges(world, makePlan(desired, world, everything).worldAfter);
 
 describe('the rows that a plan leads to', () => {
   it('are all new in a first bootstrap', () => {

@@ -38,16 +38,16 @@ describe('an operation', () => {
     ['when a machine leaves', three, becomes(three, cluster([{}, {}, {}, {}])), FULL_DEPLOY],
     ['in a reboot', three, deployed(three), reboot],
   ])('%s may be repeated after a broken connection: the second time changes nothing', (_, desired, world, request) => {
-    const key = (at: World) => stateKey(desired, { world: at, away: {} });
-    const changed = makePlan(desired, world, request).waves.flatMap(({ meets, steps }) => {
-      let at = meets;
+    const key = (at: World) => stateKey(desired, { world: at, downMachines: {} });
+    const changed = makePlan(desired, world, request).waves.flatMap(({ worldBefore, steps }) => {
+      let at = worldBefore;
       return steps
         .flatMap(step => step.operations)
         .filter(operation => {
-          at = operationOutcomes(operation, desired, at).done;
+          at = operationOutcomes(operation, desired, at).worldIfDone;
           // Another image of the metadata does no harm.
           const isImage = operation.kind === 'sql' && operation.statement.kind === 'createImage';
-          return !isImage && key(at) !== key(operationOutcomes(operation, desired, at).done);
+          return !isImage && key(at) !== key(operationOutcomes(operation, desired, at).worldIfDone);
         });
     });
     expect(changed).toEqual([]);
@@ -58,11 +58,17 @@ describe('a statement that is cut off', () => {
   it('may have switched tablet balancing off on some FEs only', () => {
     const three = cluster([{}, {}, {}]);
     const world = deployed(three);
-    const [before] = Object.values(world.switches);
+    const [before] = Object.values(world.upgrade_overrides);
     if (before === undefined) throw new Error('no FE has switches');
     const switches = { ...before, tablet_sched_disable_balance: 'true' };
-    const { cutOff } = operationOutcomes({ kind: 'sql', statement: { kind: 'setSwitches', switches } }, three, world);
-    const off = cutOff.map(one => Object.values(one.switches).filter(it => it.tablet_sched_disable_balance === 'true'));
+    const { statesIfCutOff } = operationOutcomes(
+      { kind: 'sql', statement: { kind: 'setSwitches', switches } },
+      three,
+      world,
+    );
+    const off = statesIfCutOff.map(one =>
+      Object.values(one.upgrade_overrides).filter(it => it.tablet_sched_disable_balance === 'true'),
+    );
     expect(off.map(all => all.length)).toEqual([0, 1, 2]);
   });
 });

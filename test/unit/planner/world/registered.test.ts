@@ -15,7 +15,7 @@ const healthy = deployed(desired);
 const called = (name: string, names: Readonly<Record<string, string>>): World =>
   withRows(healthy, rows => {
     const backends = rows.backends.map(row => (row.host === '10.0.0.2' ? { ...row, host: name } : row));
-    return withBackendAddressesFromConfig({ ...rows, backends, names }, desired.hosts);
+    return withBackendAddressesFromConfig({ ...rows, backends, ip_by_host_name: names }, desired.hosts);
   });
 
 describe('a BE that is registered by another name of its machine', () => {
@@ -23,7 +23,7 @@ describe('a BE that is registered by another name of its machine', () => {
 
   it('is the declared one: nothing is left to do', () => {
     const [, second] = rowsOf(world).backends;
-    expect([second?.host, second?.registered]).toEqual(['10.0.0.2', 'be2.example']);
+    expect([second?.host, second?.registered_host]).toEqual(['10.0.0.2', 'be2.example']);
     expect(makePlan(desired, world, everything)).toMatchObject({ waves: [], problems: [] });
   });
 
@@ -43,7 +43,7 @@ describe('a BE that is registered by another name of its machine', () => {
   it('is not started without data, because its script would register it once more', () => {
     const answer = world.hosts['10.0.0.2'];
     if (answer?.known !== true) throw new Error('the machine answers');
-    const be = { 'starrocks-be': { storage: 'empty' as const, cluster_id: null, member: null } };
+    const be = { 'starrocks-be': { storage: 'empty' as const, cluster_id: null, member_of_cluster: null } };
     const containers = answer.value.containers.filter(({ service }) => service !== 'starrocks-be');
     const empty = { ...world, hosts: { ...world.hosts, '10.0.0.2': knownValue({ ...answer.value, be, containers }) } };
     const { waves, problems } = makePlan(desired, empty, everything);

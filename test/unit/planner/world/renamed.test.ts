@@ -54,7 +54,7 @@ describe('a declared node that is registered by a name', () => {
       'A BE is registered by a name, be2.example:9050. It may be that of 10.0.0.2 or 10.0.0.3.',
       'A BE is registered by a name, be3.example:9050. It may be that of 10.0.0.2 or 10.0.0.3.',
     ]);
-    const looked = { names: { 'be2.example': '10.0.0.2', 'be3.example': '10.0.0.3' } };
+    const looked = { ip_by_host_name: { 'be2.example': '10.0.0.2', 'be3.example': '10.0.0.3' } };
     const known = refused(called(healthy, 'backends', names, looked)).problems;
     expect(known.map(({ host, hint }) => [host, / TO "([\d.]+)"/.exec(hint)?.[1]])).toEqual([
       ['10.0.0.2', '10.0.0.2'],
@@ -63,7 +63,12 @@ describe('a declared node that is registered by a name', () => {
   });
 
   it('is none of ours if the name belongs to another machine', () => {
-    const world = called(healthy, 'backends', { '10.0.0.2': 'be9.example' }, { names: { 'be9.example': '10.0.0.9' } });
+    const world = called(
+      healthy,
+      'backends',
+      { '10.0.0.2': 'be9.example' },
+      { ip_by_host_name: { 'be9.example': '10.0.0.9' } },
+    );
     expect(refused(world).problems.map(one => one.code)).toEqual(['E_UNKNOWN_MEMBER']);
   });
 

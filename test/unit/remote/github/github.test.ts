@@ -12,8 +12,8 @@ let waited: number[];
 beforeEach(async () => {
   server = await GitHubServer.start();
   waited = [];
-  const wait = async (seconds: number) => void waited.push(seconds);
-  github = createGitHubClient({ token: 'marked-token', repository: 'acme/infra', api: server.url, wait });
+  const sleep = async (seconds: number) => void waited.push(seconds);
+  github = createGitHubClient({ token: 'marked-token', repository: 'acme/infra', apiUrl: server.url, sleep });
 });
 
 afterEach(() => server.stop());
@@ -188,13 +188,13 @@ describe('a rate limit', () => {
   it('that several requests meet at once is waited for once', async () => {
     const limits = [1, 2, 3].map(() => limit({ 'retry-after': '200' }));
     server.instead.push(...limits);
-    const wait = async (seconds: number) => {
+    const sleep = async (seconds: number) => {
       waited.push(seconds);
       await vi.waitUntil(() => server.instead.length === 0, 10_000);
       // The answers to the others were sent before this one.
       await problemOf(github.get('pulls/7'));
     };
-    const limited = createGitHubClient({ token: 't', repository: 'acme/infra', api: server.url, wait });
+    const limited = createGitHubClient({ token: 't', repository: 'acme/infra', apiUrl: server.url, sleep });
     const all = await Promise.all(['a', 'b', 'c'].map(path => problemOf(limited.get(path))));
     expect(all.map(problem => problem.message)).toEqual(
       ['a', 'b', 'c'].map(path => `GitHub answered GET ${path} with 404: Not Found.`),

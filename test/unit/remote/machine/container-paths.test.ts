@@ -17,7 +17,7 @@ test.each<[string, 'fe' | 'be', Record<string, string>, Record<string, string>, 
   expect(containerDataFoldersOnHost(kind, new Map(Object.entries(conf)), mounts)).toEqual(wanted);
 });
 
-const fe = { kind: 'fe' as const, release: '4.1.8', address: '10.1.2.3', backends: 3 };
+const fe = { kind: 'fe' as const, release: '4.1.8', address: '10.1.2.3', backendCount: 3 };
 const be = { ...fe, kind: 'be' as const };
 
 test.each([
@@ -39,7 +39,7 @@ test.each([
   ['loop_count_wait_fragments_finish', undefined, '30', be, false],
   ['default_replication_num', undefined, '3', fe, true],
   ['default_replication_num', undefined, '2', fe, false],
-  ['default_replication_num', undefined, '2', { ...fe, backends: 2 }, true],
+  ['default_replication_num', undefined, '2', { ...fe, backendCount: 2 }, true],
 ])('%s: %s instead of %s', (key, found, wanted, place, same) => {
   expect(isEquivalentSetting(key, found, wanted, place)).toBe(same);
 });

@@ -104,14 +104,14 @@ test('an FE in a container is found below the shell that started it, whatever it
         env: { TZ: 'Asia/Tokyo', LANG: 'C' },
         extra_hosts: [['hive-1', '10.0.0.7']],
       },
-      unit: expect.any(String),
+      systemdUnit: expect.any(String),
       conf: 'meta_dir = ${STARROCKS_HOME}/meta\nqe_slow_log_ms = 777\n',
       env: expect.objectContaining({ TZ: 'Asia/Tokyo' }),
       limits: { nofile: expect.stringMatching(/^\d+$/), nproc: expect.any(String) },
       user: `${process.getuid?.()}:${process.getgid?.()}`,
       cpuset: '',
       memory_nodes: '',
-      meta: { path: join(folder, 'fe', 'meta'), free: expect.any(Number), total: expect.any(Number) },
+      metadataFolder: { path: join(folder, 'fe', 'meta'), free: expect.any(Number), total: expect.any(Number) },
     },
   ]);
   expect(seen?.facts['cpus']).toMatch(/^\d+$/);
@@ -121,7 +121,7 @@ test('a BE without a container is found by its program', () => {
   // A process with the name of a BE would look like a stranger to other tests on this machine.
   const pid = start('be', 'mem_limit = 50%\n');
   program('grep', `case "$*" in *starrocks_b*) echo /proc/${pid}/cmdline ;; *) exec ${real('grep')} "$@" ;; esac`);
-  expect(own(look())).toMatchObject([{ kind: 'be', container: null, conf: 'mem_limit = 50%\n', meta: null }]);
+  expect(own(look())).toMatchObject([{ kind: 'be', container: null, conf: 'mem_limit = 50%\n', metadataFolder: null }]);
 });
 
 test('a process in a container is no BE without one, whatever cgroup-parent the machine has', () => {

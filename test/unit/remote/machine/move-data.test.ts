@@ -55,11 +55,11 @@ class Moving {
     const session = await openMachineSession(this.m.connection(), this.m.host, {
       cluster,
       files: this.m.files,
-      owner: { run: '', actor: '', commit: '' },
+      lockOwner: { run: '', actor: '', commit: '' },
       repository: '',
       secrets: [],
       counters: newSshCounters(),
-      before: { docker: knownValue({ engine: '28', compose: '2' }), images: {} },
+      cachedFacts: { docker: knownValue({ engine: '28', compose: '2' }), images: {} },
     });
     this.sessions.push(session);
     expect(await session.lock()).toMatchObject({ locked: true });
@@ -73,10 +73,15 @@ class Moving {
     return { kind: 'copyData', host, service, folders: this.folders, tablets: 7, bytes: null };
   }
   get move(): SessionOperation {
-    return { kind: 'moveData', host, service, expects: old, folders: this.folders };
+    return { kind: 'moveData', host, service, expected_digest: old, folders: this.folders };
   }
   get leave(): SessionOperation {
-    return { kind: 'leaveData', host, service, copies: [{ path: this.to, aside: `${this.from}.moved` }] };
+    return {
+      kind: 'leaveData',
+      host,
+      service,
+      copies: [{ path: this.to, old_folder_renamed_to: `${this.from}.moved` }],
+    };
   }
 
   async end(): Promise<void> {
@@ -85,7 +90,7 @@ class Moving {
   }
 }
 
-const activate: SessionOperation = { kind: 'activate', host, service, expects: old, digest: BE_DIGEST };
+const activate: SessionOperation = { kind: 'activate', host, service, expected_digest: old, digest: BE_DIGEST };
 const stage: SessionOperation = { kind: 'stage', host, digest: HOST_DIGEST };
 
 const all: Moving[] = [];
@@ -110,8 +115,8 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     await session.run(one.copy);
     expect(one.m.changes).toEqual([]);
     expect(files(one.to)).toEqual(['.starrocks-ha-copy', 'data/7/10042/0.dat', 'meta/CURRENT']);
-    expect((await session.observe()).copies).toEqual([
-      { path: one.to, from: one.from, aside: `${one.from}.moved`, state: 'near', tablets: 7 },
+    expect((await session.observe()).data_copies).toEqual([
+      { path: one.to, old_folder: one.from, old_folder_renamed_to: `${one.from}.moved`, state: 'near', tablets: 7 },
     ]);
   });
 
@@ -198,7 +203,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     const session = await one.session();
     for (const operation of [stage, one.copy]) await session.run(operation);
     rmSync(join(one.m.fake, 'box', service), { recursive: true });
-    const refused = await problemOf(session.run({ ...activate, expects: null } as SessionOperation));
+    const refused = await problemOf(session.run({ ...activate, expected_digest: null } as SessionOperation));
     expect([refused.code, one.m.changes]).toEqual(['E_DATA_MOVED', []]);
   });
 
@@ -240,7 +245,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     const { ino } = statSync(join(one.to, path));
     expect(there()).toHaveLength(1);
     const next = await one.session();
-    expect((await next.observe()).copies).toMatchObject([{ state: 'begun' }]);
+    expect((await next.observe()).data_copies).toMatchObject([{ state: 'begun' }]);
     const said: string[] = [];
     await next.run(one.copy, progress => said.push(progress));
     expect(there()).toEqual(large);
@@ -346,7 +351,13 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     }
     one.m.container('starrocks-fe', old, { mounts: `/opt/starrocks/fe/meta ${meta}\n` });
     const session = await one.session();
-    await session.run({ kind: 'moveData', host, service: 'starrocks-fe', expects: old, folders: [{ from: meta, to }] });
+    await session.run({
+      kind: 'moveData',
+      host,
+      service: 'starrocks-fe',
+      expected_digest: old,
+      folders: [{ from: meta, to }],
+    });
     expect(files(to)).toEqual([...files(meta), '.starrocks-ha-copy'].sort());
   });
 });

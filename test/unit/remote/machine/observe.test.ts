@@ -101,17 +101,17 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     const world = await look(m);
     expect(world).toMatchObject({
       docker: { known: true, value: { engine: '28.5.2', compose: '2.40.0' } },
-      marker: null,
-      files: {},
-      staged: [],
+      last_deploy: null,
+      file_hashes: {},
+      staged_digests: [],
       containers: [],
-      strangers: [],
+      foreign_starrocks: [],
       fe: {
-        meta: 'empty',
+        metadata: 'empty',
         cluster_id: null,
-        state: { member: null, joining: false, founding: false, refused: false, peers: [] },
+        state: { member_of_cluster: null, joining: false, founding: false, metadata_refused: false, peers: [] },
       },
-      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member: null } },
+      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: null } },
       images: { 'starrocks/fe-ubuntu:3.3.18': null, 'starrocks/be-ubuntu:3.3.18': null },
       lock: null,
     });
@@ -135,7 +135,11 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     write(m, 'state/fe/member', '12345\n');
     write(m, 'data/fe/state/peers', '10.0.0.9\n');
     const { fe } = await look(m, { ...m.host, fe: null });
-    expect(fe).toMatchObject({ meta: 'partial', cluster_id: '12345', state: { member: '12345', peers: ['10.0.0.9'] } });
+    expect(fe).toMatchObject({
+      metadata: 'partial',
+      cluster_id: '12345',
+      state: { member_of_cluster: '12345', peers: ['10.0.0.9'] },
+    });
   });
 
   it('finds the disks of a BE’s container that are not wanted any more, and in which no tablet is', async () => {
@@ -161,7 +165,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     m.set('ps', listed('starrocks-fe', 'starrocks/be-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
     const found = inspected(4711, labels).map(one => ({ ...one, Mounts: [...mounts, log] }));
     m.set('inspect', JSON.stringify(found, null, 4));
-    expect((await look(m)).vacant).toEqual([vacant]);
+    expect((await look(m)).undeclared_empty_folders).toEqual([vacant]);
   });
 
   it.each([
@@ -171,7 +175,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
   ])('finds the newest image of the metadata as written by %s', async (_, images, newest) => {
     const m = machine(shell, {});
     for (const image of images) write(m, `data/fe/meta/image/${image}`, 'x');
-    expect((await look(m)).fe.image).toBe(newest);
+    expect((await look(m)).fe.image_journal_id).toBe(newest);
   });
 
   it('knows the room of a folder that the container still mounts, while cluster.yaml names another', async () => {
@@ -180,7 +184,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
     const found = inspected(4711, ours).map(one => ({ Name: '/starrocks-fe', ...one, Mounts }));
     m.set('inspect', JSON.stringify(found, null, 4));
-    const [former] = (await look(m)).former_disks ?? [];
+    const [former] = (await look(m)).disks_of_old_folders ?? [];
     expect([former?.path, Number(former?.total) > 0]).toEqual([m.root, true]);
   });
 
@@ -207,29 +211,31 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     mkdirSync(join(m.deploy, '.staged/.new.XyZ'), { recursive: true });
     m.set('pulled', '');
     const world = await look(m);
-    expect(world.files['.env']).toBe(sha256('A=b\n'));
-    expect(Object.keys(world.files)).toEqual(['.env', expect.stringContaining('odd name')]);
-    expect(world.staged).toEqual([HOST_DIGEST]);
-    expect(world.marker).toMatchObject({ cluster: 'analytics', commit: 'abc' });
+    expect(world.file_hashes['.env']).toBe(sha256('A=b\n'));
+    expect(Object.keys(world.file_hashes)).toEqual(['.env', expect.stringContaining('odd name')]);
+    expect(world.staged_digests).toEqual([HOST_DIGEST]);
+    expect(world.last_deploy).toMatchObject({ cluster: 'analytics', commit: 'abc' });
     expect(world.fe).toEqual({
-      meta: 'whole',
-      image: 112,
+      metadata: 'whole',
+      image_journal_id: 112,
       cluster_id: '12345',
       name: '10.0.0.2_9010_1764',
       role: 'FOLLOWER',
-      doubtful: [expect.objectContaining({ by: 'write' })],
+      possibly_older_folders: [expect.objectContaining({ evidence: 'write' })],
       state: {
-        member: '12345',
+        member_of_cluster: '12345',
         joining: true,
         founding: false,
-        refused: true,
+        metadata_refused: true,
         peers: ['10.0.0.2', '10.0.0.3'],
-        switches: Object.fromEntries(UPGRADE_SETTING_NAMES.map(key => [key, '7'])),
-        unhealthy: 4,
+        settings_before_upgrade: Object.fromEntries(UPGRADE_SETTING_NAMES.map(key => [key, '7'])),
+        unhealthy_tablets_before: 4,
         changed_settings: ['qe_slow_log_ms', 'disable_balance'],
       },
     });
-    expect(world.be).toEqual({ 'starrocks-be': { storage: 'partial', cluster_id: '12345', member: '12345' } });
+    expect(world.be).toEqual({
+      'starrocks-be': { storage: 'partial', cluster_id: '12345', member_of_cluster: '12345' },
+    });
     expect(world.images['starrocks/fe-ubuntu:3.3.18']).toBe('sha256:starrocks/fe-ubuntu:3.3.18');
   });
 
@@ -239,10 +245,11 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     for (const file of ['image/ROLE', 'image/VERSION', 'bdb/00000000.jdb']) write(m, `data/fe/meta/${file}`, 'x');
     write(m, 'data/be/storage/cluster_id', '7-3.3.18');
     await m.exec(`find ${m.deploy}/data -exec touch -d @1000 {} + && touch -d @2000 ${m.deploy}/data/fe/meta/bdb/*`);
-    const doubts = async () => look(m).then(({ fe, be }) => [fe.doubtful, be['starrocks-be']?.doubtful]);
+    const doubts = async () =>
+      look(m).then(({ fe, be }) => [fe.possibly_older_folders, be['starrocks-be']?.possibly_older_folders]);
     expect(await doubts()).toEqual([
-      [{ path: image, by: 'write', seconds: 2000 }],
-      [{ path: storage, by: 'write', seconds: 1000 }],
+      [{ path: image, evidence: 'write', epoch_seconds: 2000 }],
+      [{ path: storage, evidence: 'write', epoch_seconds: 1000 }],
     ]);
 
     write(m, 'state/fe/member', '7\n');
@@ -251,7 +258,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     write(m, 'data/be/second/cluster_id', '7-3.3.18');
     for (const folder of ['state/fe', 'state/be']) write(m, `${folder}/starrocks-ha.stamp`, '100\n');
     write(m, 'data/fe/meta/image/starrocks-ha.stamp', '99\n');
-    expect(await doubts()).toEqual([image, storage].map(path => [{ path, by: 'stamp', seconds: 100 }]));
+    expect(await doubts()).toEqual([image, storage].map(path => [{ path, evidence: 'stamp', epoch_seconds: 100 }]));
 
     for (const folder of ['data/fe/meta/image', 'data/be/storage']) write(m, `${folder}/starrocks-ha.stamp`, '100\n');
     expect(await doubts()).toEqual([undefined, undefined]);
@@ -270,10 +277,10 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/ROLE', 'role=FOLLOWER\n');
     write(m, 'data/fe/meta/image/VERSION', 'clusterId=7\nrunMode=shared_data\n');
-    expect((await look(m)).fe).toMatchObject({ shared_data: true, storage_image: null });
+    expect((await look(m)).fe).toMatchObject({ shared_data: true, storage_image_journal_id: null });
     for (const image of ['v2/image.9', 'starmgr/image.9', 'starmgr/image.12', 'starmgr/image.ckpt'])
       write(m, `data/fe/meta/image/${image}`, 'x');
-    expect((await look(m)).fe).toMatchObject({ image: 9, storage_image: 12 });
+    expect((await look(m)).fe).toMatchObject({ image_journal_id: 9, storage_image_journal_id: 12 });
   });
 
   it.each([
@@ -287,10 +294,10 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     m.variables['LIBMOUNT_FSTAB'] = join(m.root, 'fstab');
     writeFileSync(join(m.root, 'fstab'), fstab.replaceAll('%', m.deploy));
     const lost = [{ path: `${m.deploy}/data/be/second`, unmounted }];
-    expect((await look(m)).be['starrocks-be']).toMatchObject({ storage: 'partial', lost });
+    expect((await look(m)).be['starrocks-be']).toMatchObject({ storage: 'partial', lost_folders: lost });
     // A disk that was added has never had data.
     write(m, 'state/be/member', '12345\n/opt/starrocks/be/storage\n');
-    expect((await look(m)).be['starrocks-be']).not.toHaveProperty('lost');
+    expect((await look(m)).be['starrocks-be']).not.toHaveProperty('lost_folders');
   });
 
   it('names the disk of each data folder, and new folders whose disk is not mounted', async () => {
@@ -298,12 +305,12 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     write(m, 'data/be/storage/cluster_id', '12345-3.3.18');
     m.variables['LIBMOUNT_FSTAB'] = join(m.root, 'fstab');
     writeFileSync(join(m.root, 'fstab'), `/dev/sdb ${m.deploy}/data ext4\n`);
-    const { disks, unmounted } = await look(m);
+    const { disks, unmounted_folders } = await look(m);
     const mounts = disks.map(({ mount = '' }) => mount);
     expect(mounts.filter(mount => !`${m.deploy}/`.startsWith(mount === '/' ? '/' : `${mount}/`))).toEqual([]);
-    expect(unmounted).toContain(`${m.deploy}/data/fe/meta`);
-    expect(unmounted).not.toContain(`${m.deploy}/data/be/storage`);
-    expect(unmounted).not.toContain(m.deploy);
+    expect(unmounted_folders).toContain(`${m.deploy}/data/fe/meta`);
+    expect(unmounted_folders).not.toContain(`${m.deploy}/data/be/storage`);
+    expect(unmounted_folders).not.toContain(m.deploy);
   });
 
   it('reads what another version of this tool left: fewer facts, and some that it does not know', async () => {
@@ -314,14 +321,21 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     write(m, 'state/fe/member', '7\n');
     write(m, 'state/fe/of-a-later-version', 'x');
     write(m, 'state/deployed.json', '{"cluster":"analytics","of_a_later_version":{"a":1}}');
-    const { fe, marker } = await look(m);
-    expect(marker).toEqual({ cluster: 'analytics', repository: '', commit: '', run: '', time: '' });
+    const { fe, last_deploy } = await look(m);
+    expect(last_deploy).toEqual({ cluster: 'analytics', repository: '', commit: '', run: '', time: '' });
     expect(fe).toEqual({
-      meta: 'whole',
-      image: null,
+      metadata: 'whole',
+      image_journal_id: null,
       cluster_id: '7',
       role: 'FOLLOWER',
-      state: { member: '7', joining: false, founding: false, refused: false, peers: [], switches: null },
+      state: {
+        member_of_cluster: '7',
+        joining: false,
+        founding: false,
+        metadata_refused: false,
+        peers: [],
+        settings_before_upgrade: null,
+      },
     });
   });
 
@@ -370,8 +384,8 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     m.set('exec', 'http_port = 8030\n');
     m.set('image-env', `other ["A=b=c"]\nsha256:abc ["B=1","C=3","D=4"]\nwithout null\n`);
     const before = await look(m);
-    expect([before.containers, before.strangers.length]).toEqual([[], 1]);
-    expect(before.by_hand).toEqual([
+    expect([before.containers, before.foreign_starrocks.length]).toEqual([[], 1]);
+    expect(before.hand_made_containers).toEqual([
       {
         service: 'starrocks-fe',
         id,
@@ -384,13 +398,13 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
         env: { HTTP_PORT: '8030', A: 'b=c', B: '1', C: '2' },
         env_of_image: ['B'],
         conf: 'http_port = 8030\n',
-        conf_differs: [],
-        data: ['/data/fe'],
+        conf_differences: [],
+        data_folders: ['/data/fe'],
       },
     ]);
     write(m, 'state/adopted', `starrocks-fe ${id} ${FE_DIGEST}\n`);
     const after = await look(m);
-    expect([after.by_hand, after.strangers]).toEqual([[], []]);
+    expect([after.hand_made_containers, after.foreign_starrocks]).toEqual([[], []]);
     expect(after.containers.map(one => [one.service, one.digest])).toEqual([['starrocks-fe', FE_DIGEST]]);
   });
 
@@ -420,7 +434,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
       HostConfig: config,
     };
     m.set('inspect', JSON.stringify([made]));
-    const [{ cpus, cpuset, limits } = {}] = (await look(m)).by_hand;
+    const [{ cpus, cpuset, limits } = {}] = (await look(m)).hand_made_containers;
     expect({ cpus, cpuset, limits }).toEqual(expected);
   });
 
@@ -435,7 +449,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
   it('finds metadata that is not whole', async () => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/ROLE', 'x');
-    expect((await look(m)).fe?.meta).toBe('partial');
+    expect((await look(m)).fe?.metadata).toBe('partial');
   });
 
   it('tells how a container ended that Docker is about to start again', async () => {
@@ -452,9 +466,9 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     const m = machine(shell);
     for (const name of ['image/ROLE', 'image/VERSION', 'bdb/je.lck', 'bdb/je.info.0', 'bdb/je.config.csv'])
       write(m, `data/fe/meta/${name}`, 'x');
-    expect((await look(m)).fe.meta).toBe('partial');
+    expect((await look(m)).fe.metadata).toBe('partial');
     write(m, 'data/fe/meta/bdb/00000000.jdb', 'x');
-    expect((await look(m)).fe.meta).toBe('whole');
+    expect((await look(m)).fe.metadata).toBe('whole');
   });
 
   it('finds this cluster’s containers, and names StarRocks that is not its own', async () => {
@@ -484,7 +498,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
         mounts: { '/opt/starrocks/fe/meta': '/data/fe' },
       },
     ]);
-    expect(world.strangers).toEqual([
+    expect(world.foreign_starrocks).toEqual([
       'the container theirs (starrocks/be-ubuntu:3.1)',
       'the container other of the cluster other of this program',
     ]);
@@ -499,7 +513,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     m.set('said', said);
     const world = await look(m);
     expect(world.docker).toEqual({ known: false, reason: expect.stringMatching(reason) });
-    expect(world.fe?.meta).toBe('empty');
+    expect(world.fe?.metadata).toBe('empty');
   });
 
   it('a docker without Compose is told, and the rest is seen', async () => {
@@ -507,7 +521,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     m.set('no-compose', '');
     const world = await look(m);
     expect(world.docker).toEqual({ known: false, reason: 'the Compose plugin (docker compose, v2) is missing' });
-    expect(world.fe?.meta).toBe('empty');
+    expect(world.fe?.metadata).toBe('empty');
   });
 
   it('podman under the name of docker is told', async () => {
@@ -564,7 +578,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     const m = machine(shell);
     const theirs = { Id: id, Names: ['starrocks-fe'], Image: 'starrocks/fe-ubuntu:3.3.18', Labels: { a: 'b' } };
     m.set('ps', `${JSON.stringify(theirs)}\nnull\n7\nno JSON\n${listed('theirs', 'starrocks/be-ubuntu:3.1', '')}`);
-    expect((await look(m)).strangers).toEqual(['the container theirs (starrocks/be-ubuntu:3.1)']);
+    expect((await look(m)).foreign_starrocks).toEqual(['the container theirs (starrocks/be-ubuntu:3.1)']);
   });
 
   it('a machine without docker says so', async () => {
@@ -677,8 +691,8 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
   );
 
   it('tells whether its user is root', async () => {
-    expect((await look(machine(shell, { visitor: true }))).visitor).toBe(true);
-    expect((await look(machine(shell))).visitor).toBe(process.getuid?.() === 0 ? undefined : true);
+    expect((await look(machine(shell, { visitor: true }))).is_without_root).toBe(true);
+    expect((await look(machine(shell))).is_without_root).toBe(process.getuid?.() === 0 ? undefined : true);
   });
 
   it('is not taken for an answer where find is not GNU’s', async () => {

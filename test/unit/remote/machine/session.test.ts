@@ -19,7 +19,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { DeployError } from '#deploy/base/error.ts';
 import { shellQuote } from '#deploy/base/shell-text.ts';
 import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
-import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '#deploy/planner/world/upgrade-overrides.ts';
+import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '#deploy/planner/world/upgrade-overrides.ts';
 import historyScript from '#deploy/remote/machine/history.sh';
 import { splitAuditRecords } from '#deploy/remote/machine/history.ts';
 import {
@@ -42,11 +42,11 @@ const seenBefore: CachedMachineFacts = { docker: knownValue({ engine: '28.5.2', 
 const nobodys = (files: Machine['files']) => ({
   cluster,
   files,
-  owner: { run: '', actor: '', commit: '' },
+  lockOwner: { run: '', actor: '', commit: '' },
   repository: '',
   secrets: [],
   counters: newSshCounters(),
-  before: seenBefore,
+  cachedFacts: seenBefore,
 });
 
 const hostile = `it's "$(touch pwned)" \`id\` -n é 漢 \\ * 
@@ -59,7 +59,7 @@ const activate = (service: 'starrocks-fe' | 'starrocks-be', expects: string | nu
   kind: 'activate',
   host: at,
   service,
-  expects,
+  expected_digest: expects,
   digest: service === 'starrocks-fe' ? FE_DIGEST : BE_DIGEST,
 });
 
@@ -84,12 +84,12 @@ async function session(
   const opened = await openMachineSession(on.connection(), host, {
     cluster,
     files: on.files,
-    owner: { run: more.run ?? 'run 1', actor: 'me', commit: 'abc' },
+    lockOwner: { run: more.run ?? 'run 1', actor: 'me', commit: 'abc' },
     repository: 'us/here',
     secrets: ['hunter22'],
     counters: newSshCounters(),
-    before: more.before ?? seenBefore,
-    ...(more.silenceSeconds === undefined ? {} : { silenceSeconds: more.silenceSeconds }),
+    cachedFacts: more.before ?? seenBefore,
+    ...(more.silenceSeconds === undefined ? {} : { idleLimitSeconds: more.silenceSeconds }),
   });
   sessions.push(opened);
   return opened;
@@ -168,7 +168,7 @@ describeOnMachines(shells, 'a session in', shell => {
       m.files.set('.env', Buffer.from('damaged on the way'));
       const s = await locked(m);
       expect((await problemOf(s.run(stage))).detail?.join()).toMatch(/arrived damaged/);
-      expect((await s.observe()).staged).toEqual([]);
+      expect((await s.observe()).staged_digests).toEqual([]);
     });
 
     it('asks for no release again that is known, and for one that is not', async () => {
@@ -436,7 +436,7 @@ describeOnMachines(shells, 'a session in', shell => {
 
   it.each<[string, OnHost]>([
     ['activate', activate('starrocks-fe')],
-    ['stop', { kind: 'stop', host: at, service: 'starrocks-fe', expects: FE_DIGEST }],
+    ['stop', { kind: 'stop', host: at, service: 'starrocks-fe', expected_digest: FE_DIGEST }],
     ['asideMetadata', { kind: 'asideMetadata', host: at, reason: 'x' }],
   ])('%s: a docker that does not answer is never taken for “no container”', async (_, operation) => {
     const m = machine(shell);
@@ -494,7 +494,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(one.read('docker-compose.yml')).toBe(compose('old', 'old'));
       expect(one.read('.env')).toBe('FE_IMAGE=x\n');
       // An observation takes it for what was compiled, until somebody edits it.
-      const seen = async () => (await opened.observe()).files['docker-compose.yml'];
+      const seen = async () => (await opened.observe()).file_hashes['docker-compose.yml'];
       const compiled = host.files.find(({ path }) => path === 'docker-compose.yml')?.sha256;
       expect(await seen()).toBe(compiled);
       writeFileSync(join(one.deploy, 'docker-compose.yml'), compose('mine'));
@@ -570,7 +570,7 @@ describeOnMachines(shells, 'a session in', shell => {
     const s = await locked(m);
     const switches = Object.fromEntries(
       UPGRADE_SETTING_NAMES.map((key, at) => [key, at < 2 ? '500' : 'false']),
-    ) as UpgradeSettings;
+    ) as SettingsOverriddenForUpgrade;
     await s.run({ kind: 'writeSwitches', host: at, switches, unhealthy: 3, reads_newer: true });
     expect(m.read('state/fe/switches')).toBe(
       'tablet_sched_max_scheduling_tablets 500\ntablet_sched_max_balancing_tablets 500\n' +
@@ -621,7 +621,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(listed(m)).toEqual(['lost+found', DATED]);
       expect(listed(m, listed(m)[1])).toEqual(['.hidden', 'cluster_id', 'data']);
       expect(members.map(file => m.read(file))).toEqual([null, null]);
-      expect((await s.observe()).be['starrocks-be']).toMatchObject({ storage: 'empty', member: null });
+      expect((await s.observe()).be['starrocks-be']).toMatchObject({ storage: 'empty', member_of_cluster: null });
     });
 
     it('finishes a move that a power loss has cut off, in the same folder', async () => {
@@ -687,7 +687,7 @@ describeOnMachines(shells, 'a session in', shell => {
   });
 
   describe('copying metadata', () => {
-    const copy: OnHost = { kind: 'copyMetadata', host: at, release: '3.3.18', expects: FE_DIGEST };
+    const copy: OnHost = { kind: 'copyMetadata', host: at, release: '3.3.18', expected_digest: FE_DIGEST };
     const copies = (m: Machine) => readdirSync(join(m.deploy, 'data/fe')).filter(name => name !== 'meta');
     const filled = (m: Machine) => {
       mkdirSync(join(m.deploy, 'data/fe/meta/image'), { recursive: true });
@@ -699,7 +699,7 @@ describeOnMachines(shells, 'a session in', shell => {
       const m = machine(shell);
       filled(m);
       const s = await locked(m);
-      expect((await problemOf(s.run({ ...copy, expects: BE_DIGEST }))).code).toBe('E_SWAP');
+      expect((await problemOf(s.run({ ...copy, expected_digest: BE_DIGEST }))).code).toBe('E_SWAP');
       expect([m.changes, copies(m)]).toEqual([[], []]);
       await s.run(copy);
       expect(m.changes).toEqual([expect.stringMatching(/^stop\|starrocks-fe/)]);
@@ -784,8 +784,8 @@ describeOnMachines(shells, 'a session in', shell => {
     const m = machine(shell);
     m.container('starrocks-be', BE_DIGEST);
     const s = await locked(m);
-    const stop: OnHost = { kind: 'stop', host: at, service: 'starrocks-be', expects: BE_DIGEST };
-    expect((await problemOf(s.run({ ...stop, expects: FE_DIGEST }))).code).toBe('E_SWAP');
+    const stop: OnHost = { kind: 'stop', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST };
+    expect((await problemOf(s.run({ ...stop, expected_digest: FE_DIGEST }))).code).toBe('E_SWAP');
     expect(m.changes).toEqual([]);
     await s.run(stop);
     await s.run(stop);
@@ -794,7 +794,7 @@ describeOnMachines(shells, 'a session in', shell => {
   });
 
   describe('an FE that may finish its queries', () => {
-    const fe = { host: at, service: 'starrocks-fe', expects: sha256('old') } as const;
+    const fe = { host: at, service: 'starrocks-fe', expected_digest: sha256('old') } as const;
     /** What each makes of docker's verbs, once the FE was asked to end. */
     const operations: readonly { kind: string; operation: OnHost; verbs: string[] }[] = [
       { kind: 'activate', operation: { ...fe, kind: 'activate', digest: FE_DIGEST }, verbs: ['stop', 'compose'] },
@@ -807,7 +807,7 @@ describeOnMachines(shells, 'a session in', shell => {
     async function told(operation: OnHost, prepare: (m: Machine) => void = () => undefined) {
       const m = machine(shell);
       mkdirSync(join(m.deploy, 'data/fe/meta'), { recursive: true });
-      m.container('starrocks-fe', fe.expects);
+      m.container('starrocks-fe', fe.expected_digest);
       m.set('next', FE_DIGEST);
       prepare(m);
       const s = await locked(m);
@@ -881,7 +881,7 @@ describeOnMachines(shells, 'a session in', shell => {
     expect(existsSync(join(m.host.deploy_dir, 'state/fe/secrets'))).toBe(false);
     await s.close();
     m.container('starrocks-be', BE_DIGEST);
-    await (await opened('two')).run({ kind: 'restart', host: at, service: 'starrocks-be', expects: BE_DIGEST });
+    await (await opened('two')).run({ kind: 'restart', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST });
     expect(readFileSync(kept, 'utf8')).toContain('SECRET_A=two\n');
   });
 
@@ -904,7 +904,12 @@ describeOnMachines(shells, 'a session in', shell => {
     const m = machine(shell);
     m.container('starrocks-be', BE_DIGEST);
     const s = await locked(m);
-    const restart = (expects: string): OnHost => ({ kind: 'restart', host: at, service: 'starrocks-be', expects });
+    const restart = (expects: string): OnHost => ({
+      kind: 'restart',
+      host: at,
+      service: 'starrocks-be',
+      expected_digest: expects,
+    });
     expect((await problemOf(s.run(restart('other')))).code).toBe('E_SWAP');
     expect(m.changes).toEqual([]);
     await s.run(restart(BE_DIGEST));
@@ -931,7 +936,7 @@ describeOnMachines(shells, 'a session in', shell => {
     await s.run(adopt(made));
     expect([m.read('state/adopted'), m.changes]).toEqual([`starrocks-be ${made} ${BE_DIGEST}\n`, []]);
     // From now on it carries that digest: it can be restarted, and is replaced only by who has seen it.
-    await s.run({ kind: 'restart', host: at, service: 'starrocks-be', expects: BE_DIGEST });
+    await s.run({ kind: 'restart', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST });
     expect(m.changes).toEqual(['restart|starrocks-be|']);
   });
 
@@ -939,11 +944,11 @@ describeOnMachines(shells, 'a session in', shell => {
     const m = machine(shell);
     m.container('starrocks-be', BE_DIGEST);
     const s = await locked(m);
-    const seen = { host: at, service: 'starrocks-be', expects: BE_DIGEST } as const;
+    const seen = { host: at, service: 'starrocks-be', expected_digest: BE_DIGEST } as const;
     const remove: OnHost = { kind: 'removeContainer', ...seen };
     expect((await problemOf(s.run(remove))).message).toContain('runs');
     await s.run({ kind: 'stop', ...seen });
-    expect((await problemOf(s.run({ ...remove, expects: FE_DIGEST }))).code).toBe('E_SWAP');
+    expect((await problemOf(s.run({ ...remove, expected_digest: FE_DIGEST }))).code).toBe('E_SWAP');
     await s.run(remove);
     await s.run(remove);
     expect(m.changes).toEqual(['stop|starrocks-be|', 'rm|starrocks-be|']);
@@ -1004,7 +1009,7 @@ describeOnMachines(shells, 'a session in', shell => {
       const { m, boots } = bootable();
       m.container('starrocks-fe', FE_DIGEST);
       const s = await locked(m);
-      const stop: OnHost = { kind: 'stop', host: at, service: 'starrocks-fe', expects: FE_DIGEST };
+      const stop: OnHost = { kind: 'stop', host: at, service: 'starrocks-fe', expected_digest: FE_DIGEST };
       await s.run(plan);
       await s.run(stop);
       expect((await s.observe()).reboot).toBe('due');
@@ -1018,9 +1023,9 @@ describeOnMachines(shells, 'a session in', shell => {
     it('is not for a run that works on the machine itself, which the boot id tells', async () => {
       const { m } = bootable();
       const s = await locked(m);
-      expect((await s.observe()).own).toBeUndefined();
+      expect((await s.observe()).hosts_this_run).toBeUndefined();
       vi.stubEnv('BOOT_ID_FILE', m.variables['BOOT_ID_FILE']);
-      expect((await s.observe()).own).toBe(true);
+      expect((await s.observe()).hosts_this_run).toBe(true);
       vi.unstubAllEnvs();
     });
 
@@ -1141,7 +1146,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     expect(first.lock).toMatchObject({ run: 'run 1', actor: 'me', commit: 'abc' });
     const apart = { lock: null, disks: expect.anything() };
     expect(world).toEqual({ ...first, ...apart });
-    expect(Object.keys(world.files)).toEqual(['é “x”/y']);
+    expect(Object.keys(world.file_hashes)).toEqual(['é “x”/y']);
   });
 
   describe('the lock', () => {
@@ -1252,7 +1257,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     expect(JSON.parse(m.read('state/deployed.json') ?? '').run).toBe(hostile);
     expect(m.read('state/fe/peers')).toBe(`${hostile}\n-n\n\n`);
     expect(m.calls.join('\n')).toContain(`pull|--quiet|${hostile}|`);
-    expect((await s.observe()).marker?.run).toBe(hostile);
+    expect((await s.observe()).last_deploy?.run).toBe(hostile);
     for (const place of [m.root, m.deploy, '/']) expect(existsSync(join(place, 'pwned'))).toBe(false);
   });
 
@@ -1356,7 +1361,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     const { connection, sent } = tardy(m, { stage: 'observe', record: 'release' });
     const s = await openMachineSession(connection, m.host, nobodys(m.files));
     expect(await s.lock()).toMatchObject({ locked: true });
-    expect((await s.runAndObserve(stage))?.staged).toEqual([HOST_DIGEST]);
+    expect((await s.runAndObserve(stage))?.staged_digests).toEqual([HOST_DIGEST]);
     await s.record('{"format":1}\n');
     await s.close();
     expect(sent()).toEqual(['lock', 'stage', 'observe', 'record', 'release']);
@@ -1413,7 +1418,7 @@ describe('a session on a machine that does not answer', () => {
   });
 
   it.each<[number, string, OnHost]>([
-    [900, 'one operation', { kind: 'stop', host: at, service: 'starrocks-be', expects: BE_DIGEST }],
+    [900, 'one operation', { kind: 'stop', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST }],
     [cluster.timeouts.pull + 60, 'a pull, a minute after its own limit', { kind: 'pull', host: at, image: 'x' }],
   ])('is given up after %i s of %s', async (seconds, _what, operation) => {
     const m = machine('dash');

@@ -33,11 +33,11 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     const session = await openMachineSession(machine.connection(), host, {
       cluster,
       files: machine.files,
-      owner: { run: '', actor: '', commit: '' },
+      lockOwner: { run: '', actor: '', commit: '' },
       repository: '',
       secrets: [],
       counters: newSshCounters(),
-      before: { docker: knownValue({ engine: '28.5.2', compose: '2.40.0' }), images: {} },
+      cachedFacts: { docker: knownValue({ engine: '28.5.2', compose: '2.40.0' }), images: {} },
     });
     open.push({ machine, session });
     await session.lock();
@@ -46,7 +46,7 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     const settle: SessionOperation = {
       kind: 'settle',
       ...seen,
-      expects: LABEL,
+      expected_digest: LABEL,
       digest: FE_DIGEST,
       started_at: STARTED,
       path: CONF,
@@ -60,8 +60,8 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     expect(machine.read(CONF)).toBe('http_port = 8030\n');
     expect(machine.changes).toEqual([]);
     // Whoever restarts it later has to have seen the new digest.
-    expect((await problemOf(session.run({ kind: 'restart', ...seen, expects: LABEL }))).code).toBe('E_SWAP');
-    await session.run({ kind: 'restart', ...seen, expects: FE_DIGEST });
+    expect((await problemOf(session.run({ kind: 'restart', ...seen, expected_digest: LABEL }))).code).toBe('E_SWAP');
+    await session.run({ kind: 'restart', ...seen, expected_digest: FE_DIGEST });
   });
 
   it('refuses if the process has started since, and keeps its file', async () => {
@@ -74,7 +74,7 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
   it('remembers which settings of this process change until they are saved', async () => {
     const { machine, session, settle, seen } = await running();
     const settings = ['qe_slow_log_ms', 'max_running_txn_num_per_db'];
-    await session.run({ kind: 'announce', ...seen, expects: LABEL, started_at: STARTED, settings });
+    await session.run({ kind: 'announce', ...seen, expected_digest: LABEL, started_at: STARTED, settings });
     expect(machine.read('state/changing')).toBe(`starrocks-fe ${STARTED} ${settings}\n`);
     await session.run(settle);
     expect(machine.read('state/changing')).toBe('');
@@ -82,7 +82,7 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
 
   it('remembers a digest for which it needs a restart, as long as it has this container', async () => {
     const { machine, session, seen } = await running();
-    await session.run({ kind: 'decline', ...seen, expects: LABEL, digest: FE_DIGEST });
+    await session.run({ kind: 'decline', ...seen, expected_digest: LABEL, digest: FE_DIGEST });
     expect(machine.read('state/declined')).toBe(`starrocks-fe ${LABEL} ${FE_DIGEST}\n`);
   });
 
@@ -94,7 +94,7 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
   ])('%s', async (_, docker, record) => {
     const { machine, session, seen } = await running();
     for (const [name, text] of Object.entries(docker)) machine.set(name, text);
-    await session.run({ kind: 'limitMemory', ...seen, expects: LABEL, digest: FE_DIGEST, bytes: 2 ** 31 });
+    await session.run({ kind: 'limitMemory', ...seen, expected_digest: LABEL, digest: FE_DIGEST, bytes: 2 ** 31 });
     expect(machine.read(`state/${record}`)).toBe(`starrocks-fe ${LABEL} ${FE_DIGEST}\n`);
     const isAsked = machine
       .said('calls')
@@ -106,7 +106,7 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     const { machine, session, settle, seen } = await running();
     await session.run(settle);
     machine.set('next', LABEL);
-    await session.run({ kind: 'activate', ...seen, expects: FE_DIGEST, digest: LABEL });
+    await session.run({ kind: 'activate', ...seen, expected_digest: FE_DIGEST, digest: LABEL });
     expect(machine.changes).toEqual([expect.stringContaining('--force-recreate|starrocks-fe|')]);
     expect(machine.read('state/live')).toBe('');
   });
@@ -121,7 +121,7 @@ it('reads the texts of files that differ', () => {
   const answer = facts.map(([name, text = '']) => `${name} ${text.length}\n${text}\n`).join('');
   const machine = new Machine('dash');
   const seen = { stdout: Buffer.from(`\nseen\n${answer}`), stderr: '', code: 0 };
-  expect(parseObservedMachine(machine.host, cluster, seen, Date.now()).texts).toEqual({
+  expect(parseObservedMachine(machine.host, cluster, seen, Date.now()).differing_file_texts).toEqual({
     [CONF]: 'qe_slow_log_ms = 1\n',
   });
   machine.remove();

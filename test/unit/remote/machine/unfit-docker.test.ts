@@ -10,7 +10,7 @@ const snap = {
   info: '/var/snap/docker/common/var-lib-docker\n',
   hostname: 'db-1',
   endpoint: 'unix:///var/run/docker.sock',
-  proven: false,
+  hasRunStarRocks: false,
 };
 
 describe('Docker from Ubuntu’s snap', () => {
@@ -33,10 +33,15 @@ it('Docker that is like most others is fit, and so is one that says nothing', ()
   const info =
     '/var/lib/docker\nname db-1\nsystem Ubuntu 24.04.3 LTS\n["name=apparmor","name=seccomp,profile=builtin","name=cgroupns"]';
   expect(
-    whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint: 'unix:///var/run/docker.sock', proven: false }),
+    whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint: 'unix:///var/run/docker.sock', hasRunStarRocks: false }),
   ).toBeNull();
   expect(
-    whyDockerIsUnfit(host, { info: '', hostname: 'db-1', endpoint: 'unix:///var/run/docker.sock', proven: false }),
+    whyDockerIsUnfit(host, {
+      info: '',
+      hostname: 'db-1',
+      endpoint: 'unix:///var/run/docker.sock',
+      hasRunStarRocks: false,
+    }),
   ).toBeNull();
 });
 
@@ -46,5 +51,5 @@ it.each([
   ['unix:///var/run/docker.sock', 'name-before-a-change', undefined],
 ])('Docker at %s, which calls its machine %s', (endpoint, name, reason) => {
   const info = `/var/lib/docker\nname ${name}\nsystem Debian\n[]`;
-  expect(whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint, proven: true })?.reason).toBe(reason);
+  expect(whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint, hasRunStarRocks: true })?.reason).toBe(reason);
 });

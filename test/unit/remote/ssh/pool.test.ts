@@ -42,17 +42,17 @@ describeWithSshd('the pool of SSH connections', () => {
   it('replaces a lost connection only when it is asked to connect', async () => {
     const lost = await pool.connect(access);
     lost.close();
-    await once(lost.gone, 'abort');
+    await once(lost.closedSignal, 'abort');
     expect(pool.get(access.address)).toBe(lost);
-    expect((await pool.connect(access)).gone.aborted).toBe(false);
+    expect((await pool.connect(access)).closedSignal.aborted).toBe(false);
     expect(counters.connections).toBe(2);
   });
 
   it('closes and forgets the connection of a machine that is disconnected', async () => {
-    const { gone } = await pool.connect(access);
+    const { closedSignal } = await pool.connect(access);
     pool.disconnect(access.address);
     expect(pool.addresses).toEqual([]);
-    await expect.poll(() => gone.aborted).toBe(true);
+    await expect.poll(() => closedSignal.aborted).toBe(true);
   });
 
   it('keeps nothing of a failed login, and lets the next one try again', async () => {
@@ -66,7 +66,7 @@ describeWithSshd('the pool of SSH connections', () => {
   it('closes a connection whose login ends after the pool was closed', async () => {
     const login = pool.connect(access);
     pool.close();
-    const { gone } = await login;
-    await expect.poll(() => gone.aborted).toBe(true);
+    const { closedSignal } = await login;
+    await expect.poll(() => closedSignal.aborted).toBe(true);
   });
 });

@@ -72,7 +72,7 @@ test.each([
 test('a text of several statements is not sent, and not worth another attempt', async () => {
   const sql = await session();
   const error = await failureOf(sql.query('CREATE VIEW v (`x`) AS SELECT 1; CREATE DATABASE marker'));
-  expect([error.fault, isTransientFailure(error)]).toEqual(['several-statements', false]);
+  expect([error.kind, isTransientFailure(error)]).toEqual(['several-statements', false]);
   await sql.query(`SELECT ';';`);
   expect(fe.statements).toEqual([`SELECT ';';`]);
   sql.close();
@@ -106,7 +106,7 @@ test('the right password logs in', async () => {
 test('a wrong password is told as what it is, and not repeated', async () => {
   fe.password = 'another';
   const error = await failureOf(session(secret));
-  expect(error.fault).toBe('access-denied');
+  expect(error.kind).toBe('access-denied');
   expect(error.message).toBe("StarRocks answers: Access denied for user 'root' (using password: YES)");
   expect(JSON.stringify(error.problem)).not.toContain(secret);
 });
@@ -115,7 +115,7 @@ test('what StarRocks refuses keeps its words', async () => {
   fe.answer = () => ({ error: 'FE with the same host: 127.0.0.13 already exists' });
   const sql = await session();
   const error = await failureOf(sql.query('ALTER SYSTEM ADD FOLLOWER "127.0.0.13:9010"'));
-  expect(error.fault).toBe('already-exists');
+  expect(error.kind).toBe('already-exists');
   expect(error.problem).toMatchObject({
     code: 'E_SQL_CONFLICT',
     message: 'StarRocks answers: FE with the same host: 127.0.0.13 already exists',
@@ -131,7 +131,7 @@ test('a SHOW that hangs ends at the limit, and the channel with it', async () =>
   const stream = await fe.connect();
   const sql = await logInOverStream(stream, { user: 'root', password: null, queryTimeoutMs: 500 });
   const error = await failureOf(sql.query('SHOW FRONTENDS'));
-  expect(error.fault).toBe('timeout');
+  expect(error.kind).toBe('timeout');
   expect(error.message).toBe('The FE did not answer SHOW FRONTENDS within 0.5 s.');
   expect(stream.destroyed).toBe(true);
 });
@@ -141,29 +141,29 @@ test('a session that is closed fails what it still waits for, at once', async ()
   const sql = await session(null, 60_000);
   const failure = failureOf(sql.query('SHOW FRONTENDS'));
   sql.close();
-  expect((await failure).fault).toBe('closed');
-  expect((await failureOf(sql.query('SHOW BACKENDS'))).fault).toBe('closed');
+  expect((await failure).kind).toBe('closed');
+  expect((await failureOf(sql.query('SHOW BACKENDS'))).kind).toBe('closed');
 });
 
 test('a server that takes the connection and says nothing ends at the limit', async () => {
   const silent = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
   const error = await failureOf(logInOverStream(silent, { user: 'root', password: null, queryTimeoutMs: 50 }));
-  expect(error.fault).toBe('timeout');
+  expect(error.kind).toBe('timeout');
   expect(silent.destroyed).toBe(true);
 });
 
 test('a connection cut in the middle of a statement fails that statement and the next, and nothing else', async () => {
   fe.answer = () => 'cut';
   const sql = await session();
-  expect((await failureOf(sql.query('SHOW FRONTENDS'))).fault).toBe('closed');
-  expect((await failureOf(sql.query('SHOW BACKENDS'))).fault).toBe('closed');
+  expect((await failureOf(sql.query('SHOW FRONTENDS'))).kind).toBe('closed');
+  expect((await failureOf(sql.query('SHOW BACKENDS'))).kind).toBe('closed');
 });
 
 test('a channel that ends without closing does not wait for the limit', async () => {
   const stream = new Duplex({ read: () => undefined, write: (_c, _e, done) => done(), autoDestroy: false });
   const opening = failureOf(logInOverStream(stream, { user: 'root', password: null, queryTimeoutMs: 10_000 }));
   stream.push(null);
-  expect((await opening).fault).toBe('closed');
+  expect((await opening).kind).toBe('closed');
 });
 
 test('a password that StarRocks repeats in an error is struck out', async () => {

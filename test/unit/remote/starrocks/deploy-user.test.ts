@@ -14,8 +14,8 @@ import { type FakeFe, fakeFe } from './fake-fe.ts';
 const USER = 'deployer';
 const STATEMENTS = createUserStatements({
   user: USER,
-  identified: `WITH mysql_native_password AS '*${'0'.repeat(40)}'`,
-  isShared: true,
+  identifiedClause: `WITH mysql_native_password AS '*${'0'.repeat(40)}'`,
+  isSharedData: true,
 });
 
 /** Each right that is granted by itself, and the statements without it. */
@@ -68,7 +68,7 @@ async function deployAs(user: string, rights: Rights): Promise<void> {
   });
   await sendWriteCheckStatement(sql, { kind: 'dropRows' }, user);
   await sendWriteCheckStatement(sql, { kind: 'createRows', replicas: 1, backends: 1 }, user);
-  await sendWriteCheckStatement(sql, { kind: 'writeRow', number: 1 }, user);
+  await sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber: 1 }, user);
   expect(await countWrittenRows(sql, 'inserts', 1)).toBe(1);
   await sendWriteCheckStatement(sql, { kind: 'dropRows' }, user);
 }
@@ -136,7 +136,7 @@ describe('a right that is missing', () => {
         ? { error: "Getting analyzing error. Detail message: user 'deployer'@'%' already exists!." }
         : 'ok';
     const { sql } = await logInToFe({ connect: fe.connect, user: 'root', password: null, timeoutMs: 5000 });
-    await expect(createDeployUser(sql, { user: USER, password: 'x', isShared: false })).rejects.toMatchObject({
+    await expect(createDeployUser(sql, { user: USER, password: 'x', isSharedData: false })).rejects.toMatchObject({
       problem: { code: 'E_PASSWORD_WRONG', message: expect.stringContaining('deployer exists') },
     });
     sql.close();

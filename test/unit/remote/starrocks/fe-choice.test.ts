@@ -18,7 +18,7 @@ it('stays with the FE that has answered, until it is left or another is preferre
   expect([choice.current?.address, orderOf(choice)]).toEqual(['b', 'bca']);
   choice.leave();
   expect(orderOf(choice)).toBe('cab');
-  choice.preferred = 'a';
+  choice.preferredAddress = 'a';
   expect(orderOf(choice)).toBe('acb');
 });
 

@@ -46,7 +46,7 @@ it.each([
   ['fd01::/wide', false],
   [undefined, false],
 ])('with priority_networks %s, a hand-made node takes fd00:0:0:1::a: %s', (networks, takes) => {
-  const place = { kind: 'be', release: '4.1.8', address: 'fd00:0:0:1::a', backends: 3 } as const;
+  const place = { kind: 'be', release: '4.1.8', address: 'fd00:0:0:1::a', backendCount: 3 } as const;
   expect(isEquivalentSetting('priority_networks', networks, 'fd00:0:0:1::a/128', place)).toBe(takes);
 });
 

@@ -58,13 +58,17 @@ beforeEach(async () => {
     user: 'root',
     password: 'secret',
     timeoutMs: 5000,
-    patienceMs: 10_000,
-    takesAny: false,
-    say: text => said.push(text),
-    ways: {
+    electionWaitMs: 10_000,
+    acceptsNonLeader: false,
+    printNotice: text => said.push(text),
+    frontends: {
       addresses: FES,
       query_port: 9030,
-      to: async address => ({ address, clock_skew_ms: 0, forward: async host => (stream = await dial(fe(host).port)) }),
+      routeTo: async address => ({
+        address,
+        clock_skew_ms: 0,
+        forward: async host => (stream = await dial(fe(host).port)),
+      }),
     },
   });
   for (const one of fes.values()) one.password = 'secret';
@@ -81,7 +85,7 @@ describe('a session on the leader', () => {
     expect([found.columns, await all(found)]).toEqual([['a', 'a'], [['1', 'NULL']]]);
     expect([session.address, fe('10.0.0.2').statements.includes('SELECT 1, "NULL"')]).toEqual(['10.0.0.1', false]);
     reply = () => 'ok';
-    expect(await session.run('DROP TABLE t')).toMatchObject({ columns: null, affected: 0 });
+    expect(await session.run('DROP TABLE t')).toMatchObject({ columns: null, affectedRows: 0 });
   });
 
   it('says an error in the words of StarRocks, and goes on', async () => {

@@ -47,7 +47,7 @@ test('one FE that reaches the leader is enough', async () => {
   const rows = await observeCluster([ask('10.88.0.12', follower)], options);
   expect(rows).toMatchObject({
     known: true,
-    value: { asked: '10.88.0.12', leader: '10.88.0.13', unhealthy_tablets: 4, root_open: false },
+    value: { answering_fe: '10.88.0.12', leader: '10.88.0.13', unhealthy_tablets: 4, root_lacks_password: false },
   });
   expect(rows.known && rows.value.frontends.map(row => row.host)).toEqual(['10.88.0.13', '10.88.0.12', '10.88.0.11']);
   expect(rows.known && rows.value.backends).toHaveLength(3);
@@ -88,7 +88,7 @@ test.each<[string, (sql: string) => Answer]>([
   const bad = await fe(answer);
   const good = await fe();
   const rows = await observeCluster([ask('10.88.0.11', bad), ask('10.88.0.12', good)], { ...options, timeoutMs: 1500 });
-  expect(rows).toMatchObject({ known: true, value: { asked: '10.88.0.12' } });
+  expect(rows).toMatchObject({ known: true, value: { answering_fe: '10.88.0.12' } });
 });
 
 test('when none brings rows, each says why', async () => {
@@ -132,7 +132,7 @@ test('rows without a LEADER, as 3.3.0 shows them, are taken when nobody has bett
   const followers = frontends.map(row => ({ ...row, Role: 'FOLLOWER' }));
   const plain = await fe(sql => (sql === 'SHOW FRONTENDS' ? followers : leaderRows(sql)));
   const first = await observeCluster([ask('10.88.0.11', plain)], options);
-  expect(first).toMatchObject({ known: true, value: { leader: null, asked: '10.88.0.11' } });
+  expect(first).toMatchObject({ known: true, value: { leader: null, answering_fe: '10.88.0.11' } });
   const better = await fe();
   const second = await observeCluster([ask('10.88.0.11', plain), ask('10.88.0.12', better)], options);
   expect(second).toMatchObject({ known: true, value: { leader: '10.88.0.13' } });
@@ -148,7 +148,7 @@ test('the leader that most followers have is believed, though a former one that 
   const former = ask('10.88.0.11', await ledBy('10.88.0.11'));
   const majority = [ask('10.88.0.12', await ledBy('10.88.0.13')), ask('10.88.0.13', await ledBy('10.88.0.13'))];
   const rows = await observeCluster([former, ...majority], options);
-  expect(rows).toMatchObject({ known: true, value: { asked: '10.88.0.12', leader: '10.88.0.13' } });
+  expect(rows).toMatchObject({ known: true, value: { answering_fe: '10.88.0.12', leader: '10.88.0.13' } });
   expect(rows.known && rows.value.frontends.filter(row => row.alive).map(row => row.host)).toEqual([
     '10.88.0.13',
     '10.88.0.12',
@@ -206,7 +206,7 @@ test('an open root is told', async () => {
   const one = await fe();
   expect(await observeCluster([ask('10.88.0.12', one)], { ...options, password: 'wanted' })).toMatchObject({
     known: true,
-    value: { root_open: true },
+    value: { root_lacks_password: true },
   });
 });
 
@@ -288,7 +288,7 @@ test('tables are asked of an FE that answers, and of none while the query could 
   const live = new LiveCluster(desired, ways, options, undefined);
   const whole = deployed(desired);
   const slow = { '10.0.0.1/starrocks-fe': timedOutAnswer(50), '10.0.0.3/starrocks-be': timedOutAnswer(50) };
-  const world = { ...whole, answers: { ...whole.answers, ...slow } };
+  const world = { ...whole, node_answers: { ...whole.node_answers, ...slow } };
   expect(await live.replicas.lowReplicasByDefinition(world)).toEqual({
     known: false,
     reason: '10.0.0.3/starrocks-be does not answer',

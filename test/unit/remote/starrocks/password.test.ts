@@ -12,35 +12,35 @@ const access = (password: string | null) => ({ connect: fe.connect, user: 'root'
 
 test('the wanted password is tried first', async () => {
   fe.password = 'right';
-  const { sql, root_open } = await logInToFe(access('right'));
-  expect(root_open).toBe(false);
+  const { sql, root_lacks_password } = await logInToFe(access('right'));
+  expect(root_lacks_password).toBe(false);
   sql.close();
 });
 
 test('root without a password is let in and told to be open', async () => {
-  const { sql, root_open } = await logInToFe(access('wanted'));
-  expect(root_open).toBe(true);
+  const { sql, root_lacks_password } = await logInToFe(access('wanted'));
+  expect(root_lacks_password).toBe(true);
   sql.close();
 });
 
 test('no password wanted and none set is no open root', async () => {
-  const { sql, root_open } = await logInToFe(access(''));
-  expect(root_open).toBe(false);
+  const { sql, root_lacks_password } = await logInToFe(access(''));
+  expect(root_lacks_password).toBe(false);
   sql.close();
 });
 
 test.each([
   ['with the same password', 'wanted', false],
   ['without one on a new cluster', '', true],
-])('root logs in %s while the user for deploys does not exist', async (_, password, root_open) => {
+])('root logs in %s while the user for deploys does not exist', async (_, password, root_lacks_password) => {
   Object.assign(fe, { password, missing: 'starrocks_ha' });
   const { sql, ...told } = await logInToFe({ ...access('wanted'), user: 'starrocks_ha' });
-  expect(told).toEqual({ root_open, user_missing: true });
+  expect(told).toEqual({ root_lacks_password, deploy_user_missing: true });
   sql.close();
   fe.missing = '';
   fe.password = 'wanted';
   const own = await logInToFe({ ...access('wanted'), user: 'starrocks_ha' });
-  expect(own.user_missing).toBe(false);
+  expect(own.deploy_user_missing).toBe(false);
   own.sql.close();
 });
 

@@ -41,7 +41,7 @@ describe('the questions for replicas', () => {
     }));
     const [table, view] = parseDataTables('shop', '10', rows);
     if (table === undefined || view === undefined) throw new Error('two of them have data');
-    expect([table.materialized, view.materialized]).toEqual([false, true]);
+    expect([table.isMaterializedView, view.isMaterializedView]).toEqual([false, true]);
     expect(showReplicaStatusStatement(table, null)).toBe(
       'ADMIN SHOW REPLICA STATUS FROM `shop`.`t``0` WHERE STATUS != "MISSING"',
     );

@@ -18,14 +18,14 @@ function leader(...answers: (string[] | null)[]) {
 }
 
 it('waits for the loads that ran at its beginning, and for no later one', async () => {
-  const waits = new RunningLoadsWaiter({ limitMs: 60_000, leastMs: 0, pollMs: 0 });
+  const waits = new RunningLoadsWaiter({ limitMs: 60_000, minimumWaitMs: 0, pollMs: 0 });
   const { seen, read } = leader(null, ['1', '2'], ['2', '3'], null, ['3', '4']);
   await waits.wait(read);
   expect([seen.reads, waits.overdue]).toEqual([5, 0]);
 });
 
 it('gives a load up at the limit, and does not wait for it again', async () => {
-  const waits = new RunningLoadsWaiter({ limitMs: 50, leastMs: 0, pollMs: 1 });
+  const waits = new RunningLoadsWaiter({ limitMs: 50, minimumWaitMs: 0, pollMs: 1 });
   await waits.wait(leader(['1']).read);
   const { seen, read } = leader(['1']);
   await waits.wait(read);
@@ -33,9 +33,9 @@ it('gives a load up at the limit, and does not wait for it again', async () => {
 });
 
 it('ends when the run is cancelled', async () => {
-  const waits = new RunningLoadsWaiter({ limitMs: 600_000, leastMs: 0, pollMs: 0 });
+  const waits = new RunningLoadsWaiter({ limitMs: 600_000, minimumWaitMs: 0, pollMs: 0 });
   const cancel = new AbortController();
-  await waits.wait(leader(['1']).read, { told: () => cancel.abort(), signal: cancel.signal });
+  await waits.wait(leader(['1']).read, { onProgress: () => cancel.abort(), signal: cancel.signal });
   expect(waits.overdue).toBe(0);
 });
 

@@ -75,15 +75,15 @@ describe('the other replicas of the tablets of a BE', () => {
       ...tablet('7', '4 OK'),
     ];
     expect(await find()).toEqual([
-      { table: 'shop.orders', on: ['2', '3'] },
-      { table: 'shop.orders', on: [] },
+      { table: 'shop.orders', healthy_backend_ids: ['2', '3'] },
+      { table: 'shop.orders', healthy_backend_ids: [] },
     ]);
   });
 
   it('are none for a materialized view with one replica', async () => {
     answers[VIEW] = [partition('new', 3), partition('old', 1)];
     answers[ORDERS] = tablet('7', '4 OK');
-    expect(await find()).toEqual([{ table: 'shop.orders_by_day', on: [] }]);
+    expect(await find()).toEqual([{ table: 'shop.orders_by_day', healthy_backend_ids: [] }]);
   });
 
   it('are unknown if one table cannot be read', async () => {

@@ -35,7 +35,7 @@ const ofBe = { service: 'starrocks-be', node: { host: '10.88.0.11', port: 9050 }
 const set = (settings: Readonly<Record<string, string>>, of: typeof ofFe | typeof ofBe = ofFe) =>
   applyLiveSettings(
     { connect: fe.connect, user: 'root', password: null, timeoutMs: 2000 },
-    { kind: 'setSettings', ...of, settings, expects: 'old', digest: 'new' },
+    { kind: 'setSettings', ...of, settings, expected_digest: 'old', digest: 'new' },
     { limitMs: 5000, pauseMs: 1 },
   );
 const sent = () => fe.statements.filter(sql => sql.startsWith('ADMIN SET'));

@@ -19,7 +19,7 @@ beforeEach(async () => {
   fe = await fakeFe(statement => (statement === INSERT ? (answers.shift() ?? 'ok') : 'ok'));
   session = new SqlSession({
     logIn: () => connectSql(fe.connect, { user: 'root', password: null, queryTimeoutMs: 10_000 }),
-    disconnectsAfter: isTransientFailure,
+    shouldDisconnectAfter: isTransientFailure,
   });
   await session.set('USE a');
 });

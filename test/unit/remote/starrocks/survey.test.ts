@@ -67,11 +67,16 @@ const survey = (limits: Partial<SurveyLimits> = {}, password: string | null = nu
 
 test('one FE tells the members, tables, disks and settings; the others tell their own settings', async () => {
   const seen = await survey();
-  expect([seen.led, seen.open, seen.frontends.length, seen.backends.length]).toEqual([true, true, 2, 1]);
+  expect([seen.has_leader, seen.logs_in_without_password, seen.frontends.length, seen.backends.length]).toEqual([
+    true,
+    true,
+    2,
+    1,
+  ]);
   expect(seen.tablets).toEqual({ known: true, value: { total: 7, unhealthy: 0 } });
-  expect(seen.thin_tables).toEqual({
+  expect(seen.low_replica_tables).toEqual({
     known: true,
-    value: { one_replica: ['shop.t0', 'shop.t2'], two_replicas: ['shop.t1'], cut: false },
+    value: { one_replica: ['shop.t0', 'shop.t2'], two_replicas: ['shop.t1'], is_truncated: false },
   });
   expect(seen.be_settings).toEqual({ known: true, value: { 10002: { mem_limit: '50%' } } });
   const id = seen.backends[0]?.id ?? '';
@@ -134,17 +139,17 @@ describe('a user who may not see everything', () => {
   });
 
   test('gets the replicas of all tables from their partitions', async () => {
-    expect((await survey({}, null, 'ops')).thin_tables).toEqual({
+    expect((await survey({}, null, 'ops')).low_replica_tables).toEqual({
       known: true,
-      value: { one_replica: ['shop.thin'], two_replicas: ['shop.half'], cut: false },
+      value: { one_replica: ['shop.thin'], two_replicas: ['shop.half'], is_truncated: false },
     });
     await expect.poll(() => fe.open()).toBe(0);
   });
 
   test('is told which right is missing if there are too many tables for that', async () => {
-    expect((await survey({ tables: 2 }, null, 'ops')).thin_tables).toMatchSnapshot({ known: false });
+    expect((await survey({ maxTables: 2 }, null, 'ops')).low_replica_tables).toMatchSnapshot({ known: false });
     answer('SELECT is_role', roles(true));
-    expect((await survey({ tables: 2 }, null, 'ops')).thin_tables.known).toBe(true);
+    expect((await survey({ maxTables: 2 }, null, 'ops')).low_replica_tables.known).toBe(true);
   });
 
   test('does not take a hidden storage volume for a missing one', async () => {
@@ -164,8 +169,8 @@ test('every statement only reads', async () => {
 
 test('a query that hangs costs only its own answer', async () => {
   answer('SELECT TABLE_SCHEMA', 'hang');
-  const seen = await survey({ statement: 400 });
-  expect(seen.thin_tables).toEqual({ known: false, reason: expect.stringContaining('within 0.4 s') });
+  const seen = await survey({ statementMs: 400 });
+  expect(seen.low_replica_tables).toEqual({ known: false, reason: expect.stringContaining('within 0.4 s') });
   expect(seen.be_settings.known).toBe(true);
   // The new session has the settings of the first one.
   expect(fe.statements.filter(sql => sql === 'SET forward_to_leader = true')).toHaveLength(2);
@@ -175,7 +180,7 @@ test('a query that hangs costs only its own answer', async () => {
 test('without a leader, the asked FE tells what it remembers', async () => {
   answer('SHOW FRONTENDS', { error: 'java.net.ConnectException: Connection refused (Connection refused)' });
   const seen = await survey();
-  expect([seen.led, seen.frontends.length, seen.backends.length]).toEqual([false, 2, 1]);
+  expect([seen.has_leader, seen.frontends.length, seen.backends.length]).toEqual([false, 2, 1]);
   expect(fe.statements).not.toContain('SET forward_to_leader = true');
 });
 
@@ -188,7 +193,7 @@ test('a user without privileges is told so, instead of an empty cluster', async 
 test('a wrong password stays an error of the login', async () => {
   fe.password = 'right';
   const error = await survey({}, 'wrong').catch((reason: unknown) => reason);
-  expect(error instanceof SqlFailure && error.fault).toBe('access-denied');
+  expect(error instanceof SqlFailure && error.kind).toBe('access-denied');
 });
 
 test('a big cluster is asked for less, and the answer says so', async () => {
@@ -200,16 +205,16 @@ test('a big cluster is asked for less, and the answer says so', async () => {
     MaxDiskUsedPct: `${at}0.00 %`,
   }));
   answer('SHOW BACKENDS', many);
-  const seen = await survey({ replicas: 4999, backends: 2, tables: 2, settings: 3, frontends: 1 });
+  const seen = await survey({ maxReplicas: 4999, maxBackends: 2, maxTables: 2, maxSettingRows: 3, maxFrontends: 1 });
   expect(seen.tablets).toMatchSnapshot({ known: false });
   expect(Object.entries(seen.disks).flatMap(([id, { known }]) => (known ? [id] : []))).toEqual(['3', '4']);
-  expect(seen.thin_tables).toMatchObject({ value: { one_replica: ['shop.t0'], cut: true } });
+  expect(seen.low_replica_tables).toMatchObject({ value: { one_replica: ['shop.t0'], is_truncated: true } });
   expect(seen.be_settings.known).toBe(false);
   expect(seen.fe_settings['localhost']).toEqual({ known: false, reason: 'only 1 FE was asked' });
   expect(fe.statements).not.toContain("SHOW PROC '/statistic'");
 });
 
 test('when the time is over, the rest is left out', async () => {
-  const seen = await survey({ time: 0 }).catch((error: Error) => error.message);
+  const seen = await survey({ totalMs: 0 }).catch((error: Error) => error.message);
   expect(seen).toContain('the time of this look was over');
 });

@@ -10,7 +10,7 @@ import { transcript } from './transcript.ts';
 const counts = parseTabletCounts(transcript('4.1/proc-statistic-draining.tsv'));
 
 test("unhealthy tablets of StarRocks' own database are counted apart", () => {
-  expect(tabletHealthOf(counts)).toEqual(knownValue({ total: 150, unhealthy: 107, own_unhealthy: 79 }));
+  expect(tabletHealthOf(counts)).toEqual(knownValue({ total: 150, unhealthy: 107, unhealthy_internal: 79 }));
   expect(tabletHealthOf(parseTabletCounts([]))).toMatchObject({ known: false });
 });
 
@@ -24,14 +24,14 @@ test('`status` names only the others', () => {
   const [first] = statesOfConfiguredMachines(
     desired,
     world,
-    knownValue({ one_replica: [], two_replicas: [], cut: false }),
+    knownValue({ one_replica: [], two_replicas: [], is_truncated: false }),
   );
   expect(first?.if_it_fails).toEqual({ severity: 'unknown', why: 'not known: 28 unhealthy tablets' });
 });
 
 test('`look` only warns if they are all that is unhealthy, as on a new cluster', () => {
   const found = (unhealthy: number) =>
-    clusterFindings(seen(3, { tablets: knownValue({ total: 144, unhealthy, own_unhealthy: 50 }) }));
+    clusterFindings(seen(3, { tablets: knownValue({ total: 144, unhealthy, unhealthy_internal: 50 }) }));
   expect(found(50)).toMatchObject([{ level: 'warning', text: expect.stringContaining('_statistics_') }]);
   expect(found(53)).toMatchObject([{ level: 'bad', text: expect.stringMatching(/^53 of 144 tablets are unhealthy/) }]);
 });

@@ -37,7 +37,7 @@ async function tried(
 ): Promise<number> {
   let looks = 0;
   const node = { host: '10.0.0.1', port: 9010 };
-  const setAlone = async (values: Readonly<Record<string, string>>) => {
+  const setOnThisFeOnly = async (values: Readonly<Record<string, string>>) => {
     value = values['qe_slow_log_ms'] ?? value;
   };
   await applySettingsWithRollback(
@@ -46,15 +46,15 @@ async function tried(
       service: 'starrocks-fe',
       node,
       settings: { qe_slow_log_ms: '1' },
-      expects: 'a',
+      expected_digest: 'a',
       digest: 'b',
-      deployed,
+      rollback_values: deployed,
     },
     {
-      access: { connect: fe.connect, user: 'root', password: null, timeoutMs: 20_000, setAlone },
+      access: { connect: fe.connect, user: 'root', password: null, timeoutMs: 20_000, setOnThisFeOnly },
       otherFes: others.map(({ connect }) => ({ connect, user: 'root', password: null, timeoutMs: 20_000 })),
-      look: async () => health(looks++),
-      patience: { limitMs, pauseMs: 1 },
+      readHealth: async () => health(looks++),
+      watchPolicy: { limitMs, pauseMs: 1 },
     },
   );
   return looks;

@@ -44,15 +44,27 @@ function leader(answers: typeof ANSWERS) {
 it('finds the whole replicas of each unhealthy tablet, and asks about each partition once', async () => {
   const { sql, asked } = leader(ANSWERS);
   expect(await readUnhealthyTablets(sql)).toEqual([
-    { table: 'd.t', is_own: false, wanted: 3, whole_on: ['10001', '10003'], versions_behind: 85 },
-    { table: 'd.t', is_own: false, wanted: 3, whole_on: ['10002', '10003'], versions_behind: 0 },
+    {
+      table: 'd.t',
+      is_internal: false,
+      wanted_replicas: 3,
+      up_to_date_backend_ids: ['10001', '10003'],
+      versions_behind: 85,
+    },
+    {
+      table: 'd.t',
+      is_internal: false,
+      wanted_replicas: 3,
+      up_to_date_backend_ids: ['10002', '10003'],
+      versions_behind: 0,
+    },
   ]);
   expect(asked).toEqual(Object.keys(ANSWERS));
 });
 
 it('refuses a list that is shorter than the count', async () => {
   const { sql } = leader({ ...ANSWERS, "SHOW PROC '/statistic/10004'": [{ UnhealthyTablets: '[]' }] });
-  await expect(readUnhealthyTablets(sql)).rejects.toMatchObject({ fault: 'busy' });
+  await expect(readUnhealthyTablets(sql)).rejects.toMatchObject({ kind: 'busy' });
 });
 
 it('quotes what the scheduler says of most tablets', async () => {

@@ -33,7 +33,7 @@ it.each([
     await createOrUpdateStorageVolume(sql, before);
     await createOrUpdateStorageVolume(sql, settings);
     expect(await loginOf(sql)).toEqual(login);
-    expect(await readStorageVolume(sql, settings)).toMatchObject({ current: true });
+    expect(await readStorageVolume(sql, settings)).toMatchObject({ is_up_to_date: true });
   }
 });
 
@@ -41,9 +41,9 @@ it('a volume that still uses its old login is set again', async () => {
   const sql = new Volumes();
   await createOrUpdateStorageVolume(sql, KEYS);
   await sql.query("ALTER STORAGE VOLUME `default_volume` SET ('aws.s3.use_instance_profile' = 'true')");
-  expect(await readStorageVolume(sql, KEYS)).toMatchObject({ current: false });
+  expect(await readStorageVolume(sql, KEYS)).toMatchObject({ is_up_to_date: false });
   await createOrUpdateStorageVolume(sql, KEYS);
-  expect(await readStorageVolume(sql, KEYS)).toMatchObject({ current: true });
+  expect(await readStorageVolume(sql, KEYS)).toMatchObject({ is_up_to_date: true });
 });
 
 it.each([
@@ -91,7 +91,7 @@ it.each([
   const settings = onS3({ 'aws.s3.endpoint': endpoint, ...more }, { ...KEYS.secrets });
   await createOrUpdateStorageVolume(sql, settings);
   expect(await sql.shown()).toMatchObject({ 'aws.s3.endpoint': told });
-  expect(await readStorageVolume(sql, settings)).toMatchObject({ current: true });
+  expect(await readStorageVolume(sql, settings)).toMatchObject({ is_up_to_date: true });
 });
 
 it('a volume gets the region of its endpoint of AWS', async () => {
@@ -99,5 +99,5 @@ it('a volume gets the region of its endpoint of AWS', async () => {
   const settings = { ...KEYS, properties: { 'aws.s3.endpoint': 'https://s3.eu-west-3.amazonaws.com' } };
   await createOrUpdateStorageVolume(sql, settings);
   expect(await sql.shown()).toMatchObject({ 'aws.s3.region': 'eu-west-3' });
-  expect(await readStorageVolume(sql, settings)).toMatchObject({ current: true });
+  expect(await readStorageVolume(sql, settings)).toMatchObject({ is_up_to_date: true });
 });

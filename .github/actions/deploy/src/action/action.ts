@@ -131,7 +131,7 @@ async function reportMissingKey(): Promise<void> {
     stepInput('cluster-name'),
   ];
   if (token === null || repository === undefined) throw missingKeyError();
-  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
   const wasSetUp = await wasClusterSetUp(github, folder).catch(error => {
     throw error instanceof DeployError
       ? missingKeyError(`Earlier runs could not be read: ${error.problem.message}`)
@@ -140,9 +140,9 @@ async function reportMissingKey(): Promise<void> {
   if (wasSetUp) throw missingKeyError('Earlier runs have reached this cluster.');
   const { file, generated } = clusterFromStepInputs();
   const steps = await missingSetupSteps(github, {
-    folder,
-    generated,
-    knownHosts: readKnownHostsPathInput(),
+    clusterFolder: folder,
+    generatedFolder: generated,
+    knownHostsFile: readKnownHostsPathInput(),
     hasPassword: secretInput('starrocks-password') !== null,
     isSelfHosted: env['RUNNER_ENVIRONMENT'] === 'self-hosted',
   });
@@ -174,9 +174,9 @@ async function runOnMachines(input: ClusterCommandInput): Promise<void> {
   const onProgress = trackProgress(createLogProgressView({ write: printToJobLog }));
   // Write the report files and the output `report` before the first change, so that a run that is killed without
   // warning still leaves an artifact.
-  const begins = async (report: RunReport) => setOutputs({ report: await writeReportFiles(report) });
+  const saveProvisionalReport = async (report: RunReport) => setOutputs({ report: await writeReportFiles(report) });
   const run = (wanted: ClusterCommandInput) =>
-    dispatchClusterCommand(wanted, { env: process.env, onProgress, signal: cancel.signal, begins });
+    dispatchClusterCommand(wanted, { env: process.env, onProgress, signal: cancel.signal, saveProvisionalReport });
   await checkTaskIsApproved(input, run);
   const report = await run(input);
   printToJobLog(renderRunAsPlainText(report, 'never'));
@@ -276,7 +276,7 @@ export async function publishDriftIssue(report: RunReport, token: string, env: P
   if (report.outcome === 'locked') return 'The issue was not updated, because another run is changing the cluster.';
   // A check that failed says nothing about differences, so leave the issue as it is.
   if (report.outcome === 'failed') return 'The issue was not updated, because the cluster could not be checked.';
-  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
   const now = new Date().toISOString();
   const farewell = `Nothing differs now${report.run === null ? '' : ` (${report.run})`}.`;
   const done = await syncIssue(

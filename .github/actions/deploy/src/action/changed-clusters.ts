@@ -51,7 +51,7 @@ async function commitsSinceLastSuccess(token: string | null, env: ProcessEnviron
   if (token === null || repository === undefined || workflow === undefined) return null;
   // GITHUB_WORKFLOW_REF looks like `acme/infra/.github/workflows/deploy.yml@refs/heads/main`.
   const file = basename(workflow.split('@')[0] ?? '');
-  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
   const runs = (await nullOnDeployError(fetchWorkflowRuns(github, file))) ?? [];
   const at = runs.findIndex(({ conclusion }) => conclusion === 'success');
   return at === -1 ? null : runs.slice(0, at + 1).map(({ head_sha }) => head_sha);

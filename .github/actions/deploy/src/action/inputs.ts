@@ -72,6 +72,6 @@ export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
     databases: stepInput('databases'),
     from: stepInput('from'),
     what: stepInput('what'),
-    getNewPassword: async () => ({ variable: null, value: secretInput('starrocks-password-new') }),
+    getNewPassword: async () => ({ envName: null, value: secretInput('starrocks-password-new') }),
   };
 }

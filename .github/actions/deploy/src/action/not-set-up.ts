@@ -48,33 +48,36 @@ const hadNoKey = ({ steps = [] }: WorkflowJob): boolean =>
 /** The facts from which a job tells whether its cluster is set up. */
 export interface SetupFacts {
   /** '' for the cluster at the top. */
-  readonly folder: string;
-  readonly generated: string;
-  readonly knownHosts: string;
+  readonly clusterFolder: string;
+  readonly generatedFolder: string;
+  readonly knownHostsFile: string;
   readonly hasPassword: boolean;
   readonly isSelfHosted: boolean;
 }
 
 export interface SetupStep {
-  readonly says: string;
+  readonly instruction: string;
   readonly command: string;
 }
 
 /** Returns what is left to do. The key comes last: with it, and without reviewers, the next merge would deploy at once. */
 export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Promise<SetupStep[]> {
-  const environment = facts.folder === '' ? 'starrocks' : `starrocks-${facts.folder}`;
-  const cluster = (await nullOnDeployError(readDesiredState(facts.generated)))?.cluster;
-  const untrusted = cluster === undefined ? [] : untrustedHostNames(cluster, await readKnownHosts(facts.knownHosts));
+  const environment = facts.clusterFolder === '' ? 'starrocks' : `starrocks-${facts.clusterFolder}`;
+  const cluster = (await nullOnDeployError(readDesiredState(facts.generatedFolder)))?.cluster;
+  const untrusted =
+    cluster === undefined ? [] : untrustedHostNames(cluster, await readKnownHosts(facts.knownHostsFile));
   const environments = (await checkGitHubEnvironments(github, environment)).filter(({ level }) => level !== 'ok');
-  const step = (says: string, of: string): SetupStep[] => [{ says, command: gitHubSetupCommand(environment, of) }];
+  const step = (instruction: string, of: string): SetupStep[] => [
+    { instruction, command: gitHubSetupCommand(environment, of) },
+  ];
   const machines = {
-    says: 'Write your machines into cluster.yaml, trust their host keys, and commit the result.',
-    command: `npm run compile && npm run trust${facts.folder && ` -- --cluster-name ${facts.folder}`}`,
+    instruction: 'Write your machines into cluster.yaml, trust their host keys, and commit the result.',
+    command: `npm run compile && npm run trust${facts.clusterFolder && ` -- --cluster-name ${facts.clusterFolder}`}`,
   };
   return [
     ...(cluster === undefined || untrusted.length > 0 ? [machines] : []),
     ...environments.map(({ check, level, seen, mend }) => ({
-      says: `The ${check} ${level === 'unknown' ? 'could not be checked' : seen}.`,
+      instruction: `The ${check} ${level === 'unknown' ? 'could not be checked' : seen}.`,
       command: mend,
     })),
     ...(facts.isSelfHosted ? [] : step("GitHub's own runners reach no private address. Name one that does.", 'runner')),
@@ -90,8 +93,8 @@ export const notSetUpSummary = (file: string, steps: readonly SetupStep[]): stri
     '',
     'Nothing is deployed, watched or backed up from here until you have done this in a clone, in this order:',
     '',
-    ...steps.flatMap(({ says, command }, at) => [
-      `${at + 1}. ${escapeMarkdown(says)}`,
+    ...steps.flatMap(({ instruction, command }, at) => [
+      `${at + 1}. ${escapeMarkdown(instruction)}`,
       ...codeFence([command], 'sh').map(line => line && `   ${line}`),
       '',
     ]),

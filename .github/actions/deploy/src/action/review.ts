@@ -54,8 +54,8 @@ export async function runReviewMode(): Promise<void> {
     for (const text of await buildRemovedClusterComments(all, stepInput('base'), process.env))
       await publishText(text, token);
   if (reviewed.length === 0) return;
-  await folder.write('review.md', reviewed.map(({ whole }) => whole).join('\n'));
-  const changed = reviewed.some(one => one.changes);
+  await folder.write('review.md', reviewed.map(({ summaryMarkdown }) => summaryMarkdown).join('\n'));
+  const changed = reviewed.some(one => one.hasChanges);
   const refused = reviewed.some(({ problems }) => problems.length > 0);
   setOutputs({
     changed,
@@ -82,15 +82,15 @@ async function reviewCluster(
     generated,
     knownHosts: readKnownHostsPathInput(),
     base: stepInput('base'),
-    clusters: count,
+    clusterCount: count,
   };
   try {
     const done = await reviewPullRequest(review, process.env);
-    await appendJobSummary(done.whole);
+    await appendJobSummary(done.summaryMarkdown);
     printToJobLog(`${done.headline}\n`);
     annotateJob(done.problems.map(one => ({ level: 'error', title: one.code, message: problemText(one) })));
     if (done.problems.length > 0) failJob(`A deploy would refuse this: ${done.problems[0]?.message}`);
-    await commentOn({ ...done, isNews: done.isNews || count === 1 }, token);
+    await commentOn({ ...done, deservesNewComment: done.deservesNewComment || count === 1 }, token);
     return [done];
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
@@ -103,7 +103,7 @@ async function reviewCluster(
 }
 
 async function publishText(text: ReviewComment, token: string | null): Promise<void> {
-  await appendJobSummary(text.comment);
+  await appendJobSummary(text.markdown);
   await commentOn(text, token);
 }
 
@@ -128,27 +128,27 @@ export interface ReviewInput {
   /** The full hash of the commit to compare with; '' means the base commit of the pull request. */
   readonly base: string;
   /** How many clusters share the job summary; 1 if not given. */
-  readonly clusters?: number;
+  readonly clusterCount?: number;
 }
 
 /** A comment to post on a pull request. */
 interface ReviewComment {
   readonly marker: string;
   /** The markdown of the comment, cut to GitHub's length limit. */
-  readonly comment: string;
+  readonly markdown: string;
   /** Number of the pull request, or null. */
-  readonly pull: number | null;
+  readonly pullNumber: number | null;
   /** The commit that the text is about, or ''. */
   readonly commit: string;
   /** False if the text only says that nothing changes. It then updates an existing comment, but creates no new one. */
-  readonly isNews: boolean;
+  readonly deservesNewComment: boolean;
 }
 
 interface ClusterReview extends ReviewComment {
   readonly headline: string;
   /** The text for the job summary, cut only at GitHub's limit. */
-  readonly whole: string;
-  readonly changes: boolean;
+  readonly summaryMarkdown: string;
+  readonly hasChanges: boolean;
   readonly digest: string;
   readonly problems: readonly Problem[];
 }
@@ -172,15 +172,15 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
   const context = { commit: event.head || (env['GITHUB_SHA'] ?? ''), base, warnings: warned };
   return {
     headline: found.headline,
-    whole: planComment(found, context, Math.floor(JOB_SUMMARY_LIMIT / (input.clusters ?? 1))),
-    changes: !found.nothing,
+    summaryMarkdown: planComment(found, context, Math.floor(JOB_SUMMARY_LIMIT / (input.clusterCount ?? 1))),
+    hasChanges: !found.changesNothing,
     digest: found.digest,
     problems: found.problems,
     marker: planCommentMarker(found.cluster),
-    comment: planComment(found, context),
-    pull: event.pull,
+    markdown: planComment(found, context),
+    pullNumber: event.pullNumber,
     commit: event.head,
-    isNews: !found.nothing || warned.length > 0,
+    deservesNewComment: !found.changesNothing || warned.length > 0,
   };
 }
 
@@ -190,24 +190,24 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
  * @param all the clusters in this checkout
  */
 export async function buildRemovedClusterComments(
-  all: readonly Pick<ClusterLocation, 'declares' | 'file'>[],
+  all: readonly Pick<ClusterLocation, 'declaredName' | 'file'>[],
   base: string,
   env: ProcessEnvironment,
 ): Promise<ReviewComment[]> {
   const event = await eventOf(env);
-  const { pull, head: commit } = event;
+  const { pullNumber, head: commit } = event;
   const before = await clustersOfCommit(process.cwd(), await baseOf({ base }, event));
   return (
     before
       // A cluster counts as removed only if both its name and its file are gone. A file that still exists may declare a
       // new name, or no name while it has errors.
-      .filter(({ name, file }) => all.every(one => one.declares !== name && one.file !== file))
+      .filter(({ name, file }) => all.every(one => one.declaredName !== name && one.file !== file))
       .map(({ name, file }) => ({
         marker: planCommentMarker(name),
-        comment: removedClusterComment(name, file, commit),
-        pull,
+        markdown: removedClusterComment(name, file, commit),
+        pullNumber,
         commit,
-        isNews: true,
+        deservesNewComment: true,
       }))
   );
 }
@@ -222,7 +222,7 @@ export async function buildFailedReviewComment(
   env: ProcessEnvironment,
 ): Promise<ReviewComment | null> {
   const event = await eventOf(env);
-  const { pull, head: commit } = event;
+  const { pullNumber, head: commit } = event;
   const files = [
     await readGeneratedFilesAtCommit(process.cwd(), await baseOf(input, event), input.generated).catch(
       () => new Map<string, string>(),
@@ -234,8 +234,8 @@ export async function buildFailedReviewComment(
     text => declaredClusterName(text) ?? [],
   );
   if (cluster === undefined) return null;
-  const comment = failedPlanComment(cluster, problem, commit);
-  return { marker: planCommentMarker(cluster), comment, pull, commit, isNews: true };
+  const markdown = failedPlanComment(cluster, problem, commit);
+  return { marker: planCommentMarker(cluster), markdown, pullNumber, commit, deservesNewComment: true };
 }
 
 /**
@@ -277,19 +277,20 @@ const RESULT_SENTENCES: Record<CommentUpsertResult | 'left out', string> = {
  * @throws DeployError E_OLD_PLAN if a failure may have left an outdated plan on the pull request; otherwise E_GITHUB…
  */
 export async function publishReviewComment(
-  { comment: body, marker, pull, commit, isNews }: ReviewComment,
+  { markdown: body, marker, pullNumber, commit, deservesNewComment }: ReviewComment,
   token: string | null,
   env: ProcessEnvironment,
 ): Promise<string> {
   const repository = env['GITHUB_REPOSITORY'];
-  if (pull === null || token === null || repository === undefined) return 'There is no pull request to comment on.';
-  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  if (pullNumber === null || token === null || repository === undefined)
+    return 'There is no pull request to comment on.';
+  const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
   // An older run that ends later must not replace the plan of a newer commit.
-  const newest = await headOf(github, pull);
+  const newest = await headOf(github, pullNumber);
   if (newest !== null && newest !== commit)
     return 'The comment was not updated, because the pull request has a newer commit.';
-  if (isNews) return RESULT_SENTENCES[await upsertComment(github, pull, marker, body)];
-  return RESULT_SENTENCES[(await updateComment(github, pull, marker, body)) ?? 'left out'];
+  if (deservesNewComment) return RESULT_SENTENCES[await upsertComment(github, pullNumber, marker, body)];
+  return RESULT_SENTENCES[(await updateComment(github, pullNumber, marker, body)) ?? 'left out'];
 }
 
 /** Returns the newest commit of a pull request; null if the token may not ask. */
@@ -302,9 +303,9 @@ const headOf = (github: GitHub, pull: number): Promise<string | null> =>
     },
   );
 
-interface Event {
+interface PullRequestEvent {
   /** Number of the pull request, or null. */
-  readonly pull: number | null;
+  readonly pullNumber: number | null;
   /** The hashes of the head and base commits; '' if the GitHub event does not name them. */
   readonly head: string;
   readonly base: string;
@@ -314,7 +315,7 @@ interface Event {
  * Returns the commit to compare a pull request with. Prefers the commit of main on which GitHub built its test merge,
  * because the base in the event payload is only as new as the last change to the pull request.
  */
-const baseOf = async (input: Pick<ReviewInput, 'base'>, { head, base }: Event): Promise<string> =>
+const baseOf = async (input: Pick<ReviewInput, 'base'>, { head, base }: PullRequestEvent): Promise<string> =>
   input.base || (await baseOfPullRequestMergeCommit(process.cwd(), head)) || base;
 
 /** @throws DeployError E_INPUT */
@@ -331,13 +332,13 @@ function parsedEvent(saved: string | Uint8Array, file: string) {
 }
 
 /** Reads the pull request's number and commits from GitHub's event payload. A merge queue event has no number. */
-async function eventOf(env: ProcessEnvironment): Promise<Event> {
+async function eventOf(env: ProcessEnvironment): Promise<PullRequestEvent> {
   const file = env['GITHUB_EVENT_PATH'];
   const event = file === undefined ? {} : parsedEvent(await readFile(file).catch(() => '{}'), file);
   const number = event?.pull_request?.number;
   const text = (value: unknown): string => (typeof value === 'string' ? value : '');
   return {
-    pull: Number.isInteger(number) ? number : null,
+    pullNumber: Number.isInteger(number) ? number : null,
     head: text(event?.pull_request?.head?.sha ?? event?.merge_group?.head_sha),
     base: text(event?.pull_request?.base?.sha ?? event?.merge_group?.base_sha),
   };

@@ -34,26 +34,27 @@ export async function openSelfUpdatePullRequest(
   const found = await prepareUpdate(from, { ...env, GITHUB_TOKEN: token });
   if (found === null) return 'This repository has the newest release already.';
   try {
-    const outdated = found.from === found.to ? found.plan.byHand.map(({ path }) => path) : [];
+    const outdated =
+      found.fromVersion === found.toVersion ? found.plan.manualWorkflowChanges.map(({ path }) => path) : [];
     if (outdated.length > 0) {
       const message = `These workflows are older than the program: ${outdated.join(', ')}. Run \`npm run update\`.`;
       annotateJob([{ level: 'warning', title: 'Old workflows', message }]);
       return message;
     }
-    const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+    const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
     const last = await lastPullRequest(github, repository.split('/')[0] ?? '', BRANCH);
-    const title = selfUpdatePullRequestTitle(found.to);
+    const title = selfUpdatePullRequestTitle(found.toVersion);
     // Somebody closed the pull request for this release, so do not propose the release again.
     if (last?.state === 'closed' && last.title === title)
-      return `Pull request #${last.number} was closed, so ${found.to} is left out.`;
+      return `Pull request #${last.number} was closed, so ${found.toVersion} is left out.`;
     const parent = (await git('rev-parse', 'HEAD')).trim();
     await found.apply();
     const clusters = repositoryClusters('.').map(({ generated }) =>
       reviewChangesSinceCommit(parent, { generated, knownHosts }),
     );
     const reviews = (await Promise.all(clusters)).map(compared => compared.found);
-    const patches = found.plan.byHand.map(workflowPatch);
-    const body = selfUpdatePullRequestBody({ ...found, patches, reviews, base: parent });
+    const workflowPatches = found.plan.manualWorkflowChanges.map(workflowPatch);
+    const body = selfUpdatePullRequestBody({ ...found, workflowPatches, reviews, base: parent });
     await commitToBranch(github, { branch: BRANCH, parent, message: title, files: await changedFiles() });
     if (last?.state === 'open') {
       await github.patch(`pulls/${last.number}`, { title, body });

@@ -1,26 +1,29 @@
 import { setMaxListeners } from 'node:events';
 
 /** The time limit of `withDeadline`, with the error to throw when it ends, and the signals that end the wait early. */
-interface Bounds {
-  readonly ms: number;
-  readonly late: () => Error;
-  readonly stops?: readonly (readonly [signal: AbortSignal, reason: () => Error])[];
+interface WaitBounds {
+  readonly limitMs: number;
+  readonly timeoutError: () => Error;
+  readonly abortSignals?: readonly (readonly [signal: AbortSignal, reason: () => Error])[];
 }
 
 /**
  * Returns the result of `work`, or rejects as soon as the time limit ends or a stop signal fires. This does not cancel
  * `work`: the caller has to close the stream that `work` waits on.
  */
-export function withDeadline<T>(work: Promise<T>, { ms, late, stops = [] }: Bounds): Promise<T> {
+export function withDeadline<T>(
+  work: Promise<T>,
+  { limitMs, timeoutError, abortSignals = [] }: WaitBounds,
+): Promise<T> {
   return new Promise((resolve, reject) => {
     const undo: (() => void)[] = [];
-    const timer = setTimeout(() => settle(() => reject(late())), ms);
+    const timer = setTimeout(() => settle(() => reject(timeoutError())), limitMs);
     const settle = (act: () => void) => {
       clearTimeout(timer);
       for (const one of undo) one();
       act();
     };
-    for (const [signal, reason] of stops) {
+    for (const [signal, reason] of abortSignals) {
       const stop = () => settle(() => reject(reason()));
       if (signal.aborted) {
         stop();
@@ -41,21 +44,21 @@ export function withDeadline<T>(work: Promise<T>, { ms, late, stops = [] }: Boun
 
 /** Runs no more than `width` tasks at the same time; the others start in the order in which they came. */
 export class Semaphore {
-  #free: number;
+  #freeSlots: number;
   readonly #waiting: (() => void)[] = [];
 
   constructor(width: number) {
-    this.#free = Math.max(1, width);
+    this.#freeSlots = Math.max(1, width);
   }
 
   async run<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#free > 0) this.#free -= 1;
+    if (this.#freeSlots > 0) this.#freeSlots -= 1;
     else await new Promise<void>(resolve => this.#waiting.push(resolve));
     try {
       return await work();
     } finally {
       const next = this.#waiting.shift();
-      if (next === undefined) this.#free += 1;
+      if (next === undefined) this.#freeSlots += 1;
       else next();
     }
   }

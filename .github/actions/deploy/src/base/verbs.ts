@@ -2,20 +2,20 @@
  * The properties of a verb, which is a command that acts on a cluster (`deploy`, `restart`, …). Shared code tests these
  * properties instead of comparing verb names.
  */
-interface Description {
+interface VerbDescription {
   /** A one-line description, shown in `--help` and in the manual's table of commands. */
-  readonly does: string;
+  readonly summary: string;
   /** The manual page about this command, as a path below docs/. */
-  readonly page?: string;
+  readonly manualPage?: string;
   /**
    * An `observe` command only reports the cluster's state, a `plan` command also says what a deploy would do, and a
    * `change` command may change machines.
    */
   readonly kind: 'observe' | 'plan' | 'change';
   /** The confirmation question that a user in a terminal must answer before anything changes. */
-  readonly question?: string;
+  readonly confirmationQuestion?: string;
   /** A sentence to print after the result, if the run has changed something. */
-  readonly afterwards?: string;
+  readonly sentenceAfterChange?: string;
   /** Which kind of plan the planner makes for this command. */
   readonly intent: PlannerIntent;
   /**
@@ -25,9 +25,9 @@ interface Description {
   /** The command starts services, so it needs the secrets that those services use. */
   readonly startsServices?: true;
   /** The command applies everything that cluster.yaml declares. */
-  readonly appliesAll?: true;
+  readonly appliesWholeClusterYaml?: true;
   /** The command does one task, and does not check whether the rest of the cluster matches cluster.yaml. */
-  readonly isOneTask?: true;
+  readonly skipsClusterVerification?: true;
   /** The command previews a deploy: its report shows the steps that a deploy would take, or why it would refuse. */
   readonly isPreview?: true;
   /**
@@ -40,9 +40,9 @@ interface Description {
   /** The command sets the password of the StarRocks user, who may have none yet. */
   readonly setsPassword?: true;
   /** The command's report mentions newer patch releases of StarRocks, because its readers may be planning a change. */
-  readonly advises?: true;
+  readonly mentionsNewerPatches?: true;
   /** The command is for terminals only: the GitHub workflow `repair` does not offer it. */
-  readonly inTerminal?: true;
+  readonly isTerminalOnly?: true;
 }
 
 const byHand = { kind: 'change', needsReason: true } as const;
@@ -55,144 +55,145 @@ const DESCRIPTIONS = {
   plan: {
     kind: 'plan',
     intent: 'converge',
-    advises: true,
+    mentionsNewerPatches: true,
     isPreview: true,
-    does: 'show what a deploy would do now',
+    summary: 'show what a deploy would do now',
   },
   deploy: {
     kind: 'change',
     intent: 'converge',
     startsServices: true,
-    appliesAll: true,
-    does: 'deploy generated/ to the machines, and verify the result',
-    question: 'Do this?',
+    appliesWholeClusterYaml: true,
+    summary: 'deploy generated/ to the machines, and verify the result',
+    confirmationQuestion: 'Do this?',
   },
   restart: {
     ...byHand,
     intent: 'restart',
     startsServices: true,
-    does: 'restart services in safe order, even if nothing differs',
-    question: 'Restart them?',
+    summary: 'restart services in safe order, even if nothing differs',
+    confirmationQuestion: 'Restart them?',
   },
   reboot: {
     ...byHand,
     intent: 'reboot',
     startsServices: true,
-    isOneTask: true,
-    does: 'patch and reboot machines one after the other, with their nodes stopped in safe order',
-    page: 'repair.md#patch-and-reboot-machines',
-    question: 'Reboot them?',
+    skipsClusterVerification: true,
+    summary: 'patch and reboot machines one after the other, with their nodes stopped in safe order',
+    manualPage: 'repair.md#patch-and-reboot-machines',
+    confirmationQuestion: 'Reboot them?',
   },
   register: {
     ...byHand,
     intent: 'register',
-    isOneTask: true,
-    does: 'add nodes that run and are not registered',
-    question: 'Register them?',
+    skipsClusterVerification: true,
+    summary: 'add nodes that run and are not registered',
+    confirmationQuestion: 'Register them?',
   },
   drop: {
     ...byHand,
     intent: 'drop',
-    isOneTask: true,
-    does: 'drop registered nodes that cluster.yaml no longer names',
-    question: 'Drop them?',
+    skipsClusterVerification: true,
+    summary: 'drop registered nodes that cluster.yaml no longer names',
+    confirmationQuestion: 'Drop them?',
   },
   rejoin: {
     ...byHand,
     intent: 'rejoin',
     startsServices: true,
-    isOneTask: true,
-    does: 'move the data of one broken FE or BE aside, and let it copy everything from the others',
-    page: 'repair.md#let-a-broken-node-join-anew',
-    question: 'Move its data aside?',
+    skipsClusterVerification: true,
+    summary: 'move the data of one broken FE or BE aside, and let it copy everything from the others',
+    manualPage: 'repair.md#let-a-broken-node-join-anew',
+    confirmationQuestion: 'Move its data aside?',
   },
   verify: {
     kind: 'observe',
     intent: 'converge',
-    advises: true,
-    does: 'show what runs on each machine, what stops if one fails, and how much is not deployed',
+    mentionsNewerPatches: true,
+    summary: 'show what runs on each machine, what stops if one fails, and how much is not deployed',
   },
   status: {
     kind: 'observe',
     intent: 'converge',
-    advises: true,
-    inTerminal: true,
-    does: 'show what runs on each machine, what stops if one fails, and how much is not deployed',
+    mentionsNewerPatches: true,
+    isTerminalOnly: true,
+    summary: 'show what runs on each machine, what stops if one fails, and how much is not deployed',
   },
   drift: {
     kind: 'plan',
     intent: 'converge',
-    advises: true,
-    inTerminal: true,
+    mentionsNewerPatches: true,
+    isTerminalOnly: true,
     watchesDrift: true,
-    does: 'show what differs from cluster.yaml: files, containers, labels, registration, versions, strangers',
+    summary: 'show what differs from cluster.yaml: files, containers, labels, registration, versions, strangers',
   },
   diagnose: {
     kind: 'observe',
     intent: 'converge',
-    does: 'say for each unhealthy node what is seen, the most likely cause, and what to do',
+    summary: 'say for each unhealthy node what is seen, the most likely cause, and what to do',
   },
   logs: {
     kind: 'observe',
     intent: 'converge',
-    does: "show the last lines of the containers' and StarRocks' own logs, with secrets redacted",
+    summary: "show the last lines of the containers' and StarRocks' own logs, with secrets redacted",
   },
   stop: {
     ...byHand,
     intent: 'stop',
-    isOneTask: true,
-    does: 'stop the whole cluster, or hosts that can be spared, for a planned power-off',
-    question: 'Stop them?',
-    afterwards: 'The next deploy starts what was stopped; `maintenance: true` at a host in cluster.yaml keeps it down.',
+    skipsClusterVerification: true,
+    summary: 'stop the whole cluster, or hosts that can be spared, for a planned power-off',
+    confirmationQuestion: 'Stop them?',
+    sentenceAfterChange:
+      'The next deploy starts what was stopped; `maintenance: true` at a host in cluster.yaml keeps it down.',
   },
   start: {
     ...byHand,
     intent: 'start',
     startsServices: true,
-    isOneTask: true,
-    does: 'start stopped services in safe order',
-    question: 'Start them?',
+    skipsClusterVerification: true,
+    summary: 'start stopped services in safe order',
+    confirmationQuestion: 'Start them?',
   },
   adopt: {
     ...byHand,
     intent: 'adopt',
-    isOneTask: true,
-    does: 'take over a cluster that was made by hand, without a restart where nothing differs',
-    question: 'Take them over?',
+    skipsClusterVerification: true,
+    summary: 'take over a cluster that was made by hand, without a restart where nothing differs',
+    confirmationQuestion: 'Take them over?',
   },
   unlock: {
     ...byHand,
     intent: 'converge',
-    does: 'show who holds a lock, and free one whose holder is gone',
-    question: 'Stop the processes that a run has left behind, and free its locks?',
+    summary: 'show who holds a lock, and free one whose holder is gone',
+    confirmationQuestion: 'Stop the processes that a run has left behind, and free its locks?',
   },
   backup: {
     kind: 'change',
     intent: 'converge',
     usesBucket: true,
-    does: 'copy all data into the bucket that cluster.yaml names, with users, grants and views',
-    page: 'backup.md',
+    summary: 'copy all data into the bucket that cluster.yaml names, with users, grants and views',
+    manualPage: 'backup.md',
   },
   restore: {
     kind: 'change',
     intent: 'converge',
     usesBucket: true,
-    does: 'bring a table, a database or everything back from a backup, beside what is there',
-    question: 'Restore this?',
+    summary: 'bring a table, a database or everything back from a backup, beside what is there',
+    confirmationQuestion: 'Restore this?',
   },
   password: {
     kind: 'change',
     intent: 'converge',
     setsPassword: true,
-    does: "change the password of root, or of the deploys' own user, on the running cluster",
-    page: 'passwords.md#change-the-password',
-    question: 'Change it?',
+    summary: "change the password of root, or of the deploys' own user, on the running cluster",
+    manualPage: 'passwords.md#change-the-password',
+    confirmationQuestion: 'Change it?',
   },
-} as const satisfies Readonly<Record<string, Description>>;
+} as const satisfies Readonly<Record<string, VerbDescription>>;
 
 export type Verb = keyof typeof DESCRIPTIONS;
 
-export const VERB_DESCRIPTIONS: Readonly<Record<Verb, Description>> = DESCRIPTIONS;
+export const VERB_DESCRIPTIONS: Readonly<Record<Verb, VerbDescription>> = DESCRIPTIONS;
 
 export const VERB_NAMES = Object.keys(DESCRIPTIONS) as readonly Verb[];
 

@@ -89,10 +89,10 @@ async function checkPassword(password: string | null, cluster: ClusterJson, opti
   try {
     for (const ask of await reachableFes(sshTunnelsToFrontends(cluster, reach))) {
       try {
-        const { root_open } = await withStreamsToNodePort(ask, fe_ports.query_port, { timeoutMs }, connect =>
+        const { root_lacks_password } = await withStreamsToNodePort(ask, fe_ports.query_port, { timeoutMs }, connect =>
           authenticateAtFe({ connect, user, password, timeoutMs }),
         );
-        return root_open ? 'new' : 'right';
+        return root_lacks_password ? 'new' : 'right';
       } catch (error) {
         if (isPasswordError(error)) return 'wrong';
       }

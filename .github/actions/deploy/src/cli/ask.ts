@@ -30,14 +30,14 @@ export async function askLine(question: string, option = '--yes'): Promise<strin
   const output = process.stderr.isTTY ? process.stderr : process.stdout;
   // Use `terminal: false`, so that the terminal edits the line and not readline. Ctrl-C then ends the program, and a
   // Ctrl-D that was typed before the question is still noticed.
-  const line = await readAnswer(question, { option, output, echo: output, terminal: false });
+  const line = await readAnswer(question, { option, output, echoStream: output, readlineHandlesKeys: false });
   return line?.trim() ?? null;
 }
 
 /** Asks for a secret, without showing what is typed. @returns null if nobody answers */
 export function promptForSecret(question: string, option: string): Promise<string | null> {
-  const echo = new Writable({ write: (_text, _encoding, done) => done() });
-  return readAnswer(question, { option, output: process.stderr, echo, terminal: true });
+  const echoStream = new Writable({ write: (_text, _encoding, done) => done() });
+  return readAnswer(question, { option, output: process.stderr, echoStream, readlineHandlesKeys: true });
 }
 
 /**
@@ -64,9 +64,9 @@ interface PromptSettings {
   readonly option: string;
   readonly output: NodeJS.WritableStream;
   /** Where typed text appears. */
-  readonly echo: NodeJS.WritableStream;
+  readonly echoStream: NodeJS.WritableStream;
   /** True if readline handles the keystrokes itself; false if the terminal edits the line. */
-  readonly terminal: boolean;
+  readonly readlineHandlesKeys: boolean;
 }
 
 /** Set once a question has gone unanswered. Later questions then give up at once. */
@@ -74,11 +74,11 @@ let isUnattended = false;
 
 async function readAnswer(
   question: string,
-  { option, output, echo, terminal }: PromptSettings,
+  { option, output, echoStream, readlineHandlesKeys }: PromptSettings,
 ): Promise<string | null> {
   if (isUnattended || process.stdin.readableEnded) return null;
   const show = hide();
-  const reader = createInterface({ input: process.stdin, output: echo, terminal });
+  const reader = createInterface({ input: process.stdin, output: echoStream, terminal: readlineHandlesKeys });
   const answered = new Promise<string | null>(resolve => {
     reader.once('line', resolve).once('close', () => resolve(null));
   });
@@ -104,7 +104,7 @@ async function readAnswer(
   clearTimeout(timer);
   process.stdin.off('data', watch);
   reader.close();
-  if (line === null || terminal) output.write('\n');
+  if (line === null || readlineHandlesKeys) output.write('\n');
   if (line === null && missing !== '') output.write(`${missing} Give ${option} where nobody can answer.\n`);
   show();
   return line;

@@ -118,7 +118,7 @@ export function sshTunnelsToFrontends(
   return {
     addresses: [...frontends.keys()],
     query_port: fe_ports.query_port,
-    to: async address => {
+    routeTo: async address => {
       const access = frontends.get(address);
       if (access === undefined) throw notDeclared(address);
       const { forward } = await reach.connect(access);
@@ -157,7 +157,7 @@ const TRIES = 3;
 /** The default environment variable for the StarRocks password. The sample cluster.yaml uses the same name. */
 const VARIABLE = 'STARROCKS_PASSWORD';
 
-interface Where {
+interface PasswordPromptSubject {
   readonly user: string;
   /** The FE address or cluster name that the password prompt shows. */
   readonly host: string;
@@ -169,7 +169,7 @@ interface Where {
  * @param variable the environment variable with the password
  * @throws DeployError E_SQL_LOGIN if nobody is there to ask, or the right password was not typed
  */
-export async function withPasswordPrompt<W extends Where, T>(
+export async function withPasswordPrompt<W extends PasswordPromptSubject, T>(
   where: W,
   work: (access: W & { readonly password: string | null }) => Promise<T>,
   variable = VARIABLE,
@@ -189,7 +189,7 @@ export async function withPasswordPrompt<W extends Where, T>(
 }
 
 const isDenied = (error: unknown): error is DeployError =>
-  isPasswordError(error) || (error instanceof SqlFailure && error.fault === 'access-denied');
+  isPasswordError(error) || (error instanceof SqlFailure && error.kind === 'access-denied');
 
 const denied = ({ message }: DeployError, variable: string): DeployError =>
   new DeployError({

@@ -19,12 +19,12 @@ export interface GitHubSetup {
   /** The environment with the cluster's secrets: `starrocks`, or `starrocks-NAME` for a cluster in `clusters/NAME`. */
   readonly environment: string;
   /** Does cluster.yaml say that root has a password? */
-  readonly password: boolean;
+  readonly needsPassword: boolean;
 }
 
 /** Checks the settings on GitHub that the workflows need and cannot make: two environments, secrets and a variable. */
 export async function checkGitHubSettings(
-  { repository, host, environment, password }: GitHubSetup,
+  { repository, host, environment, needsPassword }: GitHubSetup,
   env: ProcessEnvironment,
 ): Promise<MachineCheck[]> {
   const unknown = (seen: string, mend: string): MachineCheck[] => [
@@ -45,35 +45,37 @@ export async function checkGitHubSettings(
       `${server} does not answer as a GitHub server, so it got no token`,
       'Follow the steps below by hand',
     );
-  const github = createGitHubClient({ token, repository, api: apiUrlOfServer(server, env) });
-  const settings = await getOrNull<Settings>(github, `/repos/${repository}`).catch(() => null);
-  const all = await Promise.all(checks(environment, password, settings).map(check => runSettingCheck(github, check)));
+  const github = createGitHubClient({ token, repository, apiUrl: apiUrlOfServer(server, env) });
+  const settings = await getOrNull<RepositorySettings>(github, `/repos/${repository}`).catch(() => null);
+  const all = await Promise.all(
+    checks(environment, needsPassword, settings).map(check => runSettingCheck(github, check)),
+  );
   return [...all, ...(settings?.has_issues === false ? [NO_ISSUES] : [])];
 }
 
 /** Checks only the two environments: a workflow's token may read neither secrets nor variables. */
 export function checkGitHubEnvironments(github: GitHub, environment: string): Promise<MachineCheck[]> {
-  const own = checks(environment, false, null).filter(({ check }) => check.startsWith('environment '));
-  return Promise.all(own.map(async check => ({ ...(await runSettingCheck(github, check)), mend: check.mend })));
+  const own = checks(environment, false, null).filter(({ name }) => name.startsWith('environment '));
+  return Promise.all(own.map(async check => ({ ...(await runSettingCheck(github, check)), mend: check.fixCommand })));
 }
 
 /** The settings of a repository, as GitHub's API returns them. */
-interface Settings {
+interface RepositorySettings {
   readonly private?: boolean;
   readonly has_issues?: boolean;
 }
 
-interface Check {
-  readonly check: string;
-  readonly path: string;
-  /** Returns what is wrong with GitHub's response for `path`, or null if nothing is. `answer` is null after a 404. */
-  readonly lacks: (answer: Answer | null) => string | null;
-  readonly mend: string;
+interface GitHubSettingCheck {
+  readonly name: string;
+  readonly apiPath: string;
+  /** Returns what is wrong with GitHub's response for `apiPath`, or null if nothing is. `answer` is null after a 404. */
+  readonly findFault: (answer: GitHubSettingsResponse | null) => string | null;
+  readonly fixCommand: string;
   /** The text to print if nothing is missing. */
-  readonly ok: string;
+  readonly successText: string;
 }
 
-interface Answer {
+interface GitHubSettingsResponse {
   readonly secrets?: readonly { readonly name: string }[];
   readonly deployment_branch_policy?: object | null;
   readonly protection_rules?: readonly { readonly type: string; readonly reviewers?: readonly unknown[] }[];
@@ -84,23 +86,23 @@ interface Answer {
   readonly value?: string;
 }
 
-const hasReviewers = (answer: Answer): boolean =>
+const hasReviewers = (answer: GitHubSettingsResponse): boolean =>
   answer.protection_rules?.some(rule => (rule.reviewers?.length ?? 0) > 0) === true;
 
 /**
  * Checks that no GitHub App protects the environment, because jobs that set `deployment: false` would then fail. See
  * https://docs.github.com/en/actions/how-tos/deploy/configure-and-manage-deployments/control-deployments
  */
-const customRules = (environment: string): Check => ({
-  check: `rules of GitHub Apps for ${environment}`,
-  path: `environments/${environment}/deployment_protection_rules`,
-  lacks: answer => {
+const customRules = (environment: string): GitHubSettingCheck => ({
+  name: `rules of GitHub Apps for ${environment}`,
+  apiPath: `environments/${environment}/deployment_protection_rules`,
+  findFault: answer => {
     const rules = (answer?.custom_deployment_protection_rules ?? []).filter(({ enabled }) => enabled);
     const apps = rules.map(({ app }) => app?.slug ?? 'an App').join(', ');
     return rules.length === 0 ? null : `${apps}: github.com fails every job that sets \`deployment: false\` there`;
   },
-  mend: `Remove the rule, or write \`environment: ${environment}\` in the jobs of the workflows that set it`,
-  ok: 'none',
+  fixCommand: `Remove the rule, or write \`environment: ${environment}\` in the jobs of the workflows that set it`,
+  successText: 'none',
 });
 
 const NO_ISSUES: MachineCheck = {
@@ -111,69 +113,72 @@ const NO_ISSUES: MachineCheck = {
   mend: 'gh repo edit --enable-issues',
 };
 
-function checks(environment: string, password: boolean, settings: Settings | null): Check[] {
+function checks(environment: string, password: boolean, settings: RepositorySettings | null): GitHubSettingCheck[] {
   const approval = `${environment}-approval`;
   const command = (of: string): string => gitHubSetupCommand(environment, of);
   const plan = (what: string, needs: string): string =>
     settings?.private === true ? `; ${what} in a private repository need ${needs}` : '';
-  const secret = (name: string): Check => ({
-    check: `secret ${name}`,
-    path: `environments/${environment}/secrets?per_page=100`,
-    lacks: answer =>
+  const secret = (name: string): GitHubSettingCheck => ({
+    name: `secret ${name}`,
+    apiPath: `environments/${environment}/secrets?per_page=100`,
+    findFault: answer =>
       answer?.secrets?.some(one => one.name === name) === true ? null : `is not in the environment ${environment}`,
-    mend: command(name),
-    ok: 'is there',
+    fixCommand: command(name),
+    successText: 'is there',
   });
   return [
     {
-      check: `environment ${environment}`,
-      path: `environments/${environment}`,
-      lacks: answer => {
+      name: `environment ${environment}`,
+      apiPath: `environments/${environment}`,
+      findFault: answer => {
         if (answer === null) return `is missing${plan('environments', 'GitHub Pro, Team or Enterprise')}`;
         if ((answer.deployment_branch_policy ?? null) === null)
           return 'can be used from every branch: everybody who can push one can read the secrets';
         return hasReviewers(answer) ? 'has reviewers, for whom every plan and drift run waits' : null;
       },
-      mend: command('environment'),
-      ok: 'is there, for chosen branches only',
+      fixCommand: command('environment'),
+      successText: 'is there, for chosen branches only',
     },
     secret('SSH_PRIVATE_KEY'),
     ...(password ? [secret('STARROCKS_PASSWORD')] : []),
     {
-      check: `environment ${approval}`,
-      path: `environments/${approval}`,
+      name: `environment ${approval}`,
+      apiPath: `environments/${approval}`,
       // Without required reviewers, GitHub starts the deploy job at once. Some paid plans of GitHub do not offer
       // required reviewers for private repositories.
-      lacks: answer =>
+      findFault: answer =>
         answer === null
           ? 'is missing: GitHub makes one without reviewers at the first deploy, and then every merge deploys at once'
           : hasReviewers(answer)
             ? null
             : `has no reviewers: every merge deploys at once${plan('required reviewers', 'GitHub Enterprise')}`,
-      mend: command('approval'),
-      ok: 'has reviewers',
+      fixCommand: command('approval'),
+      successText: 'has reviewers',
     },
     {
-      check: 'variable STARROCKS_RUNNER',
-      path: 'actions/variables/STARROCKS_RUNNER',
-      lacks: answer => (answer?.value ? null : "is not set: GitHub's own runners reach no private address"),
-      mend: command('runner'),
-      ok: 'is set',
+      name: 'variable STARROCKS_RUNNER',
+      apiPath: 'actions/variables/STARROCKS_RUNNER',
+      findFault: answer => (answer?.value ? null : "is not set: GitHub's own runners reach no private address"),
+      fixCommand: command('runner'),
+      successText: 'is set',
     },
     customRules(environment),
     customRules(approval),
   ];
 }
 
-async function runSettingCheck(github: GitHub, { check, path, lacks, mend, ok }: Check): Promise<MachineCheck> {
+async function runSettingCheck(
+  github: GitHub,
+  { name, apiPath, findFault, fixCommand, successText }: GitHubSettingCheck,
+): Promise<MachineCheck> {
   try {
-    const missing = lacks(await getOrNull<Answer>(github, path));
-    if (missing === null) return { host: GITHUB, check, level: 'ok', seen: ok, mend: '' };
-    return { host: GITHUB, check, level: 'fail', seen: missing, mend };
+    const missing = findFault(await getOrNull<GitHubSettingsResponse>(github, apiPath));
+    if (missing === null) return { host: GITHUB, check: name, level: 'ok', seen: successText, mend: '' };
+    return { host: GITHUB, check: name, level: 'fail', seen: missing, mend: fixCommand };
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     const how = 'Give a token that may read environments, secrets and variables of this repository.';
-    return { host: GITHUB, check, level: 'unknown', seen: error.problem.message, mend: how };
+    return { host: GITHUB, check: name, level: 'unknown', seen: error.problem.message, mend: how };
   }
 }
 

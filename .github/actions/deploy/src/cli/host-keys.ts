@@ -27,7 +27,7 @@ interface ConfirmedHostKeys {
    * Whether the user confirmed the fingerprints. `only shown`: there was no terminal to ask in. `refused`: they said
    * no.
    */
-  readonly said: 'yes' | 'only shown' | 'refused';
+  readonly confirmation: 'yes' | 'only shown' | 'refused';
   /** False if some machine did not show its key. */
   readonly isComplete: boolean;
 }
@@ -52,8 +52,8 @@ export async function scanAndConfirmHostKeys<P extends SshAddress>(
     );
   for (const one of shown) if ('error' in one) process.stderr.write(`${problemText(one.error.problem)}\n`);
   const open = judged.filter(({ known }) => known !== 'same');
-  const said = yes || open.length === 0 ? 'yes' : await confirmFingerprints(open);
-  return { keys, said, isComplete: keys.length === shown.length };
+  const confirmation = yes || open.length === 0 ? 'yes' : await confirmFingerprints(open);
+  return { keys, confirmation, isComplete: keys.length === shown.length };
 }
 
 const MATCH_LABELS: Record<HostKeyMatch, string> = {
@@ -62,7 +62,7 @@ const MATCH_LABELS: Record<HostKeyMatch, string> = {
   none: '',
 };
 
-async function confirmFingerprints(keys: readonly ScannedHostKey[]): Promise<ConfirmedHostKeys['said']> {
+async function confirmFingerprints(keys: readonly ScannedHostKey[]): Promise<ConfirmedHostKeys['confirmation']> {
   process.stdout.write(`To see the fingerprints on a machine itself, run there: ${fingerprintCommands(keys)}\n`);
   if (!canPromptUser()) return 'only shown';
   const which = keys.length === 1 ? 'it' : `all ${keys.length}`;

@@ -129,12 +129,12 @@ async function lookUp(name: string): Promise<string | null> {
 async function keysOf(hosts: readonly string[], port: number): Promise<readonly ScannedHostKey[]> {
   printNotice(`Asking ${plural(hosts.length, 'machine')} …`);
   const places = hosts.map(host => ({ host, port }));
-  const { keys, said } = await scanAndConfirmHostKeys(
+  const { keys, confirmation } = await scanAndConfirmHostKeys(
     places,
     place => fetchHostKey(place, NEW_MACHINE_SSH_TIMEOUT_S),
     {},
   );
-  return said === 'yes' ? keys : [];
+  return confirmation === 'yes' ? keys : [];
 }
 
 /**
@@ -156,7 +156,9 @@ function printAccessProblems(user: string, hosts: readonly string[], { machines 
   }
   const closed = hosts.filter(host => !machines.has(host));
   if (closed.length > 0) printNotice(`${user} cannot log in to ${closed.join(', ')} yet.`);
-  const weak = [...machines].flatMap(([host, { isRoot, sudo }]) => (isRoot || sudo ? [] : [host]));
+  const weak = [...machines].flatMap(([host, { isRoot, hasPasswordlessSudo }]) =>
+    isRoot || hasPasswordlessSudo ? [] : [host],
+  );
   if (weak.length > 0)
     printNotice(`${user} needs sudo without a password on ${weak.join(', ')}: npm run doctor says how.`);
 }
@@ -165,7 +167,7 @@ const gb = (bytes: number): string => `${Math.floor(bytes / 1e9)} GB`;
 
 async function dataFolder({ machines }: NewMachinesProbe): Promise<string> {
   const disks = disksPresentOnAllMachines([...machines.values()]);
-  const free = disks.map(({ mount, free }) => `${mount} ${gb(free)}`).join(', ');
+  const free = disks.map(({ mount, freeBytes }) => `${mount} ${gb(freeBytes)}`).join(', ');
   printNotice(
     `Choose a large disk: to move the data later, a deploy copies all of it.${free === '' ? '' : ` Free on every machine: ${free}.`}`,
   );
@@ -187,8 +189,9 @@ function printDiskOfFolder(folder: string, disks: readonly Disk[]): void {
   if (own === undefined) return;
   const where = own.mount === '/' ? 'the root disk' : `the disk of ${own.mount}`;
   const [best] = disks;
-  const other = best !== undefined && best.free >= 2 * own.free ? ` ${best.mount} has ${gb(best.free)}.` : '';
-  printNotice(`Data goes to ${folder}, on ${where}, with ${gb(own.free)} free.${other}`);
+  const other =
+    best !== undefined && best.freeBytes >= 2 * own.freeBytes ? ` ${best.mount} has ${gb(best.freeBytes)}.` : '';
+  printNotice(`Data goes to ${folder}, on ${where}, with ${gb(own.freeBytes)} free.${other}`);
 }
 
 /** Disks with less free space are not proposed, except the root disk. */
@@ -197,17 +200,20 @@ const MIN_DISK_BYTES = 20e9;
 interface Disk {
   readonly mount: string;
   /** Free bytes on the machine that has the fewest. */
-  readonly free: number;
+  readonly freeBytes: number;
 }
 
 /** Returns up to four mount points that exist on every machine, the one with the most free space first. */
 export function disksPresentOnAllMachines(machines: readonly NewMachineFacts[]): Disk[] {
   const [first, ...others] = machines;
-  return [...(first?.free ?? [])]
-    .filter(([mount]) => others.every(({ free }) => free.has(mount)))
-    .map(([mount]) => ({ mount, free: Math.min(...machines.map(({ free }) => free.get(mount) ?? 0)) }))
-    .filter(({ mount, free }) => mount === '/' || free >= MIN_DISK_BYTES)
-    .sort((a, b) => b.free - a.free)
+  return [...(first?.freeBytesByMount ?? [])]
+    .filter(([mount]) => others.every(({ freeBytesByMount }) => freeBytesByMount.has(mount)))
+    .map(([mount]) => ({
+      mount,
+      freeBytes: Math.min(...machines.map(({ freeBytesByMount }) => freeBytesByMount.get(mount) ?? 0)),
+    }))
+    .filter(({ mount, freeBytes }) => mount === '/' || freeBytes >= MIN_DISK_BYTES)
+    .sort((a, b) => b.freeBytes - a.freeBytes)
     .slice(0, 4);
 }
 
@@ -215,7 +221,7 @@ export function disksPresentOnAllMachines(machines: readonly NewMachineFacts[]):
 export function suggestDataFolder(disks: readonly Disk[]): string {
   const [best] = disks;
   const usual = disks.find(({ mount }) => mount === '/opt') ?? disks.find(({ mount }) => mount === '/');
-  if (best === undefined || best.mount === '/opt' || best.free < 2 * (usual?.free ?? 0) || best === usual)
+  if (best === undefined || best.mount === '/opt' || best.freeBytes < 2 * (usual?.freeBytes ?? 0) || best === usual)
     return DEFAULT_DATA_FOLDER;
   return `${best.mount}/starrocks-ha`;
 }

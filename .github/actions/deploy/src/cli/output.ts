@@ -15,20 +15,21 @@ const MAX_LINE_LENGTH = 64_000;
  * @param take receives each line; if it returns a promise, the stream waits for it before the next line
  */
 export class LineSplitter extends Writable {
-  #rest = '';
+  #partialLine = '';
 
   constructor(take: (line: string) => void | Promise<void>) {
     const text = new StringDecoder('utf8');
     super({
       write: (chunk, _encoding, done) => {
-        const lines = (this.#rest + text.write(chunk)).split('\n');
-        this.#rest = lines.pop() ?? '';
-        if (this.#rest.length > MAX_LINE_LENGTH) lines.push(this.#rest.slice(0, MAX_LINE_LENGTH));
-        this.#rest = this.#rest.length > MAX_LINE_LENGTH ? this.#rest.slice(MAX_LINE_LENGTH) : this.#rest;
+        const lines = (this.#partialLine + text.write(chunk)).split('\n');
+        this.#partialLine = lines.pop() ?? '';
+        if (this.#partialLine.length > MAX_LINE_LENGTH) lines.push(this.#partialLine.slice(0, MAX_LINE_LENGTH));
+        this.#partialLine =
+          this.#partialLine.length > MAX_LINE_LENGTH ? this.#partialLine.slice(MAX_LINE_LENGTH) : this.#partialLine;
         takeEachLine(lines, take).then(() => done(), done);
       },
       final: done => {
-        const last = this.#rest + text.end();
+        const last = this.#partialLine + text.end();
         takeEachLine(last === '' ? [] : [last], take).then(() => done(), done);
       },
     });

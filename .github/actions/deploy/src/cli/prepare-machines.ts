@@ -15,8 +15,8 @@ import { printNotice } from './output.ts';
 
 /** Returns the problems that `doctor --fix` can fix. Skips machines that another run has locked. */
 export const fixableProblems = ({ machines }: MachineCheckResults): AutoFixableCheck[] =>
-  machines.flatMap(({ host, machine, found }) =>
-    machine.lock === null ? autoFixableChecksOfHost(host.address, found) : [],
+  machines.flatMap(({ host, machine, conditionResults }) =>
+    machine.lock === null ? autoFixableChecksOfHost(host.address, conditionResults) : [],
   );
 
 type Preparer = Pick<MachineExaminer, 'look' | 'make'>;
@@ -62,10 +62,10 @@ async function prepareOne(
 ): Promise<string[]> {
   const { address } = machine.host;
   const done: string[] = [];
-  for (const { found } of lacking.filter(({ host }) => host === address)) {
-    const error = await examiner.make(machine, found.changes);
-    const text = `${found.todo}: ${error?.split('\n').slice(-3).join(' ')}`;
-    if (error === null) done.push(key(address, found.name));
+  for (const { result } of lacking.filter(({ host }) => host === address)) {
+    const error = await examiner.make(machine, result.changes);
+    const text = `${result.todo}: ${error?.split('\n').slice(-3).join(' ')}`;
+    if (error === null) done.push(key(address, result.name));
     else failures.set(text, [...(failures.get(text) ?? []), address]);
   }
   return done;
@@ -80,7 +80,7 @@ async function examineUntilSettled(examiner: Preparer, done: ReadonlySet<string>
   for (const pause of PAUSES.slice(0, -1)) {
     await sleep(pause);
     const seen = await examiner.look();
-    if (!fixableProblems(seen).some(({ host, found }) => done.has(key(host, found.name)))) return seen;
+    if (!fixableProblems(seen).some(({ host, result }) => done.has(key(host, result.name)))) return seen;
   }
   await sleep(PAUSES.at(-1));
   return examiner.look();

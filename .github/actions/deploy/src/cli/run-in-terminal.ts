@@ -36,15 +36,15 @@ export const runClusterCommandInTerminal = async (
 export async function confirmAndRun(mode: Verb, given: TerminalOptions, hooks: RunHooks = {}): Promise<RunReport> {
   const options = await withReason(mode, given);
   for (;;) {
-    const { shown, given: isGiven } = await consent(mode, options, hooks);
+    const { shownPlan, isGiven } = await consent(mode, options, hooks);
     if (!isGiven) {
       // `consent` has already printed the plan as text, so only `--json` still needs output.
-      if (options.json === true) printReport(shown, options);
-      return shown;
+      if (options.json === true) printReport(shownPlan, options);
+      return shownPlan;
     }
-    const report = await runWithProgress(mode, options, approvalOf(shown));
+    const report = await runWithProgress(mode, options, approvalOf(shownPlan));
     // The run needs steps that the plan did not show, so show the new plan and ask again.
-    const more = shown !== null && report.problems.some(({ code }) => code === 'E_NOT_APPROVED');
+    const more = shownPlan !== null && report.problems.some(({ code }) => code === 'E_NOT_APPROVED');
     if (!more || options.json !== true) printReport(report, options);
     if (!more) {
       if (options.json !== true && exitCodeOfReport(report) === 0) await hooks.afterSuccess?.(options);
@@ -76,31 +76,31 @@ const reportText = (report: RunReport, { details, wide }: TerminalOptions): stri
         wide: wide === true,
       });
 
-/** Whether the run may go ahead. `shown` is the dry run that the user decided on; null if nobody was asked. */
+/** Whether the run may go ahead. `shownPlan` is the dry run that the user decided on; null if nobody was asked. */
 type Consent =
-  | { readonly given: true; readonly shown: RunReport | null }
-  | { readonly given: false; readonly shown: RunReport };
+  | { readonly isGiven: true; readonly shownPlan: RunReport | null }
+  | { readonly isGiven: false; readonly shownPlan: RunReport };
 
 /** Shows the plan and asks the user to confirm it. Without a terminal, consent counts as given, so scripts go on. */
 async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks): Promise<Consent> {
   if (
-    VERB_DESCRIPTIONS[mode].question === undefined ||
+    VERB_DESCRIPTIONS[mode].confirmationQuestion === undefined ||
     options.dryRun === true ||
     options.yes === true ||
     !canPromptUser()
   )
-    return { given: true, shown: null };
+    return { isGiven: true, shownPlan: null };
   // This call throws if a required `--reason` is missing. Fail now, and not after the user has confirmed the plan.
   requireReasonIfManualRun(await runInputFromCliOptions(mode, options), process.env);
-  const shown = await (plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true }));
-  const refused = isPlanRefused(shown);
+  const shownPlan = await (plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true }));
+  const refused = isPlanRefused(shownPlan);
   // With nothing to do, no question is needed: the run only verifies the cluster.
-  if (!refused && shown.waves.length === 0 && !hasChanges(shown)) return { given: true, shown };
-  (options.json === true ? process.stderr : process.stdout).write(reportText(shown, options));
-  if (refused) return { given: false, shown };
-  if (await askYesNo(wrapText(confirmationQuestion(shown), 0).join('\n'))) return { given: true, shown };
+  if (!refused && shownPlan.waves.length === 0 && !hasChanges(shownPlan)) return { isGiven: true, shownPlan };
+  (options.json === true ? process.stderr : process.stdout).write(reportText(shownPlan, options));
+  if (refused) return { isGiven: false, shownPlan };
+  if (await askYesNo(wrapText(confirmationQuestion(shownPlan), 0).join('\n'))) return { isGiven: true, shownPlan };
   process.stderr.write('Nothing was changed.\n');
-  return { given: false, shown };
+  return { isGiven: false, shownPlan };
 }
 
 /** Returns the approval that limits the run to the steps that the user saw; '' (no limit) if there is no such plan. */
@@ -198,7 +198,7 @@ export async function runInputFromCliOptions(mode: Verb, options: TerminalOption
     task: options.task,
     prove: options.prove === true,
     getNewPassword: async () => ({
-      variable: options.newPasswordEnv ?? null,
+      envName: options.newPasswordEnv ?? null,
       value: await askNewPassword(options.generated, options.newPasswordEnv),
     }),
   };
@@ -223,7 +223,7 @@ type OwnParts = Pick<CommandDefinition, 'group'> & Partial<Pick<CommandDefinitio
  * command gets the standard options and action, unless `own` overrides them.
  */
 export function defineClusterCommand(verb: Verb, own: OwnParts): CommandDefinition {
-  const { does: summary, kind } = VERB_DESCRIPTIONS[verb];
+  const { summary, kind } = VERB_DESCRIPTIONS[verb];
   if (kind === 'change')
     return {
       name: verb,

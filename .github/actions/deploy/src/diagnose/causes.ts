@@ -51,7 +51,7 @@ import {
 /** A known reason why a node is unhealthy: how to recognise it, how to explain it, and what the user should do. */
 export interface KnownCause {
   readonly code: Diagnosis['code'];
-  readonly recognise: Symptom;
+  readonly symptom: Symptom;
   readonly cause: string;
   readonly todo: string | ((evidence: NodeEvidence) => string);
 }
@@ -63,11 +63,11 @@ export interface KnownCause {
 const causeFromCondition = (
   condition: MachineCondition,
   code: KnownCause['code'],
-  recognise: Symptom,
-  cause = condition.why,
+  symptom: Symptom,
+  cause = condition.whyItMatters,
 ): KnownCause => ({
   code,
-  recognise,
+  symptom,
   cause,
   todo: evidence => {
     const examined = machineEvidenceOf(evidence);
@@ -119,7 +119,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   // --- the container cannot run at all
   {
     code: 'D_IMAGE',
-    recognise: anySymptom(dockerErrorSymptom(NO_IMAGE), ({ node }) =>
+    symptom: anySymptom(dockerErrorSymptom(NO_IMAGE), ({ node }) =>
       node.machine?.images[node.service.image] === null && node.container === null
         ? `${node.service.image} is not on the machine, and there is no container`
         : null,
@@ -130,7 +130,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', dockerErrorSymptom(NO_LIMITS)),
   {
     code: 'D_NOT_STARTED',
-    recognise: evidence =>
+    symptom: evidence =>
       anySymptom(dockerErrorSymptom(NO_IMAGE), dockerErrorSymptom(NO_LIMITS))(evidence) === null
         ? dockerErrorSymptom(/\S/)(evidence)
         : null,
@@ -139,7 +139,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_OPEN_FILES',
-    recognise: symptomOnlyForNodeKind('be', logLineSymptom(/File descriptor number is less than/)),
+    symptom: symptomOnlyForNodeKind('be', logLineSymptom(/File descriptor number is less than/)),
     cause: 'Its container may open fewer files than a BE demands.',
     todo: 'Raise `ulimits.nofile` in cluster.yaml to `min_file_descriptor_number` or more: 60000, unless `be_conf` sets it.',
   },
@@ -156,7 +156,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   ),
   {
     code: 'D_OTHER_PROCESSOR',
-    recognise: logLineSymptom(/exec format error/i),
+    symptom: logLineSymptom(/exec format error/i),
     cause: 'Its image is for another kind of processor.',
     todo: 'Delete the container and its image on that machine (`docker rm -f`, `docker image rm -f`), then deploy.',
   },
@@ -176,7 +176,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_PERMISSION',
     // Keep the pattern narrow: healthy logs have similar lines about users without a privilege, and from Hadoop
     // (`Permission denied: user=`).
-    recognise: logLineSymptom(
+    symptom: logLineSymptom(
       /Permission denied(?!: user=)|java\.nio\.file\.AccessDeniedException|\/(?:meta|storage|log|state)\b.*Operation not permitted|Operation not permitted, .*\/(?:meta|storage|log|state)\b/i,
     ),
     cause: 'The process may not write to one of its folders.',
@@ -196,7 +196,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_STORAGE_DISK',
     // `Capaticy` is StarRocks' own spelling.
-    recognise: symptomOnlyForNodeKind(
+    symptom: symptomOnlyForNodeKind(
       'be',
       anySymptom(
         logLineSymptom(/No space left on device|reach capacity limit|exceed limit usage|Capaticy limit exceeded/i),
@@ -208,14 +208,14 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_STORAGE_UNWRITABLE',
-    recognise: symptomOnlyForNodeKind('be', logLineSymptom(/read write test file failed/)),
+    symptom: symptomOnlyForNodeKind('be', logLineSymptom(/read write test file failed/)),
     cause: 'The BE cannot write to a storage folder: its disk is full, read-only or broken.',
     todo: 'Look at that disk with `df -h` and `dmesg` on the machine.',
   },
   causeFromCondition(DOCKER_HAS_SPACE, 'D_ENGINE_DISK', fullDockerDiskSymptom),
   {
     code: 'D_CONF',
-    recognise: anySymptom(
+    symptom: anySymptom(
       logLineSymptom(
         /InvalidConfException|no such env variable|Non-existent environment variable|Invalid value of config|Failed to parse mem limit/i,
       ),
@@ -228,7 +228,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_JVM',
-    recognise: symptomOnlyForNodeKind(
+    symptom: symptomOnlyForNodeKind(
       'fe',
       logLineSymptom(/Unrecognized VM option|Could not create the Java Virtual Machine|OutOfMemoryError/),
     ),
@@ -238,7 +238,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   // --- Causes in a node's metadata, or in the cluster id and token that it has stored
   {
     code: 'D_DROPPED',
-    recognise: symptomOnlyForNodeKind(
+    symptom: symptomOnlyForNodeKind(
       'fe',
       logLineSymptom(
         /current node is not added to the cluster, will exit|is no longer a member of the group|is removed\. will exit/i,
@@ -249,7 +249,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_META_PARTIAL',
-    recognise: symptomOnlyForNodeKind(
+    symptom: symptomOnlyForNodeKind(
       'fe',
       anySymptom(
         logLineSymptom(
@@ -263,13 +263,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_NEWER_META',
-    recognise: symptomOnlyForNodeKind('fe', logLineSymptom(/UNKNOWN Operation Type/)),
+    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/UNKNOWN Operation Type/)),
     cause: 'A newer release wrote a journal entry that the release of this FE cannot read.',
     todo: 'Go back to the newer release. Or set `metadata_ignore_unknown_operation_type: true` in `fe_conf`, deploy, and remove it once all FEs run.',
   },
   {
     code: 'D_META_UNREADABLE',
-    recognise: symptomOnlyForNodeKind('fe', evidence =>
+    symptom: symptomOnlyForNodeKind('fe', evidence =>
       evidence.log.includes('UNKNOWN Operation Type')
         ? null
         : logLineSymptom(/load meta block\b.*failed|failed to load journal type|fail to read journal entity/i)(
@@ -282,7 +282,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_JOURNAL_DAMAGED',
-    recognise: symptomOnlyForNodeKind(
+    symptom: symptomOnlyForNodeKind(
       'fe',
       anySymptom(
         logLineSymptom(/^\S*LogVerificationException: Log is invalid/),
@@ -296,13 +296,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_TABLETS_DAMAGED',
-    recognise: symptomOnlyForNodeKind('be', logLineSymptom(/init path failed, error=Corruption/)),
+    symptom: symptomOnlyForNodeKind('be', logLineSymptom(/init path failed, error=Corruption/)),
     cause: 'The headers of its tablets are damaged, for example by a power loss or a failing disk.',
     todo: rejoinAdvice,
   },
   {
     code: 'D_OLDER_COPY',
-    recognise: anySymptom(
+    symptom: anySymptom(
       ({ node }) => findOlderCopy(node)?.says ?? null,
       stillWaitingLogSymptom(/NOT STARTED: .* holds an older copy/),
     ),
@@ -311,14 +311,14 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_DATA_LOST',
-    recognise: evidence => (isRunningWithLostData(evidence.node) ? emptyFolders(evidence) : null),
+    symptom: evidence => (isRunningWithLostData(evidence.node) ? emptyFolders(evidence) : null),
     cause: 'It runs without the data that it had in a folder, so queries that read there may fail.',
     todo: evidence =>
       `If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.${keepsSomeData(evidence) ? '' : ` If it stays down, ${startEmpty(evidence)}.`}`,
   },
   {
     code: 'D_DATA_LOST',
-    recognise: evidence =>
+    symptom: evidence =>
       isRunningWithLostData(evidence.node)
         ? null
         : anySymptom(
@@ -331,7 +331,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_ROLE_CONFLICT',
-    recognise: symptomOnlyForNodeKind(
+    symptom: symptomOnlyForNodeKind(
       'fe',
       logLineSymptom(/current node role is \S+ not match|role.*not match with frontend recorded role/i),
     ),
@@ -340,13 +340,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_WRONG_MODE',
-    recognise: symptomOnlyForNodeKind('fe', logLineSymptom(/The FQDN of the parsed address/i)),
+    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/The FQDN of the parsed address/i)),
     cause: 'It was started with another host type (IP or FQDN) than the one in its metadata.',
     todo: 'Write its `address` in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.',
   },
   {
     code: 'D_SECOND_CLUSTER',
-    recognise: anySymptom(
+    symptom: anySymptom(
       symptomOnlyForNodeKind('fe', errMsgColumnSymptom(/invalid parameter|invalid cluster id/i)),
       symptomOnlyForNodeKind('be', errMsgColumnSymptom(/Out-dated epoch/i)),
       answerFromOtherClusterSymptom,
@@ -357,7 +357,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_CLUSTER_ID',
-    recognise: anySymptom(
+    symptom: anySymptom(
       errMsgColumnSymptom(/Unmatched cluster id/i),
       logLineSymptom(
         /Unmatched cluster id|cluster id is not equal with helper node|multiple cluster ids is not equal/i,
@@ -370,7 +370,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_TOKEN',
-    recognise: anySymptom(
+    symptom: anySymptom(
       errMsgColumnSymptom(/Unmatched token/i),
       logLineSymptom(/token is not equal with helper node|Unmatched run mode with helper node|Unmatched token/i),
     ),
@@ -380,7 +380,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   // --- Causes in a node's address, registration, ports or clock
   {
     code: 'D_ADDRESS',
-    recognise: anySymptom(
+    symptom: anySymptom(
       errMsgColumnSymptom(
         /FE saved address not match backend address|Unmatched backend ip|heartbeat with localhost ip/i,
       ),
@@ -394,19 +394,19 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_OLD_ADDRESS',
-    recognise: symptomOnlyForNodeKind('fe', logLineSymptom(/Conflicting hostnames for replica id/)),
+    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/Conflicting hostnames for replica id/)),
     cause: 'Its metadata is that of an FE with another address.',
     todo: 'If the machine has a new address, deploy: the FE joins again under that one, or the deploy says what to do if no other FE can lead.',
   },
   {
     code: 'D_NODE_TYPE',
-    recognise: errMsgColumnSymptom(/Unmatched node type/i),
+    symptom: errMsgColumnSymptom(/Unmatched node type/i),
     cause: 'It is registered as a BE and runs as a compute node, or the other way round.',
     todo: 'Drop the row that was added by hand, and deploy: that registers the node as what it is.',
   },
   {
     code: 'D_FE_PORTS_DIFFER',
-    recognise: symptomOnlyForNodeKind('fe', ({ v }) => {
+    symptom: symptomOnlyForNodeKind('fe', ({ view: v }) => {
       const ports = new Set(v.rows?.frontends.map(row => row.edit_log_port));
       return ports.size > 1 ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}` : null;
     }),
@@ -431,10 +431,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   // --- Causes that keep an FE from joining the cluster or from keeping a majority
   {
     code: 'D_QUORUM_LOST',
-    recognise: symptomOnlyForNodeKind(
+    symptom: symptomOnlyForNodeKind(
       'fe',
       anySymptom(lostQuorumSymptom, evidence =>
-        evidence.v.rows === null ? logLineSymptom(/InsufficientReplicasException/)(evidence) : null,
+        evidence.view.rows === null ? logLineSymptom(/InsufficientReplicasException/)(evidence) : null,
       ),
     ),
     cause: 'No majority of followers is up, so none of them opens its ports.',
@@ -442,23 +442,23 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_LOST_LEADERSHIP',
-    recognise: symptomOnlyForNodeKind('fe', logLineSymptom(/transfer FE type from LEADER to \w+\. exit/)),
+    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/transfer FE type from LEADER to \w+\. exit/)),
     cause: 'It lost the leadership. An FE exits then, and Docker restarts it.',
     todo: 'Look again in a minute. If it happens often, look for a slow metadata disk, long pauses of the JVM, or a bad network.',
   },
   causeFromCondition(REACHES_OTHER_MACHINES, 'D_BLOCKED', blockedConnectionsSymptom),
   {
     code: 'D_NO_ROUTE',
-    recognise: evidence =>
+    symptom: evidence =>
       evidence.node.answers === true ? errMsgColumnSymptom(/No route to host|Connect timed out/)(evidence) : null,
     cause: 'It answers on its machine, but the leader does not reach it.',
     todo: 'Run `npm run doctor`: the network may be cut, or the leader may know an old address for its name.',
   },
   {
     code: 'D_WAITS_TO_BE_ADDED',
-    recognise: anySymptom(
+    symptom: anySymptom(
       stillWaitingLogSymptom(/current node is not added to the group\. please add it first|must register/i),
-      ({ node, v }) =>
+      ({ node, view: v }) =>
         node.row === null && v.rows !== null && isContainerRunning(node)
           ? 'it runs, but has no row in SHOW FRONTENDS or SHOW BACKENDS'
           : null,
@@ -468,7 +468,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_WRONG_HELPER',
-    recognise: symptomOnlyForNodeKind(
+    symptom: symptomOnlyForNodeKind(
       'fe',
       anySymptom(
         logLineSymptom(
@@ -483,7 +483,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_LEADER_NOT_UP',
-    recognise: symptomOnlyForNodeKind(
+    symptom: symptomOnlyForNodeKind(
       'fe',
       stillWaitingLogSymptom(
         /waiting for an FE of the cluster, .*: (?!no other FE)|no FE of the cluster answered within/,
@@ -494,20 +494,20 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_LEADER_UNREACHABLE',
-    recognise: symptomOnlyForNodeKind('fe', refusedConnectionSymptom),
+    symptom: symptomOnlyForNodeKind('fe', refusedConnectionSymptom),
     cause: 'The FE that it wants to join is not up yet.',
     todo: 'Start that FE first; `diagnose` shows why it is down.',
   },
   // --- a BE cannot register
   {
     code: 'D_WRONG_FE_HOST',
-    recognise: symptomOnlyForNodeKind('be', wrongFeHostSymptom),
+    symptom: symptomOnlyForNodeKind('be', wrongFeHostSymptom),
     cause: 'FE_HOST or FE_QUERY_PORT in its starrocks-be.env names no FE of this cluster.',
     todo: editedFilesAdvice,
   },
   {
     code: 'D_FE_NOT_READY',
-    recognise: symptomOnlyForNodeKind(
+    symptom: symptomOnlyForNodeKind(
       'be',
       stillWaitingLogSymptom(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
     ),
@@ -516,50 +516,49 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_ERROR_ANSWER',
-    recognise: ({ v, node }) => errorAnswerOf(v.world, node.key)?.text ?? null,
+    symptom: ({ view: v, node }) => errorAnswerOf(v.world, node.key)?.text ?? null,
     cause: 'The FE runs, but answers with an error.',
     todo: 'Look for that error in its log (`logs`).',
   },
   {
     code: 'D_STOPPING',
-    recognise: evidence =>
-      isContainerRunning(evidence.node) ? errMsgColumnSymptom(/is shutting down/)(evidence) : null,
+    symptom: evidence => (isContainerRunning(evidence.node) ? errMsgColumnSymptom(/is shutting down/)(evidence) : null),
     cause: 'It has told the leader that it stops, and has not come back yet.',
     todo: 'Look again in a minute.',
   },
   {
     code: 'D_NOT_LISTENING',
-    recognise: portNotListeningSymptom,
+    symptom: portNotListeningSymptom,
     cause: 'The container runs, but its process does not listen: it is starting, or it hangs.',
     todo: 'Wait a minute; then read its log (`logs`).',
   },
   {
     code: 'D_CRASHES',
-    recognise: crashLoopSymptom,
+    symptom: crashLoopSymptom,
     cause: 'The process exits soon after each start.',
     todo: 'Read its log (`logs`) from the end: the reason is among the errors of its last start.',
   },
   {
     code: 'D_SLOW',
-    recognise: healthCheckTimeoutSymptom,
+    symptom: healthCheckTimeoutSymptom,
     cause: 'The node did not answer in time: it is busy, waits for a machine that is off, or hangs.',
     todo: 'Look again in a minute. If it stays silent, read its `logs`, and restart it.',
   },
   {
     code: 'D_STOPPED',
-    recognise: containerStoppedSymptom,
+    symptom: containerStoppedSymptom,
     cause: 'Somebody stopped it, or the machine was restarted while it was stopped.',
     todo: 'Run `npm run repair -- start`, or deploy.',
   },
   {
     code: 'D_NOT_DEPLOYED',
-    recognise: ({ node }) => (node.machine !== null && node.container === null ? 'there is no container' : null),
+    symptom: ({ node }) => (node.machine !== null && node.container === null ? 'there is no container' : null),
     cause: 'It was never deployed to this machine, or its container was removed.',
     todo: 'Deploy.',
   },
   {
     code: 'D_STARTING',
-    recognise: ({ node, error }) =>
+    symptom: ({ node, error }) =>
       isContainerRunning(node) && node.container?.health === 'starting' ? `health: starting. ${error}`.trim() : null,
     cause: 'It was started a short while ago.',
     todo: 'Look again in a minute.',

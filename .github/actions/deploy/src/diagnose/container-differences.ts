@@ -42,18 +42,18 @@ const HARMLESS_JVM_OPTION = /^-(Xm[ns]|Xss|Xlog|XX:(\+Use\w+GC$|ErrorFile=)|Dlog
  * the conf files value by value, with variables expanded, and the containers' Docker settings.
  */
 export function compareUnmanagedContainersWithConfig(desired: DesiredState, world: World): World {
-  const backends = desired.cluster.hosts.flatMap(({ be }) => be.filter(one => !isComputeService(one))).length;
+  const backendCount = desired.cluster.hosts.flatMap(({ be }) => be.filter(one => !isComputeService(one))).length;
   const hosts = Object.entries(world.hosts).map(([address, answer]) => {
-    if (!answer.known || answer.value.by_hand.length === 0) return [address, answer] as const;
+    if (!answer.known || answer.value.hand_made_containers.length === 0) return [address, answer] as const;
     const files = desired.files.get(address) ?? new Map<string, Buffer>();
-    const by_hand = answer.value.by_hand.map(hand => ({
+    const hand_made_containers = answer.value.hand_made_containers.map(hand => ({
       ...hand,
-      conf_differs: [
-        ...confDifferences(hand, files, { release: desired.cluster.version, address, backends }),
+      conf_differences: [
+        ...confDifferences(hand, files, { release: desired.cluster.version, address, backendCount }),
         ...containerDifferences(hand, composeOf(files), secretNames(desired, address, hand.service)),
       ],
     }));
-    return [address, knownValue({ ...answer.value, by_hand })] as const;
+    return [address, knownValue({ ...answer.value, hand_made_containers })] as const;
   });
   return { ...world, hosts: Object.fromEntries(hosts) };
 }
@@ -147,7 +147,7 @@ interface SettingContext {
   readonly release: string;
   readonly address: string;
   /** Number of BEs in the cluster. */
-  readonly backends: number;
+  readonly backendCount: number;
 }
 
 /** Defaults of the keys that the compiler writes into be.conf (config.h). */
@@ -170,7 +170,7 @@ export function isEquivalentSetting(
   key: string,
   found: string | undefined,
   wanted: string | undefined,
-  { kind, release, address, backends }: SettingContext,
+  { kind, release, address, backendCount }: SettingContext,
 ): boolean {
   if (found === wanted || FOLDER_KEYS.has(key)) return true;
   // This setting makes no difference: a deploy drops a decommissioned BE itself, whether or not StarRocks would.
@@ -185,7 +185,7 @@ export function isEquivalentSetting(
   if (key === 'priority_networks')
     return found === undefined ? !isIpv6(address) : found.split(';').some(one => networkContains(one, address));
   // A replica count above the number of BEs counts as equal to that number, because no table could be created with it.
-  if (key === 'default_replication_num' && Math.min(Number(found ?? 3), backends) === Number(wanted)) return true;
+  if (key === 'default_replication_num' && Math.min(Number(found ?? 3), backendCount) === Number(wanted)) return true;
   if (found !== undefined && wanted !== undefined) return false;
   const only = found ?? wanted ?? '';
   return kind === 'fe' ? isFeDefault(key, only, release) === true : BE_DEFAULTS[key] === only;

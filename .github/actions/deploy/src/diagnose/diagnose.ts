@@ -59,7 +59,7 @@ export function diagnoseCluster(
   );
   const dark = new Set(machines.map(({ node }) => node));
   const named = undeclaredMembers(v).filter(({ code }) => code === 'E_RENAMED');
-  const told = new Set(named.flatMap(({ nodes }) => nodes));
+  const told = new Set(named.flatMap(({ candidateNodes }) => candidateNodes));
   const sick = unhealthyNodes(v)
     .filter(node => !dark.has(node.host.address) && !told.has(node))
     .map(node => collectNodeEvidence(v, node, answers));
@@ -83,8 +83,8 @@ function withHealthFailures(v: ClusterView, found: readonly Diagnosis[]): Diagno
   return [...failures, ...found];
 }
 
-const diagnoseRenamedRow = ({ row, nodes, message: cause, hint: todo }: UndeclaredMember): Diagnosis => ({
-  node: nodes.length === 1 ? (nodes[0]?.key ?? '') : memberEndpoint(row),
+const diagnoseRenamedRow = ({ row, candidateNodes, message: cause, hint: todo }: UndeclaredMember): Diagnosis => ({
+  node: candidateNodes.length === 1 ? (candidateNodes[0]?.key ?? '') : memberEndpoint(row),
   code: 'D_RENAMED',
   seen: `the row ${memberEndpoint(row)}, Alive=${row.alive}`,
   cause,
@@ -117,7 +117,7 @@ function diagnoseBlockedRoutes(
   const known = told.map(({ seen }) => seen).join('\n');
   const shut = routesBetweenNodes(v).filter(
     way =>
-      isBlockedConnection(answers.get(way.from)?.reach[hostPort(way.to, way.port)]) &&
+      isBlockedConnection(answers.get(way.from)?.connectResults[hostPort(way.to, way.port)]) &&
       !known.includes(describeBlockedRoute(way)),
   );
   return [...new Set(shut.map(({ from }) => from))].map(node => {
@@ -125,7 +125,7 @@ function diagnoseBlockedRoutes(
     return {
       node,
       code: 'D_BLOCKED',
-      cause: REACHES_OTHER_MACHINES.why,
+      cause: REACHES_OTHER_MACHINES.whyItMatters,
       todo: formatFixAdvice(OPEN_PORTS_FIX),
       seen: shortenText(seen.join(', '), 300),
     };
@@ -152,7 +152,7 @@ const ASK_FOR_PATIENCE: ReadonlySet<Diagnosis['code']> = new Set(['D_NOT_LISTENI
  */
 export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string): Diagnosis | null {
   const logs = [{ name: `${node.service.name}/container.log`, text: log }];
-  const answer: ProbeAnswer = { containers: {}, logs, reach: {}, machine: {} };
+  const answer: ProbeAnswer = { containers: {}, logs, connectResults: {}, machineFacts: {} };
   const found = diagnoseNode(collectNodeEvidence(v, node, new Map([[node.host.address, answer]])));
   return found.find(({ code }) => !VAGUE.has(code)) ?? null;
 }
@@ -164,8 +164,8 @@ export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string):
 function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   const { node } = evidence;
   if (wasNodeNeverDeployed(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
-  const matching = KNOWN_CAUSES.flatMap(({ code, recognise, cause, todo }): Diagnosis[] => {
-    const seen = recognise(evidence);
+  const matching = KNOWN_CAUSES.flatMap(({ code, symptom, cause, todo }): Diagnosis[] => {
+    const seen = symptom(evidence);
     if (seen === null) return [];
     return [{ node: node.key, code, seen, cause, todo: typeof todo === 'string' ? todo : todo(evidence) }];
   });
@@ -207,7 +207,7 @@ const containerText = ({ container }: ClusterNode): string =>
   container === null ? 'no container' : `container ${container.state}, ${container.health}`;
 
 interface UnreachedCause {
-  readonly sign: RegExp;
+  readonly errorPattern: RegExp;
   readonly code: Diagnosis['code'];
   readonly cause: string;
   readonly todo: string;
@@ -219,62 +219,62 @@ interface UnreachedCause {
  */
 const UNREACHED: readonly UnreachedCause[] = [
   {
-    sign: /through the bastion/,
+    errorPattern: /through the bastion/,
     code: 'D_BASTION',
     cause: 'The bastion in front of the machine cannot be used, so nobody asked the machine itself.',
     todo: 'Fix the way to the bastion, or correct `ssh.bastion` in cluster.yaml.',
   },
   {
-    sign: /another machine answers/,
+    errorPattern: /another machine answers/,
     code: 'D_HOST_KEY',
     cause: 'The machine shows another host key than before: it was reinstalled, or another machine answers.',
     todo: 'Compare the fingerprint at the machine’s own console. If it was reinstalled, delete its old key (its lines in known_hosts, or `host_key` in cluster.yaml), then run `npm run trust`.',
   },
   {
-    sign: /known_hosts revokes/,
+    errorPattern: /known_hosts revokes/,
     code: 'D_HOST_KEY',
     cause: 'Somebody has revoked the host key that the machine shows.',
     todo: 'Give the machine a new host key, then run `npm run trust`.',
   },
   {
-    sign: /shows the \S+ key/,
+    errorPattern: /shows the \S+ key/,
     code: 'D_HOST_KEY',
     cause: 'Nobody has confirmed the host key of the machine yet.',
     todo: 'Compare the fingerprint at the machine’s own console, then run `npm run trust`.',
   },
   {
-    sign: /does not let \S+ in with the /,
+    errorPattern: /does not let \S+ in with the /,
     code: 'D_LOGIN',
     cause: 'The SSH server of the machine refuses the key of this run.',
     todo: 'Put the public key into ~/.ssh/authorized_keys of that user there, or correct `ssh.user`.',
   },
   {
-    sign: /ECONNREFUSED|connection refused/i,
+    errorPattern: /ECONNREFUSED|connection refused/i,
     code: 'D_SSH_REFUSED',
     cause: 'The machine is up, but nothing listens on its SSH port.',
     todo: 'Start the SSH server at the machine’s console (`systemctl start ssh` or `sshd`), or correct `ssh.port`.',
   },
   {
-    sign: /forwards no ports/,
+    errorPattern: /forwards no ports/,
     code: 'D_NO_FORWARDING',
-    cause: SSH_FORWARDS_PORTS.why,
+    cause: SSH_FORWARDS_PORTS.whyItMatters,
     todo: formatFixAdvice(SSH_FORWARDING_FIX),
   },
   {
-    sign: /^sudo on /,
+    errorPattern: /^sudo on /,
     code: 'D_SUDO',
     cause: 'The SSH user may not run commands as root without a password.',
     todo: 'Add a file with NOPASSWD to /etc/sudoers.d there, or remove `sudo: true` from cluster.yaml.',
   },
   {
-    sign: /may not look into/,
+    errorPattern: /may not look into/,
     code: 'D_PERMISSION',
     cause: 'The SSH user may not read the data folders, so their content is unknown.',
     todo: 'Set `ssh: { sudo: true }` in cluster.yaml, or let that user read them.',
   },
 ];
 
-const SILENT: Omit<UnreachedCause, 'sign'> = {
+const SILENT: Omit<UnreachedCause, 'errorPattern'> = {
   code: 'D_UNREACHABLE',
   cause: 'The machine does not answer over SSH: it is down, or its network is.',
   todo: 'Look at the machine’s console; set `maintenance: true` for it while it is away.',
@@ -299,7 +299,7 @@ function diagnoseMachine(
   const { address: node } = host;
   if (answer?.known !== true) {
     const seen = answer?.reason ?? 'it was not asked';
-    const { code, cause, todo } = UNREACHED.find(({ sign }) => sign.test(seen)) ?? SILENT;
+    const { code, cause, todo } = UNREACHED.find(({ errorPattern }) => errorPattern.test(seen)) ?? SILENT;
     return { node, code, seen: seen.slice(0, 300), cause, todo };
   }
   const examined = { host, machine: answer.value, fleet };
@@ -310,8 +310,8 @@ function diagnoseMachine(
     return {
       node,
       code,
-      seen: (condition.wrong(examined) || '').slice(0, 300),
-      cause: condition.why,
+      seen: (condition.findFault(examined) || '').slice(0, 300),
+      cause: condition.whyItMatters,
       todo: formatFixAdvice(found),
     };
   }

@@ -19,18 +19,18 @@ import { cleanLogLines, linesAfterLastMatch, linesSinceLastSuccessfulStart } fro
 
 /** Everything that is known about one unhealthy node. */
 export interface NodeEvidence {
-  readonly v: ClusterView;
+  readonly view: ClusterView;
   readonly node: ClusterNode;
   /** The node's ErrMsg in SHOW FRONTENDS or SHOW BACKENDS; '' if there is none. */
   readonly error: string;
   /** The machine's answer to the diagnostic probe; null if it was not probed or did not answer. */
-  readonly answer: ProbeAnswer | null;
+  readonly probeAnswer: ProbeAnswer | null;
   /** Log lines of the service since it was last up, newest last. */
   readonly log: string;
   /**
    * The lines of `log` since the node last finished waiting for other nodes. A wait that is logged here still lasts.
    */
-  readonly waiting: string;
+  readonly logOfCurrentWait: string;
   /** The connections that the node needs, each with the result of a test. */
   readonly routes: readonly (Route & { readonly found: ConnectResult })[];
 }
@@ -40,30 +40,34 @@ export function collectNodeEvidence(
   node: ClusterNode,
   answers: ReadonlyMap<string, ProbeAnswer>,
 ): NodeEvidence {
-  const answer = answers.get(node.host.address) ?? null;
-  const lines = relevantLogs((answer?.logs ?? []).filter(log => log.name.startsWith(`${node.service.name}/`))).map(
+  const probeAnswer = answers.get(node.host.address) ?? null;
+  const lines = relevantLogs((probeAnswer?.logs ?? []).filter(log => log.name.startsWith(`${node.service.name}/`))).map(
     log =>
       log.name.endsWith('.out')
         ? linesAfterLastMatch(STARTS, cleanLogLines(log.text))
         : linesSinceLastSuccessfulStart(cleanLogLines(log.text)),
   );
   return {
-    v,
+    view: v,
     node,
     error: shortenText(node.row?.err_msg ?? '', 300),
-    answer,
+    probeAnswer,
     log: lines.flat().join('\n'),
-    waiting: lines.flatMap(all => linesAfterLastMatch(WAIT_ENDED, all)).join('\n'),
+    logOfCurrentWait: lines.flatMap(all => linesAfterLastMatch(WAIT_ENDED, all)).join('\n'),
     routes: routesOfNode(v, node).map(route => ({
       ...route,
-      found: answers.get(route.from)?.reach[hostPort(route.to, route.port)] ?? 'unknown',
+      found: answers.get(route.from)?.connectResults[hostPort(route.to, route.port)] ?? 'unknown',
     })),
   };
 }
 
 /** Returns the facts about an unhealthy node's machine, for checks of that machine; null if it did not answer. */
-export const machineEvidenceOf = ({ v, node: { host, machine }, answer }: NodeEvidence): MachineCheckInput | null =>
-  machine === null ? null : { host, machine, fleet: v, ...(answer !== null && { answer }) };
+export const machineEvidenceOf = ({
+  view: v,
+  node: { host, machine },
+  probeAnswer,
+}: NodeEvidence): MachineCheckInput | null =>
+  machine === null ? null : { host, machine, fleet: v, ...(probeAnswer !== null && { probeAnswer }) };
 
 /**
  * Matches the log lines that show that a starting node has finished waiting for other nodes. Even a healthy node waits

@@ -19,7 +19,7 @@ export interface SshServer {
   readonly host: string;
   readonly port: number;
   /** The machine, if it is behind a bastion; null if the server is reached directly. */
-  readonly behind: CompiledHost | null;
+  readonly hostBehindBastion: CompiledHost | null;
 }
 
 /** Returns the server's name in known_hosts. */
@@ -43,10 +43,10 @@ function unpinned({ hosts }: ClusterJson): SshServer[] {
     .flatMap((host): (SshServer & { host_key: string | null })[] => {
       const { bastion } = host.ssh;
       return bastion === null
-        ? [{ ...host.ssh, behind: null }]
+        ? [{ ...host.ssh, hostBehindBastion: null }]
         : [
-            { ...host.ssh, behind: host },
-            { ...bastion, behind: null },
+            { ...host.ssh, hostBehindBastion: host },
+            { ...bastion, hostBehindBastion: null },
           ];
     });
   return [

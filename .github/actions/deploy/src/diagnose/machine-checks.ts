@@ -37,9 +37,9 @@ const routeQuestions = (ways: readonly Route[], { address }: CompiledHost): Prob
 /** Returns the host names that a machine's probe should resolve; {} if the cluster uses only IP addresses. */
 const hostNamesToResolve = ({
   hosts,
-}: MachineCheckInput['fleet']['desired']): { readonly names?: readonly string[] } => {
-  const names = hosts.map(({ address }) => address).filter(isHostNameRatherThanIp);
-  return names.length === 0 ? {} : { names };
+}: MachineCheckInput['fleet']['desired']): { readonly hostNames?: readonly string[] } => {
+  const hostNames = hosts.map(({ address }) => address).filter(isHostNameRatherThanIp);
+  return hostNames.length === 0 ? {} : { hostNames };
 };
 
 /** Returns the probe requests that collect the extra facts that `runMachineChecks` needs about one machine. */
@@ -82,7 +82,7 @@ export interface PreflightResult {
 }
 
 /** The result of compiling cluster.yaml. */
-interface Compiled {
+interface CompiledCluster {
   readonly cluster: ClusterJson;
   /** The compiled files' contents, by machine address and then by path. */
   readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
@@ -115,11 +115,11 @@ export function probesForPreflightChecks(
   const all = reached(desired, world);
   const names = hostNamesToResolve(desired);
   const grows = all.some(({ host, machine }) => !hasNoNodes(host) && actions.has(host.address) && isBare(machine));
-  const ofNames = names.names === undefined || actions.size === 0 ? null : grows ? 'start' : 'change';
+  const ofNames = names.hostNames === undefined || actions.size === 0 ? null : grows ? 'start' : 'change';
   const asked = all.map(({ host, machine, fleet }): [string, ProbeQuestion[]] => {
     const { address, deploy_dir: folder } = host;
-    const facts = (before: DeployTaskOnMachine | null): ProbeQuestion[] =>
-      before === null ? [] : [{ kind: 'machine', address, folder, before, ...names }];
+    const facts = (beforeTask: DeployTaskOnMachine | null): ProbeQuestion[] =>
+      beforeTask === null ? [] : [{ kind: 'machine', address, folder, beforeTask, ...names }];
     const steps = actions.get(address);
     const before = steps === undefined || hasNoNodes(host) ? null : taskOf(steps, machine);
     const targets = steps === undefined ? [] : routeQuestions(routesFromProxiesAndMonitoring(fleet), host);
@@ -147,17 +147,17 @@ function taskOf(steps: ReadonlySet<StepAction>, machine: ObservedMachine): Deplo
  * @param answers the machines' answers to `probesForPreflightChecks`, by address; a machine without one is skipped
  */
 export function evaluatePreflight(
-  { cluster: desired, files }: Compiled,
+  { cluster: desired, files }: CompiledCluster,
   world: World,
   answers: ReadonlyMap<string, ProbeAnswer>,
 ): PreflightResult {
-  const needed = MACHINE_CONDITIONS.filter(({ before }) => before !== null);
-  const asked = new Set(needed.filter(({ asks }) => asks !== null).map(({ name }) => name));
+  const needed = MACHINE_CONDITIONS.filter(({ checkedBefore }) => checkedBefore !== null);
+  const asked = new Set(needed.filter(({ factCommands }) => factCommands !== null).map(({ name }) => name));
   const all = reached(desired, world).flatMap(one => {
     const { address } = one.host;
-    const answer = answers.get(address);
-    if (answer === undefined) return [];
-    const examined = { ...one, answer, files: files.get(address) ?? new Map() };
+    const probeAnswer = answers.get(address);
+    if (probeAnswer === undefined) return [];
+    const examined = { ...one, probeAnswer, files: files.get(address) ?? new Map() };
     const found = needed.flatMap(condition => evaluateCondition(condition, examined) ?? []);
     const problems = blockingConditionProblems(
       address,

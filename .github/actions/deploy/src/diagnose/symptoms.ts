@@ -27,8 +27,8 @@ export const logLineSymptom =
  */
 export const stillWaitingLogSymptom =
   (sign: RegExp): Symptom =>
-  ({ waiting }) =>
-    lastMatchingLine(waiting, sign);
+  ({ logOfCurrentWait }) =>
+    lastMatchingLine(logOfCurrentWait, sign);
 
 /**
  * Returns a symptom that finds this exception in the log, with this method among its first stack frames. Both are
@@ -55,9 +55,10 @@ export const symptomOnlyForNodeKind =
   evidence =>
     evidence.node.service.kind === kind ? sign(evidence) : null;
 
-export const machineProbeValue = ({ answer }: NodeEvidence, name: string): string => answer?.machine[name] ?? '?';
+export const machineProbeValue = ({ probeAnswer }: NodeEvidence, name: string): string =>
+  probeAnswer?.machineFacts[name] ?? '?';
 
-export const containerStateOf = ({ answer, node }: NodeEvidence) => answer?.containers[node.service.name];
+export const containerStateOf = ({ probeAnswer, node }: NodeEvidence) => probeAnswer?.containers[node.service.name];
 
 /** Returns a symptom that matches Docker's error message about why the node's container could not start. */
 export const dockerErrorSymptom =
@@ -72,17 +73,17 @@ export const dockerErrorSymptom =
  * `doctor` command and a deploy show for that failure.
  */
 export const failedConditionSymptom =
-  ({ wrong }: Pick<MachineCondition, 'wrong'>): Symptom =>
+  ({ findFault }: Pick<MachineCondition, 'findFault'>): Symptom =>
   evidence => {
     const examined = machineEvidenceOf(evidence);
-    return (examined !== null && wrong(examined)) || null;
+    return (examined !== null && findFault(examined)) || null;
   };
 
 /** A disk with fewer free bytes than this may be the reason why a node is down. */
 const FULL = 1e9;
 
 export const fullStorageDiskSymptom = failedConditionSymptom({
-  wrong: examined => describeSmallStorageDisk(examined, FULL),
+  findFault: examined => describeSmallStorageDisk(examined, FULL),
 });
 
 export function fullDockerDiskSymptom(evidence: NodeEvidence): string | null {
@@ -149,14 +150,14 @@ export const isInPersistentCrashLoop = (evidence: NodeEvidence): boolean =>
   crashLoopSymptom(evidence) !== null && !exitMayBeTransient(evidence.log);
 
 /** Returns the cluster ids on the node's disk and in SHOW FRONTENDS; null if they agree or one is unknown. */
-function clusterIds({ v, node }: NodeEvidence): { readonly disk: string; readonly rows: string } | null {
+function clusterIds({ view: v, node }: NodeEvidence): { readonly disk: string; readonly rows: string } | null {
   const rows = v.rows?.frontends[0]?.cluster_id;
   const data = node.service.kind === 'fe' ? node.machine?.fe : node.machine?.be[node.service.name];
   const disk = data?.cluster_id ?? null;
   return rows === undefined || disk === null || disk === rows ? null : { disk, rows };
 }
 
-const frontendsOf = ({ v }: NodeEvidence, id: string): number =>
+const frontendsOf = ({ view: v }: NodeEvidence, id: string): number =>
   v.frontends.filter(({ machine }) => machine?.fe.cluster_id === id).length;
 
 /**
@@ -169,7 +170,7 @@ export function answerFromOtherClusterSymptom(evidence: NodeEvidence): string | 
   if (ids === null) return null;
   const [ours, theirs] = [frontendsOf(evidence, ids.disk), frontendsOf(evidence, ids.rows)];
   return ours > theirs
-    ? `${evidence.v.rows?.asked} shows the cluster ${ids.rows}, and ${ours} of ${evidence.v.frontends.length} FEs carry ${ids.disk}`
+    ? `${evidence.view.rows?.answering_fe} shows the cluster ${ids.rows}, and ${ours} of ${evidence.view.frontends.length} FEs carry ${ids.disk}`
     : null;
 }
 
@@ -200,7 +201,7 @@ export function addressMismatchSymptom({ node, log }: NodeEvidence): string | nu
 /** Whether this FE counts for the majority: it is a follower, and has been started at least once. */
 const votes = (node: FeNode): boolean => node.service.role === 'follower' && !wasNodeNeverDeployed(node);
 
-export function lostQuorumSymptom({ v }: NodeEvidence): string | null {
+export function lostQuorumSymptom({ view: v }: NodeEvidence): string | null {
   if (v.rows !== null) return null;
   const voters = v.frontends.filter(votes);
   const awake = voters.filter(isContainerRunning).length;
@@ -217,8 +218,8 @@ export function blockedConnectionsSymptom({ routes }: NodeEvidence): string | nu
 const asked = (line: string): readonly (string | undefined)[] =>
   /Can this machine reach \[?([\w.:-]+)\]?:(\d+)\?/.exec(line) ?? [];
 
-export function wrongFeHostSymptom({ v, waiting }: NodeEvidence): string | null {
-  const line = lastMatchingLine(waiting, /be-entrypoint: .*[\w\]]:\d+/);
+export function wrongFeHostSymptom({ view: v, logOfCurrentWait }: NodeEvidence): string | null {
+  const line = lastMatchingLine(logOfCurrentWait, /be-entrypoint: .*[\w\]]:\d+/);
   if (line === null) return null;
   const [, host, port] = /([\w.:-]+)\]?:(\d+) (?:answers|does)/.exec(line) ?? asked(line);
   if (host === undefined) return null;
@@ -230,7 +231,7 @@ export function wrongFeHostSymptom({ v, waiting }: NodeEvidence): string | null 
  * While there is no leader, finds a connection that a deployed FE refuses. FEs that are not deployed yet refuse
  * connections too, but no node waits for them.
  */
-export function refusedConnectionSymptom({ v, routes }: NodeEvidence): string | null {
+export function refusedConnectionSymptom({ view: v, routes }: NodeEvidence): string | null {
   if (v.rows !== null) return null;
   const deployed = new Set(v.frontends.filter(fe => fe.container !== null).map(fe => fe.host.address));
   const refused = routes.find(route => route.found === 'refused' && deployed.has(route.to));
@@ -240,12 +241,13 @@ export function refusedConnectionSymptom({ v, routes }: NodeEvidence): string | 
 export function portNotListeningSymptom({ error, node, routes }: NodeEvidence): string | null {
   if (!isContainerRunning(node)) return null;
   const refused = routes.find(route => route.to === node.host.address && route.found === 'refused');
-  if (refused !== undefined) return `${hostPort(refused.to, refused.port)} (${refused.name}) refuses ${refused.from}`;
+  if (refused !== undefined)
+    return `${hostPort(refused.to, refused.port)} (${refused.portName}) refuses ${refused.from}`;
   return /Connection refused/i.test(error) ? `ErrMsg: ${error}` : null;
 }
 
-export function healthCheckTimeoutSymptom({ v, node }: NodeEvidence): string | null {
-  const answer = v.world.answers[node.key];
+export function healthCheckTimeoutSymptom({ view: v, node }: NodeEvidence): string | null {
+  const answer = v.world.node_answers[node.key];
   return isTimedOutAnswer(answer) ? answer.reason : null;
 }
 

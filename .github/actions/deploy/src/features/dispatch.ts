@@ -29,7 +29,7 @@ interface RunContext {
   readonly env: ProcessEnvironment;
   readonly onProgress: ProgressCallback;
   readonly signal: AbortSignal;
-  readonly begins?: RunOptions['begins'];
+  readonly saveProvisionalReport?: RunOptions['saveProvisionalReport'];
 }
 
 /**
@@ -39,7 +39,7 @@ interface RunContext {
  */
 export async function dispatchClusterCommand(
   input: ClusterCommandInput,
-  { env, onProgress, signal, begins }: RunContext,
+  { env, onProgress, signal, saveProvisionalReport }: RunContext,
 ): Promise<RunReport> {
   switch (input.mode) {
     case 'backup':
@@ -51,12 +51,15 @@ export async function dispatchClusterCommand(
       return input.prove === true ? runTestRestore(options) : runBackup(options);
     }
     case 'password': {
-      const newPassword = (await input.getNewPassword?.()) ?? { variable: null, value: null };
+      const newPassword = (await input.getNewPassword?.()) ?? { envName: null, value: null };
       return changePassword(input, newPassword, env, onProgress, signal);
     }
     default: {
       const options = await prepareRun(input, env, onProgress, signal);
-      return executeRun(begins === undefined ? options : { ...options, begins }, checkBackupStatus);
+      return executeRun(
+        saveProvisionalReport === undefined ? options : { ...options, saveProvisionalReport },
+        checkBackupStatus,
+      );
     }
   }
 }

@@ -29,7 +29,7 @@ export function auditRecord(report: RunReport, repository: string, before: World
     ...(report.interruption === undefined ? {} : { interruption: report.interruption }),
     before: {
       frontends: rows?.frontends.map(row => row.raw) ?? [],
-      backends: rows?.backends.filter(({ computes }) => computes !== true).map(row => row.raw) ?? [],
+      backends: rows?.backends.filter(({ is_compute_node }) => is_compute_node !== true).map(row => row.raw) ?? [],
     },
     after: { frontends: report.frontends, backends: report.backends },
   };

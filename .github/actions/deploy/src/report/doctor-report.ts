@@ -46,7 +46,7 @@ export function passedCheckLines(all: readonly MachineCheck[]): string[] {
 
 /** A check result, with all the machines that have this same result. */
 interface CheckGroup {
-  readonly first: DoctorCheck;
+  readonly firstCheck: DoctorCheck;
   readonly hosts: readonly string[];
   /** The result as a sentence. It is prefixed with the name of the check, unless the sentence mentions the machine. */
   readonly text: string;
@@ -57,7 +57,7 @@ function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
   return [...same.values()].map(([one, ...more]) => {
     const seen = more.length === 0 ? one.seen : seenWithoutAddress(one);
     const text = seenWithoutAddress(one) === one.seen ? `${one.check}: ${seen}` : seen;
-    return { first: one, hosts: [one, ...more].map(({ host }) => host), text };
+    return { firstCheck: one, hosts: [one, ...more].map(({ host }) => host), text };
   });
 }
 
@@ -68,7 +68,7 @@ function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
 export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
   const told = all.filter(({ level, host }) => level !== 'ok' || host === HERE || host === GITHUB);
   const settings = new Map<string, MachineChange[]>();
-  const found = groupChecks(told).flatMap(({ first: one, hosts, text }) => {
+  const found = groupChecks(told).flatMap(({ firstCheck: one, hosts, text }) => {
     const head = checkLine(one.level, hosts, text);
     const { changes = [], mend } = one;
     if (mend === '') return [head];
@@ -115,12 +115,12 @@ const MESSAGE_LINES = 3;
 export function renderDoctorSummary(all: readonly DoctorCheck[], next: readonly string[], colour: ColourMode): string {
   const wrong = groupChecks(all.filter(({ level }) => level === 'fail' || level === 'warn'));
   // Leave out warnings that `--fix` can repair, because `--fix` lists its changes itself.
-  const told = wrong.filter(({ first: one }) => one.level === 'fail' || one.changes === undefined);
+  const told = wrong.filter(({ firstCheck: one }) => one.level === 'fail' || one.changes === undefined);
   const notes = told
-    .toSorted((a, b) => Number(b.first.level === 'fail') - Number(a.first.level === 'fail'))
+    .toSorted((a, b) => Number(b.firstCheck.level === 'fail') - Number(a.firstCheck.level === 'fail'))
     .map(result => renderNoteForTerminal(checkNote(result), colour, MESSAGE_LINES));
   const { lines, omitted } = fitNotesToScreen(notes, RESULT_LINES);
-  const needed = wrong.filter(({ first: one }) => one.level === 'fail').length;
+  const needed = wrong.filter(({ firstCheck: one }) => one.level === 'fail').length;
   const answer = needed === 0 ? 'A deploy has all that it needs.' : `A deploy needs ${plural(needed, 'thing')} first.`;
   const more = `${omitted}--details shows all ${all.length} checks, with commands.`;
   return [
@@ -133,7 +133,7 @@ export function renderDoctorSummary(all: readonly DoctorCheck[], next: readonly 
 }
 
 /** Turns a check into a note. Includes the repair command only for a failed check that `--fix` cannot repair. */
-const checkNote = ({ first: one, hosts, text }: CheckGroup): Note =>
+const checkNote = ({ firstCheck: one, hosts, text }: CheckGroup): Note =>
   newNote({
     severity: one.level === 'fail' ? 'error' : 'warning',
     places: one.host === HERE ? [] : hosts,
@@ -144,21 +144,22 @@ const checkNote = ({ first: one, hosts, text }: CheckGroup): Note =>
 /** A condition that a machine does not meet, and that `doctor --fix` can fix. */
 export interface AutoFixableCheck {
   readonly host: string;
-  readonly found: ConditionResult & { readonly changes: readonly MachineChange[] };
+  readonly result: ConditionResult & { readonly changes: readonly MachineChange[] };
 }
 
 /** Returns the failed checks of one machine that `doctor --fix` can fix without harming anything else there. */
 export const autoFixableChecksOfHost = (host: string, all: readonly ConditionResult[]): AutoFixableCheck[] =>
-  all.flatMap(found => (found.changes === undefined ? [] : [{ host, found: { ...found, changes: found.changes } }]));
+  all.flatMap(found => (found.changes === undefined ? [] : [{ host, result: { ...found, changes: found.changes } }]));
 
 /** Lists the changes that the user is asked to confirm. A change names its machines unless it is for all of them. */
 export function proposedFixLines(all: readonly AutoFixableCheck[]): string[] {
   const machines = addressRangeText(hostsToPrepare(all));
   const lines = new Map<string, string[]>();
   const settings = new Map<string, string[]>();
-  for (const { host, found } of all) {
-    for (const one of found.changes) if (one.kind === 'setting') appendTo(settings, `${one.name} = ${one.value}`, host);
-    if (found.changes.some(({ kind }) => kind !== 'setting')) appendTo(lines, found.todo, host);
+  for (const { host, result } of all) {
+    for (const one of result.changes)
+      if (one.kind === 'setting') appendTo(settings, `${one.name} = ${one.value}`, host);
+    if (result.changes.some(({ kind }) => kind !== 'setting')) appendTo(lines, result.todo, host);
   }
   const alike = new Map<string, string[]>();
   for (const [text, hosts] of settings) appendTo(alike, addressRangeText(hosts), text);

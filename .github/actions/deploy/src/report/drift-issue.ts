@@ -26,13 +26,13 @@ export interface DriftRow {
   readonly where: string;
   readonly what: string;
   /** Identifies this difference from one drift check to the next. It has no reasons or counts, because those change. */
-  readonly name: string;
+  readonly stableId: string;
 }
 
-const driftRow = ({ places, kind, message, hint }: Note, name: string): DriftRow => ({
+const driftRow = ({ places, kind, message, hint }: Note, stableId: string): DriftRow => ({
   where: places[0] ?? 'cluster',
   what: `${colonSeparatedPrefix(kind)}${message} ${hint}`.trimEnd(),
-  name,
+  stableId,
 });
 
 const findingRow = (finding: Deviation): DriftRow => driftRow(noteFromDeviation(finding, 'cluster'), finding.kind);
@@ -47,12 +47,12 @@ export function driftRows(report: RunReport): DriftRow[] {
   const told = new Set(problems.map(one => one.where));
   const unreached = report.hosts
     .filter(({ outcome, address }) => outcome === 'failed' && !told.has(address))
-    .map(host => ({ where: host.address, what: host.why, name: 'not reached' }));
+    .map(host => ({ where: host.address, what: host.why, stableId: 'not reached' }));
   const steps = report.steps
     .filter(step => !step.title.startsWith('prepare '))
     .map(({ host, title, reason }) => {
-      const name = `a deploy would ${title}`;
-      return { where: host ?? 'cluster', what: `${name}: ${reason}`, name };
+      const stableId = `a deploy would ${title}`;
+      return { where: host ?? 'cluster', what: `${stableId}: ${reason}`, stableId };
     });
   const later = (report.waiting ?? []).map(problem =>
     driftRow(problemNote(problem), `left for later: ${problem.code}`),
@@ -65,11 +65,11 @@ export function driftRows(report: RunReport): DriftRow[] {
   return [...new Map(all.map(drift => [`${drift.where} ${drift.what}`, drift])).values()];
 }
 
-const driftKey = ({ where, name }: DriftRow): string => `${where} ${name}`.slice(0, 160);
+const driftKey = ({ where, stableId }: DriftRow): string => `${where} ${stableId}`.slice(0, 160);
 
 /** Whether a difference with this key may still be there, unseen because of this unread fact. */
 const mayHide = (unread: DriftRow, key: string): boolean =>
-  unread.name !== 'health-unread' || HEALTH_CHECKS.some(({ name }) => key.endsWith(` ${name}`));
+  unread.stableId !== 'health-unread' || HEALTH_CHECKS.some(({ name }) => key.endsWith(` ${name}`));
 
 const FIRST_SEEN_COMMENT = /<!-- starrocks-ha:seen ([A-Za-z0-9+/=]*) -->/;
 
@@ -124,19 +124,19 @@ export function driftIssue(
   const sections = [
     allOrNothingPageSection(0, [driftIssueHtmlMarker(report.cluster), escapeMarkdown(runResultSentence(report)), '']),
     {
-      rank: 3,
-      lines: 'differences',
-      before: markdownHeader(['Where', 'What', 'Since']),
+      cutPriority: 3,
+      nounForLines: 'differences',
+      linesBefore: markdownHeader(['Where', 'What', 'Since']),
       body: mergeRows(
         all.map(drift => ({
           ...drift,
           since: (since[driftKey(drift)] ?? now).slice(0, 16).replace('T', ' '),
-          fresh: before !== null && seen[driftKey(drift)] === undefined,
+          isNew: before !== null && seen[driftKey(drift)] === undefined,
         })),
-      ).map(({ where, what, since, fresh }) =>
-        markdownRow([`${fresh ? '🆕 ' : ''}${where}`, escapeMarkdown(what), escapeMarkdown(since)]),
+      ).map(({ where, what, since, isNew }) =>
+        markdownRow([`${isNew ? '🆕 ' : ''}${where}`, escapeMarkdown(what), escapeMarkdown(since)]),
       ),
-      after: [''],
+      linesAfter: [''],
     },
     listSection(2, 'Gone since the last check', [
       ...gone.slice(0, MAX_GONE_LINES).map(one => `- ~~${escapeMarkdown(one)}~~`),
@@ -162,13 +162,13 @@ const DEPLOY_HINT =
 
 interface DatedDriftRow extends DriftRow {
   readonly since: string;
-  readonly fresh: boolean;
+  readonly isNew: boolean;
 }
 
 /** Puts machines with the same difference into one row, and turns `where` into markdown. */
 function mergeRows(all: readonly DatedDriftRow[]): DatedDriftRow[] {
-  const groups = groupBy(all, ({ where, what, since, fresh }) =>
-    JSON.stringify([removeAddressFromText(what, where), since, fresh]),
+  const groups = groupBy(all, ({ where, what, since, isNew }) =>
+    JSON.stringify([removeAddressFromText(what, where), since, isNew]),
   );
   return [...groups.values()].map(([drift, ...others]) => ({
     ...drift,
@@ -180,5 +180,7 @@ function mergeRows(all: readonly DatedDriftRow[]): DatedDriftRow[] {
 /** The most resolved differences that the issue lists. More would take the space of the current ones. */
 const MAX_GONE_LINES = 50;
 
-const listSection = (rank: number, title: string, body: readonly string[]): PageSection =>
-  body.length === 0 ? EMPTY_PAGE_SECTION : { rank, lines: 'lines', before: [`**${title}**`, ''], body, after: [''] };
+const listSection = (cutPriority: number, title: string, body: readonly string[]): PageSection =>
+  body.length === 0
+    ? EMPTY_PAGE_SECTION
+    : { cutPriority, nounForLines: 'lines', linesBefore: [`**${title}**`, ''], body, linesAfter: [''] };

@@ -91,28 +91,36 @@ const folded = (title: string, section: PageSection): PageSection =>
     ? EMPTY_PAGE_SECTION
     : {
         ...section,
-        before: [
+        linesBefore: [
           '<details>',
           `<summary>${title}</summary>`,
           '',
-          ...section.before.filter(line => line.startsWith('|')),
+          ...section.linesBefore.filter(line => line.startsWith('|')),
         ],
-        after: ['', '</details>', ''],
+        linesAfter: ['', '</details>', ''],
       };
 
-function listSection(rank: number, lines: string, title: string, body: readonly string[]): PageSection {
-  return body.length === 0 ? EMPTY_PAGE_SECTION : { rank, lines, before: [`### ${title}`, ''], body, after: [''] };
+function listSection(cutPriority: number, nounForLines: string, title: string, body: readonly string[]): PageSection {
+  return body.length === 0
+    ? EMPTY_PAGE_SECTION
+    : { cutPriority, nounForLines, linesBefore: [`### ${title}`, ''], body, linesAfter: [''] };
 }
 
 function tableSection(
-  rank: number,
-  lines: string,
+  cutPriority: number,
+  nounForLines: string,
   title: string,
   names: readonly string[],
   body: readonly string[],
 ): PageSection {
   if (body.length === 0) return EMPTY_PAGE_SECTION;
-  return { rank, lines, before: [`### ${title}`, '', ...markdownHeader(names)], body, after: [''] };
+  return {
+    cutPriority,
+    nounForLines,
+    linesBefore: [`### ${title}`, '', ...markdownHeader(names)],
+    body,
+    linesAfter: [''],
+  };
 }
 
 const problemsSection = (all: readonly Problem[]): PageSection =>
@@ -200,20 +208,25 @@ const stepsSection = ({ steps: all }: RunReport): PageSection =>
     ),
   );
 
-function nodeRowsSection(statement: string, rank: number, all: RunReport['frontends'], closed: boolean): PageSection {
+function nodeRowsSection(
+  statement: string,
+  cutPriority: number,
+  all: RunReport['frontends'],
+  closed: boolean,
+): PageSection {
   if (all.length === 0) return EMPTY_PAGE_SECTION;
   const names = healthColumns(all);
   return {
-    rank,
-    lines: `rows of ${statement}`,
-    before: [
+    cutPriority,
+    nounForLines: `rows of ${statement}`,
+    linesBefore: [
       closed ? '<details>' : '<details open>',
       `<summary>${statement}</summary>`,
       '',
       ...markdownHeader(names.map(escapeMarkdown)),
     ],
     body: all.map(one => markdownRow(names.map(name => escapeMarkdown(one[name] ?? '')))),
-    after: ['', '</details>', ''],
+    linesAfter: ['', '</details>', ''],
   };
 }
 
@@ -239,19 +252,25 @@ function failureSections(report: RunReport): PageSection[] {
   const paragraphs = (note: Note) => noteAsParagraphs(note, causeOf(note, report.diagnoses));
   return [
     {
-      rank: 1,
-      lines: 'problems',
-      before: ['> [!CAUTION]'],
+      cutPriority: 1,
+      nounForLines: 'problems',
+      linesBefore: ['> [!CAUTION]'],
       body: first.map(note => `> ${paragraphs(note).join('\n> \n> ')}`),
-      after: ['', ...first.flatMap(({ detail }) => codeFence(detail)), '', `${hostOutcomeCountsText(report)}.`, ''],
+      linesAfter: [
+        '',
+        ...first.flatMap(({ detail }) => codeFence(detail)),
+        '',
+        `${hostOutcomeCountsText(report)}.`,
+        '',
+      ],
     },
     {
-      rank: 2,
-      lines: 'problems',
-      before:
+      cutPriority: 2,
+      nounForLines: 'problems',
+      linesBefore:
         others.length === 0 ? [] : ['<details>', `<summary>${plural(others.length, 'more problem')}</summary>`, ''],
       body: others.map(note => `- ${paragraphs(note).join(' ')}`),
-      after: others.length === 0 ? [] : ['', '</details>', ''],
+      linesAfter: others.length === 0 ? [] : ['', '</details>', ''],
     },
   ];
 }

@@ -22,12 +22,15 @@ import {
 
 /** The members of a cluster, and what is known of the replicas of its tables. */
 export interface ClusterMembers
-  extends Pick<ClusterSurvey, 'led' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'thin_tables'> {
+  extends Pick<
+    ClusterSurvey,
+    'has_leader' | 'frontends' | 'backends' | 'compute_nodes' | 'tablets' | 'low_replica_tables'
+  > {
   /**
    * The nodes that did not answer in time, except those that the leader FE reports as dead. Their `alive` is true only
    * if the leader reports them as alive.
    */
-  readonly silent?: ReadonlySet<ClusterMemberRow>;
+  readonly unansweringNodes?: ReadonlySet<ClusterMemberRow>;
   /** The FEs that answered with an error. */
   readonly errors?: ReadonlyMap<ClusterMemberRow, ErrorAnswer>;
 }
@@ -36,11 +39,11 @@ export type ClusterMemberRow = FrontendRow | BackendRow;
 
 export function memberState(
   row: ClusterMemberRow,
-  { silent, errors }: Pick<ClusterMembers, 'silent' | 'errors'>,
+  { unansweringNodes, errors }: Pick<ClusterMembers, 'unansweringNodes' | 'errors'>,
 ): NodeState {
   const error = errors?.get(row);
   if (error !== undefined) return error.kind === 'connection-limit' ? 'full' : 'failing';
-  if (silent?.has(row) === true) return row.alive ? 'slow' : 'unknown';
+  if (unansweringNodes?.has(row) === true) return row.alive ? 'slow' : 'unknown';
   return row.alive ? 'up' : 'down';
 }
 
@@ -132,18 +135,18 @@ const hasKnownState = (node: ClusterNode): boolean =>
 export function statesOfConfiguredMachines(
   desired: ClusterJson,
   world: World,
-  thin_tables: KnownOrUnknown<LowReplicaTables> = unknownWithReason('not asked'),
+  low_replica_tables: KnownOrUnknown<LowReplicaTables> = unknownWithReason('not asked'),
 ): MachineState[] {
   const v = readOnlyView(desired, world);
   // Show a node that was removed from cluster.yaml only while StarRocks may still list it as a member. A dropped node
   // is hidden even if its machine runs again.
   const isMember = (node: ClusterNode): boolean => v.rows === null || node.row !== null;
-  const isLate = (node: ClusterNode): boolean => isTimedOutAnswer(world.answers[node.key]);
-  const silent = new Set<ClusterMemberRow>();
+  const isLate = (node: ClusterNode): boolean => isTimedOutAnswer(world.node_answers[node.key]);
+  const unansweringNodes = new Set<ClusterMemberRow>();
   const errors = new Map<ClusterMemberRow, ErrorAnswer>();
   const asItAnswers = <R extends ClusterMemberRow>(node: ClusterNode, row: R): R => {
     const shown = { ...row, alive: node.answers ?? isAliveForLeader(node.row) };
-    if (node.row === null ? node.answers === null : shown.alive && isLate(node)) silent.add(shown);
+    if (node.row === null ? node.answers === null : shown.alive && isLate(node)) unansweringNodes.add(shown);
     const error = errorAnswerOf(world, node.key);
     if (error !== null) errors.set(shown, error);
     return shown;
@@ -165,10 +168,10 @@ export function statesOfConfiguredMachines(
     return { node, row: asItAnswers(node, known) };
   });
   return machineStates({
-    led: v.rows?.leader != null,
+    has_leader: v.rows?.leader != null,
     frontends,
-    thin_tables,
-    silent,
+    low_replica_tables,
+    unansweringNodes,
     errors,
     backends: nodes.filter(({ node }) => !isComputeNode(node)).map(({ row }) => row),
     compute_nodes: nodes.filter(({ node }) => isComputeNode(node)).map(({ row }) => row),
@@ -189,9 +192,10 @@ export function impactIfMachineFails(machine: MachineMembers, seen: ClusterMembe
   if (nodes.every(row => !row.alive && memberState(row, seen) !== 'failing'))
     return { severity: 'unknown', why: 'not known: no answer' };
   const frontends = seen.frontends.map(row => memberState(row, seen));
-  if (!seen.led && frontends.includes('full')) return { severity: 'unknown', why: 'not known: no login at an FE' };
+  if (!seen.has_leader && frontends.includes('full'))
+    return { severity: 'unknown', why: 'not known: no login at an FE' };
   if (isLeaderUnknown(frontends)) return { severity: 'unknown', why: 'not known: no FE answers' };
-  if (!seen.led) return { severity: 'outage', why: 'no FE leads even now' };
+  if (!seen.has_leader) return { severity: 'outage', why: 'no FE leads even now' };
   const all = [...effectOnFrontends(machine, seen), ...effectOnBackends(machine, seen)];
   const [worst] = all.sort((a, b) => WORST_FIRST.indexOf(a.severity) - WORST_FIRST.indexOf(b.severity));
   return worst ?? { severity: 'none', why: 'nothing stops' };
@@ -222,10 +226,11 @@ function effectOnBackends(machine: MachineMembers, seen: ClusterMembers): Machin
     : [];
 }
 
-function effectOnLowReplicaTables({ thin_tables }: ClusterMembers): MachineFailureImpact[] {
-  if (!thin_tables.known) return [{ severity: 'unknown', why: 'not known: tables not seen' }];
-  const { one_replica, two_replicas, cut } = thin_tables.value;
-  const count = (tables: readonly string[]): string => `${plural(tables.length, 'table')}${cut ? ' or more' : ''}`;
+function effectOnLowReplicaTables({ low_replica_tables }: ClusterMembers): MachineFailureImpact[] {
+  if (!low_replica_tables.known) return [{ severity: 'unknown', why: 'not known: tables not seen' }];
+  const { one_replica, two_replicas, is_truncated } = low_replica_tables.value;
+  const count = (tables: readonly string[]): string =>
+    `${plural(tables.length, 'table')}${is_truncated ? ' or more' : ''}`;
   if (one_replica.length > 0) return [{ severity: 'outage', why: `outage of up to ${count(one_replica)}` }];
   // A load needs more than half of the replicas (write_quorum MAJORITY).
   return two_replicas.length > 0 ? [{ severity: 'loads', why: `no loads into ${count(two_replicas)}` }] : [];
@@ -237,15 +242,15 @@ function effectOnLowReplicaTables({ thin_tables }: ClusterMembers): MachineFailu
  */
 function effectOnUnhealthyTablets(
   { address }: MachineMembers,
-  { tablets, thin_tables, backends }: ClusterMembers,
+  { tablets, low_replica_tables, backends }: ClusterMembers,
 ): MachineFailureImpact[] {
   if (!tablets.known) return [{ severity: 'unknown', why: 'not known: replicas not seen' }];
-  const unhealthy = tablets.value.unhealthy - (tablets.value.own_unhealthy ?? 0);
+  const unhealthy = tablets.value.unhealthy - (tablets.value.unhealthy_internal ?? 0);
   if (unhealthy === 0) return [];
   const dead = backends.filter(({ host, alive, tablet_num }) => !alive && tablet_num > 0 && host !== address);
   // Count machines and not BEs: a tablet has at most one replica per machine, even on one with several BEs.
   const missing = new Set(dead.map(({ host }) => host)).size;
-  const fewest = thin_tables.known && thin_tables.value.two_replicas.length > 0 ? 2 : 3;
+  const fewest = low_replica_tables.known && low_replica_tables.value.two_replicas.length > 0 ? 2 : 3;
   const down = dead.length === 1 ? 'a BE is down' : `${dead.length} BEs are down`;
   if (missing + 1 >= fewest) return [{ severity: 'outage', why: `outage possible: ${down}` }];
   if (missing > 0) return [{ severity: 'loads', why: `loads may fail: ${down}` }];

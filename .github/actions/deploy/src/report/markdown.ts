@@ -47,34 +47,34 @@ export const markdownHeader = (names: readonly string[]): string[] => [
 /** A part of a page that can be cut between its lines. */
 export interface PageSection {
   /** The section's priority when the page is too long: sections with a higher number are cut first. */
-  readonly rank: number;
+  readonly cutPriority: number;
   /** A plural noun for the lines of `body`, such as `rows of SHOW BACKENDS`. The notice that some were cut uses it. */
-  readonly lines: string;
-  readonly before: readonly string[];
+  readonly nounForLines: string;
+  readonly linesBefore: readonly string[];
   readonly body: readonly string[];
-  readonly after: readonly string[];
+  readonly linesAfter: readonly string[];
 }
 
 /** Returns a section that is kept whole, or not at all. */
-export const allOrNothingPageSection = (rank: number, before: readonly string[]): PageSection => ({
-  rank,
-  lines: '',
-  before,
+export const allOrNothingPageSection = (cutPriority: number, linesBefore: readonly string[]): PageSection => ({
+  cutPriority,
+  nounForLines: '',
+  linesBefore,
   body: [],
-  after: [],
+  linesAfter: [],
 });
 
 export const EMPTY_PAGE_SECTION = allOrNothingPageSection(0, []);
 
 /** Returns sentences in one of GitHub's coloured boxes. */
-export function alertBox(kind: 'CAUTION' | 'WARNING', rank: number, all: readonly string[]): PageSection {
+export function alertBox(kind: 'CAUTION' | 'WARNING', cutPriority: number, all: readonly string[]): PageSection {
   if (all.length === 0) return EMPTY_PAGE_SECTION;
   return {
-    rank,
-    lines: 'warnings',
-    before: [`> [!${kind}]`],
+    cutPriority,
+    nounForLines: 'warnings',
+    linesBefore: [`> [!${kind}]`],
     body: all.map(one => `> ${escapeMarkdown(one)}  `),
-    after: [''],
+    linesAfter: [''],
   };
 }
 
@@ -101,27 +101,27 @@ const byteCount = (lines: readonly string[]): number =>
  * @param whole the part of that notice that says where the full text is, such as `the job summary has all`
  */
 export function markdownPage(given: readonly PageSection[], limit: number, whole: string): string {
-  const sections = given.filter(({ before, body }) => before.length + body.length > 0);
-  const all = sections.map((section): CutSection => ({ section, kept: section.body.length }));
+  const sections = given.filter(({ linesBefore, body }) => linesBefore.length + body.length > 0);
+  const all = sections.map((section): CutSection => ({ section, keptLines: section.body.length }));
   if (byteCount(pageLines(all, whole)) <= limit) return joined(pageLines(all, whole));
   // Reserve space for the longest possible last line, which names every section.
   let room =
     limit -
     byteCount(
       cutNotice(
-        all.map(({ section }) => ({ section, kept: DROPPED })),
+        all.map(({ section }) => ({ section, keptLines: DROPPED })),
         whole,
       ),
     );
   const kept = new Map<PageSection, number>();
-  for (const section of [...sections].sort((a, b) => a.rank - b.rank)) {
+  for (const section of [...sections].sort((a, b) => a.cutPriority - b.cutPriority)) {
     const fits = largestFitting(section.body.length, count => byteCount(linesOf(section, count)) <= room);
     kept.set(section, fits);
     room -= byteCount(linesOf(section, fits));
   }
   return joined(
     pageLines(
-      sections.map(section => ({ section, kept: kept.get(section) ?? DROPPED })),
+      sections.map(section => ({ section, keptLines: kept.get(section) ?? DROPPED })),
       whole,
     ),
   );
@@ -130,7 +130,7 @@ export function markdownPage(given: readonly PageSection[], limit: number, whole
 interface CutSection {
   readonly section: PageSection;
   /** The number of lines of its body that are kept, or `DROPPED`. */
-  readonly kept: number;
+  readonly keptLines: number;
 }
 
 const DROPPED = -1;
@@ -152,20 +152,20 @@ function largestFitting(high: number, fits: (count: number) => boolean): number 
 /** Returns a section cut to `kept` lines of its body. If none of them fits, drops its heading too. */
 function linesOf(section: PageSection, kept: number): readonly string[] {
   if (kept === DROPPED || (kept === 0 && section.body.length > 0)) return [];
-  return [...section.before, ...section.body.slice(0, kept), ...section.after];
+  return [...section.linesBefore, ...section.body.slice(0, kept), ...section.linesAfter];
 }
 
 const pageLines = (cuts: readonly CutSection[], whole: string): string[] => [
-  ...cuts.flatMap(({ section, kept }) => linesOf(section, kept)),
+  ...cuts.flatMap(({ section, keptLines }) => linesOf(section, keptLines)),
   ...cutNotice(cuts, whole),
 ];
 
 /** Returns one line about everything that was cut; [] if nothing was. */
 function cutNotice(cuts: readonly CutSection[], whole: string): string[] {
   const missing = new Map<string, number>();
-  for (const { section, kept } of cuts) {
-    const count = section.body.length - Math.max(0, kept);
-    if (count > 0) missing.set(section.lines, (missing.get(section.lines) ?? 0) + count);
+  for (const { section, keptLines } of cuts) {
+    const count = section.body.length - Math.max(0, keptLines);
+    if (count > 0) missing.set(section.nounForLines, (missing.get(section.nounForLines) ?? 0) + count);
   }
   if (missing.size === 0) return [];
   const said = [...missing].map(([lines, count]) => `${count} more ${lines}`).join(', ');

@@ -8,21 +8,21 @@ import { EMPTY_PAGE_SECTION, escapeMarkdown, markdownHeader, markdownRow, type P
 export function memberChangesTable(rows: ExpectedMemberChanges | null): PageSection {
   if (rows === null || rows.changes.length === 0) return EMPTY_PAGE_SECTION;
   return {
-    rank: 5,
-    lines: 'rows',
-    before: [
+    cutPriority: 5,
+    nounForLines: 'rows',
+    linesBefore: [
       `<details><summary>Rows of SHOW FRONTENDS and SHOW BACKENDS: ${rows.changes.length} change</summary>`,
       '',
       ...markdownHeader(['Row', 'Before', 'After']),
     ],
-    body: groupRows(rows.changes).map(({ names, before, after }) =>
-      markdownRow([escapeMarkdown(names), escapeMarkdown(before ?? '—'), escapeMarkdown(after ?? '—')]),
+    body: groupRows(rows.changes).map(({ nodeNames, before, after }) =>
+      markdownRow([escapeMarkdown(nodeNames), escapeMarkdown(before ?? '—'), escapeMarkdown(after ?? '—')]),
     ),
-    after: ['', unchangedNodeCountSentence(rows), '', '</details>', ''],
+    linesAfter: ['', unchangedNodeCountSentence(rows), '', '</details>', ''],
   };
 }
 
-type RowGroup = Pick<MemberChange, 'before' | 'after'> & { readonly names: string };
+type RowGroup = Pick<MemberChange, 'before' | 'after'> & { readonly nodeNames: string };
 
 /** Groups rows of the same kind and port that change in the same way: `BE 10.0.0.1–30, port 9050`. */
 function groupRows(all: readonly MemberChange[]): RowGroup[] {
@@ -34,7 +34,7 @@ function groupRows(all: readonly MemberChange[]): RowGroup[] {
   return [...groups.values()].map(group => {
     const [{ row: name, kind, port, before, after }] = group;
     const hosts = group.map(({ host }) => host);
-    return { names: hosts.length < 2 ? name : `${kind} ${addressRangeText(hosts)}, port ${port}`, before, after };
+    return { nodeNames: hosts.length < 2 ? name : `${kind} ${addressRangeText(hosts)}, port ${port}`, before, after };
   });
 }
 

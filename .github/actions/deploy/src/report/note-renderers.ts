@@ -129,15 +129,15 @@ export function noteAsParagraphs(note: Note, cause: Note | undefined): string[] 
 }
 
 /** Returns a warning box that lists the changes that a deploy postpones to a later run, followed by their details. */
-export function postponedChangesBox(rank: number, waiting: readonly Problem[] | undefined): PageSection {
+export function postponedChangesBox(cutPriority: number, waiting: readonly Problem[] | undefined): PageSection {
   const notes = postponedChangeNotes(waiting);
   if (notes.length === 0) return EMPTY_PAGE_SECTION;
   const detail = notes.flatMap(note => codeFence(note.detail));
   return {
-    rank,
-    lines: 'reasons',
-    before: ['> [!WARNING]', '> **This is left for later. A deploy does everything else.**  '],
+    cutPriority,
+    nounForLines: 'reasons',
+    linesBefore: ['> [!WARNING]', '> **This is left for later. A deploy does everything else.**  '],
     body: notes.map(noteAsAlertBoxLine),
-    after: ['', ...(detail.length === 0 ? [] : [...detail, ''])],
+    linesAfter: ['', ...(detail.length === 0 ? [] : [...detail, ''])],
   };
 }

@@ -21,10 +21,10 @@ interface PlanPhase {
   /** Titles of the steps. */
   readonly steps: readonly string[];
   /** Phrases that say how many FEs and replicas stay available at the worst moment of the phase. */
-  readonly remaining: readonly string[];
+  readonly availabilityPhrases: readonly string[];
   /** The titles of supporting steps that run before the phase, such as `switch tablet balancing off`. */
-  readonly before: readonly string[];
-  readonly afterwards: readonly string[];
+  readonly stepsBefore: readonly string[];
+  readonly stepsAfter: readonly string[];
   /** Expected time on nodes with little data; null if it may take days. */
   readonly seconds: number | null;
 }
@@ -37,10 +37,10 @@ const SUPPORTING_ACTIONS: ReadonlySet<StepAction> = new Set(['note', 'hold', 're
 interface WaveGroup {
   readonly key: string;
   readonly waves: WaveReport[];
-  readonly before: Set<string>;
-  readonly afterwards: Set<string>;
-  /** Expected seconds of the supporting steps in `before` and `afterwards`. */
-  supportSeconds: number;
+  readonly stepsBefore: Set<string>;
+  readonly stepsAfter: Set<string>;
+  /** Expected seconds of the supporting steps in `stepsBefore` and `stepsAfter`. */
+  supportingStepSeconds: number;
 }
 
 export function groupWavesIntoPhases(all: readonly WaveReport[]): PlanPhase[] {
@@ -61,17 +61,17 @@ export function groupWavesIntoPhases(all: readonly WaveReport[]): PlanPhase[] {
     const group =
       last?.key === key
         ? last
-        : { key, waves: [], before: new Set<string>(), afterwards: new Set<string>(), supportSeconds: 0 };
+        : { key, waves: [], stepsBefore: new Set<string>(), stepsAfter: new Set<string>(), supportingStepSeconds: 0 };
     if (group !== last) groups.push(group);
     group.waves.push(wave);
-    group.supportSeconds += supportSeconds;
+    group.supportingStepSeconds += supportSeconds;
     supportSeconds = 0;
-    for (const title of waiting) group.before.add(title);
+    for (const title of waiting) group.stepsBefore.add(title);
     waiting = [];
   }
   const last = groups.at(-1);
-  for (const title of waiting) last?.afterwards.add(title);
-  if (last !== undefined) last.supportSeconds += supportSeconds;
+  for (const title of waiting) last?.stepsAfter.add(title);
+  if (last !== undefined) last.supportingStepSeconds += supportSeconds;
   return groups.map(phaseOf);
 }
 
@@ -90,19 +90,19 @@ function kindOf(service: string | null): 'FE' | 'BE' | 'tool' | 'machine' {
   return service === 'starrocks-fe' ? 'FE' : 'BE';
 }
 
-function phaseOf({ waves, before, afterwards, supportSeconds }: WaveGroup): PlanPhase {
+function phaseOf({ waves, stepsBefore, stepsAfter, supportingStepSeconds }: WaveGroup): PlanPhase {
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = steps.flatMap(({ host }) => host ?? []);
-  const seconds = waves.reduce((sum, wave) => sum + secondsOfWave(wave), supportSeconds);
+  const seconds = waves.reduce((sum, wave) => sum + secondsOfWave(wave), supportingStepSeconds);
   return {
     title: titleOf(waves),
     // If the hosts are handled one after another, list them in that order; otherwise sort them by address.
     hosts: waves.length > 1 ? hosts : hosts.toSorted(compareAddresses),
     reasons: [...new Set(steps.map(({ reason }) => reason))],
     steps: steps.map(({ title }) => title),
-    remaining: remainingCapacity(waves),
-    before: [...before],
-    afterwards: [...afterwards],
+    availabilityPhrases: remainingCapacity(waves),
+    stepsBefore: [...stepsBefore],
+    stepsAfter: [...stepsAfter],
     seconds: steps.some(({ action }) => action === 'drain') ? null : seconds,
   };
 }
@@ -191,19 +191,19 @@ export function phaseTable(waves: readonly WaveReport[], steps: readonly StepRep
   const outcomes = new Map(steps.filter(({ outcome }) => outcome !== 'planned').map(one => [one.title, one.outcome]));
   const last = outcomes.size === 0 ? 'Takes about' : 'Outcome';
   return {
-    rank: 4,
-    lines: 'phases',
-    before: ['### In this order', '', ...markdownHeader(['#', 'What', 'Machines', 'Still available', last])],
+    cutPriority: 4,
+    nounForLines: 'phases',
+    linesBefore: ['### In this order', '', ...markdownHeader(['#', 'What', 'Machines', 'Still available', last])],
     body: all.map((phase, at) =>
       markdownRow([
         String(at + 1),
         whatCell(phase),
         addressRangesAsMarkdown(phase.hosts),
-        phase.remaining.map(escapeMarkdown).join('<br>'),
+        phase.availabilityPhrases.map(escapeMarkdown).join('<br>'),
         outcomes.size === 0 ? durationCell(phase.seconds) : outcomeCell(phase, outcomes),
       ]),
     ),
-    after: ['', ...(outcomes.size === 0 ? [UPLOAD_NOTICE, '', ...clientEffectLines(waves)] : [])],
+    linesAfter: ['', ...(outcomes.size === 0 ? [UPLOAD_NOTICE, '', ...clientEffectLines(waves)] : [])],
   };
 }
 
@@ -215,11 +215,11 @@ function clientEffectLines(waves: readonly WaveReport[]): string[] {
   return noticed.length === 0 ? [] : ['Clients notice this:', '', ...noticed, ''];
 }
 
-function whatCell({ title: what, reasons, before, afterwards }: PlanPhase): string {
+function whatCell({ title: what, reasons, stepsBefore, stepsAfter }: PlanPhase): string {
   const small = (label: string, titles: readonly string[]): string[] =>
     titles.length === 0 ? [] : [`<sub>${label}: ${titles.map(escapeMarkdown).join('; ')}</sub>`];
   const why = `${reasons.slice(0, MAX_REASONS).map(escapeMarkdown).join('; ')}${reasons.length > MAX_REASONS ? ' …' : ''}`;
-  return [`**${escapeMarkdown(what)}**`, why, ...small('first', before), ...small('afterwards', afterwards)].join(
+  return [`**${escapeMarkdown(what)}**`, why, ...small('first', stepsBefore), ...small('afterwards', stepsAfter)].join(
     '<br>',
   );
 }

@@ -41,7 +41,7 @@ export interface PlanCommentContext {
  */
 export function planComment(review: Review, context: PlanCommentContext, limit = GITHUB_TEXT_LIMIT): string {
   const warnings = context.warnings ?? [];
-  if (review.nothing && warnings.length === 0) {
+  if (review.changesNothing && warnings.length === 0) {
     return [planCommentMarker(review.cluster), `✅ **${headingText(review)}** ${forCommit(context)}`, ''].join('\n');
   }
   const sections = [
@@ -54,12 +54,12 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
     ]),
     alertBox('CAUTION', 1, warnings),
     refusalBox(review.problems),
-    postponedChangesBox(1, review.waiting),
+    postponedChangesBox(1, review.postponed),
     alertBox('WARNING', 2, review.dangers),
     phasesSection(review.waves),
     machinesSection(review.hosts),
     settingsSection(review.settings),
-    memberChangesTable(review.rows),
+    memberChangesTable(review.memberChanges),
     drawingSection(
       clusterDrawing(review.hosts),
       'Drawing of the cluster',
@@ -106,8 +106,8 @@ export const removedClusterComment = (cluster: string, file: string, commit: str
     '',
   ].join('\n');
 
-const headingEmoji = ({ problems, waiting, dangers }: Review): string =>
-  problems.length > 0 ? '❌' : waiting.length + dangers.length > 0 ? '⚠️' : '📝';
+const headingEmoji = ({ problems, postponed, dangers }: Review): string =>
+  problems.length > 0 ? '❌' : postponed.length + dangers.length > 0 ? '⚠️' : '📝';
 
 const headingText = ({ cluster, headline }: Review): string =>
   `${escapeMarkdown(cluster)}: ${escapeMarkdown(headline)}`;
@@ -115,11 +115,11 @@ const headingText = ({ cluster, headline }: Review): string =>
 function refusalBox(all: readonly Problem[]): PageSection {
   if (all.length === 0) return EMPTY_PAGE_SECTION;
   return {
-    rank: 1,
-    lines: 'reasons',
-    before: ['> [!CAUTION]', '> **A deploy would refuse this.**  '],
+    cutPriority: 1,
+    nounForLines: 'reasons',
+    linesBefore: ['> [!CAUTION]', '> **A deploy would refuse this.**  '],
     body: mergedProblemNotes(all).map(noteAsAlertBoxLine),
-    after: [''],
+    linesAfter: [''],
   };
 }
 
@@ -144,9 +144,9 @@ function machinesSection(all: readonly HostTableRow[]): PageSection {
   const alike = groupBy(touched, host => JSON.stringify({ ...host, address: '' }));
   const unchanged = rest > 0 ? [`${plural(rest, 'machine')} unchanged.`, ''] : [];
   return {
-    rank: 3,
-    lines: 'machines',
-    before: [
+    cutPriority: 3,
+    nounForLines: 'machines',
+    linesBefore: [
       ...(closed
         ? ['<details>', `<summary>${plural(touched.length, 'machine changes', 'machines change')}</summary>`]
         : ['### Machines']),
@@ -159,10 +159,10 @@ function machinesSection(all: readonly HostTableRow[]): PageSection {
         CHANGE_LABELS[host.change],
         escapeMarkdown(host.role),
         ...(come ? [escapeMarkdown(host.ports)] : []),
-        host.what.map(escapeMarkdown).join('<br>'),
+        host.stepClauses.map(escapeMarkdown).join('<br>'),
       ]),
     ),
-    after: ['', ...unchanged, ...(closed ? ['</details>', ''] : [])],
+    linesAfter: ['', ...unchanged, ...(closed ? ['</details>', ''] : [])],
   };
 }
 
@@ -171,9 +171,9 @@ const settingsSection = (all: readonly DeploySettingChange[]): PageSection =>
   all.length === 0
     ? EMPTY_PAGE_SECTION
     : {
-        rank: 3,
-        lines: 'settings',
-        before: ['### Settings of the deploy', '', ...markdownHeader(['Setting', 'Machines', 'Before', 'After'])],
+        cutPriority: 3,
+        nounForLines: 'settings',
+        linesBefore: ['### Settings of the deploy', '', ...markdownHeader(['Setting', 'Machines', 'Before', 'After'])],
         body: all.map(({ name, hosts, before, after }) =>
           markdownRow([
             `\`${name}\``,
@@ -182,7 +182,7 @@ const settingsSection = (all: readonly DeploySettingChange[]): PageSection =>
             escapeMarkdown(after),
           ]),
         ),
-        after: [''],
+        linesAfter: [''],
       };
 
 const phasesSection = (all: readonly WaveWithImpact[]): PageSection =>
@@ -196,18 +196,18 @@ function drawingSection(lines: readonly string[] | null, summary: string, otherw
       : [`<details><summary>${summary}</summary>`, '', '```mermaid', ...lines, '```', '', '</details>', ''];
   // Make the drawing a single entry of `body`, so that a page that is too long drops all of it and not a part: Mermaid
   // cannot render half a drawing.
-  return { rank: 6, lines: 'drawing', before: [], body: [before.join('\n')], after: [] };
+  return { cutPriority: 6, nounForLines: 'drawing', linesBefore: [], body: [before.join('\n')], linesAfter: [] };
 }
 
 const escapedAddresses = (hosts: readonly string[]): string => escapeMarkdown(addressRangeText(hosts));
 
 /** Returns the section with the file diffs. Short diffs come first, so that a long one does not take all the space. */
 const diffsSection = (all: readonly FileChange[]): PageSection => ({
-  rank: 7,
-  lines: 'diffs',
-  before: [],
+  cutPriority: 7,
+  nounForLines: 'diffs',
+  linesBefore: [],
   body: all.map(foldedDiff).toSorted((a, b) => a.length - b.length),
-  after: [],
+  linesAfter: [],
 });
 
 function foldedDiff({ path, hosts, diff }: FileChange): string {

@@ -37,14 +37,14 @@ const SCREEN_LINES = 21;
 const MAX_PHASES = 6;
 
 interface ScreenContent {
-  readonly answer: string;
+  readonly headline: string;
   /** The planned steps to list, grouped in waves; [] once any step has run. */
   readonly waves: readonly WaveReport[];
   readonly machines: readonly MachineState[];
   /** The errors, warnings and notices to show, the most important first, because the last ones may not fit. */
   readonly notes: readonly Note[];
   /** The last line, which says where to find what the screen leaves out. */
-  readonly more: string;
+  readonly whereToFindMore: string;
 }
 
 /** Renders a run's report for an 80 × 24 terminal: the result, the most important notes, and how to see the rest. */
@@ -54,11 +54,11 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
   const plan = hasRun || machines.length > 0 ? [] : waves;
   return renderScreen(
     {
-      answer: runResultSentence(report),
+      headline: runResultSentence(report),
       waves: plan,
       machines,
       notes: runNotes(report, plan),
-      more: '--details shows every step, machine and row.',
+      whereToFindMore: '--details shows every step, machine and row.',
     },
     isFailedOutcome(report.outcome) ? 'red' : 'bold',
     colour,
@@ -70,11 +70,11 @@ export function renderReviewSummaryScreen({ cluster, headline, ...review }: Revi
   const waves = review.waves.map(wave => ({ ...wave, steps: wave.steps.map(toPlannedStepReport) }));
   const notes = [
     ...mergedProblemNotes(review.problems),
-    ...postponedChangeNotes(review.waiting),
+    ...postponedChangeNotes(review.postponed),
     ...review.dangers.map(warningNote),
     ...effectNotes(waves),
   ];
-  const page = { answer: `${cluster}: ${headline}.`, waves, machines: [], notes, more: '' };
+  const page = { headline: `${cluster}: ${headline}.`, waves, machines: [], notes, whereToFindMore: '' };
   return renderScreen(page, review.problems.length > 0 ? 'red' : 'bold', colour);
 }
 
@@ -136,14 +136,14 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
 }
 
 function renderScreen(
-  { answer, waves, machines, notes, more }: ScreenContent,
+  { headline, waves, machines, notes, whereToFindMore }: ScreenContent,
   style: TextStyle,
   colour: ColourMode,
 ): string {
   const paint = (one: TextStyle, text: string) => styledText(colour, one, text);
   // Limit the lines of the result, the plan and the machine table, so that none pushes the rest off the screen.
   const fixed = [
-    firstLines(4, wrapText(`${answer}${durationSentence(waves)}`, 0)).map(line => paint(style, line)),
+    firstLines(4, wrapText(`${headline}${durationSentence(waves)}`, 0)).map(line => paint(style, line)),
     firstLines(MAX_PHASES + 2, phaseLines(waves)),
     machines.length === 0 ? [] : firstLines(12, machineTable(machines, paint)),
   ].filter(lines => lines.length > 0);
@@ -152,7 +152,7 @@ function renderScreen(
     notes.map(note => renderNoteForTerminal(note, colour)),
     room,
   );
-  const footer = `${shown.omitted}${more}`;
+  const footer = `${shown.omitted}${whereToFindMore}`;
   return `${[...fixed, shown.lines, footer === '' ? [] : [paint('dim', footer)]]
     .filter(lines => lines.length > 0)
     .map(lines => lines.join('\n'))
@@ -185,7 +185,7 @@ function durationSentence(waves: readonly WaveReport[]): string {
  */
 export function confirmationQuestion(report: RunReport): string {
   const { mode, cluster, version, from_version: from } = report;
-  const question = report.question ?? VERB_DESCRIPTIONS[mode].question ?? 'Go on?';
+  const question = report.question ?? VERB_DESCRIPTIONS[mode].confirmationQuestion ?? 'Go on?';
   if (stopsWholeCluster(report))
     return `This switches the WHOLE cluster ${cluster} off: no query and no load until \`npm run repair -- start\`. Go on?`;
   if (from !== undefined && downgradeWarning(from, version) !== null)

@@ -3,14 +3,14 @@ import { codeFence, escapeMarkdown, GITHUB_TEXT_LIMIT } from './markdown.ts';
 import { planComment } from './plan-comment.ts';
 
 export interface SelfUpdateDetails {
-  readonly from: string;
-  readonly to: string;
+  readonly fromVersion: string;
+  readonly toVersion: string;
   /** The changelog between the two releases. */
-  readonly notes: string;
+  readonly changelog: string;
   readonly source: string;
-  readonly checked: string;
+  readonly checksumSentence: string;
   /** One patch for each workflow that a person has to change. */
-  readonly patches: readonly string[];
+  readonly workflowPatches: readonly string[];
   /** For each cluster of the repository, what a deploy with the new release would do. */
   readonly reviews: readonly Review[];
   readonly base: string;
@@ -22,35 +22,35 @@ export const selfUpdatePullRequestTitle = (to: string): string => `Update starro
  * Renders the pull request of an update: what is new, what a person has to do, and what a deploy of it would restart.
  */
 export function selfUpdatePullRequestBody({
-  from,
-  to,
-  notes,
+  fromVersion,
+  toVersion,
+  changelog,
   source,
-  checked,
-  patches,
+  checksumSentence,
+  workflowPatches,
   reviews,
   base,
 }: SelfUpdateDetails): string {
   const byHand =
-    patches.length === 0
+    workflowPatches.length === 0
       ? []
       : [
           '### Workflows that you change yourself',
           '',
           'GitHub does not let a workflow change workflows. Commit these lines to this branch:',
           '',
-          ...patches.flatMap(patch => [...codeFence(patch.split('\n'), 'diff'), '']),
+          ...workflowPatches.flatMap(patch => [...codeFence(patch.split('\n'), 'diff'), '']),
         ];
   const head = [
-    `This updates the program that deploys this repository from ${from} to ${to}. What a deploy of it does:`,
+    `This updates the program that deploys this repository from ${fromVersion} to ${toVersion}. What a deploy of it does:`,
     '',
     ...reviews.map(({ cluster, headline }) => `- ${escapeMarkdown(cluster)}: **${escapeMarkdown(headline)}**`),
     '',
     'Its workflow runs wait until somebody approves them, because a workflow has opened this pull request.',
     '',
-    `<sub>From ${escapeMarkdown(source)}: ${escapeMarkdown(checked)}.</sub>`,
+    `<sub>From ${escapeMarkdown(source)}: ${escapeMarkdown(checksumSentence)}.</sub>`,
     '',
-    ...(notes === '' ? [] : [notes.replace(/^## /gm, '### '), '']),
+    ...(changelog === '' ? [] : [changelog.replace(/^## /gm, '### '), '']),
     ...byHand,
     '',
   ].join('\n');

@@ -251,13 +251,13 @@ function handVerdict({
     if (outcome === 'differs') return `${cluster}: would ${steps[0]?.title}. No node restarts for it.`;
     return `${cluster}: the new password is in force${outcome === 'changed' ? '' : ' already'}. ${todo ?? ''}`.trimEnd();
   }
-  if (!VERB_DESCRIPTIONS[mode].isOneTask) return null;
+  if (!VERB_DESCRIPTIONS[mode].skipsClusterVerification) return null;
   if (outcome === 'converged') return `${cluster}: nothing to ${mode}.`;
   if (outcome === 'differs') return `${cluster}: ${headline ?? `${mode} needs ${plural(steps.length, 'step')}`}.`;
   const done = steps.filter(step => step.outcome === 'done').length;
   const where = hosts.filter(host => host.outcome === 'applied').length;
-  const { afterwards = '' } = VERB_DESCRIPTIONS[mode];
-  return `${cluster}: ${mode} done, ${plural(done, 'step')} on ${plural(where, 'host')}. ${afterwards}`.trimEnd();
+  const { sentenceAfterChange = '' } = VERB_DESCRIPTIONS[mode];
+  return `${cluster}: ${mode} done, ${plural(done, 'step')} on ${plural(where, 'host')}. ${sentenceAfterChange}`.trimEnd();
 }
 
 const drainingText = ({ findings: found }: RunReport): string =>

@@ -16,8 +16,8 @@ import { type SimulatedClients, startSimulatedClients } from './simulate-clients
 import { UnhealthyTabletMonitor, waitForTabletRepairs } from './tablet-waits.ts';
 import { RunningJobWaiter } from './waits.ts';
 
-interface Applied extends ConvergeResult {
-  readonly waiting: NonNullable<ConvergeResult['waiting']>;
+interface ApplyResult extends ConvergeResult {
+  readonly postponed: NonNullable<ConvergeResult['postponed']>;
   readonly notes: readonly string[];
 }
 
@@ -30,42 +30,56 @@ export async function applyPlan(
   machines: ClusterMachines,
   clients: SimulatedClients,
   world: World,
-  { waves, waiting }: Plan,
-): Promise<Applied> {
+  { waves, postponed }: Plan,
+): Promise<ApplyResult> {
   const { approved, onProgress, signal, request } = options;
   const { cluster } = options.desired;
   onProgress({ host: null, service: null, doing: null });
   const { timeouts, interrupt_jobs: mayInterrupt = true } = cluster;
-  const { live } = machines;
-  const tablets = new UnhealthyTabletMonitor({
-    tablets: leader => live.replicas.unhealthyTablets(leader),
-    cloneError: leader => live.replicas.cloneError(leader),
+  const { liveCluster } = machines;
+  const tabletDetails = new UnhealthyTabletMonitor({
+    readUnhealthyTablets: leader => liveCluster.replicas.unhealthyTablets(leader),
+    readCloneError: leader => liveCluster.replicas.cloneError(leader),
     limitMs: timeouts.be_ready * 1000,
     onProgress,
   });
   const start = await waitForTabletRepairs(
-    buildView({ desired: cluster, world, request, memory: initialRunProgress(world) }),
+    buildView({ desired: cluster, world, request, progress: initialRunProgress(world) }),
     {
       onProgress,
       signal,
-      tablets,
+      tabletDetails,
       steps: waves.flatMap(wave => wave.steps),
-      observe: before => machines.observe(before, { machines: [], answers: 'all' }),
+      observe: before => machines.observe(before, { machines: [], probedHosts: 'all' }),
     },
   );
-  const { fleet, before } = startSimulatedClients(options, machines, clients, start);
-  const ask = (leader: string) => live.members.runningJobs(leader);
-  const jobs = new RunningJobWaiter({ ask, onProgress, signal, limitMs: timeouts.jobs * 1000, mayInterrupt });
-  const awaits = async (steps: readonly Step[], v: ClusterView) =>
-    (await jobs.before(steps, v)) || (await tablets.before(steps, v)) || (await before(steps));
-  const done = await converge(cluster, fleet, start, request, { approved, onProgress, signal, awaits, tablets });
+  const { fleet, prepareBeforeSteps } = startSimulatedClients(options, machines, clients, start);
+  const readRunningJobs = (leader: string) => liveCluster.members.runningJobs(leader);
+  const jobs = new RunningJobWaiter({
+    readRunningJobs,
+    onProgress,
+    signal,
+    limitMs: timeouts.jobs * 1000,
+    mayInterrupt,
+  });
+  const waitBeforeSteps = async (steps: readonly Step[], v: ClusterView) =>
+    (await jobs.waitBeforeSteps(steps, v)) ||
+    (await tabletDetails.waitBeforeSteps(steps, v)) ||
+    (await prepareBeforeSteps(steps));
+  const done = await converge(cluster, fleet, start, request, {
+    approved,
+    onProgress,
+    signal,
+    waitBeforeSteps,
+    tabletDetails,
+  });
   const notes = [
     ...jobs.notes,
-    ...overdueLoadNotes(live.statements.loadWaits.overdue),
+    ...overdueLoadNotes(liveCluster.statements.runningLoadsWaiter.overdue),
     ...samePasswordNotes(cluster, done.records),
     ...oldDataNotes(cluster, done.records),
   ];
-  return { ...done, waiting: done.waiting ?? waiting, notes };
+  return { ...done, postponed: done.postponed ?? postponed, notes };
 }
 
 const overdueLoadNotes = (count: number): string[] =>
@@ -81,7 +95,7 @@ export async function reenableBalancingAfterFailure(
   machines: ClusterMachines,
   start: World,
 ): Promise<Pick<ConvergeResult, 'world' | 'records' | 'problems'>> {
-  const request: RunRequest = { hosts: machines.locked, service: null, intent: 'rebalance' };
+  const request: RunRequest = { hosts: machines.lockedHosts, service: null, intent: 'rebalance' };
   const policy = { approved: null, onProgress, signal };
   const { world, records, problems } = await converge(desired.cluster, machines, start, request, policy);
   return { world, records, problems };
@@ -115,7 +129,7 @@ function oldDataNotes(desired: ClusterJson, records: readonly StepRecord[]): str
 
 /** Returns the paths, or patterns for the shell, under which move-data.sh leaves data that nobody uses any more. */
 function foldersLeftBehind({ hosts }: ClusterJson, { action }: Step, operation: MachineOperation): readonly string[] {
-  if (operation.kind === 'leaveData') return operation.copies.map(({ aside }) => aside);
+  if (operation.kind === 'leaveData') return operation.copies.map(({ old_folder_renamed_to }) => old_folder_renamed_to);
   if (operation.kind === 'asideStorage') return operation.folders.map(folder => `${folder}/starrocks-ha-moved.aside-*`);
   if (operation.kind !== 'asideMetadata' || action !== 'rejoin') return [];
   const here = hosts.filter(({ address }) => address === operation.host);

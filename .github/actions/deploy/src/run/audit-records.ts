@@ -34,20 +34,20 @@ export async function recordRun(
   state: RunState,
   report: () => RunReport,
 ): Promise<{ readonly record?: AuditRecord }> {
-  const { freed } = state;
+  const { unlockedHosts } = state;
   const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
-  if (freed.length === 0 && begun.length === 0) return {};
-  const record = redactData(auditRecord(report(), provenance.repository, state.before), secrets);
+  if (unlockedHosts.length === 0 && begun.length === 0) return {};
+  const record = redactData(auditRecord(report(), provenance.repository, state.worldBefore), secrets);
   // Writing a record needs the machine's lock, so lock the machines whose stale locks `unlock` has just freed.
-  const locking = freed.map(host => nullOnDeployError(machines.open(host).then(session => session.lock())));
+  const locking = unlockedHosts.map(host => nullOnDeployError(machines.open(host).then(session => session.lock())));
   await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.record, Promise.all(locking));
   const stays = (address: string | null): boolean =>
-    address !== null && machines.locked.has(address) && cluster.hosts.some(host => host.address === address);
+    address !== null && machines.lockedHosts.has(address) && cluster.hosts.some(host => host.address === address);
   const isCertain = begun.every(({ step, outcome }) => stays(step.host) && outcome !== 'running');
   const keepers = new Set([
     ...begun.flatMap(({ step }) => step.host ?? []),
-    ...(isCertain ? [] : machines.locked),
-    ...freed.map(host => host.address),
+    ...(isCertain ? [] : machines.lockedHosts),
+    ...unlockedHosts.map(host => host.address),
   ]);
   updateRunState(state, { notes: await writeAuditRecord(machines, keepers, record, signal) });
   return { record };
@@ -72,7 +72,7 @@ export interface RunHistory {
   /** The audit records, newest first. Each run appears once, with the hosts that store its record. */
   readonly runs: readonly (AuditRecord & { readonly hosts: readonly string[] })[];
   /** Why machines could not be asked, by address. */
-  readonly unreached: ReadonlyMap<string, DeployError>;
+  readonly errorsByAddress: ReadonlyMap<string, DeployError>;
 }
 
 /** Reads the records that the chosen machines keep of the runs that changed them. */
@@ -96,7 +96,7 @@ export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
     await machines.close();
   }
   const newestFirst = [...runs.values()].sort((a, b) => (a.started < b.started ? 1 : -1));
-  return { runs: newestFirst, unreached: machines.unreached };
+  return { runs: newestFirst, errorsByAddress: machines.unreached };
 }
 
 /** Parses one audit record. Returns [] for text that is not a record of this program. */

@@ -6,23 +6,23 @@ import type { ClusterMachines } from './cluster-machines.ts';
  * the run must have reported where it stopped. Each signal has one instance, so all parts count from the same moment.
  */
 export class GracePeriod {
-  static readonly #all = new WeakMap<AbortSignal, GracePeriod>();
-  readonly #armed = new Set<() => void>();
-  #since: number | null = null;
+  static readonly #bySignal = new WeakMap<AbortSignal, GracePeriod>();
+  readonly #timersToStart = new Set<() => void>();
+  #cancelledAt: number | null = null;
 
   private constructor(signal: AbortSignal) {
     const begin = () => {
-      this.#since = performance.now();
-      for (const arm of this.#armed) arm();
-      this.#armed.clear();
+      this.#cancelledAt = performance.now();
+      for (const arm of this.#timersToStart) arm();
+      this.#timersToStart.clear();
     };
     if (signal.aborted) begin();
     else signal.addEventListener('abort', begin, { once: true });
   }
 
   static of(signal: AbortSignal): GracePeriod {
-    const there = GracePeriod.#all.get(signal) ?? new GracePeriod(signal);
-    GracePeriod.#all.set(signal, there);
+    const there = GracePeriod.#bySignal.get(signal) ?? new GracePeriod(signal);
+    GracePeriod.#bySignal.set(signal, there);
     return there;
   }
 
@@ -33,14 +33,14 @@ export class GracePeriod {
     return new Promise((resolve, reject) => {
       let timer: NodeJS.Timeout | undefined;
       const arm = () => {
-        const left = (this.#since ?? 0) + ms - performance.now();
+        const left = (this.#cancelledAt ?? 0) + ms - performance.now();
         timer = setTimeout(() => resolve(null), Math.max(0, left));
       };
-      if (this.#since === null) this.#armed.add(arm);
+      if (this.#cancelledAt === null) this.#timersToStart.add(arm);
       else arm();
       const over = () => {
         clearTimeout(timer);
-        this.#armed.delete(arm);
+        this.#timersToStart.delete(arm);
       };
       work.finally(over).then(resolve, reject);
     });

@@ -41,8 +41,8 @@ const CONNECT_MS = 500;
 export class ClientProbes {
   readonly #leader: string;
   readonly #clients: readonly ProbeClient[];
-  readonly #reader: ClientSession;
-  #reading: Promise<unknown> | null = null;
+  readonly #readSession: ClientSession;
+  #pendingRead: Promise<unknown> | null = null;
   #meter: InterruptionMeter | null = null;
   readonly #options: ProbesOptions;
   #timers: readonly NodeJS.Timeout[] = [];
@@ -53,7 +53,7 @@ export class ClientProbes {
     this.#options = options;
     const kinds = ['read', 'write'] as const;
     this.#clients = options.frontends.flatMap(fe => kinds.map(kind => new ProbeClient(kind, fe, options)));
-    this.#reader = new ClientSession(options, fe => this.isAway(fe));
+    this.#readSession = new ClientSession(options, fe => this.isAway(fe));
   }
 
   /**
@@ -61,8 +61,8 @@ export class ClientProbes {
    */
   watch(fleet: FleetOperations): FleetOperations {
     return {
-      get locked() {
-        return fleet.locked;
+      get lockedHosts() {
+        return fleet.lockedHosts;
       },
       logs: (host, service) => fleet.logs(host, service),
       observe: async (before, what) => {
@@ -98,7 +98,7 @@ export class ClientProbes {
     for (const timer of this.#timers) clearInterval(timer);
     this.#result ??= this.#meter?.result(performance.now()) ?? null;
     for (const client of this.#clients) client.close();
-    this.#reader.close();
+    this.#readSession.close();
     return this.#result;
   }
 
@@ -134,9 +134,9 @@ export class ClientProbes {
   }
 
   #read(): void {
-    const read = () => this.#reader.ask(sql => sql.query(BACKEND_PROBE_SQL));
-    this.#reading ??= this.measure('be_reads', read).finally(() => {
-      this.#reading = null;
+    const read = () => this.#readSession.ask(sql => sql.query(BACKEND_PROBE_SQL));
+    this.#pendingRead ??= this.measure('be_reads', read).finally(() => {
+      this.#pendingRead = null;
     });
   }
 
@@ -190,7 +190,7 @@ class ProbeClient {
     const access = { connect: () => forward(address, query_port), user, password, timeoutMs: ANSWER_MS, session };
     this.#session = new SqlSession({
       logIn: async () => (await logInToFe(access)).sql,
-      disconnectsAfter: () => true,
+      shouldDisconnectAfter: () => true,
     });
   }
 

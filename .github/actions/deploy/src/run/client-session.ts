@@ -31,7 +31,7 @@ export class ClientSession {
   readonly #session: SqlSession;
   /** The current connection's stream. It is stored so that `close` can also abort a login that hangs. */
   #stream: Duplex | null = null;
-  #isOver = false;
+  #isClosed = false;
 
   constructor({ frontends, query_port, user, password }: FrontendConnectionSettings, isAway: IsFeStopped) {
     const routes = frontends.map(fe => this.#keepingStream(fe));
@@ -42,7 +42,7 @@ export class ClientSession {
       fes.leave();
       return fes.logIn({ query_port, user, password, timeoutMs, session: writingVariables(timeoutMs) });
     };
-    this.#session = new SqlSession({ logIn, disconnectsAfter: () => true });
+    this.#session = new SqlSession({ logIn, shouldDisconnectAfter: () => true });
   }
 
   /** Runs `work` on the connection once, without retries. After a failure, the next call connects to another FE. */
@@ -52,7 +52,7 @@ export class ClientSession {
   }
 
   close(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#session.close();
     this.#stream?.destroy();
   }
@@ -68,7 +68,7 @@ export class ClientSession {
   }
 
   #refuseIfOver(): void {
-    if (!this.#isOver) return;
+    if (!this.#isClosed) return;
     this.#stream?.destroy();
     throw new Error('The run is over');
   }

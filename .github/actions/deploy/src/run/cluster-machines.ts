@@ -40,26 +40,26 @@ export interface ClusterMachinesOptions {
 
 /** The machines of one run, and the cluster that runs on them. */
 export class ClusterMachines implements FleetOperations {
-  readonly #declared: readonly CompiledHost[];
+  readonly #declaredHosts: readonly CompiledHost[];
   /** Returns the BE that this run is to let join anew, while it does not answer. */
-  readonly #rejoining: (world: World) => BeNode | null;
+  readonly #findRejoiningBackend: (world: World) => BeNode | null;
   /** The machines by address. Each has its services from cluster.yaml, and those that are being removed from it. */
   readonly #hosts: Map<string, CompiledHost>;
   readonly connections: MachineConnections;
   readonly #sessions: MachineSessions;
-  readonly live: LiveCluster;
+  readonly liveCluster: LiveCluster;
   readonly #signal: AbortSignal | undefined;
   /** The statements that have changed settings of running nodes since the last observation. */
-  readonly #given: SetSettingsStatement[] = [];
+  readonly #settingsSentSinceObservation: SetSettingsStatement[] = [];
 
   constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: ClusterMachinesOptions) {
     const { cluster, files } = desired;
     const { service_secrets = {}, request } = rest;
     const { run, actor, commit, repository } = provenance;
-    this.#declared = cluster.hosts;
-    this.#rejoining = world =>
+    this.#declaredHosts = cluster.hosts;
+    this.#findRejoiningBackend = world =>
       request?.intent === 'rejoin'
-        ? backendToRejoin(buildView({ desired: cluster, world, request, memory: EMPTY_RUN_PROGRESS }))
+        ? backendToRejoin(buildView({ desired: cluster, world, request, progress: EMPTY_RUN_PROGRESS }))
         : null;
     this.#signal = connection.signal;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
@@ -67,7 +67,7 @@ export class ClusterMachines implements FleetOperations {
     this.#sessions = new MachineSessions(this.connections, {
       cluster,
       files,
-      owner: { run, actor, commit },
+      lockOwner: { run, actor, commit },
       repository,
       secrets,
       service_secrets,
@@ -75,16 +75,16 @@ export class ClusterMachines implements FleetOperations {
       signal: connection.signal,
     });
     const volume = cluster.shared_data && volumeSettings(cluster.shared_data, service_secrets);
-    this.live = new LiveCluster(cluster, this.connections, sqlAccountOf(cluster, password), volume);
+    this.liveCluster = new LiveCluster(cluster, this.connections, sqlAccountOf(cluster, password), volume);
   }
 
-  get locked(): ReadonlySet<string> {
+  get lockedHosts(): ReadonlySet<string> {
     return this.#sessions.addresses;
   }
 
   /** Why machines could not be reached or asked, by address. */
   get unreached(): ReadonlyMap<string, DeployError> {
-    return this.connections.unreached;
+    return this.connections.errorsByAddress;
   }
 
   /**
@@ -100,7 +100,7 @@ export class ClusterMachines implements FleetOperations {
       return answer?.known === true && answer.value.containers.length === 0;
     });
     const [world] = await Promise.all([
-      this.observe({ ...initialObservedState(hosts, null), ...history }, { machines: [], answers: 'all' }),
+      this.observe({ ...initialObservedState(hosts, null), ...history }, { machines: [], probedHosts: 'all' }),
       ...bare.map(host => this.connections.forwards(host)),
     ]);
     return { ...world, hosts: this.connections.withNonForwardingAsUnknown(world.hosts) };
@@ -108,7 +108,7 @@ export class ClusterMachines implements FleetOperations {
 
   /** Observes only the machines, which needs no running StarRocks. */
   observeMachines(): Promise<World['hosts']> {
-    return this.#observed(this.#declared);
+    return this.#observed(this.#declaredHosts);
   }
 
   async #observed(hosts: readonly CompiledHost[]): Promise<World['hosts']> {
@@ -124,11 +124,11 @@ export class ClusterMachines implements FleetOperations {
     for (const host of leaving) this.#hosts.set(host.address, withLeavingServices(this.#hosts.get(host.address), host));
     const whole = leaving.map(host => this.#hosts.get(host.address) ?? host);
     const hosts = { ...world.hosts, ...(await this.#observed(whole)) };
-    const answers = await this.live.probes.probeNodes(whole, hosts, world.cluster);
-    return { ...world, hosts, leaving, answers: { ...world.answers, ...answers } };
+    const answers = await this.liveCluster.probes.probeNodes(whole, hosts, world.cluster);
+    return { ...world, hosts, leaving_hosts: leaving, node_answers: { ...world.node_answers, ...answers } };
   }
 
-  async observe(before: World, { machines: wanted, answers: of }: ObservationScope): Promise<World> {
+  async observe(before: World, { machines: wanted, probedHosts: of }: ObservationScope): Promise<World> {
     const chosen = wanted === 'all' ? this.connections.addresses : wanted;
     const peers = this.#peersOf(chosen);
     const machines = [...new Set([...chosen, ...peers.map(({ address }) => address)])];
@@ -143,32 +143,37 @@ export class ClusterMachines implements FleetOperations {
     };
     const [seen, rows, answers] = await Promise.all([
       Promise.all(machines.map(async address => [address, await again(address)] as const)),
-      this.live.readRows({ ...before, hosts: settled }),
-      this.live.probes.probeNodes(asked, settled, before.cluster),
+      this.liveCluster.readRows({ ...before, hosts: settled }),
+      this.liveCluster.probes.probeNodes(asked, settled, before.cluster),
     ]);
     const hosts = { ...before.hosts, ...Object.fromEntries(seen) };
-    const cluster = await this.live.replicas.withTableFacts(rows, hosts);
+    const cluster = await this.liveCluster.replicas.withTableFacts(rows, hosts);
     // Find the BEs whose port has changed, and probe them again: the first probe used the old port.
     const moved = asked.filter(host => hasBePortChanged(host, before.cluster, cluster));
     const [late, moving] = await Promise.all([
-      this.live.probes.probeNodes(moved, settled, cluster),
-      this.live.probes.probeKeepalived(asked, hosts),
+      this.liveCluster.probes.probeNodes(moved, settled, cluster),
+      this.liveCluster.probes.probeKeepalived(asked, hosts),
     ]);
     // Update the known settings with those just applied, instead of reading them again: a query that BEs run may hang
     // while one of them restarts.
-    const given = this.#given.splice(0).reduce(worldAfterSettingsChange, before);
+    const given = this.#settingsSentSinceObservation.splice(0).reduce(worldAfterSettingsChange, before);
     const earlier = forgetDriftOfStoppedNodes(given, key => hasProcessEndedBetween(before.hosts, hosts, key));
-    const world = { ...earlier, hosts, cluster, answers: { ...before.answers, ...answers, ...late, ...moving } };
+    const world = {
+      ...earlier,
+      hosts,
+      cluster,
+      node_answers: { ...before.node_answers, ...answers, ...late, ...moving },
+    };
     const [switches, blacklists] = await Promise.all([
-      cluster.known ? this.live.settings.switches(hosts) : {},
+      cluster.known ? this.liveCluster.settings.switches(hosts) : {},
       cluster.known && (of === 'all' || hasUnreadOrAutomaticBlacklists(before))
-        ? this.live.members.blacklists(world)
+        ? this.liveCluster.members.blacklists(world)
         : {},
     ]);
     // No step starts from a partial observation, so only a whole one needs to ask every table.
-    const rejoining = of === 'all' ? this.#rejoining(world) : null;
-    const told = rejoining === null ? cluster : await this.live.replicas.withOtherReplicas(cluster, rejoining);
-    return { ...world, cluster: told, switches, ...blacklists };
+    const rejoining = of === 'all' ? this.#findRejoiningBackend(world) : null;
+    const told = rejoining === null ? cluster : await this.liveCluster.replicas.withOtherReplicas(cluster, rejoining);
+    return { ...world, cluster: told, upgrade_overrides: switches, ...blacklists };
   }
 
   /**
@@ -176,7 +181,7 @@ export class ClusterMachines implements FleetOperations {
    * together, because the virtual IP moves between them.
    */
   #peersOf(addresses: readonly string[]): readonly CompiledHost[] {
-    const peers = servicePlacementsOf(this.#declared).tools.flatMap(({ host, service }) =>
+    const peers = servicePlacementsOf(this.#declaredHosts).tools.flatMap(({ host, service }) =>
       service.kind === 'keepalived' && this.connections.addresses.includes(host.address) ? host : [],
     );
     return peers.some(({ address }) => addresses.includes(address)) ? peers : [];
@@ -184,21 +189,22 @@ export class ClusterMachines implements FleetOperations {
 
   async run(operation: Operation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
     if (operation.kind === 'sql') return this.#apply(operation.statement, told);
-    if (operation.kind === 'tryVolume') return this.live.probes.checkVolume(this.connections.wayTo(operation.host));
+    if (operation.kind === 'tryVolume')
+      return this.liveCluster.probes.checkVolume(this.connections.wayTo(operation.host));
     return this.#sessions.run(operation, then, told);
   }
 
-  async #apply(statement: SqlStatement, told?: (progress: string) => void): Promise<void> {
+  async #apply(statement: SqlStatement, onProgress?: (progress: string) => void): Promise<void> {
     try {
-      await this.live.statements.apply(statement, { told, signal: this.#signal });
-      if (statement.kind === 'setSettings') this.#given.push(statement);
+      await this.liveCluster.statements.apply(statement, { onProgress, signal: this.#signal });
+      if (statement.kind === 'setSettings') this.#settingsSentSinceObservation.push(statement);
     } catch (error) {
       // If StarRocks refuses to change a setting at runtime, record that on the machine, so that later runs do not
       // retry.
       if (statement.kind === 'setSettings' && error instanceof DeployError && error.problem.code === 'E_SETTING') {
-        const { service, node, expects, digest } = statement;
+        const { service, node, expected_digest, digest } = statement;
         await nullOnDeployError(
-          this.#sessions.run({ kind: 'decline', host: node.host, service, expects, digest }, 'more'),
+          this.#sessions.run({ kind: 'decline', host: node.host, service, expected_digest, digest }, 'more'),
         );
       }
       throw error;
@@ -214,7 +220,7 @@ export class ClusterMachines implements FleetOperations {
   }
 
   async releaseAll(): Promise<void> {
-    await Promise.all([...this.locked].map(address => this.release(address)));
+    await Promise.all([...this.lockedHosts].map(address => this.release(address)));
   }
 
   logs(address: string, service: ServiceName): Promise<string> {
@@ -251,7 +257,7 @@ export function clusterMachinesForHosts(
  */
 export function initialObservedState(hosts: World['hosts'], rows: ClusterStatusRows | null): World {
   const cluster = rows === null ? unknownWithReason('not asked yet') : knownValue(rows);
-  return { hosts, cluster, leaving: [], answers: {}, switches: {} };
+  return { hosts, cluster, leaving_hosts: [], node_answers: {}, upgrade_overrides: {} };
 }
 
 /** Merges the services that leave a machine with those that stay on it. */

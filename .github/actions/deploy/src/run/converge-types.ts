@@ -10,7 +10,7 @@ import type { World } from '../planner/world/world.ts';
 export interface ObservationScope {
   readonly machines: 'all' | readonly string[];
   /** The hosts whose FEs and BEs are probed directly, to see whether they respond. */
-  readonly answers: 'all' | readonly string[];
+  readonly probedHosts: 'all' | readonly string[];
 }
 
 /** The interface through which the deploy loop (`converge`) observes the machines and runs operations on them. */
@@ -26,7 +26,7 @@ export interface FleetOperations {
   /** Returns the last log lines of a container, with secrets redacted; '' if there are none. */
   logs(host: string, service: ServiceName): Promise<string>;
   /** Addresses of the machines whose lock this run holds. */
-  readonly locked: ReadonlySet<string>;
+  readonly lockedHosts: ReadonlySet<string>;
 }
 
 /** How a step ended. `running` means that the run was cancelled while the machine was still carrying out the step. */
@@ -61,9 +61,9 @@ export interface ConvergeOptions {
    * Called before steps start, to wait for StarRocks work that they would disturb, such as running loads. Returns
    * whether it has waited, or a problem if the steps must not start.
    */
-  readonly awaits?: (steps: readonly Step[], v: ClusterView) => Promise<boolean | Problem>;
+  readonly waitBeforeSteps?: (steps: readonly Step[], v: ClusterView) => Promise<boolean | Problem>;
   /** Adds details about unhealthy tablets to progress messages and problems. */
-  readonly tablets?: {
+  readonly tabletDetails?: {
     describe(v: ClusterView): Promise<string>;
     explain(problem: Problem, v: ClusterView): Promise<Problem>;
   };

@@ -22,7 +22,7 @@ export interface ConvergeResult {
   readonly records: readonly StepRecord[];
   readonly problems: readonly Problem[];
   /** Changes that are left for a later run; null if this run ended before the planner listed them. */
-  readonly waiting: readonly PostponedChange[] | null;
+  readonly postponed: readonly PostponedChange[] | null;
 }
 
 type Wait = Extract<PlannerDecision, { kind: 'wait' }>;
@@ -43,7 +43,7 @@ export async function converge(
   request: RunRequest,
   policy: ConvergeOptions,
 ): Promise<ConvergeResult> {
-  const rounds = new Rounds(desired, fleet, start, request, policy);
+  const rounds = new ConvergeLoop(desired, fleet, start, request, policy);
   for (;;) {
     const end = await rounds.one();
     if (end !== null) return end;
@@ -54,25 +54,25 @@ export async function converge(
  * Runs the rounds of the deploy loop. A round carries out one decision of the planner, and returns the final result, or
  * null if another round must follow.
  */
-class Rounds {
+class ConvergeLoop {
   readonly #desired: ClusterJson;
   readonly #fleet: FleetOperations;
   readonly #request: RunRequest;
-  readonly #policy: ConvergeOptions;
-  readonly #grace: GracePeriod;
-  readonly #memory: MutableRunProgress;
+  readonly #options: ConvergeOptions;
+  readonly #gracePeriod: GracePeriod;
+  readonly #progress: MutableRunProgress;
   readonly #records: StepRecord[] = [];
-  readonly #waits = new WaitTimer();
-  readonly #loops = new CrashLoopDetector();
-  readonly #seen = new LastSeenMachines();
-  readonly #repeats = new RepeatDetector();
+  readonly #waitTimer = new WaitTimer();
+  readonly #crashLoops = new CrashLoopDetector();
+  readonly #lastSeenMachines = new LastSeenMachines();
+  readonly #repeatDetector = new RepeatDetector();
   /** Problems of optional steps. They do not stop the run, and are reported at its end. */
-  readonly #late: Problem[] = [];
+  readonly #optionalStepProblems: Problem[] = [];
   #world: World;
   /** Whether the last observation covered everything. No step may start from a partial one. */
-  #fresh = true;
+  #isWorldFullyObserved = true;
   /** Whether the machines that stopped answering have already been retried since the last steps ran. */
-  #askedAgain = false;
+  #hasRetriedSilentMachines = false;
 
   constructor(
     desired: ClusterJson,
@@ -85,67 +85,77 @@ class Rounds {
     this.#fleet = fleet;
     this.#world = start;
     this.#request = request;
-    this.#policy = policy;
-    this.#grace = GracePeriod.of(policy.signal);
-    this.#memory = initialRunProgress(start);
+    this.#options = policy;
+    this.#gracePeriod = GracePeriod.of(policy.signal);
+    this.#progress = initialRunProgress(start);
   }
 
   async one(): Promise<ConvergeResult | null> {
-    this.#seen.note(this.#world);
-    const v = buildView({ desired: this.#desired, world: this.#world, request: this.#request, memory: this.#memory });
+    this.#lastSeenMachines.note(this.#world);
+    const v = buildView({
+      desired: this.#desired,
+      world: this.#world,
+      request: this.#request,
+      progress: this.#progress,
+    });
     const decision = decideNext(v);
     if (decision.kind === 'wait') return this.#wait(decision, v);
-    if (!onlyTogglesRepair(decision)) this.#waits.end();
-    if (!this.#fresh) {
-      this.#policy.onProgress({ host: null, service: null, doing: null });
-      await this.#look({ machines: this.#world.cluster.known ? [] : 'all', answers: 'all' });
-      this.#fresh = true;
+    if (!onlyTogglesRepair(decision)) this.#waitTimer.end();
+    if (!this.#isWorldFullyObserved) {
+      this.#options.onProgress({ host: null, service: null, doing: null });
+      await this.#look({ machines: this.#world.cluster.known ? [] : 'all', probedHosts: 'all' });
+      this.#isWorldFullyObserved = true;
       return null;
     }
     if (decision.kind === 'wave') return this.#wave(decision, v);
-    const silent = this.#askedAgain || this.#policy.signal.aborted ? [] : this.#seen.silentMachines(v);
+    const silent =
+      this.#hasRetriedSilentMachines || this.#options.signal.aborted ? [] : this.#lastSeenMachines.silentMachines(v);
     if (silent.length > 0) {
       // Ask the machines that stopped answering once more before ending, because they may only have been slow.
-      this.#askedAgain = true;
-      await this.#look({ machines: silent, answers: silent });
+      this.#hasRetriedSilentMachines = true;
+      await this.#look({ machines: silent, probedHosts: silent });
       return null;
     }
     if (decision.kind === 'blocked') return this.#ended(decision.problems);
-    return this.#ended(this.#seen.silentMachineProblems(v), decision.waiting ?? []);
+    return this.#ended(this.#lastSeenMachines.silentMachineProblems(v), decision.postponed ?? []);
   }
 
   async #wait(decision: Wait, v: ClusterView): Promise<ConvergeResult | null> {
-    const { onProgress, signal } = this.#policy;
+    const { onProgress, signal } = this.#options;
     // Report details of unhealthy tablets only in a wait for the cluster as a whole. In a wait for a BE that is down,
     // all its tablets are unhealthy, so the details would say nothing.
     const tablets =
-      decision.tablets_left !== undefined && decision.hosts.length === 0 && !signal.aborted
-        ? this.#policy.tablets
+      decision.tablets_left !== undefined && decision.hosts_to_observe.length === 0 && !signal.aborted
+        ? this.#options.tabletDetails
         : undefined;
     const lag = (await tablets?.describe(v)) ?? '';
     const over = signal.aborted
       ? runCancelledProblem(`this was confirmed: ${decision.reason}`)
-      : this.#waits.timeoutProblem(decision);
+      : this.#waitTimer.timeoutProblem(decision);
     if (over !== null && !signal.aborted) {
-      if (decision.days) return this.#endedDraining(decision, v);
+      if (decision.may_take_days) return this.#endedDraining(decision, v);
       if (decision.optional) return this.#spare([decision.reason]);
     }
     if (over !== null) {
       const whole =
         tablets?.explain(over, v) ?? addNodeDiagnosisToProblem(this.#fleet, over, nodesBeingWaitedFor(decision, v), v);
-      return this.#ended([(await this.#grace.within(CANCELLATION_DEADLINES_MS.observe, whole)) ?? over]);
+      return this.#ended([(await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, whole)) ?? over]);
     }
-    const loop = decision.days
+    const loop = decision.may_take_days
       ? null
-      : await this.#loops.findCrashingNode(this.#fleet, nodesBeingWaitedFor(decision, v), decision.limit_seconds);
+      : await this.#crashLoops.findCrashingNode(this.#fleet, nodesBeingWaitedFor(decision, v), decision.limit_seconds);
     if (loop !== null) return this.#ended([await addNodeDiagnosisToProblem(this.#fleet, loop.problem, [loop.node], v)]);
     const waiting = { service: decision.service, doing: `waiting until ${decision.reason}${lag && `: ${lag}`}` };
     // A wait for the cluster as a whole names no machine.
-    for (const host of decision.hosts.length > 0 ? decision.hosts : [null]) onProgress({ host, ...waiting });
-    this.#repeats.waited();
-    await sleep(decision.days ? DAYS_POLL_MS : POLL_MS);
-    await this.#look({ machines: this.#waits.machinesDue(this.#world, decision), answers: decision.hosts });
-    this.#fresh = false;
+    for (const host of decision.hosts_to_observe.length > 0 ? decision.hosts_to_observe : [null])
+      onProgress({ host, ...waiting });
+    this.#repeatDetector.waited();
+    await sleep(decision.may_take_days ? DAYS_POLL_MS : POLL_MS);
+    await this.#look({
+      machines: this.#waitTimer.machinesDue(this.#world, decision),
+      probedHosts: decision.hosts_to_observe,
+    });
+    this.#isWorldFullyObserved = false;
     return null;
   }
 
@@ -153,34 +163,41 @@ class Rounds {
    * Ends a run while BEs are still being decommissioned. Observes their machines once more first, because these record
    * how long each decommission has lasted.
    */
-  async #endedDraining({ waiting = [] }: Wait, v: ClusterView): Promise<ConvergeResult> {
+  async #endedDraining({ postponed = [] }: Wait, v: ClusterView): Promise<ConvergeResult> {
     const draining = allBackends(v).filter(({ row }) => row?.system_decommissioned === true);
-    await this.#look({ machines: [...new Set(draining.map(({ host }) => host.address))], answers: [] });
-    return this.#ended([], waiting);
+    await this.#look({ machines: [...new Set(draining.map(({ host }) => host.address))], probedHosts: [] });
+    return this.#ended([], postponed);
   }
 
   async #wave(decision: Wave, v: ClusterView): Promise<ConvergeResult | null> {
     const { title, steps, optional } = decision;
-    const { signal, awaits } = this.#policy;
+    const { signal, waitBeforeSteps } = this.#options;
     if (signal.aborted) return this.#notBegun(steps, runCancelledProblem(title));
-    const waited = await awaits?.(steps, v);
+    const waited = await waitBeforeSteps?.(steps, v);
     if (typeof waited === 'object') return this.#notBegun(steps, waited);
     if (waited === true) {
-      this.#fresh = false;
+      this.#isWorldFullyObserved = false;
       return null;
     }
-    const repeated = this.#repeats.begin(decision);
+    const repeated = this.#repeatDetector.begin(decision);
     if (repeated !== null) return this.#ended([repeated]);
-    const work = { steps, v, fleet: this.#fleet, memory: this.#memory, records: this.#records, policy: this.#policy };
+    const work = {
+      steps,
+      view: v,
+      fleet: this.#fleet,
+      progress: this.#progress,
+      records: this.#records,
+      options: this.#options,
+    };
     const problems = await runWave(work);
-    this.#askedAgain = false;
+    this.#hasRetriedSilentMachines = false;
     const touched = steps.flatMap(step => (step.host === null ? [] : [step.host]));
     // If an operation still runs after a cancellation, observe no machine: a busy one would not answer until it ends.
     const busy = this.#records.some(record => record.outcome === 'running');
-    await this.#look(busy ? { machines: [], answers: [] } : { machines: touched, answers: 'all' });
+    await this.#look(busy ? { machines: [], probedHosts: [] } : { machines: touched, probedHosts: 'all' });
     if (problems.length === 0) return null;
     if (optional !== true || signal.aborted) return this.#ended(problems);
-    this.#late.push(...problems);
+    this.#optionalStepProblems.push(...problems);
     return this.#spare(steps.map(({ host, service }) => nodeKey(host ?? '', service ?? '')));
   }
 
@@ -189,13 +206,13 @@ class Rounds {
    */
   async #look(what: ObservationScope): Promise<void> {
     this.#world =
-      (await this.#grace.within(CANCELLATION_DEADLINES_MS.observe, this.#fleet.observe(this.#world, what))) ??
+      (await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, this.#fleet.observe(this.#world, what))) ??
       this.#world;
   }
 
   /** Tells the planner to skip these optional waits or nodes from now on. */
   #spare(what: readonly string[]): null {
-    this.#memory.spared = [...(this.#memory.spared ?? []), ...what];
+    this.#progress.given_up_work = [...(this.#progress.given_up_work ?? []), ...what];
     return null;
   }
 
@@ -205,21 +222,26 @@ class Rounds {
     return this.#ended([why]);
   }
 
-  #ended(problems: readonly Problem[], waiting: readonly PostponedChange[] | null = null): ConvergeResult {
-    return { world: this.#world, records: this.#records, waiting, problems: [...problems, ...this.#late] };
+  #ended(problems: readonly Problem[], postponed: readonly PostponedChange[] | null = null): ConvergeResult {
+    return {
+      world: this.#world,
+      records: this.#records,
+      postponed,
+      problems: [...problems, ...this.#optionalStepProblems],
+    };
   }
 }
 
 /** Remembers the last state of each machine. Without it, a machine that stops answering would seem to need nothing. */
 class LastSeenMachines {
   readonly #hosts: Record<string, World['hosts'][string]> = {};
-  readonly #answers: Record<string, World['answers'][string]> = {};
+  readonly #nodeAnswers: Record<string, World['node_answers'][string]> = {};
 
-  note({ hosts, answers }: World): void {
+  note({ hosts, node_answers }: World): void {
     for (const [address, machine] of Object.entries(hosts)) if (machine.known) this.#hosts[address] = machine;
-    for (const [key, answer] of Object.entries(answers)) {
+    for (const [key, answer] of Object.entries(node_answers)) {
       const [address = ''] = key.split('/');
-      if (hosts[address]?.known === true) this.#answers[key] = answer;
+      if (hosts[address]?.known === true) this.#nodeAnswers[key] = answer;
     }
   }
 
@@ -238,8 +260,8 @@ class LastSeenMachines {
     const silent = this.silentMachines(v);
     if (silent.length === 0) return [];
     const hosts = { ...v.world.hosts, ...this.#hosts };
-    const answers = { ...v.world.answers, ...this.#answers };
-    if (decideNext(buildView({ ...v, world: { ...v.world, hosts, answers } })).kind === 'done') return [];
+    const answers = { ...v.world.node_answers, ...this.#nodeAnswers };
+    if (decideNext(buildView({ ...v, world: { ...v.world, hosts, node_answers: answers } })).kind === 'done') return [];
     return silent.map(address => {
       const machine = v.world.hosts[address];
       return {
@@ -265,17 +287,17 @@ const onlyTogglesRepair = (decision: PlannerDecision): boolean =>
 
 /** Detects a run that loops. A step may legitimately recur after each node, so only repeats without progress count. */
 class RepeatDetector {
-  readonly #begun = new Set<string>();
+  readonly #startedWaves = new Set<string>();
   /** How often each wave (group of parallel steps) has started. The counts are reset whenever a new wave appears. */
-  readonly #counts = new Map<string, { readonly wave: Wave; readonly times: number }>();
+  readonly #startsByWave = new Map<string, { readonly wave: Wave; readonly times: number }>();
 
   /** Counts a wave of steps that is about to start. Returns a problem if it has repeated too often; otherwise null. */
   begin(wave: Wave): Problem | null {
     const key = JSON.stringify(wave.steps);
-    if (!this.#begun.has(key)) this.#counts.clear();
-    this.#begun.add(key);
-    const times = (this.#counts.get(key)?.times ?? 0) + 1;
-    this.#counts.set(key, { wave, times });
+    if (!this.#startedWaves.has(key)) this.#startsByWave.clear();
+    this.#startedWaves.add(key);
+    const times = (this.#startsByWave.get(key)?.times ?? 0) + 1;
+    this.#startsByWave.set(key, { wave, times });
     return times > MAX_REPEATS ? withoutEffect(wave.title) : null;
   }
 
@@ -283,7 +305,7 @@ class RepeatDetector {
    * Call when the run starts waiting. Forgets the repeats of steps that toggle tablet repair, which have now worked.
    */
   waited(): void {
-    for (const [key, { wave }] of this.#counts) if (onlyTogglesRepair(wave)) this.#counts.delete(key);
+    for (const [key, { wave }] of this.#startsByWave) if (onlyTogglesRepair(wave)) this.#startsByWave.delete(key);
   }
 }
 

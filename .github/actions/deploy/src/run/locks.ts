@@ -22,7 +22,9 @@ export interface LockableMachines {
   release(address: string): Promise<void>;
 }
 
-type Locking = Pick<RunOptions, 'onProgress' | 'signal'> & { readonly desired: Pick<RunOptions['desired'], 'cluster'> };
+type LockOptions = Pick<RunOptions, 'onProgress' | 'signal'> & {
+  readonly desired: Pick<RunOptions['desired'], 'cluster'>;
+};
 
 /**
  * Locks the machines that a plan needs, and observes the cluster again under the lock.
@@ -36,7 +38,7 @@ export async function lockAndObserve(
 ): Promise<World> {
   const seen = await lockHosts(options, machines, before, plan.hosts);
   const hosts = { ...before.hosts, ...seen };
-  return machines.observe({ ...before, hosts }, { machines: [], answers: 'all' });
+  return machines.observe({ ...before, hosts }, { machines: [], probedHosts: 'all' });
 }
 
 /**
@@ -51,7 +53,7 @@ export async function lockAndObserve(
  * @throws DeployError E_LOCKED with the owner of the lock after `timeouts.lock`, E_NO_MAJORITY
  */
 export async function lockHosts(
-  { desired: { cluster }, onProgress, signal }: Locking,
+  { desired: { cluster }, onProgress, signal }: LockOptions,
   machines: LockableMachines,
   world: World,
   touched: readonly string[],
@@ -61,7 +63,7 @@ export async function lockHosts(
   const end = performance.now() + limitSeconds * 1000;
   for (;;) {
     const seen: Record<string, KnownOrUnknown<ObservedMachine>> = {};
-    let busy: Busy | null = null;
+    let busy: LockedByOtherRun | null = null;
     for (const host of arbiters) busy ??= await lockOne(machines, host, seen);
     busy ??= (await Promise.all(rest.map(host => lockOne(machines, host, seen)))).find(one => one !== null) ?? null;
     if (busy === null) return seen;
@@ -74,7 +76,7 @@ export async function lockHosts(
   }
 }
 
-interface Busy {
+interface LockedByOtherRun {
   readonly host: CompiledHost;
   readonly owner: LockOwner | null;
 }
@@ -101,7 +103,7 @@ function hostsToLock(
   const lockable = reached.filter(host => takesLock(host, world));
   const enough = lockable.length >= needed ? lockable : reached;
   const arbiters = world.cluster.known ? enough.slice(0, needed) : reached;
-  const leaving = world.leaving.filter(
+  const leaving = world.leaving_hosts.filter(
     ({ address }) => world.hosts[address]?.known === true && !cluster.hosts.some(host => host.address === address),
   );
   const rest = [...cluster.hosts, ...leaving]
@@ -121,7 +123,7 @@ async function lockOne(
   machines: LockableMachines,
   host: CompiledHost,
   seen: Record<string, KnownOrUnknown<ObservedMachine>>,
-): Promise<Busy | null> {
+): Promise<LockedByOtherRun | null> {
   const session = await machines.open(host);
   const answer = await session.lock();
   if (!answer.locked) return { host, owner: answer.owner };
@@ -129,7 +131,7 @@ async function lockOne(
   return null;
 }
 
-function lockedError({ host, owner }: Busy, limitSeconds: number): DeployError {
+function lockedError({ host, owner }: LockedByOtherRun, limitSeconds: number): DeployError {
   const who =
     owner === null
       ? 'another run'
@@ -156,7 +158,7 @@ export async function freeLocksOfDeadRuns(
   options: RunOptions,
   machines: ClusterMachines,
   { hosts }: World,
-): Promise<Pick<RunState, 'freed' | 'notes' | 'problems' | 'ended'>> {
+): Promise<Pick<RunState, 'unlockedHosts' | 'notes' | 'problems' | 'explicitOutcome'>> {
   const { dryRun } = options;
   const locked = requestedHosts(options).flatMap(host => {
     const answer = hosts[host.address];
@@ -167,34 +169,39 @@ export async function freeLocksOfDeadRuns(
   );
   const notes = locked.length === 0 ? ['No machine is locked.'] : [];
   const problems: Problem[] = [];
-  for (const { host, owner, state, processes } of answers) {
+  for (const { host, owner, state, holderProcesses } of answers) {
     const { address } = host;
-    const message = lockStateText(address, state, ownerText(owner), processes.join(', '));
+    const message = lockStateText(address, state, ownerText(owner), holderProcesses.join(', '));
     if (dryRun || (state !== 'alive' && state !== 'stuck')) notes.push(message);
     else problems.push({ code: 'E_LOCKED', host: address, step: 'unlock', message, hint: HINTS[state] });
   }
-  const freed = answers.flatMap(({ host, state }) => (state === 'freed' ? [host] : []));
+  const unlockedHosts = answers.flatMap(({ host, state }) => (state === 'freed' ? [host] : []));
   const isFree = answers.every(({ state }) => state === 'free');
-  return { freed, notes, problems, ended: freed.length > 0 ? 'changed' : isFree ? 'converged' : 'differs' };
+  return {
+    unlockedHosts,
+    notes,
+    problems,
+    explicitOutcome: unlockedHosts.length > 0 ? 'changed' : isFree ? 'converged' : 'differs',
+  };
 }
 
-interface Answer {
+interface LockAnswer {
   readonly state: LockState;
   /** The processes that hold the lock, each as name and PID, such as `docker (812)`. */
-  readonly processes: readonly string[];
+  readonly holderProcesses: readonly string[];
 }
 
-async function runUnlockScript(machines: ClusterMachines, host: CompiledHost, dryRun: boolean): Promise<Answer> {
+async function runUnlockScript(machines: ClusterMachines, host: CompiledHost, dryRun: boolean): Promise<LockAnswer> {
   const words = ['sh', '-c', shellQuote(unlockScript), 'sh', shellQuote(host.deploy_dir), dryRun ? 'look' : 'free'];
   const { stdout } = await machines.connections.exec(host, words.join(' '));
   const lines = (stdout.split('\nstarrocks-ha unlock\n')[1] ?? '').split('\n');
   const said = lines.find(line => line.startsWith('state '))?.slice('state '.length);
   const state = STATES.find(one => one === said) ?? 'stuck';
-  const processes = lines.flatMap(line => {
+  const holderProcesses = lines.flatMap(line => {
     const match = /^process (\d+) (.*)$/.exec(line);
     return match === null ? [] : [`${match[2]} (${match[1]})`];
   });
-  return { state, processes };
+  return { state, holderProcesses };
 }
 
 const STATES: readonly LockState[] = ['free', 'alive', 'left', 'freed', 'stuck'];

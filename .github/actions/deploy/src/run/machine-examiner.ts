@@ -16,30 +16,30 @@ export interface ExaminedMachine {
   readonly host: CompiledHost;
   readonly machine: ObservedMachine;
   /** The result of every requirement check that applies to this machine. */
-  readonly found: readonly ConditionResult[];
+  readonly conditionResults: readonly ConditionResult[];
 }
 
 export interface MachineCheckResults {
   readonly machines: readonly ExaminedMachine[];
   /** Why machines were not examined, by address. */
-  readonly unreached: ReadonlyMap<string, DeployError>;
+  readonly errorsByAddress: ReadonlyMap<string, DeployError>;
 }
 
-type Answered = MachineCheckInput & Required<Pick<MachineCheckInput, 'answer'>>;
+type Answered = MachineCheckInput & Required<Pick<MachineCheckInput, 'probeAnswer'>>;
 
 /** Adds to each machine's facts those that need the other machines' answers, such as whether they can connect to it. */
 function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
   if (all.length < 2) return [...all];
   const own = formatSelfResolvedIps(all);
-  const ways = all.flatMap(({ answer }) => Object.entries(answer.reach));
+  const ways = all.flatMap(({ probeAnswer }) => Object.entries(probeAnswer.connectResults));
   const shut = new Set(ways.flatMap(([to, found]) => (isBlockedConnection(found) ? [to.replace(/:\d+$/, '')] : [])));
   return all.map(one => {
-    const machine = {
-      ...one.answer.machine,
+    const machineFacts = {
+      ...one.probeAnswer.machineFacts,
       [UNREACHABLE_FROM_PEERS_PROBE_NAME]: shut.has(one.host.address) ? 'yes' : 'no',
       [SELF_RESOLVED_IPS_PROBE_NAME]: own,
     };
-    return { ...one, answer: { ...one.answer, machine } };
+    return { ...one, probeAnswer: { ...one.probeAnswer, machineFacts } };
   });
 }
 
@@ -62,7 +62,7 @@ export class MachineExaminer {
   async look(): Promise<MachineCheckResults> {
     const machines = reachedMachines(await this.#machines.observeMachines());
     const fleet = { desired: this.#options.desired.cluster, machines };
-    const unreached = new Map([...this.#machines.unreached].filter(([address]) => !machines.has(address)));
+    const errorsByAddress = new Map([...this.#machines.unreached].filter(([address]) => !machines.has(address)));
     const all = await Promise.all(
       this.#hosts.map(async host => {
         const machine = machines.get(host.address);
@@ -72,13 +72,16 @@ export class MachineExaminer {
         } catch (error) {
           if (!(error instanceof DeployError)) throw error;
           // A machine that fails here must not hide the results of the others.
-          unreached.set(host.address, error);
+          errorsByAddress.set(host.address, error);
           return [];
         }
       }),
     );
     const examined = withWhatOthersKnow(all.flat());
-    return { machines: examined.map(one => ({ ...one, found: evaluateAllMachineConditions(one) })), unreached };
+    return {
+      machines: examined.map(one => ({ ...one, conditionResults: evaluateAllMachineConditions(one) })),
+      errorsByAddress,
+    };
   }
 
   async #ask(one: Pick<MachineCheckInput, 'host' | 'machine' | 'fleet'>): Promise<Answered> {
@@ -89,9 +92,12 @@ export class MachineExaminer {
       connections.exec(host, probeCommand(asked)),
       connections.forwards(host),
     ]);
-    const { machine, reach } = parseProbeAnswer(asked, stdout);
-    const answer = { machine: { ...machine, forwards: forwards === null ? '?' : forwards ? 'yes' : 'no' }, reach };
-    return { ...one, answer, files: this.#options.desired.files.get(host.address) ?? new Map() };
+    const { machineFacts, connectResults } = parseProbeAnswer(asked, stdout);
+    const probeAnswer = {
+      machineFacts: { ...machineFacts, forwards: forwards === null ? '?' : forwards ? 'yes' : 'no' },
+      connectResults,
+    };
+    return { ...one, probeAnswer, files: this.#options.desired.files.get(host.address) ?? new Map() };
   }
 
   /**
@@ -99,11 +105,11 @@ export class MachineExaminer {
    * @returns null on success; otherwise why a change failed, and the later ones are skipped
    */
   async make(
-    { host, machine }: Omit<ExaminedMachine, 'found'>,
+    { host, machine }: Omit<ExaminedMachine, 'conditionResults'>,
     changes: readonly MachineChange[],
   ): Promise<string | null> {
     const { connections } = this.#machines;
-    const sudo = host.ssh.sudo || machine.visitor === true ? 'sudo -n ' : '';
+    const sudo = host.ssh.sudo || machine.is_without_root === true ? 'sudo -n ' : '';
     const limits = { timeoutMs: CHANGE_MS, maxBytes: 2 ** 20 };
     for (const change of changes) {
       const { code, stdout, stderr } = await connections

@@ -24,7 +24,7 @@ import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
 /** The options of a run that its report shows. */
-type ReportOptions = Pick<RunOptions, 'desired' | 'mode' | 'provenance' | 'why' | 'counters'> &
+type ReportOptions = Pick<RunOptions, 'desired' | 'mode' | 'provenance' | 'reason' | 'counters'> &
   Partial<Pick<RunOptions, 'request'>>;
 
 export function buildRunReport(
@@ -35,12 +35,13 @@ export function buildRunReport(
   const state = withoutBlacklistRemovalSteps(whole);
   const { cluster } = options.desired;
   const rows = state.world?.cluster.known === true ? state.world.cluster.value : null;
-  const computing = rows?.backends.filter(({ computes }) => computes === true).map(row => row.raw) ?? [];
+  const computing = rows?.backends.filter(({ is_compute_node }) => is_compute_node === true).map(row => row.raw) ?? [];
   const tools = state.world === null ? [] : monitoringTableRows(cluster, state.world);
   const proxies = state.world === null ? [] : proxyTableRows(cluster, state.world);
-  const waiting = state.waiting.filter(({ broken }) => broken !== true);
+  const waiting = state.postponed.filter(({ broken }) => broken !== true);
   const steps = state.plan?.waves.flatMap(wave => wave.steps) ?? [];
-  const plan = state.before === null || steps.length === 0 ? null : summarizeLivePlan(cluster, state.before, steps);
+  const plan =
+    state.worldBefore === null || steps.length === 0 ? null : summarizeLivePlan(cluster, state.worldBefore, steps);
   return {
     format: 1,
     mode: options.mode,
@@ -50,7 +51,7 @@ export function buildRunReport(
     ...(options.provenance.uncommitted === true ? { uncommitted: true } : {}),
     run: options.provenance.run,
     actor: options.provenance.actor || null,
-    why: options.why,
+    why: options.reason,
     started: state.started.toISOString(),
     ended: new Date().toISOString(),
     plan_digest: state.plan?.digest ?? null,
@@ -60,7 +61,7 @@ export function buildRunReport(
     ...(plan !== null && { headline: plan.headline }),
     ...(plan?.from !== undefined && { from_version: plan.from }),
     ...(VERB_DESCRIPTIONS[options.mode].kind === 'observe' &&
-      state.world !== null && { machines: statesOfConfiguredMachines(cluster, state.world, state.thin_tables) }),
+      state.world !== null && { machines: statesOfConfiguredMachines(cluster, state.world, state.low_replica_tables) }),
     waves: waves(options, state),
     rows: contract(cluster, state),
     timeline: state.plan === null || state.records.length > 0 ? [] : planTimeline(state.plan.waves),
@@ -72,15 +73,21 @@ export function buildRunReport(
     ...(waiting.length > 0 && { waiting }),
     diagnoses: state.diagnoses,
     dangers: mergeSentencesAcrossHosts(
-      [...(plan?.dangers ?? []), ...dangers(options, state), ...obsoleteComposeFileWarnings(options, state.before)],
+      [
+        ...(plan?.dangers ?? []),
+        ...dangers(options, state),
+        ...obsoleteComposeFileWarnings(options, state.worldBefore),
+      ],
       new Set(cluster.hosts.map(({ address }) => address)),
     ),
     advice: [
       ...state.advice,
-      ...(VERB_DESCRIPTIONS[options.mode].advises === true ? newerPatchOrEndOfLifeNotice(cluster.version) : []),
+      ...(VERB_DESCRIPTIONS[options.mode].mentionsNewerPatches === true
+        ? newerPatchOrEndOfLifeNotice(cluster.version)
+        : []),
     ],
     frontends: rows?.frontends.map(row => row.raw) ?? [],
-    backends: rows?.backends.filter(({ computes }) => computes !== true).map(row => row.raw) ?? [],
+    backends: rows?.backends.filter(({ is_compute_node }) => is_compute_node !== true).map(row => row.raw) ?? [],
     ...(computing.length > 0 && { compute_nodes: computing }),
     ...(tools.length > 0 && { tools }),
     ...(proxies.length > 0 && { proxies }),
@@ -91,8 +98,8 @@ export function buildRunReport(
 }
 
 /** Returns the problems of machines that the run skipped, except those that it has already reported. */
-const failed = ({ problems, waiting }: RunState): Problem[] =>
-  failuresAmongPostponedChanges(waiting).filter(
+const failed = ({ problems, postponed }: RunState): Problem[] =>
+  failuresAmongPostponedChanges(postponed).filter(
     ({ code, host }) => !problems.some(one => one.code === code && one.host === host),
   );
 
@@ -122,18 +129,18 @@ function waves({ desired }: ReportOptions, { plan }: RunState): WaveReport[] {
   }));
 }
 
-function contract(desired: ClusterJson, { plan, before }: RunState): ExpectedMemberChanges | null {
-  if (plan === null || before === null || plan.waves.length === 0) return null;
+function contract(desired: ClusterJson, { plan, worldBefore }: RunState): ExpectedMemberChanges | null {
+  if (plan === null || worldBefore === null || plan.waves.length === 0) return null;
   // Predict changes to the FE and BE lists only if the current lists could be read from a leader, or the cluster is
   // new.
-  const isKnown = before.cluster.known || readOnlyView(desired, before).frontends.every(wasNodeNeverDeployed);
-  return isKnown ? expectedMemberChanges(before, plan.end) : null;
+  const isKnown = worldBefore.cluster.known || readOnlyView(desired, worldBefore).frontends.every(wasNodeNeverDeployed);
+  return isKnown ? expectedMemberChanges(worldBefore, plan.worldAfter) : null;
 }
 
 function outcome(options: ReportOptions, state: RunState): RunOutcome {
   const { problems, findings, plan, records } = state;
   const verb = VERB_DESCRIPTIONS[options.mode];
-  if (state.ended !== null && problems.length === 0) return state.ended;
+  if (state.explicitOutcome !== null && problems.length === 0) return state.explicitOutcome;
   const changed = records.some(record => record.outcome !== 'not-begun');
   const left = failed(state);
   const broken = findings.some(finding => finding.severity === 'error');
@@ -142,15 +149,15 @@ function outcome(options: ReportOptions, state: RunState): RunOutcome {
   if (wrong && verb.watchesDrift && state.world !== null) return 'differs';
   if (wrong && changed) return 'failed';
   const refused = plan !== null && plan.problems.length + left.length > 0;
-  const now = plan?.waves.filter(wave => !wave.later).length ?? 0;
+  const now = plan?.waves.filter(wave => !wave.isLeftToLaterRun).length ?? 0;
   const stopped = !verb.isPreview && now > 0 && !broken;
   if (wrong) return verb.kind !== 'observe' && (refused || stopped) ? 'refused' : 'failed';
-  if (state.waiting.length > 0 || findings.some(isBackupDeviation)) return 'differs';
+  if (state.postponed.length > 0 || findings.some(isBackupDeviation)) return 'differs';
   const drains = findings.some(finding => finding.kind === 'draining');
   if (changed) return drains ? 'draining' : 'changed';
   if (now > 0) return 'differs';
-  if (drains || plan?.draining === true) return 'draining';
-  return verb.appliesAll ? 'unchanged' : 'converged';
+  if (drains || plan?.waitsForDrain === true) return 'draining';
+  return verb.appliesWholeClusterYaml ? 'unchanged' : 'converged';
 }
 
 const iso = (time: number | null): string | null => (time === null ? null : new Date(time).toISOString());
@@ -159,7 +166,7 @@ function stepReports({ plan, records, problems }: RunState): StepReport[] {
   const begun = new Set(records.map(({ title }) => title));
   const ran = records.length > 0;
   // List the planned steps that never began. After a successful run they were not needed, so list only postponed ones.
-  const open = (plan?.waves ?? []).filter(wave => !ran || problems.length > 0 || wave.later === true);
+  const open = (plan?.waves ?? []).filter(wave => !ran || problems.length > 0 || wave.isLeftToLaterRun === true);
   const rest = open.flatMap(wave => wave.steps).filter(step => !begun.has(stepTitle(step)));
   return [
     ...records.map(({ step, outcome, started, ended }) => stepReport(step, outcome, iso(started), iso(ended))),
@@ -177,14 +184,14 @@ function stepReport(
   return { title: stepTitle(step), host, service, reason, outcome, started, ended };
 }
 
-function dangers({ mode, desired: { cluster } }: ReportOptions, { plan, before, notes }: RunState): string[] {
+function dangers({ mode, desired: { cluster } }: ReportOptions, { plan, worldBefore, notes }: RunState): string[] {
   const steps = plan?.waves.flatMap(wave => wave.steps) ?? [];
   // A run that only observes restarts nothing.
   const rollout =
-    plan === null || before === null || VERB_DESCRIPTIONS[mode].kind === 'observe'
+    plan === null || worldBefore === null || VERB_DESCRIPTIONS[mode].kind === 'observe'
       ? []
-      : rolloutDangers(cluster, before, plan.waves);
-  return [...rollout, ...fewReplicas(steps, before, cluster), ...notes];
+      : rolloutDangers(cluster, worldBefore, plan.waves);
+  return [...rollout, ...fewReplicas(steps, worldBefore, cluster), ...notes];
 }
 
 /**
@@ -212,7 +219,7 @@ function hostReports(
 ): HostReport[] {
   const planned = state.plan?.waves.flatMap(wave => wave.steps) ?? [];
   const declared = options.desired.cluster.hosts;
-  const leaving = (state.world?.leaving ?? []).filter(({ address }) =>
+  const leaving = (state.world?.leaving_hosts ?? []).filter(({ address }) =>
     declared.every(host => host.address !== address),
   );
   return [...declared, ...leaving].map(host => {
@@ -240,7 +247,7 @@ function hostReports(
     }
     if (steps.length > 0) return reported('applied', steps.map(one => one.step.action).join(', '));
     if (mine.length > 0) return reported('planned', mine.map(step => step.action).join(', '));
-    const later = state.waiting.find(one => one.host === address);
+    const later = state.postponed.find(one => one.host === address);
     return reported('unchanged', later === undefined ? '' : `something is left for later: ${firstLine(later.message)}`);
   });
 }
@@ -291,7 +298,8 @@ export function obsoleteComposeFileWarnings(
   const files = new Map<string, string[]>();
   for (const { address, deploy_dir } of VERB_DESCRIPTIONS[mode].intent === 'adopt' ? desired.cluster.hosts : []) {
     const machine = before?.hosts[address];
-    const there = machine?.known === true ? machine.value.by_hand.flatMap(one => one.compose_file ?? []) : [];
+    const there =
+      machine?.known === true ? machine.value.hand_made_containers.flatMap(one => one.compose_file ?? []) : [];
     for (const file of new Set(there))
       if (posix.dirname(file) !== deploy_dir) files.set(file, [...(files.get(file) ?? []), address]);
   }

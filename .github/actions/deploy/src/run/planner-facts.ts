@@ -30,21 +30,28 @@ export async function gatherFactsForPlanner(
 ): Promise<{ readonly world: World; readonly notes: readonly string[] }> {
   const { desired, generated } = options;
   const { cluster } = desired;
-  const [known, back, old_locations, one_way, thin, low] = await Promise.all([
+  const [known, back, old_locations, irreversible_settings, thin, low] = await Promise.all([
     findHostsAwaitingRemoval(generated, cluster, seen),
     findRemovedHostsRunningAgain(options, seen),
     findRemovedLocationLabels(generated, cluster, seen),
-    findDowngradeBlockers(generated, cluster, seen, names => machines.live.settings.beSettings(names)),
+    findDowngradeBlockers(generated, cluster, seen, names => machines.liveCluster.settings.beSettings(names)),
     singleReplicas(cluster, machines, seen),
     lowReplicas(options, machines, seen),
   ]);
   const returned = back.filter(({ address }) => known.every(host => host.address !== address));
   const leaving = [...known, ...returned];
   const world = await machines.follow(
-    { ...seen, ...diffSettingsAgainstMachines(desired, seen), old_locations, one_way, ...thin, ...low },
+    {
+      ...seen,
+      ...diffSettingsAgainstMachines(desired, seen),
+      old_locations,
+      irreversible_settings,
+      ...thin,
+      ...low,
+    },
     leaving,
   );
-  const notes = world.leaving.flatMap(host => {
+  const notes = world.leaving_hosts.flatMap(host => {
     const { address } = host;
     const answer = world.hosts[address];
     if (answer?.known !== false || cluster.hosts.some(one => one.address === address)) return [];
@@ -67,7 +74,7 @@ async function singleReplicas(
   );
   const thin =
     moves && !desired.allow_outage && hasLeader(seen)
-      ? await machines.live.replicas.lowReplicasByDefinition(seen)
+      ? await machines.liveCluster.replicas.lowReplicasByDefinition(seen)
       : null;
   return thin?.known === true ? { single_replica_tables: thin.value.one_replica } : {};
 }
@@ -85,7 +92,7 @@ async function lowReplicas(
     low_replica_tables:
       rows === null
         ? unknownWithReason('no leader answered when the run began')
-        : await machines.live.replicas.lowReplicasByPartition(rows),
+        : await machines.liveCluster.replicas.lowReplicasByPartition(rows),
   };
 }
 
@@ -109,7 +116,7 @@ export async function hasDiscoveredMoreHostsToRemove(
 ): Promise<boolean> {
   if (signal.aborted || world === null || !hasLeader(world)) return false;
   const leaving = await findHostsAwaitingRemoval(generated, desired.cluster, world);
-  return leaving.some(host => world.leaving.every(({ address }) => address !== host.address));
+  return leaving.some(host => world.leaving_hosts.every(({ address }) => address !== host.address));
 }
 
 /**
@@ -126,9 +133,9 @@ export async function addFactsOfRunningNodes(
   const onlyLooks = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
   const [running, measured] = await Promise.all([
     hasLeader(world)
-      ? machines.live.settings.runningSettings(world, declaredBeSettingNames(cluster, world, texts))
+      ? machines.liveCluster.settings.runningSettings(world, declaredBeSettingNames(cluster, world, texts))
       : null,
-    onlyLooks ? machines.live.vitals.read(world, texts) : null,
+    onlyLooks ? machines.liveCluster.vitals.read(world, texts) : null,
   ]);
   const vitals = Object.entries(vitalsFromSettings(readOnlyView(cluster, world), texts, running ?? {}));
   return {
@@ -154,14 +161,18 @@ const LIST_CONTAINERS = "docker ps -a --no-trunc --format '{{json .}}'";
  * back on. Neither StarRocks nor cluster.yaml knows them any more.
  */
 async function findRemovedHostsRunningAgain(options: RunOptions, { hosts }: World): Promise<CompiledHost[]> {
-  const unseen = new Set([...reachedMachines(hosts).values()].flatMap(({ left_unseen = [] }) => left_unseen));
+  const unseen = new Set(
+    [...reachedMachines(hosts).values()].flatMap(
+      ({ hosts_removed_while_unreachable = [] }) => hosts_removed_while_unreachable,
+    ),
+  );
   if (unseen.size === 0) return [];
   const removed = await findRemovedHosts(options.generated, options.desired.cluster);
   const found = await Promise.all(
     removed
       .filter(({ address }) => unseen.has(address))
       .map(async host =>
-        (await withDeadline(hasRunningContainers(host, options), { ms: LIMIT_MS, late: timeoutError }).catch(
+        (await withDeadline(hasRunningContainers(host, options), { limitMs: LIMIT_MS, timeoutError }).catch(
           () => false,
         ))
           ? [host]

@@ -24,13 +24,13 @@ export async function checkLastDeployAndPlan(options: RunOptions, world: World):
 }
 
 async function checkMarkers(options: RunOptions, world: World): Promise<void> {
-  const { desired, clone, provenance } = options;
+  const { desired, cloneFolder, provenance } = options;
   let asked: Promise<string | null> | undefined;
   const head = () => (asked ??= options.headOfMain());
   for (const { address } of requestedHosts(options)) {
     const answer = world.hosts[address];
-    if (answer?.known !== true || answer.value.marker?.cluster !== desired.cluster.cluster) continue;
-    await assertSameRepoAndNewerCommit(clone, provenance, address, answer.value.marker, head);
+    if (answer?.known !== true || answer.value.last_deploy?.cluster !== desired.cluster.cluster) continue;
+    await assertSameRepoAndNewerCommit(cloneFolder, provenance, address, answer.value.last_deploy, head);
   }
 }
 
@@ -46,7 +46,7 @@ const hasChangedSinceApproval = ({ approved, desired }: RunOptions): boolean =>
 
 /** Returns true for a deploy if main has a newer commit than the approved one. No later run takes over a repair. */
 export const isSupersededByNewerCommit = (options: RunOptions): boolean =>
-  VERB_DESCRIPTIONS[options.mode].appliesAll === true && hasChangedSinceApproval(options);
+  VERB_DESCRIPTIONS[options.mode].appliesWholeClusterYaml === true && hasChangedSinceApproval(options);
 
 export function checkPlanIsApproved(options: RunOptions, { waves }: Plan): Problem | null {
   const { approved, desired } = options;
@@ -62,8 +62,9 @@ export function checkPlanIsSafe(
   world: World,
   plan: Plan,
 ): Problem | null {
-  const { extent, problem } = provePlan(desired.cluster, world, request, plan);
-  if (extent !== null && problem === null) onProgress({ host: null, service: null, doing: `plan checked: ${extent}` });
+  const { coverageText, problem } = provePlan(desired.cluster, world, request, plan);
+  if (coverageText !== null && problem === null)
+    onProgress({ host: null, service: null, doing: `plan checked: ${coverageText}` });
   return problem;
 }
 
@@ -77,11 +78,12 @@ export function planUndeployedChanges(
   world: World,
   request: RunRequest,
   known: readonly Problem[],
-): Pick<RunState, 'plan' | 'waiting'> {
+): Pick<RunState, 'plan' | 'postponed'> {
   const plan = makePlan(desired, world, request);
   const told = new Set(known.map(({ host }) => host));
-  const left: PostponedChange[] = [...plan.waiting, ...omitSideEffectsOfUnreachableHosts(plan.problems, known)].filter(
-    ({ host }) => !told.has(host),
-  );
-  return { plan, waiting: left.map(({ broken: _, ...problem }) => problem) };
+  const left: PostponedChange[] = [
+    ...plan.postponed,
+    ...omitSideEffectsOfUnreachableHosts(plan.problems, known),
+  ].filter(({ host }) => !told.has(host));
+  return { plan, postponed: left.map(({ broken: _, ...problem }) => problem) };
 }

@@ -66,10 +66,11 @@ export async function prepareRun(
   const { credentials } = input;
   // Parse the SSH key now: if it is invalid, the run fails once here instead of once for every machine.
   const { keys } = keyringOf(credentials);
-  const clone = dirname(resolve(input.generated));
+  const cloneFolder = dirname(resolve(input.generated));
   const password = passwordOf(desired.cluster, input.password, env);
-  const source = input.mode === 'restore' ? parseExternalBackupSource(input.from ?? '', desired.cluster, env) : null;
-  const service_secrets = source === null ? readServiceSecrets(desired.cluster, input, env) : {};
+  const externalBackups =
+    input.mode === 'restore' ? parseExternalBackupSource(input.from ?? '', desired.cluster, env) : null;
+  const service_secrets = externalBackups === null ? readServiceSecrets(desired.cluster, input, env) : {};
   const databases = databasesOf(input);
   const counters = newSshCounters();
   const files = [input.generated, ...(input.clusterFile === null ? [] : [input.clusterFile])].map(file =>
@@ -78,13 +79,13 @@ export async function prepareRun(
   return {
     mode: input.mode,
     desired,
-    provenance: await readProvenance(clone, env, files),
+    provenance: await readProvenance(cloneFolder, env, files),
     generated: input.generated,
-    clone,
-    headOfMain: () => headOfMain(clone, env, input.token),
+    cloneFolder,
+    headOfMain: () => headOfMain(cloneFolder, env, input.token),
     request: requestOf(input, desired),
     approved: decodeApproval(input.approved),
-    why: requireReasonIfManualRun(input, env),
+    reason: requireReasonIfManualRun(input, env),
     dryRun: input.dryRun,
     checkWrites: input.checkWrites,
     connection: {
@@ -95,7 +96,7 @@ export async function prepareRun(
     },
     password,
     service_secrets,
-    ...(source !== null && { source }),
+    ...(externalBackups !== null && { externalBackups }),
     ...(databases.length > 0 && { databases }),
     parallelism: input.parallelism,
     onProgress,
@@ -104,7 +105,7 @@ export async function prepareRun(
       ...keys.flatMap(key => key.secrets),
       ...[input.password, password, input.token].flatMap(one => (one ? [one] : [])),
       ...secretValuesToMask(desired, env),
-      ...Object.values(source?.secrets ?? {}),
+      ...Object.values(externalBackups?.secrets ?? {}),
     ],
     counters: () => {
       const { operations, ...totals } = counters;
@@ -184,7 +185,7 @@ function requestOf({ mode, hosts, service, before = '' }: RunInput, { cluster }:
     hosts: hosts.length === 0 ? null : new Set(hosts),
     service: serviceOf(service, cluster),
     intent,
-    ...(before.trim() !== '' && { before }),
+    ...(before.trim() !== '' && { commandBeforeReboot: before }),
   };
 }
 
@@ -210,7 +211,9 @@ export function requireReasonIfManualRun(
   // A normal deploy needs no reason, because its commit explains it. A deploy that somebody starts by hand in a
   // workflow, without an approved plan, is a repair and needs one.
   const byHand =
-    VERB_DESCRIPTIONS[mode].appliesAll && approved === '' && env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
+    VERB_DESCRIPTIONS[mode].appliesWholeClusterYaml &&
+    approved === '' &&
+    env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
   if (dryRun || !(byHand || VERB_DESCRIPTIONS[mode].needsReason)) return null;
   throw new DeployError({
     code: 'E_NO_REASON',

@@ -38,7 +38,7 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   if (options.mode !== 'diagnose') return;
   // Clear the problems, because the diagnoses already name the machines that were not reached.
   state.problems = [];
-  state.ended = state.diagnoses.length > 0 ? 'differs' : 'converged';
+  state.explicitOutcome = state.diagnoses.length > 0 ? 'differs' : 'converged';
 }
 
 /** Returns why this run has restarted nodes, by node key. */

@@ -21,23 +21,23 @@ export interface RunOptions extends ClusterMachinesOptions {
   /** The path of the generated/ folder, which holds the compiled cluster.yaml. */
   readonly generated: string;
   /** The folder of the git clone. */
-  readonly clone: string;
+  readonly cloneFolder: string;
   /** Returns the newest commit of main; null if it cannot be read. */
   readonly headOfMain: () => Promise<string | null>;
   readonly request: RunRequest;
   /** The steps that this run may do; null allows every step that is necessary. */
   readonly approved: Approval | null;
-  readonly why: string | null;
+  readonly reason: string | null;
   readonly dryRun: boolean;
   readonly checkWrites: boolean;
   readonly onProgress: ProgressCallback;
   readonly signal: AbortSignal;
   /** Called right before the first step with a provisional report to save, in case the run is killed. */
-  readonly begins?: (report: RunReport) => Promise<void>;
+  readonly saveProvisionalReport?: (report: RunReport) => Promise<void>;
   /** `backup` and `restore`: only these databases, whatever cluster.yaml chooses. */
   readonly databases?: readonly string[];
   /** `restore`: the backups of another cluster, to read instead of those in cluster.yaml. */
-  readonly source?: ExternalBackupSource;
+  readonly externalBackups?: ExternalBackupSource;
   readonly counters?: () => Readonly<Record<string, number>>;
 }
 
@@ -45,19 +45,19 @@ export interface RunOptions extends ClusterMachinesOptions {
 export interface RunState {
   readonly started: Date;
   /** The observed state of the machines and the cluster right before the first step. */
-  before: World | null;
+  worldBefore: World | null;
   /** The most recently observed state of the machines and the cluster. */
   world: World | null;
   plan: Plan | null;
   records: readonly StepRecord[];
   /** Machines whose lock was freed. */
-  freed: readonly CompiledHost[];
+  unlockedHosts: readonly CompiledHost[];
   problems: readonly Problem[];
   /** Changes that are left for a later run, each with the reason and with what would allow it. */
-  waiting: readonly PostponedChange[];
+  postponed: readonly PostponedChange[];
   findings: readonly Deviation[];
   /** The tables that have only one or two replicas. Only read-only commands, such as `status`, fill this in. */
-  thin_tables?: KnownOrUnknown<LowReplicaTables>;
+  low_replica_tables?: KnownOrUnknown<LowReplicaTables>;
   diagnoses: readonly Diagnosis[];
   logs: readonly FetchedLog[];
   /** The run's effect on clients; absent unless it stopped or started a node. */
@@ -67,24 +67,24 @@ export interface RunState {
   /** Advice for the report that is not urgent, one sentence each. */
   advice: readonly string[];
   /** The outcome, if the command sets it directly; null if it is to be derived from the run's problems and steps. */
-  ended: RunOutcome | null;
+  explicitOutcome: RunOutcome | null;
 }
 
 export const newRunState = (): RunState => ({
   started: new Date(),
-  before: null,
+  worldBefore: null,
   world: null,
   plan: null,
   records: [],
-  freed: [],
+  unlockedHosts: [],
   problems: [],
-  waiting: [],
+  postponed: [],
   findings: [],
   diagnoses: [],
   logs: [],
   notes: [],
   advice: [],
-  ended: null,
+  explicitOutcome: null,
 });
 
 /** Merges new results into the state. Problems, notes and records are appended; other fields are replaced. */

@@ -89,17 +89,21 @@ async function carryOut(run: Run): Promise<void> {
   const seen = await machines.connect(await findRemovedGlobalVariables(options.generated, desired.cluster));
   updateRunState(state, { problems: unreachedMachineProblems(machines.unreached, request.hosts) });
   const { world: observed, notes } = await gatherFactsForPlanner(options, machines, seen);
-  updateRunState(state, { before: observed, world: observed, notes });
+  updateRunState(state, { worldBefore: observed, world: observed, notes });
   if (mode === 'logs') return updateRunState(state, { logs: await collectLogs(options, machines) });
   if (mode === 'unlock') return updateRunState(state, await freeLocksOfDeadRuns(options, machines, observed));
   if (VERB_DESCRIPTIONS[mode].watchesDrift && isLocked(observed))
-    return void Object.assign(state, { ended: 'locked', problems: [] });
+    return void Object.assign(state, { explicitOutcome: 'locked', problems: [] });
   const showsMachines = VERB_DESCRIPTIONS[mode].kind === 'observe' && mode !== 'diagnose';
-  const [world, thin_tables] = await Promise.all([
+  const [world, low_replica_tables] = await Promise.all([
     addFactsOfRunningNodes(options, machines, observed),
-    showsMachines && hasLeader(observed) ? machines.live.replicas.lowReplicasByDefinition(observed) : null,
+    showsMachines && hasLeader(observed) ? machines.liveCluster.replicas.lowReplicasByDefinition(observed) : null,
   ]);
-  updateRunState(state, { before: world, world, ...(thin_tables !== null && { thin_tables }) });
+  updateRunState(state, {
+    worldBefore: world,
+    world,
+    ...(low_replica_tables !== null && { low_replica_tables }),
+  });
   // The failures of health checks become diagnoses.
   if (mode === 'diagnose') return updateRunState(state, { findings: healthOf(options, world).filter(isWarning) });
   if (VERB_DESCRIPTIONS[mode].kind !== 'observe') {
@@ -118,29 +122,30 @@ async function carryOut(run: Run): Promise<void> {
 async function deploy(run: Run, world: World): Promise<boolean> {
   const { options, machines, state } = run;
   const { mode, dryRun } = options;
-  const before = compareConfWhenAdopting(options, world);
-  const plan = await checkLastDeployAndPlan(options, before);
-  updateRunState(state, { before, world: before, plan });
+  const worldBefore = compareConfWhenAdopting(options, world);
+  const plan = await checkLastDeployAndPlan(options, worldBefore);
+  updateRunState(state, { worldBefore, world: worldBefore, plan });
   const mayAct = VERB_DESCRIPTIONS[mode].kind === 'change' && !dryRun;
-  const acts = mayAct && (plan.waves.length > 0 || plan.draining || plan.waits);
-  const isRefused = mayAct && plan.problems.length + plan.waiting.length > 0;
+  const acts = mayAct && (plan.waves.length > 0 || plan.waitsForDrain || plan.waitsForRecovery);
+  const isRefused = mayAct && plan.problems.length + plan.postponed.length > 0;
   // If main has a newer commit than the approved one, stop without an error: the run for that commit takes over.
   if ((acts || isRefused) && isSupersededByNewerCommit(options)) {
-    state.ended = 'superseded';
+    state.explicitOutcome = 'superseded';
     return false;
   }
   updateRunState(state, {
-    waiting: plan.waiting,
+    postponed: plan.postponed,
     problems: omitSideEffectsOfUnreachableHosts(plan.problems, state.problems),
   });
   if (!mayAct) {
-    if (VERB_DESCRIPTIONS[mode].watchesDrift === true ? !dryRun : isOutcomeUpToCluster(mode, before, plan)) return true;
+    if (VERB_DESCRIPTIONS[mode].watchesDrift === true ? !dryRun : isOutcomeUpToCluster(mode, worldBefore, plan))
+      return true;
     // No health check fails a plan with steps: they may be the cure, and a failed plan would hold back their deploy.
-    updateRunState(state, { findings: healthOf(options, before).map(one => ({ ...one, severity: 'warning' })) });
+    updateRunState(state, { findings: healthOf(options, worldBefore).map(one => ({ ...one, severity: 'warning' })) });
     return false;
   }
   if (acts && plan.problems.length === 0) {
-    updateRunState(state, { problems: await act(run, before, plan) });
+    updateRunState(state, { problems: await act(run, worldBefore, plan) });
     if (!hasLeader(world) && (await hasDiscoveredMoreHostsToRemove(options, state.world))) {
       await machines.releaseAll();
       state.problems = [];
@@ -148,10 +153,10 @@ async function deploy(run: Run, world: World): Promise<boolean> {
       return false;
     }
   }
-  const hasFailed = (acts && state.problems.length > 0) || failuresAmongPostponedChanges(state.waiting).length > 0;
+  const hasFailed = (acts && state.problems.length > 0) || failuresAmongPostponedChanges(state.postponed).length > 0;
   if (hasFailed && state.records.length === 0) return false;
   // A repair of one node does not check whether the rest of the cluster is as declared.
-  return state.plan?.problems.length === 0 && VERB_DESCRIPTIONS[mode].isOneTask !== true;
+  return state.plan?.problems.length === 0 && VERB_DESCRIPTIONS[mode].skipsClusterVerification !== true;
 }
 
 /** Whether the command watches the cluster with its backups, as opposed to changing it or previewing a change. */
@@ -163,10 +168,10 @@ const checksWholeCluster = (mode: Verb): boolean =>
  * has no steps, or they all wait for a leader that does not answer.
  */
 function isOutcomeUpToCluster(mode: Verb, world: World, { problems, waves }: Plan): boolean {
-  const { isOneTask, isPreview } = VERB_DESCRIPTIONS[mode];
-  if (problems.length > 0 || isOneTask === true) return false;
+  const { skipsClusterVerification, isPreview } = VERB_DESCRIPTIONS[mode];
+  if (problems.length > 0 || skipsClusterVerification === true) return false;
   const changes = waves.filter(({ steps }) => steps.some(({ action }) => action !== 'prepare'));
-  const awaitsLeader = !world.cluster.known && changes.every(({ meets }) => meets.cluster.known);
+  const awaitsLeader = !world.cluster.known && changes.every(({ worldBefore }) => worldBefore.cluster.known);
   return waves.length === 0 || (isPreview === true && awaitsLeader);
 }
 
@@ -182,13 +187,13 @@ async function act({ options, machines, clients, state, report }: Run, before: W
   if (problems.length > 0) return problems;
   // Another run may have changed the cluster before this one got the locks, so plan and check the plan's safety again.
   const world = compareConfWhenAdopting(options, await lockAndObserve(options, machines, before, first));
-  updateRunState(state, { before: world, world });
+  updateRunState(state, { worldBefore: world, world });
   const plan = await checkLastDeployAndPlan(options, world);
-  updateRunState(state, { plan, waiting: plan.waiting });
+  updateRunState(state, { plan, postponed: plan.postponed });
   if (plan.problems.length > 0) return plan.problems;
   const danger = plan.digest === first.digest ? null : checkPlanIsSafe(options, world, plan);
   if (danger !== null) return [danger];
-  await options.begins?.(fallbackReportForKilledRun(report(), options, world));
+  await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
   const done = await applyPlan(options, machines, clients, world, plan);
   updateRunState(state, done);
   if (done.problems.length > 0 && !options.signal.aborted)
@@ -206,16 +211,16 @@ const isLocked = (world: World): boolean =>
 
 function verified(
   { desired, mode, request }: RunOptions,
-  { before, world, records, waiting, problems, plan }: RunState,
+  { worldBefore, world, records, postponed, problems, plan }: RunState,
 ) {
-  if (before === null || world === null) return [];
+  if (worldBefore === null || world === null) return [];
   // Collect the nodes that this run's steps touched. The verification expects all other nodes to be unchanged.
   const named = records.flatMap(({ step: { host, service } }) =>
     host === null || service === null ? [] : [nodeKey(host, service)],
   );
   const steps = VERB_DESCRIPTIONS[mode].kind === 'observe' ? (plan?.waves.flatMap(wave => wave.steps) ?? []) : [];
-  const all = demoteExpectedDeviationsToWarnings(verifyCluster(desired.cluster, before, world, new Set(named)), [
-    ...waiting,
+  const all = demoteExpectedDeviationsToWarnings(verifyCluster(desired.cluster, worldBefore, world, new Set(named)), [
+    ...postponed,
     ...steps,
   ]);
   const found = checksWholeCluster(mode)

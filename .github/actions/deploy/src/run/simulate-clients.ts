@@ -35,17 +35,17 @@ export interface SimulatedClients {
   /** The probes that measure what clients notice. Absent if no node is changed, or if no FE leads. */
   probes?: Pick<ClientProbes, 'end'>;
   /** Writes test rows during the run. Absent without `--check-writes`. */
-  rows?: Pick<TestRowWriter, 'finish' | 'failure'>;
+  rowWriter?: Pick<TestRowWriter, 'finish' | 'failure'>;
 }
 
-interface Played {
+interface FleetWithSimulatedClients {
   /** Runs operations on the machines, and tells the simulated clients about each one. */
   readonly fleet: FleetOperations;
   /**
    * Called before steps start, so that the simulated clients can create their test tables. Returns true if that took
    * time, so that the caller observes the cluster again.
    */
-  readonly before: (steps: readonly Step[]) => Promise<boolean>;
+  readonly prepareBeforeSteps: (steps: readonly Step[]) => Promise<boolean>;
 }
 
 /**
@@ -57,19 +57,20 @@ export function startSimulatedClients(
   machines: ClusterMachines,
   clients: SimulatedClients,
   world: World,
-): Played {
+): FleetWithSimulatedClients {
   const { cluster } = options.desired;
   const leader = world.cluster.known ? world.cluster.value.leader : null;
-  if (leader === null || options.request.intent === 'stop') return { fleet: machines, before: async () => false };
+  if (leader === null || options.request.intent === 'stop')
+    return { fleet: machines, prepareBeforeSteps: async () => false };
   const access = {
-    frontends: machines.live.frontends(),
+    frontends: machines.liveCluster.frontends(),
     query_port: cluster.fe_ports.query_port,
     ...sqlAccountOf(cluster, options.password),
   };
-  const probes = new ClientProbes({ ...access, leader, proxies: machines.live.probes.proxies(world.hosts) });
+  const probes = new ClientProbes({ ...access, leader, proxies: machines.liveCluster.probes.proxies(world.hosts) });
   clients.probes = probes;
   let isBegun = false;
-  const before = async (steps: readonly Step[]): Promise<boolean> => {
+  const prepareBeforeSteps = async (steps: readonly Step[]): Promise<boolean> => {
     if (isBegun || stoppedNodes(steps.flatMap(step => step.operations)).size === 0) return false;
     isBegun = true;
     if (options.checkWrites !== true) {
@@ -84,11 +85,11 @@ export function startSimulatedClients(
       backends: cluster.hosts.flatMap(host => host.be).length,
       probes,
     });
-    clients.rows = rows;
+    clients.rowWriter = rows;
     await GracePeriod.of(options.signal).within(CANCELLATION_DEADLINES_MS.observe, rows.begin());
     return true;
   };
-  return { fleet: probes.watch(machines), before };
+  return { fleet: probes.watch(machines), prepareBeforeSteps };
 }
 
 /**
@@ -103,11 +104,14 @@ export async function stopSimulatedClients(
 ): Promise<Partial<RunState>> {
   const interruption = clients.probes?.end() ?? null;
   const measured = interruption && { interruption };
-  if (clients.rows === undefined) return { ...measured };
+  if (clients.rowWriter === undefined) return { ...measured };
   const limit = hasFailed ? ROW_WAIT_SECONDS.failed : ROW_WAIT_SECONDS.changed;
-  const found = await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.run, clients.rows.finish(limit * 1000));
+  const found = await GracePeriod.of(signal).within(
+    CANCELLATION_DEADLINES_MS.run,
+    clients.rowWriter.finish(limit * 1000),
+  );
   const rows = found ?? { written: 0, lost: null };
-  const { failure } = clients.rows;
+  const { failure } = clients.rowWriter;
   const notes =
     rows.written === 0
       ? [`No row could be written to check writes: ${failure}.`]
@@ -138,9 +142,9 @@ interface WriterOptions extends FrontendConnectionSettings, TestTableReplicaAndB
 export class TestRowWriter {
   readonly #options: WriterOptions;
   readonly #session: ClientSession;
-  readonly #loadsAt: FeChoice;
-  readonly #acknowledged: Record<TestWriteMethod, number> = { inserts: 0, loads: 0 };
-  readonly #running = new Map<TestWriteMethod, Promise<void>>();
+  readonly #feForLoads: FeChoice;
+  readonly #acknowledgedRows: Record<TestWriteMethod, number> = { inserts: 0, loads: 0 };
+  readonly #runningWrites = new Map<TestWriteMethod, Promise<void>>();
   #timer: NodeJS.Timeout | undefined;
   #hasTables = false;
   #failure = 'there was no time for it';
@@ -149,7 +153,7 @@ export class TestRowWriter {
     const isAway = (fe: string): boolean => options.probes.isAway(fe);
     this.#options = options;
     this.#session = new ClientSession(options, isAway);
-    this.#loadsAt = new FeChoice(() => options.frontends.filter(({ address }) => !isAway(address)));
+    this.#feForLoads = new FeChoice(() => options.frontends.filter(({ address }) => !isAway(address)));
   }
 
   /** Why the last attempt failed, as a clause. */
@@ -166,19 +170,19 @@ export class TestRowWriter {
   }
 
   #next(kind: TestWriteMethod): Promise<void> {
-    const write = this.#running.get(kind) ?? this.#write(kind).finally(() => this.#running.delete(kind));
-    this.#running.set(kind, write);
+    const write = this.#runningWrites.get(kind) ?? this.#write(kind).finally(() => this.#runningWrites.delete(kind));
+    this.#runningWrites.set(kind, write);
     return write;
   }
 
   async #write(kind: TestWriteMethod): Promise<void> {
     if (!this.#hasTables && kind === 'inserts') await this.#ask(sql => this.#makeTables(sql));
     if (!this.#hasTables) return;
-    const number = this.#acknowledged[kind] + 1;
+    const number = this.#acknowledgedRows[kind] + 1;
     const failure = await this.#options.probes.measure(kind, () =>
       kind === 'inserts' ? this.#insert(number) : this.#load(number),
     );
-    if (failure === null) this.#acknowledged[kind] = number;
+    if (failure === null) this.#acknowledgedRows[kind] = number;
     else this.#failure = failure;
   }
 
@@ -190,8 +194,8 @@ export class TestRowWriter {
     this.#hasTables = true;
   }
 
-  #insert(number: number): Promise<void> {
-    return this.#session.ask(sql => sendWriteCheckStatement(sql, { kind: 'writeRow', number }, this.#options.user));
+  #insert(rowNumber: number): Promise<void> {
+    return this.#session.ask(sql => sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber }, this.#options.user));
   }
 
   /**
@@ -200,20 +204,20 @@ export class TestRowWriter {
    */
   async #load(number: number): Promise<void> {
     const { http_port: port, user, password } = this.#options;
-    const { forward, ...fe } = await this.#loadsAt.open(async ({ address: host, forward }) => {
+    const { forward, ...fe } = await this.#feForLoads.open(async ({ address: host, forward }) => {
       return { host, port, stream: await forward(host, port), forward };
     });
     const signal = AbortSignal.timeout(CLIENT_STATEMENT_TIMEOUT_MS);
     const load = {
       database: WRITE_CHECK_DATABASE,
       table: WRITE_CHECK_TABLES.loads,
-      rows: `${number}\n`,
+      csv: `${number}\n`,
       user,
       password,
       signal,
     };
     await streamLoad(fe, forward, load).catch(error => {
-      this.#loadsAt.leave();
+      this.#feForLoads.leave();
       throw signal.aborted ? new Error(`The load got no answer within ${CLIENT_STATEMENT_TIMEOUT_MS / 1000} s`) : error;
     });
   }
@@ -225,8 +229,8 @@ export class TestRowWriter {
    */
   async finish(limitMs: number): Promise<WriteProbeRowCounts> {
     clearInterval(this.#timer);
-    await Promise.all(this.#running.values());
-    const written = this.#acknowledged.inserts + this.#acknowledged.loads;
+    await Promise.all(this.#runningWrites.values());
+    const written = this.#acknowledgedRows.inserts + this.#acknowledgedRows.loads;
     const end = performance.now() + limitMs;
     let found: number | null = written === 0 ? 0 : null;
     while (found !== written && performance.now() < end) {
@@ -241,7 +245,7 @@ export class TestRowWriter {
 
   async #count(sql: SqlConnection): Promise<number> {
     let found = 0;
-    for (const kind of TEST_WRITE_METHODS) found += await countWrittenRows(sql, kind, this.#acknowledged[kind]);
+    for (const kind of TEST_WRITE_METHODS) found += await countWrittenRows(sql, kind, this.#acknowledgedRows[kind]);
     return found;
   }
 

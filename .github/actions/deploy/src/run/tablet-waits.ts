@@ -11,9 +11,9 @@ import type { World } from '../planner/world/world.ts';
 import type { ConvergeOptions } from './converge-types.ts';
 
 interface Options extends Pick<ConvergeOptions, 'onProgress'> {
-  readonly tablets: (leader: string) => Promise<KnownOrUnknown<readonly UnhealthyTablet[]>>;
+  readonly readUnhealthyTablets: (leader: string) => Promise<KnownOrUnknown<readonly UnhealthyTablet[]>>;
   /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
-  readonly cloneError: (leader: string) => Promise<string | null>;
+  readonly readCloneError: (leader: string) => Promise<string | null>;
   /** How long the stop of a BE may be delayed while no further tablet becomes healthy. */
   readonly limitMs: number;
   readonly pollMs?: number;
@@ -28,8 +28,9 @@ const TABLES_SHOWN = 2;
  */
 export class UnhealthyTabletMonitor {
   readonly #options: Options;
-  #last: { readonly at: number; readonly tablets: readonly UnhealthyTablet[]; readonly text: string } | null = null;
-  #held: { readonly since: number; readonly fewest: number } | null = null;
+  #lastReading: { readonly at: number; readonly tablets: readonly UnhealthyTablet[]; readonly text: string } | null =
+    null;
+  #currentDelay: { readonly since: number; readonly fewestTabletsSeen: number } | null = null;
 
   constructor(options: Options) {
     this.#options = options;
@@ -41,17 +42,17 @@ export class UnhealthyTabletMonitor {
    */
   async describe(v: ClusterView): Promise<string> {
     const { describeEveryMs = 5000 } = this.#options;
-    if (this.#last === null || performance.now() - this.#last.at >= describeEveryMs) {
+    if (this.#lastReading === null || performance.now() - this.#lastReading.at >= describeEveryMs) {
       const found = await this.#read(v);
       this.#remember(found.known ? found.value : []);
     }
-    return this.#last?.text ?? '';
+    return this.#lastReading?.text ?? '';
   }
 
   /** Extends the problem of a timed-out wait for tablets: names the affected tables, and says what to do. */
   async explain(problem: Problem, v: ClusterView): Promise<Problem> {
-    const { tablets = [], text = '' } = this.#last ?? {};
-    const error = v.rows?.leader == null ? null : await this.#options.cloneError(v.rows.leader);
+    const { tablets = [], text = '' } = this.#lastReading ?? {};
+    const error = v.rows?.leader == null ? null : await this.#options.readCloneError(v.rows.leader);
     const lagging = [...new Set(tablets.filter(one => one.versions_behind > 0).map(({ table }) => table))];
     const help =
       lagging.length > 0
@@ -70,7 +71,7 @@ export class UnhealthyTabletMonitor {
    * @returns true if it has waited, so that the caller observes the cluster again; a problem if the steps must not
    * start
    */
-  readonly before = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
+  readonly waitBeforeSteps = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
     const { onProgress, limitMs, pollMs = 1000 } = this.#options;
     const keys = [
       ...new Set(
@@ -81,33 +82,37 @@ export class UnhealthyTabletMonitor {
     const found = v.desired.allow_outage || (v.rows?.unhealthy_tablets ?? 0) === 0 ? null : await this.#read(v);
     const losing = found?.known === true ? tabletsLosingMajority(v, keys, found.value) : [];
     if (found?.known !== false && losing.length === 0) {
-      this.#held = null;
-      this.#last = null;
+      this.#currentDelay = null;
+      this.#lastReading = null;
       return false;
     }
     const count = found?.known === true ? losing.length : Number.POSITIVE_INFINITY;
-    if (this.#held === null || count < this.#held.fewest) this.#held = { since: performance.now(), fewest: count };
+    if (this.#currentDelay === null || count < this.#currentDelay.fewestTabletsSeen)
+      this.#currentDelay = { since: performance.now(), fewestTabletsSeen: count };
     this.#remember(losing);
     const why =
       found?.known === false
         ? `the leader has not shown the unhealthy tablets (${found.reason})`
         : `${plural(count, 'tablet')} would lose the majority of their replicas`;
-    if (performance.now() - this.#held.since >= limitMs) return this.explain(notStopped(keys, why, limitMs / 1000), v);
+    if (performance.now() - this.#currentDelay.since >= limitMs)
+      return this.explain(notStopped(keys, why, limitMs / 1000), v);
     onProgress({
       host: null,
       service: null,
-      doing: `waiting until ${joinWithAnd(keys)} may stop: ${this.#last?.text || why}`,
+      doing: `waiting until ${joinWithAnd(keys)} may stop: ${this.#lastReading?.text || why}`,
     });
     await sleep(pollMs);
     return true;
   };
 
   async #read({ rows }: ClusterView): Promise<KnownOrUnknown<readonly UnhealthyTablet[]>> {
-    return rows?.leader == null ? unknownWithReason('no leader answers') : this.#options.tablets(rows.leader);
+    return rows?.leader == null
+      ? unknownWithReason('no leader answers')
+      : this.#options.readUnhealthyTablets(rows.leader);
   }
 
   #remember(tablets: readonly UnhealthyTablet[]): void {
-    this.#last = { at: performance.now(), tablets, text: lagText(tablets, this.#last?.tablets ?? []) };
+    this.#lastReading = { at: performance.now(), tablets, text: lagText(tablets, this.#lastReading?.tablets ?? []) };
   }
 }
 
@@ -140,11 +145,11 @@ const notStopped = (keys: readonly string[], why: string, seconds: number): Prob
   hint: 'Give these tables as many working BEs as they have replicas, or write `allow_outage: true` into cluster.yaml if their writes may fail for now.',
 });
 
-interface RepairWaitOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal' | 'tablets'> {
+interface RepairWaitOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal' | 'tabletDetails'> {
   readonly steps: readonly Step[];
   readonly observe: (before: World) => Promise<World>;
   /** If StarRocks repairs no tablet for this long, the remaining ones count as permanently unhealthy. */
-  readonly patienceMs?: number;
+  readonly noRepairLimitMs?: number;
   readonly pollMs?: number;
 }
 
@@ -154,15 +159,15 @@ interface RepairWaitOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal
  * @returns the world after the wait
  */
 export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOptions): Promise<World> {
-  const { steps, observe, onProgress, signal, tablets, patienceMs = 60_000, pollMs = 2000 } = options;
+  const { steps, observe, onProgress, signal, tabletDetails, noRepairLimitMs = 60_000, pollMs = 2000 } = options;
   const stops = stoppedNodes(steps.flatMap(step => step.operations));
   if (!v.backends.some(node => stops.has(node.key) && !isComputeNode(node))) return v.world;
   let { world } = v;
   let left = repairable(v);
   // Measure progress against the lowest count so far, because loads make tablets unhealthy for a moment.
   let fewest = left;
-  for (let since = performance.now(); left > 0 && performance.now() - since < patienceMs && !signal.aborted; ) {
-    const lag = (await tablets?.describe(v)) ?? '';
+  for (let since = performance.now(); left > 0 && performance.now() - since < noRepairLimitMs && !signal.aborted; ) {
+    const lag = (await tabletDetails?.describe(v)) ?? '';
     onProgress({
       host: null,
       service: null,
@@ -170,7 +175,7 @@ export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOp
     });
     await sleep(pollMs);
     world = await observe(world);
-    left = repairable(buildView({ ...v, world, memory: initialRunProgress(world) }));
+    left = repairable(buildView({ ...v, world, progress: initialRunProgress(world) }));
     if (left < fewest) since = performance.now();
     fewest = Math.min(fewest, left);
   }
@@ -178,12 +183,12 @@ export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOp
 }
 
 /** Number of unhealthy tablets that StarRocks can repair now. */
-function repairable({ desired, memory, rows, frontends }: ClusterView): number {
+function repairable({ desired, progress, rows, frontends }: ClusterView): number {
   // Tablet repair is switched off during an upgrade or downgrade. An unhealthy-tablet count that is saved on an FE's
   // machine shows that one is in progress.
-  const isHeld = frontends.some(node => node.machine?.fe.state.unhealthy !== undefined);
+  const isHeld = frontends.some(node => node.machine?.fe.state.unhealthy_tablets_before !== undefined);
   const isShort =
     countBackendsAcceptingTablets(rows?.backends ?? []) < desired.default_replication_num ||
-    (memory.dead_before?.size ?? 0) > 0;
-  return isHeld || isShort ? 0 : (memory.unhealthy_before ?? 0);
+    (progress.dead_backends_before?.size ?? 0) > 0;
+  return isHeld || isShort ? 0 : (progress.unhealthy_tablets_before ?? 0);
 }

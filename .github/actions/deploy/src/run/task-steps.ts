@@ -3,19 +3,19 @@ import type { RunOutcome, StepReport } from '../report/run-report.ts';
 
 /** The steps of a task with its own plan, such as a backup or a password change, which does not use the planner. */
 export class TaskStepTracker {
-  #all: readonly StepReport[] = [];
+  #steps: readonly StepReport[] = [];
 
   get all(): readonly StepReport[] {
-    return this.#all;
+    return this.#steps;
   }
 
   get hasBegun(): boolean {
-    return this.#all.some(({ started }) => started !== null);
+    return this.#steps.some(({ started }) => started !== null);
   }
 
   plan(steps: readonly Pick<StepReport, 'title' | 'reason'>[]): void {
     const planned = { outcome: 'planned', started: null, ended: null } as const;
-    this.#all = steps.map(({ title, reason }) => ({ title, host: null, service: null, reason, ...planned }));
+    this.#steps = steps.map(({ title, reason }) => ({ title, host: null, service: null, reason, ...planned }));
   }
 
   /**
@@ -23,9 +23,9 @@ export class TaskStepTracker {
    * @param work returns its result as a clause, which replaces the step's reason; null keeps the reason
    */
   async next(work: () => Promise<string | null>): Promise<void> {
-    const at = this.#all.findIndex(({ outcome }) => outcome === 'planned');
+    const at = this.#steps.findIndex(({ outcome }) => outcome === 'planned');
     const tell = (news: Partial<StepReport>) => {
-      this.#all = this.#all.map((step, index) => (index === at ? { ...step, ...news } : step));
+      this.#steps = this.#steps.map((step, index) => (index === at ? { ...step, ...news } : step));
     };
     tell({ outcome: 'running', started: new Date().toISOString() });
     try {
@@ -42,7 +42,7 @@ export class TaskStepTracker {
    */
   outcome(problems: readonly Problem[], idle: RunOutcome): RunOutcome {
     if (problems.length > 0) return this.hasBegun ? 'failed' : 'refused';
-    if (this.#all.length === 0) return idle;
+    if (this.#steps.length === 0) return idle;
     return this.hasBegun ? 'changed' : 'differs';
   }
 }

@@ -24,27 +24,27 @@ const MACHINE_POLL_MS = 2000;
 /** Measures how long a wait has made no progress. */
 export class WaitTimer {
   #reason = '';
-  #left = 0;
+  #tabletsLeft = 0;
   #since = 0;
-  #machinesSeen = 0;
+  #machinesObservedAt = 0;
 
   timeoutProblem({
     reason,
     limit_seconds,
     tablets_left: left = 0,
-    hosts,
+    hosts_to_observe,
   }: Extract<PlannerDecision, { kind: 'wait' }>): Problem | null {
     const now = performance.now();
-    if (reason !== this.#reason || left < this.#left) {
+    if (reason !== this.#reason || left < this.#tabletsLeft) {
       this.#reason = reason;
-      this.#left = left;
+      this.#tabletsLeft = left;
       this.#since = now;
     }
     if (now - this.#since < limit_seconds * 1000) return null;
-    const onlyTablets = left > 0 && hosts.length === 0;
+    const onlyTablets = left > 0 && hosts_to_observe.length === 0;
     return {
       code: 'E_NOT_READY',
-      host: hosts[0] ?? null,
+      host: hosts_to_observe[0] ?? null,
       step: 'wait',
       message: `Timed out after ${limit_seconds} s waiting until ${reason}${left > 0 ? `: ${left} tablets are unhealthy` : ''}.`,
       hint: onlyTablets
@@ -61,11 +61,14 @@ export class WaitTimer {
    * Returns the machines that are due for another observation. Each costs an SSH command, so they are polled less often
    * than StarRocks.
    */
-  machinesDue(world: World, { hosts }: Extract<PlannerDecision, { kind: 'wait' }>): 'all' | readonly string[] {
+  machinesDue(
+    world: World,
+    { hosts_to_observe }: Extract<PlannerDecision, { kind: 'wait' }>,
+  ): 'all' | readonly string[] {
     const now = performance.now();
-    if (now - this.#machinesSeen < MACHINE_POLL_MS) return [];
-    this.#machinesSeen = now;
-    return world.cluster.known ? hosts : 'all';
+    if (now - this.#machinesObservedAt < MACHINE_POLL_MS) return [];
+    this.#machinesObservedAt = now;
+    return world.cluster.known ? hosts_to_observe : 'all';
   }
 }
 
@@ -77,14 +80,14 @@ const MIN_RESTARTS = 3;
  */
 const MIN_SHARE_OF_TIMEOUT = 0.1;
 
-interface Seen {
+interface RestartCountReading {
   readonly restarts: number;
   readonly at: number;
 }
 
 /** Detects nodes that exit after every start, so that a run does not wait for them until the timeout. */
 export class CrashLoopDetector {
-  readonly #first = new Map<string, Seen>();
+  readonly #firstReadings = new Map<string, RestartCountReading>();
 
   /** Returns the first of these nodes that keeps crashing for a permanent reason; null if there is none. */
   async findCrashingNode(
@@ -97,7 +100,7 @@ export class CrashLoopDetector {
       if (ends === 0) continue;
       const log = await fleet.logs(node.host.address, node.service.name).catch(() => null);
       // Reset the count if the exit may be temporary. For example, an FE exits while it cannot reach the other FEs.
-      if (log === null || exitMayBeTransient(log)) this.#first.delete(node.key);
+      if (log === null || exitMayBeTransient(log)) this.#firstReadings.delete(node.key);
       else return { node, problem: crashLoopProblem(node, ends) };
     }
     return null;
@@ -107,10 +110,10 @@ export class CrashLoopDetector {
   #ends({ key, container }: ClusterNode, limitSeconds: number): number {
     if (container === null) return 0;
     const now = performance.now();
-    const first = this.#first.get(key);
+    const first = this.#firstReadings.get(key);
     // Start counting anew if Docker's restart count has dropped: the container was recreated or started by hand.
     if (first === undefined || container.restarts < first.restarts) {
-      this.#first.set(key, { restarts: container.restarts, at: now });
+      this.#firstReadings.set(key, { restarts: container.restarts, at: now });
       return 0;
     }
     const ends = container.restarts - first.restarts;
@@ -131,11 +134,11 @@ const kindOf = (service: ServiceName): 'fe' | 'be' | null =>
 
 /** Returns the nodes that a wait is for; none if it concerns the cluster as a whole. */
 export const nodesBeingWaitedFor = (
-  { hosts, service }: Extract<PlannerDecision, { kind: 'wait' }>,
+  { hosts_to_observe, service }: Extract<PlannerDecision, { kind: 'wait' }>,
   v: ClusterView,
 ): ClusterNode[] =>
   [...v.frontends, ...v.backends].filter(
-    node => hosts.includes(node.host.address) && (service === null || node.service.kind === kindOf(service)),
+    node => hosts_to_observe.includes(node.host.address) && (service === null || node.service.kind === kindOf(service)),
   );
 
 /** The advice for a node that does not come up, until a cause is known. */
@@ -168,7 +171,7 @@ export async function addNodeDiagnosisToProblem(
 }
 
 interface Options extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
-  readonly ask: (leader: string) => Promise<RunningJobs>;
+  readonly readRunningJobs: (leader: string) => Promise<RunningJobs>;
   /** The total time that one run may spend waiting for StarRocks jobs. */
   readonly limitMs: number;
   /** Whether the run may restart nodes once `limitMs` is used up, even if jobs still run. */
@@ -183,7 +186,7 @@ interface Options extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
 export class RunningJobWaiter {
   readonly #options: Options;
   #leftMs: number;
-  #disturbed: RunningJobs = new Map();
+  #disturbedJobs: RunningJobs = new Map();
 
   constructor(options: Options) {
     this.#options = options;
@@ -194,22 +197,22 @@ export class RunningJobWaiter {
    * Waits for running jobs that these steps would disturb. Returns true if it has waited, so that the caller observes
    * the cluster again. Returns a problem if the steps must not start.
    */
-  readonly before = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
-    const { ask, onProgress, signal, limitMs, mayInterrupt, pollMs = 2000 } = this.#options;
+  readonly waitBeforeSteps = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
+    const { readRunningJobs, onProgress, signal, limitMs, mayInterrupt, pollMs = 2000 } = this.#options;
     const leader = v.rows?.leader ?? null;
     if (leader === null || !disturbsJobs(steps, v)) return false;
-    let jobs = await ask(leader);
+    let jobs = await readRunningJobs(leader);
     if (jobs.size === 0) return false;
     if (this.#leftMs <= 0) {
       if (!mayInterrupt) return jobsRunningProblem(jobs, limitMs / 1000);
-      this.#disturbed = jobs;
+      this.#disturbedJobs = jobs;
       return false;
     }
     while (jobs.size > 0 && this.#leftMs > 0 && !signal.aborted) {
       onProgress({ host: null, service: null, doing: `waiting until these have finished: ${listed(jobs)}` });
       const began = performance.now();
       await sleep(Math.min(pollMs, this.#leftMs));
-      jobs = await ask(leader);
+      jobs = await readRunningJobs(leader);
       this.#leftMs -= performance.now() - began;
     }
     return true;
@@ -217,9 +220,9 @@ export class RunningJobWaiter {
 
   /** A warning for the report that names the jobs that still ran when nodes were restarted; [] if there were none. */
   get notes(): string[] {
-    if (this.#disturbed.size === 0) return [];
+    if (this.#disturbedJobs.size === 0) return [];
     return [
-      `Nodes were restarted while these still ran: ${listed(this.#disturbed)}. Check them with SHOW ALTER TABLE, SHOW LOAD, SHOW BACKUP or SHOW RESTORE.`,
+      `Nodes were restarted while these still ran: ${listed(this.#disturbedJobs)}. Check them with SHOW ALTER TABLE, SHOW LOAD, SHOW BACKUP or SHOW RESTORE.`,
     ];
   }
 }

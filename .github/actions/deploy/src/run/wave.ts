@@ -17,31 +17,31 @@ import type { ConvergeOptions, FleetOperations, StepRecord, StepRecordOutcome } 
 interface Wave {
   readonly steps: readonly Step[];
   /** The state of the cluster as it was observed right before these steps. */
-  readonly v: ClusterView;
+  readonly view: ClusterView;
   readonly fleet: FleetOperations;
   /** The facts that the run keeps for the planner between rounds. Each step records its changes here. */
-  readonly memory: MutableRunProgress;
+  readonly progress: MutableRunProgress;
   /** The list to which each step appends its outcome. */
   readonly records: StepRecord[];
-  readonly policy: ConvergeOptions;
+  readonly options: ConvergeOptions;
 }
 
 /** Runs the steps of a wave together. When one fails, the others finish their operation and start no new one. */
-export async function runWave({ steps, v, fleet, memory, records, policy }: Wave): Promise<Problem[]> {
-  const { approved, onProgress, signal } = policy;
+export async function runWave({ steps, view: v, fleet, progress: memory, records, options }: Wave): Promise<Problem[]> {
+  const { approved, onProgress, signal } = options;
   const problems: Problem[] = [];
   const grace = GracePeriod.of(signal);
   const more = approved === null ? [] : unapprovedSteps(approved, v.desired, steps);
   if (approved !== null && more.length > 0) return [unapprovedStepsProblem(more, approved)];
   for (const step of steps) {
-    const refusal = whyStepMustNotStart(step, v, fleet.locked);
+    const refusal = whyStepMustNotStart(step, v, fleet.lockedHosts);
     if (refusal !== null) return [refusal];
   }
   // A machine runs its steps one by one, in the planner's order: FEs first, because other machines wait for them.
   const latest = new Map<string | null, Promise<StepRecord>>();
   const ran = await Promise.all(
     steps.map(step => {
-      const earlier = step.afterEarlier ? [...latest.values()] : [latest.get(step.host)];
+      const earlier = step.waitsForEarlierSteps ? [...latest.values()] : [latest.get(step.host)];
       const record = Promise.all(earlier).then(() => recorded(step));
       latest.set(step.host, record);
       return record;
@@ -93,7 +93,7 @@ export async function runWave({ steps, v, fleet, memory, records, policy }: Wave
     if (operation.kind !== 'activate' && operation.kind !== 'restart') return;
     const key = nodeKey(operation.host, operation.service);
     const node = [...v.frontends, ...v.backends].find(one => one.key === key);
-    memory.started[key] = { start_time: node?.row?.alive === true ? reportedStartTime(node.row) : null };
+    memory.started_nodes[key] = { start_time: node?.row?.alive === true ? reportedStartTime(node.row) : null };
   }
 }
 

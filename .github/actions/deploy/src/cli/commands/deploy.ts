@@ -89,7 +89,7 @@ async function wantsCompile(cluster: string, generated: string): Promise<boolean
   }
 }
 
-const REFUSALS: ReadonlySet<unknown> = new Set(MACHINE_CONDITIONS.map(({ refuses }) => refuses));
+const REFUSALS: ReadonlySet<unknown> = new Set(MACHINE_CONDITIONS.map(({ refusalCode }) => refusalCode));
 
 /** Steps that bring the first node of the cluster to a machine. */
 const FIRST_NODE_ACTIONS: ReadonlySet<string> = new Set(['found', 'join', 'add']);

@@ -110,7 +110,7 @@ const placeOfData = ({ machines }: MachineCheckResults): string[] => {
 function fixable(seen: MachineCheckResults): string[] {
   const lacking = fixableProblems(seen);
   if (lacking.length === 0) return [];
-  const count = new Set(lacking.map(({ found }) => found.name)).size;
+  const count = new Set(lacking.map(({ result }) => result.name)).size;
   const where = plural(hostsToPrepare(lacking).length, 'machine');
   return [`npm run doctor -- --fix   # prepares ${where}: ${plural(count, 'change')}, after one question`];
 }
@@ -130,16 +130,19 @@ async function examineAndFix(options: DoctorOptions): Promise<MachineCheckResult
   }
 }
 
-function machineChecks({ machines, unreached }: MachineCheckResults): DoctorCheck[] {
+function machineChecks({ machines, errorsByAddress }: MachineCheckResults): DoctorCheck[] {
   // `checkLocalSetup` already reports unknown host keys, once for all machines.
-  const silent = [...unreached].filter(([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN');
+  const silent = [...errorsByAddress].filter(([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN');
   return [
     ...silent.map(([host, { problem }]): DoctorCheck => {
       const { message: seen, hint: mend } = problem;
       return { host, check: 'reached over SSH', level: 'fail', seen, mend };
     }),
-    ...machines.flatMap(({ host, found }) =>
-      found.map(one => ({ ...toMachineCheck(host.address, one), ...(one.changes && { changes: one.changes }) })),
+    ...machines.flatMap(({ host, conditionResults }) =>
+      conditionResults.map(one => ({
+        ...toMachineCheck(host.address, one),
+        ...(one.changes && { changes: one.changes }),
+      })),
     ),
   ];
 }
@@ -158,7 +161,7 @@ async function printGitHubChecks(options: DoctorOptions): Promise<number> {
 
 const gitHubChecks = async (options: DoctorOptions): Promise<MachineCheck[]> =>
   checkGitHubSettings(
-    { ...(await origin(options)), environment: environmentOf(options), password: await hasPassword(options) },
+    { ...(await origin(options)), environment: environmentOf(options), needsPassword: await hasPassword(options) },
     process.env,
   );
 

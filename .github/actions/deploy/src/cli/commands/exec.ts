@@ -66,12 +66,12 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
   const { machines: all, desired } = await findTargetMachines(options);
   const machines = options.service === undefined ? all : all.filter(machine => carries(machine, options.service ?? ''));
   if (machines.length === 0) throw nowhere(options.service);
-  const reach = await openSshPoolWithUserKeys(options, desired?.cluster);
-  const running = new Set<StreamedCommand>();
+  const connections = await openSshPoolWithUserKeys(options, desired?.cluster);
+  const runningCommands = new Set<StreamedCommand>();
   const stop = () => {
     // A second Ctrl-C ends this program.
     process.stderr.write('The command is told to stop. Press Ctrl-C again to leave it alone.\n');
-    for (const one of running) stopStreamedCommand(one);
+    for (const one of runningCommands) stopStreamedCommand(one);
   };
   process.once('SIGINT', stop);
   const columns = Math.max(...machines.map(({ access }) => access.address.length));
@@ -83,39 +83,45 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
             ? command
             : `docker exec ${shellQuote(options.service)} sh -c ${shellQuote(command)}`;
         const name = machine.access.address.padEnd(columns);
-        return [machine.access.address, await outcomeOn(machine, { reach, running, name, command: text })];
+        return [
+          machine.access.address,
+          await outcomeOn(machine, { connections, runningCommands, name, command: text }),
+        ];
       }),
     );
     process.stderr.write(summariseOutcomes(new Map(outcomes)));
     return outcomes.every(([, outcome]) => outcome === 0) ? 0 : 1;
   } finally {
     process.removeListener('SIGINT', stop);
-    reach.close();
+    connections.close();
   }
 }
 
 const carries = ({ host }: TargetMachine, service: string): boolean =>
   host === null || allServicesOf(host).some(({ name }) => name === service);
 
-interface Task {
-  readonly reach: ConnectionPool;
-  readonly running: Set<StreamedCommand>;
+interface ExecTask {
+  readonly connections: ConnectionPool;
+  readonly runningCommands: Set<StreamedCommand>;
   readonly name: string;
   readonly command: string;
 }
 
-async function outcomeOn({ access }: TargetMachine, { reach, running, name, command }: Task): Promise<Outcome> {
+async function outcomeOn(
+  { access }: TargetMachine,
+  { connections, runningCommands, name, command }: ExecTask,
+): Promise<Outcome> {
   const out = new LineSplitter(line => writeWithBackpressure(process.stdout, `${name}  ${escapeOutputLine(line)}\n`));
   const err = new LineSplitter(line => writeWithBackpressure(process.stderr, `${name}  ${escapeOutputLine(line)}\n`));
   try {
-    const connection = await reach.connect(access);
+    const connection = await connections.connect(access);
     const begun = await runStreamedCommand(
       connection,
-      { command, sudo: access.sudo, life: 'free' },
+      { command, sudo: access.sudo, lifetime: 'free' },
       { stdout: out, stderr: err },
     );
-    running.add(begun);
-    return await begun.exitCode.finally(() => running.delete(begun));
+    runningCommands.add(begun);
+    return await begun.exitCode.finally(() => runningCommands.delete(begun));
   } catch (error) {
     if (error instanceof DeployError) return error.problem;
     throw error;

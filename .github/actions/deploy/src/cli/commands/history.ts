@@ -19,11 +19,11 @@ export const HISTORY_COMMAND: CommandDefinition = {
 /** Prints the most recent runs that changed the cluster, newest first. */
 async function history(options: TerminalOptions): Promise<number> {
   const run = await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env);
-  const { runs, unreached } = await readRunHistory(run);
-  for (const { problem } of unreached.values()) process.stderr.write(`${problemText(problem)}\n`);
+  const { runs, errorsByAddress } = await readRunHistory(run);
+  for (const { problem } of errorsByAddress.values()) process.stderr.write(`${problemText(problem)}\n`);
   if (options.json === true) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
-  else process.stdout.write(`${runs.map(auditRecordText).join('\n\n') || nothing(unreached.size)}\n`);
-  return unreached.size > 0 ? 1 : 0;
+  else process.stdout.write(`${runs.map(auditRecordText).join('\n\n') || nothing(errorsByAddress.size)}\n`);
+  return errorsByAddress.size > 0 ? 1 : 0;
 }
 
 const nothing = (unreached: number): string =>

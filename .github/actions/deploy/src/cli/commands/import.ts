@@ -79,12 +79,12 @@ async function confirmUnknownHostKeys(addresses: readonly string[], options: Loo
   const unknown = addresses.filter(host => knownKeysOf(known, host, port).keys.length === 0);
   if (unknown.length === 0 || !canPromptUser()) return known;
   const places = unknown.map(host => ({ host, port }));
-  const { keys, said } = await scanAndConfirmHostKeys(
+  const { keys, confirmation } = await scanAndConfirmHostKeys(
     places,
     place => fetchHostKey(place, NEW_MACHINE_SSH_TIMEOUT_S),
     {},
   );
-  if (said !== 'yes' || keys.length === 0) return known;
+  if (confirmation !== 'yes' || keys.length === 0) return known;
   await mkdir(dirname(file), { recursive: true });
   await addHostKeys(file, keys);
   return readProjectAndUserKnownHosts(file);

@@ -182,7 +182,7 @@ export async function addClusterToRepository(folder: string, name: string, optio
   refuseWhatIsThere(top, place.file);
   const { cluster, hostKeys } = await askForNewCluster({ ...options, name: options.name ?? name }, name);
   const text = schemaFrom(top, newClusterYaml(cluster));
-  checkClusterNamesDistinct([...repositoryClusters(top), { ...place, declares: declaredClusterName(text) }]);
+  checkClusterNamesDistinct([...repositoryClusters(top), { ...place, declaredName: declaredClusterName(text) }]);
   checkCompiles(place.file, text);
   process.stdout.write(`${place.file}:\n\n${text.replace(/^(?=.)/gm, '  ')}\n`);
   if (options.dryRun === true) return 0;

@@ -52,7 +52,7 @@ interface LogSource {
   /** The service name, such as `starrocks-fe`. For a cluster without a cluster.yaml, the kind of node, such as `fe`. */
   readonly name: string;
   /** Returns the shell command that follows the log. Its arguments set the start: `--tail LINES` or `--since TIME`. */
-  readonly command: (from: string, value: string) => string;
+  readonly followCommand: (from: string, value: string) => string;
 }
 
 /**
@@ -66,7 +66,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
   const { service } = options;
   const sources = all.filter(({ name }) => service === undefined || name === service);
   if (sources.length === 0) throw noSource(all);
-  const reach = await openSshPoolWithUserKeys(options, desired?.cluster);
+  const connections = await openSshPoolWithUserKeys(options, desired?.cluster);
   const ended = new AbortController();
   // Lift the listener limit: every followed log listens to this signal, and Node warns of a leak above ten.
   setMaxListeners(0, ended.signal);
@@ -76,20 +76,25 @@ async function followLogs(options: FollowOptions): Promise<number> {
   process.stdout.once('close', stop);
   const redacted = createRedactor(desired === null ? [] : secretValuesToMask(desired, process.env));
   const text = options.grep?.toLowerCase() ?? '';
-  const keep = (line: string) => (line.toLowerCase().includes(text) ? redacted(line) : null);
+  const filterAndMaskLine = (line: string) => (line.toLowerCase().includes(text) ? redacted(line) : null);
   const labels = sources.map(({ machine, name }) => `${machine.access.address} ${name.replace(/^starrocks-/, '')}`);
   const columns = Math.max(...labels.map(({ length }) => length));
   try {
     const read = await Promise.all(
       sources.map((source, at) =>
-        follow(source, { reach, signal: ended.signal, label: (labels[at] ?? '').padEnd(columns), keep }),
+        follow(source, {
+          connections,
+          signal: ended.signal,
+          label: (labels[at] ?? '').padEnd(columns),
+          filterAndMaskLine,
+        }),
       ),
     );
     return read.includes(true) ? 0 : 1;
   } finally {
     process.removeListener('SIGINT', stop).removeListener('SIGTERM', stop);
     process.stdout.removeListener('close', stop);
-    reach.close();
+    connections.close();
   }
 }
 
@@ -98,7 +103,7 @@ const declaredLogs = (machines: readonly TargetMachine[]): LogSource[] =>
     (machine.host === null ? [] : allServicesOf(machine.host)).map(({ name }) => ({
       machine,
       name,
-      command: logOf(name),
+      followCommand: logOf(name),
     })),
   );
 
@@ -124,18 +129,18 @@ async function discoverLogs(machines: readonly TargetMachine[], options: FollowO
     }
     return answer.value.nodes.map(({ kind, container, home }) => {
       const file = shellQuote(`${home}/log/${kind === 'fe' ? 'fe.log' : `${kind}.INFO`}`);
-      const command = container === null ? () => `tail -n ${INITIAL_LINES} -F ${file}` : logOf(container.name);
-      return { machine, name: kind, command };
+      const followCommand = container === null ? () => `tail -n ${INITIAL_LINES} -F ${file}` : logOf(container.name);
+      return { machine, name: kind, followCommand };
     });
   });
 }
 
-interface Reading {
-  readonly reach: ConnectionPool;
+interface LogFollowContext {
+  readonly connections: ConnectionPool;
   readonly signal: AbortSignal;
   readonly label: string;
   /** Returns a log line with its secrets masked; null if `--grep` filters the line out. */
-  readonly keep: (line: string) => string | null;
+  readonly filterAndMaskLine: (line: string) => string | null;
 }
 
 /** A line of `docker logs --timestamps`: the time, then the text. */
@@ -147,7 +152,10 @@ const REMEMBERED_LINES = 20_000;
 /**
  * Prints one log's new lines until `signal` aborts, and reconnects when needed. Returns whether the log could be read.
  */
-async function follow(source: LogSource, { reach, signal, label, keep }: Reading): Promise<boolean> {
+async function follow(
+  source: LogSource,
+  { connections, signal, label, filterAndMaskLine }: LogFollowContext,
+): Promise<boolean> {
   const seen = new Set<string>();
   let last = '';
   let complaint = '';
@@ -161,18 +169,19 @@ async function follow(source: LogSource, { reach, signal, label, keep }: Reading
       if (at > last) last = at;
       if (seen.size > REMEMBERED_LINES) for (const old of [...seen].slice(0, REMEMBERED_LINES / 2)) seen.delete(old);
     }
-    const kept = keep(text);
+    const kept = filterAndMaskLine(text);
     return kept === null ? undefined : writeWithBackpressure(process.stdout, `${label}  ${escapeOutputLine(kept)}\n`);
   };
   for (let isLost = false, hasRead = false; ; ) {
     const lines = new LineSplitter(take);
     try {
       const { access } = source.machine;
-      const command = last === '' ? source.command('--tail', String(INITIAL_LINES)) : source.command('--since', last);
-      const connection = await reach.connect(access);
+      const command =
+        last === '' ? source.followCommand('--tail', String(INITIAL_LINES)) : source.followCommand('--since', last);
+      const connection = await connections.connect(access);
       const running = await runStreamedCommand(
         connection,
-        { command, sudo: access.sudo, life: 'tied' },
+        { command, sudo: access.sudo, lifetime: 'tied' },
         { stdout: lines, stderr: lines },
       );
       if (isLost) say('connected again');

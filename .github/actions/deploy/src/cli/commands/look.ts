@@ -83,7 +83,7 @@ export async function inspectCluster(
   known = defaultKnownHosts,
 ): Promise<InspectedCluster> {
   const where = { ...parseFeAddress(address), user: options.user };
-  printProgress(`Asking ${where.host} for the cluster, for at most ${SURVEY_LIMITS.time / 1000} s …`);
+  printProgress(`Asking ${where.host} for the cluster, for at most ${SURVEY_LIMITS.totalMs / 1000} s …`);
   const cluster = await withPasswordPrompt(where, access => surveyCluster(access)).catch(async error => {
     throw (await withoutLeader(error, where.host, options, known)) ?? error;
   });

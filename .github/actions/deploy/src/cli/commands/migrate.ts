@@ -63,18 +63,18 @@ const lines = (text: string): string[] => text.split('\0').filter(line => line !
 async function migrate(options: MigrateOptions): Promise<number> {
   const release = filesOfRunningRelease();
   await checkRepository();
-  const wanted = new Map([
+  const starterFiles = new Map([
     ...userOwnedStarterFiles(checkClusters()),
     ...vsCodeFiles(),
     ...Object.entries(release.workflows),
   ]);
   const there = await trackedFiles();
   const plan = planTemplateMigration({
-    there,
+    trackedFiles: there,
     template: createTemplateFileMatcher(await copiedByGitHub()),
-    wanted,
-    action: new Map(Object.entries(release.action)),
-    deleted: await deletedOf([...wanted.keys()].filter(path => !there.has(path))),
+    starterFiles,
+    programFiles: new Map(Object.entries(release.action)),
+    deletedStarterFiles: await deletedOf([...starterFiles.keys()].filter(path => !there.has(path))),
   });
   printLine(overview(plan, there));
   if (options.dryRun === true) return 2;
@@ -161,48 +161,58 @@ async function copiedByGitHub(): Promise<InitialTemplateCommit | null> {
   const { stdout } = await quiet`git log --max-parents=0 --format=${'%H %ce %s'} HEAD`;
   const commit = /^(\w+) noreply@\S+ Initial commit$/m.exec(stdout)?.[1];
   if (commit === undefined) return null;
-  const all = new Set(lines((await quiet`git ls-tree -r -z --name-only ${commit}`).stdout));
-  if (!all.has('compiler/compile.ts')) return null;
+  const allPaths = new Set(lines((await quiet`git ls-tree -r -z --name-only ${commit}`).stdout));
+  if (!allPaths.has('compiler/compile.ts')) return null;
   const changed = new Set(lines((await quiet`git diff -z --name-only --no-renames ${commit} HEAD`).stdout));
   return {
-    all,
-    unchanged: new Set([...all].filter(path => !changed.has(path))),
+    allPaths,
+    unchangedPaths: new Set([...allPaths].filter(path => !changed.has(path))),
     readme: (await quiet`git show ${commit}:README.md`).stdout,
-    manifest: JSON.parse((await quiet`git show ${commit}:package.json`).stdout),
+    packageJson: JSON.parse((await quiet`git show ${commit}:package.json`).stdout),
   };
 }
 
-function overview({ remove, write, aside, workflows, stay, lost }: TemplateMigrationPlan, there: TextsByPath): string {
+function overview(
+  {
+    filesToRemove,
+    filesToWrite,
+    filesToKeepAsOrig,
+    editedWorkflows,
+    ownerFilesThatStay,
+    removedButStillUsed,
+  }: TemplateMigrationPlan,
+  there: TextsByPath,
+): string {
   const list = (title: string, all: readonly string[]): string[] =>
     all.length === 0 ? [] : ['', title, ...all.map(one => `  ${escapeControlCharacters(one)}`)];
   return [
-    `Removes ${plural(remove.length, 'file')} of the template, which nobody has changed. Git keeps them.`,
-    `Writes the program, its manuals, and ${[...write.keys()].filter(path => !path.startsWith('.github/actions/')).join(', ')}.`,
-    ...list('Yours, or changed by you, so they stay:', stay),
+    `Removes ${plural(filesToRemove.length, 'file')} of the template, which nobody has changed. Git keeps them.`,
+    `Writes the program, its manuals, and ${[...filesToWrite.keys()].filter(path => !path.startsWith('.github/actions/')).join(', ')}.`,
+    ...list('Yours, or changed by you, so they stay:', ownerFilesThatStay),
     ...list(
       'Changed by you, but the program needs their places. Your texts go to:',
-      aside.map(path => `${path}.orig`),
+      filesToKeepAsOrig.map(path => `${path}.orig`),
     ),
     ...list(
       'These use parts of the template that go. Change them:',
-      lost.map(({ by, what }) => `${by}: ${what}`),
+      removedButStillUsed.map(({ usedBy, fileOrScript }) => `${usedBy}: ${fileOrScript}`),
     ),
-    ...[...workflows].flatMap(([path, to]) => [
+    ...[...editedWorkflows].flatMap(([path, to]) => [
       '',
       `${path} was changed here, so it stays. These lines differ from those of this release:`,
-      ...workflowPatch({ path, from: there.get(path) ?? '', to })
+      ...workflowPatch({ path, oldText: there.get(path) ?? '', newText: to })
         .split('\n')
         .map(escapeControlCharacters),
     ]),
   ].join('\n');
 }
 
-async function apply({ remove, write, aside }: TemplateMigrationPlan): Promise<void> {
+async function apply({ filesToRemove, filesToWrite, filesToKeepAsOrig }: TemplateMigrationPlan): Promise<void> {
   const program = readFileSync(runningProgramPath(), 'utf8');
-  for (const path of aside) copyFileSync(path, `${path}.orig`);
-  for (const path of remove) rmSync(path);
+  for (const path of filesToKeepAsOrig) copyFileSync(path, `${path}.orig`);
+  for (const path of filesToRemove) rmSync(path);
   await quiet`find compiler test .ci .github -type d -empty -delete`;
-  for (const [path, text] of write) writeFileAtomically(path, text);
+  for (const [path, text] of filesToWrite) writeFileAtomically(path, text);
   writeFileAtomically(PROGRAM_PATH, program);
   const origin = await detectInstallSource();
   if (origin !== null) writeFileAtomically(UPDATE_SOURCE_FILE_PATH, updateSourceFileText(origin));

@@ -70,7 +70,7 @@ async function ports(options: PortsOptions): Promise<number> {
   const problems = asked.flatMap(one => ('problems' in one ? one.problems : []));
   for (const problem of problems) process.stderr.write(`${problemText(problem)}\n`);
   const code = problems.length > 0 ? 1 : 0;
-  const fresh = asked.flatMap(one => ('taken' in one ? [one] : []));
+  const fresh = asked.flatMap(one => ('portsInUse' in one ? [one] : []));
   const wanted = chooseFreePorts(cluster, fresh);
   const found =
     Object.keys(wanted.fe).length + wanted.be.length > 0
@@ -85,7 +85,7 @@ async function ports(options: PortsOptions): Promise<number> {
 /** A machine that has never been deployed to, with the TCP ports that are already in use there. */
 interface NewMachinePorts {
   readonly host: CompiledHost;
-  readonly taken: ReadonlySet<number>;
+  readonly portsInUse: ReadonlySet<number>;
 }
 
 /** The port conflicts on a deployed machine. Deployed nodes cannot change ports, so the conflicting program has to. */
@@ -121,10 +121,10 @@ export async function readTakenPorts(
     const [address = '', port = ''] = local?.split(':') ?? [];
     return state === '0A' && socketConflictsWithHostAddress(address, host.address) ? [Number.parseInt(port, 16)] : [];
   });
-  return { host, taken: new Set(taken) };
+  return { host, portsInUse: new Set(taken) };
 }
 
-interface Wanted {
+interface WantedPorts {
   readonly fe: Partial<FePorts>;
   readonly be: { readonly address: string; readonly index: BeIndex; readonly ports: Partial<BePorts> }[];
 }
@@ -133,7 +133,7 @@ interface Wanted {
  * Picks the next free port above each taken one: BE ports per host, FE ports for all FEs alike.
  * @throws DeployError E_FE_PORT_TAKEN, E_NO_FREE_PORT
  */
-export function chooseFreePorts(cluster: ClusterJson, fresh: readonly NewMachinePorts[]): Wanted {
+export function chooseFreePorts(cluster: ClusterJson, fresh: readonly NewMachinePorts[]): WantedPorts {
   const carriers = fresh.filter(({ host }) => host.fe !== null);
   // All FEs must use the same ports, so no FE port can change once any FE is deployed.
   const fixed = carriers.length < cluster.hosts.filter(host => host.fe !== null).length;
@@ -141,8 +141,8 @@ export function chooseFreePorts(cluster: ClusterJson, fresh: readonly NewMachine
   const others = new Set(cluster.hosts.flatMap(host => portsOf(host.fe)));
   const fe: Record<string, number> = {};
   for (const [name, port] of Object.entries(cluster.fe_ports)) {
-    const taken = (candidate: number) => carriers.some(one => one.taken.has(candidate));
-    const squatted = carriers.find(one => one.taken.has(port));
+    const taken = (candidate: number) => carriers.some(one => one.portsInUse.has(candidate));
+    const squatted = carriers.find(one => one.portsInUse.has(port));
     if (squatted === undefined) continue;
     if (fixed) throw fixedPort(name, port, squatted.host.address);
     fe[name] = nextFree(
@@ -152,13 +152,16 @@ export function chooseFreePorts(cluster: ClusterJson, fresh: readonly NewMachine
     );
   }
   const fePorts = new Set([...cluster.hosts.flatMap(host => portsOf(host.fe)), ...Object.values(fe)]);
-  const be = fresh.flatMap(({ host, taken }) => {
+  const be = fresh.flatMap(({ host, portsInUse }) => {
     const own = new Set(host.be.flatMap(portsOf));
     return host.be.flatMap(one => {
       const moved: Record<string, number> = {};
       for (const [name, port] of Object.entries(one.ports)) {
-        if (!taken.has(port)) continue;
-        moved[name] = nextFree(port, candidate => taken.has(candidate) || own.has(candidate) || fePorts.has(candidate));
+        if (!portsInUse.has(port)) continue;
+        moved[name] = nextFree(
+          port,
+          candidate => portsInUse.has(candidate) || own.has(candidate) || fePorts.has(candidate),
+        );
         own.add(moved[name]);
       }
       return Object.keys(moved).length === 0 ? [] : [{ address: host.address, index: one.index, ports: moved }];
@@ -192,12 +195,12 @@ const fixedPort = (name: string, port: number, host: string): DeployError =>
   });
 
 /**
- * The text of cluster.yaml after new ports were written into it. `unplaced` lists the hosts (or `defaults`) whose ports
+ * The text of cluster.yaml after new ports were written into it. `unwrittenPorts` lists the hosts (or `defaults`) whose ports
  * could not be written automatically, so the user has to edit them.
  */
 interface RewrittenClusterFile {
   readonly text: string;
-  readonly unplaced: readonly string[];
+  readonly unwrittenPorts: readonly string[];
 }
 
 /**
@@ -224,7 +227,7 @@ export function withChangedPorts(
     be: wanted.be.filter(({ address }) => !unplaced.includes(address)),
   };
   const why = clusterJson === null ? diagnostics[0]?.message : difference(before, clusterJson, placed);
-  if (why === undefined) return { text: next, unplaced };
+  if (why === undefined) return { text: next, unwrittenPorts: unplaced };
   throw new DeployError({
     code: 'E_NOT_WRITTEN',
     message: `The cluster file was not changed, because these ports cannot be written into it: ${why}`,
@@ -267,9 +270,9 @@ async function writePorts(
   before: ClusterJson,
 ): Promise<string[]> {
   const old = decodeText(await readFile(file));
-  const { text, unplaced } = withChangedPorts(old, wanted, before, () => readCompiledConf(generated));
+  const { text, unwrittenPorts } = withChangedPorts(old, wanted, before, () => readCompiledConf(generated));
   if (text !== old) writeFileAtomically(file, text);
-  const shared = unplaced.map(place => `${place}: write these yourself, its entry is shared with others`);
+  const shared = unwrittenPorts.map(place => `${place}: write these yourself, its entry is shared with others`);
   const changed = text === old ? `${file} did not change.` : `${file} changed. Now run \`npm run compile\`.`;
   return [...describePorts(wanted), ...shared, changed];
 }

@@ -34,5 +34,5 @@ async function reviewInTerminal({ base, generated, knownHosts }: ReviewOptions):
   const { stdout } = await runProgram('git', ['rev-parse', '--verify', '--quiet', `${base}^{commit}`]);
   const { found } = await reviewChangesSinceCommit(stdout.trim() || base, { generated, knownHosts });
   process.stdout.write(renderReviewSummaryScreen(found, terminalColour()));
-  return found.problems.length > 0 ? 1 : found.nothing ? 0 : 2;
+  return found.problems.length > 0 ? 1 : found.changesNothing ? 0 : 2;
 }

@@ -72,16 +72,16 @@ async function sql(words: readonly string[], options: SqlOptions): Promise<numbe
       async account => {
         const opened = new LeaderSession({
           ...account,
-          ways: site.ways,
+          frontends: site.frontends,
           timeoutMs: site.timeoutMs,
-          patienceMs: ELECTION_TIMEOUT_MS,
-          takesAny: isPrompt,
-          say: printNotice,
+          electionWaitMs: ELECTION_TIMEOUT_MS,
+          acceptsNonLeader: isPrompt,
+          printNotice,
         });
         await opened.connect();
         return opened;
       },
-      site.variable,
+      site.passwordEnvName,
     );
     try {
       if (isPrompt) return await runSqlPrompt(session, site.name);
@@ -90,7 +90,7 @@ async function sql(words: readonly string[], options: SqlOptions): Promise<numbe
       session.close();
     }
   } finally {
-    site.reach?.close();
+    site.connections?.close();
   }
 }
 
@@ -111,37 +111,44 @@ async function runAll(session: LeaderSession, all: readonly UserSqlStatement[], 
   return 0;
 }
 
-interface Site {
+interface SqlTarget {
   readonly name: string;
-  readonly ways: FeAddressesAndConnector;
+  readonly frontends: FeAddressesAndConnector;
   readonly user: string;
   /** The environment variable that holds the password; undefined means STARROCKS_PASSWORD. */
-  readonly variable: string | undefined;
+  readonly passwordEnvName: string | undefined;
   readonly timeoutMs: number;
-  readonly reach: ConnectionPool | null;
+  readonly connections: ConnectionPool | null;
 }
 
-async function siteOf(options: SqlOptions): Promise<Site> {
+async function siteOf(options: SqlOptions): Promise<SqlTarget> {
   if (options.address !== undefined) {
     const { host, query_port } = parseFeAddress(options.address);
-    const to: FeAddressesAndConnector['to'] = async address => ({
+    const routeTo: FeAddressesAndConnector['routeTo'] = async address => ({
       address,
       clock_skew_ms: 0,
       forward: (name, port) => dialTcp(name, port, LIMIT_MS),
     });
-    const ways = { addresses: [host], query_port, to };
-    return { name: host, ways, user: ROOT_USER, variable: undefined, timeoutMs: LIMIT_MS, reach: null };
+    const frontends = { addresses: [host], query_port, routeTo };
+    return {
+      name: host,
+      frontends,
+      user: ROOT_USER,
+      passwordEnvName: undefined,
+      timeoutMs: LIMIT_MS,
+      connections: null,
+    };
   }
   const { cluster } = await readDesiredState(options.generated);
   const { timeouts, user = ROOT_USER, password_env } = cluster;
-  const reach = await openSshPoolWithUserKeys(options, cluster);
+  const connections = await openSshPoolWithUserKeys(options, cluster);
   return {
     name: cluster.cluster,
-    ways: sshTunnelsToFrontends(cluster, reach),
+    frontends: sshTunnelsToFrontends(cluster, connections),
     user,
-    variable: password_env ?? undefined,
+    passwordEnvName: password_env ?? undefined,
     timeoutMs: timeouts.query * 1000,
-    reach,
+    connections,
   };
 }
 
@@ -208,9 +215,10 @@ async function runAndPrintStatement(
   signal?: AbortSignal,
 ): Promise<void> {
   const begun = performance.now();
-  const { columns, affected, rows } = await session.run(statement.sql);
+  const { columns, affectedRows, rows } = await session.run(statement.sql);
   const took = () => `(${((performance.now() - begun) / 1000).toFixed(2)} s)\n`;
-  if (columns === null) return form === 'table' ? print(`OK, ${plural(affected, 'row')} changed ${took()}`) : undefined;
+  if (columns === null)
+    return form === 'table' ? print(`OK, ${plural(affectedRows, 'row')} changed ${took()}`) : undefined;
   const all = rows[Symbol.asyncIterator]();
   const some = () => nextRows(all, signal);
   if (form === 'tabs') {

@@ -53,12 +53,12 @@ export async function trustHostKeys(options: TrustOptions): Promise<number> {
   if (freshFor !== undefined && existsSync(freshFor)) await assertGeneratedIsFresh(freshFor, options.generated);
   const { cluster } = await readDesiredState(options.generated);
   const direct = serversWithUnknownHostKey(cluster, await readKnownHosts(options.knownHosts)).filter(
-    ({ behind }) => behind === null,
+    ({ hostBehindBastion }) => hostBehindBastion === null,
   );
   const first = await learn(direct, options, place => fetchHostKey(place, cluster.timeouts.ssh));
   // Machines behind a bastion can be asked only after the bastion's own key is known.
   const known = await readKnownHosts(options.knownHosts);
-  const behind = serversWithUnknownHostKey(cluster, known).filter(place => place.behind !== null);
+  const behind = serversWithUnknownHostKey(cluster, known).filter(place => place.hostBehindBastion !== null);
   if (direct.length + behind.length === 0) {
     process.stdout.write(
       'Every machine has a host key already, in cluster.yaml or in the known_hosts file. To replace one, delete it there.\n',
@@ -98,7 +98,7 @@ async function learnBehind(
   });
   try {
     return await learn(behind, options, async place => {
-      const { address, ssh } = place.behind as CompiledHost;
+      const { address, ssh } = place.hostBehindBastion as CompiledHost;
       return fetchHostKey(place, timeouts.ssh, await pool.tunnelTo({ ...ssh, address }));
     });
   } finally {
@@ -117,12 +117,12 @@ async function learn(
   fetch: (place: SshServer) => Promise<HostKey>,
 ): Promise<Learnt> {
   if (asked.length === 0) return 'written';
-  const { keys, said, isComplete } = await scanAndConfirmHostKeys(asked, fetch, options);
+  const { keys, confirmation, isComplete } = await scanAndConfirmHostKeys(asked, fetch, options);
   const complete = isComplete ? 'written' : 'incomplete';
   if (keys.length === 0) return complete;
-  if (said !== 'yes') {
-    process.stdout.write(`Nothing was written${WHY_NOT[said]}\n`);
-    return isComplete ? said : complete;
+  if (confirmation !== 'yes') {
+    process.stdout.write(`Nothing was written${WHY_NOT[confirmation]}\n`);
+    return isComplete ? confirmation : complete;
   }
   await addHostKeys(options.knownHosts, keys);
   process.stdout.write(`${keys.length} written to ${options.knownHosts}. Commit it.\n`);

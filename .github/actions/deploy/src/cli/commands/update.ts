@@ -71,15 +71,15 @@ async function update(source: string, options: UpdateOptions): Promise<number> {
   }
 }
 
-function overview({ from, to, checked, notes, plan }: PreparedUpdate): string {
-  const files = [...plan.write.keys(), ...plan.remove.map(path => `${path} (removed)`)];
+function overview({ fromVersion, toVersion, checksumSentence, changelog, plan }: PreparedUpdate): string {
+  const files = [...plan.filesToWrite.keys(), ...plan.filesToRemove.map(path => `${path} (removed)`)];
   return [
-    `starrocks-ha ${escapeControlCharacters(from)} → ${escapeControlCharacters(to)}${checked === '' ? '' : ` (${escapeControlCharacters(checked)})`}`,
-    ...(notes === '' ? [] : ['', ...notes.split('\n').map(escapeControlCharacters)]),
+    `starrocks-ha ${escapeControlCharacters(fromVersion)} → ${escapeControlCharacters(toVersion)}${checksumSentence === '' ? '' : ` (${escapeControlCharacters(checksumSentence)})`}`,
+    ...(changelog === '' ? [] : ['', ...changelog.split('\n').map(escapeControlCharacters)]),
     ...(files.length === 0
       ? []
       : ['', 'Files besides the program:', ...files.map(path => `  ${escapeControlCharacters(path)}`)]),
-    ...plan.byHand.flatMap(one => [
+    ...plan.manualWorkflowChanges.flatMap(one => [
       '',
       `warning: ${escapeControlCharacters(one.path)} was changed here, so it stays as it is. The release changes these lines:`,
       ...workflowPatch(one).split('\n').map(escapeControlCharacters),

@@ -57,33 +57,36 @@ const FRESH_MS = 12 * 3_600_000;
 const MAX_RUN_MS = 5 * 3_600_000;
 
 async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
-  const { options, connected } = run;
-  await connected.observe();
+  const { options, access } = run;
+  await access.observe();
   if (options.desired.cluster.shared_data !== undefined) return snapshotCluster(run);
   const decision = await observeAndDecide(run);
-  const { others, resumes, replaces, databases } = decision;
-  if (others.length > 0) run.advice.push(`The backup leaves out ${abbreviateList(others, 5)}, as chosen.`);
+  const { unchosenDatabases, backupToResume, backupsToDelete, databases } = decision;
+  if (unchosenDatabases.length > 0)
+    run.advice.push(`The backup leaves out ${abbreviateList(unchosenDatabases, 5)}, as chosen.`);
   planSteps(run, decision);
   if (options.dryRun) {
-    const old = replaces.map(({ name }) => name);
-    if (resumes !== null) run.notes.push(`A backup would complete ${resumes.name}, which an earlier run has begun.`);
+    const old = backupsToDelete.map(({ name }) => name);
+    if (backupToResume !== null)
+      run.notes.push(`A backup would complete ${backupToResume.name}, which an earlier run has begun.`);
     if (old.length > 0) run.notes.push(`A whole backup would replace ${abbreviateList(old, 3)}.`);
     const count = plural(databases.length, databaseNoun(decision));
-    return { headline: `a backup would copy ${count} to ${connected.settings.location}` };
+    return { headline: `a backup would copy ${count} to ${access.settings.location}` };
   }
 
   const jobs = await run.openRepository();
   await cleanUpKilledTestRestores(run);
-  for (const one of decision.abandons) await deleteProgressRecord(connected.bucket, one);
+  for (const one of decision.backupsToAbandon) await deleteProgressRecord(access.bucket, one);
   const { headline, copies } = await completeBackup(run, await beginBackup(run, decision, jobs));
-  if (resumes === null) return { headline };
-  const moment = utcMinuteText(backupStartTime(resumes));
-  if (copies.size > 0) run.notes.push(`This run completed the backup ${resumes.name}, which is as of ${moment}.`);
-  return { headline: ((await isOutdated(run, resumes, copies)) && (await backUpAgain(run, jobs))) || headline };
+  if (backupToResume === null) return { headline };
+  const moment = utcMinuteText(backupStartTime(backupToResume));
+  if (copies.size > 0)
+    run.notes.push(`This run completed the backup ${backupToResume.name}, which is as of ${moment}.`);
+  return { headline: ((await isOutdated(run, backupToResume, copies)) && (await backUpAgain(run, jobs))) || headline };
 }
 
 async function observeAndDecide(run: BackupOrRestoreRun): Promise<BackupDecision> {
-  const { sql, bucket, cluster } = run.connected;
+  const { sql, bucket, cluster } = run.access;
   const clusterId = cluster.identity.id ?? '';
   const databases: BackupWorld['databases'][number][] = [];
   for (const one of await listUserDatabases(sql))
@@ -96,7 +99,7 @@ async function observeAndDecide(run: BackupOrRestoreRun): Promise<BackupDecision
 }
 
 async function hasSnapshot(
-  { connected: { sql, bucket } }: BackupOrRestoreRun,
+  { access: { sql, bucket } }: BackupOrRestoreRun,
   backup: UnfinishedBackup,
 ): Promise<boolean> {
   for (const [name, { snapshot }] of Object.entries(backup.snapshots)) {
@@ -107,18 +110,18 @@ async function hasSnapshot(
   return false;
 }
 
-const planSteps = (run: BackupOrRestoreRun, { databases, mustProve }: BackupDecision): void =>
+const planSteps = (run: BackupOrRestoreRun, { databases, needsTestRestore }: BackupDecision): void =>
   run.plan([
     ...databases.map(({ name }) => ({ title: `back up ${name}`, reason: 'it has data' })),
     { title: 'back up the metadata of the FEs', reason: 'BEs cannot read their data without it' },
-    ...(mustProve ? [{ title: 'prove the backup', reason: 'the last proof will be too old' }] : []),
+    ...(needsTestRestore ? [{ title: 'prove the backup', reason: 'the last proof will be too old' }] : []),
   ]);
 
 const databaseNoun = ({ chosen }: BackupDecision): string => (chosen === undefined ? 'database' : 'chosen database');
 
 interface BackupInProgress {
   readonly decision: BackupDecision;
-  readonly jobs: BackupOrRestoreJobContext;
+  readonly jobContext: BackupOrRestoreJobContext;
   readonly record: BackupProgressRecord;
   readonly copier: BackupCopier;
   readonly saveMetadata: () => Promise<SavedFeMetadata>;
@@ -131,19 +134,25 @@ interface BackupInProgress {
 async function beginBackup(
   run: BackupOrRestoreRun,
   decision: BackupDecision,
-  jobs: BackupOrRestoreJobContext,
+  jobContext: BackupOrRestoreJobContext,
 ): Promise<BackupInProgress> {
-  const { bucket, sql, cluster, metadata } = run.connected;
-  const { resumes, chosen, databases } = decision;
-  const name = resumes?.name ?? (await unusedBackupName(bucket, new Date()));
-  const begun = resumes ?? { name, cluster_id: cluster.identity.id ?? '', chosen, snapshots: {} };
+  const { bucket, sql, cluster, metadata } = run.access;
+  const { backupToResume, chosen, databases } = decision;
+  const name = backupToResume?.name ?? (await unusedBackupName(bucket, new Date()));
+  const begun = backupToResume ?? { name, cluster_id: cluster.identity.id ?? '', chosen, snapshots: {} };
   const record = await BackupProgressRecord.take(bucket, begun);
-  const saveMetadata = await metadata.beginUpload(name, run.pace);
-  if (resumes === null) {
+  const saveMetadata = await metadata.beginUpload(name, run.polling);
+  if (backupToResume === null) {
     run.doing('reading users, grants and views');
     await bucket.writeJson(`${name}/${BACKUP_FILE_NAMES.catalog}`, await readDefinitions(sql));
   }
-  return { decision, jobs, record, saveMetadata, copier: new BackupCopier(databases, record, { ...jobs, bucket }) };
+  return {
+    decision,
+    jobContext,
+    record,
+    saveMetadata,
+    copier: new BackupCopier(databases, record, { ...jobContext, bucket }),
+  };
 }
 
 type Copies = ReadonlyMap<string, FinishedDatabaseCopy>;
@@ -152,15 +161,15 @@ async function completeBackup(
   run: BackupOrRestoreRun,
   work: BackupInProgress,
 ): Promise<{ headline: string; copies: Copies }> {
-  const { decision, jobs, record, saveMetadata } = work;
-  const { bucket, settings } = run.connected;
+  const { decision, jobContext, record, saveMetadata } = work;
+  const { bucket, settings } = run.access;
   const { copies, missing } = await copyDatabases(run, work);
   await record.checkOwner();
   let backup: Backup | null = null;
   // If no database could be copied, write no manifest: it would look like a backup.
   if (copies.size > 0 || missing.length === 0) {
     const { chosen } = decision;
-    const about = { name: record.name, repository: jobs.repository, missing, ...(chosen && { chosen }) };
+    const about = { name: record.name, repository: jobContext.repository, missing, ...(chosen && { chosen }) };
     backup = await finalizeBackup(run, { ...about, ...(await copyMetadata(run, saveMetadata)) }, copies);
   }
   await deleteProgressRecord(bucket, record);
@@ -172,14 +181,14 @@ async function completeBackup(
   run.addResults(gaps.map(gap => openResult('left-out', gap.what, unreadableDefinitionText(gap))));
   const holds = `${plural(copiedUserDatabases(backup).length, databaseNoun(decision))} with ${plural(tableNamesOf(backup).length, 'table')}`;
   if (missing.length > 0 || metadata === undefined) run.notes.push(`The backup ${name} has the rest: ${holds}.`);
-  const isChecked = !decision.mustProve || (await proveNewBackup(run, backup, jobs));
+  const isChecked = !decision.needsTestRestore || (await proveNewBackup(run, backup, jobContext));
   await checkAndPruneBackups(run, isChecked ? name : null);
   return { headline: `backed up ${holds} to ${settings.location}, as ${name}`, copies };
 }
 
 async function copyDatabases(
   run: BackupOrRestoreRun,
-  { decision: { databases, absent }, copier }: BackupInProgress,
+  { decision: { databases, absentDatabases }, copier }: BackupInProgress,
 ): Promise<{ copies: Copies; missing: OmittedTableOrDatabase[] }> {
   const copies = new Map<string, FinishedDatabaseCopy>();
   const missing: OmittedTableOrDatabase[] = [];
@@ -195,7 +204,7 @@ async function copyDatabases(
       return `${plural(copy.tables.length, 'table')} as of ${utcMinuteText(copy.as_of)}`;
     });
   }
-  for (const name of absent) {
+  for (const name of absentDatabases) {
     const hint = 'Correct `backup.databases` in cluster.yaml.';
     const { problem, why } = new DatabaseNotCopiedError({ name }, 'the cluster has none of this name', hint);
     run.addResults([{ item: 'database', name, kind: 'failed', problem }]);
@@ -262,7 +271,7 @@ async function proveNewBackup(
 
 /** Whether a new backup is needed after a resumed one, because that one is too old or lacks tables that exist now. */
 async function isOutdated(run: BackupOrRestoreRun, earlier: UnfinishedBackup, copies: Copies): Promise<boolean> {
-  const { sql } = run.connected;
+  const { sql } = run.access;
   if (run.started.getTime() - backupStartTime(earlier).getTime() > FRESH_MS) return true;
   // A backup of more databases may have overtaken it, and retention may then have deleted it at once.
   if ((await run.backups()).some(({ name, foreign }) => foreign !== true && name > earlier.name)) return true;
@@ -283,7 +292,7 @@ async function isOutdated(run: BackupOrRestoreRun, earlier: UnfinishedBackup, co
  */
 async function backUpAgain(run: BackupOrRestoreRun, jobs: BackupOrRestoreJobContext): Promise<string | null> {
   // Hours may have passed.
-  await run.connected.observe();
+  await run.access.observe();
   const decision = await observeAndDecide(run);
   const work = await beginBackup(run, decision, jobs);
   if (await work.copier.waitUntil(new Date(run.started.getTime() + MAX_RUN_MS))) {

@@ -27,10 +27,10 @@ interface ObservedCluster {
   /** The release of the leader. */
   readonly release: string;
   /** The number of living BEs that can hold replicas, and the free bytes of the fullest. */
-  readonly backends: number;
+  readonly liveBackendCount: number;
   readonly freeBytes: number;
   /** The number of replicas for a table whose own is not known. StarRocks would ask for three, even of one BE. */
-  readonly replicas: number;
+  readonly defaultReplicaCount: number;
 }
 
 /** All that a backup or a restore can see and change. */
@@ -52,7 +52,7 @@ export class BackupConnections {
   /** The state of each machine when this run last read it. */
   hosts: World['hosts'] = {};
   readonly #options: RunOptions;
-  #rows: ClusterStatusRows | null = null;
+  #statusRows: ClusterStatusRows | null = null;
 
   /** @throws DeployError if cluster.yaml names no place for backups */
   constructor(options: RunOptions, gap = GAP) {
@@ -60,7 +60,7 @@ export class BackupConnections {
     const { user = ROOT_USER, fe_ports, timeouts } = cluster;
     this.#options = options;
     this.machines = new ClusterMachines(options);
-    const { live } = this.machines;
+    const { liveCluster } = this.machines;
     const { settings, bucket } = openBackupLocation(options, this.machines);
     this.settings = settings;
     this.bucket = bucket;
@@ -72,14 +72,14 @@ export class BackupConnections {
       // A restore compares the times of partitions with those of SHOW RESTORE, which 4.1 prints in UTC+8 in any session.
       session: { time_zone: "'+08:00'" },
       retry: gap,
-      frontends: () => live.frontends(),
+      frontends: () => liveCluster.frontends(),
       leader: async () => {
-        const rows = await live.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
+        const rows = await liveCluster.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
         return rows.known ? rows.value.leader : null;
       },
       reconnect: async () => {
         // Do not reconnect while machines are locked: each lock ends with its SSH connection.
-        if (this.machines.locked.size > 0) return false;
+        if (this.machines.lockedHosts.size > 0) return false;
         await this.connect();
         return true;
       },
@@ -99,16 +99,16 @@ export class BackupConnections {
    * bucket's keys
    */
   async observe(): Promise<void> {
-    const [{ live, unreached }, { mode, onProgress }] = [this.machines, this.#options];
+    const [{ liveCluster, unreached }, { mode, onProgress }] = [this.machines, this.#options];
     onProgress({ host: null, service: null, doing: 'observing' });
     this.sql.close();
     await this.connect();
-    const rows = await live.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
+    const rows = await liveCluster.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
     if (rows.known) {
-      this.#rows = rows.value;
+      this.#statusRows = rows.value;
       return refuseIfReleaseLogsBucketKeys(this.cluster.release, this.settings);
     }
-    const [first] = live.frontends().length === 0 ? unreachedMachineProblems(unreached, null) : [];
+    const [first] = liveCluster.frontends().length === 0 ? unreachedMachineProblems(unreached, null) : [];
     if (first !== undefined) throw new DeployError({ ...first, step: mode });
     throw new DeployError({
       code: 'E_NO_LEADER',
@@ -120,14 +120,14 @@ export class BackupConnections {
   /** The cluster as `observe` has found it. After `connect` alone, only the disks of the machines tell its id. */
   get cluster(): ObservedCluster {
     const { version, default_replication_num } = this.#options.desired.cluster;
-    const { frontends = null, backends = [] } = this.#rows ?? {};
-    const storing = backends.filter(be => be.alive && be.computes !== true);
+    const { frontends = null, backends = [] } = this.#statusRows ?? {};
+    const storing = backends.filter(be => be.alive && be.is_compute_node !== true);
     return {
       identity: clusterIdentity(frontends, this.hosts),
       release: frontends?.find(({ role }) => role === 'LEADER')?.version ?? version,
-      backends: storing.length,
+      liveBackendCount: storing.length,
       freeBytes: Math.min(...storing.map(({ raw }) => parseStarRocksByteSize(raw['AvailCapacity'] ?? '') ?? 0)),
-      replicas: Math.max(1, Math.min(default_replication_num, storing.length)),
+      defaultReplicaCount: Math.max(1, Math.min(default_replication_num, storing.length)),
     };
   }
 
@@ -139,7 +139,7 @@ export class BackupConnections {
   async tryBucket(): Promise<void> {
     const { desired, onProgress } = this.#options;
     onProgress({ host: null, service: null, doing: 'trying the bucket' });
-    const [ask] = this.machines.live.frontends();
+    const [ask] = this.machines.liveCluster.frontends();
     const timeoutMs = desired.cluster.timeouts.query * 1000;
     if (ask !== undefined)
       await checkStorage(ask, this.settings, { key: 'backup', timeoutMs }, uploadByFrontend(this.sql, this.settings));
@@ -151,7 +151,8 @@ export class BackupConnections {
    * @param touched the addresses of the machines that `work` changes
    */
   async underLock<T>(work: () => Promise<T>, touched: readonly string[] = []): Promise<T> {
-    const lock = () => lockHosts(this.#options, this.machines, initialObservedState(this.hosts, this.#rows), touched);
+    const lock = () =>
+      lockHosts(this.#options, this.machines, initialObservedState(this.hosts, this.#statusRows), touched);
     try {
       await lock().catch(async error => {
         if (!(error instanceof DeployError) || /^E_(LOCKED|NO_MAJORITY)$/.test(error.problem.code)) throw error;
@@ -168,7 +169,7 @@ export class BackupConnections {
 
   /** Returns the record of restores that each FE machine has. Under the lock, only the locked majority is asked. */
   readRestores(): Promise<string[]> {
-    const { locked, connections } = this.machines;
+    const { lockedHosts: locked, connections } = this.machines;
     const asked = this.#options.desired.cluster.hosts.filter(({ address, fe }) =>
       locked.size > 0 ? locked.has(address) : fe !== null && this.hosts[address]?.known === true,
     );
@@ -178,7 +179,7 @@ export class BackupConnections {
   /** Writes the record of restores to the machines that `underLock` has locked: a majority of those with an FE. */
   async writeRestores(text: string): Promise<void> {
     for (const host of this.#options.desired.cluster.hosts)
-      if (this.machines.locked.has(host.address)) await (await this.machines.open(host)).writeRestores(text);
+      if (this.machines.lockedHosts.has(host.address)) await (await this.machines.open(host)).writeRestores(text);
   }
 
   writePrometheusRules(hosts: readonly CompiledHost[], text: string): Promise<void> {
@@ -215,16 +216,16 @@ const RETRY_PAUSES_MS = [100, 300, 900, 3000, 9000, 20_000, 30_000, 30_000, 30_0
  * @throws DeployError if cluster.yaml names no location for backups
  */
 function openBackupLocation(
-  { desired, source, service_secrets = {}, signal }: RunOptions,
+  { desired, externalBackups, service_secrets = {}, signal }: RunOptions,
   machines: ClusterMachines,
 ): { readonly settings: VolumeSettings; readonly bucket: BackupBucket } {
   const { backup, timeouts } = desired.cluster;
-  const settings = source ?? (backup && volumeSettings(backup, service_secrets));
-  const { cluster } = source ?? desired.cluster;
+  const settings = externalBackups ?? (backup && volumeSettings(backup, service_secrets));
+  const { cluster } = externalBackups ?? desired.cluster;
   if (settings !== undefined)
     return {
       settings,
-      bucket: openBackupBucket(machines, { cluster, timeouts }, settings, { pausesMs: RETRY_PAUSES_MS, signal }),
+      bucket: openBackupBucket(machines, { cluster, timeouts }, settings, { retryPausesMs: RETRY_PAUSES_MS, signal }),
     };
   throw new DeployError({
     code: 'E_BACKUP',

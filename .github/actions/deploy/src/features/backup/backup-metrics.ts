@@ -8,12 +8,12 @@ import { type Backup, backupHealth, backupStartTime } from './decide/manifest.ts
  * @param all the newest first
  */
 export function renderBackupPrometheusRules({ cluster, backup }: ClusterJson, all: readonly Backup[]): string {
-  const { good, flawed } = backupHealth(all, backup?.databases);
+  const { good, flawedNewest } = backupHealth(all, backup?.databases);
   const begun = (one: Backup | undefined) => (one === undefined ? null : backupStartTime(one));
   return renderBackupTimeRules(cluster, {
     last: begun(good[0]),
     proven: begun(good.find(one => one.proven)),
-    flawed: begun(flawed?.backup),
+    flawed: begun(flawedNewest?.backup),
   });
 }
 
@@ -24,6 +24,6 @@ export async function publishBackupMetrics(run: BackupOrRestoreRun): Promise<voi
   if (watching.length === 0 || !run.writesToBucket) return;
   run.doing('telling Prometheus');
   await run.attempt('Prometheus does not know of this backup yet.', async () =>
-    run.connected.writePrometheusRules(watching, renderBackupPrometheusRules(cluster, await run.backups())),
+    run.access.writePrometheusRules(watching, renderBackupPrometheusRules(cluster, await run.backups())),
   );
 }

@@ -17,12 +17,12 @@ import type { BackupOrRestoreJobContext, JobPollingSettings } from './starrocks/
  * How often a job is polled, and when it counts as stuck. StarRocks itself retries failed uploads for a day, and shows
  * the errors only in SHOW BACKUP.
  */
-const PACE: JobPollingSettings = { pollMs: 3000, stillMs: 600_000 };
+const PACE: JobPollingSettings = { pollMs: 3000, stallLimitMs: 600_000 };
 
 /** The parts of a backup or restore run that tests can replace. */
 export interface BackupRunTestOverrides {
-  readonly pace?: JobPollingSettings;
-  readonly connected?: BackupAccess;
+  readonly polling?: JobPollingSettings;
+  readonly access?: BackupAccess;
 }
 
 /** The words with which a run ends. Its outcome follows from its results. */
@@ -34,8 +34,8 @@ const FAILS_ONE_STEP = /^E_(BACKUP|RESTORE|METADATA|ROWS_LOST)$/;
 /** Collects the steps and the results of a run that makes, test-restores or restores a backup, and reports them. */
 export class BackupOrRestoreRun {
   readonly options: RunOptions;
-  readonly connected: BackupAccess;
-  readonly pace: JobPollingSettings;
+  readonly access: BackupAccess;
+  readonly polling: JobPollingSettings;
   readonly started = new Date();
   /** Sentences for the reader of the report, and remarks that need no action. Neither changes the outcome. */
   readonly notes: string[] = [];
@@ -47,11 +47,11 @@ export class BackupOrRestoreRun {
 
   constructor(
     options: RunOptions,
-    { pace = PACE, connected = new BackupConnections(options) }: BackupRunTestOverrides = {},
+    { polling = PACE, access = new BackupConnections(options) }: BackupRunTestOverrides = {},
   ) {
     this.options = options;
-    this.connected = connected;
-    this.pace = pace;
+    this.access = access;
+    this.polling = polling;
   }
 
   get results(): readonly ItemResult[] {
@@ -68,7 +68,7 @@ export class BackupOrRestoreRun {
    * @param interrupted the problem to report if the run is cancelled and `work` does not end
    */
   async report(work: Promise<RunConclusion>, interrupted: Parameters<typeof makeProblem>[0]): Promise<RunReport> {
-    const { options, connected, started, advice, results } = this;
+    const { options, access, started, advice, results } = this;
     const fatal: Problem[] = [];
     let conclusion: RunConclusion = { headline: '' };
     const concluded = work.then(words => {
@@ -83,11 +83,11 @@ export class BackupOrRestoreRun {
       const open =
         outcome === 'changed' && results.some(isOpenResult) && ({ outcome: 'differs', undone: true } as const);
       const notes = [...messagesOfResults(results), ...this.notes];
-      const report = buildRunReport(options, connected, { ...newRunState(), started, problems, notes, advice });
+      const report = buildRunReport(options, access, { ...newRunState(), started, problems, notes, advice });
       const own = { outcome, ...open, ...conclusion, results, steps: this.#steps.all, hosts: [] };
       return redactData({ ...report, ...own }, options.secrets);
     } finally {
-      await connected.close();
+      await access.close();
     }
   }
 
@@ -97,7 +97,7 @@ export class BackupOrRestoreRun {
     const statement = `DROP REPOSITORY ${sqlName(this.#foreignRepository)}`;
     const note = `StarRocks still has the keys of the other cluster's bucket. To remove them: ${statement};`;
     if (this.options.signal.aborted) this.notes.push(note);
-    else await this.attempt(note, () => this.connected.sql.once(statement));
+    else await this.attempt(note, () => this.access.sql.once(statement));
   }
 
   doing(what: string | null): void {
@@ -144,25 +144,25 @@ export class BackupOrRestoreRun {
 
   /** Tests the bucket, registers it as a repository in StarRocks, and returns what the jobs of this run need. */
   async openRepository(): Promise<BackupOrRestoreJobContext> {
-    const { connected, options, pace } = this;
-    const { settings, sql, bucket } = connected;
-    const { mode, source, desired, signal } = options;
+    const { access, options, polling } = this;
+    const { settings, sql, bucket } = access;
+    const { mode, externalBackups, desired, signal } = options;
     // Skip the write test for a restore: it needs no write access, and has already read from the bucket.
-    if (mode !== 'restore') await connected.tryBucket();
-    const repository = repositoryName(source?.cluster ?? desired.cluster.cluster);
-    const underLock = <T>(work: () => Promise<T>): Promise<T> => connected.underLock(work);
-    await underLock(() => recreateRepository(sql, repository, settings, bucket.isByPath));
-    if (source !== undefined) this.#foreignRepository = repository;
-    return { sql, repository, pace, signal, underLock, doing: what => this.doing(what) };
+    if (mode !== 'restore') await access.tryBucket();
+    const repository = repositoryName(externalBackups?.cluster ?? desired.cluster.cluster);
+    const runUnderLock = <T>(work: () => Promise<T>): Promise<T> => access.underLock(work);
+    await runUnderLock(() => recreateRepository(sql, repository, settings, bucket.isByPath));
+    if (externalBackups !== undefined) this.#foreignRepository = repository;
+    return { sql, repository, polling, signal, runUnderLock, reportActivity: what => this.doing(what) };
   }
 
   /** Returns the backups in the bucket, the newest first; those of other clusters are marked. */
   async backups(): Promise<Backup[]> {
-    return markBackupsOfOtherClusters(await this.connected.bucket.backups(), this.connected.cluster.identity);
+    return markBackupsOfOtherClusters(await this.access.bucket.backups(), this.access.cluster.identity);
   }
 
   /** False in a dry run, and for the backups of another cluster. */
   get writesToBucket(): boolean {
-    return this.options.source === undefined && !this.options.dryRun;
+    return this.options.externalBackups === undefined && !this.options.dryRun;
   }
 }

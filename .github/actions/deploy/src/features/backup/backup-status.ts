@@ -27,11 +27,11 @@ export function openBackupBucket(
   { connections }: Pick<ClusterMachines, 'connections'>,
   { cluster, timeouts }: Pick<ClusterJson, 'cluster' | 'timeouts'>,
   settings: VolumeSettings,
-  patience: Pick<BucketClientOptions, 'pausesMs' | 'signal'> = {},
+  patience: Pick<BucketClientOptions, 'retryPausesMs' | 'signal'> = {},
 ): BackupBucket {
-  const machines = () => connections.addresses.flatMap(address => connections.ask(address) ?? []);
+  const machineRoutes = () => connections.addresses.flatMap(address => connections.ask(address) ?? []);
   return new BackupBucket(
-    new BucketClient(settings, { machines, timeoutMs: timeouts.query * 1000, ...patience }),
+    new BucketClient(settings, { machineRoutes, timeoutMs: timeouts.query * 1000, ...patience }),
     cluster,
   );
 }
@@ -47,14 +47,14 @@ export async function checkBackupStatus(
     const settings = volumeSettings(backup, service_secrets);
     if (settings.secrets === null) throw withoutKeys(Object.values(backup.secrets));
     const found = await openBackupBucket(machines, cluster, settings).backups();
-    const { good, flawed } = backupHealth(await owned(found, machines), backup.databases);
-    const all = good.map(one => ({ begun: backupStartTime(one), proven: one.proven }));
+    const { good, flawedNewest } = backupHealth(await owned(found, machines), backup.databases);
+    const all = good.map(one => ({ begun: backupStartTime(one), passedTestRestore: one.proven }));
     const now = new Date();
     // Do not report a missing test restore for a shared-data cluster. StarRocks restores such a cluster only as a
     // whole, so no sample can be tested.
     const isDue = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
     const findings = [
-      ...(flawed === null ? [] : [incompleteBackupWarning(flawed.backup.name, flawed.flaw)]),
+      ...(flawedNewest === null ? [] : [incompleteBackupWarning(flawedNewest.backup.name, flawedNewest.flaw)]),
       ...lateBackupDeviations(backup, all, now).filter(isDue),
     ];
     return { advice: [describeBackupAge(all, now)], findings };
@@ -71,7 +71,7 @@ export async function checkBackupStatus(
 
 async function owned(all: readonly Backup[], machines: ClusterMachines): Promise<Backup[]> {
   if (all.length === 0) return [];
-  const rows = await machines.live.readRows({ hosts: {}, cluster: unknownWithReason('not asked yet') });
+  const rows = await machines.liveCluster.readRows({ hosts: {}, cluster: unknownWithReason('not asked yet') });
   const cluster = rows.known
     ? clusterIdentity(rows.value.frontends, {})
     : clusterIdentity(null, await machines.observeMachines());

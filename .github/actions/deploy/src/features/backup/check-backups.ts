@@ -20,11 +20,11 @@ import { type RestorePlan, restoredPartName } from './decide/restore-plan.ts';
 const PARALLEL_LISTINGS = 4;
 
 /** The faults that a check has found in a backup. */
-interface Faults {
-  /** Faults in the data. `of` names the table or database that cannot be restored, as `sales.orders`. */
-  readonly data: readonly { readonly of: string; readonly why: string }[];
+interface BackupFaults {
+  /** Faults in the data. `tableOrDatabase` names the table or database that cannot be restored, as `sales.orders`. */
+  readonly inData: readonly { readonly tableOrDatabase: string; readonly why: string }[];
   /** Faults in the backup's own records, such as its manifest and file lists. Each is a clause for a message. */
-  readonly others: readonly string[];
+  readonly inRecords: readonly string[];
 }
 
 /**
@@ -35,24 +35,28 @@ async function findFaults(
   run: BackupOrRestoreRun,
   backup: BackupManifest,
   wanted: ReadonlyMap<string, readonly string[] | null>,
-): Promise<Faults> {
-  const { bucket } = run.connected;
+): Promise<BackupFaults> {
+  const { bucket } = run.access;
   run.doing(`checking the files of the backup ${backup.name}`);
   const gate = new Semaphore(PARALLEL_LISTINGS);
-  const check = async (database: string, tables: readonly string[] | null): Promise<Faults> => {
+  const check = async (database: string, tables: readonly string[] | null): Promise<BackupFaults> => {
     const { snapshot = '', files } = backup.databases[database] ?? {};
-    if (files === undefined) return { data: [], others: [] };
-    const { losses, unread } = await checkSnapshotFiles({ bucket, backup: backup.name, snapshot }, files, tables);
+    if (files === undefined) return { inData: [], inRecords: [] };
+    const { losses, unreadListParts } = await checkSnapshotFiles(
+      { bucket, backup: backup.name, snapshot },
+      files,
+      tables,
+    );
     const data = losses.map(loss => ({ of: loss.table === null ? database : `${database}.${loss.table}`, loss }));
     return {
-      data: data.map(({ of, loss }) => ({ of, why: lossText(of, loss) })),
-      others: unread.length === 0 ? [] : [unreadListText(database)],
+      inData: data.map(({ of, loss }) => ({ tableOrDatabase: of, why: lossText(of, loss) })),
+      inRecords: unreadListParts.length === 0 ? [] : [unreadListText(database)],
     };
   };
   const all = await Promise.all([...wanted].map(([database, tables]) => gate.run(() => check(database, tables))));
   return {
-    data: all.flatMap(({ data }) => data),
-    others: [...all.flatMap(({ others }) => others), ...(await checkBackupFolder(bucket, backup))],
+    inData: all.flatMap(({ inData }) => inData),
+    inRecords: [...all.flatMap(({ inRecords }) => inRecords), ...(await checkBackupFolder(bucket, backup))],
   };
 }
 
@@ -61,10 +65,10 @@ const unreadListText = (database: string): string => `the list of the files of $
 const lossText = (of: string, { count, first }: MissingOrChangedFiles): string =>
   count === 1 ? `in ${of}, ${first}` : `in ${of}, ${first}, and ${count - 1} more`;
 
-function faultsText({ data, others }: Faults): string | null {
-  const [first, ...rest] = [...data.map(({ why }) => why), ...others];
+function faultsText({ inData, inRecords }: BackupFaults): string | null {
+  const [first, ...rest] = [...inData.map(({ why }) => why), ...inRecords];
   if (first === undefined) return null;
-  const more = [...new Set(data.slice(1).map(({ of }) => of))];
+  const more = [...new Set(inData.slice(1).map(({ tableOrDatabase }) => tableOrDatabase))];
   if (more.length > 0) return `${first}; ${abbreviateList(more, 3)} ${more.length === 1 ? 'lacks' : 'lack'} files too`;
   return rest.length === 0 ? first : `${first}, beside ${plural(rest.length, 'other fault')}`;
 }
@@ -78,7 +82,7 @@ export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup):
   const { damaged: before, ...sound } = backup;
   const { name, databases, objects } = backup;
   if (objects === undefined || before?.by === 'restore') return backup;
-  const { bucket } = run.connected;
+  const { bucket } = run.access;
   const why = faultsText(await findFaults(run, backup, new Map(Object.keys(databases).map(one => [one, null]))));
   if (why === null) {
     if (before?.by !== 'check') return sound;
@@ -100,10 +104,14 @@ export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup):
 
 const LIFECYCLE_HINT = 'Look for a lifecycle rule of the bucket, or for somebody else who deletes or writes there.';
 
-function findFaultsOfPlan(run: BackupOrRestoreRun, backup: Backup, plans: readonly RestorePlan[]): Promise<Faults> {
-  const tablesOf = ({ from, tables }: RestorePlan): string[] | null =>
-    tables.length === backup.databases[from]?.tables.length ? null : tables.map(table => table.from);
-  return findFaults(run, backup, new Map(plans.map(one => [one.from, tablesOf(one)])));
+function findFaultsOfPlan(
+  run: BackupOrRestoreRun,
+  backup: Backup,
+  plans: readonly RestorePlan[],
+): Promise<BackupFaults> {
+  const tablesOf = ({ sourceDatabase, tables }: RestorePlan): string[] | null =>
+    tables.length === backup.databases[sourceDatabase]?.tables.length ? null : tables.map(table => table.nameInBackup);
+  return findFaults(run, backup, new Map(plans.map(one => [one.sourceDatabase, tablesOf(one)])));
 }
 
 /** For how many damaged databases a refusal names another backup. */
@@ -126,9 +134,11 @@ export async function checkBackupFilesBeforeRestore(
   if (why !== null && (damaged === undefined || damaged.by === 'manifest'))
     await writeDamageMark(run, name, { why, by: 'check' });
   if (why === null) return backup;
-  const lost = plans.filter(({ from }) => faults.data.some(({ of }) => of.split('.')[0] === from));
+  const lost = plans.filter(({ sourceDatabase }) =>
+    faults.inData.some(({ tableOrDatabase }) => tableOrDatabase.split('.')[0] === sourceDatabase),
+  );
   if (lost.length > 0) {
-    const catalog = { backups: await run.backups(), source: run.options.source };
+    const catalog = { backups: await run.backups(), externalSource: run.options.externalBackups };
     const hints = lost.slice(0, MAX_HINTS).map(plan => lostDataHint(catalog, backup, restoredPartName(plan)));
     const hint = [...hints, LIFECYCLE_HINT].join(' ');
     throw new DeployError({ code: 'E_ROWS_LOST', step: 'check', message: damagedBackupText(name, why), hint });
@@ -148,11 +158,14 @@ export async function checkBackupFilesAfterRestore(
   backup: Backup,
   plan: RestorePlan,
 ): Promise<string | null> {
-  const { data, others } = await findFaultsOfPlan(run, backup, [plan]);
+  const { inData, inRecords } = await findFaultsOfPlan(run, backup, [plan]);
   // Without the list, nobody can tell whether a file is lost.
-  const why = faultsText({ data, others: others.filter(fault => fault === unreadListText(plan.from)) });
+  const why = faultsText({
+    inData,
+    inRecords: inRecords.filter(fault => fault === unreadListText(plan.sourceDatabase)),
+  });
   if (why !== null && backup.damaged?.by !== 'restore') await writeDamageMark(run, backup.name, { why, by: 'check' });
-  return data.length === 0 ? why : `the bucket has lost files during the restore (${why})`;
+  return inData.length === 0 ? why : `the bucket has lost files during the restore (${why})`;
 }
 
 /**
@@ -185,6 +198,4 @@ export async function markBackupProven(
 /** @returns whether the object was written. If the bucket refuses, the report gets `note` */
 const writeMark = async (run: BackupOrRestoreRun, object: string, content: object, note: string): Promise<boolean> =>
   run.writesToBucket &&
-  run.attempt(note, () =>
-    run.connected.bucket.writeJson(object, { format: 1, at: new Date().toISOString(), ...content }),
-  );
+  run.attempt(note, () => run.access.bucket.writeJson(object, { format: 1, at: new Date().toISOString(), ...content }));

@@ -10,15 +10,15 @@ import { enableClusterSnapshots, newestClusterSnapshot } from './starrocks/clust
  * like that of a backup.
  */
 export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConclusion> {
-  const { connected, options, notes } = run;
-  const { bucket, sql, settings } = connected;
+  const { access, options, notes } = run;
+  const { bucket, sql, settings } = access;
   let newest = await newestClusterSnapshot(sql, settings);
   run.plan([{ title: 'keep snapshots of the cluster', reason: 'its data is on object storage' }]);
   const before = await run.backups();
   if (options.dryRun) return { headline: `StarRocks would keep a snapshot of the cluster in ${settings.location}` };
-  await connected.tryBucket();
+  await access.tryBucket();
   await run.step([{ item: 'backup', name: 'the snapshot of the cluster' }], async () => {
-    await connected.underLock(() => enableClusterSnapshots(sql, settings, bucket.isByPath));
+    await access.underLock(() => enableClusterSnapshots(sql, settings, bucket.isByPath));
     newest = await newestClusterSnapshot(sql, settings);
     if (newest === null) {
       notes.push('StarRocks makes the first snapshot within half an hour. Run this again then.');
@@ -39,7 +39,7 @@ export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConcl
 
 /** Deletes the records of older cluster snapshots, because StarRocks keeps only the newest snapshot. */
 async function deleteOlderSnapshotRecords(
-  { connected: { bucket } }: BackupOrRestoreRun,
+  { access: { bucket } }: BackupOrRestoreRun,
   before: readonly Backup[],
   newest: string,
 ): Promise<void> {

@@ -27,19 +27,19 @@ import { countPartitionRows, readLiveTables } from './starrocks/partitions.ts';
 /** A backup with its row counts by database; they are null if the bucket has lost them. */
 export interface CountedBackup {
   readonly backup: Backup;
-  readonly rows: ReadonlyMap<string, RowCounts> | null;
+  readonly rowCountsByDatabase: ReadonlyMap<string, RowCounts> | null;
 }
 
 export interface ExaminedTables {
   /** By the name of the restored table. */
-  readonly compared: ReadonlyMap<string, TableComparison>;
+  readonly comparisons: ReadonlyMap<string, TableComparison>;
   /** The `tableDigest` of each table that is as StarRocks has restored it; null if the tables could not be read. */
   readonly digests: Readonly<Record<string, string>> | null;
   /** A query has failed, so another run may be able to compare more. */
   readonly mayCompareLater: boolean;
   /** By table, the partition expiry that was switched off, with its old values. */
-  readonly suspended: ReadonlyMap<string, PartitionExpiry>;
-  readonly notSuspended: readonly RejectedSqlChange[];
+  readonly suspendedExpiries: ReadonlyMap<string, PartitionExpiry>;
+  readonly rejectedExpiryChanges: readonly RejectedSqlChange[];
 }
 
 /**
@@ -48,32 +48,37 @@ export interface ExaminedTables {
  */
 export async function examineRestoredTables(
   run: BackupOrRestoreRun,
-  { backup, rows }: CountedBackup,
+  { backup, rowCountsByDatabase }: CountedBackup,
   plan: RestorePlan,
   evidence: RestoreEvidence,
 ): Promise<ExaminedTables> {
-  const { sql, bucket } = run.connected;
-  run.doing(`comparing ${plan.to} with the backup`);
+  const { sql, bucket } = run.access;
+  run.doing(`comparing ${plan.targetDatabase} with the backup`);
   const info = await readSnapshotInfo(bucket, plan.snapshot);
-  const saved = savedTablesOf(backup, plan, info && snapshotPartitionVersions(info), rows);
+  const saved = savedTablesOf(backup, plan, info && snapshotPartitionVersions(info), rowCountsByDatabase);
   const names = [...saved.keys()];
-  const live = await resultOrSqlFailure(readLiveTables(sql, plan.to, names));
+  const live = await resultOrSqlFailure(readLiveTables(sql, plan.targetDatabase, names));
   if (live instanceof SqlFailure) {
     const failed = notCompared(`its partitions could not be read (${sqlRefusalReason(live)})`);
-    const compared = new Map(names.map(name => [name, failed]));
-    return { compared, digests: null, mayCompareLater: true, ...(await suspendExpiry(sql, plan.to, names)) };
+    const comparisons = new Map(names.map(name => [name, failed]));
+    return {
+      comparisons,
+      digests: null,
+      mayCompareLater: true,
+      ...(await suspendExpiry(sql, plan.targetDatabase, names)),
+    };
   }
   const intact = new Map<string, LiveTable>();
   for (const [name, one] of saved) {
     const table = live.get(name);
     if (table !== undefined && isAsRestored(table, one, evidence)) intact.set(name, table);
   }
-  const expiry = await suspendExpiry(sql, plan.to, [...intact.keys()]);
+  const expiry = await suspendExpiry(sql, plan.targetDatabase, [...intact.keys()]);
   const partitions = new Map([...intact].map(([name, table]) => [name, table.partitions]));
-  const { counts, failures } = await countPartitionRows(sql, plan.to, [...intact.keys()], partitions);
+  const { counts, failures } = await countPartitionRows(sql, plan.targetDatabase, [...intact.keys()], partitions);
   const [counted, failed] = [new Map(Object.entries(counts)), new Map(Object.entries(failures))];
   const loss = await checkBackupFilesAfterRestore(run, backup, plan);
-  const doubt = loss === null ? {} : { doubt: loss };
+  const doubt = loss === null ? {} : { whyCountsProveNothing: loss };
   const compared = [...saved].map(([name, one]): [string, TableComparison] => {
     const table = intact.get(name);
     if (table === undefined) return [name, notCompared(live.has(name) ? CHANGED_SINCE : 'somebody has dropped it')];
@@ -83,7 +88,7 @@ export async function examineRestoredTables(
     ];
   });
   const digests = Object.fromEntries([...intact].map(([name, table]) => [name, tableDigest(table)]));
-  return { compared: new Map(compared), digests, mayCompareLater: failed.size > 0, ...expiry };
+  return { comparisons: new Map(compared), digests, mayCompareLater: failed.size > 0, ...expiry };
 }
 
 const CHANGED_SINCE =
@@ -94,14 +99,14 @@ async function suspendExpiry(
   sql: BackupSql,
   database: string,
   tables: readonly string[],
-): Promise<Pick<ExaminedTables, 'suspended' | 'notSuspended'>> {
-  const suspended = new Map<string, PartitionExpiry>();
-  const notSuspended: RejectedSqlChange[] = [];
+): Promise<Pick<ExaminedTables, 'suspendedExpiries' | 'rejectedExpiryChanges'>> {
+  const suspendedExpiries = new Map<string, PartitionExpiry>();
+  const rejectedExpiryChanges: RejectedSqlChange[] = [];
   for (const table of tables) {
     const expiry = await readPartitionExpiry(sql, { database, table });
     const refused = await executeSqlChanges(sql, changesToDisablePartitionExpiry({ database, table }, expiry));
-    if (refused.length === 0) suspended.set(table, expiry);
-    notSuspended.push(...refused);
+    if (refused.length === 0) suspendedExpiries.set(table, expiry);
+    rejectedExpiryChanges.push(...refused);
   }
-  return { suspended, notSuspended };
+  return { suspendedExpiries, rejectedExpiryChanges };
 }

@@ -23,7 +23,7 @@ export async function listBackups(input: RunInput, env: ProcessEnvironment): Pro
     await connected.connect();
     const all = await connected.bucket.backups();
     // Mark backups that another cluster made, unless the user has explicitly asked for another cluster's backups.
-    return options.source === undefined ? markBackupsOfOtherClusters(all, connected.cluster.identity) : all;
+    return options.externalBackups === undefined ? markBackupsOfOtherClusters(all, connected.cluster.identity) : all;
   } finally {
     await connected.close();
   }

@@ -50,7 +50,7 @@ export async function finalizeBackup(
   about: ManifestFields,
   copies: ReadonlyMap<string, CopiedDatabase & { readonly rows: RowCounts }>,
 ): Promise<Backup> {
-  const { bucket, settings, cluster } = run.connected;
+  const { bucket, settings, cluster } = run.access;
   const { name } = about;
   const databases: [string, CopiedDatabase][] = [];
   for (const [database, { snapshot, timestamp, as_of, tables, schemas = {}, uncounted: failures, rows }] of copies) {

@@ -28,7 +28,7 @@ export const readRestoreRecord = async (connected: BackupAccess): Promise<Restor
 
 /** The backup that a restore reads, with its definitions and the other backups beside it. */
 interface RestoreSource extends CountedBackup {
-  readonly saved: SavedDefinitions;
+  readonly savedDefinitions: SavedDefinitions;
   readonly catalog: BackupCatalog;
 }
 
@@ -36,29 +36,35 @@ interface RestoreSource extends CountedBackup {
 export class DataRestorer {
   readonly #run: BackupOrRestoreRun;
   readonly #source: RestoreSource;
-  readonly #jobs: BackupOrRestoreJobContext;
+  readonly #jobContext: BackupOrRestoreJobContext;
   /** The entries of the databases whose tables have come back. */
-  readonly #restored: RecordedRestore[] = [];
-  #mayWorkNextTime = false;
+  readonly #restoredEntries: RecordedRestore[] = [];
+  #retryMaySucceed = false;
 
   constructor(run: BackupOrRestoreRun, source: RestoreSource, jobs: BackupOrRestoreJobContext) {
     this.#run = run;
     this.#source = source;
-    this.#jobs = jobs;
+    this.#jobContext = jobs;
   }
 
   /** Runs the step, and gives each of its tables a result. @returns whether StarRocks has brought the tables back */
-  restore({ plan, resumes }: RestoreStep): Promise<boolean> {
-    const items = plan.tables.map(({ to }) => ({ item: 'table', name: `${plan.to}.${to}` }) as const);
+  restore({ plan, restoreToResume }: RestoreStep): Promise<boolean> {
+    const items = plan.tables.map(
+      ({ restoredName }) => ({ item: 'table', name: `${plan.targetDatabase}.${restoredName}` }) as const,
+    );
     return this.#run.step(items, async () => {
       try {
-        const entry = resumes ?? (await this.#begin(plan));
-        return await this.#compare(plan, entry, await this.#awaitJob(plan, resumes));
+        const entry = restoreToResume ?? (await this.#begin(plan));
+        return await this.#compare(plan, entry, await this.#awaitJob(plan, restoreToResume));
       } catch (error) {
-        this.#mayWorkNextTime ||= error instanceof DeployError && error.problem.code === 'E_RESTORE';
+        this.#retryMaySucceed ||= error instanceof DeployError && error.problem.code === 'E_RESTORE';
         if (!(error instanceof DeployError) || error.problem.code !== 'E_ROWS_LOST') throw error;
         const { backup, catalog } = this.#source;
-        await markBackupDamaged(this.#run, backup.name, `StarRocks missed a file of ${plan.from} in a restore`);
+        await markBackupDamaged(
+          this.#run,
+          backup.name,
+          `StarRocks missed a file of ${plan.sourceDatabase} in a restore`,
+        );
         throw new DeployError({ ...error.problem, hint: lostDataHint(catalog, backup, restoredPartName(plan)) });
       }
     });
@@ -66,8 +72,8 @@ export class DataRestorer {
 
   /** Records that the run has come to its end. After a failed step, the next run goes on with the same backup. */
   async finish(): Promise<void> {
-    if (this.#mayWorkNextTime || this.#restored.length === 0) return;
-    const entries = this.#restored.map(({ digests, ...one }) => {
+    if (this.#retryMaySucceed || this.#restoredEntries.length === 0) return;
+    const entries = this.#restoredEntries.map(({ digests, ...one }) => {
       const todo = one.todo.filter(work => work !== 'definitions');
       // Only a later comparison or a swap needs the digests.
       return { ...one, todo, ...(digests && (todo.length > 0 || one.isCopy) && { digests }) };
@@ -76,21 +82,21 @@ export class DataRestorer {
   }
 
   async #begin(plan: RestorePlan): Promise<RecordedRestore> {
-    const { backup, saved } = this.#source;
-    const { cluster } = this.#run.connected;
+    const { backup, savedDefinitions } = this.#source;
+    const { cluster } = this.#run.access;
     // One RESTORE gives all tables the same number of replicas. Tables that had fewer are reduced afterwards.
-    const most = Math.max(0, ...new Set(restoredTableSettings(saved, plan).map(one => one.replicas)));
-    const replicas = Math.min(most, cluster.backends) || cluster.replicas;
+    const most = Math.max(0, ...new Set(restoredTableSettings(savedDefinitions, plan).map(one => one.replicas)));
+    const replicas = Math.min(most, cluster.liveBackendCount) || cluster.defaultReplicaCount;
     let entry: RecordedRestore = {
       what: restoredPartName(plan),
-      into: plan.to,
+      into: plan.targetDatabase,
       backup: backup.name,
       started: new Date().toISOString(),
       isCopy: restoresUnderDifferentName(plan),
       earlierJob: '',
       todo: ['rows', 'definitions'],
     };
-    await beginRestore(plan, { ...this.#jobs, replicas }, earlierJob => {
+    await beginRestore(plan, { ...this.#jobContext, replicas }, earlierJob => {
       entry = { ...entry, earlierJob };
       return this.#write([entry]);
     });
@@ -99,55 +105,76 @@ export class DataRestorer {
 
   async #awaitJob(plan: RestorePlan, resumes: RecordedRestore | null): Promise<RestoreEvidence> {
     if (resumes?.digests !== undefined) return { kind: 'recorded', digests: resumes.digests };
-    const job = resumes && jobOfRecordedRestore(resumes, plan.snapshot, await readRestoreJob(this.#jobs.sql, plan.to));
+    const job =
+      resumes &&
+      jobOfRecordedRestore(resumes, plan.snapshot, await readRestoreJob(this.#jobContext.sql, plan.targetDatabase));
     if (job?.state === 'finished') return { kind: 'job', job };
-    await waitForRestore(plan, this.#jobs);
+    await waitForRestore(plan, this.#jobContext);
     return { kind: 'watched' };
   }
 
   async #compare(plan: RestorePlan, entry: RecordedRestore, evidence: RestoreEvidence): Promise<string> {
     const [run, { backup, catalog }] = [this.#run, this.#source];
     const examined = await examineRestoredTables(run, this.#source, plan, evidence);
-    const { compared, digests, mayCompareLater } = examined;
-    const lost = plan.tables.find(({ to }) => compared.get(to)?.kind === 'lost');
+    const { comparisons, digests, mayCompareLater } = examined;
+    const lost = plan.tables.find(({ restoredName }) => comparisons.get(restoredName)?.kind === 'lost');
     if (lost !== undefined)
-      await markBackupDamaged(run, backup.name, `${plan.from}.${lost.from} came back without all its rows`);
-    const savedNames = new Map(plan.tables.map(({ from, to }) => [`${plan.to}.${to}`, `${plan.from}.${from}`]));
-    const results = resultsOfTables(new Map([...compared].map(([table, one]) => [`${plan.to}.${table}`, one])), {
-      lost: name => lostDataHint(catalog, backup, savedNames.get(name) ?? name),
-      notCompared: mayCompareLater ? 'Fix that, and run this again to compare it.' : '',
-    });
+      await markBackupDamaged(
+        run,
+        backup.name,
+        `${plan.sourceDatabase}.${lost.nameInBackup} came back without all its rows`,
+      );
+    const savedNames = new Map(
+      plan.tables.map(({ nameInBackup, restoredName }) => [
+        `${plan.targetDatabase}.${restoredName}`,
+        `${plan.sourceDatabase}.${nameInBackup}`,
+      ]),
+    );
+    const results = resultsOfTables(
+      new Map([...comparisons].map(([table, one]) => [`${plan.targetDatabase}.${table}`, one])),
+      {
+        lost: name => lostDataHint(catalog, backup, savedNames.get(name) ?? name),
+        notCompared: mayCompareLater ? 'Fix that, and run this again to compare it.' : '',
+      },
+    );
     run.addResults([...results, ...this.#sideEffects(plan, examined)]);
     const todo = entry.todo.filter(work => work !== 'rows' || mayCompareLater);
     const done = { ...entry, ...(digests && { digests }), isVerified: results.every(isGoodResult) };
     await this.#recordProgress([done]);
-    this.#restored.push({ ...done, todo });
-    return comparisonSummary([...compared.values()]);
+    this.#restoredEntries.push({ ...done, todo });
+    return comparisonSummary([...comparisons.values()]);
   }
 
   /** Tells how the restored tables differ on purpose: in their expiry, and in the offsets of their routine loads. */
-  #sideEffects(plan: RestorePlan, { suspended, notSuspended }: ExaminedTables): ItemResult[] {
-    const [{ notes }, { backup, saved }] = [this.#run, this.#source];
+  #sideEffects(plan: RestorePlan, { suspendedExpiries, rejectedExpiryChanges }: ExaminedTables): ItemResult[] {
+    const [{ notes }, { backup, savedDefinitions }] = [this.#run, this.#source];
     // An earlier run may have switched the expiry off already. Then only the backup has the original values.
-    const before = new Map(restoredTableSettings(saved, plan).map(({ table, expiry }) => [table, expiry]));
-    for (const [table, expiry] of suspended)
-      notes.push(...reenablePartitionExpiryHints({ database: plan.to, table }, { ...before.get(table), ...expiry }));
+    const before = new Map(restoredTableSettings(savedDefinitions, plan).map(({ table, expiry }) => [table, expiry]));
+    for (const [table, expiry] of suspendedExpiries)
+      notes.push(
+        ...reenablePartitionExpiryHints({ database: plan.targetDatabase, table }, { ...before.get(table), ...expiry }),
+      );
     // These times can be far apart, because a backup that was resumed a day later may have taken a new snapshot.
     const [read, copied] = [backupStartTime(backup), plan.as_of].map(utcMinuteText);
-    if (!restoresUnderDifferentName(plan) && saved.definitions.loads.some(({ database }) => database === plan.from))
-      notes.push(`The offsets of the routine loads of ${plan.from} are as of ${read}, and its rows as of ${copied}.`);
-    const name = `the expiry of partitions in ${plan.to}`;
-    return notSuspended.map(one => openResult('differs', name, rejectedSqlChangeMessage(one)));
+    if (
+      !restoresUnderDifferentName(plan) &&
+      savedDefinitions.definitions.loads.some(({ database }) => database === plan.sourceDatabase)
+    )
+      notes.push(
+        `The offsets of the routine loads of ${plan.sourceDatabase} are as of ${read}, and its rows as of ${copied}.`,
+      );
+    const name = `the expiry of partitions in ${plan.targetDatabase}`;
+    return rejectedExpiryChanges.map(one => openResult('differs', name, rejectedSqlChangeMessage(one)));
   }
 
   async #recordProgress(entries: readonly RecordedRestore[]): Promise<void> {
     const note = 'The machines have no record of how this restore has ended, so the same command would go on with it.';
-    await this.#run.attempt(note, () => this.#jobs.underLock(() => this.#write(entries)));
+    await this.#run.attempt(note, () => this.#jobContext.runUnderLock(() => this.#write(entries)));
   }
 
   /** Changes the record. The run must hold the lock. */
   async #write(entries: readonly RecordedRestore[]): Promise<void> {
-    const { connected } = this.#run;
-    await connected.writeRestores(JSON.stringify(recordWithRestores(await readRestoreRecord(connected), entries)));
+    const { access } = this.#run;
+    await access.writeRestores(JSON.stringify(recordWithRestores(await readRestoreRecord(access), entries)));
   }
 }

@@ -51,7 +51,7 @@ export function runRestore(
 ): Promise<RunReport> {
   const run = new BackupOrRestoreRun(options, means);
   const { task, what } = wanted;
-  const from = options.source?.name ?? wanted.from;
+  const from = options.externalBackups?.name ?? wanted.from;
   if (task === 'swap') return run.report(swapRestoredTable(run, what), RUN_INTERRUPTED);
   if (task === 'metadata') return run.report(restoreMetadata(run, from), RUN_INTERRUPTED);
   return run.report(restoreFromBackup(run, what, from), RESTORE_INTERRUPTED_PROBLEM);
@@ -60,28 +60,32 @@ export function runRestore(
 const RUN_INTERRUPTED = { code: 'E_CANCELLED', message: 'The run was interrupted.', hint: 'Run it again.' } as const;
 
 /** The story of a restore. */
-async function restoreFromBackup(run: BackupOrRestoreRun, what: string, from: string): Promise<RunConclusion> {
-  const { options, connected } = run;
+async function restoreFromBackup(run: BackupOrRestoreRun, what: string, backupName: string): Promise<RunConclusion> {
+  const { options, access } = run;
   const scope = parseRestoreScope(what, options.databases);
-  const declared = options.source === undefined ? options.desired.cluster.backup?.databases : undefined;
+  const declared = options.externalBackups === undefined ? options.desired.cluster.backup?.databases : undefined;
 
   const world = await observeForRestore(run);
   const nameIsTaken = adviseRecycleBin(run, scope, world);
-  const decision = decideRestore({ scope, from, databases: options.databases ?? declared }, world);
+  const decision = decideRestore({ scope, backupName, databases: options.databases ?? declared }, world);
   const plans = decision.steps.map(({ plan }) => plan);
   const backup = await checkBackupFilesBeforeRestore(run, decision.backup, plans);
   const part = showDecision(run, scope, decision);
-  const saved = await connected.bucket.definitionsOf(backup);
-  const definitions = definitionsStep(run, scope, decision, saved);
+  const savedDefinitions = await access.bucket.definitionsOf(backup);
+  const definitions = definitionsStep(run, scope, decision, savedDefinitions);
   if (options.dryRun) {
     await definitions.show();
     return { headline: `would restore ${part}, and write over nothing` };
   }
 
-  const rows = await connected.bucket.rowCountsOf(backup);
-  const restorer = new DataRestorer(run, { backup, rows, saved, catalog: world }, await run.openRepository());
+  const rowCountsByDatabase = await access.bucket.rowCountsOf(backup);
+  const restorer = new DataRestorer(
+    run,
+    { backup, rowCountsByDatabase, savedDefinitions, catalog: world },
+    await run.openRepository(),
+  );
   const failed: string[] = [];
-  for (const step of decision.steps) if (!(await restorer.restore(step))) failed.push(step.plan.from);
+  for (const step of decision.steps) if (!(await restorer.restore(step))) failed.push(step.plan.sourceDatabase);
   if (failed.length === 0) nameIsTaken();
   if (failed.length === 0 || scope.kind === 'all') await definitions.restore(failed);
   await restorer.finish();
@@ -111,13 +115,13 @@ function definitionsStep(
   { backup, steps, restoresDefinitions }: RestoreDecision,
   saved: SavedDefinitions,
 ): { show(): Promise<void>; restore(failed: readonly string[]): Promise<void> } {
-  const { sql, cluster } = run.connected;
+  const { sql, cluster } = run.access;
   const targetWithout = (failed: readonly string[]): DefinitionsTarget => ({
     scope,
     plans: steps.map(({ plan }) => plan),
-    failed: [...failed, ...databasesWithoutSnapshot(backup, saved)],
-    isResumed: steps.some(({ resumes }) => resumes !== null),
-    backends: cluster.backends,
+    failedDatabases: [...failed, ...databasesWithoutSnapshot(backup, saved)],
+    isResumedRestore: steps.some(({ restoreToResume }) => restoreToResume !== null),
+    backendCount: cluster.liveBackendCount,
   });
   return {
     async show() {
@@ -145,16 +149,16 @@ function offerSwap(run: BackupOrRestoreRun, scope: RestoreScope, plans: readonly
 }
 
 async function observeForRestore(run: BackupOrRestoreRun): Promise<RestoreWorld> {
-  const { connected, options } = run;
-  await connected.observe();
-  const { restores } = await readRestoreRecord(connected);
-  const tables = await readExistingTables(connected.sql);
-  const jobs = new Map<string, RestoreJob>();
+  const { access, options } = run;
+  await access.observe();
+  const { restores } = await readRestoreRecord(access);
+  const tables = await readExistingTables(access.sql);
+  const lastJobByDatabase = new Map<string, RestoreJob>();
   for (const { into, todo } of restores) {
-    const job = todo.length > 0 && tables.has(into) ? await readRestoreJob(connected.sql, into) : undefined;
-    if (job !== undefined) jobs.set(into, job);
+    const job = todo.length > 0 && tables.has(into) ? await readRestoreJob(access.sql, into) : undefined;
+    if (job !== undefined) lastJobByDatabase.set(into, job);
   }
-  return { backups: await run.backups(), source: options.source, tables, restores, jobs };
+  return { backups: await run.backups(), externalSource: options.externalBackups, tables, restores, lastJobByDatabase };
 }
 
 /** Puts a decision into the run's report. @returns the part of the backup that it restores, for the headline */
@@ -166,9 +170,12 @@ function showDecision(run: BackupOrRestoreRun, scope: RestoreScope, decision: Re
     ? 'restore replicas and colocation, and no grants'
     : `restore ${kinds} and settings`;
   run.plan([
-    ...steps.map(({ plan, resumes }) => ({
-      title: `${resumes === null ? 'restore' : 'finish the restore of'} ${restorePlanText(plan)}`,
-      reason: resumes === null ? `as of ${utcMinuteText(plan.as_of)}` : `begun ${utcMinuteText(resumes.started)}`,
+    ...steps.map(({ plan, restoreToResume }) => ({
+      title: `${restoreToResume === null ? 'restore' : 'finish the restore of'} ${restorePlanText(plan)}`,
+      reason:
+        restoreToResume === null
+          ? `as of ${utcMinuteText(plan.as_of)}`
+          : `begun ${utcMinuteText(restoreToResume.started)}`,
     })),
     ...(restoresDefinitions ? [{ title, reason: 'StarRocks leaves them out of its snapshots' }] : []),
   ]);
@@ -184,14 +191,19 @@ function showDecision(run: BackupOrRestoreRun, scope: RestoreScope, decision: Re
  * changes no file that StarRocks reads.
  */
 async function restoreMetadata(run: BackupOrRestoreRun, from: string): Promise<RunConclusion> {
-  const { connected, options } = run;
-  await connected.connect();
-  const has = ({ metadata }: Backup): boolean => metadata !== undefined;
-  const catalog = { backups: await run.backups(), source: options.source };
-  const covers = catalog.backups.some(has) ? has : () => true;
-  const backup = chooseBackup(catalog, { name: from, words: ['--metadata'], covers, has });
+  const { access, options } = run;
+  await access.connect();
+  const holdsTarget = ({ metadata }: Backup): boolean => metadata !== undefined;
+  const catalog = { backups: await run.backups(), externalSource: options.externalBackups };
+  const wasMeantToHoldTarget = catalog.backups.some(holdsTarget) ? holdsTarget : () => true;
+  const backup = chooseBackup(catalog, {
+    name: from,
+    commandArguments: ['--metadata'],
+    wasMeantToHoldTarget,
+    holdsTarget,
+  });
   const { name } = backup;
-  const { where, image, download } = connected.metadata.prepareDownload(backup);
+  const { where, image, download } = access.metadata.prepareDownload(backup);
   run.plan([{ title: `write ${where}`, reason: `as of ${utcMinuteText(backupStartTime(backup))}` }]);
   if (options.dryRun) return { headline: `the metadata of the backup ${name} would come back as ${where}` };
   const item = { item: 'definition', name: 'the metadata of the FEs' } as const;

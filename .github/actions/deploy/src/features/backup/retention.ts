@@ -41,11 +41,11 @@ export async function checkAndPruneBackups(run: BackupOrRestoreRun, checked: str
 }
 
 async function deleteOldBackups(run: BackupOrRestoreRun, keep: number | undefined): Promise<void> {
-  const { connected } = run;
-  const { bucket, sql } = connected;
+  const { access } = run;
+  const { bucket, sql } = access;
   run.doing('deleting old backups');
   if (backupsBeyondRetention(await run.backups(), keep).length > 0) {
-    await connected.underLock(async () => {
+    await access.underLock(async () => {
       // Delete nothing while a backup or restore job runs: another run may be restoring one of the old backups, or
       // resuming one of their snapshots.
       if ((await countRunningBackups(sql)).size > 0) throw new DeployError(BUSY);
@@ -75,7 +75,7 @@ const SHARED_BUCKET_GRACE_MS = 86_400_000;
  * did not name stay.
  */
 async function deleteFailedRunFiles(run: BackupOrRestoreRun): Promise<void> {
-  const { bucket } = run.connected;
+  const { bucket } = run.access;
   run.doing('deleting what failed runs have left');
   const { snapshots, folders } = await findFailedRunFiles(run, new Date());
   for (const snapshot of snapshots) await bucket.deleteSnapshot(snapshot);
@@ -96,22 +96,22 @@ async function findFailedRunFiles(
   run: BackupOrRestoreRun,
   now: Date,
 ): Promise<{ snapshots: string[]; folders: string[] }> {
-  const { bucket, sql } = run.connected;
-  const [all, { unfinished: begun }] = [await bucket.snapshots(), await bucket.contents()];
+  const { bucket, sql } = run.access;
+  const [all, { unfinishedFolders: begun }] = [await bucket.snapshots(), await bucket.contents()];
   const running = (await sql.query('SHOW BACKUP')).filter(isJobRunning).map(job => job['SnapshotName']);
   const noted = await filesOfResumableBackups(bucket, now);
-  const { backups, unreadable, unfinished } = await bucket.contents();
+  const { backups, unreadableFolders, unfinishedFolders } = await bucket.contents();
   const needed = new Set([...running, ...noted.snapshots, ...backups.flatMap(snapshotNamesOf)]);
-  const isShared = markBackupsOfOtherClusters(backups, run.connected.cluster.identity).some(({ foreign }) => foreign);
+  const isShared = markBackupsOfOtherClusters(backups, run.access.cluster.identity).some(({ foreign }) => foreign);
   const isOver = (since: Date | null) =>
     since !== null && (!isShared || now.getTime() - since.getTime() > SHARED_BUCKET_GRACE_MS);
   const snapshots = all.filter(name => !needed.has(name) && isOver(snapshotStartTime(name)));
   const folders = begun.filter(
-    name => unfinished.includes(name) && !noted.names.has(name) && isOver(backupStartTime({ name })),
+    name => unfinishedFolders.includes(name) && !noted.names.has(name) && isOver(backupStartTime({ name })),
   );
-  if (unreadable.length === 0 || snapshots.length === 0) return { snapshots, folders };
+  if (unreadableFolders.length === 0 || snapshots.length === 0) return { snapshots, folders };
   run.advice.push(
-    `No manifest names ${abbreviateList(snapshots, 2)}, but ${abbreviateList(unreadable, 2)} may need that, so it stays.`,
+    `No manifest names ${abbreviateList(snapshots, 2)}, but ${abbreviateList(unreadableFolders, 2)} may need that, so it stays.`,
   );
   return { snapshots: [], folders };
 }

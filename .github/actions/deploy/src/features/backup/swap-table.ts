@@ -24,21 +24,21 @@ import { countRowsStatement, readLiveTables } from './starrocks/partitions.ts';
  * @throws DeployError E_RESTORE
  */
 export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): Promise<RunConclusion> {
-  const { connected } = run;
-  const { sql } = connected;
-  await connected.observe();
+  const { access } = run;
+  const { sql } = access;
+  await access.observe();
   const decision = await observeAndDecide(run, what);
-  const { database, original, copy, kept, backup } = decision;
+  const { database, original, copy, newNameOfOriginal, backup } = decision;
   const name = `${database}.${original.name}`;
   const [now, then] = [await rowCountText(sql, database, original.name), await rowCountText(sql, database, copy.name)];
   run.plan([{ title: `swap ${name} with ${database}.${copy.name}`, reason: `${now} now, ${then} in the copy` }]);
   run.notes.push(...(await routineLoadWarnings(sql, database, original.name)));
-  const question = `${name} has ${now}, and the restored table ${then}. The old one stays as ${kept}. Replace ${name}?`;
+  const question = `${name} has ${now}, and the restored table ${then}. The old one stays as ${newNameOfOriginal}. Replace ${name}?`;
   if (run.options.dryRun)
     return { headline: `a swap would put ${database}.${copy.name} in the place of ${name}`, question };
   const isSwapped = await run.step([{ item: 'table', name }], () =>
     // Decide again under the lock, because counting may have taken minutes.
-    connected
+    access
       .underLock(async () => exchangeTables(run, await observeAndDecide(run, what)))
       .catch(error => {
         throw error instanceof SqlFailure ? notSwappedError(name, bareStarRocksErrorText(error.message)) : error;
@@ -50,10 +50,10 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
   };
 }
 
-async function observeAndDecide({ connected }: BackupOrRestoreRun, what: string): Promise<SwapDecision> {
+async function observeAndDecide({ access }: BackupOrRestoreRun, what: string): Promise<SwapDecision> {
   const { database, names } = swapTableNames(what);
-  const { restores } = await readRestoreRecord(connected);
-  return decideSwap(what, await readLiveTables(connected.sql, database, names), restores);
+  const { restores } = await readRestoreRecord(access);
+  return decideSwap(what, await readLiveTables(access.sql, database, names), restores);
 }
 
 /**
@@ -63,9 +63,9 @@ async function observeAndDecide({ connected }: BackupOrRestoreRun, what: string)
  */
 async function exchangeTables(
   run: BackupOrRestoreRun,
-  { database, original, copy, kept }: SwapDecision,
+  { database, original, copy, newNameOfOriginal }: SwapDecision,
 ): Promise<string> {
-  const { sql } = run.connected;
+  const { sql } = run.access;
   // Copy the old table's grants and colocation to the restored table. They belong to a table's id and not to its name,
   // so the swap would not transfer them.
   const { grants: all } = await readAccounts(sql);
@@ -79,7 +79,7 @@ async function exchangeTables(
     .filter(statement => !given.has(statement));
   const databaseId = (await listDatabases(sql)).find(({ name }) => name === database)?.id;
   const settingsOf = ({ name: table, id }: SwapDecision['copy']): Promise<TableSettings> =>
-    readTableSettings(sql, { database, table, path: `${databaseId}/${id}`, materialized: false });
+    readTableSettings(sql, { database, table, procPath: `${databaseId}/${id}`, isMaterializedView: false });
   const [{ colocation, expiry }, now] = [await settingsOf(original), await settingsOf(copy)];
   const refused = await executeSqlChanges(sql, tableSettingChanges({ ...now, colocation }, now));
   const give = (name: string, statement: string): Promise<unknown> =>
@@ -88,9 +88,10 @@ async function exchangeTables(
     sql.once(statement).catch(async error => {
       if ((await readExistingTables(sql, database)).get(database)?.get(name) !== copy.id) throw error;
     });
-  if (copy.name !== kept) await give(kept, `ALTER TABLE ${sqlName(database, copy.name)} RENAME ${sqlName(kept)}`);
-  await give(original.name, `ALTER TABLE ${sqlName(database, original.name)} SWAP WITH ${sqlName(kept)}`);
-  const message = `${database}.${kept} has the old rows, and keeps its grants. Drop it when you no longer need it.`;
+  if (copy.name !== newNameOfOriginal)
+    await give(newNameOfOriginal, `ALTER TABLE ${sqlName(database, copy.name)} RENAME ${sqlName(newNameOfOriginal)}`);
+  await give(original.name, `ALTER TABLE ${sqlName(database, original.name)} SWAP WITH ${sqlName(newNameOfOriginal)}`);
+  const message = `${database}.${newNameOfOriginal} has the old rows, and keeps its grants. Drop it when you no longer need it.`;
   run.addResults([
     ...refused.map(one => openResult('differs', one.what, rejectedSqlChangeMessage(one))),
     ...gained.map(

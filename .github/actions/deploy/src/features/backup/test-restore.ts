@@ -41,7 +41,7 @@ export function runTestRestore(options: RunOptions, means?: BackupRunTestOverrid
 }
 
 async function chooseAndProve(run: BackupOrRestoreRun): Promise<RunConclusion> {
-  await run.connected.observe();
+  await run.access.observe();
   const backup = chooseBackupToProve(await run.backups(), run.options.desired.cluster.backup?.databases);
   const { name } = backup;
   run.plan([{ title: 'prove the backup', reason: 'a part of it comes back for a moment' }]);
@@ -90,48 +90,58 @@ export async function testRestoreBackup(
 }
 
 /** The comparison of each table of a sample, and whether its values equal those of the original, if that is known. */
-interface Sample {
-  readonly compared: ReadonlyMap<string, TableComparison>;
-  readonly values: ReadonlyMap<string, boolean>;
+interface RestoredSample {
+  readonly comparisons: ReadonlyMap<string, TableComparison>;
+  readonly valuesMatchByTable: ReadonlyMap<string, boolean>;
 }
 
 async function restoreSample(
   run: BackupOrRestoreRun,
   backup: Backup,
   jobs: BackupOrRestoreJobContext,
-): Promise<Sample> {
-  const { bucket, sql, cluster } = run.connected;
+): Promise<RestoredSample> {
+  const { bucket, sql, cluster } = run.access;
   run.doing('choosing tables to bring back');
-  const rows = (await bucket.rowCountsOf(backup)) ?? new Map<string, RowCounts>();
-  const candidates = await samplePartitionCandidates({ sql, bucket }, backup, rows);
+  const rowCountsByDatabase = (await bucket.rowCountsOf(backup)) ?? new Map<string, RowCounts>();
+  const candidates = await samplePartitionCandidates({ sql, bucket }, backup, rowCountsByDatabase);
   const samples = chooseSamplePartitions(candidates, backup.name, cluster.freeBytes);
-  const from = samples[0]?.database ?? '';
-  const copied = backup.databases[from];
+  const sourceDatabase = samples[0]?.database ?? '';
+  const copied = backup.databases[sourceDatabase];
   if (copied === undefined) throw notProvenError(backup, NOTHING_TO_COMPARE);
   const tables = samples.map(({ table, partition }) => ({
-    from: table,
-    to: table,
+    nameInBackup: table,
+    restoredName: table,
     ...(partition !== null && { partition }),
   }));
-  const compare = async (to: string): Promise<Sample> => {
-    const plan = { ...copied, from, to, tables, isWhole: false };
+  const compare = async (targetDatabase: string): Promise<RestoredSample> => {
+    const plan = { ...copied, sourceDatabase, targetDatabase, tables, isWholeDatabase: false };
     await checkBackupFilesBeforeRestore(run, backup, [plan]);
-    await beginRestore(plan, { ...jobs, replicas: cluster.replicas });
+    await beginRestore(plan, { ...jobs, replicas: cluster.defaultReplicaCount });
     await waitForRestore(plan, jobs);
-    const { compared } = await examineRestoredTables(run, { backup, rows }, plan, { kind: 'watched' });
-    const named = new Map([...compared].map(([table, one]) => [`${from}.${table}`, one]));
-    return { compared: named, values: await compareValues(run, samples, rows.get(from) ?? {}, to) };
+    const { comparisons } = await examineRestoredTables(run, { backup, rowCountsByDatabase }, plan, {
+      kind: 'watched',
+    });
+    const named = new Map([...comparisons].map(([table, one]) => [`${sourceDatabase}.${table}`, one]));
+    return {
+      comparisons: named,
+      valuesMatchByTable: await compareValues(
+        run,
+        samples,
+        rowCountsByDatabase.get(sourceDatabase) ?? {},
+        targetDatabase,
+      ),
+    };
   };
-  const names = tables.map(({ to }) => to);
+  const names = tables.map(({ restoredName }) => restoredName);
   const { result, left } = await withTestRestoreDatabase(names, proofContext(run), compare);
   if (left !== null) run.notes.push(left);
   return result;
 }
 
-const proofContext = ({ connected: { sql, bucket }, pace }: BackupOrRestoreRun) => ({
+const proofContext = ({ access: { sql, bucket }, polling }: BackupOrRestoreRun) => ({
   sql,
   bucket,
-  beatMs: 4 * pace.pollMs,
+  heartbeatIntervalMs: 4 * polling.pollMs,
 });
 
 /** Drops the temporary databases that earlier test restores left behind because their runs were killed. */
@@ -145,10 +155,10 @@ async function compareValues(
   samples: readonly SamplePartition[],
   counts: RowCounts,
   to: string,
-): Promise<Sample['values']> {
-  const { sql } = run.connected;
+): Promise<RestoredSample['valuesMatchByTable']> {
+  const { sql } = run.access;
   const found = new Map<string, boolean>();
-  for (const one of samples.filter(({ unchanged }) => unchanged)) {
+  for (const one of samples.filter(({ isUnchangedSinceBackup }) => isUnchangedSinceBackup)) {
     const { database, table, partition } = one;
     run.doing(`comparing ${database}.${table} with what came back`);
     try {
@@ -169,14 +179,20 @@ async function compareValues(
   return found;
 }
 
-async function judgeSample(run: BackupOrRestoreRun, backup: Backup, { compared, values }: Sample): Promise<string> {
-  const results = resultsOfTables(compared, { lost: () => UNRELIABLE_HINT, notCompared: '' }).map((one): ItemResult => {
-    const { kind, why } = compared.get(one.name) ?? {};
-    if (kind !== 'lost' && values.get(one.name) !== false) return one;
-    const message = `${one.name} of the backup ${backup.name} ${kind === 'lost' ? `is not whole: ${why}.` : OTHER_VALUES}`;
-    const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'prove', message, hint: UNRELIABLE_HINT });
-    return { item: 'table', name: one.name, kind: 'lost', problem };
-  });
+async function judgeSample(
+  run: BackupOrRestoreRun,
+  backup: Backup,
+  { comparisons, valuesMatchByTable }: RestoredSample,
+): Promise<string> {
+  const results = resultsOfTables(comparisons, { lost: () => UNRELIABLE_HINT, notCompared: '' }).map(
+    (one): ItemResult => {
+      const { kind, why } = comparisons.get(one.name) ?? {};
+      if (kind !== 'lost' && valuesMatchByTable.get(one.name) !== false) return one;
+      const message = `${one.name} of the backup ${backup.name} ${kind === 'lost' ? `is not whole: ${why}.` : OTHER_VALUES}`;
+      const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'prove', message, hint: UNRELIABLE_HINT });
+      return { item: 'table', name: one.name, kind: 'lost', problem };
+    },
+  );
   const [problem] = problemsOfResults(results.filter(({ kind }) => kind === 'lost'));
   if (problem === undefined && !provesBackup(results))
     throw notProvenError(
@@ -189,9 +205,12 @@ async function judgeSample(run: BackupOrRestoreRun, backup: Backup, { compared, 
     await markBackupDamaged(run, backup.name, bareStarRocksErrorText(problem.message));
     return `${all} came back, and not as it was`;
   }
-  await markBackupProven(run, backup, results, [...values.keys()]);
+  await markBackupProven(run, backup, results, [...valuesMatchByTable.keys()]);
   const rows = results.reduce((sum, one) => sum + ('rows' in one ? (one.rows ?? 0) : 0), 0);
-  const how = values.size === 0 ? '' : `, and ${values.size === results.length ? 'their' : 'some of their'} values`;
+  const how =
+    valuesMatchByTable.size === 0
+      ? ''
+      : `, and ${valuesMatchByTable.size === results.length ? 'their' : 'some of their'} values`;
   return `${all} came back with all ${plural(rows, 'row')}${how}`;
 }
 

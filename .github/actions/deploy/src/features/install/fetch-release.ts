@@ -11,11 +11,11 @@ import { downloadRelease, NoReleaseError } from '../../remote/github/release-ass
 import { defaultGitHubServer } from '../../remote/github/server.ts';
 import { PROGRAM_PATH } from './program-files.ts';
 
-/** A release of this program that is available as a local file. `program` is the path of its bundle. */
+/** A release of this program that is available as a local file. `programPath` is the path of its bundle. */
 export interface FetchedRelease {
-  readonly program: string;
+  readonly programPath: string;
   /** One sentence that names the checksum or the commit of the release. */
-  readonly checked: string;
+  readonly checksumSentence: string;
 }
 
 /**
@@ -43,9 +43,9 @@ export async function fetchRelease(
 const isGitUrl = (source: string): boolean => /^(git\+)?[a-z]+:\/\/|^[\w.-]+@[\w.-]+:|\.git(#.*)?$/.test(source);
 
 function inFolder(folder: string): FetchedRelease {
-  const program = resolve(folder, PROGRAM_PATH);
-  if (!existsSync(program)) throw refused(`${folder} has no ${PROGRAM_PATH}`);
-  return { program, checked: '' };
+  const programPath = resolve(folder, PROGRAM_PATH);
+  if (!existsSync(programPath)) throw refused(`${folder} has no ${PROGRAM_PATH}`);
+  return { programPath, checksumSentence: '' };
 }
 
 async function fromFile(file: string, folder: string, sha256: string | null): Promise<FetchedRelease> {
@@ -54,9 +54,9 @@ async function fromFile(file: string, folder: string, sha256: string | null): Pr
   const wanted = sha256 ?? (existsSync(beside) ? digestIn(readFileSync(beside, 'utf8'), basename(file)) : null);
   if (wanted !== null && wanted.toLowerCase() !== digest)
     throw refused(`${basename(file)} has the SHA-256 ${digest}, and ${wanted} was expected`);
-  const checked = `SHA-256 ${digest}${wanted === null ? '; nothing to compare it with' : ', as expected'}`;
-  if (!/\.(tgz|tar\.gz)$/.test(file)) return { program: resolve(file), checked };
-  return { program: await unpack(file, folder), checked };
+  const checksumSentence = `SHA-256 ${digest}${wanted === null ? '; nothing to compare it with' : ', as expected'}`;
+  if (!/\.(tgz|tar\.gz)$/.test(file)) return { programPath: resolve(file), checksumSentence };
+  return { programPath: await unpack(file, folder), checksumSentence };
 }
 
 function digestIn(sums: string, name: string): string {
@@ -103,7 +103,7 @@ async function clone(source: string, folder: string): Promise<FetchedRelease> {
   const { exitCode, stderr } = await runProgram('git', words);
   if (exitCode !== 0) throw new NoReleaseError(`${url} cannot be cloned: ${stderr.trim()}.`, HINT);
   const { stdout } = await runProgram('git', ['-C', into, 'rev-parse', 'HEAD']);
-  return { ...inFolder(into), checked: `commit ${stdout.trim()}` };
+  return { ...inFolder(into), checksumSentence: `commit ${stdout.trim()}` };
 }
 
 const HINT = 'Name a release: OWNER/REPOSITORY, a tarball, a folder, or a git URL. Nothing was changed.';

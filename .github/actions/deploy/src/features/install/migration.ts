@@ -12,90 +12,95 @@ import type { PackageJson, TemplateFileMatcher } from './template.ts';
 
 export interface TemplateMigrationPlan {
   /** The files to delete: those that came from the GitHub template and that the user has not changed. */
-  readonly remove: readonly string[];
-  readonly write: TextsByPath;
+  readonly filesToRemove: readonly string[];
+  readonly filesToWrite: TextsByPath;
   /**
    * Files that the user changed, but that the new release overwrites. The user's versions are kept as `.orig` files.
    */
-  readonly aside: readonly string[];
+  readonly filesToKeepAsOrig: readonly string[];
   /** The workflows that the user changed, each with the text that this release has for it. They are not overwritten. */
-  readonly workflows: TextsByPath;
+  readonly editedWorkflows: TextsByPath;
   /** Other files that the owner added or changed in the template's folders. */
-  readonly stay: readonly string[];
+  readonly ownerFilesThatStay: readonly string[];
   /**
-   * Files and npm scripts (`what`) that `migrate` removes although a workflow or script of the user (`by`) uses them.
+   * Files and npm scripts (`fileOrScript`) that `migrate` removes although a workflow or script of the user (`usedBy`) uses them.
    */
-  readonly lost: readonly { readonly by: string; readonly what: string }[];
+  readonly removedButStillUsed: readonly { readonly usedBy: string; readonly fileOrScript: string }[];
 }
 
 export interface TemplateMigrationInput {
   /** The text of every file that git tracks in the repository, by path. */
-  readonly there: TextsByPath;
+  readonly trackedFiles: TextsByPath;
   readonly template: TemplateFileMatcher;
   /** The starter files that the user may edit afterwards: README.md, editor settings and workflows. */
-  readonly wanted: TextsByPath;
+  readonly starterFiles: TextsByPath;
   /** Files of the program, which each release replaces. */
-  readonly action: TextsByPath;
-  /** Files of `wanted` that the owner has deleted. */
-  readonly deleted: ReadonlySet<string>;
+  readonly programFiles: TextsByPath;
+  /** Files of `starterFiles` that the owner has deleted. */
+  readonly deletedStarterFiles: ReadonlySet<string>;
 }
 
 /** Plans which files the `migrate` command writes and removes. Everything that the user wrote or changed is kept. */
 export function planTemplateMigration({
-  there,
+  trackedFiles,
   template,
-  wanted,
-  action,
-  deleted,
+  starterFiles,
+  programFiles,
+  deletedStarterFiles,
 }: TemplateMigrationInput): TemplateMigrationPlan {
-  const manifest = parseJsonFile(there, 'package.json');
-  const scripts = ownerScripts(manifest, template.manifests, NPM_SCRIPTS);
-  const workflows = [...there].filter(([path, text]) => isWorkflow(path) && !template.isUnchanged(path, text));
+  const manifest = parseJsonFile(trackedFiles, 'package.json');
+  const scripts = ownerScripts(manifest, template.packageJsons, NPM_SCRIPTS);
+  const workflows = [...trackedFiles].filter(([path, text]) => isWorkflow(path) && !template.isUnchanged(path, text));
   const commands = [...Object.values(scripts), ...workflows.flatMap(([, text]) => startedByNpx(text))];
-  const uses = findCodeDependencies(there, path => !template.hasPath(path), commands);
+  const uses = findCodeDependencies(trackedFiles, path => !template.hasPath(path), commands);
   const next = migratedManifest({
-    there: manifest,
-    released: template.manifests,
+    current: manifest,
+    ofTemplateReleases: template.packageJsons,
     commands: NPM_SCRIPTS,
-    uses: uses.package,
-    hasCode: uses.hasCode,
+    isPackageUsed: uses.isPackageUsed,
+    hasOwnCode: uses.hasOwnCode,
   });
 
-  const write = new Map<string, string>();
-  if (next !== null) write.set('package.json', `${JSON.stringify(next, null, 2)}\n`);
+  const filesToWrite = new Map<string, string>();
+  if (next !== null) filesToWrite.set('package.json', `${JSON.stringify(next, null, 2)}\n`);
   const changedWorkflows = new Map<string, string>();
-  for (const [path, text] of wanted) {
-    const old = there.get(path);
+  for (const [path, text] of starterFiles) {
+    const old = trackedFiles.get(path);
     if (old === text || path === 'package.json') continue;
     if (old === undefined) {
-      if (!deleted.has(path)) write.set(path, text);
-    } else if (template.isUnchanged(path, old)) write.set(path, text);
+      if (!deletedStarterFiles.has(path)) filesToWrite.set(path, text);
+    } else if (template.isUnchanged(path, old)) filesToWrite.set(path, text);
     else if (isWorkflow(path)) changedWorkflows.set(path, text);
     else if (path === 'README.md') {
-      const own = template.ownChapters(old);
-      if (own !== null) write.set(path, own === '' ? text : `${text}\n${own}\n`);
+      const own = template.ownersReadmeChapters(old);
+      if (own !== null) filesToWrite.set(path, own === '' ? text : `${text}\n${own}\n`);
     }
   }
 
-  const aside = [...action.keys()].filter(path => {
-    const old = there.get(path);
+  const filesToKeepAsOrig = [...programFiles.keys()].filter(path => {
+    const old = trackedFiles.get(path);
     return (
-      old !== undefined && !path.includes('/dist/') && old !== action.get(path) && !template.isUnchanged(path, old)
+      old !== undefined &&
+      !path.includes('/dist/') &&
+      old !== programFiles.get(path) &&
+      !template.isUnchanged(path, old)
     );
   });
-  for (const [path, text] of action) write.set(path, text);
+  for (const [path, text] of programFiles) filesToWrite.set(path, text);
 
   const keepsPackages = DEPENDENCY_KEYS.some(key => key in (next ?? manifest));
-  const remove = [...there].flatMap(([path, text]) => {
-    const needed = uses.files.has(path) || (path === '.npmrc' && keepsPackages);
-    return !write.has(path) && !wanted.has(path) && !needed && template.isUnchanged(path, text) ? [path] : [];
+  const filesToRemove = [...trackedFiles].flatMap(([path, text]) => {
+    const needed = uses.importedFiles.has(path) || (path === '.npmrc' && keepsPackages);
+    return !filesToWrite.has(path) && !starterFiles.has(path) && !needed && template.isUnchanged(path, text)
+      ? [path]
+      : [];
   });
-  const gone = new Set(remove);
-  const folders = new Set(remove.map(path => dirname(path)).filter(folder => folder !== '.'));
-  const stay = [...there.keys()].filter(
+  const gone = new Set(filesToRemove);
+  const folders = new Set(filesToRemove.map(path => dirname(path)).filter(folder => folder !== '.'));
+  const ownerFilesThatStay = [...trackedFiles.keys()].filter(
     path =>
       !gone.has(path) &&
-      !write.has(path) &&
+      !filesToWrite.has(path) &&
       path !== PROGRAM_PATH &&
       (template.hasPath(path) || folders.has(dirname(path))),
   );
@@ -104,11 +109,18 @@ export function planTemplateMigration({
       name => next !== null && !(name in (next['scripts'] as object)),
     ),
   );
-  const lost = [
+  const removedButStillUsed = [
     ...workflows.map(([path, text]) => ({ by: path, text })),
     ...Object.entries(scripts).map(([name, text]) => ({ by: `the script ${name} in package.json`, text })),
-  ].flatMap(({ by, text }) => usedBy(text, dropped, gone).map(what => ({ by, what })));
-  return { remove, write, aside, workflows: changedWorkflows, stay, lost };
+  ].flatMap(({ by, text }) => usedBy(text, dropped, gone).map(fileOrScript => ({ usedBy: by, fileOrScript })));
+  return {
+    filesToRemove,
+    filesToWrite,
+    filesToKeepAsOrig,
+    editedWorkflows: changedWorkflows,
+    ownerFilesThatStay,
+    removedButStillUsed,
+  };
 }
 
 const isWorkflow = (path: string): boolean => /^\.github\/workflows\/[^/]+\.ya?ml$/.test(path);
@@ -131,17 +143,17 @@ export type StringRecord = Readonly<Record<string, string>>;
 
 export interface PackageJsonMigrationInput {
   /** The package.json as it is now. */
-  readonly there: PackageJson;
+  readonly current: PackageJson;
   /** The package.json of each release of the template. */
-  readonly released: readonly PackageJson[];
+  readonly ofTemplateReleases: readonly PackageJson[];
   /** The npm scripts that start this program's commands, by script name. */
   readonly commands: StringRecord;
   /** Tells whether the owner's own files or scripts use a package. */
-  readonly uses: (name: string) => boolean;
+  readonly isPackageUsed: (name: string) => boolean;
   /**
    * True if the user has added JavaScript or TypeScript files. These depend on `type` and `imports` in package.json.
    */
-  readonly hasCode: boolean;
+  readonly hasOwnCode: boolean;
 }
 
 /** The keys of package.json that tell Node how to load the code in the repository. */
@@ -176,17 +188,24 @@ function ownerScripts(
  * Returns the package.json without the template's parts; everything that the owner added or changed stays. Returns null
  * if none of its scripts is the template's, because the whole file then belongs to the owner.
  */
-function migratedManifest({ there, released, commands, uses, hasCode }: PackageJsonMigrationInput): PackageJson | null {
-  const own = ownerScripts(there, released, commands);
-  if (Object.keys(own).length === Object.keys(words(there['scripts'])).length) return null;
+function migratedManifest({
+  current,
+  ofTemplateReleases,
+  commands,
+  isPackageUsed,
+  hasOwnCode,
+}: PackageJsonMigrationInput): PackageJson | null {
+  const own = ownerScripts(current, ofTemplateReleases, commands);
+  if (Object.keys(own).length === Object.keys(words(current['scripts'])).length) return null;
   const stays = ([key, value]: readonly [string, unknown]): boolean =>
-    (MODULE_KEYS.includes(key) && hasCode) || !released.some(one => isDeepStrictEqual(one[key], value));
-  const rest = Object.entries(there).filter(([key]) => key !== 'scripts' && !DEPENDENCY_KEYS.includes(key));
+    (MODULE_KEYS.includes(key) && hasOwnCode) || !ofTemplateReleases.some(one => isDeepStrictEqual(one[key], value));
+  const rest = Object.entries(current).filter(([key]) => key !== 'scripts' && !DEPENDENCY_KEYS.includes(key));
   const packages = DEPENDENCY_KEYS.map(key => {
-    const all = Object.entries(words(there[key]));
+    const all = Object.entries(words(current[key]));
     const kept = all.filter(
       ([name, version]) =>
-        uses(name) || !released.some(one => DEPENDENCY_KEYS.some(of => words(one[of])[name] === version)),
+        isPackageUsed(name) ||
+        !ofTemplateReleases.some(one => DEPENDENCY_KEYS.some(of => words(one[of])[name] === version)),
     );
     return [key, Object.fromEntries(kept)] as const;
   });
@@ -201,12 +220,12 @@ function migratedManifest({ there, released, commands, uses, hasCode }: PackageJ
 
 export interface UserCodeDependencies {
   /** The files that the user's code imports, directly or indirectly. */
-  readonly files: ReadonlySet<string>;
-  readonly package: (name: string) => boolean;
-  readonly hasCode: boolean;
+  readonly importedFiles: ReadonlySet<string>;
+  readonly isPackageUsed: (name: string) => boolean;
+  readonly hasOwnCode: boolean;
 }
 
-interface Lock {
+interface PackageLock {
   readonly packages?: Readonly<Record<string, { readonly bin?: object }>>;
 }
 
@@ -228,12 +247,12 @@ function findCodeDependencies(
   isOwn: (path: string) => boolean,
   commands: readonly string[],
 ): UserCodeDependencies {
-  const { packages } = parseJsonFile(there, 'package-lock.json') as Lock;
+  const { packages } = parseJsonFile(there, 'package-lock.json') as PackageLock;
   const { imports = {} } = parseJsonFile(there, 'package.json') as {
     readonly imports?: Readonly<Record<string, string>>;
   };
   const names = new Set(commands.flatMap(command => command.split(/[^\w@/.-]+/)));
-  const files = new Set<string>();
+  const importedFiles = new Set<string>();
   const own = [...there.keys()].filter(path => CODE.test(path) && !path.includes('/dist/') && isOwn(path));
   const open = [...own];
   for (let path = open.pop(); path !== undefined; path = open.pop())
@@ -241,12 +260,16 @@ function findCodeDependencies(
       const to = pathOf(name, path, imports);
       if (to === null) names.add(name.split('/', name.startsWith('@') ? 2 : 1).join('/'));
       const found = to === null ? undefined : ENDINGS.map(end => `${to}${end}`).find(one => there.has(one));
-      if (found === undefined || files.has(found)) continue;
-      files.add(found);
+      if (found === undefined || importedFiles.has(found)) continue;
+      importedFiles.add(found);
       open.push(found);
     }
   const programs = (name: string): string[] => Object.keys(packages?.[`node_modules/${name}`]?.bin ?? {});
-  return { files, package: name => [name, ...programs(name)].some(one => names.has(one)), hasCode: own.length > 0 };
+  return {
+    importedFiles,
+    isPackageUsed: name => [name, ...programs(name)].some(one => names.has(one)),
+    hasOwnCode: own.length > 0,
+  };
 }
 
 /** Resolves an import specifier to a path in the repository. @returns null if it names an npm package */

@@ -17,13 +17,13 @@ import type { ProgramRelease, TextsByPath } from './release.ts';
 import { isAsReleased } from './template.ts';
 
 export interface PreparedUpdate {
-  readonly from: string;
-  readonly to: string;
+  readonly fromVersion: string;
+  readonly toVersion: string;
   readonly source: string;
   /** One sentence that names the checksum or the commit of the release. */
-  readonly checked: string;
+  readonly checksumSentence: string;
   /** The changelog between the two releases. */
-  readonly notes: string;
+  readonly changelog: string;
   readonly plan: UpdatePlan;
   /** Writes the new release's files, and recompiles cluster.yaml with it. @returns the compiler's output */
   readonly apply: () => Promise<string>;
@@ -60,8 +60,8 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
   const work = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-'));
   const close = () => rmSync(work, { recursive: true, force: true });
   try {
-    const { program, checked } = await fetchRelease(source, work, input.sha256, env);
-    const [old, next] = [await readReleaseFiles(installed, folder), await readReleaseFiles(program, folder)];
+    const { programPath, checksumSentence } = await fetchRelease(source, work, input.sha256, env);
+    const [old, next] = [await readReleaseFiles(installed, folder), await readReleaseFiles(programPath, folder)];
     if (isNewerProgramVersion(old.version, next.version)) {
       if (input.source !== '') throw olderRelease(old.version, next.version);
       close();
@@ -74,23 +74,27 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
       }),
     );
     const plan = planUpdate(old, next, files, mayWriteWorkflows);
-    if (there.equals(readFileSync(program)) && plan.write.size === 0 && plan.byHand.length === 0) {
+    if (
+      there.equals(readFileSync(programPath)) &&
+      plan.filesToWrite.size === 0 &&
+      plan.manualWorkflowChanges.length === 0
+    ) {
       close();
       return null;
     }
     const apply = async () => {
-      for (const [path, text] of plan.write) writeFileAtomically(join(folder, path), text);
-      for (const path of plan.remove) rmSync(join(folder, path));
+      for (const [path, text] of plan.filesToWrite) writeFileAtomically(join(folder, path), text);
+      for (const path of plan.filesToRemove) rmSync(join(folder, path));
       writeFileAtomically(join(folder, UPDATE_SOURCE_FILE_PATH), updateSourceFileText(source));
-      copyFileSync(program, installed);
+      copyFileSync(programPath, installed);
       return compileWithNewRelease(installed, folder);
     };
     return {
-      from: old.version,
-      to: next.version,
+      fromVersion: old.version,
+      toVersion: next.version,
       source,
-      checked,
-      notes: changelogSince(next.changelog, old.version),
+      checksumSentence,
+      changelog: changelogSince(next.changelog, old.version),
       plan,
       apply,
       close,
@@ -174,15 +178,15 @@ const olderRelease = (installed: string, next: string): DeployError =>
 export interface ManualWorkflowChange {
   readonly path: string;
   /** The workflow's text in the old release; '' if that release did not have it. */
-  readonly from: string;
-  readonly to: string;
+  readonly oldText: string;
+  readonly newText: string;
 }
 
 interface UpdatePlan {
-  readonly write: TextsByPath;
+  readonly filesToWrite: TextsByPath;
   /** Files that only the old release had. */
-  readonly remove: readonly string[];
-  readonly byHand: readonly ManualWorkflowChange[];
+  readonly filesToRemove: readonly string[];
+  readonly manualWorkflowChanges: readonly ManualWorkflowChange[];
 }
 
 /**
@@ -196,26 +200,26 @@ export function planUpdate(
   there: TextsByPath,
   mayWriteWorkflows: boolean,
 ): UpdatePlan {
-  const write = new Map(Object.entries(next.action).filter(([path, text]) => there.get(path) !== text));
-  const byHand: ManualWorkflowChange[] = [];
+  const filesToWrite = new Map(Object.entries(next.action).filter(([path, text]) => there.get(path) !== text));
+  const manualWorkflowChanges: ManualWorkflowChange[] = [];
   for (const [path, to] of Object.entries(next.workflows)) {
     const text = there.get(path) ?? '';
     // The weekly pull request cannot write workflows, so they may be older than the program.
-    const from = isAsReleased(path, text) ? text : (old.workflows[path] ?? '');
-    if (from === to || there.get(path) === to) continue;
+    const oldText = isAsReleased(path, text) ? text : (old.workflows[path] ?? '');
+    if (oldText === to || there.get(path) === to) continue;
     // Do not bring back a workflow that the user has deleted.
-    if (from !== '' && !there.has(path)) continue;
-    if (mayWriteWorkflows && text === from) write.set(path, to);
-    else byHand.push({ path, from, to });
+    if (oldText !== '' && !there.has(path)) continue;
+    if (mayWriteWorkflows && text === oldText) filesToWrite.set(path, to);
+    else manualWorkflowChanges.push({ path, oldText, newText: to });
   }
   const ofProgram = Object.keys(old.action).filter(path => path !== PACKAGE_JSON);
-  const remove = ofProgram.filter(path => there.has(path) && !(path in next.action));
-  return { write, remove, byHand };
+  const filesToRemove = ofProgram.filter(path => there.has(path) && !(path in next.action));
+  return { filesToWrite, filesToRemove, manualWorkflowChanges };
 }
 
 /** Returns a unified diff that shows the user how to update a workflow file by hand. */
-export const workflowPatch = ({ path, from, to }: ManualWorkflowChange): string =>
-  createTwoFilesPatch(path, path, from, to, undefined, undefined, { context: 3 })
+export const workflowPatch = ({ path, oldText, newText }: ManualWorkflowChange): string =>
+  createTwoFilesPatch(path, path, oldText, newText, undefined, undefined, { context: 3 })
     .split('\n')
     .filter(line => !/^=+$/.test(line))
     .join('\n')

@@ -50,7 +50,7 @@ export async function detectInstallSource(): Promise<string | null> {
   if (typeof copied === 'string') return copied;
   const { name, repository } = json(join(top, 'package.json')) as Package;
   if (name !== NAME) return null;
-  const { packages } = json(join(dirname(top), '.package-lock.json')) as Lock;
+  const { packages } = json(join(dirname(top), '.package-lock.json')) as PackageLock;
   const published = typeof repository === 'string' ? repository : repository?.url;
   if (published !== undefined) return releasesOf(published);
   const url = packages?.[`node_modules/${NAME}`]?.resolved ?? (await cloned(top));
@@ -62,7 +62,7 @@ interface Package {
   readonly repository?: string | { readonly url?: string };
 }
 
-interface Lock {
+interface PackageLock {
   readonly packages?: Readonly<Record<string, { readonly resolved?: string }>>;
 }
 

@@ -11,10 +11,10 @@ export type PackageJson = Readonly<Record<string, unknown>>;
 /** The first commit of a repository that GitHub created from the template. It holds only the template's files. */
 export interface InitialTemplateCommit {
   /** The paths of the files that have not changed since the repository's first commit. */
-  readonly unchanged: ReadonlySet<string>;
-  readonly all: ReadonlySet<string>;
+  readonly unchangedPaths: ReadonlySet<string>;
+  readonly allPaths: ReadonlySet<string>;
   readonly readme: string;
-  readonly manifest: PackageJson;
+  readonly packageJson: PackageJson;
 }
 
 export interface TemplateFileMatcher {
@@ -22,9 +22,9 @@ export interface TemplateFileMatcher {
   readonly isUnchanged: (path: string, text: string) => boolean;
   /** Whether the template ever shipped a file at this path, whatever the file contains today. */
   readonly hasPath: (path: string) => boolean;
-  readonly manifests: readonly PackageJson[];
+  readonly packageJsons: readonly PackageJson[];
   /** Returns the chapters of a README that its owner wrote or changed; null if none is the template's. */
-  readonly ownChapters: (readme: string) => string | null;
+  readonly ownersReadmeChapters: (readme: string) => string | null;
 }
 
 /**
@@ -56,10 +56,10 @@ export function createTemplateFileMatcher(copied: InitialTemplateCommit | null):
   ]);
   return {
     isUnchanged: (path, text) =>
-      !STAYS.test(path) && (copied?.unchanged.has(path) === true || isAsReleased(path, text)),
-    hasPath: path => !STAYS.test(path) && (path in FILES || copied?.all.has(path) === true),
-    manifests: copied === null ? released.manifests : [copied.manifest, ...released.manifests],
-    ownChapters: readme => {
+      !STAYS.test(path) && (copied?.unchangedPaths.has(path) === true || isAsReleased(path, text)),
+    hasPath: path => !STAYS.test(path) && (path in FILES || copied?.allPaths.has(path) === true),
+    packageJsons: copied === null ? released.manifests : [copied.packageJson, ...released.manifests],
+    ownersReadmeChapters: readme => {
       const all = chaptersOf(readme);
       const own = all.filter(chapter => !chapters.has(digestOf(chapter.trim())));
       return own.length === all.length ? null : own.join('').trim();

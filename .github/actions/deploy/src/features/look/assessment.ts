@@ -47,7 +47,7 @@ export function assessCluster(rows: ClusterSurvey, machines: InventoryByAddress 
   const releases = [...hostsByRelease(seen).keys()].sort(compareReleases);
   const [oldest] = releases;
   return {
-    asked: seen.asked,
+    asked: seen.answering_fe,
     releases,
     machines: machineStates(seen),
     findings: sortFindingsBySeverity([...clusterFindings(seen), ...machineFindings(machines)]),
@@ -63,14 +63,14 @@ export function assessCluster(rows: ClusterSurvey, machines: InventoryByAddress 
  * FE nor SSH answers.
  */
 function correctStaleRows(seen: ClusterSurvey, machines: InventoryByAddress): ClusterSurvey & ClusterMembers {
-  const { led, fe_settings, frontends, backends, compute_nodes } = seen;
-  if (led || Object.values(fe_settings).every(({ known }) => !known)) return seen;
+  const { has_leader, fe_settings, frontends, backends, compute_nodes } = seen;
+  if (has_leader || Object.values(fe_settings).every(({ known }) => !known)) return seen;
   const isSilent = (host: string): boolean => fe_settings[host]?.known === false;
   const isGone = (host: string): boolean => isSilent(host) && machines[host]?.known === false;
-  const silent = new Set<ClusterMemberRow>();
+  const unansweringNodes = new Set<ClusterMemberRow>();
   const silenced = <R extends ClusterMemberRow>(row: R): R => {
     const shown = { ...row, alive: false };
-    if (row.alive) silent.add(shown);
+    if (row.alive) unansweringNodes.add(shown);
     return shown;
   };
   return {
@@ -78,7 +78,7 @@ function correctStaleRows(seen: ClusterSurvey, machines: InventoryByAddress): Cl
     frontends: frontends.map(row => (isSilent(row.host) ? silenced(row) : row)),
     backends: backends.map(row => (isGone(row.host) ? silenced(row) : row)),
     compute_nodes: compute_nodes.map(row => (isGone(row.host) ? silenced(row) : row)),
-    silent,
+    unansweringNodes,
   };
 }
 
@@ -92,11 +92,11 @@ type NamedAnswer = readonly [what: string, answer: KnownOrUnknown<unknown>];
 
 /** Lists everything that could not be read, with one entry for each reason. */
 function blindSpots(cluster: ClusterSurvey, machines: InventoryByAddress): BlindSpot[] {
-  const { tablets, thin_tables, be_settings, disks, fe_settings, backends } = cluster;
+  const { tablets, low_replica_tables, be_settings, disks, fe_settings, backends } = cluster;
   const hosts = new Map(backends.map(({ id, host }) => [id, host]));
   const all: NamedAnswer[] = [
     ['missing replicas', tablets],
-    ['tables with few replicas', thin_tables],
+    ['tables with few replicas', low_replica_tables],
     ['settings of BEs', be_settings],
     ...onHosts(
       'disks of BEs',
@@ -111,7 +111,9 @@ function blindSpots(cluster: ClusterSurvey, machines: InventoryByAddress): Blind
 
 const processesVisible = ([host, machine]: MachinesEntry): NamedAnswer => [
   host,
-  machine.known && !machine.value.root ? unknownWithReason('only root sees them, and sudo asks for a password') : KNOWN,
+  machine.known && !machine.value.ranAsRoot
+    ? unknownWithReason('only root sees them, and sudo asks for a password')
+    : KNOWN,
 ];
 
 type MachinesEntry = readonly [host: string, machine: InventoryByAddress[string]];
@@ -137,12 +139,14 @@ function releaseAdvice(release: string): string[] {
   const next = RELEASE_SERIES[at + 1];
   const bad = UNUSABLE_RELEASES.get(release);
   return [
-    ...(bad === undefined ? [] : [`StarRocks ${release} ${bad.why}. Take ${bad.instead}.`]),
-    compareReleases(release, series.newest) < 0
-      ? `${series.newest} of ${series.date} is the newest patch of ${series.name}.`
+    ...(bad === undefined ? [] : [`StarRocks ${release} ${bad.why}. Take ${bad.replacement}.`]),
+    compareReleases(release, series.newestPatch) < 0
+      ? `${series.newestPatch} of ${series.newestPatchDate} is the newest patch of ${series.name}.`
       : `${release} is the newest patch of ${series.name}.`,
     ...(series.maintained ? [] : [`${series.name} gets no more fixes.`]),
-    ...(next === undefined ? [] : nextSeriesAdvice(release, next.newest, series.java === next.java ? null : next.java)),
+    ...(next === undefined
+      ? []
+      : nextSeriesAdvice(release, next.newestPatch, series.javaVersion === next.javaVersion ? null : next.javaVersion)),
   ];
 }
 
@@ -165,7 +169,7 @@ function nextSeriesAdvice(from: string, to: string, java: number | null): string
  * Returns the steps that move nodes without a container into containers, on the same data; [] if there are no such
  * nodes. The program leaves these steps to the user, because each machine stops for a minute.
  */
-function containerMigrationSteps({ asked, frontends }: ClusterSurvey, machines: InventoryByAddress): string[] {
+function containerMigrationSteps({ answering_fe, frontends }: ClusterSurvey, machines: InventoryByAddress): string[] {
   const plain = Object.entries(machines).flatMap(([address, one]) => {
     const nodes = one.known ? one.value.nodes.filter(({ container }) => container === null) : [];
     return nodes.length === 0 ? [] : [{ address, nodes }];
@@ -174,18 +178,18 @@ function containerMigrationSteps({ asked, frontends }: ClusterSurvey, machines: 
   const leader = leaderRow(frontends)?.host;
   const last = plain.toSorted((a, b) => Number(a.address === leader) - Number(b.address === leader));
   return [
-    `Write its cluster.yaml with \`npm run import -- --from ${asked}\`, then run \`npm run compile\` and \`npm run trust\`.`,
+    `Write its cluster.yaml with \`npm run import -- --from ${answering_fe}\`, then run \`npm run compile\` and \`npm run trust\`.`,
     'Install Docker Engine on the machines: `npm run doctor` says what else is missing.',
     `Go on with one machine after the other, the leader's last: ${last.map(({ address }) => address).join(', ')}.`,
     `Stop StarRocks there for good: ${[...new Set(plain.flatMap(({ nodes }) => nodes.map(stopCommand)))].join('; ')}.`,
     'Run `npm run deploy -- --hosts ADDRESS`. It starts containers on the same data.',
-    `Look again before you go on to the next machine: \`npm run look -- ${asked}\` must say that all run.`,
+    `Look again before you go on to the next machine: \`npm run look -- ${answering_fe}\` must say that all run.`,
   ];
 }
 
 /** Returns the command that stops a node gracefully. Without `-g`, `stop_be.sh` kills a BE at once. */
-function stopCommand({ unit, home, kind }: RunningNode): string {
-  if (unit !== '') return `\`sudo systemctl disable --now ${unit}\``;
+function stopCommand({ systemdUnit, home, kind }: RunningNode): string {
+  if (systemdUnit !== '') return `\`sudo systemctl disable --now ${systemdUnit}\``;
   return `\`${home}/bin/stop_${kind}.sh${kind === 'fe' ? '' : ' -g'}\``;
 }
 

@@ -35,28 +35,34 @@ export function importRunningCluster(
 ): ImportSuccess {
   refuseUnsupportedCluster(cluster);
   const notes = new Set<string>();
-  const note = (text: string) => notes.add(`${capitalize(text)}.`);
-  const release = releaseOfLeader(cluster, note);
+  const addNote = (text: string) => notes.add(`${capitalize(text)}.`);
+  const release = releaseOfLeader(cluster, addNote);
   const entries = membersByMachine(cluster).map(machine => {
     const seen = machines[machine.address];
-    return importedHostEntry({ machine, cluster, seen: seen?.known === true ? seen.value : null, release, note });
+    return importedHostEntry({
+      machine,
+      cluster,
+      inventory: seen?.known === true ? seen.value : null,
+      release,
+      addNote,
+    });
   });
-  noteUnseen(cluster, machines, note);
-  const storage = sharedDataEntry(cluster, note);
+  noteUnseen(cluster, machines, addNote);
+  const storage = sharedDataEntry(cluster, addNote);
   const access = ssh === null ? {} : sshDefaults(ssh);
-  const more = {
+  const otherKeys = {
     shared_data: storage ?? undefined,
-    ...imagesOf(machines, release, note),
-    ...variablesOf(cluster, note),
+    ...imagesOf(machines, release, addNote),
+    ...variablesOf(cluster, addNote),
   };
   const imported = writeClusterYaml({
-    title: `Imported from the cluster at ${cluster.asked}.`,
+    headerComment: `Imported from the cluster at ${cluster.answering_fe}.`,
     version: release,
-    hasPassword: cluster.user === 'root' && !cluster.open,
+    hasPassword: cluster.user === 'root' && !cluster.logs_in_without_password,
     master_host: founderAddress(cluster),
     replicas: storage === null ? replicasOf(cluster) : undefined,
     fe_ports: portsOfFes(cluster),
-    more,
+    otherKeys,
     hosts: entries.map(entry => ({
       entry: { ...(storage === null ? entry : asSharedDataHost(entry)), ...access },
       origins: { fe: 'SHOW FRONTENDS', be: 'SHOW BACKENDS', cn: 'SHOW COMPUTE NODES' },
@@ -68,7 +74,7 @@ export function importRunningCluster(
     code: 'E_NOT_IMPORTED',
     message: 'This cluster runs in a way that cluster.yaml does not allow.',
     hint: 'Change the cluster and import again, or save the draft and finish it by hand.',
-    detail: [...imported.problems, '', ...(imported.draft ?? '').trimEnd().split('\n')],
+    detail: [...imported.problems, '', ...(imported.uncompilableText ?? '').trimEnd().split('\n')],
   });
 }
 

@@ -57,8 +57,8 @@ export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): Assessmen
   ]);
 
 function nodeFindings(seen: ClusterMembers): AssessmentFinding[] {
-  const { led, frontends, backends, compute_nodes } = seen;
-  const leaderless = led
+  const { has_leader, frontends, backends, compute_nodes } = seen;
+  const leaderless = has_leader
     ? []
     : [
         failureFinding(
@@ -110,11 +110,11 @@ function quorumFindings({ frontends }: ClusterSurvey): AssessmentFinding[] {
 
 function tabletFindings({ tablets: seen }: ClusterSurvey): AssessmentFinding[] {
   if (!seen.known || seen.value.unhealthy === 0) return [];
-  const { unhealthy, total, own_unhealthy } = seen.value;
+  const { unhealthy, total, unhealthy_internal } = seen.value;
   const count = `${unhealthy} of ${plural(total, 'tablet')} ${unhealthy === 1 ? 'is' : 'are'} unhealthy`;
   const todo = "Stop no BE until SHOW PROC '/statistic' says UnhealthyTabletNum 0.";
   return [
-    own_unhealthy === unhealthy
+    unhealthy_internal === unhealthy
       ? warningFinding('tablets-unhealthy', `${count}, only in StarRocks' own database ${STATISTICS_DATABASE}.`, todo)
       : failureFinding('tablets-unhealthy', `${count}: a replica is missing, lags behind, or is to move.`, todo),
   ];
@@ -131,8 +131,8 @@ const settingReader =
   name =>
     healthSettingValue(name, values[name]);
 
-function frontendHealth({ frontends, fe_settings, led }: ClusterSurvey): AssessmentFinding[] {
-  const leader = led ? leaderRow(frontends) : undefined;
+function frontendHealth({ frontends, fe_settings, has_leader }: ClusterSurvey): AssessmentFinding[] {
+  const leader = has_leader ? leaderRow(frontends) : undefined;
   return frontends.flatMap(row => {
     const settings = fe_settings[row.host];
     const setting = settingReader(settings?.known === true ? settings.value : undefined);
@@ -162,10 +162,10 @@ function backendHealth({ backends, disks: seen, be_settings }: ClusterSurvey): A
 
 const tableNames = (names: readonly string[]): string => abbreviateList(names, 5);
 
-function replicaFindings({ thin_tables, backends }: ClusterSurvey): AssessmentFinding[] {
-  if (!thin_tables.known) return [];
-  const { one_replica: one, two_replicas: two, cut } = thin_tables.value;
-  const count = (tables: readonly string[]) => `${cut ? 'More than ' : ''}${plural(tables.length, 'table')}`;
+function replicaFindings({ low_replica_tables, backends }: ClusterSurvey): AssessmentFinding[] {
+  if (!low_replica_tables.known) return [];
+  const { one_replica: one, two_replicas: two, is_truncated } = low_replica_tables.value;
+  const count = (tables: readonly string[]) => `${is_truncated ? 'More than ' : ''}${plural(tables.length, 'table')}`;
   const machines = new Set(backends.map(({ host }) => host)).size;
   const more = machines < 3 ? 'Three BEs on machines of their own can hold three replicas.' : '';
   return [
@@ -212,7 +212,7 @@ function releaseFindings(seen: ClusterSurvey): AssessmentFinding[] {
             warningFinding(
               'bad-release',
               `StarRocks ${release} ${reason.why}.`,
-              `Upgrade to ${reason.instead} or later.`,
+              `Upgrade to ${reason.replacement} or later.`,
             ),
           ];
     }),
@@ -254,8 +254,8 @@ function differencesWithinRelease(
   );
 }
 
-const loginFindings = ({ open, user }: ClusterSurvey): AssessmentFinding[] =>
-  open
+const loginFindings = ({ logs_in_without_password, user }: ClusterSurvey): AssessmentFinding[] =>
+  logs_in_without_password
     ? [
         warningFinding(
           'no-password',

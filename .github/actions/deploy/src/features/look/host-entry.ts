@@ -9,10 +9,10 @@ import { DEFAULT_DEPLOY_DIR, importedBeSettings, importedCnSettings, importedFeS
 
 /** Returns the `hosts` entry of cluster.yaml for a running machine, with everything that differs from the defaults. */
 export function importedHostEntry(source: HostImportContext): HostYamlInput {
-  const { machine, seen, note } = source;
+  const { machine, inventory, addNote } = source;
   const [location, ...others] = [...new Set(machine.backends.map(row => row.location))];
-  if (others.length > 0) note(`the BEs of ${machine.address} have different locations, and a machine has one`);
-  const containers = (seen?.nodes ?? []).flatMap(({ container }) => container ?? []);
+  if (others.length > 0) addNote(`the BEs of ${machine.address} have different locations, and a machine has one`);
+  const containers = (inventory?.nodes ?? []).flatMap(({ container }) => container ?? []);
   const names = Object.fromEntries(containers.flatMap(({ extra_hosts }) => extra_hosts));
   const fe = importedFeSettings(source);
   const services = {
@@ -37,12 +37,13 @@ export function importedHostEntry(source: HostImportContext): HostYamlInput {
 /**
  * Returns `run_as` if the machine's nodes run as a user other than root. They must keep that user, who owns their data.
  */
-function runAsEntry({ machine, seen, note }: HostImportContext): Partial<HostYamlInput> {
-  const [user, ...others] = new Set((seen?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
-  if (others.length > 0) note(`the nodes on ${machine.address} run as different users, and \`run_as\` holds for all`);
+function runAsEntry({ machine, inventory, addNote }: HostImportContext): Partial<HostYamlInput> {
+  const [user, ...others] = new Set((inventory?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
+  if (others.length > 0)
+    addNote(`the nodes on ${machine.address} run as different users, and \`run_as\` holds for all`);
   // Set `run_as` only if the machine was inspected as root. With `run_as`, the container that a deploy creates must
   // start as root, because only root may change the owner of files.
-  const isKnown = seen?.root === true && user !== undefined && /^[1-9]/.test(user);
+  const isKnown = inventory?.ranAsRoot === true && user !== undefined && /^[1-9]/.test(user);
   return isKnown && others.length === 0 ? { run_as: user } : {};
 }
 
@@ -52,17 +53,19 @@ const LIMITS = schema.definitions.ulimits.properties;
  * Returns `ulimits` for those limits of the running nodes that are below the defaults of cluster.yaml. The lower values
  * are kept, because Docker may be unable to raise them on this machine.
  */
-function ulimitsEntry({ seen }: HostImportContext): Partial<HostYamlInput> {
+function ulimitsEntry({ inventory }: HostImportContext): Partial<HostYamlInput> {
   const lower = (['nofile', 'nproc'] as const).flatMap(name => {
     const { minimum, default: byDefault } = LIMITS[name];
-    const least = Math.min(...(seen?.nodes ?? []).map(({ limits }) => Number(limits[name])).filter(Number.isFinite));
+    const least = Math.min(
+      ...(inventory?.nodes ?? []).map(({ limits }) => Number(limits[name])).filter(Number.isFinite),
+    );
     return least >= minimum && least < byDefault ? [[name, least] as const] : [];
   });
   return lower.length === 0 ? {} : { ulimits: Object.fromEntries(lower) };
 }
 
-function environmentEntry(kind: 'fe' | 'be', { seen }: HostImportContext): Partial<HostYamlInput> {
-  const container = seen?.nodes.find(node => node.kind === kind)?.container;
+function environmentEntry(kind: 'fe' | 'be', { inventory }: HostImportContext): Partial<HostYamlInput> {
+  const container = inventory?.nodes.find(node => node.kind === kind)?.container;
   const set = Object.entries(container?.env ?? {}).filter(
     ([name]) => !isReservedEnvName(name) && !isAppEnvVariable(name),
   );
@@ -75,17 +78,20 @@ const KNOWN_MOUNT = /\/(meta|log|plugins|storage(-\d+)?|(fe|be|cn)\.conf)$|^\/op
 /**
  * Returns `fe_files` or `be_files` for a container's extra mounts, such as certificates, keytabs and other conf files.
  */
-function filesEntry(kind: 'fe' | 'be', { machine, cluster, seen, note }: HostImportContext): Partial<HostYamlInput> {
-  const node = seen?.nodes.find(one => one.kind === kind);
+function filesEntry(
+  kind: 'fe' | 'be',
+  { machine, cluster, inventory, addNote }: HostImportContext,
+): Partial<HostYamlInput> {
+  const node = inventory?.nodes.find(one => one.kind === kind);
   const disks = machine.backends.flatMap(({ id }) => {
     const answer = cluster.disks[id];
     return answer?.known === true ? answer.value.map(({ path }) => path) : [];
   });
   const settings = [node?.conf ?? '', ...Object.values(node?.container?.env ?? {})].join('\n');
-  const used = [...disks, ...(node?.meta == null ? [] : [node.meta.path])];
+  const used = [...disks, ...(node?.metadataFolder == null ? [] : [node.metadataFolder.path])];
   const { [containerConfFolder(kind)]: folder, ...further } = node?.container?.mounts ?? {};
   if (folder !== undefined)
-    note(
+    addNote(
       `of ${folder}, only ${kind}.conf was read: name other files that the ${kind.toUpperCase()} needs under \`${kind}_files\``,
     );
   const mounts = Object.entries(further).filter(
@@ -97,7 +103,7 @@ function filesEntry(kind: 'fe' | 'be', { machine, cluster, seen, note }: HostImp
   const taken = mounts.filter(([target, source]) => isAllowedFileMount(kind, target, source));
   const others = mounts.filter(mount => !taken.includes(mount)).map(([target]) => target);
   if (others.length > 0)
-    note(
+    addNote(
       `${containerText(node?.container)} on ${machine.address} mounts ${others.join(', ')}, which cluster.yaml cannot`,
     );
   const conf = `${containerConfFolder(kind)}/`;

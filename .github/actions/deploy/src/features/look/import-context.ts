@@ -9,10 +9,10 @@ export interface HostImportContext {
   readonly machine: MachineMembers;
   readonly cluster: ClusterSurvey;
   /** The facts that were read from the machine over SSH; null if it was not inspected. */
-  readonly seen: MachineInventory | null;
+  readonly inventory: MachineInventory | null;
   readonly release: string;
   /** Adds a note for the user about something that the imported cluster.yaml omits, or that must be checked. */
-  readonly note: (text: string) => void;
+  readonly addNote: (text: string) => void;
 }
 
 /**

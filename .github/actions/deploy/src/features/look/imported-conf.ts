@@ -39,7 +39,7 @@ function typedValue(value: string): string | number | boolean {
 
 export interface ImportedJvmOptions {
   /** The heap size (-Xmx) in MiB. It is imported only for an FE. */
-  readonly heap: number;
+  readonly heapMib: number;
   /** The value for `fe_java_options` or `be_java_options` in cluster.yaml; '' if there are no extra options. */
   readonly options: string;
   /** Notes on options that were not imported. Each completes a sentence that starts with `JVM options of NODE`. */
@@ -69,9 +69,9 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
       .filter(objection => objection.kind !== 'strange')
       .map(objection => [objection.option, objection] as const),
   );
-  const options = [...new Set(open.flatMap(option => wrong.get(option)?.instead ?? [option]))];
+  const options = [...new Set(open.flatMap(option => wrong.get(option)?.replacements ?? [option]))];
   return {
-    heap: heapMib(found),
+    heapMib: heapMib(found),
     options: options.join(' '),
     left_out: [
       ...(open.length < further.length ? ['hold a secret or a variable, and were left out'] : []),
@@ -81,6 +81,6 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
 }
 
 function unsupportedOptionNotes(wrong: readonly JvmOptionProblem[], java: number): string[] {
-  const names = wrong.filter(({ instead }) => instead.length === 0).map(({ option }) => option);
+  const names = wrong.filter(({ replacements }) => replacements.length === 0).map(({ option }) => option);
   return names.length === 0 ? [] : [`were left out, because Java ${java} does not have them: ${names.join(' ')}`];
 }

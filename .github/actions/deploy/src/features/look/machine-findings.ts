@@ -31,11 +31,11 @@ export function machineFindings(machines: InventoryByAddress): AssessmentFinding
 
 const metadataDiskFindings = (reached: ReachedMachines): AssessmentFinding[] =>
   reached.flatMap(([address, { nodes }]) =>
-    nodes.flatMap(({ meta }) =>
-      meta === null
+    nodes.flatMap(({ metadataFolder }) =>
+      metadataFolder === null
         ? []
         : findingsOfHealthChecks(
-            judgeHealth('fe', { address, setting: defaultHealthSetting, disks: knownValue([meta]) }),
+            judgeHealth('fe', { address, setting: defaultHealthSetting, disks: knownValue([metadataFolder]) }),
           ),
     ),
   );
@@ -136,7 +136,7 @@ function noContainerFindings(reached: ReachedMachines): AssessmentFinding[] {
   );
   const [first] = plain;
   if (first === undefined) return [];
-  const how = first.unit === '' ? 'started by hand or by StarGo' : `by ${first.unit}`;
+  const how = first.systemdUnit === '' ? 'started by hand or by StarGo' : `by ${first.systemdUnit}`;
   const text = `${plural(plain.length, 'node')} run without a container on ${addressRangeText(plain.map(({ address }) => address))}, such as ${first.home} (${how}).`;
   return [warningFinding('no-container', text)];
 }

@@ -30,19 +30,19 @@ const DEFAULT_META = '/data/fe/meta';
 
 /** Returns the cluster.yaml settings that describe the FE running on a machine. */
 export function importedFeSettings(source: HostImportContext): Partial<HostYamlInput> {
-  const { machine, seen, note } = source;
+  const { machine, inventory, addNote } = source;
   if (machine.frontend === null) return { fe: 'none' };
   const who = `the FE on ${machine.address}`;
-  const node = seen?.nodes.find(({ kind }) => kind === 'fe');
+  const node = inventory?.nodes.find(({ kind }) => kind === 'fe');
   const conf = confEntriesForClusterYaml('fe_conf', changedSettings(source, node));
   const jvm = node === undefined ? null : importedJvmOptions(node, source.release);
-  for (const left of jvm?.left_out ?? []) note(`JVM options of ${who} ${left}`);
+  for (const left of jvm?.left_out ?? []) addNote(`JVM options of ${who} ${left}`);
   const usual =
     (machine.backends.length > 0 ? DEFAULT_FE_HEAP_BYTES_WITH_BE : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE) / 2 ** 20;
   return {
     ...(machine.frontend.role === 'OBSERVER' ? { fe: 'observer' } : {}),
     ...(node === undefined ? {} : metadataEntry(node, who, source)),
-    ...(jvm === null || jvm.heap === usual ? {} : { resources: { fe_heap: `${jvm.heap}M` } }),
+    ...(jvm === null || jvm.heapMib === usual ? {} : { resources: { fe_heap: `${jvm.heapMib}M` } }),
     ...(conf === null ? {} : { fe_conf: conf }),
     ...(jvm === null || jvm.options === '' ? {} : { fe_java_options: jvm.options }),
   };
@@ -53,12 +53,12 @@ export function importedFeSettings(source: HostImportContext): Partial<HostYamlI
  * values that the running FE reports are used instead.
  */
 function changedSettings(source: HostImportContext, node: RunningNode | undefined): SettingValues {
-  const { machine, cluster, release, note } = source;
+  const { machine, cluster, release, addNote } = source;
   const answer = cluster.fe_settings[machine.address];
   const running = Object.entries(answer?.known === true ? answer.value : {});
   const lines = parseRunningNodeConf(node);
   if (lines === null) return reportedSettings(running, source);
-  const present = (name: string): string => cluster.fe_aliases[name] ?? name;
+  const present = (name: string): string => cluster.fe_setting_aliases[name] ?? name;
   const written = new Set([...lines.keys()].map(present));
   const unwritten = running.filter(
     ([name, value]) =>
@@ -70,36 +70,39 @@ function changedSettings(source: HostImportContext, node: RunningNode | undefine
     const changes = unwritten
       .map(([name, value]) => `${name} = ${holdsSecret(name, value) ? '***' : value}`)
       .join(', ');
-    note(
+    addNote(
       `the FE on ${machine.address} runs with ${changes}, which fe.conf lacks: unless that is the default of ${release}, its next restart forgets it`,
     );
   }
   return Object.fromEntries([...lines].filter(([name, value]) => isFeDefault(present(name), value, release) !== true));
 }
 
-function reportedSettings(running: readonly [string, string][], { release, note }: HostImportContext): SettingValues {
+function reportedSettings(
+  running: readonly [string, string][],
+  { release, addNote }: HostImportContext,
+): SettingValues {
   // Leave out settings that an FE derives from its machine at each start: cluster.yaml needs none of them.
   const all = running
     .filter(([name]) => !isFeDefaultMachineDependent(name))
-    .map(([name, value]) => ({ name, value, byDefault: isFeDefault(name, value, release) }));
-  const unclear = all.filter(({ byDefault }) => byDefault === null).map(({ name }) => name);
+    .map(([name, value]) => ({ name, value, defaultValue: isFeDefault(name, value, release) }));
+  const unclear = all.filter(({ defaultValue }) => defaultValue === null).map(({ name }) => name);
   if (unclear.length > 0)
-    note(`the FEs may have their own ${unclear.join(', ')}: this program does not know the defaults of ${release}`);
+    addNote(`the FEs may have their own ${unclear.join(', ')}: this program does not know the defaults of ${release}`);
   return Object.fromEntries(
-    all.filter(({ byDefault }) => byDefault === false).map(({ name, value }) => [name, toConfSyntax(value)]),
+    all.filter(({ defaultValue }) => defaultValue === false).map(({ name, value }) => [name, toConfSyntax(value)]),
   );
 }
 
 function metadataEntry(
-  { meta, container }: RunningNode,
+  { metadataFolder, container }: RunningNode,
   who: string,
   source: HostImportContext,
 ): Partial<HostYamlInput> {
-  const { note } = source;
-  if (meta === null) return {};
-  const path = containerPathToHostPath(meta.path, container);
+  const { addNote } = source;
+  if (metadataFolder === null) return {};
+  const path = containerPathToHostPath(metadataFolder.path, container);
   if (path === null) {
-    note(`the metadata of ${who} lies inside its container, and is lost with it`);
+    addNote(`the metadata of ${who} lies inside its container, and is lost with it`);
     return {};
   }
   const folder = path.endsWith(DEFAULT_META) ? path.slice(0, -DEFAULT_META.length) : '';
@@ -111,12 +114,12 @@ function metadataEntry(
  * Whether `folder` cannot become `deploy_dir`, because a BE keeps its data inside it at a path that the compiler would
  * then refuse.
  */
-function isInTheWayOfData(folder: string, { machine, cluster, seen }: HostImportContext): boolean {
+function isInTheWayOfData(folder: string, { machine, cluster, inventory }: HostImportContext): boolean {
   const paths = machine.backends.flatMap(({ id }) => {
     const disks = cluster.disks[id];
     return disks?.known === true ? disks.value.map(({ path }) => path) : [];
   });
-  return (seen?.nodes ?? [])
+  return (inventory?.nodes ?? [])
     .filter(({ kind }) => kind === 'be')
     .flatMap(({ container }) => paths.flatMap(path => containerPathToHostPath(path, container) ?? []))
     .some(
@@ -132,14 +135,14 @@ const DEFAULT_STORAGE = '/data/be/storage';
  * @param deployDir the machine's `deploy_dir`
  */
 export function importedBeSettings(source: HostImportContext, deployDir: string): Partial<HostYamlInput> {
-  const { machine, note } = source;
+  const { machine, addNote } = source;
   const all = machine.backends
     .toSorted((a, b) => a.heartbeat_port - b.heartbeat_port)
     .map(row => backendFacts(row, source));
   const [first] = all;
   if (first === undefined) return { be: 'none' };
   const jvm = first.node === undefined ? null : importedJvmOptions(first.node, source.release);
-  for (const left of jvm?.left_out ?? []) note(`JVM options of the BE on ${machine.address} ${left}`);
+  for (const left of jvm?.left_out ?? []) addNote(`JVM options of the BE on ${machine.address} ${left}`);
   const instances = all.map(one => instanceEntry(one, source));
   const [own = {}] = instances;
   const further = jvm === null || jvm.options === '' ? {} : { be_java_options: jvm.options };
@@ -165,37 +168,37 @@ interface BackendFacts {
   readonly row: BackendRow;
   readonly node: RunningNode | undefined;
   /** Settings that differ from StarRocks' defaults; null if they are not known. */
-  readonly settings: SettingValues | null;
+  readonly nonDefaultSettings: SettingValues | null;
   /** The settings in the BE's conf file; null if the file could not be read. */
-  readonly lines: SettingValues | null;
+  readonly confFileSettings: SettingValues | null;
 }
 
-function backendFacts(row: BackendRow, { cluster, seen }: HostImportContext): BackendFacts {
-  const node = seen?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
+function backendFacts(row: BackendRow, { cluster, inventory }: HostImportContext): BackendFacts {
+  const node = inventory?.nodes.find(one => one.kind === 'be' && heartbeatPort(one) === row.heartbeat_port);
   const conf = parseRunningNodeConf(node);
-  const lines = conf === null ? null : Object.fromEntries(conf);
+  const confFileSettings = conf === null ? null : Object.fromEntries(conf);
   // Only a running BE reports its settings.
   const told = cluster.be_settings.known && row.alive ? (cluster.be_settings.value[row.id] ?? {}) : null;
-  return { row, node, lines, settings: told ?? lines };
+  return { row, node, confFileSettings, nonDefaultSettings: told ?? confFileSettings };
 }
 
 const heartbeatPort = (node: RunningNode): number =>
   Number(parseRunningNodeConf(node)?.get('heartbeat_service_port') ?? defaultPort('heartbeat_service_port'));
 
 function instanceEntry(one: BackendFacts, source: HostImportContext): BeInstanceYamlInput {
-  const { cluster, note } = source;
-  const { row, settings } = one;
+  const { cluster, addNote } = source;
+  const { row, nonDefaultSettings } = one;
   const who = `the BE on ${row.host}`;
-  if (settings === null) note(`the memory limit and the settings of ${who} are not known`);
+  if (nonDefaultSettings === null) addNote(`the memory limit and the settings of ${who} are not known`);
   const disks = cluster.disks[row.id];
-  if (disks?.known !== true) note(`the storage folders of ${who} are not known`);
+  if (disks?.known !== true) addNote(`the storage folders of ${who} are not known`);
   const all = disks?.known === true ? inConfOrder(disks.value, one) : [];
-  const [first, ...more] = all.flatMap(disk => storageEntry(disk, one, note));
-  const ports = nonDefaultPorts(one, note);
-  const conf = confEntriesForClusterYaml('be_conf', one.lines ?? settings ?? {});
+  const [first, ...more] = all.flatMap(disk => storageEntry(disk, one, addNote));
+  const ports = nonDefaultPorts(one, addNote);
+  const conf = confEntriesForClusterYaml('be_conf', one.confFileSettings ?? nonDefaultSettings ?? {});
   return {
     ...(first === undefined ? {} : { storage: [first, ...more] }),
-    ...(settings === null ? {} : { mem_limit: settings['mem_limit'] ?? '90%' }),
+    ...(nonDefaultSettings === null ? {} : { mem_limit: nonDefaultSettings['mem_limit'] ?? '90%' }),
     ...(one.node?.cpuset ? { cpuset: one.node.cpuset } : {}),
     ...(one.node?.memory_nodes ? { memory_nodes: one.node.memory_nodes } : {}),
     ...(Object.keys(ports).length === 0 ? {} : { ports }),
@@ -207,8 +210,11 @@ function instanceEntry(one: BackendFacts, source: HostImportContext): BeInstance
  * Parses a BE's `storage_root_path`, such as `/data1,medium:ssd;/data2.SSD`. A folder's storage medium comes from its
  * `medium:` option, or else from the extension of its name.
  */
-const writtenFolders = ({ lines, settings }: BackendFacts): { readonly path: string; readonly isSsd: boolean }[] =>
-  ((lines ?? settings)?.['storage_root_path'] ?? '').split(';').map(part => {
+const writtenFolders = ({
+  confFileSettings,
+  nonDefaultSettings,
+}: BackendFacts): { readonly path: string; readonly isSsd: boolean }[] =>
+  ((confFileSettings ?? nonDefaultSettings)?.['storage_root_path'] ?? '').split(';').map(part => {
     const path = part.split(',')[0]?.trim().replace(/\/+$/, '') ?? '';
     const [, medium = ''] = /,\s*medium\s*:\s*(\w+)/i.exec(part) ?? /\.(\w+)$/.exec(path) ?? [];
     return { path, isSsd: medium.toUpperCase() === 'SSD' };
@@ -242,9 +248,12 @@ const runningPorts = (row: BackendRow, starlet = `${defaultPort('starlet_port')}
 });
 
 /** Returns the ports that are not StarRocks' defaults. */
-function nonDefaultPorts({ row, settings }: BackendFacts, note: HostImportContext['note']): BePortsYamlInput {
+function nonDefaultPorts(
+  { row, nonDefaultSettings }: BackendFacts,
+  note: HostImportContext['addNote'],
+): BePortsYamlInput {
   if (row.be_port < 0) note(`the BE on ${row.host} has never answered, so its ports are not known`);
-  const ports = runningPorts(row, settings?.['starlet_port']);
+  const ports = runningPorts(row, nonDefaultSettings?.['starlet_port']);
   const other = bePortNames.filter(name => (ports[name] ?? 0) > 0 && ports[name] !== defaultPort(name));
   return Object.fromEntries(other.map(name => [name, ports[name]]));
 }
@@ -252,7 +261,7 @@ function nonDefaultPorts({ row, settings }: BackendFacts, note: HostImportContex
 function storageEntry(
   { path, medium }: StorageDisk,
   one: BackendFacts,
-  note: HostImportContext['note'],
+  note: HostImportContext['addNote'],
 ): StorageFolderYamlInput[] {
   const { row, node } = one;
   if (node === undefined) {
@@ -267,22 +276,22 @@ function storageEntry(
     return [];
   }
   const isSsd = medium === null ? writtenFolders(one).find(folder => folder.path === path)?.isSsd : medium === 'SSD';
-  if (isSsd === undefined && one.lines === null)
+  if (isSsd === undefined && one.confFileSettings === null)
     note(`the medium of ${there} on ${row.host} is not known: write \`medium: SSD\` if the BE has it so`);
   return [{ path: there, ...(isSsd === true && { medium: 'SSD' }) }];
 }
 
 /** Returns the cluster.yaml settings that describe a machine's CN. cluster.yaml allows only one CN on each machine. */
-export function importedCnSettings({ machine, seen, note }: HostImportContext): Partial<HostYamlInput> {
+export function importedCnSettings({ machine, inventory, addNote }: HostImportContext): Partial<HostYamlInput> {
   const [row, ...others] = machine.compute_nodes;
   if (row === undefined) return {};
   for (const { heartbeat_port } of others)
-    note(
+    addNote(
       `the CN ${hostPort(machine.address, heartbeat_port)} has no place in cluster.yaml: a machine has one compute node`,
     );
-  const node = seen?.nodes.find(({ kind }) => kind === 'cn');
+  const node = inventory?.nodes.find(({ kind }) => kind === 'cn');
   const conf = parseRunningNodeConf(node);
-  if (conf === null) note(`the memory limit and the cache of the CN on ${machine.address} are not known`);
+  if (conf === null) addNote(`the memory limit and the cache of the CN on ${machine.address} are not known`);
   const is = runningPorts(row, conf?.get('starlet_port'));
   // If the machine also has a BE, write out even the CN's default ports. Otherwise the compiler would assign new ones.
   const named = bePortNames.filter(

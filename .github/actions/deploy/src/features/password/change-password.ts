@@ -30,8 +30,8 @@ import { findWorkingPassword, type PasswordChange, passwordWeakness, replacePass
 /** A user's old and new password, with the environment variables that hold them. */
 export interface PasswordChangeRequest extends PasswordChange {
   readonly user: string;
-  readonly oldVariable: string;
-  readonly newVariable: string;
+  readonly oldPasswordEnvName: string;
+  readonly newPasswordEnvName: string;
 }
 
 /**
@@ -41,7 +41,7 @@ export interface PasswordChangeRequest extends PasswordChange {
  */
 export async function changePassword(
   input: RunInput,
-  { variable, value }: NewPassword,
+  { envName, value }: NewPassword,
   env: ProcessEnvironment,
   onProgress: ProgressCallback,
   signal: AbortSignal,
@@ -50,13 +50,16 @@ export async function changePassword(
   const { user = ROOT_USER, password_env: oldVariable } = cluster;
   if (oldVariable === null) throw undeclaredPasswordError();
   rejectHostOrServiceFilter(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
-  const newVariable = variable ?? newPasswordEnvName(oldVariable);
+  const newVariable = envName ?? newPasswordEnvName(oldVariable);
   const wanted = readNewPassword(value ?? env[newVariable], newVariable);
   // Use an empty old password if none is given, because the user may have no password yet.
   const isGiven = secretWithoutTrailingNewline(input.password ?? env[oldVariable]) !== '';
   const options = await prepareRun({ ...input, password: isGiven ? input.password : '' }, env, onProgress, signal);
   const secrets = [...options.secrets, wanted];
-  return runPasswordChange({ ...options, secrets }, { user, old: options.password, wanted, oldVariable, newVariable });
+  return runPasswordChange(
+    { ...options, secrets },
+    { user, old: options.password, wanted, oldPasswordEnvName: oldVariable, newPasswordEnvName: newVariable },
+  );
 }
 
 interface Progress {
@@ -67,7 +70,7 @@ interface Progress {
   readonly notes: string[];
 }
 
-interface Run {
+interface PasswordRun {
   readonly options: RunOptions;
   readonly change: PasswordChangeRequest;
   readonly machines: ClusterMachines;
@@ -75,7 +78,7 @@ interface Run {
   readonly login: FeQueryOptions;
   readonly progress: Progress;
   /** How long to retry the login at an FE that has not yet replayed the password change. */
-  readonly replay: RetryPolicy;
+  readonly replayRetryPolicy: RetryPolicy;
 }
 
 /**
@@ -87,7 +90,7 @@ const REPLAY: RetryPolicy = { limitMs: 30_000, pauseMs: 500 };
 export async function runPasswordChange(
   options: RunOptions,
   change: PasswordChangeRequest,
-  replay = REPLAY,
+  replayRetryPolicy = REPLAY,
 ): Promise<RunReport> {
   const { desired, signal, secrets, provenance } = options;
   const started = new Date();
@@ -102,25 +105,25 @@ export async function runPasswordChange(
     query_port: fe_ports.query_port,
     timeoutMs: timeouts.query * 1000,
   };
-  const run: Run = { options, change, machines, login, progress, replay };
+  const run: PasswordRun = { options, change, machines, login, progress, replayRetryPolicy };
   try {
     await awaitWithCancellationDeadline(signal, carryOut(run), cutShort, problem => progress.problems.push(problem));
     const report = redactData(reportOf(run, started), secrets);
     if (!progress.steps.hasBegun) return report;
     const record = auditRecord(report, provenance.repository, null);
-    const lost = await writeAuditRecord(machines, machines.locked, record, signal);
+    const lost = await writeAuditRecord(machines, machines.lockedHosts, record, signal);
     return { ...report, dangers: [...report.dangers, ...lost], record };
   } finally {
     await releaseLocksAndDisconnect(machines, signal);
   }
 }
 
-async function carryOut(run: Run): Promise<void> {
+async function carryOut(run: PasswordRun): Promise<void> {
   const { options, change, machines, login, progress } = run;
   const doing = (text: string | null) => options.onProgress({ host: null, service: null, doing: text });
   doing('observing');
   const hosts = await machines.observeMachines();
-  const fes = machines.live.frontends();
+  const fes = machines.liveCluster.frontends();
   const leader = await findLeader(fes, run);
   if (leader.password !== change.wanted) {
     await checkPasswordPolicy(leader, run);
@@ -131,7 +134,7 @@ async function carryOut(run: Run): Promise<void> {
     await lockHosts(options, machines, initialObservedState(hosts, leader.rows), []);
     if (options.signal.aborted) throw new DeployError(cutShort);
     doing(step.title);
-    await progress.steps.next(() => replacePassword(sqlAccessToFe(leader.ask, login), change).then(() => null));
+    await progress.steps.next(() => replacePassword(sqlAccessToFe(leader.route, login), change).then(() => null));
   }
   doing('logging in at every FE');
   progress.hosts = await loginEverywhere(fes, run, leader.rows);
@@ -145,7 +148,7 @@ async function carryOut(run: Run): Promise<void> {
 interface Leader {
   readonly rows: ClusterStatusRows;
   /** The leader; or, if its machine was not reached, another FE, which forwards statements to the leader. */
-  readonly ask: MachineRoute;
+  readonly route: MachineRoute;
   readonly password: string | null;
 }
 
@@ -153,7 +156,7 @@ interface Leader {
  * Finds the leader FE, and the password that it accepts now.
  * @throws DeployError E_PASSWORD_WRONG, E_NO_LEADER, or the reason why no machine was reached
  */
-async function findLeader(fes: readonly MachineRoute[], { machines, change, login }: Run): Promise<Leader> {
+async function findLeader(fes: readonly MachineRoute[], { machines, change, login }: PasswordRun): Promise<Leader> {
   const seen = await Promise.all(
     fes.map(async ask => ({ ask, has: await findWorkingPassword(ask, login, [change.old, change.wanted]) })),
   );
@@ -167,8 +170,8 @@ async function findLeader(fes: readonly MachineRoute[], { machines, change, logi
       if (leader !== null && strange.includes(leader)) throw wrongPasswordError(change);
       const found = seen.find(one => one.ask.address === leader);
       if (found === undefined || found.has === 'another' || !found.has.known)
-        return { rows: rows.value, ask, password: has.value };
-      return { rows: rows.value, ask: found.ask, password: found.has.value };
+        return { rows: rows.value, route: ask, password: has.value };
+      return { rows: rows.value, route: found.ask, password: found.has.value };
     }
     if (!rows.known) reasons.push(`${ask.address}: ${rows.reason}`);
   }
@@ -179,18 +182,18 @@ async function findLeader(fes: readonly MachineRoute[], { machines, change, logi
 }
 
 /** Checks the new password against StarRocks' password rule. @throws DeployError E_NEW_PASSWORD if it is too weak */
-async function checkPasswordPolicy({ ask, password }: Leader, { change, login }: Run): Promise<void> {
-  const lack = await passwordWeakness(ask, { ...login, password }, change.wanted);
+async function checkPasswordPolicy({ route, password }: Leader, { change, login }: PasswordRun): Promise<void> {
+  const lack = await passwordWeakness(route, { ...login, password }, change.wanted);
   if (lack === null) return;
   throw newPasswordError(
-    `the one in ${change.newVariable} ${lack}`,
+    `the one in ${change.newPasswordEnvName} ${lack}`,
     'fe.conf says enable_validate_password: give another one.',
   );
 }
 
-const planned = ({ password }: Leader, { user, newVariable }: PasswordChangeRequest) => ({
+const planned = ({ password }: Leader, { user, newPasswordEnvName }: PasswordChangeRequest) => ({
   title: `set ${user}'s password`,
-  reason: `${user} ${password === null ? 'has none yet, and gets' : 'gets'} the one in ${newVariable}`,
+  reason: `${user} ${password === null ? 'has none yet, and gets' : 'gets'} the one in ${newPasswordEnvName}`,
 });
 
 /**
@@ -199,7 +202,7 @@ const planned = ({ password }: Leader, { user, newVariable }: PasswordChangeRequ
  */
 async function loginEverywhere(
   fes: readonly MachineRoute[],
-  run: Run,
+  run: PasswordRun,
   { frontends }: ClusterStatusRows,
 ): Promise<HostReport[]> {
   const registered = frontends.map(({ host }) => host);
@@ -215,8 +218,8 @@ async function loginEverywhere(
 
 type LoginResult = Pick<HostReport, 'outcome' | 'why'>;
 
-function loginAt(ask: MachineRoute, { change, login, progress, replay }: Run): Promise<LoginResult> {
-  return withRetries<LoginResult>(replay, async isLate => {
+function loginAt(ask: MachineRoute, { change, login, progress, replayRetryPolicy }: PasswordRun): Promise<LoginResult> {
+  return withRetries<LoginResult>(replayRetryPolicy, async isLate => {
     const has = await findWorkingPassword(ask, login, [change.wanted, change.old]);
     if (has !== 'another' && !has.known) return { outcome: 'not-reached', why: has.reason };
     if (has !== 'another' && has.value === change.wanted)
@@ -230,7 +233,7 @@ function loginAt(ask: MachineRoute, { change, login, progress, replay }: Run): P
   });
 }
 
-function notReached(address: string, { options, machines }: Run): LoginResult {
+function notReached(address: string, { options, machines }: PasswordRun): LoginResult {
   const host = options.desired.cluster.hosts.find(one => one.address === address);
   if (host === undefined) return { outcome: 'not-reached', why: 'it is not in cluster.yaml' };
   if (host.maintenance) return { outcome: 'maintenance', why: 'it is in maintenance' };
@@ -238,7 +241,7 @@ function notReached(address: string, { options, machines }: Run): LoginResult {
   return { outcome: 'not-reached', why: why ?? 'its machine was not reached' };
 }
 
-function reportOf({ options, machines, change, progress }: Run, started: Date): RunReport {
+function reportOf({ options, machines, change, progress }: PasswordRun, started: Date): RunReport {
   const { steps, hosts, problems, notes } = progress;
   const outcome = steps.outcome(problems, 'converged');
   const report = buildRunReport(options, machines, { ...newRunState(), started, problems, notes });
@@ -255,10 +258,10 @@ function reportOf({ options, machines, change, progress }: Run, started: Date): 
 /** The GitHub secret from which the workflows read the password, whichever environment variable cluster.yaml names. */
 const GITHUB_SECRET_NAME = 'STARROCKS_PASSWORD';
 
-function todo({ old, wanted, oldVariable, newVariable }: PasswordChangeRequest): string {
-  if (old === wanted) return `${oldVariable} holds it too, so nothing is left to do.`;
-  const secret = oldVariable === GITHUB_SECRET_NAME ? 'the secret' : `the secret ${GITHUB_SECRET_NAME}`;
-  return `Now put it into ${oldVariable}, in your shell and in ${secret} on GitHub: until then, every deploy fails with E_PASSWORD_WRONG. Then delete ${newVariable}.`;
+function todo({ old, wanted, oldPasswordEnvName, newPasswordEnvName }: PasswordChangeRequest): string {
+  if (old === wanted) return `${oldPasswordEnvName} holds it too, so nothing is left to do.`;
+  const secret = oldPasswordEnvName === GITHUB_SECRET_NAME ? 'the secret' : `the secret ${GITHUB_SECRET_NAME}`;
+  return `Now put it into ${oldPasswordEnvName}, in your shell and in ${secret} on GitHub: until then, every deploy fails with E_PASSWORD_WRONG. Then delete ${newPasswordEnvName}.`;
 }
 
 const undeclaredPasswordError = () =>
@@ -268,14 +271,14 @@ const undeclaredPasswordError = () =>
     hint: 'Write `password: true` under `starrocks`, and compile. A deploy then gives root the password in STARROCKS_PASSWORD, if it has none.',
   });
 
-const wrongPasswordError = ({ user, old, oldVariable, newVariable }: PasswordChangeRequest) =>
+const wrongPasswordError = ({ user, old, oldPasswordEnvName, newPasswordEnvName }: PasswordChangeRequest) =>
   new DeployError({
     code: 'E_PASSWORD_WRONG',
     message:
       old === null
-        ? `The StarRocks user ${user} has a password, but ${oldVariable} is empty, and the one in ${newVariable} is wrong.`
-        : `The StarRocks user ${user} has neither the password in ${oldVariable} nor the one in ${newVariable}.`,
-    hint: `Put the password that ${user} has now into ${oldVariable}, and run this again.${user === ROOT_USER ? '' : ' If the user does not exist yet, deploy first.'}`,
+        ? `The StarRocks user ${user} has a password, but ${oldPasswordEnvName} is empty, and the one in ${newPasswordEnvName} is wrong.`
+        : `The StarRocks user ${user} has neither the password in ${oldPasswordEnvName} nor the one in ${newPasswordEnvName}.`,
+    hint: `Put the password that ${user} has now into ${oldPasswordEnvName}, and run this again.${user === ROOT_USER ? '' : ' If the user does not exist yet, deploy first.'}`,
   });
 
 const noLeaderError = (user: string, reasons: readonly string[]) =>
@@ -285,11 +288,11 @@ const noLeaderError = (user: string, reasons: readonly string[]) =>
     hint: 'Start the FEs that are down. `npm run repair -- diagnose` says why they are.',
   });
 
-const laggingFeProblem = (address: string, { change, replay }: Run): Problem => ({
+const laggingFeProblem = (address: string, { change, replayRetryPolicy }: PasswordRun): Problem => ({
   code: 'E_PASSWORD_WRONG',
   host: address,
   step: 'verify',
-  message: `The leader has the new password of ${change.user}, but this FE did not take it within ${replay.limitMs / 1000} s.`,
+  message: `The leader has the new password of ${change.user}, but this FE did not take it within ${replayRetryPolicy.limitMs / 1000} s.`,
   hint: `It lags behind the leader: \`npm run repair -- diagnose\` says why. ${todo(change)}`,
 });
 
@@ -306,7 +309,7 @@ const cutShort: Problem = {
 
 export interface NewPassword {
   /** The environment variable that holds the password; null for the default from `newPasswordEnvName`. */
-  readonly variable: string | null;
+  readonly envName: string | null;
   /** The password itself, from an input of a workflow; null: read the variable. */
   readonly value: string | null;
 }

@@ -40,8 +40,8 @@ async function logInWithAny(
 ): Promise<PasswordLogin | null> {
   for (const password of new Set(passwords)) {
     try {
-      const { sql, root_open, user_missing } = await logInToFe({ ...way, password });
-      if (!user_missing) return { sql, password: root_open ? null : password };
+      const { sql, root_lacks_password, deploy_user_missing } = await logInToFe({ ...way, password });
+      if (!deploy_user_missing) return { sql, password: root_lacks_password ? null : password };
       sql.close();
     } catch (error) {
       if (!isPasswordError(error)) throw error;

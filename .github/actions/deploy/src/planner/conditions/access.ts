@@ -10,21 +10,21 @@ import { blockingConditionProblems, evaluateCondition, type MachineCondition } f
 /** The machine must not belong to another cluster. If it does, all its other problems are about that cluster. */
 export const NOT_IN_OTHER_CLUSTER: MachineCondition = {
   name: 'belongs to no other cluster',
-  on: 'all',
-  before: 'anything',
-  refuses: 'E_OTHER_CLUSTER',
-  asks: null,
-  wrong: ({ host, machine, fleet: { desired } }) => {
+  appliesTo: 'all',
+  checkedBefore: 'anything',
+  refusalCode: 'E_OTHER_CLUSTER',
+  factCommands: null,
+  findFault: ({ host, machine, fleet: { desired } }) => {
     const other = deployMarkerOfOtherCluster(machine, desired);
     const of = other && `the cluster ${other.cluster} (${other.repository || 'no repository'})`;
     return of !== null && `${host.address} belongs to ${of}, not to ${desired.cluster}.`;
   },
-  why: 'A deploy touches no machine of another cluster.',
+  whyItMatters: 'A deploy touches no machine of another cluster.',
   // The advice never touches the other cluster's containers or data, which may still be in use.
   fix: ({ host, machine, fleet: { desired } }) => {
     const name = deployMarkerOfOtherCluster(machine, desired)?.cluster;
     const otherwise =
-      machine.strangers.length > 0
+      machine.foreign_starrocks.length > 0
         ? `If cluster.yaml only gave the cluster another name, write \`cluster: ${name}\` again`
         : `If the machine has left ${name} for good, delete ${host.deploy_dir}/state/deployed.json there`;
     return { todo: `Correct the address in cluster.yaml. ${otherwise}`, command: '' };
@@ -46,16 +46,17 @@ export function otherClusterProblems(desired: ClusterJson, { hosts }: World): Pr
 
 export const HAS_ROOT_RIGHTS: MachineCondition = {
   name: 'root, or sudo without a password',
-  on: 'nodes',
-  before: 'anything',
-  refuses: 'E_NOT_ROOT',
-  asks: { sudo: 'may_sudo' },
+  appliesTo: 'nodes',
+  checkedBefore: 'anything',
+  refusalCode: 'E_NOT_ROOT',
+  factCommands: { sudo: 'may_sudo' },
   // A user other than root passes too if it has the needed rights, such as the owner of a local sandbox.
-  wrong: ({ host, machine }) => sshUserLacksRoot(host, machine) && `${host.ssh.user} is not root on ${host.address}.`,
-  why: 'Root owns the files and processes of containers, and the group docker is not enough to see them.',
-  fix: ({ host, answer }) => ({
+  findFault: ({ host, machine }) =>
+    sshUserLacksRoot(host, machine) && `${host.ssh.user} is not root on ${host.address}.`,
+  whyItMatters: 'Root owns the files and processes of containers, and the group docker is not enough to see them.',
+  fix: ({ host, probeAnswer }) => ({
     todo: `To be root there, ${becomeRootHint(host)}`,
-    command: answer?.machine['sudo'] === 'no' ? sudoersCommand(host) : '',
+    command: probeAnswer?.machineFacts['sudo'] === 'no' ? sudoersCommand(host) : '',
   }),
 };
 
@@ -67,13 +68,14 @@ export const ACCESS_CONDITIONS: readonly MachineCondition[] = [
   HAS_ROOT_RIGHTS,
   {
     name: 'no other StarRocks',
-    on: 'nodes',
-    before: 'anything',
-    refuses: 'E_FOREIGN_STARROCKS',
-    asks: null,
-    wrong: ({ host, machine: { strangers } }) =>
-      strangers.length > 0 && `${host.address} has StarRocks that this tool did not start: ${strangers.join(', ')}.`,
-    why: 'A deploy would start a second one beside it.',
+    appliesTo: 'nodes',
+    checkedBefore: 'anything',
+    refusalCode: 'E_FOREIGN_STARROCKS',
+    factCommands: null,
+    findFault: ({ host, machine: { foreign_starrocks } }) =>
+      foreign_starrocks.length > 0 &&
+      `${host.address} has StarRocks that this tool did not start: ${foreign_starrocks.join(', ')}.`,
+    whyItMatters: 'A deploy would start a second one beside it.',
     fix: {
       todo: 'If it belongs to this cluster, take it over: `npm run repair -- adopt`. Otherwise leave this machine out of cluster.yaml',
       command: '',
@@ -81,12 +83,12 @@ export const ACCESS_CONDITIONS: readonly MachineCondition[] = [
   },
   {
     name: 'nobody else deploys',
-    on: 'all',
-    before: null,
-    refuses: null,
-    asks: null,
-    wrong: ({ host, machine: { lock } }) => lock !== null && `${lock.run} holds the lock of ${host.address}.`,
-    why: 'A deploy waits until it ends.',
+    appliesTo: 'all',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: null,
+    findFault: ({ host, machine: { lock } }) => lock !== null && `${lock.run} holds the lock of ${host.address}.`,
+    whyItMatters: 'A deploy waits until it ends.',
     fix: { todo: 'If that run is gone, free its lock from here: `npm run repair -- unlock`', command: '' },
   },
 ];
@@ -95,8 +97,11 @@ export const ACCESS_CONDITIONS: readonly MachineCondition[] = [
  * Returns whether the SSH user lacks the rights of root where a deploy needs them: to use Docker, to write the folders,
  * or to see whose ports are open. Every other problem of that machine may come from this one.
  */
-export const sshUserLacksRoot = (host: CompiledHost, { visitor, docker, disks, listeners }: ObservedMachine): boolean =>
-  visitor === true &&
+export const sshUserLacksRoot = (
+  host: CompiledHost,
+  { is_without_root, docker, disks, listeners }: ObservedMachine,
+): boolean =>
+  is_without_root === true &&
   !hasNoNodes(host) &&
   ((!docker.known && /permission denied/.test(docker.reason)) ||
     disks.some(({ access }) => access === 'forbidden') ||

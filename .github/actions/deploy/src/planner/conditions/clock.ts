@@ -5,29 +5,29 @@ import { enableTimeSync } from './packages.ts';
 
 export const CLOCK_MATCHES_FRONTENDS: MachineCondition = {
   name: 'clock agrees with this one',
-  on: 'all',
-  before: 'anything',
-  asks: null,
-  refuses: ({ host }) => (host.fe === null ? null : 'E_CLOCK'),
-  wrong: ({ host, fleet }) => WRONG_CLOCK.judge?.(machineFactsOf(fleet, host))?.says ?? false,
-  why: WRONG_CLOCK.why,
+  appliesTo: 'all',
+  checkedBefore: 'anything',
+  factCommands: null,
+  refusalCode: ({ host }) => (host.fe === null ? null : 'E_CLOCK'),
+  findFault: ({ host, fleet }) => WRONG_CLOCK.judge?.(machineFactsOf(fleet, host))?.says ?? false,
+  whyItMatters: WRONG_CLOCK.why,
   fix: fixOfHealthCheck(WRONG_CLOCK, 'sudo chronyc makestep'),
 };
 
 export const CLOCK_CONDITIONS: readonly MachineCondition[] = [
   conditionFromShellProbes({
     name: 'clock is synchronised',
-    on: 'all',
-    before: 'add',
-    refuses: null,
-    asks: { clock_synchronised: 'synchronised' },
-    wrong: ({ clock_synchronised: seen }, { host }) =>
+    appliesTo: 'all',
+    checkedBefore: 'add',
+    refusalCode: null,
+    factCommands: { clock_synchronised: 'synchronised' },
+    findFault: ({ clock_synchronised: seen }, { host }) =>
       seen === 'no' && `No NTP client keeps the clock of ${host.address} right.`,
-    why: 'FEs refuse each other once their clocks differ by more than 5 s.',
-    fixAsks: { ntp_client: 'ntp_client' },
+    whyItMatters: 'FEs refuse each other once their clocks differ by more than 5 s.',
+    factCommandsOfFix: { ntp_client: 'ntp_client' },
     fix: examined => {
       const todo = { on: 'Let its NTP client reach a time server', off: 'Start its NTP client' };
-      const client = examined.answer?.machine['ntp_client'] ?? '';
+      const client = examined.probeAnswer?.machineFacts['ntp_client'] ?? '';
       const other = 'Install chrony or another NTP client, and start it';
       return automaticFix(client === 'on' || client === 'off' ? todo[client] : other, enableTimeSync(examined));
     },

@@ -18,19 +18,19 @@ export interface MachineCheckInput {
   /** The cluster, with all machines that answered. */
   readonly fleet: Pick<ClusterView, 'desired' | 'machines'>;
   /** Answers to the probes that a normal observation does not run; absent if they were not run. */
-  readonly answer?: Answer;
+  readonly probeAnswer?: ConditionProbeAnswer;
   /** The compiled files of the machine by path. */
   readonly files?: ReadonlyMap<string, Buffer>;
 }
 
-interface Answer {
+interface ConditionProbeAnswer {
   /**
-   * The output of each probe command, by its name in a condition's `asks`; '?' or missing if the machine could not
+   * The output of each probe command, by its name in a condition's `factCommands`; '?' or missing if the machine could not
    * tell.
    */
-  readonly machine: Readonly<Record<string, string>>;
+  readonly machineFacts: Readonly<Record<string, string>>;
   /** The result of each attempt to connect from this machine, by the target's `address:port`. */
-  readonly reach: Readonly<Record<string, ConnectResult>>;
+  readonly connectResults: Readonly<Record<string, ConnectResult>>;
 }
 
 /**
@@ -46,45 +46,45 @@ export interface MachineCondition {
   /** The name of the check in `doctor --json`, which never changes. */
   readonly name: string;
   /** The machines to which it applies; `named`: those that cluster.yaml calls by a host name. */
-  readonly on: 'all' | 'nodes' | 'fe' | 'be' | 'named';
+  readonly appliesTo: 'all' | 'nodes' | 'fe' | 'be' | 'named';
   /** The first task in `TASKS` before which a deploy checks the condition; null if only `doctor` checks it. */
-  readonly before: DeployTaskOnMachine | null;
+  readonly checkedBefore: DeployTaskOnMachine | null;
   /** The code with which a deploy refuses; null if it only warns. */
-  readonly refuses: Code | ((examined: MachineCheckInput) => Code);
+  readonly refusalCode: Code | ((examined: MachineCheckInput) => Code);
   /**
    * Shell commands that print facts about the machine, by the fact's name; null if a normal observation shows all that
-   * `wrong` needs. They can use the functions of probe.sh, the address as `$1`, `deploy_dir` as `$2`, and the host
+   * `findFault` needs. They can use the functions of probe.sh, the address as `$1`, `deploy_dir` as `$2`, and the host
    * names of the cluster as `$3` ('' if it uses addresses).
    */
-  readonly asks: Readonly<Record<string, string>> | null;
-  /** Like `asks`, for facts that only the fix reads. The fix must also work without them. */
-  readonly fixAsks?: Readonly<Record<string, string>>;
+  readonly factCommands: Readonly<Record<string, string>> | null;
+  /** Like `factCommands`, for facts that only the fix reads. The fix must also work without them. */
+  readonly factCommandsOfFix?: Readonly<Record<string, string>>;
   /**
    * Checks the condition. Returns a sentence about the fault, with the machine's address; false if the condition holds;
    * null if that is unknown.
    */
-  readonly wrong: (examined: MachineCheckInput) => string | false | null;
+  readonly findFault: (examined: MachineCheckInput) => string | false | null;
   /** One sentence: why it matters. */
-  readonly why: string;
+  readonly whyItMatters: string;
   readonly fix: ConditionFix | ((examined: MachineCheckInput) => ConditionFix);
 }
 
 /**
- * Builds a condition that judges the output of its own shell commands (`asks`). If an output is missing, the result is
+ * Builds a condition that judges the output of its own shell commands (`factCommands`). If an output is missing, the result is
  * unknown.
  */
 export const conditionFromShellProbes = <Fact extends string>(
-  condition: Omit<MachineCondition, 'asks' | 'wrong'> & {
-    readonly asks: Readonly<Record<Fact, string>>;
-    readonly wrong: (facts: Readonly<Record<Fact, string>>, examined: MachineCheckInput) => string | false | null;
+  condition: Omit<MachineCondition, 'factCommands' | 'findFault'> & {
+    readonly factCommands: Readonly<Record<Fact, string>>;
+    readonly findFault: (facts: Readonly<Record<Fact, string>>, examined: MachineCheckInput) => string | false | null;
   },
 ): MachineCondition => ({
   ...condition,
-  wrong: examined => {
-    const facts: Readonly<Partial<Record<string, string>>> = examined.answer?.machine ?? {};
+  findFault: examined => {
+    const facts: Readonly<Partial<Record<string, string>>> = examined.probeAnswer?.machineFacts ?? {};
     const isKnown = (all: typeof facts): all is Record<Fact, string> =>
-      Object.keys(condition.asks).every(name => (all[name] ?? '?') !== '?');
-    return isKnown(facts) ? condition.wrong(facts, examined) : null;
+      Object.keys(condition.factCommands).every(name => (all[name] ?? '?') !== '?');
+    return isKnown(facts) ? condition.findFault(facts, examined) : null;
   },
 });
 
@@ -94,8 +94,8 @@ export const numericProbeCheck =
   (facts: Readonly<Record<Fact, string>>, examined: MachineCheckInput): string | false | null =>
     /^\d+$/.test(facts[fact]) ? wrong(Number(facts[fact]), examined) : null;
 
-export const taskNeedsCondition = (task: DeployTaskOnMachine, { before }: MachineCondition): boolean =>
-  before !== null && TASKS.indexOf(before) <= TASKS.indexOf(task);
+export const taskNeedsCondition = (task: DeployTaskOnMachine, { checkedBefore }: MachineCondition): boolean =>
+  checkedBefore !== null && TASKS.indexOf(checkedBefore) <= TASKS.indexOf(task);
 
 /** `fail`: a deploy that needs the condition is refused. `warn`: it goes on, and says so. */
 export type CheckLevel = 'ok' | 'warn' | 'fail' | 'unknown';
@@ -116,7 +116,7 @@ export const fixForCondition = ({ fix }: MachineCondition, examined: MachineChec
 /** Returns null if the condition does not matter on this machine. */
 export function evaluateCondition(condition: MachineCondition, examined: MachineCheckInput): ConditionResult | null {
   const { host } = examined;
-  const { name, on, why, refuses } = condition;
+  const { name, appliesTo, whyItMatters, refusalCode } = condition;
   if (
     !{
       all: true,
@@ -124,14 +124,14 @@ export function evaluateCondition(condition: MachineCondition, examined: Machine
       fe: host.fe !== null,
       be: host.be.length > 0,
       named: isHostNameRatherThanIp(host.address),
-    }[on]
+    }[appliesTo]
   )
     return null;
-  const wrong = condition.wrong(examined);
+  const wrong = condition.findFault(examined);
   if (!wrong) return { name, level: wrong === null ? 'unknown' : 'ok', code: null, says: '', todo: '', command: '' };
-  const code = typeof refuses === 'function' ? refuses(examined) : refuses;
+  const code = typeof refusalCode === 'function' ? refusalCode(examined) : refusalCode;
   const level = code === null ? 'warn' : 'fail';
-  return { name, level, code, says: `${wrong} ${why}`, ...fixForCondition(condition, examined) };
+  return { name, level, code, says: `${wrong} ${whyItMatters}`, ...fixForCondition(condition, examined) };
 }
 
 /** Returns a problem for each result that makes a deploy refuse. */
@@ -147,7 +147,7 @@ export type MachineChange =
   /** `write` replaces the file, and `add` adds the lines at its end, also where its last line has no line break. */
   | { readonly kind: 'write' | 'add'; readonly path: string; readonly lines: readonly string[] }
   /** Runs a command. If a `try` fails, the next change still runs. */
-  | { readonly kind: 'run' | 'try'; readonly words: readonly string[] };
+  | { readonly kind: 'run' | 'try'; readonly commandWords: readonly string[] };
 
 export interface ConditionFix {
   /** The advice, as one sentence without its full stop. */
@@ -174,7 +174,7 @@ export const automaticFix = (todo: string, changes: readonly MachineChange[]): C
 /** Returns the fix without its changes, so that a person decides: `doctor --fix` skips it. */
 export const manualFix = ({ todo, command }: ConditionFix): ConditionFix => ({ todo, command });
 
-export const runCommandChange = (...words: readonly string[]): MachineChange => ({ kind: 'run', words });
+export const runCommandChange = (...commandWords: readonly string[]): MachineChange => ({ kind: 'run', commandWords });
 
 export const SYSCTL_FILE = '/etc/sysctl.d/90-starrocks.conf';
 
@@ -188,7 +188,7 @@ export function shellCommandOfChanges(changes: readonly MachineChange[]): string
   const others = changes.flatMap(one => {
     if (one.kind === 'setting') return [];
     if ('lines' in one) return [(one.kind === 'add' ? added : replaced)(one.lines, one.path), ' && '];
-    return [`sudo ${one.words.map(word).join(' ')}`, one.kind === 'try' ? '; ' : ' && '];
+    return [`sudo ${one.commandWords.map(word).join(' ')}`, one.kind === 'try' ? '; ' : ' && '];
   });
   return [...written, ...others].slice(0, -1).join('');
 }

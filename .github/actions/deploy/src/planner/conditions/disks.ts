@@ -69,17 +69,17 @@ const isCache = ({ fleet, machine }: MachineCheckInput, { free, total }: Disk): 
 
 export const META_DISK_HAS_SPACE: MachineCondition = {
   name: 'disk of the FE metadata',
-  on: 'fe',
-  before: 'start',
-  refuses: 'E_DISK_FULL',
-  asks: null,
-  wrong: ({ host: { address, fe }, machine }) => {
+  appliesTo: 'fe',
+  checkedBefore: 'start',
+  refusalCode: 'E_DISK_FULL',
+  factCommands: null,
+  findFault: ({ host: { address, fe }, machine }) => {
     const disks = fe === null ? undefined : dataDisksOf({ service: fe, machine, container: null });
     if (disks?.known !== true || disks.value.length === 0) return null;
     const trouble = META_DISK.judge?.({ address, disks, setting: defaultHealthSetting });
     return trouble?.level === 'fail' && trouble.says;
   },
-  why: META_DISK.why,
+  whyItMatters: META_DISK.why,
   fix: ({ host }) =>
     fixOfHealthCheck(
       META_DISK,
@@ -89,12 +89,12 @@ export const META_DISK_HAS_SPACE: MachineCondition = {
 
 export const STORAGE_DISKS_HAVE_SPACE: MachineCondition = {
   name: 'disks of the BE storage',
-  on: 'be',
-  before: null,
-  refuses: null,
-  asks: null,
-  wrong: examined => describeSmallStorageDisk(examined, MIN_STORAGE_FREE_BYTES),
-  why: 'A BE with a full disk loads no more data.',
+  appliesTo: 'be',
+  checkedBefore: null,
+  refusalCode: null,
+  factCommands: null,
+  findFault: examined => describeSmallStorageDisk(examined, MIN_STORAGE_FREE_BYTES),
+  whyItMatters: 'A BE with a full disk loads no more data.',
   fix: {
     todo: 'Free some space or add a disk: `be: { storage: [...] }`. From StarRocks 4.0 on, `datacache/` there holds copies of external tables, and shrinks by itself',
     command: 'df -h',
@@ -111,56 +111,57 @@ const largest = (printed: string): readonly [mount: string, free: number] =>
 function hadData({ host, machine }: MachineCheckInput, path: string): boolean {
   return nodeServicesOf(host).some(({ name, folders }) => {
     const data = name === 'starrocks-fe' ? undefined : machine.be[name];
-    if (data === undefined || data.member === null || folders.every(folder => folder.host !== path)) return false;
-    return data.storage === 'empty' || data.lost?.some(one => one.path === path) === true;
+    if (data === undefined || data.member_of_cluster === null || folders.every(folder => folder.host !== path))
+      return false;
+    return data.storage === 'empty' || data.lost_folders?.some(one => one.path === path) === true;
   });
 }
 
 const unmounted = (examined: MachineCheckInput, isMeant: (path: string) => boolean): string | false => {
   const { host, machine } = examined;
-  const folders = (machine.unmounted ?? []).filter(path => isMeant(path) && !hadData(examined, path));
+  const folders = (machine.unmounted_folders ?? []).filter(path => isMeant(path) && !hadData(examined, path));
   return (
     folders.length > 0 && `/etc/fstab on ${host.address} has a disk for ${folders.join(' and ')} that is not mounted.`
   );
 };
 
 const MOUNT = {
-  why: 'Everything would go to the root disk, and be hidden as soon as that disk is mounted.',
+  whyItMatters: 'Everything would go to the root disk, and be hidden as soon as that disk is mounted.',
   fix: { todo: 'Mount it, or correct /etc/fstab', command: 'sudo mount -a' },
 };
 
 export const DISK_CONDITIONS: readonly MachineCondition[] = [
   {
     name: 'disk of deploy_dir is mounted',
-    on: 'all',
-    before: 'change',
-    refuses: 'E_NOT_MOUNTED',
-    asks: null,
-    wrong: examined => unmounted(examined, path => path === examined.host.deploy_dir),
+    appliesTo: 'all',
+    checkedBefore: 'change',
+    refusalCode: 'E_NOT_MOUNTED',
+    factCommands: null,
+    findFault: examined => unmounted(examined, path => path === examined.host.deploy_dir),
     ...MOUNT,
   },
   {
     name: 'disks for data are mounted',
-    on: 'nodes',
-    before: 'start',
-    refuses: 'E_NOT_MOUNTED',
-    asks: null,
-    wrong: examined => unmounted(examined, path => !path.startsWith(examined.host.deploy_dir)),
+    appliesTo: 'nodes',
+    checkedBefore: 'start',
+    refusalCode: 'E_NOT_MOUNTED',
+    factCommands: null,
+    findFault: examined => unmounted(examined, path => !path.startsWith(examined.host.deploy_dir)),
     ...MOUNT,
   },
   {
     name: 'deploy_dir can be written',
-    on: 'all',
-    before: 'change',
-    refuses: 'E_READ_ONLY',
-    asks: null,
-    wrong: examined => {
+    appliesTo: 'all',
+    checkedBefore: 'change',
+    refusalCode: 'E_READ_ONLY',
+    factCommands: null,
+    findFault: examined => {
       const { host, machine } = examined;
       const folders = unwritableFolders(examined, 'forbidden');
       if (folders !== '') return `The SSH user cannot write ${folders} on ${host.address}.`;
       return machine.disks.some(({ path }) => path === host.deploy_dir) ? false : null;
     },
-    why: 'A deploy writes its files there.',
+    whyItMatters: 'A deploy writes its files there.',
     fix: ({ host: { ssh, deploy_dir: folder } }) =>
       automaticFix('Log in as root, or set `ssh: { sudo: true }`', [
         runCommandChange('install', '-d', '-o', ssh.user, folder),
@@ -168,14 +169,14 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
   },
   conditionFromShellProbes({
     name: 'deploy_dir allows programs',
-    on: 'all',
-    before: null,
-    refuses: null,
-    asks: { mount_options: 'options_of "$2"' },
-    wrong: ({ mount_options: options }, { host }) =>
+    appliesTo: 'all',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: { mount_options: 'options_of "$2"' },
+    findFault: ({ mount_options: options }, { host }) =>
       options.split(',').includes('noexec') &&
       `The file system of ${host.deploy_dir} on ${host.address} is mounted with noexec.`,
-    why: 'Scripts there cannot be started.',
+    whyItMatters: 'Scripts there cannot be started.',
     fix: examined => ({
       todo: 'Mount it without noexec, also in /etc/fstab',
       command: `sudo mount -o remount,exec ${mountOf(examined)}`,
@@ -185,18 +186,18 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
   STORAGE_DISKS_HAVE_SPACE,
   conditionFromShellProbes({
     name: 'data is not on a small root disk',
-    on: 'be',
-    before: null,
-    refuses: null,
-    asks: { data_disks: LIST_DISKS_COMMAND },
-    wrong: ({ data_disks }, { host, machine }) => {
+    appliesTo: 'be',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: { data_disks: LIST_DISKS_COMMAND },
+    findFault: ({ data_disks }, { host, machine }) => {
       const own = machine.disks.find(({ path, mount }) => mount === '/' && foldersOf(host, 'storage').includes(path));
       const [mount, free] = largest(data_disks);
       if (own === undefined || host.root_disk === true || free < Math.max(2 * own.free, MIN_STORAGE_FREE_BYTES))
         return false;
       return `Data on ${host.address} goes to the root disk, with ${formatGigabytes(own.free)} free, and ${mount} has ${formatGigabytes(free)}. To use that, write \`be: { storage: [{ path: ${mount}/be }] }\`.`;
     },
-    why: 'A full root disk stops the whole machine.',
+    whyItMatters: 'A full root disk stops the whole machine.',
     fix: {
       todo: 'Name that folder in cluster.yaml. A deploy also copies data that is there already',
       command: 'df -h',
@@ -204,16 +205,16 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
   }),
   conditionFromShellProbes({
     name: 'inodes',
-    on: 'all',
-    before: 'start',
-    refuses: null,
-    asks: { inodes_free: 'column -Pi "$(existing "$2")"' },
-    wrong: numericProbeCheck('inodes_free', (free, { host }) => {
+    appliesTo: 'all',
+    checkedBefore: 'start',
+    refusalCode: null,
+    factCommands: { inodes_free: 'column -Pi "$(existing "$2")"' },
+    findFault: numericProbeCheck('inodes_free', (free, { host }) => {
       // Some file systems have no fixed number of inodes, and report 0 free ones.
       const isLow = free > 0 && free < 100_000;
       return isLow && `The file system of ${host.deploy_dir} on ${host.address} has room for ${free} more files.`;
     }),
-    why: 'A BE keeps each tablet in many files.',
+    whyItMatters: 'A BE keeps each tablet in many files.',
     fix: ({ host }) => ({
       todo: 'Remove files, or use a file system with more inodes',
       command: `df -i ${shellQuote(host.deploy_dir)}`,
@@ -221,15 +222,15 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
   }),
   {
     name: 'file system is mounted read-write',
-    on: 'all',
-    before: 'change',
-    refuses: 'E_READ_ONLY',
-    asks: null,
-    wrong: examined => {
+    appliesTo: 'all',
+    checkedBefore: 'change',
+    refusalCode: 'E_READ_ONLY',
+    factCommands: null,
+    findFault: examined => {
       const folders = unwritableFolders(examined, 'read-only');
       return folders !== '' && `${folders} on ${examined.host.address} is on a file system that is mounted read-only.`;
     },
-    why: 'Linux does that after errors of a disk.',
+    whyItMatters: 'Linux does that after errors of a disk.',
     fix: examined => ({
       todo: 'See `dmesg` there for disk errors, and mount it read-write',
       command: `sudo mount -o remount,rw ${mountOf(examined)}`,
@@ -237,13 +238,13 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
   },
   conditionFromShellProbes({
     name: 'file system',
-    on: 'be',
-    before: null,
-    refuses: null,
-    asks: { file_system: `timeout 3 stat -f -c %T "$(existing "$2")"` },
-    wrong: ({ file_system: type }, { host }) =>
+    appliesTo: 'be',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: { file_system: `timeout 3 stat -f -c %T "$(existing "$2")"` },
+    findFault: ({ file_system: type }, { host }) =>
       !/^(ext2\/ext3|ext4|xfs)$/.test(type) && `${host.deploy_dir} on ${host.address} is on ${type}.`,
-    why: 'StarRocks is tested on ext4 and xfs.',
+    whyItMatters: 'StarRocks is tested on ext4 and xfs.',
     fix: { todo: 'Put the data on ext4 or xfs', command: 'lsblk -f' },
   }),
 ];

@@ -37,7 +37,8 @@ function repairDocker(examined: MachineCheckInput): ConditionFix {
   const isFree = /not installed/.test(docker.reason) && !/podman/.test(docker.reason);
   if (!isFree && !/podman/.test(docker.reason)) return automaticFix('Start Docker, also at each boot', [START_DOCKER]);
   const { from, changes } = isFree ? installDocker(examined) : { from: '', changes: [] };
-  const outlive = changes.length > 0 && examined.answer?.machine['docker_conf'] === 'none' ? LIVE_RESTORE : [];
+  const outlive =
+    changes.length > 0 && examined.probeAnswer?.machineFacts['docker_conf'] === 'none' ? LIVE_RESTORE : [];
   const how = isFree && changes.length === 0 ? manualDockerAdvice(examined) : `${from}${where(changes)}`;
   return automaticFix(`Install Docker Engine and the Compose plugin (v2)${how}`, [...outlive, ...changes]);
 }
@@ -53,14 +54,14 @@ const LIVE_RESTORE: readonly MachineChange[] = [
 
 export const DOCKER_WORKS: MachineCondition = {
   name: 'Docker Engine',
-  on: 'all',
-  before: 'anything',
-  refuses: 'E_DOCKER',
-  asks: null,
-  wrong: ({ host, machine: { docker } }) =>
+  appliesTo: 'all',
+  checkedBefore: 'anything',
+  refusalCode: 'E_DOCKER',
+  factCommands: null,
+  findFault: ({ host, machine: { docker } }) =>
     !docker.known && `Docker cannot be used on ${host.address}: ${docker.reason}.`,
-  why: 'Without it, containers can be neither seen nor started.',
-  fixAsks: { docker_package: 'docker_package' },
+  whyItMatters: 'Without it, containers can be neither seen nor started.',
+  factCommandsOfFix: { docker_package: 'docker_package' },
   fix: repairDocker,
 };
 
@@ -73,21 +74,21 @@ const wantedFiles = ({ files }: MachineCheckInput): number =>
 
 export const DOCKER_ALLOWS_ULIMITS = conditionFromShellProbes({
   name: 'limits that Docker may give',
-  on: 'nodes',
-  before: 'add',
-  refuses: null,
-  asks: {
+  appliesTo: 'nodes',
+  checkedBefore: 'add',
+  refusalCode: null,
+  factCommands: {
     docker_nofile: `awk '/^Max open files/ { print $5 }' "/proc/$(running dockerd)/limits" 2>/dev/null`,
     docker_caps: `sed -n 's/^CapEff:[[:space:]]*//p' "/proc/$(running dockerd)/status" 2>/dev/null`,
   },
-  wrong: ({ docker_nofile: given, docker_caps: capabilities }, examined) => {
+  findFault: ({ docker_nofile: given, docker_caps: capabilities }, examined) => {
     if (!/^\d+ [0-9a-f]+$/.test(`${given} ${capabilities}`)) return null;
     const raises = ((BigInt(`0x${capabilities}`) >> CAP_SYS_RESOURCE) & 1n) === 1n;
     const wanted = wantedFiles(examined);
     const seen = `Docker on ${examined.host.address} may give ${given} open files, but containers ask for ${wanted}.`;
     return !raises && Number(given) < wanted && seen;
   },
-  why: 'Docker does not start a container that asks for more open files than Docker may give.',
+  whyItMatters: 'Docker does not start a container that asks for more open files than Docker may give.',
   fix: {
     todo: 'Lower `ulimits` in cluster.yaml, or write `LimitNOFILE=1048576` below [Service] and restart Docker',
     command: 'sudo systemctl edit docker',
@@ -96,17 +97,17 @@ export const DOCKER_ALLOWS_ULIMITS = conditionFromShellProbes({
 
 export const DOCKER_HAS_SPACE = conditionFromShellProbes({
   name: 'space for images',
-  on: 'all',
-  before: 'add',
-  refuses: null,
-  asks: { docker_root_free_kib: 'free_for_docker' },
-  wrong: numericProbeCheck(
+  appliesTo: 'all',
+  checkedBefore: 'add',
+  refusalCode: null,
+  factCommands: { docker_root_free_kib: 'free_for_docker' },
+  findFault: numericProbeCheck(
     'docker_root_free_kib',
     (free, { host }) =>
       free * 1024 < 10e9 &&
       `The disk of Docker's own folder on ${host.address} has ${formatGigabytes(free * 1024)} free.`,
   ),
-  why: 'Images need some GB, and without space containers cannot write outside of their data folders.',
+  whyItMatters: 'Images need some GB, and without space containers cannot write outside of their data folders.',
   fix: {
     todo: 'Remove old images and container logs; big queries and refreshes of materialized views spill there too',
     command: 'docker system df && docker image prune',
@@ -117,43 +118,43 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
   DOCKER_WORKS,
   {
     name: 'Compose v2',
-    on: 'all',
-    before: 'anything',
-    refuses: 'E_DOCKER',
-    asks: null,
-    wrong: ({ host, machine: { docker } }) =>
+    appliesTo: 'all',
+    checkedBefore: 'anything',
+    refusalCode: 'E_DOCKER',
+    factCommands: null,
+    findFault: ({ host, machine: { docker } }) =>
       docker.known
         ? /^v?[01]\./.test(docker.value.compose) && `Compose on ${host.address} is ${docker.value.compose}.`
         : null,
-    why: 'A deploy starts containers with Compose v2.',
+    whyItMatters: 'A deploy starts containers with Compose v2.',
     fix: updateCompose,
   },
   conditionFromShellProbes({
     name: 'Docker starts at boot',
-    on: 'all',
-    before: 'reboot',
-    refuses: null,
-    asks: { docker_restarts_at_boot: 'timeout 3 systemctl is-enabled docker 2>/dev/null' },
-    wrong: ({ docker_restarts_at_boot: seen }, { host }) =>
+    appliesTo: 'all',
+    checkedBefore: 'reboot',
+    refusalCode: null,
+    factCommands: { docker_restarts_at_boot: 'timeout 3 systemctl is-enabled docker 2>/dev/null' },
+    findFault: ({ docker_restarts_at_boot: seen }, { host }) =>
       seen === '' ? null : seen !== 'enabled' && `Docker on ${host.address} does not start at boot (${seen}).`,
-    why: 'After a reboot, all nodes there stay down until somebody starts it.',
+    whyItMatters: 'After a reboot, all nodes there stay down until somebody starts it.',
     fix: automaticFix('Let Docker start at boot', [runCommandChange('systemctl', 'enable', 'docker')]),
   }),
   conditionFromShellProbes({
     name: 'containers outlive Docker',
-    on: 'nodes',
-    before: null,
-    refuses: null,
-    asks: { live_restore: `ask info --format '{{.LiveRestoreEnabled}}'` },
-    wrong: ({ live_restore: seen }, { host }) =>
+    appliesTo: 'nodes',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: { live_restore: `ask info --format '{{.LiveRestoreEnabled}}'` },
+    findFault: ({ live_restore: seen }, { host }) =>
       seen === '' ? null : seen !== 'true' && `Containers on ${host.address} stop with Docker.`,
-    why: 'An update of Docker restarts all nodes there, and perhaps on all machines in the same minute.',
-    fixAsks: {
+    whyItMatters: 'An update of Docker restarts all nodes there, and perhaps on all machines in the same minute.',
+    factCommandsOfFix: {
       docker_conf: `if [ -e /etc/docker/daemon.json ]; then echo own; else echo none; fi`,
       docker_swarm: `ask info --format '{{.Swarm.LocalNodeState}}'`,
     },
-    fix: ({ answer }) => {
-      const { docker_conf: conf, docker_swarm: swarm } = answer?.machine ?? {};
+    fix: ({ probeAnswer }) => {
+      const { docker_conf: conf, docker_swarm: swarm } = probeAnswer?.machineFacts ?? {};
       const reload = runCommandChange('systemctl', 'reload', 'docker');
       // In a swarm, Docker does not start with live-restore.
       if (conf === 'none' && swarm === 'inactive')
@@ -167,16 +168,16 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
   DOCKER_ALLOWS_ULIMITS,
   {
     name: 'images',
-    on: 'all',
-    before: null,
-    refuses: null,
-    asks: null,
-    wrong: ({ host, machine }) => {
+    appliesTo: 'all',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: null,
+    findFault: ({ host, machine }) => {
       const images = new Set(allServicesOf(host).map(({ image }) => image));
       const absent = [...images].filter(image => (machine.images[image] ?? null) === null);
       return absent.length > 0 && `Images are missing on ${host.address}: ${absent.join(', ')}.`;
     },
-    why: 'A deploy pulls them, which takes some minutes.',
+    whyItMatters: 'A deploy pulls them, which takes some minutes.',
     fix: ({ host }) => ({
       todo: 'Pull them before, to save that time',
       command: [...new Set(allServicesOf(host).map(({ image }) => `docker pull ${shellQuote(image)}`))].join(' && '),
@@ -185,13 +186,13 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
   DOCKER_HAS_SPACE,
   conditionFromShellProbes({
     name: 'programs that a deploy uses',
-    on: 'all',
-    before: 'start',
-    refuses: 'E_TOOLS',
-    asks: { missing_tools: 'missing' },
-    wrong: ({ missing_tools: missing }, { host }) =>
+    appliesTo: 'all',
+    checkedBefore: 'start',
+    refusalCode: 'E_TOOLS',
+    factCommands: { missing_tools: 'missing' },
+    findFault: ({ missing_tools: missing }, { host }) =>
       missing !== '' && `${host.address} has no ${missing.trim().split(' ').join(', no ')}.`,
-    why: 'A deploy runs these programs there.',
+    whyItMatters: 'A deploy runs these programs there.',
     fix: examined =>
       automaticFix(
         'Install coreutils, findutils, grep, sed, an awk, tar and util-linux',

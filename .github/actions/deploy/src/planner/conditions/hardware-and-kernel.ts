@@ -27,30 +27,30 @@ const LOWER_MEMORY_HINT =
 
 export const HAS_ENOUGH_MEMORY: MachineCondition = {
   name: 'memory for FEs and BEs',
-  on: 'nodes',
-  before: 'anything',
-  refuses: 'E_MEMORY',
-  asks: null,
-  wrong: ({ host, machine: { memory } }) => {
+  appliesTo: 'nodes',
+  checkedBefore: 'anything',
+  refusalCode: 'E_MEMORY',
+  factCommands: null,
+  findFault: ({ host, machine: { memory } }) => {
     const needed = neededMemory(host, memory);
     const seen = `FE heap and BE mem_limit of ${host.address} need ${gib(needed)} and the machine has ${gib(memory)}.`;
     return needed > memory && seen;
   },
-  why: 'Linux kills FEs and BEs that need more memory than there is.',
+  whyItMatters: 'Linux kills FEs and BEs that need more memory than there is.',
   fix: { todo: LOWER_MEMORY_HINT, command: 'free -h' },
 };
 
 export const HAS_AVX2 = conditionFromShellProbes({
   name: 'AVX2',
-  on: 'be',
-  before: 'add',
-  refuses: 'E_NO_AVX2',
+  appliesTo: 'be',
+  checkedBefore: 'add',
+  refusalCode: 'E_NO_AVX2',
   // Prints `-` on processors other than x86-64: they have no AVX2, and their StarRocks images do not need it.
-  asks: {
+  factCommands: {
     avx2: 'if [ "$(uname -m)" != x86_64 ]; then echo -; elif grep -qw avx2 /proc/cpuinfo; then echo yes; else echo no; fi',
   },
-  wrong: ({ avx2 }, { host }) => avx2 === 'no' && `The processor of ${host.address} has no AVX2.`,
-  why: 'A BE is built for AVX2, and ends at once without it.',
+  findFault: ({ avx2 }, { host }) => avx2 === 'no' && `The processor of ${host.address} has no AVX2.`,
+  whyItMatters: 'A BE is built for AVX2, and ends at once without it.',
   fix: {
     todo: 'Give the virtual machine the processor type "host", or move the BE to another machine',
     command: 'grep -c avx2 /proc/cpuinfo',
@@ -86,14 +86,14 @@ function outsideNodes(host: CompiledHost, sizes: string): string | false {
 
 const NUMA = conditionFromShellProbes({
   name: 'memory of NUMA nodes',
-  on: 'nodes',
-  before: 'start',
-  refuses: 'E_MEMORY',
-  asks: {
+  appliesTo: 'nodes',
+  checkedBefore: 'start',
+  refusalCode: 'E_MEMORY',
+  factCommands: {
     numa_kib: `cat /sys/devices/system/node/node*/meminfo 2>/dev/null | awk '$3 == "MemTotal:" { printf "%s %s ", $2, $4 }'`,
   },
-  wrong: ({ numa_kib }, { host }) => outsideNodes(host, numa_kib),
-  why: 'A container bound to NUMA nodes gets no memory elsewhere, and Linux kills it when that is full.',
+  findFault: ({ numa_kib }, { host }) => outsideNodes(host, numa_kib),
+  whyItMatters: 'A container bound to NUMA nodes gets no memory elsewhere, and Linux kills it when that is full.',
   fix: { todo: 'Correct `memory_nodes`, or lower `mem_limit` or `fe_heap`', command: 'numactl --hardware' },
 });
 
@@ -102,34 +102,35 @@ export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
   HAS_AVX2,
   conditionFromShellProbes({
     name: 'processors',
-    on: 'nodes',
-    before: null,
-    refuses: null,
-    asks: { cpus: `grep -c '^processor' /proc/cpuinfo` },
-    wrong: numericProbeCheck('cpus', (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`),
-    why: 'StarRocks wants 8 for an FE and 16 for a BE.',
+    appliesTo: 'nodes',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: { cpus: `grep -c '^processor' /proc/cpuinfo` },
+    findFault: numericProbeCheck('cpus', (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`),
+    whyItMatters: 'StarRocks wants 8 for an FE and 16 for a BE.',
     fix: { todo: 'Use a larger machine, if queries are slow', command: 'nproc' },
   }),
   HAS_ENOUGH_MEMORY,
   {
     name: 'memory',
-    on: 'nodes',
-    before: null,
-    refuses: null,
-    asks: null,
-    wrong: ({ host, machine: { memory } }) => memory < 8 * 2 ** 30 && `${host.address} has ${gib(memory)} of memory.`,
-    why: 'StarRocks wants 16 GB for an FE and 64 GB for a BE.',
+    appliesTo: 'nodes',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: null,
+    findFault: ({ host, machine: { memory } }) =>
+      memory < 8 * 2 ** 30 && `${host.address} has ${gib(memory)} of memory.`,
+    whyItMatters: 'StarRocks wants 16 GB for an FE and 64 GB for a BE.',
     fix: { todo: 'Use a larger machine, if nodes are killed', command: 'free -h' },
   },
   conditionFromShellProbes({
     name: 'memory kills',
-    on: 'all',
-    before: 'add',
-    refuses: null,
-    asks: { last_oom_kill: 'kills | tail -n 1' },
-    wrong: ({ last_oom_kill: last }, { host }) =>
+    appliesTo: 'all',
+    checkedBefore: 'add',
+    refusalCode: null,
+    factCommands: { last_oom_kill: 'kills | tail -n 1' },
+    findFault: ({ last_oom_kill: last }, { host }) =>
       last !== '' && `The kernel of ${host.address} killed processes to free memory, at last: ${last}.`,
-    why: 'It may kill an FE or a BE next.',
+    whyItMatters: 'It may kill an FE or a BE next.',
     fix: { todo: LOWER_MEMORY_HINT, command: 'sudo dmesg | grep -i "out of memory"' },
   }),
 ];
@@ -149,19 +150,19 @@ type Range = readonly [least: number, most: number];
 /** Builds the condition that a sysctl is within a range. Its fix sets the lowest value of that range. */
 function sysctlCondition(
   sysctl: string,
-  on: MachineCondition['on'],
+  appliesTo: MachineCondition['appliesTo'],
   [least, most]: Range,
-  why: string,
+  whyItMatters: string,
 ): MachineCondition {
   const fact = (sysctl.split('.').at(-1) ?? '').replace('-', '_');
   return conditionFromShellProbes({
     name: sysctl,
-    on,
-    before: null,
-    refuses: null,
-    why,
-    asks: { [fact]: readSysctlCommand(sysctl) },
-    wrong: numericProbeCheck(
+    appliesTo,
+    checkedBefore: null,
+    refusalCode: null,
+    whyItMatters,
+    factCommands: { [fact]: readSysctlCommand(sysctl) },
+    findFault: numericProbeCheck(
       fact,
       (value, { host }) => (value < least || value > most) && `${sysctl} is ${value} on ${host.address}, not ${least}.`,
     ),
@@ -175,25 +176,25 @@ const { POSITIVE_INFINITY: ANY } = Number;
 export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
   conditionFromShellProbes({
     name: 'swap is off',
-    on: 'nodes',
-    before: 'add',
-    refuses: null,
-    asks: { swap_kib: `awk 'NR > 1 { sum += $3 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
-    wrong: numericProbeCheck(
+    appliesTo: 'nodes',
+    checkedBefore: 'add',
+    refusalCode: null,
+    factCommands: { swap_kib: `awk 'NR > 1 { sum += $3 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
+    findFault: numericProbeCheck(
       'swap_kib',
       (size, { host }) => size > 0 && `${host.address} has ${Math.ceil(size / 1024)} MiB of swap.`,
     ),
-    why: 'A node in swap may answer so late that the cluster counts it as dead.',
-    fixAsks: { swap_used_kib: `awk 'NR > 1 { sum += $4 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
-    fix: ({ answer }) => {
+    whyItMatters: 'A node in swap may answer so late that the cluster counts it as dead.',
+    factCommandsOfFix: { swap_used_kib: `awk 'NR > 1 { sum += $4 } END { print sum + 0 }' /proc/swaps 2>/dev/null` },
+    fix: ({ probeAnswer }) => {
       const fix = automaticFix('Switch swap off, also in /etc/fstab', [
         runCommandChange('swapoff', '-a'),
         runCommandChange('sed', '-i', '/^[^#].*[[:blank:]]swap[[:blank:]]/s/^/#/', '/etc/fstab'),
         // systemd also finds swap by itself: zram, and partitions of that type once /etc/fstab names none.
-        { kind: 'try', words: ['systemctl', 'mask', 'swap.target'] },
+        { kind: 'try', commandWords: ['systemctl', 'mask', 'swap.target'] },
       ]);
       // Switching swap off moves its pages into memory, which may be too small for them.
-      return answer?.machine['swap_used_kib'] === '0' ? fix : manualFix(fix);
+      return probeAnswer?.machineFacts['swap_used_kib'] === '0' ? fix : manualFix(fix);
     },
   }),
   sysctlCondition('vm.swappiness', 'nodes', [0, 10], 'Linux may then move the memory of nodes to the disk.'),
@@ -205,17 +206,17 @@ export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
       [262_144, ANY],
       'A BE under load ends when it may not map more memory.',
     ),
-    before: 'add',
+    checkedBefore: 'add',
   },
   conditionFromShellProbes({
     name: 'transparent huge pages',
-    on: 'nodes',
-    before: 'add',
-    refuses: null,
-    asks: { huge_pages: `value ${HUGE_PAGES_FILE}` },
-    wrong: ({ huge_pages: seen }, { host }) =>
+    appliesTo: 'nodes',
+    checkedBefore: 'add',
+    refusalCode: null,
+    factCommands: { huge_pages: `value ${HUGE_PAGES_FILE}` },
+    findFault: ({ huge_pages: seen }, { host }) =>
       seen.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
-    why: 'They slow down how nodes get and free memory.',
+    whyItMatters: 'They slow down how nodes get and free memory.',
     fix: automaticFix('Let programs choose whether they use transparent huge pages', [
       { kind: 'write', path: AT_BOOT, lines: [`w ${HUGE_PAGES_FILE} - - - - madvise`] },
       runCommandChange('systemd-tmpfiles', '--create', AT_BOOT),
@@ -236,12 +237,12 @@ export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
   },
   conditionFromShellProbes({
     name: 'SELinux',
-    on: 'all',
-    before: null,
-    refuses: null,
-    asks: { selinux: 'timeout 3 getenforce 2>/dev/null || echo absent' },
-    wrong: ({ selinux: mode }, { host }) => /enforcing/i.test(mode) && `SELinux is enforcing on ${host.address}.`,
-    why: 'Containers can only write folders with the label container_file_t.',
+    appliesTo: 'all',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: { selinux: 'timeout 3 getenforce 2>/dev/null || echo absent' },
+    findFault: ({ selinux: mode }, { host }) => /enforcing/i.test(mode) && `SELinux is enforcing on ${host.address}.`,
+    whyItMatters: 'Containers can only write folders with the label container_file_t.',
     fix: ({ host: { deploy_dir: folder } }) => ({
       todo: 'Give them that label',
       command: `sudo chcon -Rt container_file_t ${shellQuote(folder)}`,

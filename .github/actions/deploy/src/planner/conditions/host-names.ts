@@ -16,7 +16,7 @@ export interface NameLookup {
   /** The IP that the name resolves to; null if it does not resolve. */
   readonly address: string | null;
   /** The name that a reverse lookup of `address` gives; null if there is none. */
-  readonly back: string | null;
+  readonly reverseName: string | null;
 }
 
 /** Reads `db-1.internal=10.0.0.1=db-1.internal db-2.internal=?=?`, as `known_names` in probe.sh prints it. */
@@ -26,7 +26,7 @@ const parseNameLookups = (said: string): NameLookup[] =>
     .filter(one => one !== '')
     .map(one => {
       const [name = '', address, back] = one.split('=').map(word => (word === '?' ? null : word));
-      return { name: name ?? '', address: address ?? null, back: back ?? null };
+      return { name: name ?? '', address: address ?? null, reverseName: back ?? null };
     })
     .toSorted((a, b) => compareAddresses(a.name, b.name));
 
@@ -43,9 +43,9 @@ interface NameFault {
   /**
    * Whether the fault keeps nodes from finding each other. Otherwise it breaks a rule of StarRocks, which still runs.
    */
-  readonly stops: boolean;
+  readonly breaksCluster: boolean;
   /** Lines for the machine's /etc/hosts, for the names whose addresses are known. */
-  readonly lines: readonly string[];
+  readonly etcHostsLines: readonly string[];
 }
 
 /** Returns the first fault in how the machine resolves the cluster's host names, because it may explain all others. */
@@ -60,39 +60,48 @@ function firstNameFault(facts: Readonly<Record<string, string>>, { host }: Machi
   const own = all.find(({ name }) => name === host.address);
   if (own?.address != null && onlyItself.test(own.address)) {
     const says = `${host.address} is ${own.address} on that machine itself, where no other machine reaches it.`;
-    return { says, stops: true, lines: lines([own]) };
+    return { says, breaksCluster: true, etcHostsLines: lines([own]) };
   }
   const unknown = all.filter(({ address }) => address === null);
   if (unknown.length > 0)
-    return { says: `${host.address} knows no address of ${listed(unknown)}.`, stops: true, lines: lines(unknown) };
+    return {
+      says: `${host.address} knows no address of ${listed(unknown)}.`,
+      breaksCluster: true,
+      etcHostsLines: lines(unknown),
+    };
   const other = all.find(({ name, address }) => owners.get(name) != null && owners.get(name) !== address);
   if (other !== undefined) {
     const says = `On ${host.address}, ${other.name} is ${other.address}, but that machine has ${owners.get(other.name)}.`;
-    return { says, stops: true, lines: [] };
+    return { says, breaksCluster: true, etcHostsLines: [] };
   }
-  const backwards = all.find(({ name, back }) => name !== host.address && back !== name);
+  const backwards = all.find(({ name, reverseName }) => name !== host.address && reverseName !== name);
   if (backwards === undefined) return null;
-  const { name, address, back } = backwards;
-  return { says: `On ${host.address}, ${address} has ${back ?? 'no name'}, not ${name}.`, stops: false, lines: [] };
+  const { name, address, reverseName } = backwards;
+  return {
+    says: `On ${host.address}, ${address} has ${reverseName ?? 'no name'}, not ${name}.`,
+    breaksCluster: false,
+    etcHostsLines: [],
+  };
 }
 
-const factsOf = ({ answer }: MachineCheckInput) => answer?.machine ?? {};
+const factsOf = ({ probeAnswer }: MachineCheckInput) => probeAnswer?.machineFacts ?? {};
 
 /** Host names must resolve correctly if cluster.yaml uses them: StarRocks then addresses nodes by name (FQDN mode). */
 export const HOST_NAMES_RESOLVE = conditionFromShellProbes({
   name: 'names of the machines',
-  on: 'named',
-  before: 'start',
-  refuses: examined => (firstNameFault(factsOf(examined), examined)?.stops ? 'E_NAMES' : null),
-  asks: NAME_LOOKUPS_FACT,
-  wrong: (_, examined) => firstNameFault(factsOf(examined), examined)?.says ?? false,
-  why: 'The nodes of this cluster find each other by the names of their machines, and by the names of their addresses.',
-  fixAsks: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
+  appliesTo: 'named',
+  checkedBefore: 'start',
+  refusalCode: examined => (firstNameFault(factsOf(examined), examined)?.breaksCluster ? 'E_NAMES' : null),
+  factCommands: NAME_LOOKUPS_FACT,
+  findFault: (_, examined) => firstNameFault(factsOf(examined), examined)?.says ?? false,
+  whyItMatters:
+    'The nodes of this cluster find each other by the names of their machines, and by the names of their addresses.',
+  factCommandsOfFix: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
   fix: examined => {
-    const { lines = [] } = firstNameFault(factsOf(examined), examined) ?? {};
+    const { etcHostsLines = [] } = firstNameFault(factsOf(examined), examined) ?? {};
     return automaticFix(
       'On every machine, write a line `ADDRESS NAME` for each machine into /etc/hosts, above all others with that address, or correct the name server',
-      addToEtcHosts(examined, lines),
+      addToEtcHosts(examined, etcHostsLines),
     );
   },
 });
@@ -114,7 +123,7 @@ export function resolvedPeerIps(others: readonly string[], examined: MachineChec
 }
 
 /** A running container whose copy of /etc/hosts has other addresses than the machine resolves. */
-interface OldCopy {
+interface OutdatedHostsCopy {
   readonly container: string;
   /** Path of the copy on the machine. */
   readonly path: string;
@@ -123,8 +132,8 @@ interface OldCopy {
 }
 
 /** Reads `CONTAINER PATH NAME=ADDRESS …;`, as `copied_names` in probe.sh prints it. */
-function oldCopies({ host, answer, files }: MachineCheckInput): OldCopy[] {
-  const { known_names = '', copied_names = '' } = answer?.machine ?? {};
+function oldCopies({ host, probeAnswer, files }: MachineCheckInput): OutdatedHostsCopy[] {
+  const { known_names = '', copied_names = '' } = probeAnswer?.machineFacts ?? {};
   const found = new Map(parseNameLookups(known_names).map(({ name, address }) => [name, address]));
   const compose = files?.get('docker-compose.yml')?.toString() ?? '';
   return copied_names.split(';').flatMap(one => {
@@ -152,7 +161,7 @@ const REPLACE_LINES = `file=$1 names=$2; shift 2
 others=$(awk -v names=" $names " '{ for (i = 2; i <= NF && $i !~ /^#/; i++) if (index(names, " " $i " ")) next } 1' "$file") &&
   printf '%s\\n' "$@" "$others" >"$file"`;
 
-const renew = ({ path, names }: OldCopy): MachineChange =>
+const renew = ({ path, names }: OutdatedHostsCopy): MachineChange =>
   runCommandChange(
     'sh',
     '-c',
@@ -165,20 +174,20 @@ const renew = ({ path, names }: OldCopy): MachineChange =>
 
 export const CONTAINER_HOSTS_FILE_IS_CURRENT = conditionFromShellProbes({
   name: 'names in running containers',
-  on: 'named',
-  before: 'change',
+  appliesTo: 'named',
+  checkedBefore: 'change',
   // Refuse only if an outdated name belongs to a new machine, which then could not join. Otherwise only warn, because
   // this deploy may be needed to bring a node back.
-  refuses: examined =>
+  refusalCode: examined =>
     oldNames(examined).some(name => examined.fleet.machines.get(name)?.containers.length === 0) ? 'E_NAMES' : null,
-  asks: { ...NAME_LOOKUPS_FACT, copied_names: 'copied_names "$3"' },
-  wrong: (_, examined) => {
+  factCommands: { ...NAME_LOOKUPS_FACT, copied_names: 'copied_names "$3"' },
+  findFault: (_, examined) => {
     const containers = oldCopies(examined).map(({ container }) => container);
     const names = abbreviateList(oldNames(examined), 5);
     const seen = `On ${examined.host.address}, the address of ${names} is old or missing in ${containers.join(', ')}.`;
     return containers.length > 0 && seen;
   },
-  why: 'A container keeps the copy of /etc/hosts that it got at its start.',
+  whyItMatters: 'A container keeps the copy of /etc/hosts that it got at its start.',
   fix: examined => ({
     todo: 'Write the new addresses into the running containers, without a restart',
     command: 'npm run doctor -- --fix',

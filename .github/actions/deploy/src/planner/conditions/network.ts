@@ -29,7 +29,7 @@ export interface Route {
   readonly to: string;
   readonly port: number;
   /** StarRocks' name of the port. */
-  readonly name: string;
+  readonly portName: string;
 }
 
 export const routesToPorts = <Name extends string>(
@@ -37,7 +37,7 @@ export const routesToPorts = <Name extends string>(
   from: string,
   to: string,
   names: readonly Name[],
-): Route[] => names.map(name => ({ from, to, port: ports[name], name }));
+): Route[] => names.map(portName => ({ from, to, port: ports[portName], portName }));
 
 /** Number of other machines that each machine tries to reach: a wrong firewall rule seldom affects only one pair. */
 const PEERS = 5;
@@ -157,18 +157,18 @@ export const routesFromProxiesAndMonitoring = (fleet: Fleet): readonly Route[] =
 export const isBlockedConnection = (found: ConnectResult | undefined): boolean =>
   found === 'timeout' || found === 'unreachable';
 
-export const describeBlockedRoute = ({ from, to, port, name }: Route): string =>
-  `${from} cannot reach ${hostPort(to, port)} (${name})`;
+export const describeBlockedRoute = ({ from, to, port, portName }: Route): string =>
+  `${from} cannot reach ${hostPort(to, port)} (${portName})`;
 
 /** One sentence for all connections from this machine that are blocked. */
 const blockedRoutesFrom =
-  (find: typeof routesBetweenNodes): MachineCondition['wrong'] =>
-  ({ host, fleet, answer }) => {
-    if (answer === undefined) return null;
+  (find: typeof routesBetweenNodes): MachineCondition['findFault'] =>
+  ({ host, fleet, probeAnswer }) => {
+    if (probeAnswer === undefined) return null;
     const shut = find(fleet).filter(
-      way => way.from === host.address && isBlockedConnection(answer.reach[hostPort(way.to, way.port)]),
+      way => way.from === host.address && isBlockedConnection(probeAnswer.connectResults[hostPort(way.to, way.port)]),
     );
-    const targets = shut.map(({ to, port, name }) => `${hostPort(to, port)} (${name})`).join(', ');
+    const targets = shut.map(({ to, port, portName }) => `${hostPort(to, port)} (${portName})`).join(', ');
     return targets !== '' && `${host.address} cannot reach ${targets}.`;
   };
 
@@ -179,64 +179,64 @@ export const OPEN_PORTS_FIX: ConditionFix = {
 
 export const REACHES_OTHER_MACHINES: MachineCondition = {
   name: 'reaches the other machines',
-  on: 'nodes',
-  before: 'start',
-  refuses: 'E_BLOCKED',
-  asks: {},
-  wrong: blockedRoutesFrom(routesBetweenNodes),
-  why: 'A firewall or a missing route blocks connections that the nodes need.',
+  appliesTo: 'nodes',
+  checkedBefore: 'start',
+  refusalCode: 'E_BLOCKED',
+  factCommands: {},
+  findFault: blockedRoutesFrom(routesBetweenNodes),
+  whyItMatters: 'A firewall or a missing route blocks connections that the nodes need.',
   fix: OPEN_PORTS_FIX,
 };
 
 const PROMETHEUS_REACHES_NODES: MachineCondition = {
   name: 'Prometheus reaches the nodes',
-  on: 'all',
-  before: 'change',
-  refuses: null,
-  asks: {},
-  wrong: blockedRoutesFrom(scrapesBetween),
-  why: 'Prometheus there will report these nodes as down.',
+  appliesTo: 'all',
+  checkedBefore: 'change',
+  refusalCode: null,
+  factCommands: {},
+  findFault: blockedRoutesFrom(scrapesBetween),
+  whyItMatters: 'Prometheus there will report these nodes as down.',
   fix: OPEN_PORTS_FIX,
 };
 
 const HAPROXY_REACHES_FRONTENDS: MachineCondition = {
   name: 'HAProxy reaches the FEs',
-  on: 'all',
-  before: 'change',
-  refuses: null,
-  asks: {},
-  wrong: blockedRoutesFrom(sendsBetween),
-  why: 'HAProxy there sends no client to them.',
+  appliesTo: 'all',
+  checkedBefore: 'change',
+  refusalCode: null,
+  factCommands: {},
+  findFault: blockedRoutesFrom(sendsBetween),
+  whyItMatters: 'HAProxy there sends no client to them.',
   fix: OPEN_PORTS_FIX,
 };
 
 const VIRTUAL_IP_IS_FREE: MachineCondition = {
   name: 'address of clients is free',
-  on: 'all',
-  before: 'change',
-  refuses: 'E_ADDRESS_TAKEN',
-  asks: {},
-  wrong: ({ host, fleet, answer }) => {
-    if (answer === undefined) return null;
+  appliesTo: 'all',
+  checkedBefore: 'change',
+  refusalCode: 'E_ADDRESS_TAKEN',
+  factCommands: {},
+  findFault: ({ host, fleet, probeAnswer }) => {
+    if (probeAnswer === undefined) return null;
     const answered = toFreeAddress(fleet).find(
       ({ from, to, port }) =>
-        from === host.address && ['open', 'refused'].includes(answer.reach[hostPort(to, port)] ?? ''),
+        from === host.address && ['open', 'refused'].includes(probeAnswer.connectResults[hostPort(to, port)] ?? ''),
     );
     return (
       answered !== undefined && `${host.address} gets an answer from ${answered.to}, so a machine has that address.`
     );
   },
-  why: 'keepalived would take it away from that machine.',
+  whyItMatters: 'keepalived would take it away from that machine.',
   fix: { todo: 'Write an address that no machine has into `clients.address`', command: '' },
 };
 
 /** Opens the ports of this machine to the other machines of the cluster, and to nobody else. */
 function openPorts(examined: MachineCheckInput): MachineChange[] {
-  const { host, fleet, answer } = examined;
+  const { host, fleet, probeAnswer } = examined;
   const ports = portsOfHost(host);
   const names = fleet.desired.hosts.map(({ address }) => address).filter(address => address !== host.address);
   const others = resolvedPeerIps(names, examined) ?? [];
-  if (answer?.machine['firewall']?.includes('ufw'))
+  if (probeAnswer?.machineFacts['firewall']?.includes('ufw'))
     return others.map(from =>
       runCommandChange('ufw', 'allow', 'proto', 'tcp', 'from', from, 'to', 'any', 'port', ports.join(',')),
     );
@@ -260,16 +260,16 @@ export const SSH_FORWARDING_FIX = {
 
 export const SSH_FORWARDS_PORTS: MachineCondition = {
   name: 'SSH server forwards ports',
-  on: 'all',
-  before: 'anything',
-  refuses: 'E_SSH_CHANNEL',
+  appliesTo: 'all',
+  checkedBefore: 'anything',
+  refusalCode: 'E_SSH_CHANNEL',
   // No shell command is needed: this program tests the forwarding itself, and stores the result as `forwards`.
-  asks: {},
-  wrong: ({ host, answer }) => {
-    const seen = answer?.machine['forwards'] ?? '?';
+  factCommands: {},
+  findFault: ({ host, probeAnswer }) => {
+    const seen = probeAnswer?.machineFacts['forwards'] ?? '?';
     return seen === '?' ? null : seen === 'no' && forwardsNothing(host.address);
   },
-  why: 'This tool reaches StarRocks through such ports.',
+  whyItMatters: 'This tool reaches StarRocks through such ports.',
   fix: SSH_FORWARDING_FIX,
 };
 
@@ -279,23 +279,23 @@ export const sshForwardingDisabledError = (address: string): DeployError =>
     code: 'E_SSH_CHANNEL',
     host: address,
     step: 'connect',
-    message: `${forwardsNothing(address)} ${SSH_FORWARDS_PORTS.why}`,
+    message: `${forwardsNothing(address)} ${SSH_FORWARDS_PORTS.whyItMatters}`,
     hint: formatFixAdvice(SSH_FORWARDING_FIX),
   });
 
 export const REVERSE_DNS_RESPONDS = conditionFromShellProbes({
   name: 'reverse look-up of its own address',
-  on: 'fe',
-  before: 'start',
-  refuses: null,
-  asks: { reverse_lookup: 'found "reverse $1 -"; echo "$answer"' },
-  wrong: ({ reverse_lookup: seen }, { host }) =>
+  appliesTo: 'fe',
+  checkedBefore: 'start',
+  refusalCode: null,
+  factCommands: { reverse_lookup: 'found "reverse $1 -"; echo "$answer"' },
+  findFault: ({ reverse_lookup: seen }, { host }) =>
     // A machine that is declared by host name passes, because its start script writes that name into /etc/hosts.
     seen === 'hangs' &&
     !isHostNameRatherThanIp(host.address) &&
     `A look-up of the name of ${host.address} there does not answer within 4 s.`,
-  why: 'An FE looks up the name of its own address when it starts, and waits minutes for the answer.',
-  fixAsks: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
+  whyItMatters: 'An FE looks up the name of its own address when it starts, and waits minutes for the answer.',
+  factCommandsOfFix: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
   fix: examined =>
     automaticFix(
       'Add the address with a name to /etc/hosts on that machine, or fix its resolver',
@@ -315,21 +315,21 @@ export const NETWORK_CONDITIONS: readonly MachineCondition[] = [
   VIRTUAL_IP_IS_FREE,
   conditionFromShellProbes({
     name: 'firewall',
-    on: 'all',
-    before: null,
-    refuses: null,
-    asks: {
+    appliesTo: 'all',
+    checkedBefore: null,
+    refusalCode: null,
+    factCommands: {
       firewall:
         'for one in firewalld ufw; do timeout 3 systemctl is-active --quiet "$one" 2>/dev/null && printf "%s " "$one"; done',
     },
-    wrong: ({ firewall: seen }, { host, answer }) =>
+    findFault: ({ firewall: seen }, { host, probeAnswer }) =>
       seen !== '' &&
-      answer?.machine[UNREACHABLE_FROM_PEERS_PROBE_NAME] !== 'no' &&
+      probeAnswer?.machineFacts[UNREACHABLE_FROM_PEERS_PROBE_NAME] !== 'no' &&
       `${seen.trim()} runs on ${host.address}.`,
-    why: 'It may block connections that nodes need.',
+    whyItMatters: 'It may block connections that nodes need.',
     fix: examined => {
       const fix = automaticFix('Open the ports of the cluster to its machines, in the firewall', openPorts(examined));
-      return examined.answer?.machine[UNREACHABLE_FROM_PEERS_PROBE_NAME] === 'yes' ? fix : manualFix(fix);
+      return examined.probeAnswer?.machineFacts[UNREACHABLE_FROM_PEERS_PROBE_NAME] === 'yes' ? fix : manualFix(fix);
     },
   }),
 ];

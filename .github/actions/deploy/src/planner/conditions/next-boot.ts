@@ -11,14 +11,14 @@ import { KERNEL_CONDITIONS, readSysctlCommand } from './hardware-and-kernel.ts';
 import { PORT_CONDITIONS } from './ports.ts';
 
 /** A sysctl value that another file sets at boot. That file is read after this tool's own, and so overrides it. */
-interface LateSetting {
+interface SettingAtNextBoot {
   readonly name: string;
   readonly value: string;
   readonly file: string;
 }
 
 /** Reads `NAME=VALUE=FILE;`, as `late_settings` in probe.sh prints it. */
-const lateSettings = (said: string): LateSetting[] =>
+const lateSettings = (said: string): SettingAtNextBoot[] =>
   [...said.matchAll(/([^=;]+)=([^=;]*)=([^;]+);/g)].map(([, name = '', value = '', file = '']) => ({
     name,
     value,
@@ -26,13 +26,13 @@ const lateSettings = (said: string): LateSetting[] =>
   }));
 
 /** Whether a kernel or port condition that holds now would fail once the next boot sets this sysctl value. */
-function breaks({ name, value }: LateSetting, examined: MachineCheckInput): boolean {
-  const { machine = {}, reach = {} } = examined.answer ?? {};
+function breaks({ name, value }: SettingAtNextBoot, examined: MachineCheckInput): boolean {
+  const { machineFacts = {}, connectResults = {} } = examined.probeAnswer ?? {};
   return [...KERNEL_CONDITIONS, ...PORT_CONDITIONS].some(condition => {
     const [fact] =
-      Object.entries(condition.asks ?? {}).find(([, command]) => command === readSysctlCommand(name)) ?? [];
+      Object.entries(condition.factCommands ?? {}).find(([, command]) => command === readSysctlCommand(name)) ?? [];
     if (fact === undefined) return false;
-    const booted = { ...examined, answer: { machine: { ...machine, [fact]: value }, reach } };
+    const booted = { ...examined, probeAnswer: { machineFacts: { ...machineFacts, [fact]: value }, connectResults } };
     return (
       evaluateCondition(condition, examined)?.level === 'ok' && evaluateCondition(condition, booted)?.level === 'warn'
     );
@@ -41,17 +41,17 @@ function breaks({ name, value }: LateSetting, examined: MachineCheckInput): bool
 
 const SETTINGS_STAY = conditionFromShellProbes({
   name: 'settings outlast the next boot',
-  on: 'all',
-  before: 'add',
-  refuses: null,
-  asks: { late_settings: `late_settings ${SYSCTL_FILE}` },
-  wrong: ({ late_settings }, examined) => {
+  appliesTo: 'all',
+  checkedBefore: 'add',
+  refusalCode: null,
+  factCommands: { late_settings: `late_settings ${SYSCTL_FILE}` },
+  findFault: ({ late_settings }, examined) => {
     const undone = lateSettings(late_settings)
       .filter(one => breaks(one, examined))
       .map(({ name, value, file }) => `${file} sets ${name} to ${value}`);
     return undone.length > 0 && `At the next boot of ${examined.host.address}, ${undone.join(', and ')}.`;
   },
-  why: `Linux reads such a file after ${SYSCTL_FILE}, so its value counts.`,
+  whyItMatters: `Linux reads such a file after ${SYSCTL_FILE}, so its value counts.`,
   // The fix is not automatic: somebody wrote the overriding value on purpose, perhaps for another program.
   fix: { todo: 'Remove the setting from that file, or from the tool that writes it', command: '' },
 });
@@ -59,8 +59,8 @@ const SETTINGS_STAY = conditionFromShellProbes({
 /** The probe that prints the path of cloud-init's template for /etc/hosts. `addToEtcHosts` needs its output. */
 export const CLOUD_INIT_HOSTS_TEMPLATE_PROBE = { hosts_template: 'hosts_template' } as const;
 
-function addToTemplate({ answer }: MachineCheckInput, lines: readonly string[]): MachineChange[] {
-  const path = answer?.machine['hosts_template'] ?? '';
+function addToTemplate({ probeAnswer }: MachineCheckInput, lines: readonly string[]): MachineChange[] {
+  const path = probeAnswer?.machineFacts['hosts_template'] ?? '';
   return path.startsWith('/') ? [{ kind: 'add', path, lines }] : [];
 }
 
@@ -72,21 +72,21 @@ const passingLines = (said = ''): string[] => said.split(';').filter(line => lin
 
 const NAMES_STAY = conditionFromShellProbes({
   name: 'names outlast the next boot',
-  on: 'all',
-  before: 'reboot',
-  refuses: null,
-  asks: { passing_lines: 'passing_lines "$3"' },
-  wrong: ({ passing_lines }, { host }) => {
+  appliesTo: 'all',
+  checkedBefore: 'reboot',
+  refusalCode: null,
+  factCommands: { passing_lines: 'passing_lines "$3"' },
+  findFault: ({ passing_lines }, { host }) => {
     const names = passingLines(passing_lines).map(line => line.split(' ')[1]);
     const seen = `At the next boot of ${host.address}, cloud-init writes /etc/hosts anew, without ${names.join(', ')}.`;
     return names.length > 0 && seen;
   },
-  why: 'The nodes there look up these names.',
-  fixAsks: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
+  whyItMatters: 'The nodes there look up these names.',
+  factCommandsOfFix: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
   fix: examined =>
     automaticFix(
       "Write their lines also into cloud-init's template of /etc/hosts, in /etc/cloud/templates",
-      addToTemplate(examined, passingLines(examined.answer?.machine['passing_lines'])),
+      addToTemplate(examined, passingLines(examined.probeAnswer?.machineFacts['passing_lines'])),
     ),
 });
 

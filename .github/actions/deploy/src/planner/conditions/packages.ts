@@ -11,13 +11,13 @@ const MANAGERS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/\balpine\b/, ['apk', 'add']],
 ];
 
-const factOf = ({ answer }: MachineCheckInput, name: string): string => answer?.machine[name] ?? '';
+const factOf = ({ probeAnswer }: MachineCheckInput, name: string): string => probeAnswer?.machineFacts[name] ?? '';
 
 /** Returns ID, ID_LIKE and VERSION_ID from the machine's /etc/os-release, such as `ubuntu debian 24.04`. */
 const systemOf = (examined: MachineCheckInput): string => factOf(examined, 'system');
 
 /** Updates the package lists, which a new machine lacks. A failure is ignored: one broken repository does no harm. */
-const UPDATE: MachineChange = { kind: 'try', words: ['apt-get', 'update'] };
+const UPDATE: MachineChange = { kind: 'try', commandWords: ['apt-get', 'update'] };
 
 /**
  * Returns the changes that install these packages; [] if the distribution is unknown. The packages must have the same

@@ -6,33 +6,33 @@ import { readSysctlCommand, sysctlFix } from './hardware-and-kernel.ts';
 
 /** Whether nothing of this cluster was ever started on the machine, so that `npm run ports` may give it other ports. */
 export const isUndeployedMachine = (
-  { marker, containers, by_hand }: ObservedMachine,
+  { last_deploy, containers, hand_made_containers }: ObservedMachine,
   { cluster }: ClusterJson,
-): boolean => marker?.cluster !== cluster && containers.length + by_hand.length === 0;
+): boolean => last_deploy?.cluster !== cluster && containers.length + hand_made_containers.length === 0;
 
-interface Taken {
+interface TakenPort {
   readonly service: FeService | BeService | AuxiliaryService;
   /** StarRocks' name of the port. */
-  readonly name: string;
+  readonly portName: string;
   readonly listener: PortListener;
 }
 
 /** Ports of the machine's services that another program uses. */
-const taken = ({ host, machine }: MachineCheckInput): Taken[] =>
+const taken = ({ host, machine }: MachineCheckInput): TakenPort[] =>
   allServicesOf(host).flatMap(service =>
     Object.entries(openedPorts(service)).flatMap(([name, port]) => {
       const listener = machine.listeners.find(one => one.port === port && one.service === null);
-      return listener === undefined ? [] : [{ service, name, listener }];
+      return listener === undefined ? [] : [{ service, portName: name, listener }];
     }),
   );
 
 /** Returns the words that follow "Stop that program" in the advice: how to use another port instead, if possible. */
 function otherPortAdvice(
-  { service, name }: Taken,
+  { service, portName }: TakenPort,
   { machine, fleet: { desired, machines } }: MachineCheckInput,
 ): string {
   if ('port' in service) return '';
-  if (!(name in service.ports)) return `, or write another port into \`${service.kind}_conf\``;
+  if (!(portName in service.ports)) return `, or write another port into \`${service.kind}_conf\``;
   // All FEs share their ports, so these can change only while no FE is deployed.
   const mayChange = desired.hosts.every(({ address, fe }) => {
     const other = machines.get(address);
@@ -40,7 +40,7 @@ function otherPortAdvice(
   });
   if (isUndeployedMachine(machine, desired) && (service.kind === 'be' || mayChange))
     return ', or run `npm run ports`, which finds a free port and writes it into cluster.yaml';
-  const isDeployed = [...machine.containers, ...machine.by_hand].some(one => one.service === service.name);
+  const isDeployed = [...machine.containers, ...machine.hand_made_containers].some(one => one.service === service.name);
   if (isDeployed) return ': this node was deployed with that port';
   if (service.kind === 'be') return ', or write another port into `ports` of this host';
   return ', or write `fe: none` at this host: all FEs use the same ports, and those that are deployed keep theirs';
@@ -48,20 +48,20 @@ function otherPortAdvice(
 
 export const PORTS_ARE_FREE: MachineCondition = {
   name: 'ports are free',
-  on: 'all',
-  before: 'anything',
-  asks: null,
+  appliesTo: 'all',
+  checkedBefore: 'anything',
+  factCommands: null,
   // A taken port of a proxy or of monitoring is only a warning, because the cluster works without them.
-  refuses: examined => (taken(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN'),
-  wrong: examined => {
-    const [first, ...more] = taken(examined).map(({ service, name, listener: { port, owner } }) => ({
-      port: `${name} ${port} of ${service.name}`,
+  refusalCode: examined => (taken(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN'),
+  findFault: examined => {
+    const [first, ...more] = taken(examined).map(({ service, portName, listener: { port, owner } }) => ({
+      port: `${portName} ${port} of ${service.name}`,
       owner,
     }));
     const others = more.map(({ port, owner }) => `, ${port} by ${owner}`).join('');
     return first !== undefined && `${first.port} on ${examined.host.address} is in use by ${first.owner}${others}.`;
   },
-  why: 'A service does not start without its ports.',
+  whyItMatters: 'A service does not start without its ports.',
   fix: examined => {
     const [first] = taken(examined);
     const todo =
@@ -88,20 +88,20 @@ export const PORT_CONDITIONS: readonly MachineCondition[] = [
   PORTS_ARE_FREE,
   conditionFromShellProbes({
     name: 'ports are not given to clients',
-    on: 'all',
-    before: 'add',
-    refuses: null,
-    asks: {
+    appliesTo: 'all',
+    checkedBefore: 'add',
+    refusalCode: null,
+    factCommands: {
       client_ports: readSysctlCommand('net.ipv4.ip_local_port_range'),
       reserved_ports: readSysctlCommand('net.ipv4.ip_local_reserved_ports'),
     },
-    wrong: ({ client_ports: range, reserved_ports: reserved }, examined) => {
+    findFault: ({ client_ports: range, reserved_ports: reserved }, examined) => {
       const given = portsInEphemeralRange(examined, range, reserved).join(', ');
       return given !== '' && `Linux on ${examined.host.address} gives ${given} to any program that connects somewhere.`;
     },
-    why: 'The node then cannot start.',
+    whyItMatters: 'The node then cannot start.',
     fix: examined => {
-      const { client_ports: range = '', reserved_ports: before = '' } = examined.answer?.machine ?? {};
+      const { client_ports: range = '', reserved_ports: before = '' } = examined.probeAnswer?.machineFacts ?? {};
       const reserved = [...(/^\d/.test(before) ? [before] : []), ...portsInEphemeralRange(examined, range, before)];
       return sysctlFix('net.ipv4.ip_local_reserved_ports', reserved.join(','));
     },

@@ -44,7 +44,7 @@ export interface WaveAvailabilityImpact {
 export const availabilityImpactPerWave = (
   desired: ClusterJson,
   { waves }: Pick<Plan, 'waves'>,
-): WaveAvailabilityImpact[] => waves.map(wave => impactOfWave(readOnlyView(desired, wave.meets), wave));
+): WaveAvailabilityImpact[] => waves.map(wave => impactOfWave(readOnlyView(desired, wave.worldBefore), wave));
 
 function impactOfWave(v: ClusterView, wave: ParallelStepWave): WaveAvailabilityImpact {
   const operations = wave.steps.flatMap(step => step.operations);
@@ -58,7 +58,7 @@ function impactOfWave(v: ClusterView, wave: ParallelStepWave): WaveAvailabilityI
   const clients = clientEffects(v, operations);
   if (v.rows === null) return { down: [...gone], quorum: null, replicas: null, next_failure: null, clients };
   const voters = allFrontends(v).filter(node => node.row !== null && isVoter(node.row));
-  const left = voters.filter(node => !gone.has(node.key) && isNodeUp(node, v.memory)).length;
+  const left = voters.filter(node => !gone.has(node.key) && isNodeUp(node, v.progress)).length;
   const quorum = { up: left, needed: majority(voters.length), all: voters.length };
   const all = v.desired.default_replication_num;
   const absent = allBackends(v).filter(node => gone.has(node.key));
@@ -151,7 +151,9 @@ function clientEffects(v: ClusterView, operations: readonly Operation[]): string
       ? [`CREATE TABLE fails while only ${left} of ${all} machines have a running BE: a table needs ${needed}.`]
       : []),
     ...new Set(
-      allBackends(v).flatMap(node => (stopped.has(node.key) && isNodeUp(node, v.memory) ? cutOffWrites(v, node) : [])),
+      allBackends(v).flatMap(node =>
+        stopped.has(node.key) && isNodeUp(node, v.progress) ? cutOffWrites(v, node) : [],
+      ),
     ),
     ...(frontends.some(node => cut.has(node.key)) ? ['Queries that run on an FE are cut off when it stops.'] : []),
     ...(frontends.length > 0 ? [LOAD_LABELS_WARNING] : []),

@@ -38,9 +38,9 @@ export interface ParallelStepWave {
   readonly title: string;
   readonly steps: readonly Step[];
   /** The expected state of the cluster when these steps start, if all earlier steps succeed. */
-  readonly meets: World;
+  readonly worldBefore: World;
   /** The wave follows a drain, which may take days. This run ends before it, and a later run does it. */
-  readonly later?: boolean;
+  readonly isLeftToLaterRun?: boolean;
 }
 
 /** Everything that a run would do if every operation succeeded. */
@@ -49,15 +49,15 @@ export interface Plan {
   /** Reasons why the plan cannot run, or cannot finish; [] if it can. */
   readonly problems: readonly Problem[];
   /** Changes that are left for a later run, each with the reason and with what would allow it. */
-  readonly waiting: readonly PostponedChange[];
+  readonly postponed: readonly PostponedChange[];
   /** Digest of what people approve: the compiled files, and each service's action and new digest. */
   readonly digest: string;
   /** The run waits for a drain, which may take days. */
-  readonly draining: boolean;
+  readonly waitsForDrain: boolean;
   /** The run waits for a node or a leader that may recover without help. Even a run without steps waits for it. */
-  readonly waits: boolean;
+  readonly waitsForRecovery: boolean;
   /** The expected state of the cluster after the last step. */
-  readonly end: World;
+  readonly worldAfter: World;
   /** Hosts that a step touches, in the order of cluster.json. */
   readonly hosts: readonly string[];
 }
@@ -69,23 +69,32 @@ const MAX_WAVES_EACH = 8;
 
 /** Returns everything that a run would do from this world; throws if the planner repeats itself. */
 export function makePlan(desired: ClusterJson, world: World, request: RunRequest): Plan {
-  const { problems, waiting, open, draining, waits, ...unfolded } = withUrgentStop(
+  const { problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery, ...unfolded } = withUrgentStop(
     simulateRun(desired, world, request),
   );
   // If every change that needs the uploads is postponed, the uploads are useless.
-  const isIdle = waiting.length > 0 && !open && unfolded.waves.every(isPreparation);
-  const { waves, end } = isIdle ? { waves: [], end: world } : unfolded;
+  const isIdle = postponed.length > 0 && !isStuckWaiting && unfolded.waves.every(isPreparation);
+  const { waves, worldAfter } = isIdle ? { waves: [], worldAfter: world } : unfolded;
   const touched = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
   // The plan cannot see past a wait that only the live cluster can end, so the run may touch any reachable machine.
-  const broken = new Set(failuresAmongPostponedChanges(waiting).map(({ host }) => host));
+  const broken = new Set(failuresAmongPostponedChanges(postponed).map(({ host }) => host));
   const may = (address: string) =>
-    touched.has(address) || (open && world.hosts[address]?.known === true && !broken.has(address));
-  const leaving = world.leaving.map(host => host.address);
+    touched.has(address) || (isStuckWaiting && world.hosts[address]?.known === true && !broken.has(address));
+  const leaving = world.leaving_hosts.map(host => host.address);
   const hosts = [...new Set([...desired.hosts.map(host => host.address), ...leaving])].filter(may);
-  return { waves, problems, waiting, digest: planDigest(desired, waves), draining, waits, end, hosts };
+  return {
+    waves,
+    problems,
+    postponed,
+    digest: planDigest(desired, waves),
+    waitsForDrain,
+    waitsForRecovery,
+    worldAfter,
+    hosts,
+  };
 }
 
-type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean };
+type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly isStuckWaiting: boolean };
 
 /**
  * If the plan stops a BE that has lost data, turns the plan's refusals into failures that are reported at the end. A
@@ -93,7 +102,7 @@ type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly open: boolean };
  */
 const withUrgentStop = (plan: SimulatedRun): SimulatedRun =>
   plan.waves.some(({ title }) => title === STOP_DATA_LOSS_BACKEND_TITLE)
-    ? { ...plan, problems: [], waiting: [...plan.waiting, ...plan.problems.map(asFailingPostponedChange)] }
+    ? { ...plan, problems: [], postponed: [...plan.postponed, ...plan.problems.map(asFailingPostponedChange)] }
     : plan;
 
 const isPreparation = ({ steps }: ParallelStepWave): boolean => steps.every(({ action }) => action === 'prepare');
@@ -104,20 +113,20 @@ const isPreparation = ({ steps }: ParallelStepWave): boolean => steps.every(({ a
  */
 export function simulateRun(desired: ClusterJson, world: World, request: RunRequest): SimulatedRun {
   const waves: ParallelStepWave[] = [];
-  const memory = initialRunProgress(world);
+  const progress = initialRunProgress(world);
   let problems: readonly Problem[] = [];
-  let waiting: readonly PostponedChange[] = [];
-  let open = false;
-  let draining = false;
-  let waits = false;
+  let postponed: readonly PostponedChange[] = [];
+  let isStuckWaiting = false;
+  let waitsForDrain = false;
+  let waitsForRecovery = false;
   let at = world;
-  const hosts = [...desired.hosts, ...world.leaving];
+  const hosts = [...desired.hosts, ...world.leaving_hosts];
   const limit = MAX_WAVES_EACH * (hosts.length + hosts.flatMap(allServicesOf).length);
   for (;;) {
-    const v = buildView({ desired, world: at, request, memory });
+    const v = buildView({ desired, world: at, request, progress });
     const decision = decideNext(v);
     if (decision.kind === 'done') {
-      waiting = decision.waiting ?? [];
+      postponed = decision.postponed ?? [];
       break;
     }
     if (decision.kind === 'blocked') {
@@ -125,13 +134,13 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
       break;
     }
     if (decision.kind === 'wait') {
-      if (decision.days === true) draining = true;
-      else waits = true;
+      if (decision.may_take_days === true) waitsForDrain = true;
+      else waitsForRecovery = true;
       const settled = worldAfterWait(desired, at);
       // If the model cannot end this wait by itself, the plan ends here and the live run waits.
-      open = JSON.stringify(settled) === JSON.stringify(at);
-      if (open) {
-        waiting = decision.waiting ?? [];
+      isStuckWaiting = JSON.stringify(settled) === JSON.stringify(at);
+      if (isStuckWaiting) {
+        postponed = decision.postponed ?? [];
         break;
       }
       at = settled;
@@ -139,24 +148,24 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
     }
     // Steps after a drain are left to a later run. Optional steps are not, because they run before the wait for the
     // drain.
-    const later = draining && decision.optional !== true;
+    const isLeftToLaterRun = waitsForDrain && decision.optional !== true;
     const all = planBackendRollout(deselectMachinesWithProblems(v), decision);
-    for (const { title, steps, meets } of all?.waves ?? [{ ...decision, meets: at }])
-      waves.push({ title, steps, meets, ...(later ? { later } : {}) });
-    draining ||= decision.steps.some(step => step.action === 'drain');
+    for (const { title, steps, worldBefore } of all?.waves ?? [{ ...decision, worldBefore: at }])
+      waves.push({ title, steps, worldBefore, ...(isLeftToLaterRun ? { isLeftToLaterRun } : {}) });
+    waitsForDrain ||= decision.steps.some(step => step.action === 'drain');
     if (waves.length > limit) throw new Error(`the plan does not end: ${decision.title}`);
     const operations = decision.steps.flatMap(step => step.operations);
-    at = all?.end ?? worldAfterOperations(operations, desired, at, memory);
+    at = all?.worldAfter ?? worldAfterOperations(operations, desired, at, progress);
   }
-  return { waves, problems, waiting, open, draining, waits, end: at };
+  return { waves, problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery, worldAfter: at };
 }
 
 type WaveDecision = Extract<PlannerDecision, { kind: 'wave' }>;
 
 /** Waves with the worlds at their start, and the world after the last one. */
 interface Rollout {
-  readonly waves: readonly (WaveDecision & { readonly meets: World })[];
-  readonly end: World;
+  readonly waves: readonly (WaveDecision & { readonly worldBefore: World })[];
+  readonly worldAfter: World;
 }
 
 /**
@@ -170,7 +179,7 @@ function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null
     return null;
   // The shortcut needs healthy BEs that are not draining: a draining BE would need its drain cancelled after its
   // restart.
-  if (!differ.every(node => isNodeUp(node, v.memory) && node.row?.system_decommissioned === false)) return null;
+  if (!differ.every(node => isNodeUp(node, v.progress) && node.row?.system_decommissioned === false)) return null;
   if (!isDeepStrictEqual(restartNextBackends(v, differ, restartWithDeclaredVersion(v)), first)) return null;
   const decisions = decisionsOver(v, differ);
   if (decisions === null) return null;
@@ -179,16 +188,16 @@ function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null
   if (actions.size - Number(actions.has('readmit')) > 1) return null;
   const hosts = [v.world.hosts];
   for (const decision of decisions) hosts.push(hostsAfter(decision, v, hosts.at(-1) ?? {}));
-  const end = worldAfterHeartbeats(v.desired, { ...v.world, hosts: hosts.at(-1) ?? {} });
-  if (!isOnlyAbout(differ, v.world, end)) return null;
+  const worldAfter = worldAfterHeartbeats(v.desired, { ...v.world, hosts: hosts.at(-1) ?? {} });
+  if (!isOnlyAbout(differ, v.world, worldAfter)) return null;
   let at = v.world;
   const waves = decisions.map((decision, index) => {
-    const meets = at;
-    at = { ...at, hosts: hosts[index + 1] ?? {}, cluster: rowsAfter(decision, v, at, end) };
+    const worldBefore = at;
+    at = { ...at, hosts: hosts[index + 1] ?? {}, cluster: rowsAfter(decision, v, at, worldAfter) };
     at = statementsOf(decision).reduce((world, statement) => worldAfterOperation(statement, v.desired, world), at);
-    return { ...decision, meets };
+    return { ...decision, worldBefore };
   });
-  return { waves, end };
+  return { waves, worldAfter };
 }
 
 function decisionsOver(v: ClusterView, differ: readonly BeNode[]): readonly WaveDecision[] | null {
@@ -241,7 +250,7 @@ function hostsAfter({ steps }: WaveDecision, { desired, world }: ClusterView, be
       const alone = { ...world, hosts: { [address]: hosts[address] as KnownOrUnknown<ObservedMachine> } };
       const machine = worldAfterOperation(operation, desired, alone).hosts[address];
       if (machine?.known === true)
-        hosts[address] = knownValue(withHealthyContainers(machine.value, address, world.answers));
+        hosts[address] = knownValue(withHealthyContainers(machine.value, address, world.node_answers));
     }
   }
   return hosts;

@@ -72,7 +72,7 @@ const GRACEFUL_EXIT = 15;
 /** The node that gets settings first is watched for three heartbeats. */
 const TRIAL = 15;
 
-const isTrial = (one: Operation): boolean => one.kind === 'sql' && 'trial' in one.statement;
+const isTrial = (one: Operation): boolean => one.kind === 'sql' && 'is_first_trial' in one.statement;
 
 /**
  * Extra seconds of a BE's restart. A real BE takes 1 s to leave, waits 3 s for a heartbeat, and exits in 9 s. It starts
@@ -102,15 +102,15 @@ export const expectedSeconds = ({
   );
 
 /** When each step is expected to run. The steps of a wave start together, after the previous wave. */
-export function planTimeline(waves: readonly Pick<ParallelStepWave, 'steps' | 'later'>[]): TimelineBar[] {
+export function planTimeline(waves: readonly Pick<ParallelStepWave, 'steps' | 'isLeftToLaterRun'>[]): TimelineBar[] {
   let from = 0;
   return waves
-    .filter(wave => !wave.later)
+    .filter(wave => !wave.isLeftToLaterRun)
     .flatMap(({ steps }) => {
       const bars: TimelineBar[] = [];
       for (const step of steps.filter(({ action }) => SECONDS[action] > 0)) {
-        const { host, service, action, afterEarlier } = step;
-        const begin = afterEarlier ? Math.max(from, ...bars.map(bar => bar.to)) : from;
+        const { host, service, action, waitsForEarlierSteps } = step;
+        const begin = waitsForEarlierSteps ? Math.max(from, ...bars.map(bar => bar.to)) : from;
         bars.push({ host, service, action, from: begin, to: begin + expectedSeconds(step) });
       }
       from = Math.max(from, ...bars.map(bar => bar.to));

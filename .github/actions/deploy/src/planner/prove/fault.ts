@@ -26,14 +26,14 @@ export type SimulatedFault =
   | { readonly kind: 'unheard'; readonly host: string; readonly port: number };
 
 /**
- * A state in the simulation: `world` is what the planner observes, and `away` is the real state of the machines that
+ * A state in the simulation: `world` is what the planner observes, and `downMachines` is the real state of the machines that
  * are down, which the planner cannot see.
  */
 export interface SimulatedClusterState {
   readonly world: World;
-  readonly away: Readonly<Record<string, ObservedMachine>>;
+  readonly downMachines: Readonly<Record<string, ObservedMachine>>;
   /** Unhealthy tablets before the run's first step; absent if the check does not need them. */
-  readonly unhealthy_before?: number;
+  readonly unhealthy_tablets_before?: number;
 }
 
 export function describeFault(fault: SimulatedFault): string {
@@ -63,14 +63,14 @@ export function possibleFaults({ world }: SimulatedClusterState): SimulatedFault
     return [
       ...running.map((service): SimulatedFault => ({ kind: 'crash', host, service })),
       ...(running.length > 0 ? [{ kind: 'host-down', host } as const] : []),
-      ...(answer.value.fe.meta === 'whole' ? [{ kind: 'metadata-lost', host } as const] : []),
+      ...(answer.value.fe.metadata === 'whole' ? [{ kind: 'metadata-lost', host } as const] : []),
       ...(running.includes('starrocks-fe')
         ? (['disk-full', 'disk-full-unnoticed'] as const).map(kind => ({ kind, host }))
         : []),
     ];
   });
   const silent = ({ host }: FrontendRow): boolean => {
-    const answer = world.answers[nodeKey(host, 'starrocks-fe')];
+    const answer = world.node_answers[nodeKey(host, 'starrocks-fe')];
     return answer?.known === true && !answer.value;
   };
   if (!world.cluster.known) return machines;
@@ -102,7 +102,7 @@ export function injectFault(
     case 'metadata-lost': {
       const world = exited(truth.world, fault.host, 'starrocks-fe');
       const wiped = updateMachine(world, fault.host, machine =>
-        updateFeData(machine, fe => ({ ...fe, meta: 'empty', cluster_id: null })),
+        updateFeData(machine, fe => ({ ...fe, metadata: 'empty', cluster_id: null })),
       );
       return { ...truth, world: worldAfterHeartbeats(desired, wiped) };
     }
@@ -118,27 +118,34 @@ export function injectFault(
 }
 
 /** Brings back all machines that were down. Their containers start on their own. */
-export function recoverMachines(desired: ClusterJson, { world, away }: SimulatedClusterState): SimulatedClusterState {
-  const hosts = Object.fromEntries(Object.entries(away).map(([host, machine]) => [host, knownValue(machine)]));
-  return { world: worldAfterHeartbeats(desired, { ...world, hosts: { ...world.hosts, ...hosts } }), away: {} };
+export function recoverMachines(
+  desired: ClusterJson,
+  { world, downMachines }: SimulatedClusterState,
+): SimulatedClusterState {
+  const hosts = Object.fromEntries(Object.entries(downMachines).map(([host, machine]) => [host, knownValue(machine)]));
+  return { world: worldAfterHeartbeats(desired, { ...world, hosts: { ...world.hosts, ...hosts } }), downMachines: {} };
 }
 
 const exited = (world: World, host: string, service: string): World =>
   updateMachine(world, host, machine => withStoppedContainer(machine, service));
 
-function hostDown(host: string, desired: ClusterJson, { world, away }: SimulatedClusterState): SimulatedClusterState {
+function hostDown(
+  host: string,
+  desired: ClusterJson,
+  { world, downMachines }: SimulatedClusterState,
+): SimulatedClusterState {
   const answer = world.hosts[host];
-  if (answer?.known !== true) return { world, away };
+  if (answer?.known !== true) return { world, downMachines };
   // The leader's rows must show the nodes dead, so their processes end before the machine becomes unreachable.
   let gone = world;
   for (const { service } of answer.value.containers) gone = exited(gone, host, service);
   const settled = worldAfterHeartbeats(desired, gone);
-  const silent = Object.keys(settled.answers).filter(key => key.startsWith(`${host}/`));
+  const silent = Object.keys(settled.node_answers).filter(key => key.startsWith(`${host}/`));
   const answers = Object.fromEntries(silent.map(key => [key, unknownWithReason('its machine does not answer')]));
   const hosts = { ...settled.hosts, [host]: unknownWithReason('it does not answer') };
   return {
-    world: { ...settled, hosts, answers: { ...settled.answers, ...answers } },
-    away: { ...away, [host]: answer.value },
+    world: { ...settled, hosts, node_answers: { ...settled.node_answers, ...answers } },
+    downMachines: { ...downMachines, [host]: answer.value },
   };
 }
 

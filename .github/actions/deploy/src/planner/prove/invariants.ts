@@ -89,7 +89,7 @@ function works(
   row: FrontendRow | BackendRow,
   newest: string | null,
 ): boolean {
-  const answer = world.answers[key];
+  const answer = world.node_answers[key];
   const isSilent = isTimedOutAnswer(answer) || (answer?.known === true && !answer.value);
   return row.alive && !missesHeartbeats(row, newest) && !isSilent;
 }
@@ -133,7 +133,7 @@ function quorumLostWithoutRows(desired: ClusterJson, truth: SimulatedClusterStat
   const { world } = truth;
   if (world.cluster.known) return [];
   const voters = servicePlacementsOf(desired.hosts).frontends.filter(({ host }) => {
-    const fe = (findReachedMachine(world.hosts, host.address) ?? truth.away[host.address])?.fe;
+    const fe = (findReachedMachine(world.hosts, host.address) ?? truth.downMachines[host.address])?.fe;
     return fe === undefined || fe.role === 'FOLLOWER';
   });
   const up = voters.filter(({ key }) => errorAnswerOf(world, key)?.role !== undefined);
@@ -163,7 +163,7 @@ export function leaderLosesMajority(truth: SimulatedClusterState, steps: readonl
       return stopped?.service === 'starrocks-fe' && stopped.host === host;
     });
   const isLeaderDown = (step: Step, at: number): boolean =>
-    step.afterEarlier === true &&
+    step.waitsForEarlierSteps === true &&
     steps
       .slice(0, at)
       .flatMap(one => stopsOf(one, leader))
@@ -180,9 +180,9 @@ export function leaderLosesMajority(truth: SimulatedClusterState, steps: readonl
 function joinTogether(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
   const { cluster, hosts } = truth.world;
   if (!cluster.known) return [];
-  const { frontends, backends, tablets, root_open } = cluster.value;
+  const { frontends, backends, tablets, root_lacks_password } = cluster.value;
   if (tablets === 0 && backends.every(row => row.tablet_num === 0)) return [];
-  const alone = desired.password_env === null || root_open;
+  const alone = desired.password_env === null || root_lacks_password;
   const declared = new Map(desired.hosts.map(host => [host.address, host.fe?.role]));
   const added = new Set(
     operationsOf(steps).flatMap(operation => {
@@ -190,7 +190,7 @@ function joinTogether(desired: ClusterJson, truth: SimulatedClusterState, steps:
       const starts = operation.kind === 'activate' || operation.kind === 'restart';
       if (!alone || !starts || operation.service !== 'starrocks-fe') return [];
       const answer = hosts[operation.host];
-      const isEmpty = answer?.known === true && answer.value.fe.meta === 'empty';
+      const isEmpty = answer?.known === true && answer.value.fe.metadata === 'empty';
       return isEmpty && declared.get(operation.host) === 'follower' ? [operation.host] : [];
     }),
   );
@@ -211,14 +211,16 @@ function replicasLost(desired: ClusterJson, truth: SimulatedClusterState, steps:
   if (!cluster.known) return [];
   const stops = nodesTakenDown(desired, truth, operationsOf(steps));
   const holding = groupBy(
-    cluster.value.backends.filter(row => row.computes !== true && (!row.system_decommissioned || row.tablet_num !== 0)),
+    cluster.value.backends.filter(
+      row => row.is_compute_node !== true && (!row.system_decommissioned || row.tablet_num !== 0),
+    ),
     row => row.host,
   );
-  const places = [desired.hosts, truth.world.leaving].flatMap(hosts => servicePlacementsOf(hosts).backends);
+  const places = [desired.hosts, truth.world.leaving_hosts].flatMap(hosts => servicePlacementsOf(hosts).backends);
   const declared = places.flatMap(({ key, host, service }) => {
     const port = service.ports.heartbeat_service_port;
     const row = holding.get(host.address)?.find(one => one.heartbeat_port === port);
-    const lacksData = findReachedMachine(truth.world.hosts, host.address)?.be[service.name]?.lost !== undefined;
+    const lacksData = findReachedMachine(truth.world.hosts, host.address)?.be[service.name]?.lost_folders !== undefined;
     return row === undefined ? [] : [{ key, location: host.location, row, lacksData }];
   });
   const newest = newestHeartbeat(cluster.value.backends);
@@ -231,7 +233,7 @@ function replicasLost(desired: ClusterJson, truth: SimulatedClusterState, steps:
   const allowed = maxBackendsDown(desired.default_replication_num);
   const locations = new Set(hit.map(({ location }) => location));
   const torn = cluster.value.unhealthy_tablets ?? 0;
-  const before = truth.unhealthy_before ?? torn;
+  const before = truth.unhealthy_tablets_before ?? torn;
   return [
     ...(torn > before ? [`replicas are lost: ${torn} tablets are not whole, ${before} were before`] : []),
     ...(down + hit.length > allowed
@@ -250,7 +252,7 @@ function computeLost(desired: ClusterJson, truth: SimulatedClusterState, steps: 
   const working = servicePlacementsOf(desired.hosts).backends.filter(({ key, host, service }) => {
     const port = service.ports.heartbeat_service_port;
     const row = cluster.value.backends.find(one => isBackendAt(one, { host: host.address, port }));
-    return row?.computes === true && works(truth, key, row, newest) && !isBlacklisted(truth.world, row);
+    return row?.is_compute_node === true && works(truth, key, row, newest) && !isBlacklisted(truth.world, row);
   });
   return working.length > 0 && working.every(({ key }) => stops.has(key)) ? ['no compute node is left'] : [];
 }
@@ -307,7 +309,7 @@ function cannotComeBack(desired: ClusterJson, { world }: SimulatedClusterState, 
   const { kind } = operation;
   if (kind !== 'reboot' && ((kind !== 'activate' && kind !== 'restart') || operation.service !== 'starrocks-fe'))
     return [];
-  if (!isNodeResponding(world.answers, nodeKey(operation.host, 'starrocks-fe'))) return [];
+  if (!isNodeResponding(world.node_answers, nodeKey(operation.host, 'starrocks-fe'))) return [];
   return failedChecksOfFrontend(desired, world, operation.host, kind === 'activate' ? 'declared' : 'mounted')
     .filter(({ costsFrontend }) => costsFrontend === 'start')
     .map(({ name }) => `an FE stops that could not start again, because it fails the check ${name}`);
@@ -322,11 +324,11 @@ function wrongReboot({ world }: SimulatedClusterState, host: string): string[] {
   ];
 }
 
-function wrongStart(desired: ClusterJson, { world, away }: SimulatedClusterState, host: string): string[] {
+function wrongStart(desired: ClusterJson, { world, downMachines }: SimulatedClusterState, host: string): string[] {
   const answer = world.hosts[host];
   const fe = answer?.known === true ? answer.value.fe : undefined;
   const cluster = world.cluster.known ? world.cluster.value : null;
-  if (fe?.meta === 'whole') {
+  if (fe?.metadata === 'whole') {
     const dropped = cluster?.frontends.every(row => row.host !== host || hasMetadataOfDroppedFe(fe, row));
     return dropped ? ['an FE starts with metadata of a name that the cluster has dropped'] : [];
   }
@@ -334,9 +336,9 @@ function wrongStart(desired: ClusterJson, { world, away }: SimulatedClusterState
   // exists.
   const all = [
     ...Object.values(world.hosts).flatMap(one => (one.known ? [one.value.fe] : [])),
-    ...Object.values(away).map(machine => machine.fe),
+    ...Object.values(downMachines).map(machine => machine.fe),
   ];
-  const founded = cluster !== null || all.some(one => one.meta === 'whole' || one.state.member !== null);
+  const founded = cluster !== null || all.some(one => one.metadata === 'whole' || one.state.member_of_cluster !== null);
   const alone = (fe?.state.peers ?? []).length === 0 && host === desired.master_host;
   return founded && alone ? ['an FE with empty metadata and nobody to join founds a second cluster'] : [];
 }
@@ -349,34 +351,34 @@ function joinCutOff(desired: ClusterJson, { world }: SimulatedClusterState, oper
   if (operation.kind !== 'asideMetadata') return [];
   if (desired.hosts.every(host => host.address !== operation.host || host.fe === null)) return [];
   const answer = world.hosts[operation.host];
-  const answers = world.answers[nodeKey(operation.host, 'starrocks-fe')];
+  const answers = world.node_answers[nodeKey(operation.host, 'starrocks-fe')];
   if (answer?.known !== true || (answers?.known === true && answers.value)) return [];
   const { containers, fe } = answer.value;
   const runs = containers.some(one => one.service === 'starrocks-fe' && one.state === 'running');
-  const arrives = fe.meta === 'partial' || fe.state.joining || fe.state.founding;
-  return runs && arrives && !fe.state.refused ? ['an FE that joins just now would be cut off'] : [];
+  const arrives = fe.metadata === 'partial' || fe.state.joining || fe.state.founding;
+  return runs && arrives && !fe.state.metadata_refused ? ['an FE that joins just now would be cut off'] : [];
 }
 
 /**
  * Checks that this FE's metadata may be given up. The followers that keep theirs must be a majority of all voters, or
  * committed changes are lost.
  */
-function metadataLost({ world, away }: SimulatedClusterState, host: string): string[] {
+function metadataLost({ world, downMachines }: SimulatedClusterState, host: string): string[] {
   const own = world.hosts[host];
   if (!world.cluster.known) {
-    const whole = own?.known === true && own.value.fe.meta === 'whole';
+    const whole = own?.known === true && own.value.fe.metadata === 'whole';
     return whole ? ['metadata is moved aside while no leader says whose it is'] : [];
   }
   const voters = world.cluster.value.frontends.filter(votes);
   if (!voters.some(row => row.host === host)) return [];
   const lost = (row: FrontendRow, fe: FeData | undefined): boolean =>
-    fe?.meta !== 'whole' || hasMetadataOfDroppedFe(fe, row);
+    fe?.metadata !== 'whole' || hasMetadataOfDroppedFe(fe, row);
   // This FE has no usable metadata that could get lost.
   if (own?.known === true && voters.every(row => row.host !== host || lost(row, own.value.fe))) return [];
   const intact = voters.filter(row => {
     if (row.host === host) return false;
     const answer = world.hosts[row.host];
-    const machine = answer?.known === true ? answer.value : away[row.host];
+    const machine = answer?.known === true ? answer.value : downMachines[row.host];
     return !lost(row, machine?.fe);
   });
   return intact.length >= majority(voters.length)
@@ -395,15 +397,15 @@ function dataGivenUp(
 ): string[] {
   const answer = world.hosts[host];
   const data = answer?.known === true ? answer.value.be[service] : undefined;
-  if (data?.lost?.some(one => one.unmounted && folders.includes(one.path)) === true) {
+  if (data?.lost_folders?.some(one => one.unmounted && folders.includes(one.path)) === true) {
     return ['a disk that is only not mounted is given up'];
   }
   if (desired.hosts.some(one => one.address === host && one.disks_lost === true)) return [];
   if (data?.storage === 'empty') return ['a BE gives up all its data, and nobody has said that it is lost'];
   if (!world.cluster.known) return ['data is given up while no leader says who else has it'];
-  const { backends, scarce_without } = world.cluster.value;
+  const { backends, tablets_at_risk_without_be } = world.cluster.value;
   const newest = newestHeartbeat(backends);
-  const places = [desired.hosts, world.leaving].flatMap(hosts => servicePlacementsOf(hosts).backends);
+  const places = [desired.hosts, world.leaving_hosts].flatMap(hosts => servicePlacementsOf(hosts).backends);
   const keyOf = (row: BackendRow) =>
     places.find(one => one.host.address === row.host && one.service.ports.heartbeat_service_port === row.heartbeat_port)
       ?.key ?? '';
@@ -411,12 +413,14 @@ function dataGivenUp(
   const sick = backends.some(
     row =>
       row !== own &&
-      row.computes !== true &&
+      row.is_compute_node !== true &&
       !(row.system_decommissioned && row.tablet_num === 0) &&
-      !works({ world, away: {} }, keyOf(row), row, newest),
+      !works({ world, downMachines: {} }, keyOf(row), row, newest),
   );
   if (sick) return ['data is given up while another BE is away'];
-  return own === undefined || scarce_without?.[own.id] === 0 ? [] : ['data is given up that other BEs may not have'];
+  return own === undefined || tablets_at_risk_without_be?.[own.id] === 0
+    ? []
+    : ['data is given up that other BEs may not have'];
 }
 
 /** Checks that a BE's data may move aside: another BE that works and has its data must have each of the tablets. */
@@ -425,20 +429,22 @@ function neededStorageViolations(
   truth: SimulatedClusterState,
   { host, service }: Extract<Operation, { kind: 'asideStorage' }>,
 ): string[] {
-  const { cluster, hosts, leaving } = truth.world;
+  const { cluster, hosts, leaving_hosts } = truth.world;
   if (!cluster.known) return ['data moves aside while no leader says who else has it'];
   const { backends, other_replicas } = cluster.value;
   const newest = newestHeartbeat(backends);
-  const members = [desired.hosts, leaving]
+  const members = [desired.hosts, leaving_hosts]
     .flatMap(all => servicePlacementsOf(all).backends)
-    .flatMap(place => backends.filter(row => isBackendAt(row, nodeHostAndPort(place))).map(row => ({ place, row })));
-  const own = members.find(({ place }) => place.key === nodeKey(host, service));
-  const holders = members.filter(({ place, row }) => {
-    const data = findReachedMachine(hosts, row.host)?.be[place.service.name];
-    return row !== own?.row && data?.lost === undefined && works(truth, place.key, row, newest);
+    .flatMap(placement =>
+      backends.filter(row => isBackendAt(row, nodeHostAndPort(placement))).map(row => ({ placement, row })),
+    );
+  const own = members.find(({ placement }) => placement.key === nodeKey(host, service));
+  const holders = members.filter(({ placement, row }) => {
+    const data = findReachedMachine(hosts, row.host)?.be[placement.service.name];
+    return row !== own?.row && data?.lost_folders === undefined && works(truth, placement.key, row, newest);
   });
-  const isElsewhere = other_replicas?.[own?.row.id ?? '']?.every(({ on }) =>
-    holders.some(({ row }) => on.includes(row.id)),
+  const isElsewhere = other_replicas?.[own?.row.id ?? '']?.every(({ healthy_backend_ids }) =>
+    holders.some(({ row }) => healthy_backend_ids.includes(row.id)),
   );
   return isElsewhere === true ? [] : ['data moves aside that no other BE is known to have'];
 }
@@ -465,7 +471,7 @@ function wrongStatement(
       const mustRun = others.length === 1 && droppedFirst(step.operations).has(statement.host);
       return [
         ...(mustRun && row?.role === 'LEADER' ? ['the leader is dropped'] : []),
-        ...(row?.alive === true && truth.away[statement.host] === undefined && !mustRun
+        ...(row?.alive === true && truth.downMachines[statement.host] === undefined && !mustRun
           ? ['an FE that runs is dropped, and answers from old metadata']
           : []),
         ...(up < majority(others.length) ? ['an FE is dropped, and the others are no majority'] : []),
@@ -474,7 +480,9 @@ function wrongStatement(
     case 'addBackend': {
       const answer = truth.world.hosts[statement.host];
       const machine = answer?.known === true ? answer.value : null;
-      const before = Object.values(machine?.texts ?? {}).flatMap(text => /^HOST_IP=(\S+)$/m.exec(text)?.[1] ?? []);
+      const before = Object.values(machine?.differing_file_texts ?? {}).flatMap(
+        text => /^HOST_IP=(\S+)$/m.exec(text)?.[1] ?? [],
+      );
       const hasData = Object.values(machine?.be ?? {}).some(data => data?.storage !== 'empty');
       const old = backends.find(row => before.includes(row.host) && row.heartbeat_port === statement.port);
       return hasData && (old?.tablet_num ?? 0) > 0 ? ['a BE with data is registered anew, and loses its tablets'] : [];
@@ -488,7 +496,7 @@ function wrongStatement(
     }
     case 'decommissionBackend': {
       const left = backends.filter(
-        one => one.computes !== true && one.alive && !one.system_decommissioned && !isBackendAt(one, statement),
+        one => one.is_compute_node !== true && one.alive && !one.system_decommissioned && !isBackendAt(one, statement),
       );
       return left.length < desired.default_replication_num ? ['too few BEs are left for every replica'] : [];
     }

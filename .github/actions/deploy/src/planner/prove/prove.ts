@@ -44,7 +44,7 @@ const MOST_STATES = 3000;
 
 export interface PlanSafetyProof {
   /** Says for the log how much was checked; null for a command that is not proved, such as `stop`. */
-  readonly extent: string | null;
+  readonly coverageText: string | null;
   readonly problem: Problem | null;
 }
 
@@ -57,20 +57,23 @@ export function provePlan(
 ): PlanSafetyProof {
   if (!PROVED_INTENTS.has(request.intent)) {
     // Even a command that ends the service must lose no write.
-    return { extent: null, problem: checkWithoutFaults(waves, leaderLosesMajority) };
+    return { coverageText: null, problem: checkWithoutFaults(waves, leaderLosesMajority) };
   }
   const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
   if (nodes > MOST_NODES) {
-    const extent = `no step can cost data; ${nodes} nodes are too many to try each failure between the steps`;
-    return { extent, problem: checkWithoutFaults(waves, (truth, steps) => invariantViolations(desired, truth, steps)) };
+    const coverageText = `no step can cost data; ${nodes} nodes are too many to try each failure between the steps`;
+    return {
+      coverageText,
+      problem: checkWithoutFaults(waves, (truth, steps) => invariantViolations(desired, truth, steps)),
+    };
   }
-  const { states, exhaustive, story } = exploreStates(desired, world, request, {
-    faults: 1,
-    limit: MOST_STATES,
+  const { checkedStates, exhaustive, counterexample } = exploreStates(desired, world, request, {
+    maxFaults: 1,
+    maxStates: MOST_STATES,
     safetyOnly: true,
   });
-  const extent = `no single failure can cost data${exhaustive ? '' : ` (the first ${states} cases were tried)`}`;
-  return { extent, problem: story === null ? null : unsafePlan(story) };
+  const coverageText = `no single failure can cost data${exhaustive ? '' : ` (the first ${checkedStates} cases were tried)`}`;
+  return { coverageText, problem: counterexample === null ? null : unsafePlan(counterexample) };
 }
 
 /** Checks only the plan itself, without faults. */
@@ -78,8 +81,8 @@ function checkWithoutFaults(
   waves: Plan['waves'],
   violations: (truth: SimulatedClusterState, steps: readonly Step[]) => readonly string[],
 ): Problem | null {
-  for (const { title, steps, meets } of waves) {
-    const [wrong] = violations({ world: meets, away: {} }, steps);
+  for (const { title, steps, worldBefore } of waves) {
+    const [wrong] = violations({ world: worldBefore, downMachines: {} }, steps);
     if (wrong !== undefined) return unsafePlan([title, wrong]);
   }
   return null;
@@ -95,34 +98,34 @@ const unsafePlan = (story: readonly string[]): Problem => ({
 });
 
 export interface StateSearchResult {
-  readonly states: number;
+  readonly checkedStates: number;
   /** Whether every reachable state was checked; false if the limit stopped the search. */
   readonly exhaustive: boolean;
   /** The shortest way to a forbidden state, one sentence for each event; null if there is none. */
-  readonly story: readonly string[] | null;
+  readonly counterexample: readonly string[] | null;
 }
 
 export interface StateSearchLimits {
   /** The most faults to inject into one sequence of events. */
-  readonly faults: number;
+  readonly maxFaults: number;
   /** The most states to check. */
-  readonly limit: number;
+  readonly maxStates: number;
   /**
    * Check only for forbidden actions, not for a successful end: a real cluster may wait for things outside the model.
    */
   readonly safetyOnly?: boolean;
 }
 
-interface State extends SimulatedClusterState {
-  readonly memory: RunProgress;
-  readonly faults: number;
+interface SearchState extends SimulatedClusterState {
+  readonly progress: RunProgress;
+  readonly faultCount: number;
   /** A fault happened that only a person can fix, so a refusal is the right answer. */
-  readonly wounded: boolean;
-  readonly came: { readonly from: State; readonly by: string } | null;
+  readonly needsPerson: boolean;
+  readonly origin: { readonly previous: SearchState; readonly event: string } | null;
 }
 
 /** A simulated state, with the key by which the search recognizes states that it has already visited. */
-interface KeyedState extends State {
+interface KeyedState extends SearchState {
   readonly key: string;
 }
 
@@ -137,27 +140,28 @@ export function exploreStates(
   request: RunRequest,
   bounds: StateSearchLimits,
 ): StateSearchResult {
-  const start: State = {
+  const start: SearchState = {
     world,
-    away: {},
-    memory: initialRunProgress(world),
-    faults: bounds.faults,
-    wounded: decideNext(buildView({ desired, world, request, memory: initialRunProgress(world) })).kind === 'blocked',
-    came: null,
+    downMachines: {},
+    progress: initialRunProgress(world),
+    faultCount: bounds.maxFaults,
+    needsPerson:
+      decideNext(buildView({ desired, world, request, progress: initialRunProgress(world) })).kind === 'blocked',
+    origin: null,
   };
   const first = { ...start, key: keyOf(desired, start) };
   const seen = new Set([first.key]);
   const queue: KeyedState[] = [first];
   const path = new Map<string, string>();
-  const failed = (state: State, decision: PlannerDecision, wrong: string): StateSearchResult => ({
-    states: queue.length,
+  const failed = (state: SearchState, decision: PlannerDecision, wrong: string): StateSearchResult => ({
+    checkedStates: queue.length,
     exhaustive: false,
-    story: counterexample(state, decision, wrong),
+    counterexample: counterexample(state, decision, wrong),
   });
   let exhaustive = true;
   for (let at = 0; at < queue.length; at += 1) {
     const state = queue[at] as KeyedState;
-    const decision = decideNext(buildView({ desired, world: state.world, request, memory: state.memory }));
+    const decision = decideNext(buildView({ desired, world: state.world, request, progress: state.progress }));
     const wrong =
       decision.kind === 'wave' || bounds.safetyOnly !== true
         ? violationOfDecision(desired, state, decision, request)
@@ -169,7 +173,7 @@ export function exploreStates(
       if (following === after[0] && key !== state.key) path.set(state.key, key);
       else if (following === after[0] && decision.kind === 'wave') return failed(state, decision, STEP_WITHOUT_EFFECT);
       if (seen.has(key)) continue;
-      if (queue.length >= bounds.limit) {
+      if (queue.length >= bounds.maxStates) {
         exhaustive = false;
         break;
       }
@@ -177,11 +181,11 @@ export function exploreStates(
       queue.push({ ...following, key });
     }
   }
-  if (bounds.safetyOnly === true) return { states: queue.length, exhaustive, story: null };
+  if (bounds.safetyOnly === true) return { checkedStates: queue.length, exhaustive, counterexample: null };
   const circle = statesInCycles(path);
   const caught = queue.find(({ key }) => circle.has(key));
   const story = caught === undefined ? null : [...eventsLeadingTo(caught), 'from there it goes round in circles'];
-  return { states: queue.length, exhaustive, story };
+  return { checkedStates: queue.length, exhaustive, counterexample: story };
 }
 
 /**
@@ -207,12 +211,12 @@ function statesInCycles(path: ReadonlyMap<string, string>): Set<string> {
   return circle;
 }
 
-const keyOf = (desired: ClusterJson, state: State): string =>
-  `${stateKey(desired, state)}|${Object.keys(state.memory.started).sort()}|${JSON.stringify(state.memory.images)}|${state.memory.rebooting}|${state.memory.tried}|${state.faults}|${state.wounded}`;
+const keyOf = (desired: ClusterJson, state: SearchState): string =>
+  `${stateKey(desired, state)}|${Object.keys(state.progress.started_nodes).sort()}|${JSON.stringify(state.progress.images_before_checkpoint)}|${state.progress.hosts_prepared_for_reboot}|${state.progress.tried_settings}|${state.faultCount}|${state.needsPerson}`;
 
 function violationOfDecision(
   desired: ClusterJson,
-  state: State,
+  state: SearchState,
   decision: PlannerDecision,
   request: RunRequest,
 ): string | null {
@@ -220,39 +224,44 @@ function violationOfDecision(
     case 'wave':
       return invariantViolations(desired, state, decision.steps)[0] ?? null;
     case 'blocked':
-      return state.wounded || Object.keys(state.away).length > 0
+      return state.needsPerson || Object.keys(state.downMachines).length > 0
         ? null
         : `it gives up though nothing is broken: ${decision.problems.map(one => one.message).join(' ')}`;
     case 'wait':
       return waitChangesNothing(desired, state) &&
-        decision.days !== true &&
-        !state.wounded &&
-        Object.keys(state.away).length === 0
+        decision.may_take_days !== true &&
+        !state.needsPerson &&
+        Object.keys(state.downMachines).length === 0
         ? `it waits for ever: ${decision.reason}`
         : null;
     case 'done':
       // After a fault that only a person can fix, the run may end with postponed changes.
-      return state.wounded && decision.waiting !== undefined ? null : leftUndone(desired, state, request);
+      return state.needsPerson && decision.postponed !== undefined ? null : leftUndone(desired, state, request);
   }
 }
 
-const waitChangesNothing = (desired: ClusterJson, { world }: State): boolean =>
-  stateKey(desired, { world, away: {} }) === stateKey(desired, { world: worldAfterWait(desired, world), away: {} });
+const waitChangesNothing = (desired: ClusterJson, { world }: SearchState): boolean =>
+  stateKey(desired, { world, downMachines: {} }) ===
+  stateKey(desired, { world: worldAfterWait(desired, world), downMachines: {} });
 
 const READMITS: ReadonlySet<RunRequest['intent']> = new Set(['converge', 'restart', 'reboot']);
 
 /** Returns what a run has left undone although the planner says `done`; null if everything is as requested. */
-function leftUndone(desired: ClusterJson, { world, memory, away }: State, request: RunRequest): string | null {
+function leftUndone(
+  desired: ClusterJson,
+  { world, progress, downMachines }: SearchState,
+  request: RunRequest,
+): string | null {
   if (
     request.hosts === null &&
     request.service === null &&
     READMITS.has(request.intent) &&
-    Object.keys(away).length === 0
+    Object.keys(downMachines).length === 0
   ) {
     const out = nodeLeftBlacklisted(desired, world);
     if (out !== null) return `it says that it is done, and ${out} is still blacklisted`;
   }
-  if (request.intent === 'reboot' && Object.keys(away).length === 0) {
+  if (request.intent === 'reboot' && Object.keys(downMachines).length === 0) {
     const left = desired.hosts.find(({ address, maintenance }) => {
       const machine = world.hosts[address];
       const chosen = !maintenance && (request.hosts?.has(address) ?? true);
@@ -260,19 +269,22 @@ function leftUndone(desired: ClusterJson, { world, memory, away }: State, reques
     });
     return left === undefined ? null : `it says that it is done, and ${left.address} has not rebooted`;
   }
-  if (request.intent !== 'converge' || request.hosts !== null || Object.keys(away).length > 0) return null;
-  const v = buildView({ desired, world, request, memory });
+  if (request.intent !== 'converge' || request.hosts !== null || Object.keys(downMachines).length > 0) return null;
+  const v = buildView({ desired, world, request, progress });
   const missing = [...v.frontends, ...v.backends].find(
     node =>
       node.row?.alive !== true || (node.container?.digest !== node.service.digest && mayRestart(desired, world, node)),
   );
   if (missing !== undefined) return `it says that it is done, and ${missing.key} is not as declared`;
-  const switched = v.frontends.find(node => node.machine?.fe.state.switches != null);
-  if (switched !== undefined || Object.values(world.switches).some(one => one.tablet_sched_disable_balance === 'true'))
+  const switched = v.frontends.find(node => node.machine?.fe.state.settings_before_upgrade != null);
+  if (
+    switched !== undefined ||
+    Object.values(world.upgrade_overrides).some(one => one.tablet_sched_disable_balance === 'true')
+  )
     return 'it says that it is done, and tablets are not balanced as before';
   const idle = servicePlacementsOf(desired.hosts).tools.find(({ host, service, key }) => {
     const container = v.machines.get(host.address)?.containers.find(one => one.service === service.name);
-    const answer = world.answers[key];
+    const answer = world.node_answers[key];
     return !host.maintenance && !(container?.digest === service.digest && answer?.known === true && answer.value);
   });
   if (idle !== undefined) return `it says that it is done, and ${idle.key} does not run as declared`;
@@ -295,20 +307,21 @@ function mayRestart(
     reason: '',
     gates: [],
     outage: null,
-    operations: [{ kind: 'activate', host, service: name, expects, digest }],
+    operations: [{ kind: 'activate', host, service: name, expected_digest: expects, digest }],
   };
   // Simulate heartbeats first: a node whose heartbeats are briefly missed still serves clients, so it counts as up.
   return (
-    invariantViolations(desired, { world: worldAfterHeartbeats(desired, world), away: {} }, [restart]).length === 0
+    invariantViolations(desired, { world: worldAfterHeartbeats(desired, world), downMachines: {} }, [restart])
+      .length === 0
   );
 }
 
 /** The next states without a fault, and one for each point where the run can be killed. */
-function successors(desired: ClusterJson, state: State, decision: PlannerDecision): State[] {
+function successors(desired: ClusterJson, state: SearchState, decision: PlannerDecision): SearchState[] {
   if (decision.kind === 'wait') {
     const world = worldAfterWait(desired, state.world);
-    const came = { from: state, by: `some time passes until ${decision.reason}` };
-    return [{ ...state, world, came }, ...statesAfterRecovery(desired, state)];
+    const origin = { previous: state, event: `some time passes until ${decision.reason}` };
+    return [{ ...state, world, origin }, ...statesAfterRecovery(desired, state)];
   }
   if (decision.kind !== 'wave') return statesAfterRecovery(desired, state);
   return statesAfterWave(desired, state, decision.steps);
@@ -317,69 +330,77 @@ function successors(desired: ClusterJson, state: State, decision: PlannerDecisio
 /**
  * Returns the state in which all machines are back, heartbeats arrive again, and a new run begins; [] if none was down.
  */
-function statesAfterRecovery(desired: ClusterJson, state: State): State[] {
-  const names = Object.keys(state.away);
+function statesAfterRecovery(desired: ClusterJson, state: SearchState): SearchState[] {
+  const names = Object.keys(state.downMachines);
   if (names.length === 0 && !anyNodeMissesHeartbeats(state)) return [];
   const truth = recoverMachines(desired, state);
   const what = names.length === 0 ? 'the leader hears of all again' : `${names.join(', ')} is back`;
-  const came = { from: state, by: `${what}, and a new run begins` };
-  return [{ ...state, ...truth, memory: initialRunProgress(truth.world), came }];
+  const origin = { previous: state, event: `${what}, and a new run begins` };
+  return [{ ...state, ...truth, progress: initialRunProgress(truth.world), origin }];
 }
 
-function statesAfterWave(desired: ClusterJson, state: State, steps: readonly Step[]): State[] {
-  const found: State[] = [];
-  const memory: MutableRunProgress = { ...state.memory, started: { ...state.memory.started } };
+function statesAfterWave(desired: ClusterJson, state: SearchState, steps: readonly Step[]): SearchState[] {
+  const found: SearchState[] = [];
+  const progress: MutableRunProgress = { ...state.progress, started_nodes: { ...state.progress.started_nodes } };
   let world = state.world;
   let said = '';
   for (const step of steps) {
     for (const operation of step.operations) {
-      const { done, cutOff } = operationOutcomes(operation, desired, world);
-      if (state.faults > 0) {
-        for (const torn of cutOff) found.push(killed(state, torn, `${said}the runner is killed in ${stepTitle(step)}`));
+      const { worldIfDone, statesIfCutOff } = operationOutcomes(operation, desired, world);
+      if (state.faultCount > 0) {
+        for (const torn of statesIfCutOff)
+          found.push(killed(state, torn, `${said}the runner is killed in ${stepTitle(step)}`));
         found.push(
-          killed(state, done, `${said}the runner is killed after ${operationText(operation)} in ${stepTitle(step)}`),
+          killed(
+            state,
+            worldIfDone,
+            `${said}the runner is killed after ${operationText(operation)} in ${stepTitle(step)}`,
+          ),
         );
         if (operation.kind === 'reboot') {
-          const truth = injectFault({ kind: 'host-down', host: operation.host }, desired, { ...state, world: done });
+          const truth = injectFault({ kind: 'host-down', host: operation.host }, desired, {
+            ...state,
+            world: worldIfDone,
+          });
           const by = `${said}the runner is killed while ${operation.host} boots`;
-          found.push({ ...killed(state, truth.world, by), away: truth.away });
+          found.push({ ...killed(state, truth.world, by), downMachines: truth.downMachines });
         }
       }
-      recordOperationInRunProgress(memory, operation, world);
-      world = done;
+      recordOperationInRunProgress(progress, operation, world);
+      world = worldIfDone;
     }
     said = `${said}${stepTitle(step)}, `;
   }
-  const came = { from: state, by: steps.map(step => stepTitle(step)).join(', ') };
-  return [{ ...state, world: worldAfterHeartbeats(desired, world), memory, came }, ...found];
+  const origin = { previous: state, event: steps.map(step => stepTitle(step)).join(', ') };
+  return [{ ...state, world: worldAfterHeartbeats(desired, world), progress, origin }, ...found];
 }
 
-const killed = (state: State, world: World, by: string): State => ({
+const killed = (state: SearchState, world: World, by: string): SearchState => ({
   ...state,
   world,
-  memory: initialRunProgress(world),
-  faults: state.faults - 1,
-  came: { from: state, by: `${by}, and a new run begins` },
+  progress: initialRunProgress(world),
+  faultCount: state.faultCount - 1,
+  origin: { previous: state, event: `${by}, and a new run begins` },
 });
 
-function statesAfterFaults(desired: ClusterJson, state: State): State[] {
-  if (state.faults === 0) return [];
+function statesAfterFaults(desired: ClusterJson, state: SearchState): SearchState[] {
+  if (state.faultCount === 0) return [];
   return possibleFaults(state).map(fault => ({
     ...state,
     ...injectFault(fault, desired, state),
-    faults: state.faults - 1,
-    wounded: state.wounded || fault.kind === 'metadata-lost' || fault.kind.startsWith('disk-full'),
-    came: { from: state, by: describeFault(fault) },
+    faultCount: state.faultCount - 1,
+    needsPerson: state.needsPerson || fault.kind === 'metadata-lost' || fault.kind.startsWith('disk-full'),
+    origin: { previous: state, event: describeFault(fault) },
   }));
 }
 
-function eventsLeadingTo(state: State): string[] {
+function eventsLeadingTo(state: SearchState): string[] {
   const steps: string[] = [];
-  for (let at: State | null = state; at?.came != null; at = at.came.from) steps.unshift(at.came.by);
+  for (let at: SearchState | null = state; at?.origin != null; at = at.origin.previous) steps.unshift(at.origin.event);
   return steps;
 }
 
-function counterexample(state: State, decision: PlannerDecision, wrong: string): string[] {
+function counterexample(state: SearchState, decision: PlannerDecision, wrong: string): string[] {
   const last = decision.kind === 'wave' ? [`the run would ${decision.steps.map(stepTitle).join(', ')}`] : [];
   return [...eventsLeadingTo(state), ...last, wrong];
 }

@@ -10,7 +10,7 @@ import type { SimulatedClusterState } from './fault.ts';
  * Serializes a simulated state, so that the proof visits states that look the same to the planner only once. Machines
  * with only equal BEs in one location are interchangeable, so their addresses are left out.
  */
-export function stateKey(desired: ClusterJson, { world, away }: SimulatedClusterState): string {
+export function stateKey(desired: ClusterJson, { world, downMachines }: SimulatedClusterState): string {
   const rows = world.cluster.known ? world.cluster.value : null;
   const frontends = new Map(rows?.frontends.map(row => [row.host, row]));
   const feNewest = newestHeartbeat(rows?.frontends ?? []);
@@ -27,14 +27,14 @@ export function stateKey(desired: ClusterJson, { world, away }: SimulatedCluster
   const look = (host: CompiledHost, leaves: boolean): void => {
     const { address } = host;
     const answer = world.hosts[address];
-    const gone = away[address];
+    const gone = downMachines[address];
     const fe = frontends.get(address);
     const text = [
       answer?.known === true ? textOf(answer.value, machineText) : '?',
       gone === undefined ? '' : textOf(gone, machineText),
       fe === undefined
         ? ''
-        : `${textOf(fe, frontendText)}${Number(missesHeartbeats(fe, feNewest))}${Object.values(world.switches[address] ?? {})}`,
+        : `${textOf(fe, frontendText)}${Number(missesHeartbeats(fe, feNewest))}${Object.values(world.upgrade_overrides[address] ?? {})}`,
       backends.get(address) ?? '',
       answerText(world, address, host.fe?.name),
       ...[...host.be, ...(host.tools ?? [])].map(one => answerText(world, address, one.name)),
@@ -43,9 +43,9 @@ export function stateKey(desired: ClusterJson, { world, away }: SimulatedCluster
     else named.push(`${address}${text}`);
   };
   const declared = new Set(desired.hosts.map(host => host.address));
-  const leaving = new Set(world.leaving.map(host => host.address));
+  const leaving = new Set(world.leaving_hosts.map(host => host.address));
   for (const host of desired.hosts) look(host, leaving.has(host.address));
-  for (const host of world.leaving) if (!declared.has(host.address)) look(host, true);
+  for (const host of world.leaving_hosts) if (!declared.has(host.address)) look(host, true);
   for (const address of new Set([...frontends.keys(), ...backends.keys()])) {
     const isStrange = !declared.has(address) && !leaving.has(address);
     if (isStrange) named.push(`${address}${frontends.has(address)}${backends.get(address)}`);
@@ -80,7 +80,7 @@ function textOf<T extends object>(part: T, make: (part: T) => string): string {
 
 function answerText(world: SimulatedClusterState['world'], address: string, service: string | undefined): string {
   if (service === undefined) return '';
-  const answer = world.answers[`${address}/${service}`];
+  const answer = world.node_answers[`${address}/${service}`];
   return answer === undefined || !answer.known ? 'u' : answer.value ? '1' : '0';
 }
 
@@ -91,17 +91,17 @@ const frontendText = ({ role, alive, join, last_heartbeat, version, replayed_jou
   `${role[0]}${Number(alive)}${Number(join)}${Number(last_heartbeat !== null)}${version} ${replayed_journal_id}`;
 
 function backendText(row: BackendRow): string {
-  const { heartbeat_port, alive, system_decommissioned, tablet_num, version, location, registered = '' } = row;
-  return `${heartbeat_port}${Number(alive)}${Number(system_decommissioned)}${tablet_num}${version}${location}${registered}`;
+  const { heartbeat_port, alive, system_decommissioned, tablet_num, version, location, registered_host = '' } = row;
+  return `${heartbeat_port}${Number(alive)}${Number(system_decommissioned)}${tablet_num}${version}${location}${registered_host}`;
 }
 
 const machineText = ({
   containers,
   fe,
   be,
-  staged,
-  copies = [],
-  files,
+  staged_digests,
+  data_copies = [],
+  file_hashes,
   images,
   disks,
   reboot,
@@ -109,18 +109,19 @@ const machineText = ({
   [
     containers
       .map(
-        one => `${one.service}${one.digest}${one.state[0]}${one.health[0]}${one.declines ?? ''}${one.changing ?? ''}`,
+        one =>
+          `${one.service}${one.digest}${one.state[0]}${one.health[0]}${one.digest_needing_restart ?? ''}${one.settings_being_changed ?? ''}`,
       )
       .join(','),
-    `${fe.meta[0]}${fe.name}${fe.role}${Number(fe.state.member !== null)}${Number(fe.state.joining)}${Number(fe.state.founding)}${Number(fe.state.refused)}${fe.state.peers}${fe.image}${fe.state.switches === null ? '' : Object.values(fe.state.switches)}${Number(fe.state.reads_newer === true)}`,
+    `${fe.metadata[0]}${fe.name}${fe.role}${Number(fe.state.member_of_cluster !== null)}${Number(fe.state.joining)}${Number(fe.state.founding)}${Number(fe.state.metadata_refused)}${fe.state.peers}${fe.image_journal_id}${fe.state.settings_before_upgrade === null ? '' : Object.values(fe.state.settings_before_upgrade)}${Number(fe.state.reads_newer_journal === true)}`,
     Object.values(be).map(
       data =>
-        `${data?.storage[0]}${Number(data?.member !== null)}${data?.lost?.length ?? ''}${data?.blacklisted_on ?? ''}`,
+        `${data?.storage[0]}${Number(data?.member_of_cluster !== null)}${data?.lost_folders?.length ?? ''}${data?.blacklisted_on_fes ?? ''}`,
     ),
-    staged.join(','),
-    copies.map(({ path, state }) => `${path}${state}`).join(','),
+    staged_digests.join(','),
+    data_copies.map(({ path, state }) => `${path}${state}`).join(','),
     Object.values(images).filter(image => image !== null).length,
-    Object.values(files).join(''),
+    Object.values(file_hashes).join(''),
     disks.filter(disk => disk.free === 0).length,
     reboot,
   ].join(' ');

@@ -14,25 +14,28 @@ import { type Step, stepTitle } from '../world/step.ts';
 import { findNodeContainer, findReachedMachine, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
 
-interface Listed {
-  readonly place: ServicePlacement;
+interface BlacklistedBackend {
+  readonly placement: ServicePlacement;
   readonly row: BackendRow;
   /** The FEs that a run has asked to blacklist the BE, as recorded on the BE's machine. */
-  readonly noted: readonly string[];
+  readonly askedFrontends: readonly string[];
   /** The FEs whose blacklist has a manual entry for the BE. */
-  readonly listed: readonly string[];
+  readonly frontendsWithManualEntry: readonly string[];
 }
 
 /** Yields each registered BE on `host` (null for all machines), with its recorded and its actual blacklist entries. */
-function* backendsOf(desired: ClusterJson, world: World, host: string | null = null): Generator<Listed> {
+function* backendsOf(desired: ClusterJson, world: World, host: string | null = null): Generator<BlacklistedBackend> {
   const rows = world.cluster.known ? world.cluster.value.backends : [];
-  for (const place of [desired.hosts, world.leaving].flatMap(hosts => servicePlacementsOf(hosts).backends)) {
-    if (host !== null && place.host.address !== host) continue;
-    const row = rows.find(one => isBackendAt(one, nodeHostAndPort(place)));
+  for (const placement of [desired.hosts, world.leaving_hosts].flatMap(hosts => servicePlacementsOf(hosts).backends)) {
+    if (host !== null && placement.host.address !== host) continue;
+    const row = rows.find(one => isBackendAt(one, nodeHostAndPort(placement)));
     if (row === undefined) continue;
-    const noted = findReachedMachine(world.hosts, place.host.address)?.be[place.service.name]?.blacklisted_on ?? [];
-    const listed = entriesFor(world, row).flatMap(({ frontend, automatic }) => (automatic ? [] : frontend));
-    yield { place, row, noted, listed };
+    const askedFrontends =
+      findReachedMachine(world.hosts, placement.host.address)?.be[placement.service.name]?.blacklisted_on_fes ?? [];
+    const frontendsWithManualEntry = entriesFor(world, row).flatMap(({ frontend, automatic }) =>
+      automatic ? [] : frontend,
+    );
+    yield { placement, row, askedFrontends, frontendsWithManualEntry };
   }
 }
 
@@ -51,8 +54,8 @@ export const isBlacklisted = (world: World, row: BackendRow): boolean => entries
 export function nodesBlacklistedByOperation(desired: ClusterJson, world: World, operation: Operation): string[] {
   if (operation.kind !== 'sql' || operation.statement.kind !== 'addToBlacklist') return [];
   const { statement } = operation;
-  return [...backendsOf(desired, world, statement.host)].flatMap(({ place, row }) =>
-    isBackendAt(row, statement) ? place.key : [],
+  return [...backendsOf(desired, world, statement.host)].flatMap(({ placement, row }) =>
+    isBackendAt(row, statement) ? placement.key : [],
   );
 }
 
@@ -63,15 +66,17 @@ export function nodesBlacklistedByOperation(desired: ClusterJson, world: World, 
 export function blacklistViolations(desired: ClusterJson, world: World, operation: Operation): string[] {
   if (operation.kind === 'writeBlacklisted') {
     const { host, service, frontends } = operation;
-    const node = [...backendsOf(desired, world, host)].find(({ place }) => place.service.name === service);
-    const differs = (frontend: string) => node?.noted.includes(frontend) !== frontends.includes(frontend);
-    return node?.listed.some(differs) === true
+    const node = [...backendsOf(desired, world, host)].find(({ placement }) => placement.service.name === service);
+    const differs = (frontend: string) => node?.askedFrontends.includes(frontend) !== frontends.includes(frontend);
+    return node?.frontendsWithManualEntry.some(differs) === true
       ? ['the note about an entry of a blacklist changes while it exists']
       : [];
   }
   if (operation.kind !== 'sql' || !('frontends' in operation.statement)) return [];
   const { statement } = operation;
-  const noted = [...backendsOf(desired, world, statement.host)].find(({ row }) => isBackendAt(row, statement))?.noted;
+  const noted = [...backendsOf(desired, world, statement.host)].find(({ row }) =>
+    isBackendAt(row, statement),
+  )?.askedFrontends;
   if (noted === undefined || statement.frontends.every(frontend => noted.includes(frontend))) return [];
   return statement.kind === 'addToBlacklist'
     ? ['a BE is blacklisted, and nobody would know by whom if the run were killed']
@@ -81,8 +86,13 @@ export function blacklistViolations(desired: ClusterJson, world: World, operatio
 /** Returns the key of a live BE that a run has left on a blacklist; null if there is none. */
 export function nodeLeftBlacklisted(desired: ClusterJson, world: World): string | null {
   if (world.blacklists === undefined) return null;
-  for (const { place, row, noted, listed } of backendsOf(desired, world))
-    if (row.alive && !place.host.maintenance && listed.some(frontend => noted.includes(frontend))) return place.key;
+  for (const { placement, row, askedFrontends, frontendsWithManualEntry } of backendsOf(desired, world))
+    if (
+      row.alive &&
+      !placement.host.maintenance &&
+      frontendsWithManualEntry.some(frontend => askedFrontends.includes(frontend))
+    )
+      return placement.key;
   return null;
 }
 
@@ -96,13 +106,13 @@ export function incompleteDataCopyViolations(
 ): string[] {
   const answer = world.hosts[host];
   if (answer?.known !== true || service === 'starrocks-cn') return [];
-  const { containers, copies = [], brought = [] } = answer.value;
+  const { containers, data_copies = [], folders_moved_by_hand = [] } = answer.value;
   const declared = desired.hosts.find(one => one.address === host);
   const folders = [declared?.fe, ...(declared?.be ?? [])].find(one => one?.name === service)?.folders ?? [];
   const mounts = containers.find(one => one.service === service)?.mounts;
   const lacking = folders.filter(({ use, container, host: path }) => {
-    if ((use !== 'meta' && use !== 'storage') || brought.includes(path)) return false;
-    const copy = copies.find(one => one.path === path);
+    if ((use !== 'meta' && use !== 'storage') || folders_moved_by_hand.includes(path)) return false;
+    const copy = data_copies.find(one => one.path === path);
     const isThere = mounts === undefined ? copy === undefined : [undefined, path].includes(mounts[container]);
     return !isThere && copy?.state !== 'whole';
   });
@@ -119,7 +129,7 @@ export function unmountedDiskViolations(
   operation: OperationOfKind<'activate'> | OperationOfKind<'copyData'> | OperationOfKind<'moveData'>,
 ): string[] {
   const answer = world.hosts[operation.host];
-  const absent = answer?.known === true ? (answer.value.unmounted ?? []) : [];
+  const absent = answer?.known === true ? (answer.value.unmounted_folders ?? []) : [];
   const goesTo = 'folders' in operation ? operation.folders.map(({ to }) => to) : mountedBy(desired, operation);
   return goesTo.filter(path => absent.includes(path)).map(path => `data goes to ${path}, whose disk is not mounted`);
 }
@@ -132,11 +142,11 @@ export function wrongDataViolations(
 ): string[] {
   const machine = findReachedMachine(world.hosts, host);
   const data = service === 'starrocks-fe' ? machine?.fe : machine?.be[service];
-  if (data?.doubtful?.some(({ by }) => by === 'stamp') === true)
+  if (data?.possibly_older_folders?.some(({ evidence }) => evidence === 'stamp') === true)
     return ['a node starts with an older copy of its data'];
-  const be = [...backendsOf(desired, world, host)].find(({ place }) => place.service.name === service);
-  if (be === undefined || be.row.tablet_num === 0 || be.place.host.disks_lost === true) return [];
-  const isNew = findNodeContainer(world.hosts, be.place.key) === undefined;
+  const be = [...backendsOf(desired, world, host)].find(({ placement }) => placement.service.name === service);
+  if (be === undefined || be.row.tablet_num === 0 || be.placement.host.disks_lost === true) return [];
+  const isNew = findNodeContainer(world.hosts, be.placement.key) === undefined;
   return isNew && (machine?.be[service]?.storage ?? 'empty') === 'empty'
     ? ['a BE starts empty, although the leader counts tablets on it']
     : [];
@@ -157,10 +167,10 @@ export function earlyFolderRenameViolations(
 ): string[] {
   const answer = world.hosts[host];
   if (answer?.known !== true) return [];
-  const { containers, copies: made = [] } = answer.value;
+  const { containers, data_copies: made = [] } = answer.value;
   const used = new Set(containers.flatMap(({ mounts }) => Object.values(mounts)));
-  const isInUse = made.some(({ path, from }) => used.has(from) && copies.some(one => one.path === path));
-  const works = world.answers[`${host}/${service}`];
+  const isInUse = made.some(({ path, old_folder }) => used.has(old_folder) && copies.some(one => one.path === path));
+  const works = world.node_answers[`${host}/${service}`];
   return [
     ...(isInUse ? ['a data folder gets another name while its node uses it'] : []),
     ...(works?.known === true && works.value ? [] : ['old data gets another name before the node works with its copy']),
@@ -220,7 +230,7 @@ export function upgradeOrderViolations(
       const old = left.find(one => isOf(one, operation));
       if (old === undefined) return [];
       const before = step.operations.slice(0, at);
-      const ended = step.afterEarlier ? steps.slice(0, nth).flatMap(one => one.operations) : [];
+      const ended = step.waitsForEarlierSteps ? steps.slice(0, nth).flatMap(one => one.operations) : [];
       const still = left.filter(one => !ended.some(done => done.kind === 'activate' && isOf(one, done)));
       const wrong = wrongChange(desired, truth, operation, before, old.release, still);
       return wrong.map(what => `${stepTitle(step)}: ${what}`);
@@ -257,12 +267,15 @@ interface OtherReleaseContainer {
 }
 
 /** All containers with another release than the declared one, including those on machines that are down. */
-function otherReleaseContainers(desired: ClusterJson, { world, away }: SimulatedClusterState): OtherReleaseContainer[] {
+function otherReleaseContainers(
+  desired: ClusterJson,
+  { world, downMachines }: SimulatedClusterState,
+): OtherReleaseContainer[] {
   const machines: [string, ObservedMachine][] = [
     ...Object.entries(world.hosts).flatMap(([host, answer]): [string, ObservedMachine][] =>
       answer.known ? [[host, answer.value]] : [],
     ),
-    ...Object.entries(away),
+    ...Object.entries(downMachines),
   ];
   return machines.flatMap(([host, machine]) =>
     machine.containers.flatMap(container => {
@@ -275,12 +288,12 @@ function otherReleaseContainers(desired: ClusterJson, { world, away }: Simulated
 }
 
 /** Whether the node has left the cluster, so that the release of its container does not matter. */
-function hasLeft({ cluster, leaving }: World, address: string, { service }: Container): boolean {
+function hasLeft({ cluster, leaving_hosts }: World, address: string, { service }: Container): boolean {
   if (!cluster.known) return false;
   const { frontends, backends } = cluster.value;
-  const { frontendsOf, backendsOf } = servicePlacementsOf(leaving);
-  const fe = frontendsOf.get(address)?.find(place => place.service.name === service);
-  const be = backendsOf.get(address)?.find(place => place.service.name === service);
+  const { frontendsByHost, backendsByHost } = servicePlacementsOf(leaving_hosts);
+  const fe = frontendsByHost.get(address)?.find(place => place.service.name === service);
+  const be = backendsByHost.get(address)?.find(place => place.service.name === service);
   const port = be?.service.ports.heartbeat_service_port;
   return (
     (fe !== undefined && frontends.every(row => row.host !== address)) ||
@@ -290,8 +303,8 @@ function hasLeft({ cluster, leaving }: World, address: string, { service }: Cont
 
 /** Whether the container has the declared image. That counts as the declared release, whatever the image's tag says. */
 function isWanted(desired: ClusterJson, address: string, { service, image }: Container): boolean {
-  const { frontendsOf, backendsOf } = servicePlacementsOf(desired.hosts);
-  const here = [...(frontendsOf.get(address) ?? []), ...(backendsOf.get(address) ?? [])];
+  const { frontendsByHost, backendsByHost } = servicePlacementsOf(desired.hosts);
+  const here = [...(frontendsByHost.get(address) ?? []), ...(backendsByHost.get(address) ?? [])];
   return here.some(place => place.service.name === service && place.service.image === image);
 }
 
@@ -308,7 +321,7 @@ function wrongChange(
   const older = (one: OtherReleaseContainer) => compareReleases(one.release, desired.version) < 0;
   const waitingFes = left.filter(one => one.container.service === 'starrocks-fe');
   const waitingBes = left.filter(one => one.container.service !== 'starrocks-fe');
-  const { cluster, switches } = truth.world;
+  const { cluster, upgrade_overrides } = truth.world;
   const rows = cluster.known ? cluster.value : null;
   const voters = new Set(rows?.frontends.filter(row => row.role !== 'OBSERVER').map(row => row.host));
   const leads = fe && rows?.leader === host;
@@ -316,14 +329,14 @@ function wrongChange(
     one => one.container.service === 'starrocks-fe' && one.host !== host && voters.has(one.host),
   );
   const machine = truth.world.hosts[host];
-  const knows = fe && machine?.known === true && machine.value.fe.meta === 'whole';
-  const balanced = Object.values(switches).some(one => one.tablet_sched_disable_balance !== 'true');
+  const knows = fe && machine?.known === true && machine.value.fe.metadata === 'whole';
+  const balanced = Object.values(upgrade_overrides).some(one => one.tablet_sched_disable_balance !== 'true');
   return [
     ...(fe && up && waitingBes.some(older) ? ['an FE is upgraded before every BE is'] : []),
     ...(!fe && !up && waitingFes.some(one => !older(one)) ? ['a BE is downgraded before every FE is'] : []),
     ...(leads && followersLeft ? ['the leader changes its release before the followers'] : []),
     ...(knows && !before.some(one => one.kind === 'copyMetadata') ? ['its metadata was not copied'] : []),
-    ...(knows && !up && !machine.value.fe.state.reads_newer && seriesOf(release) !== seriesOf(desired.version)
+    ...(knows && !up && !machine.value.fe.state.reads_newer_journal && seriesOf(release) !== seriesOf(desired.version)
       ? ['the older FE would end itself at the first journal entry that it does not know']
       : []),
     ...(balanced && !fe ? ['a BE is away while tablets are balanced'] : []),

@@ -20,7 +20,9 @@ export function failedChecksOfFrontend(
 ): HealthCheck[] {
   const declared = servicePlacementsOf(desired.hosts);
   const [place] =
-    declared.frontendsOf.get(address) ?? servicePlacementsOf(world.leaving).frontendsOf.get(address) ?? [];
+    declared.frontendsByHost.get(address) ??
+    servicePlacementsOf(world.leaving_hosts).frontendsByHost.get(address) ??
+    [];
   const machine = findReachedMachine(world.hosts, address);
   if (place === undefined || machine === undefined) return [];
   const rows = world.cluster.known ? world.cluster.value.frontends : [];
@@ -30,7 +32,7 @@ export function failedChecksOfFrontend(
   const disks = knownValue(disksOf(place.service, machine, folder));
   const clocks = declared.frontends.flatMap(({ host: { address: from } }) => {
     const other = from === address ? undefined : findReachedMachine(world.hosts, from);
-    return other === undefined ? [] : { from, ms: machine.clock_skew_ms - other.clock_skew_ms };
+    return other === undefined ? [] : { comparedWith: from, ms: machine.clock_skew_ms - other.clock_skew_ms };
   });
   // A clock is surely wrong if even the nearest other one is too far away.
   const [nearest] = clocks.toSorted((a, b) => Math.abs(a.ms) - Math.abs(b.ms));
@@ -44,7 +46,7 @@ export function failedChecksOfFrontend(
 function disksOf(service: FeService, machine: ObservedMachine, folder: MetadataFolder) {
   const meta = service.folders.find(({ use }) => use === 'meta');
   const mounted = machine.containers.find(one => one.service === service.name)?.mounts[meta?.container ?? ''];
-  const all = [...machine.disks, ...(machine.former_disks ?? [])];
+  const all = [...machine.disks, ...(machine.disks_of_old_folders ?? [])];
   const at = (path: string | undefined) => all.find(disk => disk.path === path);
   const disk = (folder === 'mounted' ? at(mounted) : undefined) ?? at(meta?.host);
   return disk === undefined || disk.total === 0 ? [] : [disk];

@@ -177,8 +177,8 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
 };
 
 /** A line of known_hosts: the names of a machine, and its key. */
-interface Line {
-  readonly names: string;
+interface HostKeyLine {
+  readonly hostNames: string;
   readonly key: string;
 }
 
@@ -186,12 +186,12 @@ interface Line {
  * Parses known_hosts and skips comments. It does not validate the lines, because the deploy itself refuses invalid
  * ones.
  */
-const linesOf = (text: string): Line[] =>
+const linesOf = (text: string): HostKeyLine[] =>
   text.split(/\r\n|\n|\r/).flatMap(line => {
     const words = line.trim().split(/\s+/);
     if (words[0] === '' || words[0]?.startsWith('#') === true) return [];
     const at = words[0]?.startsWith('@') === true ? 2 : 1;
-    return [{ names: words.slice(0, at).join(' '), key: words.slice(at, at + 2).join(' ') }];
+    return [{ hostNames: words.slice(0, at).join(' '), key: words.slice(at, at + 2).join(' ') }];
   });
 
 /**
@@ -206,9 +206,9 @@ export function describeHostKeyChanges(
   const [old, now] = [linesOf(before), linesOf(after)];
   const added = without(now, old);
   const gone = without(old, now);
-  const text = ({ names, key }: Line) => {
+  const text = ({ hostNames, key }: HostKeyLine) => {
     const [type = '', base64 = ''] = key.split(' ');
-    return `${names} (${type} ${fingerprint(base64)})`;
+    return `${hostNames} (${type} ${fingerprint(base64)})`;
   };
   return [
     ...(added.length === 0
@@ -220,5 +220,5 @@ export function describeHostKeyChanges(
   ];
 }
 
-const without = (all: readonly Line[], others: readonly Line[]): Line[] =>
-  all.filter(one => !others.some(other => other.names === one.names && other.key === one.key));
+const without = (all: readonly HostKeyLine[], others: readonly HostKeyLine[]): HostKeyLine[] =>
+  all.filter(one => !others.some(other => other.hostNames === one.hostNames && other.key === one.key));

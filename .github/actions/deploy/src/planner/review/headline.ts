@@ -74,17 +74,17 @@ export function summarizeLivePlan(
     const there = nodes.filter(({ host }) => host.address === address);
     const machine = world.hosts[address];
     return there.length === 0
-      ? machine?.known === true && machine.value.marker === null
+      ? machine?.known === true && machine.value.last_deploy === null
       : there.every(wasNodeNeverDeployed);
   };
   const hosts = [
     ...desired.hosts.filter(({ address }) => !isNew(address)),
-    ...world.leaving.filter(
+    ...world.leaving_hosts.filter(
       ({ address }) =>
         desired.hosts.every(host => host.address !== address) && !hasNewAddress(desired.hosts, world, address),
     ),
   ];
-  const from = pendingVersionChange(v)?.from;
+  const from = pendingVersionChange(v)?.fromRelease;
   const base = steps.some(({ action }) => action === 'found')
     ? null
     : { ...desired, version: from ?? desired.version, hosts };
@@ -117,8 +117,8 @@ export function rolloutDangers(
 function lostSettings(desired: ClusterJson, world: World, steps: readonly Step[]): string[] {
   const stopped = stoppedNodes(steps.flatMap(step => step.operations));
   return groupDrift(readOnlyView(desired, world), (_, { key }) => stopped.has(key)).map(
-    ({ name, running, where, toKeep }) =>
-      `${name} = ${running} is not in cluster.yaml, and is lost with the restart of ${where}. ${toKeep}`,
+    ({ name, running, nodesText, howToKeepValue }) =>
+      `${name} = ${running} is not in cluster.yaml, and is lost with the restart of ${nodesText}. ${howToKeepValue}`,
   );
 }
 
@@ -134,7 +134,7 @@ function hasLeft({ rows, leavingFrontends, leavingBackends }: ClusterView, addre
 }
 
 export function describeRemovedHosts(hosts: readonly HostTableRow[]): string[] {
-  const gone = hosts.filter(host => host.change === 'gone' && !host.isIdle);
+  const gone = hosts.filter(host => host.change === 'gone' && !host.hasNoNodes);
   const drains = gone.some(({ role }) => role.includes('BE')) ? ' BEs are drained first, which may take days.' : '';
   return gone.length === 0
     ? []

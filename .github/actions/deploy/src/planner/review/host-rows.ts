@@ -10,11 +10,11 @@ export interface HostTableRow {
   /** The machine's roles as text, such as `FE follower, BE, BE`. */
   readonly role: string;
   /** The machine has no FE and no BE. */
-  readonly isIdle: boolean;
+  readonly hasNoNodes: boolean;
   /** The ports of the machine's services as text, such as `FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070`. */
   readonly ports: string;
   /** One clause for each step on this machine. */
-  readonly what: readonly string[];
+  readonly stepClauses: readonly string[];
 }
 
 export function hostTableRows(base: ClusterJson | null, head: ClusterJson, steps: readonly Step[]): HostTableRow[] {
@@ -29,8 +29,15 @@ export function hostTableRows(base: ClusterJson | null, head: ClusterJson, steps
   return [...rows, ...gone.map(host => rowOf(host, 'gone', whatHappens(steps, host.address)))];
 }
 
-function rowOf(host: CompiledHost, change: HostChange, what: readonly string[]): HostTableRow {
-  return { address: host.address, change, role: roleText(host), isIdle: hasNoNodes(host), ports: portText(host), what };
+function rowOf(host: CompiledHost, change: HostChange, stepClauses: readonly string[]): HostTableRow {
+  return {
+    address: host.address,
+    change,
+    role: roleText(host),
+    hasNoNodes: hasNoNodes(host),
+    ports: portText(host),
+    stepClauses,
+  };
 }
 
 const whatHappens = (steps: readonly Step[], address: string): string[] =>

@@ -30,7 +30,7 @@ import { type HostTableRow, hostTableRows } from './host-rows.ts';
 function healthyWorldOf(base: ClusterJson): World {
   // Nodes on a machine in maintenance may still run.
   const hosts = base.hosts.map(host => ({ ...host, maintenance: false }));
-  return simulateRun({ ...base, hosts }, worldOfEmptyMachines(base), FULL_DEPLOY).end;
+  return simulateRun({ ...base, hosts }, worldOfEmptyMachines(base), FULL_DEPLOY).worldAfter;
 }
 
 /**
@@ -44,7 +44,7 @@ export function simulateClusterAtBaseCommit(base: ClusterJson | null, head: Clus
   const leaving = removedServicesByHost(base, head);
   const addresses = new Set([...head.hosts, ...leaving].map(host => host.address));
   const hosts = [...addresses].map(address => [address, before.hosts[address] ?? fresh]);
-  return withMaintenance(head, { ...before, leaving, hosts: Object.fromEntries(hosts) });
+  return withMaintenance(head, { ...before, leaving_hosts: leaving, hosts: Object.fromEntries(hosts) });
 }
 
 /**
@@ -55,10 +55,13 @@ function asSeenByHead(head: ClusterJson, base: ClusterJson, world: World): World
   const marker = { cluster: base.cluster, repository: 'this repository', commit: '', run: '', time: '' };
   const hosts = Object.entries(world.hosts).map(([address, answer]) => {
     if (!answer.known) return [address, answer];
-    const { containers, strangers } = answer.value;
+    const { containers, foreign_starrocks } = answer.value;
     // If the cluster is renamed, its existing containers count as foreign.
     const others = head.cluster === base.cluster ? [] : containers.map(({ service }) => `the container ${service}`);
-    return [address, knownValue({ ...answer.value, marker, strangers: [...strangers, ...others] })];
+    return [
+      address,
+      knownValue({ ...answer.value, last_deploy: marker, foreign_starrocks: [...foreign_starrocks, ...others] }),
+    ];
   });
   const marked = { ...world, hosts: Object.fromEntries(hosts) };
   if (!world.cluster.known) return marked;
@@ -67,7 +70,7 @@ function asSeenByHead(head: ClusterJson, base: ClusterJson, world: World): World
       fe === null ? [] : [[nodeKey(address, fe.name), knownValue(false)] as const],
     );
     const cluster = unknownWithReason(`no FE answers on query_port ${head.fe_ports.query_port}`);
-    return { ...marked, cluster, answers: { ...world.answers, ...Object.fromEntries(silent) } };
+    return { ...marked, cluster, node_answers: { ...world.node_answers, ...Object.fromEntries(silent) } };
   }
   const raw = { HttpPort: String(base.fe_ports.http_port) };
   const frontends = world.cluster.value.frontends.map(row => ({ ...row, raw }));
@@ -123,10 +126,10 @@ export interface Review {
   readonly cluster: string;
   readonly headline: string;
   /** The change touches no machine, no setting of the deploy and no trusted host key. */
-  readonly nothing: boolean;
+  readonly changesNothing: boolean;
   readonly hosts: readonly HostTableRow[];
   readonly waves: readonly WaveWithImpact[];
-  readonly rows: ExpectedMemberChanges;
+  readonly memberChanges: ExpectedMemberChanges;
   /** The expected time of each step. */
   readonly timeline: readonly TimelineBar[];
   /** Warnings for the person who approves the change, one sentence each. */
@@ -134,7 +137,7 @@ export interface Review {
   /** Reasons why a deploy would refuse the change, or a part of it. */
   readonly problems: readonly Problem[];
   /** Changes that a deploy leaves for later, each with what would allow it. */
-  readonly waiting: readonly Problem[];
+  readonly postponed: readonly Problem[];
   readonly settings: readonly DeploySettingChange[];
   readonly changes: readonly FileChange[];
   readonly digest: string;
@@ -150,16 +153,16 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
   const plan = makePlan(head, world, FULL_DEPLOY);
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
   // a problem. E_OUTAGE and E_LEADER do not: a person may allow the outage, and another FE may become the leader.
-  const never = plan.waiting.filter(({ code }) => code !== 'E_OUTAGE' && code !== 'E_LEADER');
+  const never = plan.postponed.filter(({ code }) => code !== 'E_OUTAGE' && code !== 'E_LEADER');
   const problems = [...plan.problems, ...never];
-  const waiting = plan.waiting.filter(one => !never.includes(one));
+  const postponed = plan.postponed.filter(one => !never.includes(one));
   const impact = availabilityImpactPerWave(head, plan);
   const waves = plan.waves.map(({ title, steps }, at) => ({ title, steps, impact: impact[at] ?? null }));
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = hostTableRows(base, head, steps);
   const changes = fileChanges(baseFiles, headFiles);
   const settings = deploySettingChanges(base, head);
-  const left = problems.length + waiting.length;
+  const left = problems.length + postponed.length;
   const later = describeChangesAtNextRestart(sides);
   const idle = waves.length === 0 && left === 0 && hosts.every(host => host.change !== 'gone');
   return {
@@ -171,12 +174,12 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
         : [
             planHeadline(base, head, hosts, steps, { settings: settings.length, trust: trust.length }),
             ...(later === '' ? [] : [later]),
-            ...(waiting.length === 0 ? [] : [`leaves ${plural(waiting.length, 'change')} for later`]),
+            ...(postponed.length === 0 ? [] : [`leaves ${plural(postponed.length, 'change')} for later`]),
           ].join('; '),
-    nothing: idle && settings.length === 0 && trust.length === 0,
+    changesNothing: idle && settings.length === 0 && trust.length === 0,
     hosts,
     waves,
-    rows: expectedMemberChanges(world, plan.end),
+    memberChanges: expectedMemberChanges(world, plan.worldAfter),
     timeline: planTimeline(plan.waves),
     dangers: [
       ...trust,
@@ -186,7 +189,7 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
       ...rolloutDangers(head, world, waves),
     ],
     problems,
-    waiting,
+    postponed,
     settings,
     changes,
     digest: plan.digest,
@@ -197,18 +200,21 @@ function withSettings(world: World, { head, baseFiles, headFiles }: BaseAndHeadC
   const from = (files: BaseAndHeadConfigs['headFiles']) => (address: string, path: string) =>
     files.get(`${generatedHostFolderPath(address)}/${path}`);
   const texts = {
-    wanted: from(headFiles),
-    now: from(baseFiles),
-    known: parseDigestsFile(headFiles.get(DIGESTS_FILE) ?? ''),
+    declaredText: from(headFiles),
+    deployedText: from(baseFiles),
+    recordedDigests: parseDigestsFile(headFiles.get(DIGESTS_FILE) ?? ''),
   };
   return {
     ...world,
     changed_settings: confChangesByFile(baseFiles, headFiles),
     changed_definitions: describeContainerDefinitionChanges(head.hosts, texts),
-    live_changes: findLiveSettingChanges(head, texts, world),
+    live_setting_changes: findLiveSettingChanges(head, texts, world),
     memory_changes: findMemoryChanges(
       head,
-      { ...texts, limitNow: (address, service) => memoryLimitInEnv(texts.now(address, '.env'), service) },
+      {
+        ...texts,
+        runningMemoryLimit: (address, service) => memoryLimitInEnv(texts.deployedText(address, '.env'), service),
+      },
       world,
     ),
   };
@@ -249,7 +255,7 @@ function describeChangesAtNextRestart({ base, head, baseFiles, headFiles }: Base
   );
   const parts = (['fe', 'be'] as const).flatMap(kind => {
     const nodes = waiting.filter(({ service }) => service.kind === kind).length;
-    const brings = changes.filter(change => change.kind === kind).map(change => change.brings);
+    const brings = changes.filter(change => change.kind === kind).map(change => change.benefit);
     if (nodes === 0 || brings.length === 0) return [];
     // A longer list would push the end of the sentence off the screen.
     const what = brings.length > 2 ? plural(brings.length, 'change') : brings.join(' and ');

@@ -9,13 +9,15 @@ import { nodeStep } from './step-builders.ts';
 
 interface AdoptionCandidate {
   readonly node: ClusterNode;
-  readonly hand: HandMadeContainer;
+  readonly handMadeContainer: HandMadeContainer;
 }
 
 const adoptionCandidates = (v: ClusterView): AdoptionCandidate[] =>
   [...v.frontends, ...v.backends].flatMap((node): AdoptionCandidate[] => {
-    const hand = node.machine?.by_hand.find(one => one.service === node.service.name);
-    return !isSelectedAndReachable(node) || hand === undefined || node.container !== null ? [] : [{ node, hand }];
+    const handMadeContainer = node.machine?.hand_made_containers.find(one => one.service === node.service.name);
+    return !isSelectedAndReachable(node) || handMadeContainer === undefined || node.container !== null
+      ? []
+      : [{ node, handMadeContainer }];
   });
 
 const notAdopted = (host: string, message: string, hint: string): Problem => ({
@@ -27,7 +29,7 @@ const notAdopted = (host: string, message: string, hint: string): Problem => ({
 });
 
 /** Returns each difference between the running container and the one that a deploy would create, as a clause. */
-function differences(v: ClusterView, { node, hand }: AdoptionCandidate): string[] {
+function differences(v: ClusterView, { node, handMadeContainer }: AdoptionCandidate): string[] {
   const { service, row } = node;
   const rows = v.rows?.frontends[0];
   const data = dataFoldersOf(service);
@@ -36,18 +38,22 @@ function differences(v: ClusterView, { node, hand }: AdoptionCandidate): string[
       ? (node.machine?.fe.cluster_id ?? null)
       : (node.machine?.be[service.name]?.cluster_id ?? null);
   return [
-    ...(hand.state === 'running' ? [] : [`it is ${hand.state}`]),
-    ...(hand.image === service.image ? [] : [`its image is ${hand.image} instead of ${service.image}`]),
-    ...(hand.network === 'host' ? [] : [`its network is ${hand.network} instead of host`]),
-    ...(/^(unless-stopped|always)$/.test(hand.restart_policy)
+    ...(handMadeContainer.state === 'running' ? [] : [`it is ${handMadeContainer.state}`]),
+    ...(handMadeContainer.image === service.image
       ? []
-      : [`its restart policy is ${hand.restart_policy}: run docker update --restart unless-stopped ${hand.service}`]),
+      : [`its image is ${handMadeContainer.image} instead of ${service.image}`]),
+    ...(handMadeContainer.network === 'host' ? [] : [`its network is ${handMadeContainer.network} instead of host`]),
+    ...(/^(unless-stopped|always)$/.test(handMadeContainer.restart_policy)
+      ? []
+      : [
+          `its restart policy is ${handMadeContainer.restart_policy}: run docker update --restart unless-stopped ${handMadeContainer.service}`,
+        ]),
     // A compute node has only a cache.
     ...(isComputeService(service)
       ? []
       : otherData(
           data.map(folder => folder.host),
-          hand.data ?? data.map(folder => hand.mounts[folder.container] ?? null),
+          handMadeContainer.data_folders ?? data.map(folder => handMadeContainer.mounts[folder.container] ?? null),
         )),
     ...(row === null
       ? [`the cluster has no row for ${node.host.address} with its port: is it registered under a hostname?`]
@@ -56,7 +62,7 @@ function differences(v: ClusterView, { node, hand }: AdoptionCandidate): string[
     ...(rows !== undefined && id !== null && id !== rows.cluster_id
       ? [`its data belongs to cluster id ${id}, but this cluster has id ${rows.cluster_id}`]
       : []),
-    ...hand.conf_differs,
+    ...handMadeContainer.conf_differences,
   ];
 }
 
@@ -101,8 +107,10 @@ function misnamedContainerProblems(v: ClusterView): Problem[] {
     [...v.frontends, ...v.backends].filter(isSelectedAndReachable).map(node => [node.host.address, node.machine]),
   );
   return [...machines].flatMap(([host, machine]) =>
-    (machine?.strangers ?? [])
-      .filter(stranger => !machine?.by_hand.some(hand => stranger.startsWith(`the container ${hand.service} `)))
+    (machine?.foreign_starrocks ?? [])
+      .filter(
+        stranger => !machine?.hand_made_containers.some(hand => stranger.startsWith(`the container ${hand.service} `)),
+      )
       .map(stranger =>
         notAdopted(
           host,
@@ -114,7 +122,7 @@ function misnamedContainerProblems(v: ClusterView): Problem[] {
 }
 
 /** Refuses to adopt anything while any container differs. Otherwise this tool would manage only half of the cluster. */
-export function refuseAdoptingMismatchedContainers(v: ClusterView): PlannerDecision | null {
+export function refuseAdoptingMismatchedContainersRule(v: ClusterView): PlannerDecision | null {
   const away = unreachableProblems(v);
   if (away.length > 0) return { kind: 'blocked', problems: away };
   const strange = misnamedContainerProblems(v);
@@ -141,16 +149,16 @@ export function refuseAdoptingMismatchedContainers(v: ClusterView): PlannerDecis
 /**
  * Takes over containers that a person started, without a restart. The next change replaces them, keeping their data.
  */
-export const adoptContainers = (v: ClusterView): PlannerDecision | null =>
+export const adoptContainersRule = (v: ClusterView): PlannerDecision | null =>
   runStepsDecisionOrNull(
     'adopt the running containers',
-    adoptionCandidates(v).map(({ node, hand }) =>
+    adoptionCandidates(v).map(({ node, handMadeContainer }) =>
       nodeStep(node, 'adopt', 'it matches cluster.yaml', [
         {
           kind: 'adopt',
           host: node.host.address,
           service: node.service.name,
-          container: hand.id,
+          container: handMadeContainer.id,
           digest: node.service.digest,
         },
       ]),

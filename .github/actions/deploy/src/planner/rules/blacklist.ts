@@ -25,11 +25,11 @@ import { nodeStep } from './step-builders.ts';
 
 /** Returns why the BE must stop without being blacklisted first, as one clause; null if no reason is known. */
 export function whyCannotBlacklist(v: ClusterView, node: BeNode): string | null {
-  const { blacklist_denied, low_replica_tables: tables } = v.world;
-  if (blacklist_denied === true) return `\`GRANT BLACKLIST ON SYSTEM TO USER '${v.desired.user}'\` is missing`;
+  const { lacks_blacklist_privilege, low_replica_tables: tables } = v.world;
+  if (lacks_blacklist_privilege === true) return `\`GRANT BLACKLIST ON SYSTEM TO USER '${v.desired.user}'\` is missing`;
   if (isComputeNode(node)) {
     const isOld = allFrontends(v).some(
-      fe => isNodeUp(fe, v.memory) && !runsReleaseAtLeast(fe, FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist),
+      fe => isNodeUp(fe, v.progress) && !runsReleaseAtLeast(fe, FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist),
     );
     return isOld
       ? `StarRocks before ${FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist} has no blacklist for compute nodes`
@@ -47,8 +47,8 @@ export function whyCannotBlacklist(v: ClusterView, node: BeNode): string | null 
 /** Returns the FEs that should blacklist the BE before it stops, except those where a person has done so already. */
 function frontendsToTell(v: ClusterView, node: BeNode): readonly string[] {
   const { world } = v;
-  if (world.blacklists === undefined || !isNodeUp(node, v.memory) || whyCannotBlacklist(v, node) !== null) return [];
-  const theirs = blacklistEntriesForBackend(world, node).filter(({ by }) => by === 'person');
+  if (world.blacklists === undefined || !isNodeUp(node, v.progress) || whyCannotBlacklist(v, node) !== null) return [];
+  const theirs = blacklistEntriesForBackend(world, node).filter(({ addedBy }) => addedBy === 'person');
   return allFrontends(v)
     .map(({ host }) => host.address)
     .filter(
@@ -119,19 +119,19 @@ export function unblacklistWaveAfterSteps(steps: readonly Step[], nodes: readonl
 }
 
 /** Takes BEs that work again off the blacklists, if this run or a killed one put them there. */
-export const unblacklistHealthyBackends = (v: ClusterView): PlannerDecision | null =>
-  readmit(v, node => isNodeUp(node, v.memory));
+export const unblacklistHealthyBackendsRule = (v: ClusterView): PlannerDecision | null =>
+  readmit(v, node => isNodeUp(node, v.progress));
 
 /** After a failure, takes BEs off the blacklists at once: a BE that Docker starts later must not stay on them. */
-export const unblacklistAfterFailure = (v: ClusterView): PlannerDecision | null => readmit(v, () => true);
+export const unblacklistAfterFailureRule = (v: ClusterView): PlannerDecision | null => readmit(v, () => true);
 
 function readmit(v: ClusterView, isDue: (node: BeNode) => boolean): PlannerDecision | null {
   if (v.rows === null) return null;
   const steps = allBackends(v).flatMap(node => {
     const noted = frontendsAskedToBlacklist(node);
     if (noted.length === 0 || !isSelectedAndReachable(node) || !isDue(node)) return [];
-    const ours = blacklistEntriesForBackend(v.world, node).flatMap(({ frontend, by }) =>
-      by === 'run' ? frontend : [],
+    const ours = blacklistEntriesForBackend(v.world, node).flatMap(({ frontend, addedBy }) =>
+      addedBy === 'run' ? frontend : [],
     );
     const unread = ours.filter(frontend => blacklistOfFrontend(v.world, frontend) === null);
     const read = ours.filter(frontend => !unread.includes(frontend));

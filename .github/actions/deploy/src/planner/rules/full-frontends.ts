@@ -21,8 +21,8 @@ const RESTART_ORDER = ['OBSERVER', 'FOLLOWER', 'LEADER'] as const;
  * Nothing gentler helps: StarRocks keeps no connection for root, counts SQL over HTTP too, and reads
  * `qe_max_connection` only at its start (ConnectScheduler.java).
  */
-export function restartOneFullFrontend(v: ClusterView): PlannerDecision | null {
-  if (v.rows !== null || v.frontends.some(({ key }) => v.memory.started[key] !== undefined)) return null;
+export function restartOneFullFrontendRule(v: ClusterView): PlannerDecision | null {
+  if (v.rows !== null || v.frontends.some(({ key }) => v.progress.started_nodes[key] !== undefined)) return null;
   const running = v.frontends.filter(isContainerRunning);
   if (!running.every(({ key }) => isAtConnectionLimit(v.world, key))) return null;
   const roleOf = ({ key }: FeNode) => errorAnswerOf(v.world, key)?.role;

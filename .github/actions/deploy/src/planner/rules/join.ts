@@ -48,13 +48,13 @@ export function moveMetadataAsideStep(node: FeNode, reason: string, gates: reado
  * Moves the metadata of an interrupted join aside, so that the FE joins again. With that metadata, a real FE crashes at
  * every start.
  */
-export function moveAsideUnusableMetadata(v: ClusterView): PlannerDecision | null {
+export function moveAsideUnusableMetadataRule(v: ClusterView): PlannerDecision | null {
   const [first] = v.frontends.filter(
     node =>
       isSelectedAndReachable(node) &&
       hasUnfinishedJoin(node) &&
       !mayFrontendBeJoining(node) &&
-      v.memory.started[node.key] === undefined,
+      v.progress.started_nodes[node.key] === undefined,
   );
   if (first === undefined) return null;
   const joins: SafetyGate = { kind: 'intact-majority', node: first.key };
@@ -70,10 +70,10 @@ export function moveAsideUnusableMetadata(v: ClusterView): PlannerDecision | nul
  * Moves aside the metadata of an FE that somebody dropped by hand. With the metadata of its old name, the FE never
  * becomes ready (seen on a real FE).
  */
-export function moveAsideDroppedFeMetadata(v: ClusterView): PlannerDecision | null {
+export function moveAsideDroppedFeMetadataRule(v: ClusterView): PlannerDecision | null {
   const [first] = v.frontends.filter(node => {
     const fe = node.machine?.fe;
-    if (!isSelectedAndReachable(node) || fe?.meta !== 'whole' || fe.state.joining) return false;
+    if (!isSelectedAndReachable(node) || fe?.metadata !== 'whole' || fe.state.joining) return false;
     return node.row === null || hasMetadataOfDroppedFe(fe, node.row);
   });
   if (first === undefined) return null;
@@ -87,7 +87,7 @@ export function moveAsideDroppedFeMetadata(v: ClusterView): PlannerDecision | nu
  * Registers FEs that run but are missing from SHOW FRONTENDS. That happens if an earlier run died between starting and
  * registering an FE, or if the FE's machine does not know root's password.
  */
-export function registerFrontends(v: ClusterView): PlannerDecision | null {
+export function registerFrontendsRule(v: ClusterView): PlannerDecision | null {
   const lost = v.frontends.filter(
     node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node) && isContainerUpToDate(node),
   );
@@ -107,10 +107,10 @@ const holdsData = ({ rows }: ClusterView): boolean =>
   rows === null || rows.tablets !== 0 || rows.backends.some(row => row.tablet_num > 0);
 
 /** Joins new FEs. If the cluster has no data yet, adds new BEs at the same time, because BEs need only a leader. */
-export function addNodes(v: ClusterView): PlannerDecision | null {
+export function addNodesRule(v: ClusterView): PlannerDecision | null {
   const join = joinFrontends(v);
   if (join?.kind !== 'wave' || holdsData(v)) return join;
-  const add = addBackends(v);
+  const add = addBackendsRule(v);
   return add?.kind === 'wave'
     ? runStepsDecisionOrNull(`${join.title} and ${add.title}`, [...join.steps, ...add.steps])
     : join;
@@ -188,7 +188,7 @@ const lostMajority = (node: FeNode, why: string): PlannerDecision =>
     'Start the followers that still have their metadata, then deploy again. If none has it, follow StarRocks’ metadata recovery by hand.',
   );
 
-export function addBackends(v: ClusterView): PlannerDecision | null {
+export function addBackendsRule(v: ClusterView): PlannerDecision | null {
   const missing = v.backends.filter(
     node =>
       isSelectedAndReachable(node) &&

@@ -38,7 +38,7 @@ export const postponeIfLeaderCannotStop = (leader: FeNode): PlannerDecision | nu
       ]);
 
 export const inOrder = (steps: readonly Step[]): Step[] =>
-  steps.map((step, at) => (at === 0 ? step : { ...step, afterEarlier: true }));
+  steps.map((step, at) => (at === 0 ? step : { ...step, waitsForEarlierSteps: true }));
 
 /**
  * Returns the steps that keep the leader down during `step`. The leader need not be among the chosen nodes: without a

@@ -25,13 +25,18 @@ const founderOf = (v: ClusterView): FeNode | undefined =>
  * Moves aside the first FE's partial metadata if the creation of the cluster was interrupted. No other FE has metadata
  * yet, so it is safe to create the cluster again.
  */
-export function moveAsideFailedBootstrapMetadata(v: ClusterView): PlannerDecision | null {
+export function moveAsideFailedBootstrapMetadataRule(v: ClusterView): PlannerDecision | null {
   const founder = founderOf(v);
   if (v.rows !== null || founder === undefined || !isSelectedAndReachable(founder)) return null;
   const fe = founder.machine?.fe;
-  if (fe?.meta !== 'partial' || !fe.state.founding || fe.state.member !== null || mayFrontendBeJoining(founder))
+  if (
+    fe?.metadata !== 'partial' ||
+    !fe.state.founding ||
+    fe.state.member_of_cluster !== null ||
+    mayFrontendBeJoining(founder)
+  )
     return null;
-  if (v.memory.started[founder.key] !== undefined) return null;
+  if (v.progress.started_nodes[founder.key] !== undefined) return null;
   const gate: SafetyGate = { kind: 'nothing-founded', founder: founder.host.address };
   if (whyGateFails(gate, v) !== null) return null;
   return runStepsDecisionOrNull('move aside the metadata of an interrupted founding', [
@@ -39,7 +44,7 @@ export function moveAsideFailedBootstrapMetadata(v: ClusterView): PlannerDecisio
   ]);
 }
 
-export function bootstrapNewCluster(v: ClusterView): PlannerDecision | null {
+export function bootstrapNewClusterRule(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const gate: SafetyGate = {
     kind: 'nothing-founded',
@@ -49,7 +54,7 @@ export function bootstrapNewCluster(v: ClusterView): PlannerDecision | null {
   const founder = founderOf(v);
   if (trace !== null) {
     const somebody = v.frontends.some(
-      node => node.container !== null || (node.machine !== null && node.machine.fe.meta !== 'empty'),
+      node => node.container !== null || (node.machine !== null && node.machine.fe.metadata !== 'empty'),
     );
     return somebody ? null : blockedFounding(v, trace);
   }
@@ -94,13 +99,13 @@ const blockedFounding = (v: ClusterView, reason: string): PlannerDecision => ({
  * Refuses to go on if too few followers still have metadata to elect a leader. The others can only copy it from a
  * leader, so a person must decide whose metadata is right.
  */
-export function refuseIfMetadataMajorityLost(v: ClusterView): PlannerDecision | null {
+export function refuseIfMetadataMajorityLostRule(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const voters = v.frontends.filter(node => {
     const fe = node.machine?.fe;
-    return node.service.role === 'follower' && (fe === undefined || fe.state.member !== null);
+    return node.service.role === 'follower' && (fe === undefined || fe.state.member_of_cluster !== null);
   });
-  const wiped = voters.filter(node => node.machine?.fe.meta === 'empty');
+  const wiped = voters.filter(node => node.machine?.fe.metadata === 'empty');
   const [first] = wiped;
   if (first === undefined || voters.length - wiped.length >= majority(voters.length)) return null;
   const names = wiped.map(node => node.host.address).join(', ');
@@ -117,10 +122,10 @@ export function refuseIfMetadataMajorityLost(v: ClusterView): PlannerDecision | 
  * metadata and FEs whose address has changed are left out, because they need a leader to join. Observers do not vote
  * and start later.
  */
-export function coldStartFollowers(v: ClusterView): PlannerDecision | null {
+export function coldStartFollowersRule(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const asleep = v.frontends.filter(
-    node => node.machine?.fe.meta === 'whole' && formerAddress(node) === null && votes(node) && canBeStarted(node),
+    node => node.machine?.fe.metadata === 'whole' && formerAddress(node) === null && votes(node) && canBeStarted(node),
   );
   return runStepsDecisionOrNull(
     'start all followers together, because no leader answers',
@@ -138,7 +143,7 @@ export function coldStartFollowers(v: ClusterView): PlannerDecision | null {
 const votes = ({ machine, service }: FeNode): boolean =>
   (machine?.fe.role ?? service.role.toUpperCase()) === 'FOLLOWER';
 
-export function awaitLeader(v: ClusterView): PlannerDecision | null {
+export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const awake = v.frontends.filter(node => isRunningOrRestarting(node) && node.machine !== null);
   const why = v.world.cluster.known ? '' : v.world.cluster.reason;
@@ -146,7 +151,7 @@ export function awaitLeader(v: ClusterView): PlannerDecision | null {
     return {
       kind: 'wait',
       reason: 'a leader answers',
-      hosts: awake.map(node => node.host.address),
+      hosts_to_observe: awake.map(node => node.host.address),
       service: 'starrocks-fe',
       limit_seconds: v.desired.timeouts.fe_ready,
     };
@@ -159,11 +164,11 @@ export function awaitLeader(v: ClusterView): PlannerDecision | null {
 }
 
 /** Waits for a leader only if tablet balancing is switched off. Otherwise the `rebalance` command has nothing to do. */
-export function awaitLeaderIfBalancingOff(v: ClusterView): PlannerDecision | null {
-  return isBalancingSuspended(v) ? awaitLeader(v) : null;
+export function awaitLeaderIfBalancingOffRule(v: ClusterView): PlannerDecision | null {
+  return isBalancingSuspended(v) ? awaitLeaderRule(v) : null;
 }
 
 /** Waits for a leader only if an FE runs, because people may start BEs alone. */
-export function awaitLeaderIfFrontendRuns(v: ClusterView): PlannerDecision | null {
-  return v.frontends.some(isContainerRunning) ? awaitLeader(v) : null;
+export function awaitLeaderIfFrontendRunsRule(v: ClusterView): PlannerDecision | null {
+  return v.frontends.some(isContainerRunning) ? awaitLeaderRule(v) : null;
 }

@@ -39,7 +39,7 @@ const DRAINS_AT_ONCE = 2;
 const registered = (node: ClusterNode): boolean => node.selected && node.row !== null;
 
 /** Removes one FE at a time, the leader last: stops it, checks the quorum, and drops it. */
-export function removeFrontends(v: ClusterView): PlannerDecision | null {
+export function removeFrontendsRule(v: ClusterView): PlannerDecision | null {
   const [first] = v.leavingFrontends
     .filter(registered)
     .toSorted(
@@ -53,7 +53,7 @@ export function removeFrontends(v: ClusterView): PlannerDecision | null {
 }
 
 /** Removes leaving FEs that are down. They still count for the majority, so they go before any other FE stops. */
-export function removeDeadFrontends(v: ClusterView): PlannerDecision | null {
+export function removeDeadFrontendsRule(v: ClusterView): PlannerDecision | null {
   const [first] = v.leavingFrontends.filter(node => registered(node) && isStopped(node));
   return first === undefined ? null : onlyIfWave(dropFrontend(v, first));
 }
@@ -177,13 +177,13 @@ const dropStatement = (node: FeNode): Operation =>
  * Drains and drops dead BEs that cluster.yaml no longer names. This comes early, because they block every restart until
  * other BEs have their replicas.
  */
-export function removeDeadBackends(v: ClusterView): PlannerDecision | null {
+export function removeDeadBackendsRule(v: ClusterView): PlannerDecision | null {
   const dead = v.leavingBackends.filter(isStopped);
   return removeDrained(v, dead) ?? onlyIfWave(drain(v, dead));
 }
 
 /** Drains the BEs that leave. Their tablets move to the other BEs, which may take days. */
-export const drainBackends = (v: ClusterView): PlannerDecision | null => drain(v, v.leavingBackends);
+export const drainBackendsRule = (v: ClusterView): PlannerDecision | null => drain(v, v.leavingBackends);
 
 function drain(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
   const leaving = nodes.filter(registered);
@@ -219,7 +219,7 @@ const noteDrain = (node: BeNode, tablets: number | null): Operation[] =>
  * Cancels the drain of BEs that are in cluster.yaml. Skips a BE whose machine is unreachable, because its tablets are
  * safer elsewhere. Also skips an empty BE that must restart, because the restart is harmless while it is empty.
  */
-export function cancelDrains(v: ClusterView): PlannerDecision | null {
+export function cancelDrainsRule(v: ClusterView): PlannerDecision | null {
   const back = v.backends.filter(
     node =>
       isSelectedAndReachable(node) &&
@@ -238,7 +238,7 @@ export function cancelDrains(v: ClusterView): PlannerDecision | null {
 }
 
 /** Removes leaving BEs that hold no tablets. Their data folders stay, with a note of when the BE left. */
-export const removeBackends = (v: ClusterView): PlannerDecision | null => removeDrained(v, v.leavingBackends);
+export const removeBackendsRule = (v: ClusterView): PlannerDecision | null => removeDrained(v, v.leavingBackends);
 
 function removeDrained(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
   const empty = nodes.filter(node => registered(node) && whyGateFails({ kind: 'drained', node: node.key }, v) === null);
@@ -263,7 +263,7 @@ function clearBackend(node: BeNode): Operation[] {
  * Drops a BE that has lost its storage if the other BEs have every replica, so that it can join as a new BE. The
  * machine forgets its membership first: if the run is killed then, the next run starts the BE under its old row.
  */
-export function replaceLostBackends(v: ClusterView): PlannerDecision | null {
+export function replaceLostBackendsRule(v: ClusterView): PlannerDecision | null {
   const lost = unhealthyBackends(v).filter(
     node => hasLostAllStorage(node) && whyGateFails({ kind: 'replaced-elsewhere', node: node.key }, v) === null,
   );
@@ -284,7 +284,7 @@ const dropBackend = (node: BeNode): Operation =>
   sqlOperationForNode(node, isComputeNode(node) ? 'dropComputeNode' : 'dropBackend');
 
 /** Removes the containers of nodes that somebody dropped from the cluster by hand. */
-export function removeLeftoverContainers(v: ClusterView): PlannerDecision | null {
+export function removeLeftoverContainersRule(v: ClusterView): PlannerDecision | null {
   const left = [...v.leavingFrontends, ...v.leavingBackends].filter(
     node => isSelectedAndReachable(node) && node.row === null && node.container !== null,
   );
@@ -299,7 +299,7 @@ export function removeLeftoverContainers(v: ClusterView): PlannerDecision | null
 }
 
 /** Waits until the leaving BEs are empty. This rule comes last, so that no other step waits days for a drain. */
-export const awaitDrains = (v: ClusterView): PlannerDecision | null =>
+export const awaitDrainsRule = (v: ClusterView): PlannerDecision | null =>
   awaitBackendsDrained(
     v,
     v.leavingBackends.filter(node => registered(node) && node.row?.system_decommissioned === true),
@@ -310,10 +310,10 @@ export function awaitBackendsDrained(v: ClusterView, draining: readonly BeNode[]
   return {
     kind: 'wait',
     reason: `no tablet is left on ${draining.map(node => node.key).join(', ')}`,
-    hosts: [],
+    hosts_to_observe: [],
     service: null,
     limit_seconds: v.desired.timeouts.drain,
-    days: true,
+    may_take_days: true,
   };
 }
 
@@ -321,7 +321,7 @@ export function awaitBackendsDrained(v: ClusterView, draining: readonly BeNode[]
  * Takes an FE out of the cluster so that it can join again in its new role: an FE exits if it starts with another role
  * than its metadata has (seen on a real FE). One FE changes at a time, future followers first and the leader last.
  */
-export function changeFrontendRoles(v: ClusterView): PlannerDecision | null {
+export function changeFrontendRolesRule(v: ClusterView): PlannerDecision | null {
   const leader = v.rows?.leader;
   const rank = (node: FeNode) => (node.service.role === 'follower' ? 0 : node.host.address === leader ? 2 : 1);
   const [first] = v.frontends
@@ -355,7 +355,7 @@ const NAMED = 5;
 
 /** Returns why a BE cannot leave: StarRocks refuses that while a table has more replicas than there would be BEs. */
 function tableReplicasProblem(v: ClusterView, node: BeNode): Problem | null {
-  const tables = v.rows?.wide_tables ?? [];
+  const tables = v.rows?.tables_needing_more_bes ?? [];
   if (tables.length === 0) return null;
   const stay = v.backends.filter(one => !isComputeNode(one)).length;
   const named = tables.map(({ database, table, replicas }) => `${database}.${table} (${replicas})`);

@@ -60,7 +60,7 @@ export const STOP_DATA_LOSS_BACKEND_TITLE = 'stop a BE that has lost data';
  * Stops a BE that runs although it has lost data. Queries fail while it runs, and go to other replicas once it has
  * stopped, so this rule precedes all other steps.
  */
-export function stopBackendThatLostData(v: ClusterView): PlannerDecision | null {
+export function stopBackendThatLostDataRule(v: ClusterView): PlannerDecision | null {
   const node = backendsRunningWithoutData(v).find(one => whyCannotStop(v, one) === null);
   if (node === undefined) return null;
   const reason = `${emptiedStorageFolders(node).join(' and ')} is empty, so queries that read there fail`;
@@ -92,7 +92,7 @@ const whyDisksAreNeeded = (v: ClusterView, node: BeNode): string | null =>
  * Lets a BE start without its lost disks. Takes one BE at a time: the next one must not lose the replicas from which
  * the first one is repaired.
  */
-export function acceptLossOfBackendDisks(v: ClusterView): PlannerDecision | null {
+export function acceptLossOfBackendDisksRule(v: ClusterView): PlannerDecision | null {
   const node = candidates(v).find(one => whyDisksAreNeeded(v, one) === null);
   if (node === undefined) return null;
   const why = node.host.disks_lost === true ? 'cluster.yaml says that its data is lost' : 'other BEs have its tablets';
@@ -107,17 +107,17 @@ export function acceptLossOfBackendDisks(v: ClusterView): PlannerDecision | null
 export const awaitSecondTabletReport = (v: ClusterView, node: BeNode): PlannerDecision => ({
   kind: 'wait',
   reason: `${node.key} has reported its tablets twice`,
-  hosts: [],
+  hosts_to_observe: [],
   service: null,
   limit_seconds: v.desired.timeouts.be_ready,
 });
 
 /** Holds the deploy after a BE has started without its data, so that no safety check counts replicas that are gone. */
-export function awaitReportsOfEmptiedBackends(v: ClusterView): PlannerDecision | null {
+export function awaitReportsOfEmptiedBackendsRule(v: ClusterView): PlannerDecision | null {
   const emptied = v.backends.filter(
-    node => (node.host.disks_lost === true || v.memory.emptied_before?.has(node.key)) && !holdsNoTablets(node),
+    node => (node.host.disks_lost === true || v.progress.emptied_before?.has(node.key)) && !holdsNoTablets(node),
   );
-  const early = emptied.find(node => isNodeUp(node, v.memory) && !hasConfirmedTablets(node));
+  const early = emptied.find(node => isNodeUp(node, v.progress) && !hasConfirmedTablets(node));
   return early === undefined ? null : awaitSecondTabletReport(v, early);
 }
 
@@ -143,12 +143,12 @@ function neededDiskProblems(v: ClusterView): Problem[] {
 
 /** Whether a new folder of the BE is not empty, so that its data may be there. `unmovableDataProblems` reports that. */
 const mayBeElsewhere = ({ service, machine }: BeNode): boolean =>
-  pendingDataMoves(service, machine).some(({ to }) => machine?.taken?.includes(to));
+  pendingDataMoves(service, machine).some(({ to }) => machine?.occupied_new_folders?.includes(to));
 
 /** Whether another node has yet to come up. Until then, it is unknown which BEs have the lost tablets. */
 const othersComeFirst = (v: ClusterView, lost: readonly BeNode[]): boolean =>
   [...v.frontends, ...v.backends.filter(node => !lost.includes(node))].some(
-    node => isSelectedAndReachable(node) && (isNodeDown(node) || node.unheard),
+    node => isSelectedAndReachable(node) && (isNodeDown(node) || node.missesHeartbeats),
   );
 
 /**
@@ -179,7 +179,7 @@ function describeLostStorage(v: ClusterView, node: BeNode): string {
   // The leader shows a BE alive for some seconds after its stop.
   const why =
     v.rows === null || row?.alive === true ? null : whyGateFails({ kind: 'replaced-elsewhere', node: key }, v);
-  return `The storage of ${service.name} on ${host.address} was part of cluster ${data?.member || '(id unknown)'} and is empty now.${why === null ? '' : ` ${capitalize(why)}.`}`;
+  return `The storage of ${service.name} on ${host.address} was part of cluster ${data?.member_of_cluster || '(id unknown)'} and is empty now.${why === null ? '' : ` ${capitalize(why)}.`}`;
 }
 
 /** Returns a problem for each chosen node that is silent, and would start with an older copy of its data. */
@@ -204,7 +204,7 @@ function lostStorageAdvice({ desired, backends }: ClusterView): string {
 }
 
 /**
- * Reports BEs that have lost all their storage, unless other BEs have all their tablets: `replaceLostBackends` then
+ * Reports BEs that have lost all their storage, unless other BEs have all their tablets: `replaceLostBackendsRule` then
  * registers them anew. Returns [] while another node has yet to start, because it may have the tablets.
  */
 function neededStorageProblems(v: ClusterView): Problem[] {
@@ -223,7 +223,9 @@ function neededStorageProblems(v: ClusterView): Problem[] {
 function stillRunning(v: ClusterView): Problem[] {
   const running = backendsRunningWithoutData(v);
   if (running.length === 0) return [];
-  const isComing = unhealthyBackends(v).some(node => !hasLostData(node) && v.memory.started[node.key] !== undefined);
+  const isComing = unhealthyBackends(v).some(
+    node => !hasLostData(node) && v.progress.started_nodes[node.key] !== undefined,
+  );
   if (isComing || othersComeFirst(v, v.backends.filter(hasLostData))) return [];
   return running.map(node =>
     nodeProblem(
@@ -237,7 +239,7 @@ function stillRunning(v: ClusterView): Problem[] {
 
 /** Returns the problems with lost data that block a deploy; [] while the deploy can still stop a BE without data. */
 export const lostDataProblems = (v: ClusterView): Problem[] =>
-  stopBackendThatLostData(v) === null
+  stopBackendThatLostDataRule(v) === null
     ? [...stillRunning(v), ...neededStorageProblems(v), ...neededDiskProblems(v)]
     : [];
 

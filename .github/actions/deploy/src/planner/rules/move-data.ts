@@ -38,7 +38,7 @@ import { pendingVersionChange } from './upgrade.ts';
  */
 
 /** Copies the data of the next BE, unless a BE whose copy is ready has to restart first. */
-export function copyBackendData(v: ClusterView): PlannerDecision | null {
+export function copyBackendDataRule(v: ClusterView): PlannerDecision | null {
   const moving = v.backends.filter(
     node =>
       needsNewContainerDefinition(node) &&
@@ -74,7 +74,7 @@ function missingRoom({ service, machine, row }: BeNode): string | null {
   const others = service.folders.filter(({ use, host }) => use === 'storage' && host !== move?.to);
   const needs = row === null ? null : backendDataBytes(row);
   const free = machine?.disks.find(({ path }) => path === move?.to)?.free;
-  const isBegun = machine?.copies?.some(({ path }) => path === move?.to) ?? false;
+  const isBegun = machine?.data_copies?.some(({ path }) => path === move?.to) ?? false;
   if (move === undefined || needs === null || free === undefined || others.length > 0 || isBegun) return null;
   return free > needs ? null : `${Math.ceil(needs / GB)} GB must go there, and ${Math.floor(free / GB)} GB are free`;
 }
@@ -90,10 +90,10 @@ const tooSmall = (node: BeNode) =>
 /** Whether the node is up again and, if it is a BE, the leader shows all the tablets that it had before the move. */
 function hasAllTablets(v: ClusterView, node: ClusterNode, copies: readonly DataFolderCopy[]): boolean {
   const { row } = node;
-  if (row === null || !isNodeUp(node, v.memory)) return false;
+  if (row === null || !isNodeUp(node, v.progress)) return false;
   if (!('tablet_num' in row)) return true;
   // Until the BE has reported, the leader shows the tablets from before the restart.
-  if (row.reported === undefined || row.reported < (row.last_start_time ?? '')) return false;
+  if (row.last_tablet_report === undefined || row.last_tablet_report < (row.last_start_time ?? '')) return false;
   const before = Math.max(...copies.map(({ tablets = 0 }) => tablets));
   const unhealthy = v.rows?.unhealthy_tablets ?? null;
   // A lower tablet count is fine if no more tablets are unhealthy than before: somebody may have dropped a table.
@@ -101,18 +101,18 @@ function hasAllTablets(v: ClusterView, node: ClusterNode, copies: readonly DataF
 }
 
 /** Gives old data folders another name, once their nodes work with the copies. */
-export function renameOldDataFolders(v: ClusterView): PlannerDecision | null {
+export function renameOldDataFoldersRule(v: ClusterView): PlannerDecision | null {
   const arrived = [...v.frontends, ...v.backends].flatMap(node => {
     const copies = mountedDataCopies(node.service, node.machine);
     return isSelectedAndReachable(node) && copies.length > 0 ? [{ node, copies }] : [];
   });
   const done = arrived.filter(({ node, copies }) => hasAllTablets(v, node, copies));
-  const [first] = arrived.filter(one => !done.includes(one) && isNodeUp(one.node, v.memory));
+  const [first] = arrived.filter(one => !done.includes(one) && isNodeUp(one.node, v.progress));
   if (done.length === 0 && first !== undefined) {
     return {
       kind: 'wait',
       reason: `the leader shows all tablets of ${first.node.key} again`,
-      hosts: [first.node.host.address],
+      hosts_to_observe: [first.node.host.address],
       service: first.node.service.name,
       limit_seconds: v.desired.timeouts.be_ready,
     };
@@ -120,7 +120,9 @@ export function renameOldDataFolders(v: ClusterView): PlannerDecision | null {
   return runStepsDecisionOrNull(
     'rename old data folders',
     done.map(({ node, copies }) => {
-      const names = copies.map(({ from, aside }) => `${from} becomes ${aside}`).join(', ');
+      const names = copies
+        .map(({ old_folder, old_folder_renamed_to }) => `${old_folder} becomes ${old_folder_renamed_to}`)
+        .join(', ');
       const { address: host } = node.host;
       return nodeStep(node, 'rename', names, [{ kind: 'leaveData', host, service: node.service.name, copies }]);
     }),
@@ -147,7 +149,9 @@ const TABLETS_LEFT_HINT =
 function tabletsLeft(service: FeService | BeService, machine: ObservedMachine): string[] {
   const container = machine.containers.find(one => one.service === service.name);
   if (service.kind === 'fe' || container === undefined) return [];
-  return undeclaredStorageFolders(service, container).filter(folder => !machine.vacant.includes(folder));
+  return undeclaredStorageFolders(service, container).filter(
+    folder => !machine.undeclared_empty_folders.includes(folder),
+  );
 }
 
 const problemOf = (
@@ -169,7 +173,7 @@ function whyDataCannotMove(
   const { address } = host;
   const back = `put the old folder back: ${from}.`;
   const copy = findDataCopyByPath(machine, to);
-  if (machine.taken?.includes(to) || (copy !== undefined && copy.from !== from)) {
+  if (machine.occupied_new_folders?.includes(to) || (copy !== undefined && copy.old_folder !== from)) {
     const key = service.kind === 'fe' ? 'image/VERSION' : 'cluster_id';
     const own = `If you have copied the data there while the node was stopped, name the folder that has the file ${key}, and give ${from} another name.`;
     return { reason: `${to} is not empty`, hint: `Name an empty folder in cluster.yaml, or ${back} ${own}` };
@@ -204,7 +208,7 @@ function whyDataCannotMove(
       hint: `Put the old deploy_dir back. To move only the data, name its new folder at ${address}: \`${key}\`.`,
     };
   }
-  const state = service.kind === 'fe' ? machine.fe.meta : machine.be[service.name]?.storage;
+  const state = service.kind === 'fe' ? machine.fe.metadata : machine.be[service.name]?.storage;
   if (state === 'whole') return null;
   return { reason: 'a part of it is missing', hint: `For now, ${back} The data can move when the node works again.` };
 }
@@ -212,13 +216,13 @@ function whyDataCannotMove(
 /** Whether the new folder is on the root disk without `root_disk: true`. The intended disk may just be unmounted. */
 const onRootDisk = (
   { root_disk, deploy_dir }: CompiledHost,
-  { disks, unmounted = [] }: ObservedMachine,
+  { disks, unmounted_folders = [] }: ObservedMachine,
   to: string,
 ): boolean =>
   root_disk !== true &&
   !to.startsWith(`${deploy_dir}/`) &&
   // Skip folders on an unmounted disk, because the checks in conditions/disks.ts already report them.
-  !unmounted.includes(to) &&
+  !unmounted_folders.includes(to) &&
   disks.some(({ path, mount }) => path === to && mount === '/');
 
 /** Whether the node's `state/` would move with deploy_dir, so that the machine loses its records of the node. */

@@ -20,17 +20,17 @@ import { nodeStep } from './step-builders.ts';
  * would get another id, and StarRocks deletes the tablets of a BE that it does not know. FEs have no data of their own:
  * they join anew, and the row with the old address is dropped.
  */
-export function updateBackendAddresses(v: ClusterView): PlannerDecision | null {
+export function updateBackendAddressesRule(v: ClusterView): PlannerDecision | null {
   const moved = movedBackends(v);
   // ALTER SYSTEM MODIFY BACKEND HOST takes no port, so the BEs of one machine get their new address one at a time.
   const first = moved.filter(({ node }, at) => moved.findIndex(one => one.node.host === node.host) === at);
   return runStepsDecisionOrNull(
     'tell StarRocks the new addresses of BEs',
-    first.map(({ node, from }) => {
+    first.map(({ node, oldAddress }) => {
       const { address: to } = node.host;
       const port = node.service.ports.heartbeat_service_port;
-      const reason = from === to ? 'an earlier run was cut off' : `its machine was ${from}`;
-      const statement = { kind: 'moveBackend', host: from, port, to } as const;
+      const reason = oldAddress === to ? 'an earlier run was cut off' : `its machine was ${oldAddress}`;
+      const statement = { kind: 'moveBackend', host: oldAddress, port, to } as const;
       return nodeStep(node, 'readdress', reason, [{ kind: 'sql', statement }], [{ kind: 'came-here', node: node.key }]);
     }),
   );
@@ -117,10 +117,10 @@ const unknownFormerAddress = (v: ClusterView): Problem[] =>
 function withoutLeader(v: ClusterView): Problem[] {
   if (v.rows !== null) return [];
   const voters = v.frontends.filter(
-    ({ service, machine }) => service.role === 'follower' && machine?.fe.state.member !== null,
+    ({ service, machine }) => service.role === 'follower' && machine?.fe.state.member_of_cluster !== null,
   );
   const moved = voters.filter(node => isSelectedAndReachable(node) && formerAddress(node) !== null);
-  const canVote = voters.filter(node => !moved.includes(node) && (node.machine?.fe.meta ?? 'whole') === 'whole');
+  const canVote = voters.filter(node => !moved.includes(node) && (node.machine?.fe.metadata ?? 'whole') === 'whole');
   if (canVote.length >= majority(voters.length)) return [];
   return moved.map(node =>
     nodeProblem(

@@ -15,7 +15,7 @@ import { keepsOldContainerDefinition } from './upgrade.ts';
 import { filesReplaceableWithoutRestart } from './without-restart.ts';
 
 /** Uploads files and pulls images everywhere before the first node stops, so that a failure takes no service down. */
-export function uploadFilesAndPullImages(v: ClusterView): PlannerDecision | null {
+export function uploadFilesAndPullImagesRule(v: ClusterView): PlannerDecision | null {
   const chosen = [...v.frontends, ...v.backends].filter(isSelectedAndReachable);
   const hosts = new Set(chosen.filter(node => lacksSomething(v, node)).map(node => node.host));
   if (hosts.size === 0) return null;
@@ -55,7 +55,7 @@ function lacksSomething(v: ClusterView, node: ClusterNode): boolean {
 /** Whether the host's files must be uploaded: to start this node, or to replace files that need no restart. */
 function needsUpload(v: ClusterView, node: ClusterNode, machine: ObservedMachine): boolean {
   const { host } = node;
-  if (machine.staged.includes(host.digest)) return false;
+  if (machine.staged_digests.includes(host.digest)) return false;
   if (!startsAnew(v, node)) return filesReplaceableWithoutRestart(v, host, machine).length > 0;
   return !isContainerUpToDate(node) || staleFiles(host, machine).length > 0;
 }

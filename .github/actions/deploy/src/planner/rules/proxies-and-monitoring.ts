@@ -69,7 +69,9 @@ const toolsOf = (v: ClusterView): Tool[] =>
 
 /** Returns the decision to run the first of these steps that has not failed in this run; null if there is none. */
 function firstUnfailedStep(v: ClusterView, steps: readonly Step[]): PlannerDecision | null {
-  const step = steps.find(({ host, service }) => !v.memory.spared?.includes(nodeKey(host ?? '', service ?? '')));
+  const step = steps.find(
+    ({ host, service }) => !v.progress.given_up_work?.includes(nodeKey(host ?? '', service ?? '')),
+  );
   if (step === undefined) return null;
   const what = isProxy(step.service ?? '') ? 'proxy of clients' : 'monitoring';
   const title = step.action === 'refresh' ? 'refresh files without a restart' : `${step.action} the ${what}`;
@@ -80,7 +82,7 @@ function firstUnfailedStep(v: ClusterView, steps: readonly Step[]): PlannerDecis
  * Returns the upload of the host's compiled files, or [] if they are there. Earlier steps upload only for FEs and BEs.
  */
 const upload = (host: CompiledHost, machine: ObservedMachine): Operation[] =>
-  machine.staged.includes(host.digest) ? [] : [uploadFilesOperation(host)];
+  machine.staged_digests.includes(host.digest) ? [] : [uploadFilesOperation(host)];
 
 const refreshed = (host: CompiledHost, machine: ObservedMachine): Step[] =>
   replaceFilesStep(host, staleFiles(host, machine), false, upload(host, machine));
@@ -92,16 +94,16 @@ const isCurrent = (tool: Tool): boolean =>
 const isOtherProxyDown = (v: ClusterView, except: string): boolean =>
   everyTool(v).some(
     ({ host, service, key }) =>
-      isProxy(service.name) && host.address !== except && !isNodeResponding(v.world.answers, key),
+      isProxy(service.name) && host.address !== except && !isNodeResponding(v.world.node_answers, key),
   );
 
 /** Whether clients depend on this proxy. It is replaced only once the proxies of the other machines answer. */
 const isNeeded = (v: ClusterView, { host, service, key }: Tool): boolean =>
-  isProxy(service.name) && isNodeResponding(v.world.answers, key) && isOtherProxyDown(v, host.address);
+  isProxy(service.name) && isNodeResponding(v.world.node_answers, key) && isOtherProxyDown(v, host.address);
 
 /** Sort key that puts the proxy with the virtual IP last, so that the address moves only once. */
 const virtualIpRank = ({ service, machine }: Tool): number =>
-  Number(isProxy(service.name) && machine.keepalived?.holds === true);
+  Number(isProxy(service.name) && machine.keepalived?.holds_address === true);
 
 /**
  * Returns the steps that add a new keepalived to the configuration of the running ones, so that it does not take the
@@ -115,7 +117,7 @@ function keepalivedPeerUpdates(v: ClusterView): Step[] {
     .flatMap(({ host, machine }) => refreshed(host, machine));
 }
 
-export function startProxiesAndMonitoring(v: ClusterView): PlannerDecision | null {
+export function startProxiesAndMonitoringRule(v: ClusterView): PlannerDecision | null {
   const steps = toolsOf(v)
     .filter(tool => !isCurrent(tool) && !isNeeded(v, tool))
     .toSorted((a, b) => virtualIpRank(a) - virtualIpRank(b))
@@ -142,23 +144,23 @@ const STARTS = 3;
 /**
  * Waits for proxy and monitoring services that are still starting. The final verification reports those that stay down.
  */
-export const awaitProxiesAndMonitoring = (v: ClusterView): PlannerDecision | null =>
-  awaitProxies(v) ?? awaitSome(v, 'the monitoring answers', false);
+export const awaitProxiesAndMonitoringRule = (v: ClusterView): PlannerDecision | null =>
+  awaitProxiesRule(v) ?? awaitSome(v, 'the monitoring answers', false);
 
-export const awaitProxies = (v: ClusterView): PlannerDecision | null =>
+export const awaitProxiesRule = (v: ClusterView): PlannerDecision | null =>
   awaitSome(v, 'the proxy of clients answers', true);
 
 function awaitSome(v: ClusterView, reason: string, proxies: boolean): PlannerDecision | null {
   const coming = toolsOf(v).filter(({ key, service, container }) => {
     if (isProxy(service.name) !== proxies) return false;
     const crashes = container?.state === 'restarting' && container.restarts >= STARTS;
-    return container !== null && !crashes && !isNodeResponding(v.world.answers, key);
+    return container !== null && !crashes && !isNodeResponding(v.world.node_answers, key);
   });
-  if (coming.length === 0 || v.memory.spared?.includes(reason)) return null;
+  if (coming.length === 0 || v.progress.given_up_work?.includes(reason)) return null;
   return {
     kind: 'wait',
     reason,
-    hosts: [...new Set(coming.map(({ host }) => host.address))],
+    hosts_to_observe: [...new Set(coming.map(({ host }) => host.address))],
     service: coming[0]?.service.name ?? null,
     limit_seconds: v.desired.timeouts.be_ready,
     optional: true,
@@ -169,9 +171,9 @@ function awaitSome(v: ClusterView, reason: string, proxies: boolean): PlannerDec
  * Removes proxy and monitoring services that cluster.yaml no longer names, after the new ones have started. Their data
  * stays. A proxy is removed only while the proxies on the other machines answer.
  */
-export function removeUndeclaredProxiesAndMonitoring(v: ClusterView): PlannerDecision | null {
+export function removeUndeclaredProxiesAndMonitoringRule(v: ClusterView): PlannerDecision | null {
   const declared = new Set(servicePlacementsOf(v.desired.hosts).tools.map(({ key }) => key));
-  const steps = [...v.desired.hosts, ...v.world.leaving].flatMap((host): Step[] =>
+  const steps = [...v.desired.hosts, ...v.world.leaving_hosts].flatMap((host): Step[] =>
     (v.machines.get(host.address)?.containers ?? []).flatMap(container => {
       const { service: name, digest, mounts } = container;
       const key = nodeKey(host.address, name);
@@ -197,10 +199,10 @@ export function removeUndeclaredProxiesAndMonitoring(v: ClusterView): PlannerDec
 const kindOf = (name: AuxiliaryServiceName) => name.replace('starrocks-', '') as AuxiliaryService['kind'];
 
 /** Replaces files on machines without nodes whose change needs no restart, such as the targets of Prometheus. */
-export function updateFilesOnNodelessMachines(v: ClusterView): PlannerDecision | null {
+export function updateFilesOnNodelessMachinesRule(v: ClusterView): PlannerDecision | null {
   // Skip machines whose proxy waits to be replaced. The replacement brings its files, and an earlier refresh would be a
   // step that the approved plan does not have.
-  const waiting = awaitProxies(v) === null ? [] : toolsOf(v).filter(tool => !isCurrent(tool) && isNeeded(v, tool));
+  const waiting = awaitProxiesRule(v) === null ? [] : toolsOf(v).filter(tool => !isCurrent(tool) && isNeeded(v, tool));
   const steps = v.desired.hosts.flatMap((host): Step[] => {
     const machine = v.machines.get(host.address);
     if (machine === undefined || !hasNoNodes(host) || !chosen(v, host.address, null)) return [];

@@ -39,12 +39,12 @@ const wasCutOff = (v: ClusterView): boolean =>
 /** The machines that this run has still to reboot. */
 function toReboot(v: ClusterView): ReachedMachine[] {
   const all = selectedMachines(v);
-  if (v.memory.rebooting !== undefined) return all.filter(({ machine }) => machine.reboot === 'due');
+  if (v.progress.hosts_prepared_for_reboot !== undefined) return all.filter(({ machine }) => machine.reboot === 'due');
   return wasCutOff(v) ? all.filter(({ machine }) => machine.reboot === undefined || machine.reboot === 'due') : all;
 }
 
 /** Refuses a reboot that would fail on one of the machines, before any node stops. */
-export function refuseReboot(v: ClusterView): PlannerDecision | null {
+export function refuseRebootRule(v: ClusterView): PlannerDecision | null {
   return refuseIfAnyProblems([
     ...inMaintenance(v),
     ...ownMachine(v),
@@ -71,9 +71,9 @@ const inMaintenance = (v: ClusterView): Problem[] =>
 /** Refuses to reboot the machine that this run executes on: the run would end before it could start the nodes again. */
 function ownMachine(v: ClusterView): Problem[] {
   const all = toReboot(v);
-  const others = all.filter(({ machine }) => machine.own !== true).map(({ host }) => host.address);
+  const others = all.filter(({ machine }) => machine.hosts_this_run !== true).map(({ host }) => host.address);
   return all
-    .filter(({ machine }) => machine.own === true)
+    .filter(({ machine }) => machine.hosts_this_run === true)
     .map(({ host: { address } }) =>
       planProblem(
         'E_OWN_MACHINE',
@@ -116,7 +116,7 @@ const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Prob
 const withoutData = (v: ClusterView, { host: { address } }: ReachedMachine): Problem[] =>
   [
     ...v.frontends.filter(
-      node => isFrontendWithoutMetadata(node) && node.machine?.fe.state.member !== null && isNodeDown(node),
+      node => isFrontendWithoutMetadata(node) && node.machine?.fe.state.member_of_cluster !== null && isNodeDown(node),
     ),
     ...v.backends.filter(node => node.selected && hasLostData(node)),
   ]
@@ -127,8 +127,8 @@ const withoutData = (v: ClusterView, { host: { address } }: ReachedMachine): Pro
  * Marks each machine as due before the first one reboots. If this run is killed, the next run reads the marks and
  * reboots only the remaining machines.
  */
-export function markMachinesForReboot(v: ClusterView): PlannerDecision | null {
-  if (v.memory.rebooting !== undefined) return null;
+export function markMachinesForRebootRule(v: ClusterView): PlannerDecision | null {
+  if (v.progress.hosts_prepared_for_reboot !== undefined) return null;
   const isCutOff = wasCutOff(v);
   const step = ({ address: host }: CompiledHost) =>
     machineStep(host, 'track', isCutOff ? 'an interrupted run has left it' : 'requested for this run', [
@@ -163,13 +163,13 @@ function startRebooted(v: ClusterView, title: string, nodes: readonly ClusterNod
   return runStepsDecisionOrNull(title, asleep.map(startContainerStep));
 }
 
-export const startRebootedFrontends = (v: ClusterView): PlannerDecision | null =>
+export const startRebootedFrontendsRule = (v: ClusterView): PlannerDecision | null =>
   startRebooted(v, 'start FEs', allFrontends(v));
-export const startRebootedBackends = (v: ClusterView): PlannerDecision | null =>
+export const startRebootedBackendsRule = (v: ClusterView): PlannerDecision | null =>
   startRebooted(v, 'start BEs', allBackends(v));
 
 /** Marks a machine as done only after its nodes are up, so that the run after a killed one still waits for them. */
-export const markRebootsDone = (v: ClusterView): PlannerDecision | null =>
+export const markRebootsDoneRule = (v: ClusterView): PlannerDecision | null =>
   runStepsDecisionOrNull(
     'save which machines have rebooted',
     selectedMachines(v)
@@ -180,7 +180,7 @@ export const markRebootsDone = (v: ClusterView): PlannerDecision | null =>
   );
 
 /** Reboots one machine if all its nodes may stop together. The leader's machine comes last. */
-export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
+export function rebootNextMachineRule(v: ClusterView): PlannerDecision | null {
   const next = nextDue(v);
   if (next === undefined) return null;
   const { address } = next.host;
@@ -211,11 +211,11 @@ export function rebootNextMachine(v: ClusterView): PlannerDecision | null {
     (leader === null ? null : postponeIfLeaderCannotStop(leader));
   if (held !== null) return held;
   const outage = outages.length > 0 ? outages.join(' and of ') : null;
-  const { before = '' } = v.request;
-  if (before !== '' && v.memory.rebooting?.includes(address) !== true) {
-    const operation = { kind: 'runCommand', host: address, command: before } as const;
+  const { commandBeforeReboot = '' } = v.request;
+  if (commandBeforeReboot !== '' && v.progress.hosts_prepared_for_reboot?.includes(address) !== true) {
+    const operation = { kind: 'runCommand', host: address, command: commandBeforeReboot } as const;
     // The command may restart Docker, and with it the nodes.
-    const step = machineStep(address, 'command', before, [operation], gates, outage);
+    const step = machineStep(address, 'command', commandBeforeReboot, [operation], gates, outage);
     return runStepsDecisionOrNull('run your command', leader === null ? [step] : withLeaderStopped(leader, step));
   }
   const running = backends.filter(isRunningOrRestarting);
@@ -256,7 +256,7 @@ function rank(v: ClusterView, { host: { address } }: ReachedMachine): number {
     node => node.host.address === address && node.row !== null,
   );
   if (own.some(isNodeDown)) return -2;
-  if (v.memory.rebooting?.includes(address) === true) return -1;
+  if (v.progress.hosts_prepared_for_reboot?.includes(address) === true) return -1;
   return own.some(node => node.row !== null && 'role' in node.row && node.row.role !== 'OBSERVER') ? 1 : 0;
 }
 

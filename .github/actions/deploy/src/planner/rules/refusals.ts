@@ -37,8 +37,8 @@ import type { ObservedMachine } from '../world/observed-machine.ts';
 import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/placement.ts';
 import { asFailingPostponedChange, type PostponedChange } from '../world/step.ts';
 import {
-  areRowsFromUnmanagedFe,
   deployMarkerOfOtherCluster,
+  didForeignStarRocksAnswer,
   machineAddressOfMember,
   undeclaredMembers,
 } from '../world/unmatched-members.ts';
@@ -94,8 +94,11 @@ export const problemsOfSkippedMachines = memoize((v: ClusterView): readonly Post
 );
 
 const problemsOfSingleMachines = (v: ClusterView): { readonly problem: Problem; readonly isBroken: boolean }[] => [
-  ...problemsOfEach(v).flatMap(({ broken, byHand }) =>
-    [...broken, ...byHand].map(problem => ({ problem, isBroken: broken.includes(problem) })),
+  ...problemsOfEach(v).flatMap(({ blockingThisMachine, needingPerson }) =>
+    [...blockingThisMachine, ...needingPerson].map(problem => ({
+      problem,
+      isBroken: blockingThisMachine.includes(problem),
+    })),
   ),
   ...olderCopyProblems(v).map(problem => ({ problem, isBroken: true })),
 ];
@@ -143,8 +146,8 @@ function unmetConditions(
   conditions: readonly MachineCondition[],
 ): readonly Problem[] {
   const examined = { host, machine, fleet: v };
-  const needed = conditions.filter(({ before, on }) =>
-    tasksOf(v.request, { host, machine }, on).some(task => task === before),
+  const needed = conditions.filter(({ checkedBefore, appliesTo }) =>
+    tasksOf(v.request, { host, machine }, appliesTo).some(task => task === checkedBefore),
   );
   return blockingConditionProblems(
     host.address,
@@ -160,7 +163,7 @@ function unmetConditions(
 function tasksOf(
   request: RunRequest,
   { host, machine }: ReachedMachine,
-  on: MachineCondition['on'],
+  on: MachineCondition['appliesTo'],
 ): readonly DeployTaskOnMachine[] {
   const task = TASK_BY_INTENT[request.intent];
   const starts = nodeServicesOf(host).some(({ kind, name, digest }) => {
@@ -180,18 +183,18 @@ const withRoot = (all: readonly ReachedMachine[]): ReachedMachine[] =>
 
 interface CachedProblems {
   readonly host: CompiledHost;
-  readonly leaving: World['leaving'];
+  readonly leaving: World['leaving_hosts'];
   readonly request: ClusterView['request'];
   readonly problems: MachineProblems;
 }
 
 interface MachineProblems {
   /** Problems that may mean that cluster.yaml names the wrong machines. They block the whole deploy. */
-  readonly ofAll: readonly Problem[];
+  readonly blockingWholeDeploy: readonly Problem[];
   /** Faults that block the deploy on this machine only. */
-  readonly broken: readonly Problem[];
+  readonly blockingThisMachine: readonly Problem[];
   /** Changes that only a person can make, such as some data moves. They block the deploy on this machine only. */
-  readonly byHand: readonly Problem[];
+  readonly needingPerson: readonly Problem[];
 }
 
 /** Caches the problems of each observed machine, because the planner asks often and most machines do not change. */
@@ -199,8 +202,8 @@ const problemCache = new WeakMap<ObservedMachine, CachedProblems>();
 
 const ofMachines: Refusal = (v, chosen) =>
   chosen.flatMap(one => {
-    const { ofAll, broken, byHand } = ofMachine(one, v);
-    return [...ofAll, ...broken, ...byHand];
+    const { blockingWholeDeploy, blockingThisMachine, needingPerson } = ofMachine(one, v);
+    return [...blockingWholeDeploy, ...blockingThisMachine, ...needingPerson];
   });
 
 const problemsOfEach = (v: ClusterView): MachineProblems[] =>
@@ -219,28 +222,28 @@ const maySkipMachines = (v: ClusterView): boolean =>
 /** Whether the FEs find a leader by themselves, as after a restart of the last one. */
 function isElecting({ frontends }: ClusterView): boolean {
   const voters = frontends.filter(({ service }) => service.role === 'follower');
-  const awake = voters.filter(node => isRunningOrRestarting(node) && node.machine?.fe.state.member != null);
+  const awake = voters.filter(node => isRunningOrRestarting(node) && node.machine?.fe.state.member_of_cluster != null);
   return awake.length >= majority(voters.length);
 }
 
 function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
   const { host, machine } = one;
   const { request } = v;
-  const { leaving } = v.world;
+  const { leaving_hosts } = v.world;
   const before = problemCache.get(machine);
-  if (before?.host === host && before.leaving === leaving && before.request === request) return before.problems;
+  if (before?.host === host && before.leaving === leaving_hosts && before.request === request) return before.problems;
   // A failed step on a machine without FE or BE does not harm the cluster, so its conditions are not checked.
-  const isNeeded = !hasNoNodes(host) || leaving.some(({ address }) => address === host.address);
+  const isNeeded = !hasNoNodes(host) || leaving_hosts.some(({ address }) => address === host.address);
   const isDeploy = TASK_BY_INTENT[request.intent] === 'deploy';
   const undeclared = isDeploy ? undeclaredContainers(one, v) : [];
   const conditions = isDeploy ? PER_MACHINE_CONDITIONS : CONDITIONS_OF_EXISTING_CONTAINERS;
   const lacking = isNeeded || !isDeploy ? unmetConditions(v, one, conditions) : [];
   const problems = {
-    ofAll: [...lacking.filter(blocksWholeDeploy), ...undeclared],
-    broken: lacking.filter(one => !blocksWholeDeploy(one)),
-    byHand: isNeeded && isDeploy ? unmovableDataProblems(host, machine, request) : [],
+    blockingWholeDeploy: [...lacking.filter(blocksWholeDeploy), ...undeclared],
+    blockingThisMachine: lacking.filter(one => !blocksWholeDeploy(one)),
+    needingPerson: isNeeded && isDeploy ? unmovableDataProblems(host, machine, request) : [],
   };
-  problemCache.set(machine, { host, leaving, request, problems });
+  problemCache.set(machine, { host, leaving: leaving_hosts, request, problems });
   return problems;
 }
 
@@ -249,12 +252,16 @@ const blocksWholeDeploy = ({ code }: Problem): boolean => code === 'E_FOREIGN_ST
 
 /** Conditions that a normal observation of one machine can decide. */
 const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
-  one => one.asks === null && one.before !== null && one !== NOT_IN_OTHER_CLUSTER && one !== CLOCK_MATCHES_FRONTENDS,
+  one =>
+    one.factCommands === null &&
+    one.checkedBefore !== null &&
+    one !== NOT_IN_OTHER_CLUSTER &&
+    one !== CLOCK_MATCHES_FRONTENDS,
 );
 
 /** Leaves out what only a new container needs, such as Compose, free ports and the declared memory. */
 const CONDITIONS_OF_EXISTING_CONTAINERS = PER_MACHINE_CONDITIONS.filter(
-  one => one === DOCKER_WORKS || one.before !== 'anything',
+  one => one === DOCKER_WORKS || one.checkedBefore !== 'anything',
 );
 
 /** Reports the machines whose SSH user lacks root rights, with one problem for each user name. */
@@ -280,7 +287,7 @@ const clocks: Refusal = (v, chosen) =>
 /** Refuses to deploy while the cluster has members that neither cluster.yaml nor its history in git names. */
 const unknownMembers: Refusal = v =>
   // An FE that this tool did not start may belong to another cluster, and then so do all its rows.
-  (areRowsFromUnmanagedFe(v) ? [] : undeclaredMembers(v)).map(one =>
+  (didForeignStarRocksAnswer(v) ? [] : undeclaredMembers(v)).map(one =>
     planProblem(one.code, machineAddressOfMember(one), one.message, one.hint),
   );
 
@@ -307,7 +314,7 @@ const movedFrontendPorts: Refusal = v => {
 };
 
 const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
-  const here = [host, ...v.world.leaving.filter(one => one.address === host.address)];
+  const here = [host, ...v.world.leaving_hosts.filter(one => one.address === host.address)];
   const named = new Set<string>(here.flatMap(nodeServicesOf).map(({ name }) => name));
   return machine.containers
     .filter(({ service }) => !named.has(service) && !isProxyOrMonitoringService(service))
@@ -349,9 +356,9 @@ const otherClusterId: Refusal = v => {
 const emptyByAnotherName: Refusal = v =>
   v.backends.flatMap(({ host, service, machine, row }) => {
     const data = machine?.be[service.name];
-    if (row?.registered === undefined || data?.storage !== 'empty' || data.member !== null) return [];
-    const rename = renameHostSql('BACKEND', row.registered, host.address);
-    const message = `${service.name} on ${host.address} is registered as ${row.registered}, and has no data there.`;
+    if (row?.registered_host === undefined || data?.storage !== 'empty' || data.member_of_cluster !== null) return [];
+    const rename = renameHostSql('BACKEND', row.registered_host, host.address);
+    const message = `${service.name} on ${host.address} is registered as ${row.registered_host}, and has no data there.`;
     return [
       planProblem(
         'E_RENAMED',
@@ -389,10 +396,10 @@ const GUARDS: Readonly<Record<RunTask, readonly Refusal[]>> = {
 export const deselectMachinesWithProblems = memoize((v: ClusterView): ClusterView => {
   const held = new Set(problemsOfSkippedMachines(v).map(({ host }) => host));
   if (held.size === 0) return v;
-  const { desired, world, request, memory } = v;
-  const all = [...desired.hosts, ...world.leaving].map(({ address }) => address);
+  const { desired, world, request, progress } = v;
+  const all = [...desired.hosts, ...world.leaving_hosts].map(({ address }) => address);
   const hosts = all.filter(address => !held.has(address) && requestIncludesHost(request, address));
-  return buildView({ desired, world, memory, request: { ...request, hosts: new Set(hosts) } });
+  return buildView({ desired, world, progress, request: { ...request, hosts: new Set(hosts) } });
 });
 
 /**
@@ -401,7 +408,7 @@ export const deselectMachinesWithProblems = memoize((v: ClusterView): ClusterVie
  */
 function storageMismatchProblems(v: ClusterView): readonly Problem[] {
   const wanted = v.desired.shared_data;
-  const founded = v.frontends.find(({ machine }) => machine?.fe.meta === 'whole');
+  const founded = v.frontends.find(({ machine }) => machine?.fe.metadata === 'whole');
   const isShared = founded?.machine?.fe.shared_data === true;
   if (founded !== undefined && isShared !== (wanted !== undefined)) {
     return [

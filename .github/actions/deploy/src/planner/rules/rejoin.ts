@@ -48,7 +48,7 @@ export function backendToRejoin(v: ClusterView): BeNode | null {
   return node !== undefined && more.length === 0 && !isFrontend(node) && isNodeDown(node) ? node : null;
 }
 
-export function refuseRejoin(v: ClusterView): PlannerDecision | null {
+export function refuseRejoinRule(v: ClusterView): PlannerDecision | null {
   const chosen = chosenNodes(v);
   const [node] = chosen;
   if (node === undefined || chosen.length > 1 || v.request.hosts === null) {
@@ -94,17 +94,17 @@ function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Problem[] {
 
 /** Whether this run or a killed one has started the node without data, so that it only needs time. */
 function isUnderWay(v: ClusterView, node: ClusterNode): boolean {
-  if (v.memory.started[node.key] !== undefined || mayFrontendBeJoining(node)) return true;
+  if (v.progress.started_nodes[node.key] !== undefined || mayFrontendBeJoining(node)) return true;
   if (node.machine === null || !isRunningOrRestarting(node)) return false;
   const { fe, be } = node.machine;
-  if (node.service.kind === 'fe') return fe.meta === 'empty' && !fe.state.refused;
+  if (node.service.kind === 'fe') return fe.metadata === 'empty' && !fe.state.metadata_refused;
   const data = be[node.service.name];
-  return data?.storage === 'empty' && data.member === null;
+  return data?.storage === 'empty' && data.member_of_cluster === null;
 }
 
-export function rejoinNode(v: ClusterView): PlannerDecision | null {
+export function rejoinNodeRule(v: ClusterView): PlannerDecision | null {
   const [node] = chosenNodes(v);
-  if (node === undefined || isNodeUp(node, v.memory)) return null;
+  if (node === undefined || isNodeUp(node, v.progress)) return null;
   if (isUnderWay(v, node) || !isNodeDown(node)) {
     const { fe_ready, be_ready } = v.desired.timeouts;
     return awaitNodes([node], node.service.name, isFrontend(node) ? fe_ready : be_ready);
@@ -115,7 +115,7 @@ export function rejoinNode(v: ClusterView): PlannerDecision | null {
 const dataFolders = ({ service }: ClusterNode): string[] => dataFoldersOf(service).map(({ host }) => host);
 
 function refuseUnmounted(node: ClusterNode): PlannerDecision | null {
-  const absent = dataFolders(node).filter(path => node.machine?.unmounted?.includes(path));
+  const absent = dataFolders(node).filter(path => node.machine?.unmounted_folders?.includes(path));
   if (absent.length === 0) return null;
   const why = `/etc/fstab has a disk for ${absent.join(' and ')}, and it is not mounted`;
   return refuseIfAnyProblems(cannotRejoin(node, 'E_NOT_MOUNTED', why, 'Mount it: its data may be intact.'));
@@ -138,7 +138,7 @@ function rejoinFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   const why = whyGateFails(intact, v) ?? whyMajorityIsUnsound(v);
   if (why !== null)
     return refuseIfAnyProblems(cannotRejoin(node, 'E_QUORUM', why, 'Repair the other followers first.'));
-  const isEmpty = node.machine?.fe.meta === 'empty';
+  const isEmpty = node.machine?.fe.metadata === 'empty';
   // The list of FEs comes first: the founding FE must never find itself empty and alone.
   const operations: Operation[] = [
     { kind: 'writeState', host, peers: peerFrontendsFor(v, host) },
@@ -155,7 +155,7 @@ function rejoinFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
 /** Returns why the followers that work could lose their majority at any moment, as by a full disk; null if not. */
 function whyMajorityIsUnsound(v: ClusterView): string | null {
   const voters = votingFrontendRows(v);
-  const up = allFrontends(v).filter(node => voters.some(row => row === node.row) && isNodeUp(node, v.memory));
+  const up = allFrontends(v).filter(node => voters.some(row => row === node.row) && isNodeUp(node, v.progress));
   const unfit = up.flatMap(node => {
     const finding = whyNodeDoesNotCount(v, node);
     return finding === null ? [] : `${node.host.address} fails the check ${finding.check.name}`;
@@ -168,7 +168,7 @@ function frontendMachineProblems(v: ClusterView, node: FeNode): Problem[] {
   const { machine } = node;
   if (machine === null) return [];
   const [folder] = dataFolders(node);
-  if (machine.fe.meta !== 'empty' && machine.disks.some(({ path, mount }) => path === folder && mount === folder)) {
+  if (machine.fe.metadata !== 'empty' && machine.disks.some(({ path, mount }) => path === folder && mount === folder)) {
     const hint = 'Stop the FE, move everything in that folder to another disk, and rejoin again.';
     return cannotRejoin(node, 'E_REJOIN', `${folder} is a mount point, which cannot be renamed`, hint);
   }
@@ -200,7 +200,7 @@ function dataIsNeeded(v: ClusterView, node: BeNode, why: string): Problem[] {
 }
 
 const unconfirmedBackends = (v: ClusterView): BeNode[] =>
-  allBackends(v).filter(node => isNodeUp(node, v.memory) && !holdsNoTablets(node) && !hasConfirmedTablets(node));
+  allBackends(v).filter(node => isNodeUp(node, v.progress) && !holdsNoTablets(node) && !hasConfirmedTablets(node));
 
 /** Returns the bytes that must stay free on a disk of this size, so that its BE takes loads. */
 const reserveOf = (total: number): number =>
@@ -235,13 +235,18 @@ function expectedBytes(v: ClusterView, node: BeNode): number {
  * Waits until the leader has noticed which replicas the chosen BE lacks, and has had them copied. Does not wait for
  * the copies while another BE is down, because the tablets then stay unhealthy.
  */
-export function awaitCopiedTablets(v: ClusterView): PlannerDecision | null {
+export function awaitCopiedTabletsRule(v: ClusterView): PlannerDecision | null {
   const [node] = chosenNodes(v);
   if (node === undefined || isFrontend(node)) return null;
   if (!hasConfirmedTablets(node)) return awaitSecondTabletReport(v, node);
-  const wait = { kind: 'wait', hosts: [], service: null, limit_seconds: v.desired.timeouts.be_ready } as const;
+  const wait = {
+    kind: 'wait',
+    hosts_to_observe: [],
+    service: null,
+    limit_seconds: v.desired.timeouts.be_ready,
+  } as const;
   const left = v.rows?.unhealthy_tablets ?? null;
-  const isAnyDown = allBackends(v).some(one => one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.memory));
+  const isAnyDown = allBackends(v).some(one => one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.progress));
   if (left === 0 || isAnyDown) return null;
   return { ...wait, reason: 'StarRocks has copied the missing replicas', ...(left !== null && { tablets_left: left }) };
 }

@@ -34,20 +34,20 @@ import { waitOrPostpone } from './wait-or-postpone.ts';
  * Refuses `register` and `drop` if a declared node is registered under a host name. Both commands match nodes by
  * address, so they would register that node twice, or drop it.
  */
-export function refuseNodesRegisteredByHostName(v: ClusterView): PlannerDecision | null {
+export function refuseNodesRegisteredByHostNameRule(v: ClusterView): PlannerDecision | null {
   const { request } = v;
   const problems = membersRegisteredByHostName(v)
-    .filter(({ row, nodes, isReplaced }) =>
+    .filter(({ row, candidateNodes, mustBeDropped }) =>
       request.intent === 'drop'
-        ? !isReplaced && requestIncludesHost(request, row.host)
-        : nodes.some(node => node.selected),
+        ? !mustBeDropped && requestIncludesHost(request, row.host)
+        : candidateNodes.some(node => node.selected),
     )
     .map(one => planProblem('E_RENAMED', machineAddressOfMember(one), one.message, one.hint));
   return refuseIfAnyProblems(problems);
 }
 
 /** Registers BEs that run but are missing from SHOW BACKENDS. */
-export function registerBackends(v: ClusterView): PlannerDecision | null {
+export function registerBackendsRule(v: ClusterView): PlannerDecision | null {
   const lost = v.backends.filter(node => isSelectedAndReachable(node) && node.row === null && isContainerRunning(node));
   return runStepsDecisionOrNull(
     'register BEs',
@@ -68,14 +68,14 @@ const asleep = (node: ClusterNode): boolean =>
   isSelectedAndReachable(node) && node.container !== null && !isContainerRunning(node) && isNodeDown(node);
 
 /** Starts all FEs together, because they open their ports only when a majority runs. */
-export const startExistingFeContainers = (v: ClusterView): PlannerDecision | null =>
+export const startExistingFeContainersRule = (v: ClusterView): PlannerDecision | null =>
   runStepsDecisionOrNull('start FEs', v.frontends.filter(asleep).map(startContainerStep));
 
-export const startExistingBeContainers = (v: ClusterView): PlannerDecision | null =>
+export const startExistingBeContainersRule = (v: ClusterView): PlannerDecision | null =>
   runStepsDecisionOrNull('start BEs', v.backends.filter(asleep).map(startContainerStep));
 
 /** Stops the chosen nodes: BEs first, then observers and followers, and the leader as late as it has a majority. */
-export function stopSelectedNodes(v: ClusterView): PlannerDecision | null {
+export function stopSelectedNodesRule(v: ClusterView): PlannerDecision | null {
   const whole = v.request.hosts === null && v.request.service === null;
   const awake = (node: ClusterNode) => isSelectedAndReachable(node) && isContainerRunning(node);
   const backends = v.backends.filter(awake);
@@ -120,7 +120,7 @@ function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonl
 function followersThatLeaderNeeds(v: ClusterView, leader: FeNode, frontends: readonly FeNode[]): FeNode[] {
   const voters = votingFrontendRows(v);
   const followers = frontends.filter(node => node !== leader && voters.some(row => row === node.row));
-  const up = followers.filter(node => isNodeUp(node, v.memory) && whyNodeDoesNotCount(v, node) === null);
+  const up = followers.filter(node => isNodeUp(node, v.progress) && whyNodeDoesNotCount(v, node) === null);
   const staying = voters.filter(row => row.alive && row !== leader.row && frontends.every(node => node.row !== row));
   const missing = Math.max(0, majority(voters.length) - 1 - staying.length);
   // A follower that is not known to be up may still vote.
@@ -157,7 +157,7 @@ function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDeci
 }
 
 /** Drops members that cluster.yaml does not name, FEs one at a time. Drops none if any of them is unsafe to drop. */
-export function dropUndeclaredMembers(v: ClusterView): PlannerDecision | null {
+export function dropUndeclaredMembersRule(v: ClusterView): PlannerDecision | null {
   const { rows } = v;
   if (rows === null) return null;
   const declared = declaredRows(v);
@@ -186,8 +186,8 @@ const dropStep = (host: string, service: ServiceName, statement: SqlStatement): 
 const dropFrontend = ({ host, edit_log_port: port, role }: FrontendRow): Step =>
   dropStep(host, 'starrocks-fe', { kind: role === 'OBSERVER' ? 'dropObserver' : 'dropFollower', host, port });
 
-const dropBackend = ({ host, heartbeat_port: port, computes }: BackendRow): Step =>
-  computes === true
+const dropBackend = ({ host, heartbeat_port: port, is_compute_node }: BackendRow): Step =>
+  is_compute_node === true
     ? dropStep(host, 'starrocks-cn', { kind: 'dropComputeNode', host, port })
     : dropStep(host, 'starrocks-be', { kind: 'dropBackend', host, port });
 
@@ -254,7 +254,7 @@ function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
 }
 
 function backendDropProblems(v: ClusterView, row: BackendRow): Problem[] {
-  if (row.computes === true) return [];
+  if (row.is_compute_node === true) return [];
   const at = memberEndpoint(row);
   // Refuse while the BE has any tablet. StarRocks itself protects only tablets with a single replica.
   if (row.tablet_num > 0) {
@@ -277,7 +277,7 @@ function backendDropProblems(v: ClusterView, row: BackendRow): Problem[] {
       ),
     ];
   }
-  const left = (v.rows?.backends ?? []).filter(one => one !== row && one.alive && one.computes !== true).length;
+  const left = (v.rows?.backends ?? []).filter(one => one !== row && one.alive && one.is_compute_node !== true).length;
   if (left >= v.desired.default_replication_num) return [];
   return [
     planProblem(

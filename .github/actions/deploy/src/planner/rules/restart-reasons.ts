@@ -19,7 +19,7 @@ export function describeNodeChange(v: ClusterView, node: ClusterNode): string {
   const known = [v.world.changed_definitions?.[key], changeOfFiles(v, node)].filter(one => one !== undefined);
   if (known.length > 0) return `${known.join(', ')}${without}`;
   const memory = v.world.memory_changes?.[key];
-  return `${memory?.from === undefined ? 'its definition differs' : describeMemoryChange(memory)}${without}`;
+  return `${memory?.from_digest === undefined ? 'its definition differs' : describeMemoryChange(memory)}${without}`;
 }
 
 function changeOfFiles({ world }: ClusterView, { host, service, machine }: ClusterNode): string | undefined {

@@ -22,7 +22,7 @@ import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { prependBlacklistOperations } from './blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
-import { awaitBackendsDrained, awaitDrains, drainBackends, removeBackends } from './leave.ts';
+import { awaitBackendsDrained, awaitDrainsRule, drainBackendsRule, removeBackendsRule } from './leave.ts';
 import { describeOutageOfRestart, nodesWhoseRestartCausesOutage, postponeRestartsCausingOutage } from './outage.ts';
 import { type RestartStrategy, restartExistingContainer, restartStep } from './restart-strategies.ts';
 import { firstDecisionOfRules, type Rule, runStepsDecisionOrNull } from './rule.ts';
@@ -31,7 +31,7 @@ import {
   isReleaseChangePostponed,
   needsCanaryBackend,
   pendingVersionChange,
-  postponeReleaseChangeForOutage,
+  postponeReleaseChangeForOutageRule,
   restartWithDeclaredVersion,
 } from './upgrade.ts';
 import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
@@ -41,9 +41,9 @@ import { mustWaitForFreedMemory } from './without-restart.ts';
  * Does pending FE restarts before an FE is removed, if the quorum needs that FE during the restarts. It does while
  * another FE is down, or if so few followers will remain that none could stop.
  */
-export function restartFrontendsBeforeRemovingOne(v: ClusterView): PlannerDecision | null {
+export function restartFrontendsBeforeRemovingOneRule(v: ClusterView): PlannerDecision | null {
   const away = allFrontends(v).some(
-    node => node.row !== null && !isSelectedAndReachable(node) && !isNodeUp(node, v.memory),
+    node => node.row !== null && !isSelectedAndReachable(node) && !isNodeUp(node, v.progress),
   );
   const staying = v.frontends.filter(node => node.service.role === 'follower').length;
   const fewer = v.leavingFrontends.some(node => node.row !== null) || v.frontends.some(frontendRoleDiffers);
@@ -54,13 +54,13 @@ export function restartFrontendsBeforeRemovingOne(v: ClusterView): PlannerDecisi
 }
 
 /** Drains removed BEs before the rolling restart if one of them is down, because that can block every other restart. */
-export function drainBackendsBlockingRestarts(v: ClusterView): PlannerDecision | null {
+export function drainBackendsBlockingRestartsRule(v: ClusterView): PlannerDecision | null {
   if (isReleaseChangePostponed(v)) return null;
-  if (v.leavingBackends.every(node => isNodeUp(node, v.memory))) return null;
+  if (v.leavingBackends.every(node => isNodeUp(node, v.progress))) return null;
   const roll = restartNextBackends(v, dueBackends(v), restartWithDeclaredVersion(v));
   // Drain only if a safety check (E_GATE) blocks the restarts. Draining cannot prevent a forbidden outage.
   if (roll?.kind !== 'blocked' || roll.problems.every(({ code }) => code !== 'E_GATE')) return null;
-  const decision = removeBackends(v) ?? drainBackends(v) ?? awaitDrains(v);
+  const decision = removeBackendsRule(v) ?? drainBackendsRule(v) ?? awaitDrainsRule(v);
   return decision?.kind === 'blocked' ? null : decision;
 }
 
@@ -77,8 +77,8 @@ const dueBackends = (v: ClusterView): BeNode[] =>
   );
 
 /** Restarts BEs before FEs. A downgrade restarts FEs first. */
-export function rollingRestart(v: ClusterView): PlannerDecision | null {
-  if (isReleaseChangePostponed(v)) return postponeReleaseChangeForOutage(v);
+export function rollingRestartRule(v: ClusterView): PlannerDecision | null {
+  if (isReleaseChangePostponed(v)) return postponeReleaseChangeForOutageRule(v);
   const roll = restartWithDeclaredVersion(v);
   const backends = () => restartNextBackends(v, dueBackends(v), roll);
   // An FE exits if it starts in another role than that of its metadata.
@@ -94,11 +94,11 @@ export function rollingRestart(v: ClusterView): PlannerDecision | null {
 }
 
 /** Restarts each selected node once. The containers do not change, so only `v.memory` shows which nodes are done. */
-export function restartSelectedNodes(v: ClusterView): PlannerDecision | null {
+export function restartSelectedNodesRule(v: ClusterView): PlannerDecision | null {
   const due = (node: ClusterNode) =>
     isSelectedAndReachable(node) &&
     node.container !== null &&
-    v.memory.started[node.key] === undefined &&
+    v.progress.started_nodes[node.key] === undefined &&
     node.row !== null;
   return (
     restartNextBackends(v, v.backends.filter(due), restartExistingContainer) ??
@@ -111,7 +111,7 @@ export function restartSelectedNodes(v: ClusterView): PlannerDecision | null {
  * nodes go first because they block the restart of the others.
  */
 const sicknessRank = (v: ClusterView, node: ClusterNode): number =>
-  isNodeDown(node) ? 2 : isNodeUp(node, v.memory) && blacklistedBackends(v).every(one => one !== node) ? 0 : 1;
+  isNodeDown(node) ? 2 : isNodeUp(node, v.progress) && blacklistedBackends(v).every(one => one !== node) ? 0 : 1;
 
 /** Restarts BEs, then compute nodes. */
 export function restartNextBackends(

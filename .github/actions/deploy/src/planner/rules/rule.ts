@@ -47,13 +47,13 @@ export const postponeChanges = (problems: readonly PostponedChange[]): PlannerDe
  * postponed changes as one decision, or null if no rule has decided anything.
  */
 export function firstDecisionOfRules(rules: readonly Rule[], v: ClusterView): PlannerDecision | null {
-  const waiting: PostponedChange[] = [];
+  const postponed: PostponedChange[] = [];
   for (const rule of rules) {
     const answer = rule(v);
     if (answer === null) continue;
-    if (answer.kind === 'blocked' && answer.optional === true) waiting.push(...answer.problems);
+    if (answer.kind === 'blocked' && answer.optional === true) postponed.push(...answer.problems);
     // A wait carries the changes postponed so far, because the run may end there and must report them.
-    else return answer.kind === 'wait' && waiting.length > 0 ? { ...answer, waiting } : answer;
+    else return answer.kind === 'wait' && postponed.length > 0 ? { ...answer, postponed } : answer;
   }
-  return waiting.length === 0 ? null : postponeChanges(waiting);
+  return postponed.length === 0 ? null : postponeChanges(postponed);
 }

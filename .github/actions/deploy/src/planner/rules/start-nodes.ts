@@ -33,9 +33,9 @@ export const canBeStarted = (node: ClusterNode): boolean =>
   (!isRunningOrRestarting(node) || !isContainerUpToDate(node));
 
 export const isFrontendWithoutMetadata = ({ machine, service }: ClusterNode): boolean =>
-  service.kind === 'fe' && machine?.fe.meta === 'empty';
+  service.kind === 'fe' && machine?.fe.metadata === 'empty';
 
-export function startFrontendsThatAreDown(v: ClusterView): PlannerDecision | null {
+export function startFrontendsThatAreDownRule(v: ClusterView): PlannerDecision | null {
   const asleep = v.frontends.filter(
     node => !isFrontendWithoutMetadata(node) && !frontendRoleDiffers(node) && canBeStarted(node),
   );
@@ -70,7 +70,7 @@ export const startWithOldContainerDefinition = (
   node: ClusterNode,
   gates: readonly SafetyGate[],
 ): Step[] =>
-  isRunningOrRestarting(node) || v.memory.started[node.key] !== undefined
+  isRunningOrRestarting(node) || v.progress.started_nodes[node.key] !== undefined
     ? []
     : [nodeStep(node, 'start', describeWhyNodeStarts(node), [restartOperation(node)], gates)];
 
@@ -91,7 +91,7 @@ export const refuseMissingContainerDuringUpgrade = (v: ClusterView, node: Cluste
     'Set `starrocks.version` to the release that the other nodes run and deploy. Then set the new release again.',
   );
 
-export function startBackendsThatAreDown(v: ClusterView): PlannerDecision | null {
+export function startBackendsThatAreDownRule(v: ClusterView): PlannerDecision | null {
   const asleep = unhealthyBackends(v).filter(
     node =>
       node.row !== null &&
@@ -116,26 +116,26 @@ export const awaitNodes = (
   return {
     kind: 'wait',
     reason: `the leader shows ${names} alive`,
-    hosts: nodes.map(node => node.host.address),
+    hosts_to_observe: nodes.map(node => node.host.address),
     service,
     limit_seconds: limit,
   };
 };
 
-export function awaitFrontends(v: ClusterView): PlannerDecision | null {
+export function awaitFrontendsRule(v: ClusterView): PlannerDecision | null {
   const coming = v.frontends.filter(
     node =>
       isSelectedAndReachable(node) &&
       isRunningOrRestarting(node) &&
       onlyNeedsTime(v, node) &&
-      !isNodeUp(node, v.memory),
+      !isNodeUp(node, v.progress),
   );
   return awaitReady(v, coming);
 }
 
 /** Whether the node needs no further step to come up: it is up to date, is joining, or was started by this run. */
 const onlyNeedsTime = (v: ClusterView, node: ClusterNode): boolean =>
-  isContainerUpToDate(node) || mayFrontendBeJoining(node) || v.memory.started[node.key] !== undefined;
+  isContainerUpToDate(node) || mayFrontendBeJoining(node) || v.progress.started_nodes[node.key] !== undefined;
 
 /** Waits for FEs or BEs, with the timeout for the kind of the first node. */
 function awaitReady({ desired: { timeouts } }: ClusterView, nodes: readonly ClusterNode[]): PlannerDecision | null {
@@ -145,28 +145,31 @@ function awaitReady({ desired: { timeouts } }: ClusterView, nodes: readonly Clus
 }
 
 /** Waits for every node that this run started, even if its definition is not the current one. */
-export function awaitStartedNodes(v: ClusterView): PlannerDecision | null {
+export function awaitStartedNodesRule(v: ClusterView): PlannerDecision | null {
   const coming = [...v.frontends, ...v.backends].filter(
     node =>
-      v.memory.started[node.key] !== undefined &&
+      v.progress.started_nodes[node.key] !== undefined &&
       isRunningOrRestarting(node) &&
       node.row !== null &&
-      !isNodeUp(node, v.memory),
+      !isNodeUp(node, v.progress),
   );
   return awaitReady(v, coming);
 }
 
 /** Waits for all nodes of a machine that has rebooted, also for those that this run did not start. */
-export function awaitRebootedNodes(v: ClusterView): PlannerDecision | null {
+export function awaitRebootedNodesRule(v: ClusterView): PlannerDecision | null {
   const coming = [...v.frontends, ...v.backends].filter(
     node =>
-      isSelectedAndReachable(node) && node.machine?.reboot === 'back' && node.row !== null && !isNodeUp(node, v.memory),
+      isSelectedAndReachable(node) &&
+      node.machine?.reboot === 'back' &&
+      node.row !== null &&
+      !isNodeUp(node, v.progress),
   );
   return awaitReady(v, coming);
 }
 
 /** Waits for nodes that were just added, by this run or an earlier one: their rows have no heartbeat yet. */
-export function awaitFirstHeartbeats(v: ClusterView): PlannerDecision | null {
+export function awaitFirstHeartbeatsRule(v: ClusterView): PlannerDecision | null {
   const coming = [...v.frontends, ...v.backends].filter(
     node =>
       isSelectedAndReachable(node) && isContainerRunning(node) && node.row !== null && node.row.last_heartbeat === null,
@@ -175,7 +178,7 @@ export function awaitFirstHeartbeats(v: ClusterView): PlannerDecision | null {
   return first === undefined ? null : awaitNodes(coming, first.service.name, v.desired.timeouts.fe_ready);
 }
 
-export function awaitBackends(v: ClusterView): PlannerDecision | null {
+export function awaitBackendsRule(v: ClusterView): PlannerDecision | null {
   const coming = unhealthyBackends(v).filter(
     node => isSelectedAndReachable(node) && isRunningOrRestarting(node) && onlyNeedsTime(v, node),
   );

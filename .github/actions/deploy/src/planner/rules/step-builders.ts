@@ -43,7 +43,7 @@ export const composeUpOperation = (node: ServiceOnHost): Operation => ({
   kind: 'activate',
   host: node.host.address,
   service: node.service.name,
-  expects: node.container?.digest ?? null,
+  expected_digest: node.container?.digest ?? null,
   digest: node.service.digest,
 });
 
@@ -56,7 +56,7 @@ export function moveDataAndComposeUpOperations(node: ClusterNode): readonly Oper
   const expects = node.container?.digest ?? null;
   return folders.length === 0
     ? [composeUpOperation(node)]
-    : [{ kind: 'moveData', host, service, expects, folders }, composeUpOperation(node)];
+    : [{ kind: 'moveData', host, service, expected_digest: expects, folders }, composeUpOperation(node)];
 }
 
 export const addBackendOperation = (node: BeNode): Operation =>
@@ -66,7 +66,7 @@ export const addBackendOperation = (node: BeNode): Operation =>
 export const observedContainerRef = (node: ServiceOnHost) => ({
   host: node.host.address,
   service: node.service.name,
-  expects: node.container?.digest ?? '',
+  expected_digest: node.container?.digest ?? '',
 });
 
 /** Restarts the existing container, without applying any change from cluster.yaml. */

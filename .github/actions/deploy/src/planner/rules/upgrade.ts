@@ -22,7 +22,7 @@ import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
 import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import { areUpgradeSettingsEqual, type UpgradeSettings } from '../world/upgrade-overrides.ts';
+import { areUpgradeSettingsEqual, type SettingsOverriddenForUpgrade } from '../world/upgrade-overrides.ts';
 import type { World } from '../world/world.ts';
 import { nodesWhoseRestartCausesOutage, OUTAGE_HINT } from './outage.ts';
 import { type RestartStrategy, restartWithNewContainerDefinition } from './restart-strategies.ts';
@@ -37,7 +37,7 @@ export interface VersionChange {
   /** `upgrade`: BEs before FEs. `downgrade`: FEs before BEs. No BE is ever older than an FE that talks to it. */
   readonly direction: 'upgrade' | 'downgrade';
   /** The running release that is furthest from the declared one. */
-  readonly from: string;
+  readonly fromRelease: string;
 }
 
 /** The release that a node runs. The row of a silent node may show an older one, so its image tag comes first. */
@@ -72,7 +72,7 @@ export const pendingVersionChange = memoize((v: ClusterView): VersionChange | nu
   if (lowest === undefined || highest === undefined) return null;
   // BEs that an interrupted upgrade left newer than declared are a downgrade only if no other node is older.
   const back = isNewer(v, lowest) || isNewer(v, releasesOf(v, v.frontends).at(-1));
-  return back ? { direction: 'downgrade', from: highest } : { direction: 'upgrade', from: lowest };
+  return back ? { direction: 'downgrade', fromRelease: highest } : { direction: 'upgrade', fromRelease: lowest };
 });
 
 /**
@@ -94,7 +94,7 @@ export const keepsOldContainerDefinition = (v: ClusterView, node: ClusterNode): 
   isReleaseChangePostponed(v) ? nodeNeedsVersionChange(v, node) : nodesWhoseRestartCausesOutage(v).has(node);
 
 /** Postpones the release change on every node if it would cause an outage that cluster.yaml does not allow. */
-export const postponeReleaseChangeForOutage: Rule = v => {
+export const postponeReleaseChangeForOutageRule: Rule = v => {
   if (!isReleaseChangePostponed(v)) return null;
   const outage = [...nodesWhoseRestartCausesOutage(v)].find(([node]) => nodeNeedsVersionChange(v, node))?.[1];
   return postponeChanges(
@@ -125,7 +125,7 @@ export function versionProblems(v: ClusterView): Problem[] {
   const { version } = v.desired;
   const older = pending<ClusterNode>(v, v.backends).find(node => !isNewer(v, releaseAt(node) ?? version));
   if (change.direction === 'downgrade' && older !== undefined) {
-    const message = `cluster.yaml says ${version}; an FE runs ${change.from}, and ${older.key} runs ${releaseAt(older)}.`;
+    const message = `cluster.yaml says ${version}; an FE runs ${change.fromRelease}, and ${older.key} runs ${releaseAt(older)}.`;
     return [
       planProblem(
         'E_VERSION_MIXED',
@@ -135,8 +135,8 @@ export function versionProblems(v: ClusterView): Problem[] {
       ),
     ];
   }
-  const path = pathProblems(v).map(({ from, why, instead }) =>
-    planProblem('E_VERSION_PATH', null, `StarRocks ${from} cannot change to ${version}: ${why}.`, instead),
+  const path = pathProblems(v).map(({ from, why, advice }) =>
+    planProblem('E_VERSION_PATH', null, `StarRocks ${from} cannot change to ${version}: ${why}.`, advice),
   );
   const part =
     v.request.hosts !== null || v.request.service !== null
@@ -144,7 +144,7 @@ export function versionProblems(v: ClusterView): Problem[] {
           planProblem(
             'E_VERSION_PART',
             null,
-            `The change from ${change.from} to ${version} must cover all machines, not only some of them.`,
+            `The change from ${change.fromRelease} to ${version} must cover all machines, not only some of them.`,
             'Deploy to all hosts and services.',
           ),
         ]
@@ -155,7 +155,7 @@ export function versionProblems(v: ClusterView): Problem[] {
       planProblem(
         'E_VERSION_AWAY',
         host.address,
-        `The change from ${change.from} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyUnseen(v, host.address)}.`,
+        `The change from ${change.fromRelease} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyUnseen(v, host.address)}.`,
         'Bring that machine back first: a release change covers all machines in a fixed order.',
       ),
     );
@@ -167,7 +167,7 @@ export function versionProblems(v: ClusterView): Problem[] {
       planProblem(
         'E_VERSION_AND_MORE',
         what.host,
-        `The release changes from ${change.from} to ${version}, and at the same time ${what.does}.`,
+        `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.does}.`,
         'Deploy one of these changes first, then the other.',
       ),
     ),
@@ -175,7 +175,7 @@ export function versionProblems(v: ClusterView): Problem[] {
 }
 
 /** The first reason for each running release that cannot change to the declared one. */
-function pathProblems(v: ClusterView): { readonly from: string; readonly why: string; readonly instead: string }[] {
+function pathProblems(v: ClusterView): { readonly from: string; readonly why: string; readonly advice: string }[] {
   const ways = (['fe', 'be'] as const).flatMap(kind =>
     releasesOf(v, kind === 'fe' ? v.frontends : v.backends).flatMap(from => {
       const way = directVersionChangeObstacle(kind, from, v.desired.version);
@@ -183,11 +183,11 @@ function pathProblems(v: ClusterView): { readonly from: string; readonly why: st
     }),
   );
   const [newest] = releasesOf(v, v.backends).toReversed();
-  const [setting] = v.world.one_way ?? [];
+  const [setting] = v.world.irreversible_settings ?? [];
   if (newest !== undefined && setting !== undefined && isNewer(v, newest)) {
     const why = `BEs have written data with \`${setting}\`, which ${seriesOf(v.desired.version)} cannot read`;
-    const instead = `Stay on ${seriesOf(newest)}. To go back, found a cluster of the older release, and copy the tables.`;
-    ways.unshift({ from: newest, why, instead });
+    const advice = `Stay on ${seriesOf(newest)}. To go back, found a cluster of the older release, and copy the tables.`;
+    ways.unshift({ from: newest, why, advice });
   }
   return ways.filter((way, at) => ways.findIndex(one => one.from === way.from) === at);
 }
@@ -237,10 +237,10 @@ export const restartWithDeclaredVersion =
     const change = pendingVersionChange(v);
     if (change === null || !nodeNeedsVersionChange(v, node)) return restartWithNewContainerDefinition(v)(node);
     const { operations } = restartWithNewContainerDefinition(v)(node);
-    const from = releaseAt(node) ?? change.from;
-    const { host, expects } = observedContainerRef(node);
+    const from = releaseAt(node) ?? change.fromRelease;
+    const { host, expected_digest } = observedContainerRef(node);
     // The older release may be unable to read metadata that the newer one has written. This copy is the way back.
-    const copy: Operation = { kind: 'copyMetadata', host, expects, release: from };
+    const copy: Operation = { kind: 'copyMetadata', host, expected_digest, release: from };
     const before = node.service.kind === 'fe' ? [copy] : [];
     return {
       action: isNewer(v, from) ? 'downgrade' : 'upgrade',
@@ -261,7 +261,7 @@ const BALANCING_OFF = {
   tablet_sched_max_balancing_tablets: '0',
   tablet_sched_disable_balance: 'true',
   tablet_sched_disable_colocate_balance: 'true',
-} satisfies Partial<UpgradeSettings>;
+} satisfies Partial<SettingsOverriddenForUpgrade>;
 
 /**
  * Whether an FE must still be downgraded to an older minor release, while a newer FE may lead. An older FE exits at the
@@ -271,25 +271,25 @@ const goesBackASeries = (v: ClusterView): boolean =>
   releasesOf(v, v.frontends).some(release => isNewer(v, release) && seriesOf(release) !== seriesOf(v.desired.version));
 
 /** Returns the tablet balancing settings from before the release change; null if none are saved. */
-const savedSwitches = (v: ClusterView): UpgradeSettings | null =>
-  v.frontends.map(node => node.machine?.fe.state.switches ?? null).find(one => one !== null) ?? null;
+const savedSwitches = (v: ClusterView): SettingsOverriddenForUpgrade | null =>
+  v.frontends.map(node => node.machine?.fe.state.settings_before_upgrade ?? null).find(one => one !== null) ?? null;
 
-const readsNewer = (node: FeNode): boolean => node.machine?.fe.state.reads_newer === true;
+const readsNewer = (node: FeNode): boolean => node.machine?.fe.state.reads_newer_journal === true;
 
 /** Whether tablet balancing may still be off on an FE. */
 export const isBalancingSuspended = (v: ClusterView): boolean => savedSwitches(v) !== null;
 
 /** Saves the tablet balancing settings on all FE machines, so that a later run can restore them after a killed one. */
-export const saveBalancingSettings: Rule = v => {
+export const saveBalancingSettingsRule: Rule = v => {
   if (!changesNow(v)) return null;
   const back = goesBackASeries(v);
   const before = savedSwitches(v);
   const lacking = v.frontends.filter(node => isSelectedAndReachable(node) && back && !readsNewer(node));
   if (lacking.length === 0 && (before !== null || v.backends.length === 0)) return null;
-  const now = before ?? v.world.switches[v.rows?.leader ?? ''];
+  const now = before ?? v.world.upgrade_overrides[v.rows?.leader ?? ''];
   if (now === undefined) {
     const reason = 'the leader reports its tablet balancing settings';
-    return { kind: 'wait', reason, hosts: [], service: null, limit_seconds: v.desired.timeouts.query };
+    return { kind: 'wait', reason, hosts_to_observe: [], service: null, limit_seconds: v.desired.timeouts.query };
   }
   const unhealthy = before === null ? unhealthyTabletsAtRunStart(v) : unhealthyTabletBaseline(v);
   return runStepsDecisionOrNull(
@@ -313,17 +313,25 @@ const note = (
  * BE. Repeats this after an FE restarts and forgets it. Tablet repair stays on while more tablets are unhealthy than
  * before.
  */
-export const suspendBalancing: Rule = v => {
+export const suspendBalancingRule: Rule = v => {
   const before = savedSwitches(v);
   if (!changesNow(v) || before === null) return null;
   const silent = v.frontends.filter(
     node =>
-      isNodeUp(node, v.memory) && v.world.switches[node.host.address] === undefined && isSelectedAndReachable(node),
+      isNodeUp(node, v.progress) &&
+      v.world.upgrade_overrides[node.host.address] === undefined &&
+      isSelectedAndReachable(node),
   );
   if (silent.length > 0) {
     const hosts = silent.map(node => node.host.address);
     const reason = `${hosts.join(', ')} report their tablet balancing settings`;
-    return { kind: 'wait', reason, hosts, service: 'starrocks-fe', limit_seconds: v.desired.timeouts.query };
+    return {
+      kind: 'wait',
+      reason,
+      hosts_to_observe: hosts,
+      service: 'starrocks-fe',
+      limit_seconds: v.desired.timeouts.query,
+    };
   }
   const name = 'tablet_sched_max_scheduling_tablets';
   const healing = (v.rows?.unhealthy_tablets ?? 0) > unhealthyTabletBaseline(v);
@@ -335,7 +343,7 @@ export const suspendBalancing: Rule = v => {
  * Returns the settings for the time of a release change. In a downgrade, a newer FE may lead until the last FE has gone
  * back, so older FEs must skip unknown journal entries.
  */
-const whileReleasesDiffer = (v: ClusterView, before: UpgradeSettings): UpgradeSettings =>
+const whileReleasesDiffer = (v: ClusterView, before: SettingsOverriddenForUpgrade): SettingsOverriddenForUpgrade =>
   goesBackASeries(v) || v.frontends.some(readsNewer)
     ? { ...before, metadata_ignore_unknown_operation_type: 'true' }
     : before;
@@ -343,10 +351,10 @@ const whileReleasesDiffer = (v: ClusterView, before: UpgradeSettings): UpgradeSe
 function switchTo(
   v: ClusterView,
   action: 'hold' | 'resume',
-  wanted: UpgradeSettings,
+  wanted: SettingsOverriddenForUpgrade,
   title: string,
 ): PlannerDecision | null {
-  if (Object.values(v.world.switches).every(one => areUpgradeSettingsEqual(one, wanted))) return null;
+  if (Object.values(v.world.upgrade_overrides).every(one => areUpgradeSettingsEqual(one, wanted))) return null;
   const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'setSwitches', switches: wanted } }];
   return runStepsDecisionOrNull(title, [machineStep(null, action, title, operations)]);
 }
@@ -355,13 +363,13 @@ function switchTo(
  * Whether the FE has its earlier balancing settings back. A running FE that does not report them may still have
  * balancing off; a stopped FE has forgotten the override.
  */
-const isAsBefore = (v: ClusterView, node: FeNode, before: UpgradeSettings): boolean => {
-  const now = v.world.switches[node.host.address];
+const isAsBefore = (v: ClusterView, node: FeNode, before: SettingsOverriddenForUpgrade): boolean => {
+  const now = v.world.upgrade_overrides[node.host.address];
   return now === undefined ? !isContainerRunning(node) : areUpgradeSettingsEqual(now, before);
 };
 
 /** Restores balancing before it deletes the saved settings, so that the next run can finish if this one is killed. */
-export const restoreBalancing: Rule = v => {
+export const restoreBalancingRule: Rule = v => {
   const before = savedSwitches(v);
   if (before === null) return null;
   // In an unfinished downgrade, a newer FE may become the leader, so the older FEs must still skip its unknown entries.
@@ -370,7 +378,10 @@ export const restoreBalancing: Rule = v => {
   const told = switchTo(v, 'resume', wanted, 'restore tablet balancing and cloning');
   if (told !== null) return told;
   const written = v.frontends.filter(
-    node => isSelectedAndReachable(node) && node.machine?.fe.state.switches != null && isAsBefore(v, node, wanted),
+    node =>
+      isSelectedAndReachable(node) &&
+      node.machine?.fe.state.settings_before_upgrade != null &&
+      isAsBefore(v, node, wanted),
   );
   return runStepsDecisionOrNull(
     'forget the saved balancing settings',
@@ -378,13 +389,13 @@ export const restoreBalancing: Rule = v => {
   );
 };
 
-export const restoreBalancingAfterReleaseChange: Rule = v => (changesNow(v) ? null : restoreBalancing(v));
+export const restoreBalancingAfterReleaseChangeRule: Rule = v => (changesNow(v) ? null : restoreBalancingRule(v));
 
 /**
  * Has the leader write a metadata image, from which a newer release starts if it cannot replay the journal. This
  * happens before any node changes its release, so that unwritable metadata stops the deploy while nothing has changed.
  */
-export const checkpointMetadataBeforeReleaseChange: Rule = v => {
+export const checkpointMetadataBeforeReleaseChangeRule: Rule = v => {
   const changing = pending(v, v.frontends);
   return changing.length === 0 || isReleaseChangePostponed(v)
     ? null
@@ -395,7 +406,7 @@ export const checkpointMetadataBeforeReleaseChange: Rule = v => {
  * Has the leader write a metadata image after a downgrade. The image replaces the journal entries of the newer release,
  * so that older FEs no longer have to skip them.
  */
-export const checkpointMetadataAfterDowngrade: Rule = v =>
+export const checkpointMetadataAfterDowngradeRule: Rule = v =>
   pendingVersionChange(v) === null && v.frontends.some(readsNewer)
     ? imageOn(v, v.frontends, 'after', 'every FE is back at the older release')
     : null;
@@ -406,7 +417,7 @@ function imageOn(
   when: MetadataCheckpointPhase,
   reason: string,
 ): PlannerDecision | null {
-  const asked = v.memory.images?.[when];
+  const asked = v.progress.images_before_checkpoint?.[when];
   if (asked === undefined) {
     const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', when } }];
     return runStepsDecisionOrNull('write the metadata as an image', [machineStep(null, 'image', reason, operations)]);
@@ -414,21 +425,23 @@ function imageOn(
   const behind = (which: number): string[] =>
     frontends.flatMap(node => {
       const before = asked[node.host.address]?.[which];
-      if (before === undefined || !isNodeUp(node, v.memory)) return [];
+      if (before === undefined || !isNodeUp(node, v.progress)) return [];
       const now = node.machine === null ? -1 : (newestMetadataImages(node.machine.fe)[which] ?? -1);
       return now > before ? [] : [node.host.address];
     });
   const wait = (hosts: readonly string[], what: string, limit_seconds: number) => ({
     kind: 'wait' as const,
     reason: `the new image of ${what} is on ${hosts.join(', ')}`,
-    hosts,
+    hosts_to_observe: hosts,
     service: 'starrocks-fe' as const,
     limit_seconds,
   });
   const [metadata, storage] = [behind(0), behind(1)];
   if (metadata.length > 0) return wait(metadata, 'the metadata', v.desired.timeouts.image);
   const second = wait(storage, 'the object storage', STORAGE_IMAGE_SECONDS);
-  return storage.length === 0 || v.memory.spared?.includes(second.reason) ? null : { ...second, optional: true };
+  return storage.length === 0 || v.progress.given_up_work?.includes(second.reason)
+    ? null
+    : { ...second, optional: true };
 }
 
 /**

@@ -32,7 +32,7 @@ export function waitOrPostpone(
       other.machine !== null &&
       isContainerRunning(other) &&
       other.row !== null &&
-      (!isNodeUp(other, v.memory) || (other !== node && mayCatchUp(v, other))) &&
+      (!isNodeUp(other, v.progress) || (other !== node && mayCatchUp(v, other))) &&
       !hasLostData(other),
   );
   const tablets_left = isKeptOut(v) ? 0 : (v.rows?.unhealthy_tablets ?? 0) - unhealthyTabletBaseline(v);
@@ -40,7 +40,7 @@ export function waitOrPostpone(
     return {
       kind: 'wait',
       reason: `${node.key} may be ${what}`,
-      hosts: recovering.map(other => other.host.address),
+      hosts_to_observe: recovering.map(other => other.host.address),
       service: null,
       limit_seconds: limit,
       ...(tablets_left > 0 && { tablets_left }),
@@ -59,7 +59,9 @@ const mayCatchUp = (v: ClusterView, node: FeNode | BeNode): boolean =>
  */
 const isKeptOut = (v: ClusterView): boolean =>
   blacklistedBackends(v).some(
-    node => isNodeUp(node, v.memory) && blacklistEntriesForBackend(v.world, node).some(({ by }) => by !== 'starrocks'),
+    node =>
+      isNodeUp(node, v.progress) &&
+      blacklistEntriesForBackend(v.world, node).some(({ addedBy }) => addedBy !== 'starrocks'),
   );
 
 /**
@@ -68,7 +70,9 @@ const isKeptOut = (v: ClusterView): boolean =>
 const blacklistsSettle = (v: ClusterView): boolean =>
   frontendsWithUnknownBlacklist(v.world).length > 0 ||
   blacklistedBackends(v).some(
-    node => isNodeUp(node, v.memory) && blacklistEntriesForBackend(v.world, node).some(({ by }) => by === 'starrocks'),
+    node =>
+      isNodeUp(node, v.progress) &&
+      blacklistEntriesForBackend(v.world, node).some(({ addedBy }) => addedBy === 'starrocks'),
   );
 
 /** Like `waitOrPostpone`, for several nodes. The first node must be the one most likely to pass its safety check. */

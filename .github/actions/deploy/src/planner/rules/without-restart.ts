@@ -34,31 +34,31 @@ import { isBalancingSuspended, pendingVersionChange } from './upgrade.ts';
  * Reports as postponed the running settings that differ from cluster.yaml and that this run cannot fix, because they
  * need a restart and none is planned.
  */
-export function postponeUnfixableSettingDrift(v: ClusterView): PlannerDecision | null {
+export function postponeUnfixableSettingDriftRule(v: ClusterView): PlannerDecision | null {
   if (v.world.setting_drift === undefined) return null;
   const left = groupDrift(
     v,
-    ({ declared, live }, node) =>
-      declared &&
+    ({ is_in_conf_file, value_to_send }, node) =>
+      is_in_conf_file &&
       isSelectedAndReachable(node) &&
       isContainerUpToDate(node) &&
-      (live === undefined || !canChangeSettingsLive(v, node)),
+      (value_to_send === undefined || !canChangeSettingsLive(v, node)),
   );
-  const problems = left.map(({ name, running, expected, nodes, where, toKeep }) =>
+  const problems = left.map(({ name, running, expected, nodes, nodesText, howToKeepValue }) =>
     planProblem(
       'E_SETTING_DRIFT',
       nodes.length === 1 ? (nodes[0]?.host.address ?? null) : null,
-      `${name} is ${running} instead of ${expected} on ${where}, and this run cannot set it back without a restart.`,
-      `A restart takes it back: \`npm run repair -- restart\`. ${toKeep}`,
+      `${name} is ${running} instead of ${expected} on ${nodesText}, and this run cannot set it back without a restart.`,
+      `A restart takes it back: \`npm run repair -- restart\`. ${howToKeepValue}`,
     ),
   );
   return problems.length === 0 ? null : postponeChanges(problems);
 }
 
 /** Replaces files whose change needs no restart, such as identity keys and app.env. */
-export function replaceFilesWithoutRestart(v: ClusterView): PlannerDecision | null {
+export function replaceFilesWithoutRestartRule(v: ClusterView): PlannerDecision | null {
   const steps = selectedMachines(v).flatMap(({ host, machine }): Step[] => {
-    // Skip machines without FE or BE: `updateFilesOnNodelessMachines` handles them, because their files must be
+    // Skip machines without FE or BE: `updateFilesOnNodelessMachinesRule` handles them, because their files must be
     // uploaded first.
     if (hasNoNodes(host)) return [];
     return replaceFilesStep(
@@ -124,7 +124,7 @@ export function filesReplaceableWithoutRestart(
  * Saves the list of FEs on each FE's machine. An FE that loses its metadata needs this list to find the others while
  * the founding host is down.
  */
-export function saveFrontendPeerLists(v: ClusterView): PlannerDecision | null {
+export function saveFrontendPeerListsRule(v: ClusterView): PlannerDecision | null {
   const steps = v.frontends.filter(isSelectedAndReachable).flatMap((node): Step[] => {
     const peers = peerFrontendsFor(v, node.host.address);
     const { missing, gone } = peerListDifference(v, node, peers);
@@ -160,13 +160,13 @@ export function peerListDifference(
  */
 export const mustWaitForFreedMemory = (v: ClusterView, node: ClusterNode): boolean =>
   v.world.memory_changes?.[node.key] !== undefined &&
-  isNodeUp(node, v.memory) &&
+  isNodeUp(node, v.progress) &&
   v.leavingBackends.some(
     one => one.host.address === node.host.address && isSelectedAndReachable(one) && isContainerRunning(one),
   );
 
 /** Changes the memory limits of running containers that need nothing else. */
-export function applyMemoryLimits(v: ClusterView): PlannerDecision | null {
+export function applyMemoryLimitsRule(v: ClusterView): PlannerDecision | null {
   const steps = [...v.frontends, ...v.backends].flatMap((node): Step[] => {
     const change = v.world.memory_changes?.[node.key];
     if (
@@ -179,7 +179,7 @@ export function applyMemoryLimits(v: ClusterView): PlannerDecision | null {
     // `docker update` cannot take a limit away.
     if (change.after === 0) return [];
     const { digest } = node.service;
-    if (node.container?.digest !== change.from || node.container?.declines === digest) return [];
+    if (node.container?.digest !== change.from_digest || node.container?.digest_needing_restart === digest) return [];
     return [
       nodeStep(node, 'set', describeMemoryChange(change), [
         { kind: 'limitMemory', ...observedContainerRef(node), digest, bytes: change.after },
@@ -196,19 +196,21 @@ export const sqlReconcileRule =
   (action: SqlStepAction): Rule =>
   v => {
     const entry: SqlConfigReconciler<SqlReconcilerStatement> = SQL_RECONCILERS_BY_ACTION[action];
-    const chosen = entry.differences(v).filter(({ at }) => at === null || typeof at === 'string' || at.selected);
+    const chosen = entry
+      .differences(v)
+      .filter(({ nodeOrHost }) => nodeOrHost === null || typeof nodeOrHost === 'string' || nodeOrHost.selected);
     return runStepsDecisionOrNull(
-      chosen[0]?.wave ?? '',
+      chosen[0]?.waveTitle ?? '',
       chosen.map(difference => stepFor(action, difference)),
     );
   };
 
 function stepFor(action: SqlStepAction, difference: SqlConfigDifference<SqlReconcilerStatement>): Step {
-  const { at, reason, statement, first = [], last = [] } = difference;
-  const operations = [...first, { kind: 'sql', statement } as const, ...last];
-  return at === null || typeof at === 'string'
-    ? machineStep(at, action, reason, operations)
-    : nodeStep(at, action, reason, operations);
+  const { nodeOrHost, reason, statement, operationsBefore = [], operationsAfter = [] } = difference;
+  const operations = [...operationsBefore, { kind: 'sql', statement } as const, ...operationsAfter];
+  return nodeOrHost === null || typeof nodeOrHost === 'string'
+    ? machineStep(nodeOrHost, action, reason, operations)
+    : nodeStep(nodeOrHost, action, reason, operations);
 }
 
 /**

@@ -5,7 +5,7 @@ import { roughDuration } from './time-span.ts';
 /** When a backup began, and whether a test restore brought a part of it back with all its rows. */
 export interface ObservedBackup {
   readonly begun: Date;
-  readonly proven: boolean;
+  readonly passedTestRestore: boolean;
 }
 
 /**
@@ -15,7 +15,7 @@ export interface ObservedBackup {
 export function describeBackupAge(all: readonly ObservedBackup[], now: Date): string {
   const [last] = all;
   if (last === undefined) return 'There is no whole backup of this cluster.';
-  const proven = all.find(one => one.proven);
+  const proven = all.find(one => one.passedTestRestore);
   const ago = ({ begun }: ObservedBackup) =>
     `${roughDuration(Math.max(0, now.getTime() - begun.getTime()) / 1000)} old`;
   return `The last backup is ${ago(last)}, ${proven === undefined ? 'and none has proven itself' : `and the last proven one ${ago(proven)}`}.`;
@@ -33,7 +33,7 @@ export function lateBackupDeviations(
   const isLate = (one: ObservedBackup | undefined, period: string): boolean =>
     one === undefined || now.getTime() - one.begun.getTime() > 1000 * backupOverdueSeconds(period);
   const [last] = all;
-  const proven = all.find(one => one.proven);
+  const proven = all.find(one => one.passedTestRestore);
   const late = (kind: Deviation['kind'], expected: string, found: string, hint: string): Deviation => ({
     kind,
     severity: 'warning',

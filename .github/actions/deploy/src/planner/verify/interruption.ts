@@ -78,25 +78,25 @@ const MOVES = 10;
 /** Sums up the results of test statements into the failures and gaps that clients noticed. Uses constant memory. */
 export class InterruptionMeter {
   #now: number;
-  #lastBusy = Number.NEGATIVE_INFINITY;
-  #leader: { readonly host: string; readonly seen: number };
-  #moves: readonly LeaderChange[] = [];
-  #probes = 0;
+  #lastBusyAt = Number.NEGATIVE_INFINITY;
+  #leader: { readonly host: string; readonly lastSeenAt: number };
+  #leaderChanges: readonly LeaderChange[] = [];
+  #probeCount = 0;
   #connections: ConnectionStats | null = null;
-  readonly #silence: Readonly<Record<ProbeKind, Silence>>;
-  readonly #statements = new Map<ProbeStatementKind, StatementCount>();
+  readonly #gapTrackers: Readonly<Record<ProbeKind, GapTracker>>;
+  readonly #statementCounts = new Map<ProbeStatementKind, StatementCount>();
   #lastError: string | null = null;
-  readonly #failed = new Map<string, number>();
+  readonly #failedProbesByFe = new Map<string, number>();
   /** FEs that have answered and were not stopped since. */
-  readonly #expected = new Set<string>();
-  readonly #stopping = new Set<string>();
+  readonly #fesExpectedToAnswer = new Set<string>();
+  readonly #stoppingFes = new Set<string>();
   /** FEs that the run has ever stopped. */
-  readonly #stopped = new Set<string>();
+  readonly #everStoppedFes = new Set<string>();
 
   constructor(now: number, leader: string) {
     this.#now = now;
-    this.#leader = { host: leader, seen: now };
-    this.#silence = { read: new Silence(now), write: new Silence(now) };
+    this.#leader = { host: leader, lastSeenAt: now };
+    this.#gapTrackers = { read: new GapTracker(now), write: new GapTracker(now) };
   }
 
   /** Notes that the runner is awake. Call it several times a second. */
@@ -104,38 +104,38 @@ export class InterruptionMeter {
     const rest = now - this.#now;
     this.#now = now;
     if (rest <= BUSY_MS) return;
-    this.#lastBusy = now;
-    for (const silence of Object.values(this.#silence)) silence.leaveOut(rest);
-    for (const { silence } of this.#statements.values()) silence.leaveOut(rest);
+    this.#lastBusyAt = now;
+    for (const silence of Object.values(this.#gapTrackers)) silence.leaveOut(rest);
+    for (const { gaps } of this.#statementCounts.values()) gaps.leaveOut(rest);
   }
 
   answered(kind: ProbeKind, fe: string, now: number): void {
     this.tick(now);
-    this.#silence[kind].end(now);
+    this.#gapTrackers[kind].end(now);
     if (kind === 'write') return;
-    this.#probes += 1;
-    if (!this.#stopping.has(fe)) this.#expected.add(fe);
+    this.#probeCount += 1;
+    if (!this.#stoppingFes.has(fe)) this.#fesExpectedToAnswer.add(fe);
   }
 
   failed(kind: ProbeKind, fe: string, { begin, end }: Span): void {
     this.tick(end);
-    this.#silence[kind].confirm();
+    this.#gapTrackers[kind].confirm();
     // Do not blame an FE for a failed write: without a leader, writes fail on every FE, which counts as a gap instead.
-    if (kind === 'write' || !this.#expected.has(fe) || this.#lastBusy >= begin) return;
-    this.#probes += 1;
-    this.#failed.set(fe, (this.#failed.get(fe) ?? 0) + 1);
+    if (kind === 'write' || !this.#fesExpectedToAnswer.has(fe) || this.#lastBusyAt >= begin) return;
+    this.#probeCount += 1;
+    this.#failedProbesByFe.set(fe, (this.#failedProbesByFe.get(fe) ?? 0) + 1);
   }
 
   /** Records that a client sends a statement. Call the returned function when it ends, with its error or null. */
   beginStatement(kind: ProbeStatementKind, begin: number): (error: string | null, end: number) => void {
     this.tick(begin);
-    const count = this.#statements.get(kind) ?? { tried: 0, failed: 0, silence: new Silence(begin) };
-    this.#statements.set(kind, count);
-    count.silence.resume(begin);
+    const count = this.#statementCounts.get(kind) ?? { tried: 0, failed: 0, gaps: new GapTracker(begin) };
+    this.#statementCounts.set(kind, count);
+    count.gaps.resume(begin);
     return (error, end) => {
       this.tick(end);
       count.tried += 1;
-      if (error === null) return count.silence.rest(end);
+      if (error === null) return count.gaps.rest(end);
       count.failed += 1;
       this.#lastError = error;
     };
@@ -144,62 +144,63 @@ export class InterruptionMeter {
   /** Counts a new connection through the proxies. Failures before the first successful one are ignored. */
   connected(isAnswered: boolean, { begin, end }: Span): void {
     this.tick(end);
-    if (!isAnswered && (this.#connections === null || this.#lastBusy >= begin)) return;
+    if (!isAnswered && (this.#connections === null || this.#lastBusyAt >= begin)) return;
     const { tried, failed } = this.#connections ?? { tried: 0, failed: 0 };
     this.#connections = { tried: tried + 1, failed: failed + (isAnswered ? 0 : 1) };
   }
 
   /** Records that the run begins to stop this FE. Its failed probes do not count until it has answered again. */
   beginStop(fe: string): void {
-    this.#stopping.add(fe);
-    this.#stopped.add(fe);
-    this.#expected.delete(fe);
+    this.#stoppingFes.add(fe);
+    this.#everStoppedFes.add(fe);
+    this.#fesExpectedToAnswer.delete(fe);
   }
 
   /** Records that the operation that stopped this FE has ended. The FE may still be starting. */
   endStop(fe: string): void {
-    this.#stopping.delete(fe);
+    this.#stoppingFes.delete(fe);
   }
 
   isStopping(fe: string): boolean {
-    return this.#stopping.has(fe);
+    return this.#stoppingFes.has(fe);
   }
 
   /** Returns true from the moment when the run stops this FE until it has answered again. */
   isAway(fe: string): boolean {
-    return this.#stopped.has(fe) && !this.#expected.has(fe);
+    return this.#everStoppedFes.has(fe) && !this.#fesExpectedToAnswer.has(fe);
   }
 
   /** Records the current leader. Call it whenever a probe or an observation shows one. */
   recordLeader(host: string, now: number): void {
-    const { host: from, seen: begin } = this.#leader;
-    this.#leader = { host, seen: now };
-    if (from !== host) this.#moves = [...this.#moves, { from, to: host, begin, end: now }].slice(-MOVES);
+    const { host: from, lastSeenAt: begin } = this.#leader;
+    this.#leader = { host, lastSeenAt: now };
+    if (from !== host)
+      this.#leaderChanges = [...this.#leaderChanges, { from, to: host, begin, end: now }].slice(-MOVES);
   }
 
   result(now: number): ClientInterruption {
     this.tick(now);
-    const statements = [...this.#statements].map(
-      ([kind, { tried, failed, silence }]): [ProbeStatementKind, StatementStats] => [
+    const statements = [...this.#statementCounts].map(
+      ([kind, { tried, failed, gaps }]): [ProbeStatementKind, StatementStats] => [
         kind,
-        { tried, failed, pauses: this.#gaps(silence, now) },
+        { tried, failed, pauses: this.#gaps(gaps, now) },
       ],
     );
     return {
-      probes: this.#probes,
-      failed: Object.fromEntries(this.#failed),
-      reads: this.#gaps(this.#silence.read, now),
-      writes: this.#gaps(this.#silence.write, now),
+      probes: this.#probeCount,
+      failed: Object.fromEntries(this.#failedProbesByFe),
+      reads: this.#gaps(this.#gapTrackers.read, now),
+      writes: this.#gaps(this.#gapTrackers.write, now),
       ...Object.fromEntries(statements),
       ...(this.#lastError !== null && { last_error: this.#lastError }),
       ...(this.#connections !== null && { connections: this.#connections }),
     };
   }
 
-  #gaps(silence: Silence, now: number): AvailabilityGaps {
+  #gaps(silence: GapTracker, now: number): AvailabilityGaps {
     const { count, longest } = silence.gaps(now);
     if (longest === null) return { count, longest_seconds: 0, leader: null };
-    const move = this.#moves.find(({ begin, end }) => begin < longest.end && end > longest.begin);
+    const move = this.#leaderChanges.find(({ begin, end }) => begin < longest.end && end > longest.begin);
     return {
       count,
       longest_seconds: Math.round((longest.end - longest.begin) / 100) / 10,
@@ -211,7 +212,7 @@ export class InterruptionMeter {
 interface StatementCount {
   tried: number;
   failed: number;
-  readonly silence: Silence;
+  readonly gaps: GapTracker;
 }
 
 interface GapSummary {
@@ -220,50 +221,50 @@ interface GapSummary {
 }
 
 /** The time since the last answer, and the gaps before it. */
-class Silence {
-  #begin: number;
+class GapTracker {
+  #gapBegin: number;
   /**
    * False while no answer is awaited, and until the first probe has returned: before that, it is unknown whether the
    * FEs or the connections to them are slow.
    */
-  #isCertain = false;
-  #found: GapSummary = { count: 0, longest: null };
+  #isGapCertain = false;
+  #summary: GapSummary = { count: 0, longest: null };
 
   constructor(now: number) {
-    this.#begin = now;
+    this.#gapBegin = now;
   }
 
   end(now: number): void {
-    this.#found = this.gaps(now);
-    this.#begin = now;
-    this.#isCertain = true;
+    this.#summary = this.gaps(now);
+    this.#gapBegin = now;
+    this.#isGapCertain = true;
   }
 
   /** Ends the current silence. The next one begins only with `resume`. */
   rest(now: number): void {
     this.end(now);
-    this.#isCertain = false;
+    this.#isGapCertain = false;
   }
 
   /** Begins a silence, unless one is already running. */
   resume(now: number): void {
-    if (!this.#isCertain) this.end(now);
+    if (!this.#isGapCertain) this.end(now);
   }
 
   confirm(): void {
-    this.#isCertain = true;
+    this.#isGapCertain = true;
   }
 
   leaveOut(ms: number): void {
-    this.#begin += ms;
+    this.#gapBegin += ms;
   }
 
   /** Returns the gaps so far. A silence that lasts until `now` is one too. */
   gaps(now: number): GapSummary {
-    const { count, longest } = this.#found;
-    const length = now - this.#begin;
-    if (!this.#isCertain || length < SHORTEST_GAP_MS) return this.#found;
+    const { count, longest } = this.#summary;
+    const length = now - this.#gapBegin;
+    if (!this.#isGapCertain || length < SHORTEST_GAP_MS) return this.#summary;
     const isLonger = longest === null || length > longest.end - longest.begin;
-    return { count: count + 1, longest: isLonger ? { begin: this.#begin, end: now } : longest };
+    return { count: count + 1, longest: isLonger ? { begin: this.#gapBegin, end: now } : longest };
   }
 }

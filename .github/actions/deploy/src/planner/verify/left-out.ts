@@ -5,7 +5,7 @@ import { servicePlacementsOf } from '../world/placement.ts';
 import type { World } from '../world/world.ts';
 import type { Deviation } from './deviation.ts';
 
-type Placed = { readonly host: CompiledHost; readonly service: { readonly name: ServiceName } };
+type PlacedService = { readonly host: CompiledHost; readonly service: { readonly name: ServiceName } };
 
 /**
  * Turns errors into warnings if they are about services that the run was not allowed to change. A node that changed
@@ -15,7 +15,7 @@ export function demoteDeviationsOfServicesLeftOut(
   all: readonly Deviation[],
   { desired, world, request }: { readonly desired: ClusterJson; readonly world: World; readonly request: RunRequest },
 ): readonly Deviation[] {
-  const isLeftOut = ({ host, service }: Placed): boolean =>
+  const isLeftOut = ({ host, service }: PlacedService): boolean =>
     !requestIncludesHost(request, host.address) || !requestIncludesService(request, service.name);
   const v = readOnlyView(desired, world);
   const nodes = [...v.frontends, ...v.backends, ...v.leavingFrontends, ...v.leavingBackends].filter(isLeftOut);

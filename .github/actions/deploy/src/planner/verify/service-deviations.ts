@@ -26,30 +26,32 @@ import { roughDuration } from './time-span.ts';
 /** Returns a deviation for each BE that an FE has blacklisted. Its row stays alive, so nothing else shows that. */
 export const blacklistDeviations = (v: ClusterView): Deviation[] =>
   blacklistedBackends(v).flatMap(node =>
-    [...groupBy(blacklistEntriesForBackend(v.world, node), ({ by }) => by).values()].flatMap((entries): Deviation[] => {
-      const [{ by }] = entries;
-      // Skip a dead BE that StarRocks has blacklisted by itself: it is already reported as dead.
-      if (by === 'starrocks' && node.row?.alive !== true) return [];
-      return [
-        {
-          kind: 'blacklisted',
-          severity: by === 'run' ? 'error' : 'warning',
-          node: node.key,
-          expected: 'in use for queries and writes',
-          found: `on the blacklist of ${joinWithAnd(entries.map(({ frontend }) => frontend))}, ${AUTHORS[by]}`,
-          hint: hintFor(node, by),
-        },
-      ];
-    }),
+    [...groupBy(blacklistEntriesForBackend(v.world, node), ({ addedBy }) => addedBy).values()].flatMap(
+      (entries): Deviation[] => {
+        const [{ addedBy }] = entries;
+        // Skip a dead BE that StarRocks has blacklisted by itself: it is already reported as dead.
+        if (addedBy === 'starrocks' && node.row?.alive !== true) return [];
+        return [
+          {
+            kind: 'blacklisted',
+            severity: addedBy === 'run' ? 'error' : 'warning',
+            node: node.key,
+            expected: 'in use for queries and writes',
+            found: `on the blacklist of ${joinWithAnd(entries.map(({ frontend }) => frontend))}, ${AUTHORS[addedBy]}`,
+            hint: hintFor(node, addedBy),
+          },
+        ];
+      },
+    ),
   );
 
-const AUTHORS: Readonly<Record<BackendBlacklistEntry['by'], string>> = {
+const AUTHORS: Readonly<Record<BackendBlacklistEntry['addedBy'], string>> = {
   run: 'where a run has put it for a stop',
   person: 'where a person has put it',
   starrocks: 'after failed connections',
 };
 
-function hintFor(node: BeNode, by: BackendBlacklistEntry['by']): string {
+function hintFor(node: BeNode, by: BackendBlacklistEntry['addedBy']): string {
   if (by === 'run') return 'Unless that run still works, deploy: until then, writes fail if one more BE stops.';
   if (by === 'starrocks')
     return 'StarRocks removes the entry when the FE reaches all its ports again. If it stays, check the network between them.';
@@ -85,13 +87,13 @@ const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length ==
  * reset them, because somebody may depend on them.
  */
 export const manuallyChangedSettingWarnings = (v: ClusterView): Deviation[] =>
-  groupDrift(v, isSetByHand).map(({ name, running, expected, nodes, where, toKeep }) => ({
+  groupDrift(v, isSetByHand).map(({ name, running, expected, nodes, nodesText, howToKeepValue }) => ({
     kind: 'set-by-hand',
     severity: 'warning',
     node: keyOf(nodes),
     expected: `${name} at its default${expected === '' ? '' : ` of ${expected}`}`,
-    found: `${running || 'an empty value'}${nodes.length === 1 ? '' : ` on ${where}`}`,
-    hint: `The next restart takes it back. ${toKeep}`,
+    found: `${running || 'an empty value'}${nodes.length === 1 ? '' : ` on ${nodesText}`}`,
+    hint: `The next restart takes it back. ${howToKeepValue}`,
   }));
 
 /** Returns a warning for running settings and global variables that could not be read, and so were not compared. */
@@ -129,9 +131,9 @@ function unreadOfNodes({ frontends, backends, world }: ClusterView): Deviation[]
 
 const byNode = memoize((v: ClusterView) => {
   const differences = sqlReconcilers.flatMap(([, entry]) => entry.differences(v));
-  const all = differences.flatMap(({ at, finding }): Deviation[] => {
-    const node = at === null || typeof at === 'string' ? at : at.key;
-    return finding === undefined ? [] : [{ severity: 'error', node, ...finding }];
+  const all = differences.flatMap(({ nodeOrHost, deviationIfUnfixed }): Deviation[] => {
+    const node = nodeOrHost === null || typeof nodeOrHost === 'string' ? nodeOrHost : nodeOrHost.key;
+    return deviationIfUnfixed === undefined ? [] : [{ severity: 'error', node, ...deviationIfUnfixed }];
   });
   return groupBy(all, ({ node }) => node ?? '');
 });
@@ -170,7 +172,7 @@ function strayAddresses(desired: ClusterJson, { hosts }: World): Deviation[] {
   const stray = { kind: 'stray-address', severity: 'error' } as const;
   const left = [...reachedMachines(hosts)].flatMap(([host, machine]): Deviation[] => {
     const { keepalived } = machine;
-    if (keepalived?.holds !== true || runsKeepalived(machine)) return [];
+    if (keepalived?.holds_address !== true || runsKeepalived(machine)) return [];
     const { address } = keepalived;
     const hint = `If cluster.yaml still has keepalived there, deploy. If not, run \`ip address flush to ${address}/${isIpv6(address) ? 128 : 32}\` there.`;
     const found = `keepalived was killed, and has left ${address} on the machine`;
@@ -224,7 +226,7 @@ const OUTDATED = 'its container has another definition';
 /** Says why a proxy or monitoring service does not work; null if it works, or if its machine did not answer. */
 function troubleOf(
   { host, service, key }: ServicePlacement<AuxiliaryService>,
-  { hosts, answers }: World,
+  { hosts, node_answers }: World,
 ): string | null {
   const machine = findReachedMachine(hosts, host.address);
   if (machine === undefined) return null;
@@ -239,5 +241,5 @@ function troubleOf(
     return `its container is ${container.state}${code}`;
   }
   if (container.digest !== service.digest) return OUTDATED;
-  return isNodeResponding(answers, key) ? null : 'no answer';
+  return isNodeResponding(node_answers, key) ? null : 'no answer';
 }

@@ -13,10 +13,10 @@ type Trait = readonly [name: string, value: string | null];
 interface RowSnapshot {
   readonly key: string;
   /** `address:port` */
-  readonly place: string;
+  readonly endpoint: string;
   readonly alive: boolean;
-  readonly start: string | null;
-  readonly traits: readonly Trait[];
+  readonly startTime: string | null;
+  readonly comparedColumns: readonly Trait[];
 }
 
 /**
@@ -30,7 +30,7 @@ export function unexpectedMemberChanges(
   named: ReadonlySet<string>,
 ): Deviation[] {
   if (!before.cluster.known) return [];
-  const led = after.led ?? [];
+  const led = after.leaders_during_run ?? [];
   const restarting = new Set(led.length > 1 ? led : []);
   const now = new Map(nodes(declared, after, restarting).map(node => [node.key, node]));
   // A BE keeps its id when a step gives it the new address of its machine.
@@ -38,7 +38,7 @@ export function unexpectedMemberChanges(
   // Ignore the old address of a BE that has moved: a later step may drop that row if the BE's storage is gone.
   const former = formerPlaces(declared, before, named);
   return nodes(declared, before.cluster.value, restarting)
-    .filter(node => !former.has(node.place))
+    .filter(node => !former.has(node.endpoint))
     .filter(node => !named.has(node.key) && !moved.has(idOf(node) ?? '') && !startedBefore(node, before))
     .flatMap(node => {
       const differing = differences(node, now.get(node.key));
@@ -59,7 +59,7 @@ export function unexpectedMemberChanges(
 
 /** Returns `address:port` that the named nodes had, if their machines have other addresses now. */
 function formerPlaces(declared: readonly CompiledHost[], { hosts }: World, named: ReadonlySet<string>): Set<string> {
-  const places = servicePlacementsOf(declared).all.filter(({ key }) => named.has(key));
+  const places = servicePlacementsOf(declared).nodes.filter(({ key }) => named.has(key));
   return new Set(
     places.flatMap(place => {
       const address = formerAddress({ ...place, machine: findReachedMachine(hosts, place.host.address) ?? null });
@@ -69,20 +69,21 @@ function formerPlaces(declared: readonly CompiledHost[], { hosts }: World, named
 }
 
 /** The BackendId; undefined for an FE. */
-const idOf = ({ traits }: RowSnapshot): string | null | undefined => traits.find(([name]) => name === 'BackendId')?.[1];
+const idOf = ({ comparedColumns }: RowSnapshot): string | null | undefined =>
+  comparedColumns.find(([name]) => name === 'BackendId')?.[1];
 
 /** Whether an earlier, killed run restarted the node, and the leader had not noticed when this run began. */
-function startedBefore({ key, start }: RowSnapshot, { hosts }: World): boolean {
+function startedBefore({ key, startTime }: RowSnapshot, { hosts }: World): boolean {
   const container = findNodeContainer(hosts, key);
-  return container !== undefined && isRestartUnseenByLeader(container.started_at, start);
+  return container !== undefined && isRestartUnseenByLeader(container.started_at, startTime);
 }
 
 function differences(was: RowSnapshot, is: RowSnapshot | undefined): (readonly [string, string, string])[] {
   if (is === undefined) return [['row', 'present', 'gone']];
   // A node that was down may recover on its own, and then its whole row changes.
   if (!was.alive) return [];
-  return was.traits.flatMap(([name, value], at) => {
-    const found = is.traits[at]?.[1] ?? null;
+  return was.comparedColumns.flatMap(([name, value], at) => {
+    const found = is.comparedColumns[at]?.[1] ?? null;
     return found === value ? [] : [[name, value ?? 'NULL', found ?? 'NULL'] as const];
   });
 }
@@ -96,13 +97,13 @@ function nodes(
   rows: ClusterStatusRows,
   restarting: ReadonlySet<string>,
 ): RowSnapshot[] {
-  const keys = new Map(servicePlacementsOf(declared).all.map(place => [declaredEndpoint(place), place.key]));
-  const seen = (row: FrontendRow | BackendRow, traits: readonly Trait[]): RowSnapshot => ({
+  const keys = new Map(servicePlacementsOf(declared).nodes.map(place => [declaredEndpoint(place), place.key]));
+  const seen = (row: FrontendRow | BackendRow, comparedColumns: readonly Trait[]): RowSnapshot => ({
     key: keys.get(memberEndpoint(row)) ?? memberEndpoint(row),
-    place: memberEndpoint(row),
+    endpoint: memberEndpoint(row),
     alive: row.alive,
-    start: reportedStartTime(row),
-    traits,
+    startTime: reportedStartTime(row),
+    comparedColumns,
   });
   return [
     ...rows.frontends.map(row => seen(row, frontendTraits(row, restarting.has(row.host)))),

@@ -18,8 +18,8 @@ import {
 } from '../world/placement.ts';
 import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from '../world/status-rows.ts';
 import {
-  areRowsFromUnmanagedFe,
   deployMarkerOfOtherCluster,
+  didForeignStarRocksAnswer,
   type UndeclaredMember,
   undeclaredMembers,
 } from '../world/unmatched-members.ts';
@@ -89,7 +89,9 @@ export function verifyCluster(
     ...undeclared(v),
     ...healthDeviations(readOnlyView(own, after)),
     ...manuallyChangedSettingWarnings(v),
-    ...(before === null ? [] : unexpectedMemberChanges([...desired.hosts, ...after.leaving], before, rows, named)),
+    ...(before === null
+      ? []
+      : unexpectedMemberChanges([...desired.hosts, ...after.leaving_hosts], before, rows, named)),
   ];
   // Report unreadable settings only if there is no error: a failed node can be their cause, and matters more.
   const unread = found.some(({ severity }) => severity === 'error') ? [] : unreadableSettingDeviations(v);
@@ -116,7 +118,7 @@ function withoutLeader({ frontends, world }: ClusterView, reason: string, elsewh
   const mayLead = full.some(({ key }) => errorAnswerOf(world, key)?.role !== undefined) || !frontends.some(isNodeDown);
   if (full.length > 0 && mayLead)
     return [finding('unknown', null, "the leader's rows", 'no FE that takes a login', 'Free a connection first.')];
-  if (frontends.some(({ key }) => isTimedOutAnswer(world.answers[key])))
+  if (frontends.some(({ key }) => isTimedOutAnswer(world.node_answers[key])))
     return [finding('unknown', null, "the leader's rows", reason, 'Look again in a minute: FEs are slow to answer.')];
   if (frontends.some(node => !wasNodeNeverDeployed(node))) {
     const hint = frontends.some(({ machine }) => machine === null)
@@ -176,7 +178,7 @@ function clusterAsWhole(v: ClusterView, rows: ClusterStatusRows): Deviation[] {
 /** Reports tablet balancing that an interrupted release change has left off. A later run restores it. */
 function balanceHeld(desired: ClusterJson, after: World): Deviation[] {
   const noted = desired.hosts.filter(
-    ({ address }) => findReachedMachine(after.hosts, address)?.fe.state.switches != null,
+    ({ address }) => findReachedMachine(after.hosts, address)?.fe.state.settings_before_upgrade != null,
   );
   if (noted.length === 0) return [];
   const where = noted.map(host => host.address).join(', ');
@@ -322,7 +324,7 @@ function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: Cluste
 
 /** Whether an undeclared row may belong to this node. `undeclared` reports that row. */
 const mayHaveUndeclaredRow = (v: ClusterView, key: string): boolean =>
-  undeclaredMembers(v).some(({ nodes }) => nodes.some(node => node.key === key));
+  undeclaredMembers(v).some(({ candidateNodes }) => candidateNodes.some(node => node.key === key));
 
 function decommissioned(node: string, row: BackendRow): Deviation[] {
   if (!row.system_decommissioned && !row.cluster_decommissioned) return [];
@@ -341,7 +343,7 @@ function silent(host: CompiledHost, after: World): Deviation[] {
   const services = nodeServicesOf(host);
   return services.flatMap(({ name }) => {
     const node = nodeKey(host.address, name);
-    const answer = after.answers[node];
+    const answer = after.node_answers[node];
     if (answer === undefined || (answer.known && answer.value)) return [];
     const expected = 'an answer from the node itself';
     if (answer.error !== undefined)
@@ -362,7 +364,7 @@ function undeclared(v: ClusterView): Deviation[] {
       return [draining(row, machine?.be[service.name]?.drain, v.rows?.clone_error)];
     return [extra(row, `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`)];
   });
-  const others = areRowsFromUnmanagedFe(v) ? [] : undeclaredMembers(v);
+  const others = didForeignStarRocksAnswer(v) ? [] : undeclaredMembers(v);
   return [
     ...leaving,
     // `frontend` already reports an FE with other ports.
@@ -370,10 +372,11 @@ function undeclared(v: ClusterView): Deviation[] {
   ];
 }
 
-function mismatchedRowDeviation({ row, nodes, hint }: UndeclaredMember): Deviation {
-  const [node] = nodes;
+function mismatchedRowDeviation({ row, candidateNodes, hint }: UndeclaredMember): Deviation {
+  const [node] = candidateNodes;
   if (node === undefined) return extra(row, hint);
-  if (nodes.length > 1) return finding('renamed', memberEndpoint(row), 'the address of its machine', 'a name', hint);
+  if (candidateNodes.length > 1)
+    return finding('renamed', memberEndpoint(row), 'the address of its machine', 'a name', hint);
   const kind = row.host === node.host.address ? 'wrong-ports' : 'renamed';
   return finding(kind, node.key, `the row ${declaredEndpoint(node)}`, memberEndpoint(row), hint);
 }

@@ -28,20 +28,20 @@ export interface BackendBlacklistEntry {
   /** Address of the FE. */
   readonly frontend: string;
   /** Who added the entry. StarRocks adds one after a failed connection, and later removes it by itself. */
-  readonly by: 'run' | 'person' | 'starrocks';
+  readonly addedBy: 'run' | 'person' | 'starrocks';
 }
 
 /** Returns the addresses of the FEs that a run has asked to blacklist the BE, as recorded on the BE's machine. */
 export const frontendsAskedToBlacklist = ({ machine, service }: Backend): readonly string[] =>
-  machine?.be[service.name]?.blacklisted_on ?? [];
+  machine?.be[service.name]?.blacklisted_on_fes ?? [];
 
 /** Returns the BE blacklist of this FE; null if it was not read, or if the FE does not answer. */
 export function blacklistOfFrontend(
-  { blacklists, answers }: World,
+  { blacklists, node_answers }: World,
   frontend: string,
 ): readonly BlacklistEntry[] | null {
   const list = blacklists?.[frontend];
-  return list?.known === true && isNodeResponding(answers, nodeKey(frontend, 'starrocks-fe')) ? list.value : null;
+  return list?.known === true && isNodeResponding(node_answers, nodeKey(frontend, 'starrocks-fe')) ? list.value : null;
 }
 
 /**
@@ -55,10 +55,11 @@ export function blacklistEntriesForBackend(world: World, node: Backend): Backend
   return [...new Set([...Object.keys(world.blacklists ?? {}), ...noted])].flatMap(
     (frontend): BackendBlacklistEntry[] => {
       const list = blacklistOfFrontend(world, frontend);
-      if (list === null) return noted.includes(frontend) && mayRun(world, frontend) ? [{ frontend, by: 'run' }] : [];
+      if (list === null)
+        return noted.includes(frontend) && mayRun(world, frontend) ? [{ frontend, addedBy: 'run' }] : [];
       const entry = list.find(({ id }) => id === row.id);
       if (entry === undefined) return [];
-      return [{ frontend, by: entry.automatic ? 'starrocks' : noted.includes(frontend) ? 'run' : 'person' }];
+      return [{ frontend, addedBy: entry.automatic ? 'starrocks' : noted.includes(frontend) ? 'run' : 'person' }];
     },
   );
 }
@@ -71,9 +72,10 @@ function mayRun({ cluster, hosts }: World, frontend: string): boolean {
 }
 
 /** Returns the addresses of FEs that answer, but have not shown their list. */
-export const frontendsWithUnknownBlacklist = ({ blacklists = {}, answers }: World): string[] =>
+export const frontendsWithUnknownBlacklist = ({ blacklists = {}, node_answers }: World): string[] =>
   Object.keys(blacklists).filter(
-    frontend => blacklists[frontend]?.known === false && isNodeResponding(answers, nodeKey(frontend, 'starrocks-fe')),
+    frontend =>
+      blacklists[frontend]?.known === false && isNodeResponding(node_answers, nodeKey(frontend, 'starrocks-fe')),
   );
 
 /** Whether the next observation may show different blacklists although nobody has changed them. */

@@ -7,23 +7,30 @@ import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt 
 import type { World } from './world.ts';
 
 export const EMPTY_FE_DATA: FeData = {
-  meta: 'empty',
-  image: null,
+  metadata: 'empty',
+  image_journal_id: null,
   cluster_id: null,
-  state: { member: null, joining: false, founding: false, refused: false, peers: [], switches: null },
+  state: {
+    member_of_cluster: null,
+    joining: false,
+    founding: false,
+    metadata_refused: false,
+    peers: [],
+    settings_before_upgrade: null,
+  },
 };
 
 /** Returns an unused machine with all that a deploy needs, for simulations. `memory` is its RAM in bytes. */
 export const emptyObservedMachine = (memory: number): ObservedMachine => ({
   clock_skew_ms: 0,
   docker: knownValue({ engine: '28', compose: '2.26' }),
-  marker: null,
-  files: {},
-  staged: [],
+  last_deploy: null,
+  file_hashes: {},
+  staged_digests: [],
   containers: [],
-  by_hand: [],
-  strangers: [],
-  vacant: [],
+  hand_made_containers: [],
+  foreign_starrocks: [],
+  undeclared_empty_folders: [],
   fe: EMPTY_FE_DATA,
   be: {},
   listeners: [],
@@ -40,9 +47,9 @@ export const emptyObservedMachine = (memory: number): ObservedMachine => ({
 export const worldOfEmptyMachines = (desired: ClusterJson, memory = Number.POSITIVE_INFINITY): World => ({
   hosts: Object.fromEntries(desired.hosts.map(host => [host.address, knownValue(emptyObservedMachine(memory))])),
   cluster: unknownWithReason('no FE answers'),
-  leaving: [],
-  answers: {},
-  switches: {},
+  leaving_hosts: [],
+  node_answers: {},
+  upgrade_overrides: {},
 });
 
 /** The row of an FE that was just added and has sent no heartbeat yet. */
@@ -69,7 +76,7 @@ export const newFrontendRow = (
 });
 
 export const newBackendRow = (host: string, port: number, index: BeIndex = 0): BackendRow => ({
-  ...(index === 'cn' && { computes: true }),
+  ...(index === 'cn' && { is_compute_node: true }),
   id: hostPort(host, port),
   host,
   heartbeat_port: port,

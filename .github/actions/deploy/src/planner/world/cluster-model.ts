@@ -10,7 +10,7 @@ import { type FeData, hasMetadataOfDroppedFe } from './node-data.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, servicePlacementsOf } from './placement.ts';
 import { type BackendRow, type FrontendRow, isBackendAt } from './status-rows.ts';
-import type { UpgradeSettings } from './upgrade-overrides.ts';
+import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 import {
   type BlacklistEntry,
   isAtConnectionLimit,
@@ -22,7 +22,7 @@ import {
 } from './world.ts';
 
 /** StarRocks' own default values. */
-const DEFAULT_SWITCHES: UpgradeSettings = {
+const DEFAULT_SWITCHES: SettingsOverriddenForUpgrade = {
   tablet_sched_max_scheduling_tablets: '10000',
   tablet_sched_max_balancing_tablets: '500',
   tablet_sched_disable_balance: 'false',
@@ -33,12 +33,12 @@ const DEFAULT_SWITCHES: UpgradeSettings = {
 /** Simulates what running nodes do on their own: create the cluster, elect a leader, join, and send heartbeats. */
 export function worldAfterHeartbeats(desired: ClusterJson, world: World): World {
   const seen = reachedMachines(world.hosts);
-  const machines = withoutCrashing(desired, seen, world.answers);
+  const machines = withoutCrashing(desired, seen, world.node_answers);
   const cluster = withSelfRegisteredNodes(desired, electLeader(desired, world, machines), machines);
-  const [declared, leaving] = [servicePlacementsOf(desired.hosts), servicePlacementsOf(world.leaving)];
+  const [declared, leaving] = [servicePlacementsOf(desired.hosts), servicePlacementsOf(world.leaving_hosts)];
   /** Whether each node answers. */
   const answering = new Map<string, boolean>();
-  for (const { host, service, key } of [...leaving.all, ...declared.all]) {
+  for (const { host, service, key } of [...leaving.nodes, ...declared.nodes]) {
     const machine = machines.get(host.address);
     // A stopped container does not answer, even if its node has no row.
     if (machine !== undefined && !isRunning(machine, service.name)) answering.set(key, false);
@@ -47,19 +47,19 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
     const machine = machines.get(host.address);
     if (machine !== undefined) answering.set(key, isRunning(machine, service.name));
   }
-  if (!cluster.known) return { ...world, cluster, answers: withAnswers(world.answers, answering) };
+  if (!cluster.known) return { ...world, cluster, node_answers: withAnswers(world.node_answers, answering) };
   const { value: rows } = cluster;
-  const switches: Record<string, UpgradeSettings> = {};
+  const switches: Record<string, SettingsOverriddenForUpgrade> = {};
   const blacklists: Record<string, KnownOrUnknown<readonly BlacklistEntry[]>> = {};
   const heard = mapOrSame(rows.frontends, row => {
-    const here = declared.frontendsOf.get(row.host)?.[0];
-    const node = here ?? leaving.frontendsOf.get(row.host)?.[0];
+    const here = declared.frontendsByHost.get(row.host)?.[0];
+    const node = here ?? leaving.frontendsByHost.get(row.host)?.[0];
     const machine = machines.get(row.host);
     if (node === undefined || machine === undefined) return row;
     const alive = isRunning(machine, node.service.name) && !hasMetadataOfDroppedFe(machine.fe, row);
     answering.set(node.key, alive);
     if (!alive) return updateOrSame(row, { alive });
-    switches[row.host] = world.switches[row.host] ?? DEFAULT_SWITCHES;
+    switches[row.host] = world.upgrade_overrides[row.host] ?? DEFAULT_SWITCHES;
     blacklists[row.host] = settledBlacklist(world.blacklists?.[row.host]);
     const version = versionOf(machine, row, node.service, here === undefined ? null : desired.version);
     return updateOrSame(row, { alive, join: true, last_heartbeat: 'now', start_time: 'now', version });
@@ -72,19 +72,24 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
     if (node === undefined || machine === undefined) return row;
     const { name } = node.service;
     const alive =
-      isRunning(machine, name) || (isNodeResponding(world.answers, node.key) && keepsRunningWithoutData(machine, name));
+      isRunning(machine, name) ||
+      (isNodeResponding(world.node_answers, node.key) && keepsRunningWithoutData(machine, name));
     answering.set(node.key, alive);
     if (!alive) return updateOrSame(row, { alive });
-    if (row.computes !== true && machine.be[name]?.storage !== 'whole' && machine.be[name]?.lost === undefined)
+    if (
+      row.is_compute_node !== true &&
+      machine.be[name]?.storage !== 'whole' &&
+      machine.be[name]?.lost_folders === undefined
+    )
       fresh.set(row.host, [...(fresh.get(row.host) ?? []), name]);
     const version = versionOf(machine, row, node.service, here === undefined ? null : desired.version);
-    const reports = row.computes === true ? {} : { reported: 'now' };
+    const reports = row.is_compute_node === true ? {} : { last_tablet_report: 'now' };
     return updateOrSame(row, { alive, last_heartbeat: 'now', last_start_time: 'now', ...reports, version });
   });
-  const answers = withAnswers(world.answers, answering);
+  const answers = withAnswers(world.node_answers, answering);
   const frontends = withLeader(heard);
   if (frontends === null) {
-    return { ...world, answers, cluster: unknownWithReason('no majority of followers is up') };
+    return { ...world, node_answers: answers, cluster: unknownWithReason('no majority of followers is up') };
   }
   const leader = leaderRow(frontends)?.host ?? rows.leader;
   return {
@@ -99,10 +104,10 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
       frontends,
       backends: withDrainedTablets(desired, backends),
       // StarRocks creates internal tables as soon as a BE is alive, so the tablet count changes from 0 to unknown.
-      ...(rows.tablets === 0 && backends.some(row => row.alive && row.computes !== true) && { tablets: null }),
+      ...(rows.tablets === 0 && backends.some(row => row.alive && row.is_compute_node !== true) && { tablets: null }),
     }),
-    answers,
-    switches,
+    node_answers: answers,
+    upgrade_overrides: switches,
     ...(world.blacklists !== undefined && { blacklists }),
   };
 }
@@ -120,10 +125,10 @@ const settledBlacklist = (
 function withoutCrashing(
   { hosts }: ClusterJson,
   machines: MachinesByAddress,
-  answers: World['answers'],
+  answers: World['node_answers'],
 ): MachinesByAddress {
   let found: Map<string, ObservedMachine> | null = null;
-  for (const { host, service, key } of servicePlacementsOf(hosts).all) {
+  for (const { host, service, key } of servicePlacementsOf(hosts).nodes) {
     const machine = (found ?? machines).get(host.address);
     const container = machine?.containers.find(one => one.service === service.name);
     if (machine === undefined || container === undefined || container.restarts === 0) continue;
@@ -152,7 +157,7 @@ export function worldAfterWait(desired: ClusterJson, world: World): World {
   const after = withReplayedJournal(worldAfterHeartbeats(desired, world));
   const rows = after.cluster.known ? after.cluster.value : null;
   if (rows === null || (rows.unhealthy_tablets ?? 0) === 0) return after;
-  const isOff = after.switches[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
+  const isOff = after.upgrade_overrides[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
   if (isOff || countBackendsAcceptingTablets(rows.backends) < desired.default_replication_num) return after;
   return { ...after, cluster: knownValue({ ...rows, unhealthy_tablets: 0 }) };
 }
@@ -169,7 +174,7 @@ function updateOrSame<T extends object>(before: T, change: Partial<T>): T {
   return before;
 }
 
-function withAnswers(before: World['answers'], answering: ReadonlyMap<string, boolean>): World['answers'] {
+function withAnswers(before: World['node_answers'], answering: ReadonlyMap<string, boolean>): World['node_answers'] {
   const changed = [...answering].filter(([key, value]) => {
     const answer = before[key];
     return !(answer?.known === true && answer.value === value);
@@ -189,7 +194,7 @@ function withSelfRegisteredNodes(
 ): World['cluster'] {
   if (!cluster.known) return cluster;
   const { value: rows } = cluster;
-  if (desired.password_env !== null && !rows.root_open) return cluster;
+  if (desired.password_env !== null && !rows.root_lacks_password) return cluster;
   const feHere = (address: string): boolean => rows.frontends.some(row => row.host === address);
   const beHere = (host: string, port: number): boolean => rows.backends.some(row => isBackendAt(row, { host, port }));
   const heard = (address: string, { fe }: ObservedMachine): boolean =>
@@ -201,7 +206,7 @@ function withSelfRegisteredNodes(
   for (const { address, fe, be } of desired.hosts) {
     const machine = machines.get(address);
     if (machine === undefined) continue;
-    const fresh = fe !== null && machine.fe.meta === 'empty' && !feHere(address) && isRunning(machine, fe.name);
+    const fresh = fe !== null && machine.fe.metadata === 'empty' && !feHere(address) && isRunning(machine, fe.name);
     if (fresh && heard(address, machine)) {
       const role = fe.role === 'observer' ? 'OBSERVER' : 'FOLLOWER';
       frontends.push(newFrontendRow(address, fe.ports.edit_log_port, role, rows.frontends[0]?.cluster_id ?? ''));
@@ -210,7 +215,7 @@ function withSelfRegisteredNodes(
       if (index === 'cn') continue;
       const port = ports.heartbeat_service_port;
       const storage = machine.be[name];
-      if (storage?.storage !== 'empty' || storage.member !== null || beHere(address, port)) continue;
+      if (storage?.storage !== 'empty' || storage.member_of_cluster !== null || beHere(address, port)) continue;
       const asks = isRunning(machine, 'starrocks-fe') || heard(address, machine);
       if (isRunning(machine, name) && asks) backends.push(newBackendRow(address, port));
     }
@@ -244,7 +249,7 @@ function changedMachines(
   machines: MachinesByAddress,
   rows: readonly FrontendRow[],
   fresh: ReadonlyMap<string, readonly ServiceName[]>,
-  answers: World['answers'],
+  answers: World['node_answers'],
   isShared: boolean,
 ): World['hosts'] {
   const changed: Record<string, World['hosts'][string]> = {};
@@ -264,7 +269,7 @@ function changedMachines(
 export function withHealthyContainers(
   machine: ObservedMachine,
   address: string,
-  answers: World['answers'],
+  answers: World['node_answers'],
 ): ObservedMachine {
   if (
     machine.containers.every(
@@ -286,23 +291,23 @@ const isHealthyContainer = ({ state, health }: Container): boolean => state !== 
 function withMembership(machine: ObservedMachine, row: FrontendRow, isShared: boolean): ObservedMachine {
   const { cluster_id: id, name, role } = row;
   const { fe } = machine;
-  if (fe.meta === 'whole' && fe.cluster_id === id && fe.state.member === id) {
+  if (fe.metadata === 'whole' && fe.cluster_id === id && fe.state.member_of_cluster === id) {
     if (!fe.state.joining && !fe.state.founding) return machine;
   }
   return updateFeData(machine, there => ({
     ...there,
-    meta: 'whole',
+    metadata: 'whole',
     cluster_id: id,
     ...(isShared && { shared_data: true }),
     name,
     role: role === 'OBSERVER' ? 'OBSERVER' : 'FOLLOWER',
-    state: { ...there.state, member: id, joining: false, founding: false, refused: false },
+    state: { ...there.state, member_of_cluster: id, joining: false, founding: false, metadata_refused: false },
   }));
 }
 
 /** Marks the storage of these BEs as belonging to the cluster `id`, as their first heartbeat does. */
 function withStorage(machine: ObservedMachine, names: readonly ServiceName[], id: string): ObservedMachine {
-  const whole = names.map(name => [name, { storage: 'whole', cluster_id: id, member: id }] as const);
+  const whole = names.map(name => [name, { storage: 'whole', cluster_id: id, member_of_cluster: id }] as const);
   return { ...machine, be: { ...machine.be, ...Object.fromEntries(whole) } };
 }
 
@@ -323,7 +328,7 @@ function withLeader(rows: readonly FrontendRow[]): readonly FrontendRow[] | null
 
 /** Number of BEs that can take tablets. */
 export const countBackendsAcceptingTablets = (rows: readonly BackendRow[]): number =>
-  rows.filter(row => row.alive && !row.system_decommissioned && row.computes !== true).length;
+  rows.filter(row => row.alive && !row.system_decommissioned && row.is_compute_node !== true).length;
 
 /** Simulates a drain: decommissioned BEs end up with no tablets, if enough other BEs can take them. */
 function withDrainedTablets(desired: ClusterJson, rows: readonly BackendRow[]): readonly BackendRow[] {
@@ -334,9 +339,9 @@ function withDrainedTablets(desired: ClusterJson, rows: readonly BackendRow[]): 
 
 const isRunning = (machine: ObservedMachine | undefined, service: string): boolean =>
   machine !== undefined &&
-  !(service === 'starrocks-fe' && machine.fe.state.refused) &&
+  !(service === 'starrocks-fe' && machine.fe.state.metadata_refused) &&
   (machine.containers.some(one => one.service === service && canRun(machine, one)) ||
-    machine.by_hand.some(one => one.service === service && canRun(machine, one)));
+    machine.hand_made_containers.some(one => one.service === service && canRun(machine, one)));
 
 /**
  * Whether the BE's container runs and is past its start. It then survives lost data, which a BE notices only at start.
@@ -350,23 +355,27 @@ const keepsRunningWithoutData = ({ containers }: ObservedMachine, name: string):
  */
 function canRun({ be }: ObservedMachine, { service, state }: Pick<Container, 'service' | 'state'>): boolean {
   const data = be[service as ServiceName];
-  if (data?.lost !== undefined) return false;
+  if (data?.lost_folders !== undefined) return false;
   if (state !== 'restarting') return state === 'running';
-  return data?.storage !== 'empty' || data.member === null;
+  return data?.storage !== 'empty' || data.member_of_cluster === null;
 }
 
 /**
  * Simulates an election, which needs a majority of the followers that have metadata. If no FE has metadata, the first
  * FE (`master_host`) creates the cluster and leads it alone.
  */
-function electLeader(desired: ClusterJson, { cluster, answers }: World, machines: MachinesByAddress): World['cluster'] {
+function electLeader(
+  desired: ClusterJson,
+  { cluster, node_answers }: World,
+  machines: MachinesByAddress,
+): World['cluster'] {
   if (cluster.known) return cluster;
   const fes = desired.hosts.flatMap(host => (host.fe === null ? [] : [{ host, fe: host.fe }]));
   const feData = (address: string): FeData | undefined => machines.get(address)?.fe;
   const met = new Set(fes.flatMap(({ host }) => feData(host.address)?.state.peers ?? []));
   // An unreachable machine still counts as a member if another FE has met it.
   const members = fes.filter(({ host: { address } }) =>
-    machines.has(address) ? feData(address)?.meta === 'whole' : met.has(address),
+    machines.has(address) ? feData(address)?.metadata === 'whole' : met.has(address),
   );
   const founds = members.length === 0 && isRunning(machines.get(desired.master_host), 'starrocks-fe');
   const electing = founds ? fes.filter(({ host }) => host.address === desired.master_host) : members;
@@ -379,7 +388,8 @@ function electLeader(desired: ClusterJson, { cluster, answers }: World, machines
   if (leader === undefined || running.length < majority(voters.length)) return cluster;
   // Nobody can read the rows until an FE has a free connection.
   const asked = electing.filter(({ host }) => isRunning(machines.get(host.address), 'starrocks-fe'));
-  if (asked.every(({ host, fe }) => isAtConnectionLimit({ answers }, nodeKey(host.address, fe.name)))) return cluster;
+  if (asked.every(({ host, fe }) => isAtConnectionLimit({ node_answers }, nodeKey(host.address, fe.name))))
+    return cluster;
   const id = feData(leader)?.cluster_id ?? 'new';
   const frontends = electing.map((one): FrontendRow => {
     const { host, fe } = one;
@@ -390,14 +400,14 @@ function electLeader(desired: ClusterJson, { cluster, answers }: World, machines
     return { ...row, name, version, last_heartbeat: 'now', join: true };
   });
   return knownValue({
-    asked: leader,
+    answering_fe: leader,
     leader,
     frontends,
     backends: knownBackends(desired, machines),
     unhealthy_tablets: 0,
     tablets: founds ? 0 : null,
-    root_open: false,
-    user_missing: false,
+    root_lacks_password: false,
+    deploy_user_missing: false,
     ...(founds && sqlStateOfNewCluster(desired)),
   });
 }
@@ -426,5 +436,5 @@ function knownBackends(desired: ClusterJson, machines: MachinesByAddress): Backe
 function wasMember({ be, containers }: ObservedMachine, { name, index }: BeService): boolean {
   if (index === 'cn') return containers.some(({ service }) => service === name);
   const data = be[name];
-  return data?.storage === 'whole' || (data?.member ?? null) !== null;
+  return data?.storage === 'whole' || (data?.member_of_cluster ?? null) !== null;
 }

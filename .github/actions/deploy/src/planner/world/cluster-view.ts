@@ -19,7 +19,7 @@ export interface RunRequest {
   readonly service: ServiceName | null;
   readonly intent: PlannerIntent;
   /** Only for `reboot`: a shell command for each machine, before anything stops there. */
-  readonly before?: string;
+  readonly commandBeforeReboot?: string;
 }
 
 /** The request of a deploy: everything, on all machines. */
@@ -37,39 +37,39 @@ export const requestIncludesService = ({ service }: RunRequest, name: ServiceNam
  */
 export interface RunProgress {
   /** For each node that this run has started, by `address/service`: the start time that StarRocks showed before. */
-  readonly started: Readonly<Record<string, { readonly start_time: string | null }>>;
+  readonly started_nodes: Readonly<Record<string, { readonly start_time: string | null }>>;
   /** UnhealthyTabletNum before this run's first step. */
-  readonly unhealthy_before: number | null;
+  readonly unhealthy_tablets_before: number | null;
   /** Ids of the BEs that were dead or blacklisted before this run's first step. */
-  readonly dead_before?: ReadonlySet<string>;
+  readonly dead_backends_before?: ReadonlySet<string>;
   /** The BEs that had an emptied storage folder before this run's first step, by `address/service`. */
   readonly emptied_before?: ReadonlySet<string>;
   /** The FEs' newest metadata images at the moments when this run asked for a new one; absent if it has not asked. */
-  readonly images?: Readonly<Partial<Record<MetadataCheckpointPhase, Images>>>;
+  readonly images_before_checkpoint?: Readonly<Partial<Record<MetadataCheckpointPhase, Images>>>;
   /**
    * Optional work that the run has given up: the reasons of timed-out waits, and the `address/service` of each proxy or
    * monitoring service that failed.
    */
-  readonly spared?: readonly string[];
+  readonly given_up_work?: readonly string[];
   /**
    * Machines on which this run has executed the user's `before` command. Absent until the run has marked the machines
    * that it will reboot.
    */
-  readonly rebooting?: readonly string[];
+  readonly hosts_prepared_for_reboot?: readonly string[];
   /**
    * Setting values that this run has tried on a single node, before the others get them. If that node fails, the run
    * ends.
    */
-  readonly tried?: readonly string[];
+  readonly tried_settings?: readonly string[];
 }
 
 /** The writable form of a run's progress, which the run updates after each operation. */
 export interface MutableRunProgress extends RunProgress {
-  readonly started: Record<string, { readonly start_time: string | null }>;
-  images?: NonNullable<RunProgress['images']>;
-  spared?: readonly string[];
-  rebooting?: readonly string[];
-  tried?: readonly string[];
+  readonly started_nodes: Record<string, { readonly start_time: string | null }>;
+  images_before_checkpoint?: NonNullable<RunProgress['images_before_checkpoint']>;
+  given_up_work?: readonly string[];
+  hosts_prepared_for_reboot?: readonly string[];
+  tried_settings?: readonly string[];
 }
 
 /** Returns the progress of a run that has done nothing yet, with the tablet health and the dead BEs at its start. */
@@ -77,13 +77,14 @@ export function initialRunProgress(world: World): MutableRunProgress {
   const rows = world.cluster.known ? world.cluster.value : null;
   const listed = blacklistedIds(world);
   const dead =
-    rows?.backends.filter(({ id, alive, computes }) => (!alive || listed.has(id)) && computes !== true) ?? [];
+    rows?.backends.filter(({ id, alive, is_compute_node }) => (!alive || listed.has(id)) && is_compute_node !== true) ??
+    [];
   const emptied_before = new Set(backendsWithEmptiedFolder(world));
   return {
-    started: {},
+    started_nodes: {},
     // If a BE has lost a disk, tolerate no unhealthy tablets: no other BE may restart until its replicas are rebuilt.
-    unhealthy_before: emptied_before.size > 0 ? 0 : (rows?.unhealthy_tablets ?? null),
-    dead_before: new Set(dead.map(({ id }) => id)),
+    unhealthy_tablets_before: emptied_before.size > 0 ? 0 : (rows?.unhealthy_tablets ?? null),
+    dead_backends_before: new Set(dead.map(({ id }) => id)),
     emptied_before,
   };
 }
@@ -91,7 +92,7 @@ export function initialRunProgress(world: World): MutableRunProgress {
 const backendsWithEmptiedFolder = ({ hosts }: World): string[] =>
   [...reachedMachines(hosts)].flatMap(([address, { be }]) =>
     Object.entries(be).flatMap(([name, data]) =>
-      data?.lost === undefined ? [] : nodeKey(address, name as ServiceName),
+      data?.lost_folders === undefined ? [] : nodeKey(address, name as ServiceName),
     ),
   );
 
@@ -105,16 +106,17 @@ type Images = Readonly<Record<string, readonly number[]>>;
  * Journal ids of the newest images of the metadata, -1 where there is none. An FE of a cluster on object storage has a
  * second one, about that storage.
  */
-export const newestMetadataImages = ({ image, shared_data, storage_image }: FeData): readonly number[] => [
-  image ?? -1,
-  ...(shared_data ? [storage_image ?? -1] : []),
-];
+export const newestMetadataImages = ({
+  image_journal_id,
+  shared_data,
+  storage_image_journal_id,
+}: FeData): readonly number[] => [image_journal_id ?? -1, ...(shared_data ? [storage_image_journal_id ?? -1] : [])];
 
 /** Returns the ids of each FE's newest metadata images. Skips FEs that do not answer, because they get no new image. */
 export const metadataImagesByFrontend = (world: World): Images =>
   Object.fromEntries(
     Object.entries(world.hosts).flatMap(([address, machine]) => {
-      const hears = isNodeResponding(world.answers, nodeKey(address, 'starrocks-fe'));
+      const hears = isNodeResponding(world.node_answers, nodeKey(address, 'starrocks-fe'));
       return hears && machine.known ? [[address, newestMetadataImages(machine.value.fe)]] : [];
     }),
   );
@@ -123,7 +125,7 @@ export interface PlannerInput {
   readonly desired: ClusterJson;
   readonly world: World;
   readonly request: RunRequest;
-  readonly memory: RunProgress;
+  readonly progress: RunProgress;
 }
 
 /** One declared FE or BE, with all that is known of it. */
@@ -134,13 +136,13 @@ export interface ClusterNode {
   /** The observed state of the node's machine; null if the machine did not answer or is in maintenance. */
   readonly machine: ObservedMachine | null;
   /** The machine on which the leader runs; null where it is unknown. */
-  readonly leader: ObservedMachine | null;
+  readonly leaderMachine: ObservedMachine | null;
   readonly container: Container | null;
   readonly row: FrontendRow | BackendRow | null;
   /** Whether the node answers a direct request; null if that is unknown. */
   readonly answers: boolean | null;
   /** The leader has missed its recent heartbeats, but not those of other nodes. */
-  readonly unheard: boolean;
+  readonly missesHeartbeats: boolean;
   readonly selected: boolean;
 }
 
@@ -167,9 +169,9 @@ export interface ClusterView extends PlannerInput {
 
 /** Builds a view of the whole cluster for code that only inspects it, such as reports: no step has run yet. */
 export const readOnlyView = (desired: ClusterJson, world: World): ClusterView =>
-  buildView({ desired, world, request: FULL_DEPLOY, memory: EMPTY_RUN_PROGRESS });
+  buildView({ desired, world, request: FULL_DEPLOY, progress: EMPTY_RUN_PROGRESS });
 
-export const EMPTY_RUN_PROGRESS: RunProgress = { started: {}, unhealthy_before: null };
+export const EMPTY_RUN_PROGRESS: RunProgress = { started_nodes: {}, unhealthy_tablets_before: null };
 
 /** Returns the declared FEs, and those that were removed from cluster.yaml but may still vote. */
 export const allFrontends = (v: ClusterView): readonly FeNode[] => [...v.frontends, ...v.leavingFrontends];
@@ -207,7 +209,7 @@ export function buildView(situation: PlannerInput): ClusterView {
   const machines = reachedMachines(world.hosts);
   const [feRows, beRows] = [frontendRows(frontends), backendRows(backends)];
   const [feNewest, beNewest] = [newestHeartbeat(frontends), newestHeartbeat(backends)];
-  const leader = machines.get(rows?.leader ?? '') ?? null;
+  const leaderMachine = machines.get(rows?.leader ?? '') ?? null;
   const node = <S extends ClusterNode['service'], R extends FrontendRow | BackendRow>(
     { host, service, key }: ServicePlacement<S>,
     row: R | null,
@@ -215,15 +217,15 @@ export function buildView(situation: PlannerInput): ClusterView {
   ) => {
     const { name } = service;
     const machine = machines.get(host.address) ?? null;
-    const answers = world.answers[key];
+    const answers = world.node_answers[key];
     return {
       key,
       host,
       service,
       machine,
-      leader,
+      leaderMachine,
       row,
-      unheard: row !== null && missesHeartbeats(row, newest),
+      missesHeartbeats: row !== null && missesHeartbeats(row, newest),
       container: machine?.containers.find(container => container.service === name) ?? null,
       answers: answers?.known === true ? answers.value : null,
       selected:
@@ -241,7 +243,7 @@ export function buildView(situation: PlannerInput): ClusterView {
     return node(place, row, beNewest);
   };
   const declared = servicePlacementsOf(desired.hosts);
-  const leaving = servicePlacementsOf(world.leaving);
+  const leaving = servicePlacementsOf(world.leaving_hosts);
   return {
     ...situation,
     machines,
@@ -257,11 +259,11 @@ export function buildView(situation: PlannerInput): ClusterView {
  * Returns UnhealthyTabletNum from before this run's first step; null if unknown. Returns 0 once a BE is back that was
  * dead or blacklisted then: it lacks replicas until they are copied, and the other BEs are needed meanwhile.
  */
-export function unhealthyTabletsAtRunStart({ memory, rows, world }: ClusterView): number | null {
+export function unhealthyTabletsAtRunStart({ progress, rows, world }: ClusterView): number | null {
   const listed = blacklistedIds(world);
   const isBack =
-    rows?.backends.some(({ id, alive }) => alive && !listed.has(id) && memory.dead_before?.has(id)) ?? false;
-  return isBack ? 0 : memory.unhealthy_before;
+    rows?.backends.some(({ id, alive }) => alive && !listed.has(id) && progress.dead_backends_before?.has(id)) ?? false;
+  return isBack ? 0 : progress.unhealthy_tablets_before;
 }
 
 /**
@@ -270,20 +272,21 @@ export function unhealthyTabletsAtRunStart({ memory, rows, world }: ClusterView)
  */
 export const unhealthyTabletBaseline = memoize(
   (v: ClusterView): number =>
-    v.frontends.find(node => node.machine?.fe.state.unhealthy !== undefined)?.machine?.fe.state.unhealthy ??
+    v.frontends.find(node => node.machine?.fe.state.unhealthy_tablets_before !== undefined)?.machine?.fe.state
+      .unhealthy_tablets_before ??
     unhealthyTabletsAtRunStart(v) ??
     0,
 );
 
 /** Rows of BEs that neither cluster.yaml nor its history in git names. */
 export const undeclaredBackendMembers = memoize(({ rows, desired, world }: ClusterView): readonly BackendRow[] => {
-  const places = [servicePlacementsOf(desired.hosts), servicePlacementsOf(world.leaving)];
+  const places = [servicePlacementsOf(desired.hosts), servicePlacementsOf(world.leaving_hosts)];
   return rows?.backends.filter(row => places.every(those => backendPlacementOf(those, row) === undefined)) ?? [];
 });
 
 /** Returns the declared BEs that are not up. The result is cached, so `v.memory` must not change afterwards. */
 export const unhealthyBackends = memoize((v: ClusterView): readonly BeNode[] =>
-  v.backends.filter(node => !isNodeUp(node, v.memory)),
+  v.backends.filter(node => !isNodeUp(node, v.progress)),
 );
 
 /** Returns the BEs and compute nodes that any FE has blacklisted. For the clients of that FE, they are down. */
@@ -311,7 +314,7 @@ export const isRunningOrRestarting = (node: Pick<ClusterNode, 'container'>): boo
 /** Whether the FE does not answer, and its metadata is from an unfinished attempt to create or join a cluster. */
 export const hasUnfinishedJoin = ({ machine, service, answers }: ClusterNode): boolean => {
   const fe = service.kind === 'fe' ? machine?.fe : null;
-  return answers !== true && (fe?.meta === 'partial' || (fe?.meta === 'whole' && fe.state.joining));
+  return answers !== true && (fe?.metadata === 'partial' || (fe?.metadata === 'whole' && fe.state.joining));
 };
 
 /**
@@ -319,7 +322,7 @@ export const hasUnfinishedJoin = ({ machine, service, answers }: ClusterNode): b
  * start script has not rejected the metadata as that of an interrupted attempt.
  */
 export const mayFrontendBeJoining = (node: ClusterNode): boolean =>
-  hasUnfinishedJoin(node) && isRunningOrRestarting(node) && node.machine?.fe.state.refused !== true;
+  hasUnfinishedJoin(node) && isRunningOrRestarting(node) && node.machine?.fe.state.metadata_refused !== true;
 
 /**
  * Whether the node is known not to work, so that touching it makes nothing worse. A silent node with a healthy
@@ -340,10 +343,10 @@ export const isContainerHealthy = (node: ClusterNode): boolean =>
 export function isNodeUp(node: ClusterNode, memory: RunProgress): boolean {
   const { row } = node;
   if (row === null || !row.alive || node.answers !== true) return false;
-  if (node.unheard) return false;
+  if (node.missesHeartbeats) return false;
   if (hasLostData(node)) return false;
   if ('join' in row && !row.join) return false;
-  const before = memory.started[node.key];
+  const before = memory.started_nodes[node.key];
   // This run has not started the node, or the node was not alive before: being alive now is enough.
   if (before === undefined || before.start_time === null) return true;
   // Alive and Join stay true through a whole restart (seen on a real FE): only a newer start time says that the node is
@@ -356,18 +359,18 @@ export function isNodeUp(node: ClusterNode, memory: RunProgress): boolean {
  * Whether the leader has had a heartbeat since the container started. The reported start time cannot always show that:
  * a BE whose clock was set back keeps its old one until the clock catches up (ComputeNode.handleHbResponse).
  */
-const heardAgain = ({ container, machine, leader }: ClusterNode, row: FrontendRow | BackendRow): boolean =>
+const heardAgain = ({ container, machine, leaderMachine }: ClusterNode, row: FrontendRow | BackendRow): boolean =>
   container !== null &&
   machine !== null &&
-  leader !== null &&
-  hasHeartbeatSince(row, container.started_at, { node: machine.clock_skew_ms, leader: leader.clock_skew_ms });
+  leaderMachine !== null &&
+  hasHeartbeatSince(row, container.started_at, { node: machine.clock_skew_ms, leader: leaderMachine.clock_skew_ms });
 
 /** Returns the storage folders of a BE that had data and are empty now. Newly declared folders do not count. */
 export function emptiedStorageFolders({ machine, service }: ClusterNode): readonly string[] {
   const data = machine?.be[service.name];
-  if (data?.lost !== undefined) return data.lost.map(({ path }) => path);
+  if (data?.lost_folders !== undefined) return data.lost_folders.map(({ path }) => path);
   // If the machine has recorded only that the BE was a member, and all storage is empty, every folder counts as lost.
-  const isEmptied = data?.storage === 'empty' && data.member !== null;
+  const isEmptied = data?.storage === 'empty' && data.member_of_cluster !== null;
   return isEmptied ? service.folders.filter(({ use }) => use === 'storage').map(({ host }) => host) : [];
 }
 
@@ -384,7 +387,7 @@ export function hasLostAllStorage(node: BeNode): boolean {
   const { selected, machine, service, answers } = node;
   const data = machine?.be[service.name];
   if (selected && lacksTabletsThatLeaderCounts(node)) return true;
-  return selected && answers !== true && data?.storage === 'empty' && data.member !== null;
+  return selected && answers !== true && data?.storage === 'empty' && data.member_of_cluster !== null;
 }
 
 /**
@@ -396,7 +399,7 @@ export function lacksTabletsThatLeaderCounts(node: ClusterNode): boolean {
   const hasTablets = row !== null && 'tablet_num' in row && row.tablet_num > 0;
   if (machine === null || !hasTablets || host.disks_lost === true || !isAtRest(node)) return false;
   const data = machine.be[service.name];
-  return data?.storage !== 'whole' && (data?.member ?? null) === null;
+  return data?.storage !== 'whole' && (data?.member_of_cluster ?? null) === null;
 }
 
 /**
@@ -406,15 +409,15 @@ export function lacksTabletsThatLeaderCounts(node: ClusterNode): boolean {
 export const isAtRest = (node: ClusterNode): boolean =>
   node.answers !== true &&
   !isContainerRunning(node) &&
-  node.machine?.by_hand.some(({ service }) => service === node.service.name) === false;
+  node.machine?.hand_made_containers.some(({ service }) => service === node.service.name) === false;
 
 /** Whether no deploy has reached the node yet: it has neither a container nor data, and never was a member. */
 export function wasNodeNeverDeployed({ machine, service, container, row }: ClusterNode): boolean {
   if (machine === null || container !== null || row !== null) return false;
-  if (machine.by_hand.some(one => one.service === service.name)) return false;
-  if (service.kind === 'fe') return machine.fe.meta === 'empty' && machine.fe.state.member === null;
+  if (machine.hand_made_containers.some(one => one.service === service.name)) return false;
+  if (service.kind === 'fe') return machine.fe.metadata === 'empty' && machine.fe.state.member_of_cluster === null;
   const data = machine.be[service.name];
-  return data === undefined || (data.storage === 'empty' && data.member === null);
+  return data === undefined || (data.storage === 'empty' && data.member_of_cluster === null);
 }
 
 /** Whether the node is a compute node (CN), which never holds tablets. */
@@ -430,14 +433,14 @@ export const holdsNoTablets = (node: BeNode): boolean =>
  */
 export function hasLostSomeStorage({ selected, machine, service, answers }: BeNode): boolean {
   const data = machine?.be[service.name];
-  return selected && answers !== true && data?.storage === 'partial' && data.lost !== undefined;
+  return selected && answers !== true && data?.storage === 'partial' && data.lost_folders !== undefined;
 }
 
 /** Returns the id of the cluster that the node's data belongs to; null or '' if it has none. */
 export function clusterIdOf({ machine, service }: ClusterNode): string | null {
-  if (service.kind === 'fe') return machine?.fe.cluster_id ?? machine?.fe.state.member ?? null;
+  if (service.kind === 'fe') return machine?.fe.cluster_id ?? machine?.fe.state.member_of_cluster ?? null;
   const data = machine?.be[service.name];
-  return data?.cluster_id ?? data?.member ?? null;
+  return data?.cluster_id ?? data?.member_of_cluster ?? null;
 }
 
 /** Whether the node has no data, or data of the cluster whose leader answers. */
@@ -464,7 +467,7 @@ const staleOf = new WeakMap<ObservedMachine, { readonly host: CompiledHost; read
 export function staleFiles(host: CompiledHost, machine: ObservedMachine): readonly string[] {
   const found = staleOf.get(machine);
   if (found?.host === host) return found.paths;
-  const paths = host.files.filter(file => machine.files[file.path] !== file.sha256).map(file => file.path);
+  const paths = host.files.filter(file => machine.file_hashes[file.path] !== file.sha256).map(file => file.path);
   staleOf.set(machine, { host, paths });
   return paths;
 }

@@ -26,8 +26,10 @@ export function pendingDataMoves(service: FeService | BeService, machine: Observ
   if (machine === null) return [];
   const mounts = mountsOf(service, machine);
   return dataFoldersOf(service).flatMap(({ container, host: to }) => {
-    const from = mounts === undefined ? findDataCopyByPath(machine, to)?.from : mounts[container];
-    return from === undefined || from === to || machine.brought?.includes(to) === true ? [] : [{ from, to }];
+    const from = mounts === undefined ? findDataCopyByPath(machine, to)?.old_folder : mounts[container];
+    return from === undefined || from === to || machine.folders_moved_by_hand?.includes(to) === true
+      ? []
+      : [{ from, to }];
   });
 }
 
@@ -36,10 +38,10 @@ export function pendingDataMoves(service: FeService | BeService, machine: Observ
  * yet.
  */
 export function foldersMovedByHand({ service, machine }: Pick<ClusterNode, 'service' | 'machine'>): readonly string[] {
-  if (machine?.brought === undefined) return [];
+  if (machine?.folders_moved_by_hand === undefined) return [];
   const mounts = mountsOf(service, machine);
   return dataFoldersOf(service).flatMap(({ container, host: to }) =>
-    machine.brought?.includes(to) === true && mounts?.[container] !== to ? [to] : [],
+    machine.folders_moved_by_hand?.includes(to) === true && mounts?.[container] !== to ? [to] : [],
   );
 }
 
@@ -49,7 +51,7 @@ export function mountedDataCopies(
   machine: ObservedMachine | null,
 ): readonly DataFolderCopy[] {
   const mounts = machine === null ? undefined : mountsOf(service, machine);
-  if (machine?.copies === undefined || mounts === undefined) return [];
+  if (machine?.data_copies === undefined || mounts === undefined) return [];
   return dataFoldersOf(service).flatMap(({ container, host: to }) =>
     mounts[container] === to ? (findDataCopyByPath(machine, to) ?? []) : [],
   );
@@ -64,5 +66,5 @@ export const needsDataCopyBeforeRestart = ({ service, machine }: Pick<ClusterNod
   machine !== null &&
   pendingDataMoves(service, machine).some(({ to }) => (findDataCopyByPath(machine, to)?.state ?? 'begun') === 'begun');
 
-export const findDataCopyByPath = ({ copies = [] }: ObservedMachine, path: string): DataFolderCopy | undefined =>
-  copies.find(one => one.path === path);
+export const findDataCopyByPath = ({ data_copies = [] }: ObservedMachine, path: string): DataFolderCopy | undefined =>
+  data_copies.find(one => one.path === path);

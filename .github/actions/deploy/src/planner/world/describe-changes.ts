@@ -64,7 +64,10 @@ type Keys = Readonly<Record<string, unknown>>;
  */
 export function describeContainerDefinitionChanges(
   hosts: readonly CompiledHost[],
-  { now, wanted }: { readonly now: ReadDefinitionFile; readonly wanted: ReadDefinitionFile },
+  {
+    deployedText,
+    declaredText,
+  }: { readonly deployedText: ReadDefinitionFile; readonly declaredText: ReadDefinitionFile },
 ): Readonly<Record<string, string>> {
   // Machines of the same shape have the same Compose file.
   const parsed = new Map<string, Keys>();
@@ -76,8 +79,8 @@ export function describeContainerDefinitionChanges(
       : valuesOf(keysOf(services[service]), parseCompiledConf(env, {}));
   };
   const changes = hosts.flatMap(host => {
-    const before = CONTAINER_DEFINITION_FILES.map(path => now(host.address, path));
-    const after = CONTAINER_DEFINITION_FILES.map(path => wanted(host.address, path));
+    const before = CONTAINER_DEFINITION_FILES.map(path => deployedText(host.address, path));
+    const after = CONTAINER_DEFINITION_FILES.map(path => declaredText(host.address, path));
     if (before.every((text, at) => text === after[at])) return [];
     return nodeServicesOf(host).flatMap(({ name }) => {
       const [was, is] = [valuesIn(before, name), valuesIn(after, name)];

@@ -17,16 +17,20 @@ export type MachineFileReader = (address: string, path: string) => string | unde
 /**
  * Returns the settings that running nodes can take without a restart, by node key. A node that also differs in anything
  * else is left out: it restarts, and gets the new settings that way.
- * @param of.now reads the files that the nodes started with, or have taken live since
+ * @param of.deployedText reads the files that the nodes started with, or have taken live since
  * @param of.known digests that earlier releases of this program computed
  */
 export function findLiveSettingChanges(
   desired: ClusterJson,
   {
-    wanted,
-    now,
-    known,
-  }: { readonly wanted: MachineFileReader; readonly now: MachineFileReader; readonly known: RecordedDigestsByService },
+    declaredText,
+    deployedText,
+    recordedDigests,
+  }: {
+    readonly declaredText: MachineFileReader;
+    readonly deployedText: MachineFileReader;
+    readonly recordedDigests: RecordedDigestsByService;
+  },
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, LiveSettingChange>> {
   const { hosts, version } = desired;
@@ -35,26 +39,30 @@ export function findLiveSettingChanges(
   for (const host of hosts) {
     for (const { name, kind, digest } of nodeServicesOf(host)) {
       const key = nodeKey(host.address, name);
-      const { digest: from, changing = [] } = findNodeContainer(world.hosts, key) ?? {};
+      const { digest: from, settings_being_changed = [] } = findNodeContainer(world.hosts, key) ?? {};
       const path = confPath(host, name);
-      const [before, after] = [now(host.address, path), wanted(host.address, path)];
+      const [before, after] = [deployedText(host.address, path), declaredText(host.address, path)];
       if (from === undefined || before === undefined || after === undefined) continue;
-      if (from === digest && changing.length === 0) continue;
-      const settings = diffLiveSettings(kind, version, { before, after, changing });
+      if (from === digest && settings_being_changed.length === 0) continue;
+      const settings = diffLiveSettings(kind, version, { before, after, changing: settings_being_changed });
       const names = new Set(Object.keys(settings));
       if (names.size === 0) continue;
-      const texts = new Map(host.files.map(file => [file.path, wanted(host.address, file.path) ?? '']));
+      const texts = new Map(host.files.map(file => [file.path, declaredText(host.address, file.path) ?? '']));
       const isOf = (one: string, text: string) => {
         const all = digestInputsFromHostFolder(host, name, new Map([...texts, [path, text]]), shared);
-        return isContainerDigestCurrent(one, all, version, known.get(`${host.address} ${name}`) ?? []);
+        return isContainerDigestCurrent(one, all, version, recordedDigests.get(`${host.address} ${name}`) ?? []);
       };
       // The change is live only if putting the old values back gives exactly the container's digest.
       if (!isOf(digest, after) || !isOf(from, withOld(after, before, names))) continue;
-      const deployed = diffLiveSettings(kind, version, { before: after, after: before, changing });
-      found[key] = { from, to: digest, path, settings, deployed };
+      const deployed = diffLiveSettings(kind, version, {
+        before: after,
+        after: before,
+        changing: settings_being_changed,
+      });
+      found[key] = { from_digest: from, to_digest: digest, path, settings, rollback_values: deployed };
     }
   }
-  const isForAll = sameOnAllFrontendsPredicate(desired, wanted);
+  const isForAll = sameOnAllFrontendsPredicate(desired, declaredText);
   return Object.fromEntries(
     Object.entries(found).filter(
       ([key, { settings }]) => !key.endsWith('/starrocks-fe') || Object.entries(settings).every(isForAll),
@@ -71,11 +79,11 @@ export const confPath = ({ files }: CompiledHost, name: string): string =>
  */
 export function sameOnAllFrontendsPredicate(
   { hosts, version }: ClusterJson,
-  wanted: MachineFileReader,
+  declaredText: MachineFileReader,
 ): (setting: readonly [name: string, value: string]) => boolean {
   const frontends = hosts.filter(({ fe }) => fe !== null);
   const values = frontends.map(host =>
-    parseCompiledConf(wanted(host.address, confPath(host, 'starrocks-fe')) ?? '', {}),
+    parseCompiledConf(declaredText(host.address, confPath(host, 'starrocks-fe')) ?? '', {}),
   );
   return ([name, value]) => values.every(of => shownAs('fe', name, of.get(name), version) === value);
 }
@@ -151,14 +159,14 @@ function withOld(text: string, old: string, names: ReadonlySet<string>): string 
 
 type Service = FeService | BeService;
 
-interface Sources {
+interface LiveChangeSources {
   /** Return the text of a machine's file as declared, and as it is there; undefined if that is unknown. */
-  readonly wanted: (address: string, path: string) => string | undefined;
-  readonly now: (address: string, path: string) => string | undefined;
+  readonly declaredText: (address: string, path: string) => string | undefined;
+  readonly deployedText: (address: string, path: string) => string | undefined;
   /** Returns the limit of the container that runs, in bytes; 0 for none. */
-  readonly limitNow: (address: string, service: Service) => number;
+  readonly runningMemoryLimit: (address: string, service: Service) => number;
   /** Digests that earlier releases of this program computed. */
-  readonly known: RecordedDigestsByService;
+  readonly recordedDigests: RecordedDigestsByService;
 }
 
 const variableOf = (service: Service): string =>
@@ -180,32 +188,32 @@ const shareIn = (env: string | undefined): string | undefined =>
  */
 export function findMemoryChanges(
   { hosts, version }: ClusterJson,
-  { wanted, now, limitNow, known }: Sources,
+  { declaredText, deployedText, runningMemoryLimit, recordedDigests }: LiveChangeSources,
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, MemoryChange>> {
   const shared = new RenderCache();
   const found: Record<string, MemoryChange> = {};
-  for (const { host, service, key } of servicePlacementsOf(hosts).all) {
+  for (const { host, service, key } of servicePlacementsOf(hosts).nodes) {
     const { address } = host;
     const { name, digest } = service;
     const from = findNodeContainer(world.hosts, key)?.digest;
     if (from === undefined || from === digest) continue;
-    const env = wanted(address, '.env') ?? '';
-    const [before, after] = [limitNow(address, service), memoryLimitInEnv(env, service)];
-    const keepsShare = shareIn(now(address, `${name}.env`)) === shareIn(wanted(address, `${name}.env`));
+    const env = declaredText(address, '.env') ?? '';
+    const [before, after] = [runningMemoryLimit(address, service), memoryLimitInEnv(env, service)];
+    const keepsShare = shareIn(deployedText(address, `${name}.env`)) === shareIn(declaredText(address, `${name}.env`));
     if (before === after && keepsShare) continue;
     const isOf = (one: string, limit: number): boolean => {
-      const texts = new Map(host.files.map(({ path }) => [path, wanted(address, path) ?? '']));
+      const texts = new Map(host.files.map(({ path }) => [path, declaredText(address, path) ?? '']));
       texts.set('.env', env.replace(lineOf(service), `${variableOf(service)}=${limit}`));
       return isContainerDigestCurrent(
         one,
         digestInputsFromHostFolder(host, name, texts, shared),
         version,
-        known.get(`${address} ${name}`) ?? [],
+        recordedDigests.get(`${address} ${name}`) ?? [],
       );
     };
     const isAll = keepsShare && isOf(from, before) && isOf(digest, after);
-    found[key] = { before, after, ...(isAll && { from }) };
+    found[key] = { before, after, ...(isAll && { from_digest: from }) };
   }
   return found;
 }

@@ -11,23 +11,27 @@ import { memoize } from './memoize.ts';
 import type { BeData, DataFolderCopy } from './node-data.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './placement.ts';
-import type { UpgradeSettings } from './upgrade-overrides.ts';
+import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 import { nodeKey } from './world.ts';
 
 /** One kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */
 interface MachineOperationKind<Fields> {
   /** Names the operation in error messages, such as `starting` in "in the middle of starting starrocks-be". */
-  readonly text: string;
+  readonly nameInErrors: string;
   /** Returns the machine after the operation. */
-  readonly after: (machine: ObservedMachine, operation: Fields & OnHost, desired: ClusterJson) => ObservedMachine;
+  readonly machineAfter: (
+    machine: ObservedMachine,
+    operation: Fields & OnHost,
+    desired: ClusterJson,
+  ) => ObservedMachine;
   /** Returns the intermediate states in which a broken connection can leave the machine. */
-  readonly between?: (
+  readonly statesIfCutOff?: (
     machine: ObservedMachine,
     operation: Fields & OnHost,
     desired: ClusterJson,
   ) => readonly ObservedMachine[];
   /** The operation stops its service (copyMetadata: the FE), even if only for a moment. */
-  readonly stops?: true;
+  readonly stopsService?: true;
   /** Returns the safety check that must pass right before the operation, in any step that contains it. */
   readonly gate?: (operation: Fields & OnHost) => SafetyGate;
   /** Absent if the operation may be repeated, because it checks the machine before it acts. */
@@ -46,7 +50,7 @@ interface OnContainer extends OnService {
   /**
    * Digest of the container that was observed for the plan. The operation fails if the machine has another one by then.
    */
-  readonly expects: string;
+  readonly expected_digest: string;
 }
 
 interface OnProcess extends OnContainer {
@@ -54,7 +58,7 @@ interface OnProcess extends OnContainer {
   readonly started_at: string;
 }
 
-interface Stops {
+interface StopOptions {
   /** Lets an FE finish its running queries before it stops. An FE that fails to do so is stopped anyway. */
   readonly graceful?: true;
 }
@@ -69,24 +73,27 @@ const kind = <Fields = unknown>(one: MachineOperationKind<Fields>) => one;
 export const machineOperations = {
   /** Upload the host's compiled folder beside the running files. No file moves into place yet. */
   stage: kind<{ readonly digest: string }>({
-    text: 'uploading files',
-    after: (machine, { digest }) => ({ ...machine, staged: [...new Set([...machine.staged, digest])] }),
+    nameInErrors: 'uploading files',
+    machineAfter: (machine, { digest }) => ({
+      ...machine,
+      staged_digests: [...new Set([...machine.staged_digests, digest])],
+    }),
   }),
   pull: kind<{ readonly image: string }>({
-    text: 'pulling the image',
-    after: (machine, { image }) => ({ ...machine, images: { ...machine.images, [image]: 'pulled' } }),
+    nameInErrors: 'pulling the image',
+    machineAfter: (machine, { image }) => ({ ...machine, images: { ...machine.images, [image]: 'pulled' } }),
   }),
   /** Move the service's files and the shared files into place, and run `docker compose up -d --no-deps SERVICE`. */
   activate: kind<
     OnService & {
       /** Digest of the container to replace, or null if there must be none. The host refuses any other container. */
-      readonly expects: string | null;
+      readonly expected_digest: string | null;
       readonly digest: string;
-    } & Stops
+    } & StopOptions
   >({
-    text: 'starting',
-    stops: true,
-    after: (machine, operation, desired) => {
+    nameInErrors: 'starting',
+    stopsService: true,
+    machineAfter: (machine, operation, desired) => {
       const { host, service: name, digest } = operation;
       const service = allServicesOf(hostOf(desired, host)).find(one => one.name === name);
       const moved = withFiles(machine, operation, desired);
@@ -98,7 +105,7 @@ export const machineOperations = {
       const { image } = service;
       return withNewContainer(moved, { service: name, digest, image, mounts, ...STARTED });
     },
-    between: (machine, operation, desired) => {
+    statesIfCutOff: (machine, operation, desired) => {
       const { host, service: name, graceful } = operation;
       const service = nodeServicesOf(hostOf(desired, host)).find(one => one.name === name);
       const old = machine.containers.find(one => one.service === name);
@@ -119,69 +126,73 @@ export const machineOperations = {
   }),
   /** Move files into place whose change needs no restart: these paths, or all if there are none. */
   refresh: kind<{ readonly digest: string; readonly only?: readonly string[] }>({
-    text: 'replacing files',
-    after: (machine, { host, only }, desired) => {
+    nameInErrors: 'replacing files',
+    machineAfter: (machine, { host, only }, desired) => {
       const moved = hostOf(desired, host).files.filter(({ path }) => only === undefined || only.includes(path));
-      return { ...machine, files: { ...(only !== undefined && machine.files), ...sums(moved) } };
+      return { ...machine, file_hashes: { ...(only !== undefined && machine.file_hashes), ...sums(moved) } };
     },
   }),
   /** Save the list of FEs in the machine's state/, where a starting node looks for the cluster. */
   writeState: kind<{ readonly peers: readonly string[] }>({
-    text: 'saving the list of FEs',
-    after: (machine, { peers }) => updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, peers: [...peers] } })),
+    nameInErrors: 'saving the list of FEs',
+    machineAfter: (machine, { peers }) =>
+      updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, peers: [...peers] } })),
   }),
   /** Save the cluster's settings on an FE's machine before a release change overrides them; null forgets them. */
   writeSwitches: kind<{
-    readonly switches: UpgradeSettings | null;
+    readonly switches: SettingsOverriddenForUpgrade | null;
     /** UnhealthyTabletNum before the release change; null if it is unknown. */
     readonly unhealthy: number | null;
     /** The FE must start with the setting that lets it read the journal of a newer leader. */
     readonly reads_newer: boolean;
   }>({
-    text: 'saving the tablet balancing settings',
-    after: (machine, { switches, unhealthy, reads_newer }) =>
+    nameInErrors: 'saving the tablet balancing settings',
+    machineAfter: (machine, { switches, unhealthy, reads_newer }) =>
       updateFeData(machine, fe => {
-        const { unhealthy: _, reads_newer: __, ...state } = fe.state;
-        const more = { ...(unhealthy !== null && { unhealthy }), ...(reads_newer && { reads_newer }) };
-        return { ...fe, state: { ...state, switches, ...more } };
+        const { unhealthy_tablets_before: _, reads_newer_journal: __, ...state } = fe.state;
+        const more = {
+          ...(unhealthy !== null && { unhealthy_tablets_before: unhealthy }),
+          ...(reads_newer && { reads_newer_journal: reads_newer }),
+        };
+        return { ...fe, state: { ...state, settings_before_upgrade: switches, ...more } };
       }),
   }),
   /** Save on a BE's machine how many tablets it held when its drain began, and when; null forgets it. */
   writeDrain: kind<OnService & { readonly tablets: number | null }>({
-    text: 'saving the drain of',
-    after: (machine, { service, tablets }) => {
+    nameInErrors: 'saving the drain of',
+    machineAfter: (machine, { service, tablets }) => {
       const { drain: _, ...data } = machine.be[service] ?? NO_DATA;
       return withBe(machine, service, tablets === null ? data : { ...data, drain: { tablets, seconds: 0 } });
     },
   }),
   /** Save on a BE's machine which FEs this tool may have asked to blacklist it; [] forgets them. */
   writeBlacklisted: kind<OnService & { readonly frontends: readonly string[] }>({
-    text: 'noting the blacklist entries of',
-    after: (machine, { service, frontends }) => {
-      const { blacklisted_on: _, ...data } = machine.be[service] ?? NO_DATA;
-      return withBe(machine, service, frontends.length === 0 ? data : { ...data, blacklisted_on: frontends });
+    nameInErrors: 'noting the blacklist entries of',
+    machineAfter: (machine, { service, frontends }) => {
+      const { blacklisted_on_fes: _, ...data } = machine.be[service] ?? NO_DATA;
+      return withBe(machine, service, frontends.length === 0 ? data : { ...data, blacklisted_on_fes: frontends });
     },
   }),
   /** Stop the FE with this digest and copy its metadata to a dated folder. If the copy fails, the FE runs on. */
-  copyMetadata: kind<{ readonly release: string; readonly expects: string } & Stops>({
-    text: 'copying the metadata',
-    stops: true,
-    after: machine => withStoppedContainer(machine, 'starrocks-fe'),
+  copyMetadata: kind<{ readonly release: string; readonly expected_digest: string } & StopOptions>({
+    nameInErrors: 'copying the metadata',
+    stopsService: true,
+    machineAfter: machine => withStoppedContainer(machine, 'starrocks-fe'),
   }),
   /** Move unusable metadata to a dated folder beside it. The container must be stopped. */
   asideMetadata: kind<{ readonly reason: string }>({
-    text: 'moving the metadata aside',
-    after: machine =>
+    nameInErrors: 'moving the metadata aside',
+    machineAfter: machine =>
       updateFeData(machine, ({ state }) => ({
         ...EMPTY_FE_DATA,
-        state: { ...state, joining: false, founding: false, refused: false },
+        state: { ...state, joining: false, founding: false, metadata_refused: false },
       })),
   }),
   /** Stop the container. One that is stopped or gone already is no error. */
-  stop: kind<OnContainer & Stops>({
-    text: 'stopping',
-    stops: true,
-    after: (machine, { service }) => withStoppedContainer(machine, service),
+  stop: kind<OnContainer & StopOptions>({
+    nameInErrors: 'stopping',
+    stopsService: true,
+    machineAfter: (machine, { service }) => withStoppedContainer(machine, service),
   }),
   /** Take over a container that a person started, without a restart. The service's files move into place. */
   adopt: kind<
@@ -191,108 +202,114 @@ export const machineOperations = {
       readonly digest: string;
     }
   >({
-    text: 'taking over',
-    after: (machine, operation, desired) => {
+    nameInErrors: 'taking over',
+    machineAfter: (machine, operation, desired) => {
       const { service, container, digest } = operation;
       const moved = withFiles(machine, operation, desired);
-      const found = machine.by_hand.find(one => one.id === container);
+      const found = machine.hand_made_containers.find(one => one.id === container);
       if (found === undefined) return moved;
       const { image, state, started_at, mounts } = found;
       return {
         ...withNewContainer(moved, { service, digest, image, state, health: 'none', started_at, mounts }),
-        by_hand: machine.by_hand.filter(one => one !== found),
+        hand_made_containers: machine.hand_made_containers.filter(one => one !== found),
         // `strangers` lists the same container by its name.
-        strangers: machine.strangers.filter(one => !one.startsWith(`the container ${found.service} `)),
+        foreign_starrocks: machine.foreign_starrocks.filter(one => !one.startsWith(`the container ${found.service} `)),
       };
     },
-    between: (machine, operation, desired) => [withFiles(machine, operation, desired)],
+    statesIfCutOff: (machine, operation, desired) => [withFiles(machine, operation, desired)],
   }),
   /**
    * Record on the machine which settings of the running node are about to change. If the run dies before the `settle`
    * operation confirms them, a later run sets them again from cluster.yaml.
    */
   announce: kind<OnProcess & { readonly settings: readonly string[] }>({
-    text: 'noting the changing settings of',
-    after: (machine, { service, settings }) => withContainer(machine, service, { changing: settings }),
+    nameInErrors: 'noting the changing settings of',
+    machineAfter: (machine, { service, settings }) =>
+      withContainer(machine, service, { settings_being_changed: settings }),
   }),
   /**
    * Finish a live change of settings: install the new conf file, and record the container's new digest. Fails if the
    * node has restarted since it was observed.
    */
   settle: kind<OnProcess & { readonly digest: string; readonly path: string }>({
-    text: 'saving the new settings of',
-    after: (machine, operation, desired) => {
-      const { service, expects, digest, path } = operation;
+    nameInErrors: 'saving the new settings of',
+    machineAfter: (machine, operation, desired) => {
+      const { service, expected_digest, digest, path } = operation;
       // .env contains the digest, so it is replaced too. The machine keeps the old digest there: see containers.sh.
-      const moved = expects === digest ? machine : withPaths(machine, operation, desired, [path, '.env']);
-      return withContainer(moved, service, { digest, changing: [] });
+      const moved = expected_digest === digest ? machine : withPaths(machine, operation, desired, [path, '.env']);
+      return withContainer(moved, service, { digest, settings_being_changed: [] });
     },
-    between: (machine, operation, desired) =>
-      operation.expects === operation.digest ? [] : [withPaths(machine, operation, desired, [operation.path])],
+    statesIfCutOff: (machine, operation, desired) =>
+      operation.expected_digest === operation.digest ? [] : [withPaths(machine, operation, desired, [operation.path])],
   }),
   /** Record that this container cannot take the definition with this digest live, so that the next run restarts it. */
   decline: kind<OnContainer & { readonly digest: string }>({
-    text: 'saving that a restart is needed for',
-    after: (machine, { service, digest }) => withContainer(machine, service, { declines: digest }),
+    nameInErrors: 'saving that a restart is needed for',
+    machineAfter: (machine, { service, digest }) => withContainer(machine, service, { digest_needing_restart: digest }),
   }),
   /**
    * Change the running container's memory limit to `bytes`, and record that the container now matches `digest`. If its
    * processes use more than that, or Docker refuses, record instead that the container needs a restart.
    */
   limitMemory: kind<OnContainer & { readonly digest: string; readonly bytes: number }>({
-    text: 'changing the memory limit of',
-    after: (machine, { service, digest, bytes }) => withContainer(machine, service, { digest, memory: bytes }),
+    nameInErrors: 'changing the memory limit of',
+    machineAfter: (machine, { service, digest, bytes }) => withContainer(machine, service, { digest, memory: bytes }),
   }),
   /** Restart the container without a new definition. */
-  restart: kind<OnContainer & Stops>({
-    text: 'restarting',
-    stops: true,
-    after: (machine, { service }) => withOlderCopies(withNewStartScript(restarted(machine, service), service)),
-    between: (machine, { service }) => [withStoppedContainer(machine, service)],
+  restart: kind<OnContainer & StopOptions>({
+    nameInErrors: 'restarting',
+    stopsService: true,
+    machineAfter: (machine, { service }) => withOlderCopies(withNewStartScript(restarted(machine, service), service)),
+    statesIfCutOff: (machine, { service }) => [withStoppedContainer(machine, service)],
   }),
   /** Remove the stopped container. Its folders stay. The host refuses while the container runs. */
   removeContainer: kind<OnContainer>({
-    text: 'removing the container',
-    after: (machine, { service }) => withoutContainer(machine, service),
+    nameInErrors: 'removing the container',
+    machineAfter: (machine, { service }) => withoutContainer(machine, service),
   }),
   /**
    * Write a file `<folder>.retired` beside each data folder of a removed service, with the time and the run. The
    * machine forgets that it was a member, so that a new node may start there with an empty folder.
    */
-  retire: kind<OnService & Folders>({
-    text: 'retiring the data folders of',
-    after: (machine, { service }) => {
+  retire: kind<OnService & OnFolders>({
+    nameInErrors: 'retiring the data folders of',
+    machineAfter: (machine, { service }) => {
       if (service === 'starrocks-fe') {
-        return updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, member: null } }));
+        return updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, member_of_cluster: null } }));
       }
       const data = machine.be[service];
-      return data === undefined ? machine : withBe(machine, service, { ...data, member: null });
+      return data === undefined ? machine : withBe(machine, service, { ...data, member_of_cluster: null });
     },
   }),
   /**
    * Forget that these empty storage folders had data, so that the BE starts with them. The BE must be stopped. The host
    * refuses if one of them has data again.
    */
-  forgetDisks: kind<OnService & Folders>({
-    text: 'giving up the lost disks of',
+  forgetDisks: kind<OnService & OnFolders>({
+    nameInErrors: 'giving up the lost disks of',
     gate: ({ host, service }) => ({ kind: 'disks-spared', node: nodeKey(host, service) }),
-    after: (machine, { service }) => {
+    machineAfter: (machine, { service }) => {
       const there = machine.be[service];
       if (there === undefined) return machine;
-      const { lost: _, ...data } = there;
+      const { lost_folders: _, ...data } = there;
       // A BE without any data forgets its membership too: its start script would refuse to start it.
-      return withBe(machine, service, { ...data, member: data.storage === 'empty' ? null : data.member });
+      return withBe(machine, service, {
+        ...data,
+        member_of_cluster: data.storage === 'empty' ? null : data.member_of_cluster,
+      });
     },
   }),
   /**
    * Move everything in the storage folders of a stopped BE into a dated folder inside each. The machine forgets that
    * the BE was a member, so that it starts empty.
    */
-  asideStorage: kind<OnService & Folders>({
-    text: 'moving aside the data of',
+  asideStorage: kind<OnService & OnFolders>({
+    nameInErrors: 'moving aside the data of',
     gate: ({ host, service }) => ({ kind: 'replicas-elsewhere', node: nodeKey(host, service) }),
-    after: (machine, { service }) => withEmptyStorage(machine, service, null),
-    between: (machine, { service }) => [withEmptyStorage(machine, service, machine.be[service]?.member ?? null)],
+    machineAfter: (machine, { service }) => withEmptyStorage(machine, service, null),
+    statesIfCutOff: (machine, { service }) => [
+      withEmptyStorage(machine, service, machine.be[service]?.member_of_cluster ?? null),
+    ],
   }),
   /** Copy the data of a BE into new folders while it runs. */
   copyData: kind<
@@ -303,52 +320,63 @@ export const machineOperations = {
       readonly bytes: number | null;
     }
   >({
-    text: 'copying the data of',
-    after: (machine, { folders, tablets }) => withCopies(machine, folders, 'near', tablets),
-    between: (machine, { folders, tablets }) => [withCopies(machine, folders, 'begun', tablets)],
+    nameInErrors: 'copying the data of',
+    machineAfter: (machine, { folders, tablets }) => withCopies(machine, folders, 'near', tablets),
+    statesIfCutOff: (machine, { folders, tablets }) => [withCopies(machine, folders, 'begun', tablets)],
   }),
   /**
    * Stop the node, copy its remaining data to the new folders, and compare the copy with the original. If that fails,
    * the node goes on with the old folders.
    */
-  moveData: kind<OnService & { readonly expects: string | null; readonly folders: readonly DataMove[] } & Stops>({
-    text: 'moving the data of',
-    stops: true,
-    after: (machine, { service, folders }) => withCopies(withStoppedContainer(machine, service), folders, 'whole'),
-    between: (machine, { service, folders }) => [withCopies(withStoppedContainer(machine, service), folders, 'begun')],
+  moveData: kind<
+    OnService & { readonly expected_digest: string | null; readonly folders: readonly DataMove[] } & StopOptions
+  >({
+    nameInErrors: 'moving the data of',
+    stopsService: true,
+    machineAfter: (machine, { service, folders }) =>
+      withCopies(withStoppedContainer(machine, service), folders, 'whole'),
+    statesIfCutOff: (machine, { service, folders }) => [
+      withCopies(withStoppedContainer(machine, service), folders, 'begun'),
+    ],
   }),
   /** Rename the old data folders in place. The node must already work with the copies. */
-  leaveData: kind<OnService & { readonly copies: readonly Pick<DataFolderCopy, 'path' | 'aside'>[] }>({
-    text: 'renaming the old data folders of',
-    after: (machine, { copies: left }) => {
-      const { copies = [], ...rest } = machine;
-      const others = copies.filter(({ path }) => left.every(one => one.path !== path));
-      return others.length === 0 ? rest : { ...rest, copies: others };
+  leaveData: kind<OnService & { readonly copies: readonly Pick<DataFolderCopy, 'path' | 'old_folder_renamed_to'>[] }>({
+    nameInErrors: 'renaming the old data folders of',
+    machineAfter: (machine, { copies: left }) => {
+      const { data_copies = [], ...rest } = machine;
+      const others = data_copies.filter(({ path }) => left.every(one => one.path !== path));
+      return others.length === 0 ? rest : { ...rest, data_copies: others };
     },
   }),
   /** Write a small object where the cluster is to keep its data, from this machine, and delete it. */
-  tryVolume: kind({ text: 'writing to the object storage', after: machine => machine }),
+  tryVolume: kind({ nameInErrors: 'writing to the object storage', machineAfter: machine => machine }),
   /** Save the machine's boot id, so that any run can see when the machine has rebooted. */
-  planReboot: kind({ text: 'planning the reboot', after: machine => ({ ...machine, reboot: 'due' }) }),
+  planReboot: kind({ nameInErrors: 'planning the reboot', machineAfter: machine => ({ ...machine, reboot: 'due' }) }),
   /** Wait until no program there forbids a reboot, as apt and dnf do while they work. */
-  awaitInhibitors: kind({ text: 'waiting for programs that forbid a reboot', after: machine => machine }),
+  awaitInhibitors: kind({
+    nameInErrors: 'waiting for programs that forbid a reboot',
+    machineAfter: machine => machine,
+  }),
   /** Run a command that a person has typed, unchanged. It may change anything on the machine, and restart Docker. */
   runCommand: kind<{ readonly command: string }>({
-    text: 'running your command',
+    nameInErrors: 'running your command',
     repeatable: false,
-    after: machine => machine,
+    machineAfter: machine => machine,
   }),
   /** Reboot the machine and wait until it is back. `services` were stopped for this, and start again if it does not. */
   reboot: kind<{ readonly services: readonly ServiceName[] }>({
-    text: 'rebooting',
-    after: machine => ({ ...machine, reboot: 'back' }),
-    between: (machine, { services }) => [services.reduce(restarted, machine)],
+    nameInErrors: 'rebooting',
+    machineAfter: machine => ({ ...machine, reboot: 'back' }),
+    statesIfCutOff: (machine, { services }) => [services.reduce(restarted, machine)],
   }),
   /** Record on the machine that its reboot is over, so that a run that resumes this one does not reboot it again. */
-  endReboot: kind({ text: 'saving the end of the reboot', after: machine => ({ ...machine, reboot: 'done' }) }),
+  endReboot: kind({
+    nameInErrors: 'saving the end of the reboot',
+    machineAfter: machine => ({ ...machine, reboot: 'done' }),
+  }),
 };
 
-interface Folders {
+interface OnFolders {
   /** Absolute paths on the machine. */
   readonly folders: readonly string[];
 }
@@ -363,7 +391,7 @@ export type MachineOperation = {
 export const machineOperationDefinition = (operation: MachineOperation): MachineOperationKind<MachineOperation> =>
   machineOperations[operation.kind] as MachineOperationKind<MachineOperation>;
 
-const NO_DATA: BeData = { storage: 'empty', cluster_id: null, member: null };
+const NO_DATA: BeData = { storage: 'empty', cluster_id: null, member_of_cluster: null };
 const STARTED = { state: 'running', health: 'starting', started_at: 'now' } as const;
 
 const hostsByAddress = memoize((desired: ClusterJson) => new Map(desired.hosts.map(host => [host.address, host])));
@@ -382,7 +410,7 @@ function withFiles(
   desired: ClusterJson,
 ): ObservedMachine {
   const moved = hostOf(desired, host).files.filter(file => file.service === null || file.service === service);
-  return { ...machine, files: { ...machine.files, ...sums(moved) } };
+  return { ...machine, file_hashes: { ...machine.file_hashes, ...sums(moved) } };
 }
 
 function withPaths(
@@ -392,7 +420,7 @@ function withPaths(
   paths: readonly string[],
 ): ObservedMachine {
   const moved = hostOf(desired, host).files.filter(({ path }) => paths.includes(path));
-  return { ...machine, files: { ...machine.files, ...sums(moved) } };
+  return { ...machine, file_hashes: { ...machine.file_hashes, ...sums(moved) } };
 }
 
 /** Returns the machine with a copy in this state for each folder. Without `tablets`, a copy keeps its earlier count. */
@@ -402,19 +430,32 @@ function withCopies(
   state: DataFolderCopy['state'],
   tablets?: number,
 ): ObservedMachine {
-  const { copies = [] } = machine;
+  const { data_copies = [] } = machine;
   const made = folders.map(({ from, to: path }): DataFolderCopy => {
-    const before = copies.find(one => one.path === path);
-    return { ...before, path, from, aside: `${from}.moved`, state, ...(tablets !== undefined && { tablets }) };
+    const before = data_copies.find(one => one.path === path);
+    return {
+      ...before,
+      path,
+      old_folder: from,
+      old_folder_renamed_to: `${from}.moved`,
+      state,
+      ...(tablets !== undefined && { tablets }),
+    };
   });
-  return { ...machine, copies: [...copies.filter(one => made.every(({ path }) => path !== one.path)), ...made] };
+  return {
+    ...machine,
+    data_copies: [...data_copies.filter(one => made.every(({ path }) => path !== one.path)), ...made],
+  };
 }
 
 /** Marks complete data copies as outdated, because a node that runs again writes new data. */
 const withOlderCopies = (machine: ObservedMachine): ObservedMachine =>
-  machine.copies === undefined
+  machine.data_copies === undefined
     ? machine
-    : { ...machine, copies: machine.copies.map(one => (one.state === 'whole' ? { ...one, state: 'near' } : one)) };
+    : {
+        ...machine,
+        data_copies: machine.data_copies.map(one => (one.state === 'whole' ? { ...one, state: 'near' } : one)),
+      };
 
 const withBe = (machine: ObservedMachine, service: ServiceName, data: BeData): ObservedMachine => ({
   ...machine,
@@ -423,13 +464,13 @@ const withBe = (machine: ObservedMachine, service: ServiceName, data: BeData): O
 
 /** The start script of an FE judges its metadata anew. It takes an empty folder once it knows other FEs. */
 const withNewStartScript = (machine: ObservedMachine, service: ServiceName): ObservedMachine =>
-  service === 'starrocks-fe' && machine.fe.meta === 'empty' && machine.fe.state.peers.length > 0
-    ? updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, refused: false } }))
+  service === 'starrocks-fe' && machine.fe.metadata === 'empty' && machine.fe.state.peers.length > 0
+    ? updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, metadata_refused: false } }))
     : machine;
 
 function withEmptyStorage(machine: ObservedMachine, service: ServiceName, member: string | null): ObservedMachine {
-  const { lost: _, ...data } = machine.be[service] ?? NO_DATA;
-  return withBe(machine, service, { ...data, ...NO_DATA, member });
+  const { lost_folders: _, ...data } = machine.be[service] ?? NO_DATA;
+  return withBe(machine, service, { ...data, ...NO_DATA, member_of_cluster: member });
 }
 
 const withContainer = (machine: ObservedMachine, service: string, change: Partial<Container>): ObservedMachine => ({
@@ -441,7 +482,7 @@ export const withStoppedContainer = (machine: ObservedMachine, service: string) 
   withContainer(machine, service, { state: 'exited' });
 
 const restarted = (machine: ObservedMachine, service: ServiceName) =>
-  withContainer(machine, service, { ...STARTED, restarts: 0, changing: [] });
+  withContainer(machine, service, { ...STARTED, restarts: 0, settings_being_changed: [] });
 
 const withoutContainer = (machine: ObservedMachine, service: string): ObservedMachine => ({
   ...machine,

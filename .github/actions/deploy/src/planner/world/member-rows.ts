@@ -6,7 +6,7 @@ import type { BackendRow, FrontendRow } from './status-rows.ts';
 import type { World } from './world.ts';
 
 export const nodeKindOfMember = (row: FrontendRow | BackendRow): string =>
-  'edit_log_port' in row ? 'FE' : row.computes === true ? 'compute node' : 'BE';
+  'edit_log_port' in row ? 'FE' : row.is_compute_node === true ? 'compute node' : 'BE';
 
 /** The address and port by which the cluster knows the node. */
 export const memberEndpoint = (row: FrontendRow | BackendRow): string =>
@@ -73,7 +73,7 @@ const listed = (parts: readonly (string | null)[]): string =>
   parts.filter(part => part !== null && part !== '').join(', ');
 
 /** The heartbeat columns of a row. */
-interface Beat {
+interface HeartbeatColumns {
   readonly alive: boolean;
   /** `YYYY-MM-DD HH:MM:SS` in UTC by the leader's clock; null before the first heartbeat. */
   readonly last_heartbeat: string | null;
@@ -89,7 +89,7 @@ const MISSED_HEARTBEATS_MS = 12_000;
  * Returns the time of the newest heartbeat among live nodes. Ignores dead ones: after the leader's clock was set back,
  * their last heartbeat may lie in the future.
  */
-export const newestHeartbeat = memoize((rows: readonly Beat[]): string | null => {
+export const newestHeartbeat = memoize((rows: readonly HeartbeatColumns[]): string | null => {
   let newest: string | null = null;
   for (const { alive, last_heartbeat } of rows) {
     if (alive && last_heartbeat !== null && (newest === null || last_heartbeat > newest)) newest = last_heartbeat;
@@ -102,7 +102,7 @@ export const newestHeartbeat = memoize((rows: readonly Beat[]): string | null =>
  * stays Alive for about 20 s and still answers SELECT 1 (seen on a real FE). Both times are by the leader's clock.
  * @param newest `newestHeartbeat` of all rows of the same kind
  */
-export function missesHeartbeats({ last_heartbeat }: Beat, newest: string | null): boolean {
+export function missesHeartbeats({ last_heartbeat }: HeartbeatColumns, newest: string | null): boolean {
   // Most rows have the same time. This saves slow parsing, because a plan for many machines compares very often.
   if (last_heartbeat === null || newest === null || last_heartbeat === newest) return false;
   return parseStarRocksTime(newest) - parseStarRocksTime(last_heartbeat) > MISSED_HEARTBEATS_MS;
@@ -117,7 +117,7 @@ const CLOCK_TOLERANCE_MS = 10_000;
  * @param skews clock of the node's machine and of the leader's machine minus the runner's clock, in milliseconds
  */
 export const hasHeartbeatSince = (
-  { last_heartbeat }: Beat,
+  { last_heartbeat }: HeartbeatColumns,
   started: string,
   skews: { readonly node: number; readonly leader: number },
 ): boolean =>
@@ -143,13 +143,13 @@ export const parseStarRocksTime = (time: string): number => Date.parse(`${time.r
  * The node gave no answer within the time limit. That does not prove that it is down: while a machine is off, running
  * FEs accept no session for 40 s (seen). Like every unknown fact, it never permits a stop.
  */
-type TimedOutAnswer = { readonly known: false; readonly reason: string; readonly slow: true };
+type TimedOutAnswer = { readonly known: false; readonly reason: string; readonly timed_out: true };
 
 export const timedOutAnswer = (limitMs: number): TimedOutAnswer => ({
   known: false,
   reason: `no answer within ${limitMs / 1000} s`,
-  slow: true,
+  timed_out: true,
 });
 
 export const isTimedOutAnswer = (answer: KnownOrUnknown<unknown> | undefined): answer is TimedOutAnswer =>
-  answer !== undefined && 'slow' in answer;
+  answer !== undefined && 'timed_out' in answer;

@@ -29,8 +29,8 @@ export function formerAddress({
   // an FE after its current address (NodeMgr.isFeNodeNameValid).
   if (service.kind === 'fe' && machine?.fe.name?.startsWith(`${host.address}_`) === true) return null;
   const path = `${service.name}.env`;
-  if (host.files.some(file => file.path === path && file.sha256 === machine?.files[path])) return null;
-  const [, before] = /^HOST_IP=(\S+)$/m.exec(machine?.texts?.[path] ?? '') ?? [];
+  if (host.files.some(file => file.path === path && file.sha256 === machine?.file_hashes[path])) return null;
+  const [, before] = /^HOST_IP=(\S+)$/m.exec(machine?.differing_file_texts?.[path] ?? '') ?? [];
   return before === undefined || before === host.address ? null : before;
 }
 
@@ -41,16 +41,16 @@ export const hasNewAddress = (hosts: readonly CompiledHost[], world: Pick<World,
     return nodeServicesOf(host).some(service => formerAddress({ machine, service, host }) === from);
   });
 
-export interface MovedNode {
+export interface NodeWithNewAddress {
   readonly node: FeNode | BeNode;
   /** The node's row in SHOW FRONTENDS or SHOW BACKENDS, which still has the machine's old address. */
   readonly row: FrontendRow | BackendRow;
 }
 
 /** Returns the nodes that StarRocks still knows under the old address of their machine. */
-export const movedNodes = memoize((v: ClusterView): readonly MovedNode[] => {
+export const movedNodes = memoize((v: ClusterView): readonly NodeWithNewAddress[] => {
   const { frontends, backends } = v.rows ?? { frontends: [], backends: [] };
-  return [...v.frontends, ...v.backends].flatMap((node): MovedNode[] => {
+  return [...v.frontends, ...v.backends].flatMap((node): NodeWithNewAddress[] => {
     const from = node.row === null ? formerAddress(node) : null;
     const { service } = node;
     const row =
@@ -73,7 +73,7 @@ export function hasRecentHeartbeat({ rows }: ClusterView, row: FrontendRow | Bac
 export interface MovedBackend {
   readonly node: BeNode;
   /** The address in StarRocks' row; the declared address if an earlier run was interrupted. */
-  readonly from: string;
+  readonly oldAddress: string;
 }
 
 /** Returns the BEs whose machine has a new address that StarRocks must be given, so that they keep their tablets. */
@@ -83,18 +83,20 @@ export const movedBackends = memoize((v: ClusterView): readonly MovedBackend[] =
     isSelectedAndReachable(node) &&
     mustKeepTabletsOnReaddress(v, node) &&
     !hasRecentHeartbeat(v, row)
-      ? [{ node, from: row.host }]
+      ? [{ node, oldAddress: row.host }]
       : [],
   );
   // A run was killed between the two statements that change the address.
   const halfway = v.backends.flatMap(node =>
-    isSelectedAndReachable(node) && node.row?.registered?.startsWith(IPV4_MAPPED_PREFIX) === true
-      ? [{ node, from: node.host.address }]
+    isSelectedAndReachable(node) && node.row?.registered_host?.startsWith(IPV4_MAPPED_PREFIX) === true
+      ? [{ node, oldAddress: node.host.address }]
       : [],
   );
   return [
     ...halfway,
-    ...found.filter(({ from }) => found.filter(one => one.from === from).length === at(v, from).length),
+    ...found.filter(
+      ({ oldAddress }) => found.filter(one => one.oldAddress === oldAddress).length === at(v, oldAddress).length,
+    ),
   ];
 });
 
@@ -103,7 +105,7 @@ export const backendsStayingAtOldAddress = (v: ClusterView, from: string): reado
   at(v, from).filter(row => movedNodes(v).every(one => one.row !== row || !isSelectedAndReachable(one.node)));
 
 const at = ({ rows }: ClusterView, host: string): readonly BackendRow[] =>
-  rows?.backends.filter(row => row.host === host && row.computes !== true) ?? [];
+  rows?.backends.filter(row => row.host === host && row.is_compute_node !== true) ?? [];
 
 /**
  * Returns the SHOW BACKENDS rows that may be this BE under an old address: dead BEs on machines that were not reached.
@@ -112,13 +114,13 @@ const at = ({ rows }: ClusterView, host: string): readonly BackendRow[] =>
 export function possibleOldBackendRows(v: ClusterView, node: BeNode): readonly BackendRow[] {
   const data = node.machine?.be[node.service.name];
   if (node.row !== null || formerAddress(node) !== null || !mustKeepTabletsOnReaddress(v, node)) return [];
-  if (data === undefined || data.storage === 'empty' || data.member === null) return [];
+  if (data === undefined || data.storage === 'empty' || data.member_of_cluster === null) return [];
   const declared = servicePlacementsOf(v.desired.hosts);
   const named = new Set<BackendRow | FrontendRow>(membersRegisteredByHostName(v).map(({ row }) => row));
   return (v.rows?.backends ?? []).filter(
     row =>
       !named.has(row) &&
-      row.computes !== true &&
+      row.is_compute_node !== true &&
       row.tablet_num > 0 &&
       row.heartbeat_port === node.service.ports.heartbeat_service_port &&
       !hasRecentHeartbeat(v, row) &&

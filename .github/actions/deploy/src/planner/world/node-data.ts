@@ -1,5 +1,5 @@
 import type { FrontendRow } from './status-rows.ts';
-import type { UpgradeSettings } from './upgrade-overrides.ts';
+import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 
 /**
  * A copy of a node's data in the new folder to which cluster.yaml moves it. Until the container mounts the copy,
@@ -9,9 +9,9 @@ export interface DataFolderCopy {
   /** The new folder. */
   readonly path: string;
   /** The old folder. */
-  readonly from: string;
+  readonly old_folder: string;
   /** The name that the old folder gets once the node works with the copy. */
-  readonly aside: string;
+  readonly old_folder_renamed_to: string;
   /**
    * `begun`: much may still be missing. `near`: only changes of the last hour are missing. `whole`: nothing is missing,
    * because the node was stopped before the last files were copied.
@@ -23,11 +23,11 @@ export interface DataFolderCopy {
 
 /** Metadata of an FE. `whole`: ROLE, VERSION and a bdb/ with data exist. `partial`: only some of that exists. */
 export interface FeData {
-  readonly meta: 'empty' | 'partial' | 'whole';
+  readonly metadata: 'empty' | 'partial' | 'whole';
   /** Journal id of the newest metadata image; null if there is none. */
-  readonly image: number | null;
+  readonly image_journal_id: number | null;
   /** Journal id of the newest image that describes the object storage; absent if the cluster has no such storage. */
-  readonly storage_image?: number | null;
+  readonly storage_image_journal_id?: number | null;
   /** clusterId in the VERSION file. */
   readonly cluster_id: string | null;
   /** The metadata is that of a cluster on object storage. */
@@ -37,19 +37,19 @@ export interface FeData {
   readonly role?: 'FOLLOWER' | 'OBSERVER';
   readonly state: FeState;
   /** Absent if the machine knows this as the metadata with which the FE last ran. */
-  readonly doubtful?: readonly DoubtfulFolder[];
+  readonly possibly_older_folders?: readonly PossiblyOlderFolder[];
 }
 
 /** A folder with data of a node, which may be an older copy than the node last ran with. */
-export interface DoubtfulFolder {
+export interface PossiblyOlderFolder {
   /** The folder that holds the stamp: a storage folder, or `image/` of the metadata. */
   readonly path: string;
   /**
    * `stamp`: state/ has this stamp, and the folder a lower one. `write`: the machine has no record of the node, and
    * the last write in the folder was at this time. Both are seconds since 1970.
    */
-  readonly by: 'stamp' | 'write';
-  readonly seconds: number;
+  readonly evidence: 'stamp' | 'write';
+  readonly epoch_seconds: number;
 }
 
 /**
@@ -57,26 +57,26 @@ export interface DoubtfulFolder {
  * name, and it never becomes ready with the old metadata (seen on a real FE). False for an FE that has joined.
  */
 export const hasMetadataOfDroppedFe = (fe: FeData | undefined, row: FrontendRow | null): boolean =>
-  fe?.meta === 'whole' && fe.name !== undefined && row !== null && !row.join && row.name !== fe.name;
+  fe?.metadata === 'whole' && fe.name !== undefined && row !== null && !row.join && row.name !== fe.name;
 
 /**
  * The facts about an FE that are saved in its machine's `state/` folder. Each is stored twice, and one copy suffices.
  */
 export interface FeState {
   /** Id of the cluster that the FE was a member of; '' if it never learnt the id. */
-  readonly member: string | null;
+  readonly member_of_cluster: string | null;
   readonly joining: boolean;
   readonly founding: boolean;
   /** The start script found metadata that it must not use, and waits until it is moved aside. */
-  readonly refused: boolean;
+  readonly metadata_refused: boolean;
   /** Addresses of other FEs in the cluster. */
   readonly peers: readonly string[];
   /** The saved tablet balancing settings from before an upgrade or downgrade; null if neither is under way. */
-  readonly switches: UpgradeSettings | null;
+  readonly settings_before_upgrade: SettingsOverriddenForUpgrade | null;
   /** UnhealthyTabletNum from before the release change; absent if it was not saved. */
-  readonly unhealthy?: number;
+  readonly unhealthy_tablets_before?: number;
   /** A downgrade is under way: the FE starts with the setting that lets it read the journal of a newer leader. */
-  readonly reads_newer?: true;
+  readonly reads_newer_journal?: true;
   /** The settings that the FE has logged as changed since its start; absent if its start script keeps no such list. */
   readonly changed_settings?: readonly string[];
 }
@@ -85,15 +85,15 @@ export interface FeState {
 export interface BeData {
   readonly storage: 'empty' | 'partial' | 'whole';
   readonly cluster_id: string | null;
-  readonly member: string | null;
+  readonly member_of_cluster: string | null;
   /** Storage folders that had data and are empty now; absent if there are none. */
-  readonly lost?: readonly LostFolder[];
+  readonly lost_folders?: readonly LostFolder[];
   /** Absent if the machine knows these as the folders with which the BE last ran. */
-  readonly doubtful?: readonly DoubtfulFolder[];
+  readonly possibly_older_folders?: readonly PossiblyOlderFolder[];
   /** Tablets that the BE held when this tool began its drain, and the seconds since then; absent without a drain. */
   readonly drain?: { readonly tablets: number; readonly seconds: number };
   /** Addresses of the FEs that a run has asked to blacklist the BE; absent once the run has removed the entries. */
-  readonly blacklisted_on?: readonly string[];
+  readonly blacklisted_on_fes?: readonly string[];
 }
 
 export interface LostFolder {

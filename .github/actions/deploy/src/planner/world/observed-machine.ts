@@ -13,33 +13,33 @@ export interface ObservedMachine {
   readonly clock_skew_ms: number;
   readonly docker: Docker;
   /** The last change by this tool; null if it never touched the machine. */
-  readonly marker: DeployMarker | null;
+  readonly last_deploy: DeployMarker | null;
   /** SHA-256 by path of every file under deploy_dir that is or could be compiled, without data, logs and state. */
-  readonly files: Readonly<Record<string, string>>;
+  readonly file_hashes: Readonly<Record<string, string>>;
   /** Texts of conf, env and Compose files that differ from the compiled ones, by path. They may hold secrets. */
-  readonly texts?: Readonly<Record<string, string>>;
+  readonly differing_file_texts?: Readonly<Record<string, string>>;
   /** Other machines that were unreachable when they were removed from the cluster, as earlier runs recorded here. */
-  readonly left_unseen?: readonly string[];
+  readonly hosts_removed_while_unreachable?: readonly string[];
   /** Digests of the compiled host folders that are completely uploaded to the machine's `.staged/` folder. */
-  readonly staged: readonly string[];
+  readonly staged_digests: readonly string[];
   /** Containers with this cluster's label, in any state. */
   readonly containers: readonly Container[];
   /** Containers with our service names that a person started and nobody has adopted yet. */
-  readonly by_hand: readonly HandMadeContainer[];
+  readonly hand_made_containers: readonly HandMadeContainer[];
   /** Storage folders that a BE's container still uses, that cluster.yaml no longer names, and that hold no tablets. */
-  readonly vacant: readonly string[];
+  readonly undeclared_empty_folders: readonly string[];
   /** Copies that a deploy makes in new data folders of cluster.yaml; absent if there are none. */
-  readonly copies?: readonly DataFolderCopy[];
+  readonly data_copies?: readonly DataFolderCopy[];
   /** New data folders of cluster.yaml that already hold something else; absent if there are none. */
-  readonly taken?: readonly string[];
+  readonly occupied_new_folders?: readonly string[];
   /** New data folders in cluster.yaml to which a person has already moved the node's data; absent if there are none. */
-  readonly brought?: readonly string[];
+  readonly folders_moved_by_hand?: readonly string[];
   /**
    * Folders (deploy_dir and empty data folders) whose disk is in /etc/fstab but not mounted; absent if there are none.
    */
-  readonly unmounted?: readonly string[];
+  readonly unmounted_folders?: readonly string[];
   /** StarRocks that this tool did not start: containers of other projects and plain processes. */
-  readonly strangers: readonly string[];
+  readonly foreign_starrocks: readonly string[];
   /** The FE metadata on this machine. It is read even if cluster.yaml declares no FE there. */
   readonly fe: FeData;
   /** Storage of each declared BE. */
@@ -49,7 +49,7 @@ export interface ObservedMachine {
   readonly keepalived?: KeepalivedState;
   readonly disks: readonly Disk[];
   /** The disks of data folders that a container still uses, while cluster.yaml names others; absent if there are none. */
-  readonly former_disks?: readonly FolderDisk[];
+  readonly disks_of_old_folders?: readonly FolderDisk[];
   /** Bytes of RAM. */
   readonly memory: number;
   /** Image id by declared image reference; null if the machine does not have the image. */
@@ -62,16 +62,16 @@ export interface ObservedMachine {
    */
   readonly reboot?: 'due' | 'back' | 'done';
   /** This run executes on that machine, or in a container there, so a reboot would end it. */
-  readonly own?: true;
+  readonly hosts_this_run?: true;
   /** This run's commands do not run as root on that machine. */
-  readonly visitor?: true;
+  readonly is_without_root?: true;
 }
 
 /** The state of the clients' virtual IP on one machine. */
 export interface KeepalivedState {
   readonly address: string;
   /** A network interface of the machine has the address. */
-  readonly holds: boolean;
+  readonly holds_address: boolean;
   /** Whether keepalived's last report says that this machine has the virtual IP, or is ready to take it over. */
   readonly ready: boolean;
 }
@@ -110,9 +110,9 @@ export interface Container {
   /**
    * Digest of a container definition that could not be applied live, and so needs a restart; absent if there is none.
    */
-  readonly declines?: string;
+  readonly digest_needing_restart?: string;
   /** Names of the settings that a run has begun to change live in this container, and has not recorded as done. */
-  readonly changing?: readonly string[];
+  readonly settings_being_changed?: readonly string[];
   /** How the last process exited; absent if it succeeded, or has not exited since the last start. */
   readonly exit?: { readonly code: number; readonly oom_killed: boolean };
   /** Path on the machine by path in the container, for bind mounts. */
@@ -150,13 +150,13 @@ export interface HandMadeContainer {
    * Folders of the machine with its metadata or data; null for one inside the container. Absent if its conf file could
    * not be read.
    */
-  readonly data?: readonly (string | null)[];
+  readonly data_folders?: readonly (string | null)[];
   /** The fe.conf or be.conf that the process uses; null if it could not be read. */
   readonly conf: string | null;
   /** The docker-compose.yml that made it, on its machine; absent for `docker run`. */
   readonly compose_file?: string;
   /** The differences between this container and the compiled definition, one clause each. */
-  readonly conf_differs: readonly string[];
+  readonly conf_differences: readonly string[];
 }
 
 export interface PortListener {

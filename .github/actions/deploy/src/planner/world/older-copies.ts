@@ -24,11 +24,11 @@ export interface OlderCopy {
 export function findOlderCopy(node: ClusterNode): OlderCopy | null {
   const { machine, service, row, host } = node;
   const data = service.kind === 'fe' ? machine?.fe : machine?.be[service.name];
-  for (const { path, by, seconds } of data?.doubtful ?? []) {
+  for (const { path, evidence, epoch_seconds } of data?.possibly_older_folders ?? []) {
     const heard = isAtRest(node) ? parseStarRocksTime(row?.last_heartbeat ?? '') / 1000 : Number.NaN;
-    if (by === 'write' && !(heard - seconds > MAX_IDLE_SECONDS)) continue;
+    if (evidence === 'write' && !(heard - epoch_seconds > MAX_IDLE_SECONDS)) continue;
     const folder = service.kind === 'fe' ? path.replace(/\/image$/, '') : path;
-    const accept = `echo ${by === 'write' ? heard : seconds} | sudo tee ${shellQuote(`${path}/starrocks-ha.stamp`)}`;
+    const accept = `echo ${evidence === 'write' ? heard : epoch_seconds} | sudo tee ${shellQuote(`${path}/starrocks-ha.stamp`)}`;
     return {
       says: `${folder} on ${host.address} holds an older copy of the data than ${service.name} last ran with.`,
       todo: `If a disk is not mounted there, mount it. If this folder is the right one, run \`${accept}\` there: StarRocks then copies what it lacks from other nodes, and the rest is lost.`,

@@ -24,23 +24,26 @@ import { nodeKey, type World } from './world.ts';
 export type Operation = MachineOperation | { readonly kind: 'sql'; readonly statement: SqlStatement };
 
 /** Statements that name a node, and nothing else. */
-type PlainKind = Exclude<
+type NodeStatementKind = Exclude<
   Extract<SqlStatement, { readonly port: number }>['kind'],
   'moveBackend' | 'setLocation' | BlacklistStatement['kind']
 >;
 
-export const sqlOperationForNode = (node: Pick<ServicePlacement, 'host' | 'service'>, kind: PlainKind): Operation => ({
+export const sqlOperationForNode = (
+  node: Pick<ServicePlacement, 'host' | 'service'>,
+  kind: NodeStatementKind,
+): Operation => ({
   kind: 'sql',
   statement: { kind, ...nodeHostAndPort(node) },
 });
 
 /** Returns a phrase such as `starting starrocks-be` or `adding the follower 10.0.0.3`, for "in the middle of …". */
 export function operationText(operation: Operation): string {
-  const [{ text }, about] =
+  const [{ nameInErrors }, about] =
     operation.kind === 'sql'
       ? [sqlStatementDefinition(operation.statement), operation.statement]
       : [machineOperationDefinition(operation), operation];
-  return `${text} ${'service' in about ? about.service : 'port' in about ? about.host : ''}`.trimEnd();
+  return `${nameInErrors} ${'service' in about ? about.service : 'port' in about ? about.host : ''}`.trimEnd();
 }
 
 /** Returns the safety checks that must pass right before these operations, in any step that contains them. */
@@ -54,11 +57,11 @@ export const gatesOfOperations = (operations: readonly Operation[]): readonly Sa
 export const isRepeatable = (operation: Operation): boolean =>
   operation.kind === 'sql' || machineOperationDefinition(operation).repeatable !== false;
 
-type Stopping = Extract<Operation, { readonly graceful?: true }>;
+type StoppingOperation = Extract<Operation, { readonly graceful?: true }>;
 
 /** Whether the operation stops a service, even if only for a moment. */
-export const stopsService = (operation: Operation): operation is Stopping =>
-  operation.kind !== 'sql' && machineOperationDefinition(operation).stops === true;
+export const stopsService = (operation: Operation): operation is StoppingOperation =>
+  operation.kind !== 'sql' && machineOperationDefinition(operation).stopsService === true;
 
 /** Returns the service that the operation stops, even if only for a moment; null if it stops none. */
 export const serviceStoppedBy = (
@@ -70,25 +73,30 @@ export const serviceStoppedBy = (
 export function worldAfterOperation(operation: Operation, desired: ClusterJson, world: World): World {
   if (operation.kind === 'sql') {
     const { statement } = operation;
-    return world.cluster.known ? sqlStatementDefinition(statement).after(world, statement, desired) : world;
+    return world.cluster.known ? sqlStatementDefinition(statement).worldAfter(world, statement, desired) : world;
   }
-  const { after } = machineOperationDefinition(operation);
+  const { machineAfter } = machineOperationDefinition(operation);
   const stopped = serviceStoppedBy(operation);
   const changed = forgetDriftOfStoppedNodes(
-    updateMachine(world, operation.host, machine => after(machine, operation, desired)),
+    updateMachine(world, operation.host, machine => machineAfter(machine, operation, desired)),
     key => stopped !== null && key === nodeKey(stopped.host, stopped.service),
   );
   if (stopped?.service !== 'starrocks-fe') return changed;
   // An FE keeps changed settings and its blacklist in memory only: after a restart, it has the values of its fe.conf,
   // and an empty blacklist.
-  const { [stopped.host]: _, ...switches } = changed.switches;
+  const { [stopped.host]: _, ...switches } = changed.upgrade_overrides;
   const { [stopped.host]: __, ...blacklists } = changed.blacklists ?? {};
-  const answers = withoutErrorAnswer(changed.answers, nodeKey(stopped.host, stopped.service));
-  return { ...changed, answers, switches, ...(changed.blacklists !== undefined && { blacklists }) };
+  const answers = withoutErrorAnswer(changed.node_answers, nodeKey(stopped.host, stopped.service));
+  return {
+    ...changed,
+    node_answers: answers,
+    upgrade_overrides: switches,
+    ...(changed.blacklists !== undefined && { blacklists }),
+  };
 }
 
 /** Forgets the error with which an FE has answered: its connections end with its process. */
-function withoutErrorAnswer(answers: World['answers'], key: string): World['answers'] {
+function withoutErrorAnswer(answers: World['node_answers'], key: string): World['node_answers'] {
   if (answers[key]?.error === undefined) return answers;
   const { error: _, ...answer } = answers[key];
   return { ...answers, [key]: answer };
@@ -112,27 +120,30 @@ export function worldAfterOperations(
 /** The states in which an operation can leave the machines and the cluster. */
 export interface OperationOutcomes {
   /** The state after the operation has completed, whether or not the run got its answer. */
-  readonly done: World;
+  readonly worldIfDone: World;
   /** The possible states if the connection breaks during the operation. The first is the state before the operation. */
-  readonly cutOff: readonly World[];
+  readonly statesIfCutOff: readonly World[];
 }
 
 export function operationOutcomes(operation: Operation, desired: ClusterJson, world: World): OperationOutcomes {
-  const done = worldAfterHeartbeats(desired, worldAfterOperation(operation, desired, world));
+  const worldIfDone = worldAfterHeartbeats(desired, worldAfterOperation(operation, desired, world));
   if (operation.kind === 'sql') {
     const { statement } = operation;
-    return { done, cutOff: [world, ...(sqlStatementDefinition(statement).between?.(world, statement) ?? [])] };
+    return {
+      worldIfDone,
+      statesIfCutOff: [world, ...(sqlStatementDefinition(statement).statesIfCutOff?.(world, statement) ?? [])],
+    };
   }
   const machine = world.hosts[operation.host];
-  if (machine?.known !== true) return { done, cutOff: [world] };
-  const between = machineOperationDefinition(operation).between?.(machine.value, operation, desired) ?? [];
+  if (machine?.known !== true) return { worldIfDone, statesIfCutOff: [world] };
+  const between = machineOperationDefinition(operation).statesIfCutOff?.(machine.value, operation, desired) ?? [];
   const worlds = between.map(one =>
     worldAfterHeartbeats(
       desired,
       updateMachine(world, operation.host, () => one),
     ),
   );
-  return { done, cutOff: [world, ...worlds] };
+  return { worldIfDone, statesIfCutOff: [world, ...worlds] };
 }
 
 /**
@@ -140,17 +151,23 @@ export function operationOutcomes(operation: Operation, desired: ClusterJson, wo
  * @param world right before the operation
  */
 export function recordOperationInRunProgress(memory: MutableRunProgress, operation: Operation, world: World): void {
-  const { rebooting = [] } = memory;
+  const { hosts_prepared_for_reboot = [] } = memory;
   // Mark the node as started by this run. Simulated rows have no real start time, so none is saved for comparison.
-  if (operation.kind === 'restart') memory.started[nodeKey(operation.host, operation.service)] = { start_time: null };
-  if (operation.kind === 'planReboot' || operation.kind === 'endReboot') memory.rebooting = rebooting;
-  if (operation.kind === 'runCommand') memory.rebooting = [...rebooting, operation.host];
+  if (operation.kind === 'restart')
+    memory.started_nodes[nodeKey(operation.host, operation.service)] = { start_time: null };
+  if (operation.kind === 'planReboot' || operation.kind === 'endReboot')
+    memory.hosts_prepared_for_reboot = hosts_prepared_for_reboot;
+  if (operation.kind === 'runCommand')
+    memory.hosts_prepared_for_reboot = [...hosts_prepared_for_reboot, operation.host];
   if (operation.kind !== 'sql') return;
   const { statement } = operation;
   if (statement.kind === 'createImage')
-    memory.images = { ...memory.images, [statement.when]: metadataImagesByFrontend(world) };
-  if (statement.kind === 'setSettings' && statement.trial)
-    memory.tried = [...(memory.tried ?? []), ...settingAssignmentKeys(statement)];
+    memory.images_before_checkpoint = {
+      ...memory.images_before_checkpoint,
+      [statement.when]: metadataImagesByFrontend(world),
+    };
+  if (statement.kind === 'setSettings' && statement.is_first_trial)
+    memory.tried_settings = [...(memory.tried_settings ?? []), ...settingAssignmentKeys(statement)];
 }
 
 /**
@@ -187,4 +204,4 @@ export function runsReleaseAtLeast(node: ClusterNode, lowest: string): boolean {
   return releases.length > 0 && releases.every(release => /^\d/.test(release) && isAtLeast(release, lowest));
 }
 
-const canLead = (v: ClusterView, node: FeNode): boolean => node.row?.role === 'FOLLOWER' && isNodeUp(node, v.memory);
+const canLead = (v: ClusterView, node: FeNode): boolean => node.row?.role === 'FOLLOWER' && isNodeUp(node, v.progress);

@@ -11,9 +11,11 @@ const timeOf = (shown: string): number => Date.parse(`${shown.replace(' ', 'T')}
  * as healthy until two reports have lacked them (Replica.deferReplicaDeleteToNextReport).
  */
 export function hasConfirmedTablets({ row }: BeNode): boolean {
-  if (row?.reported === undefined || row.last_start_time === null) return false;
+  if (row?.last_tablet_report === undefined || row.last_start_time === null) return false;
   // A simulated BE has no times, and has reported.
-  return row.reported === 'now' || timeOf(row.reported) - timeOf(row.last_start_time) >= SECOND_REPORT_MS;
+  return (
+    row.last_tablet_report === 'now' || timeOf(row.last_tablet_report) - timeOf(row.last_start_time) >= SECOND_REPORT_MS
+  );
 }
 
 /**
@@ -24,9 +26,11 @@ export function whyDataIsNeeded(v: ClusterView, { node: key }: { readonly node: 
   const own = v.backends.find(node => node.key === key)?.row;
   const found = own == null ? undefined : v.rows?.other_replicas?.[own.id];
   if (found === undefined) return 'it is unknown which other BEs have its tablets';
-  const holders = allBackends(v).filter(node => isNodeUp(node, v.memory) && hasConfirmedTablets(node));
+  const holders = allBackends(v).filter(node => isNodeUp(node, v.progress) && hasConfirmedTablets(node));
   const working = new Set(holders.map(({ row }) => row?.id));
-  const needed = new Set(found.flatMap(({ table, on }) => (on.some(id => working.has(id)) ? [] : table)));
+  const needed = new Set(
+    found.flatMap(({ table, healthy_backend_ids }) => (healthy_backend_ids.some(id => working.has(id)) ? [] : table)),
+  );
   return needed.size === 0
     ? null
     : `no other BE that works is known to have all its tablets of ${abbreviateList([...needed].sort(), 3)}`;

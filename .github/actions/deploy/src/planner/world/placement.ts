@@ -25,10 +25,10 @@ export interface ServicePlacements {
   readonly frontends: readonly ServicePlacement<FeService>[];
   readonly backends: readonly ServicePlacement<BeService>[];
   /** FEs and BEs. */
-  readonly all: readonly ServicePlacement[];
+  readonly nodes: readonly ServicePlacement[];
   readonly tools: readonly ServicePlacement<AuxiliaryService>[];
-  readonly frontendsOf: ByHost<ServicePlacement<FeService>>;
-  readonly backendsOf: ByHost<ServicePlacement<BeService>>;
+  readonly frontendsByHost: ByHost<ServicePlacement<FeService>>;
+  readonly backendsByHost: ByHost<ServicePlacement<BeService>>;
 }
 
 export type ByHost<T> = ReadonlyMap<string, readonly T[]>;
@@ -117,19 +117,19 @@ export const servicePlacementsOf = memoize((hosts: readonly CompiledHost[]): Ser
   return {
     frontends,
     backends,
-    all: [...frontends, ...backends],
+    nodes: [...frontends, ...backends],
     tools: hosts.flatMap(host => (host.tools ?? []).map(tool => at(host, tool))),
-    frontendsOf: groupBy(frontends, place => place.host.address),
-    backendsOf: groupBy(backends, place => place.host.address),
+    frontendsByHost: groupBy(frontends, place => place.host.address),
+    backendsByHost: groupBy(backends, place => place.host.address),
   };
 });
 
 /** Returns the declared BE that the row belongs to; undefined if there is none. */
 export const backendPlacementOf = (
-  { backendsOf }: ServicePlacements,
+  { backendsByHost }: ServicePlacements,
   row: BackendRow,
 ): ServicePlacement<BeService> | undefined =>
-  backendsOf.get(row.host)?.find(place => place.service.ports.heartbeat_service_port === row.heartbeat_port);
+  backendsByHost.get(row.host)?.find(place => place.service.ports.heartbeat_service_port === row.heartbeat_port);
 
 export const ROOT_USER = 'root';
 

@@ -5,11 +5,11 @@ import { errorAnswerOf } from './world.ts';
 /** The followers of a cluster whose FEs take no login, as far as cluster.yaml, the machines and the FEs tell. */
 export interface FollowersByRole {
   /** Addresses of all FEs that may vote. One too many only makes the majority larger. */
-  readonly all: ReadonlySet<string>;
+  readonly possibleVoters: ReadonlySet<string>;
   /** Addresses of the FEs that count, and call themselves follower or leader. One without a leader does neither. */
-  readonly inTouch: readonly string[];
+  readonly withLeader: readonly string[];
   /** How many call themselves leader. A leader that is cut off does so too, for some seconds. */
-  readonly leaders: number;
+  readonly leaderCount: number;
 }
 
 export function followersByRole(v: ClusterView): FollowersByRole {
@@ -19,10 +19,10 @@ export function followersByRole(v: ClusterView): FollowersByRole {
   );
   const met = frontends.flatMap(({ node }) => node.machine?.fe.state.peers ?? []);
   return {
-    all: new Set([...voting.map(({ node }) => node.host.address), ...met]),
-    inTouch: voting.flatMap(({ node, role }) =>
+    possibleVoters: new Set([...voting.map(({ node }) => node.host.address), ...met]),
+    withLeader: voting.flatMap(({ node, role }) =>
       role === undefined || whyNodeDoesNotCount(v, node) !== null ? [] : node.host.address,
     ),
-    leaders: voting.filter(({ role }) => role === 'LEADER').length,
+    leaderCount: voting.filter(({ role }) => role === 'LEADER').length,
   };
 }

@@ -49,15 +49,16 @@ export function hasProcessEndedBetween(before: World['hosts'], after: World['hos
 }
 
 /** Whether somebody has certainly changed a setting that cluster.yaml does not mention. */
-export const isSetByHand = ({ declared, may_be_default }: SettingDrift): boolean => !declared && !may_be_default;
+export const isSetByHand = ({ is_in_conf_file, may_be_default }: SettingDrift): boolean =>
+  !is_in_conf_file && !may_be_default;
 
 /** A setting that has drifted to the same value on several FEs, or on several BEs. */
 export interface DriftGroup extends SettingDrift {
   readonly nodes: readonly ClusterNode[];
   /** Names the nodes for a message: `the FE on 10.0.0.1`, or `30 BEs (10.0.0.1, 10.0.0.2, 10.0.0.3 and 27 more)`. */
-  readonly where: string;
+  readonly nodesText: string;
   /** One sentence with the line of cluster.yaml that would keep the value. */
-  readonly toKeep: string;
+  readonly howToKeepValue: string;
 }
 
 /** Groups the nodes by drifted setting and value. Includes only the drift for which `counts` returns true. */
@@ -71,8 +72,8 @@ export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: C
     const nodes = group.map(one => one.node);
     const line = `${drift.name}: ${/^[\w.%/-]+$/.test(drift.running) ? drift.running : JSON.stringify(drift.running)}`;
     const when = drift.may_be_default ? 'Unless that is the default of its release' : 'To keep it';
-    const toKeep = `${when}, write \`${line}\` under \`${node.service.kind}_conf\` in cluster.yaml.`;
-    return { ...drift, nodes, where: describeNodes(nodes), toKeep };
+    const howToKeepValue = `${when}, write \`${line}\` under \`${node.service.kind}_conf\` in cluster.yaml.`;
+    return { ...drift, nodes, nodesText: describeNodes(nodes), howToKeepValue };
   });
 }
 
@@ -90,7 +91,7 @@ export interface RunningSetting {
   readonly aliases: readonly string[];
   readonly value: string;
   /** The setting's default value. Only BEs report it. */
-  readonly byDefault?: string;
+  readonly defaultValue?: string;
   /** The setting cannot change at runtime, so it cannot drift. Only FEs report such settings. */
   readonly isFixed?: true;
 }
@@ -100,8 +101,8 @@ export type RunningSettings = Readonly<Record<string, KnownOrUnknown<readonly Ru
 
 /** The files of each machine: as cluster.yaml declares them, and as the machine has them. */
 export interface ConfTexts {
-  readonly wanted: MachineFileReader;
-  readonly now: MachineFileReader;
+  readonly declaredText: MachineFileReader;
+  readonly deployedText: MachineFileReader;
 }
 
 /** Returns the text of the node's conf file; '' if it is unknown. */
@@ -109,8 +110,8 @@ export const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader)
   texts(host.address, confPath(host, service.name)) ?? '';
 
 /** Returns the names of the settings in the compiled conf files of all BEs. */
-export const declaredBeSettingNames = (desired: ClusterJson, world: World, { wanted }: ConfTexts): string[] => {
-  const texts = new Set(readOnlyView(desired, world).backends.map(node => confOf(node, wanted)));
+export const declaredBeSettingNames = (desired: ClusterJson, world: World, { declaredText }: ConfTexts): string[] => {
+  const texts = new Set(readOnlyView(desired, world).backends.map(node => confOf(node, declaredText)));
   return [...new Set([...texts].flatMap(text => [...parseCompiledConf(text, {}).keys()]))];
 };
 
@@ -122,9 +123,11 @@ export function findSettingDrift(
   running: RunningSettings,
 ): NonNullable<World['setting_drift']> {
   const v = readOnlyView(desired, world);
-  const isForAll = sameOnAllFrontendsPredicate(desired, texts.wanted);
+  const isForAll = sameOnAllFrontendsPredicate(desired, texts.declaredText);
   // While the release changes, a deploy overrides these settings on purpose.
-  const isHeld = v.frontends.some(({ machine }) => machine?.fe.state.switches != null || machine?.fe.state.reads_newer);
+  const isHeld = v.frontends.some(
+    ({ machine }) => machine?.fe.state.settings_before_upgrade != null || machine?.fe.state.reads_newer_journal,
+  );
   const held: readonly string[] = isHeld ? UPGRADE_SETTING_NAMES : [];
   const found = [...v.frontends, ...v.backends].flatMap((node): [string, KnownOrUnknown<readonly SettingDrift[]>][] => {
     const shown = running[node.key];
@@ -133,8 +136,10 @@ export function findSettingDrift(
     const compare = comparer(desired, node, texts);
     const drift = shown.value
       .flatMap(setting => (setting.isFixed || held.includes(setting.name) ? [] : compare(setting)))
-      .map(({ live, ...one }) =>
-        live === undefined || (node.service.kind === 'fe' && !isForAll([one.name, live])) ? one : { ...one, live },
+      .map(({ value_to_send, ...one }) =>
+        value_to_send === undefined || (node.service.kind === 'fe' && !isForAll([one.name, value_to_send]))
+          ? one
+          : { ...one, value_to_send },
       );
     return drift.length === 0 ? [] : [[node.key, knownValue(drift)]];
   });
@@ -158,11 +163,11 @@ function comparer(
   const { kind } = node.service;
   const release = observedReleases(node).told ?? desired.version;
   const env = { DEFAULT_REPLICATION_NUM: String(desired.default_replication_num) };
-  const text = confOf(node, texts.wanted);
-  const [wanted, there] = [parseCompiledConf(text, env), parseCompiledConf(confOf(node, texts.now), env)];
+  const text = confOf(node, texts.declaredText);
+  const [wanted, there] = [parseCompiledConf(text, env), parseCompiledConf(confOf(node, texts.deployedText), env)];
   const ofClusterYaml = parseCompiledConf(text.split(USER_CONF_SECTION_HEADING)[1] ?? '', {});
   const changed = kind === 'fe' ? changedSinceStart(node, there) : null;
-  return ({ name, aliases, value, byDefault: shownDefault }) => {
+  return ({ name, aliases, value, defaultValue: shownDefault }) => {
     const lineIn = (conf: ReadonlyMap<string, string>) =>
       [name, ...aliases].map(one => conf.get(one)).find(line => line !== undefined && line !== '');
     const [line, old] = [lineIn(wanted), lineIn(there)];
@@ -191,8 +196,8 @@ function comparer(
         name,
         running: hideIfSecret(name, toConfSyntax(value)),
         expected: hideIfSecret(name, toConfSyntax(expected)),
-        declared: line !== undefined,
-        ...(live !== null && { live }),
+        is_in_conf_file: line !== undefined,
+        ...(live !== null && { value_to_send: live }),
         ...(line === undefined && shownDefault === undefined && changed === null && { may_be_default: true as const }),
       },
     ];

@@ -13,17 +13,17 @@ import { type SqlReconcilerStatement, sqlReconcilers } from './by-sql/reconciler
 import type { MetadataCheckpointPhase } from './cluster-view.ts';
 import type { FeData } from './node-data.ts';
 import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './status-rows.ts';
-import type { UpgradeSettings } from './upgrade-overrides.ts';
+import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 import type { BlacklistEntry, World } from './world.ts';
 
 /** One kind of statement. `Fields` are its properties besides `kind`. */
 interface StatementKind<Fields> {
   /** Names the statement in error messages, such as `adding the BE` in "in the middle of adding the BE 10.0.0.3". */
-  readonly text: string;
+  readonly nameInErrors: string;
   /** Returns the world after the statement. Called only while the cluster has a leader. */
-  readonly after: (world: World, statement: Fields, desired: ClusterJson) => World;
+  readonly worldAfter: (world: World, statement: Fields, desired: ClusterJson) => World;
   /** Returns the intermediate states in which a broken connection can leave the cluster. */
-  readonly between?: (world: World, statement: Fields) => readonly World[];
+  readonly statesIfCutOff?: (world: World, statement: Fields) => readonly World[];
 }
 
 interface AboutNode {
@@ -45,76 +45,76 @@ const kind = <Fields = unknown>(one: StatementKind<Fields>) => one;
  */
 const sqlOperations = {
   addFollower: kind<AboutNode>({
-    text: 'adding the follower',
-    after: (world, node) => withFrontend(world, node, 'FOLLOWER'),
+    nameInErrors: 'adding the follower',
+    worldAfter: (world, node) => withFrontend(world, node, 'FOLLOWER'),
   }),
   addObserver: kind<AboutNode>({
-    text: 'adding the observer',
-    after: (world, node) => withFrontend(world, node, 'OBSERVER'),
+    nameInErrors: 'adding the observer',
+    worldAfter: (world, node) => withFrontend(world, node, 'OBSERVER'),
   }),
   addBackend: kind<AboutNode>({
-    text: 'adding the BE',
-    after: (world, { host, port }) => withBackend(world, newBackendRow(host, port)),
+    nameInErrors: 'adding the BE',
+    worldAfter: (world, { host, port }) => withBackend(world, newBackendRow(host, port)),
   }),
   addComputeNode: kind<AboutNode>({
-    text: 'adding the compute node',
-    after: (world, { host, port }) => withBackend(world, newBackendRow(host, port, 'cn')),
+    nameInErrors: 'adding the compute node',
+    worldAfter: (world, { host, port }) => withBackend(world, newBackendRow(host, port, 'cn')),
   }),
   /**
    * Drops a follower, which must be stopped first: a dropped FE that still runs answers from old metadata (seen on a
    * real FE). Only in a cluster of two followers is the FE dropped first, and stopped right afterwards.
    */
-  dropFollower: kind<AboutNode>({ text: 'dropping the follower', after: withoutFrontend }),
-  dropObserver: kind<AboutNode>({ text: 'dropping the observer', after: withoutFrontend }),
+  dropFollower: kind<AboutNode>({ nameInErrors: 'dropping the follower', worldAfter: withoutFrontend }),
+  dropObserver: kind<AboutNode>({ nameInErrors: 'dropping the observer', worldAfter: withoutFrontend }),
   /** Drops a BE, which must hold no tablets. */
-  dropBackend: kind<AboutNode>({ text: 'dropping the BE', after: withoutBackend }),
+  dropBackend: kind<AboutNode>({ nameInErrors: 'dropping the BE', worldAfter: withoutBackend }),
   /** Drops a compute node. It holds no tablets, so it needs no drain first. */
-  dropComputeNode: kind<AboutNode>({ text: 'dropping the compute node', after: withoutBackend }),
+  dropComputeNode: kind<AboutNode>({ nameInErrors: 'dropping the compute node', worldAfter: withoutBackend }),
   /** The tablets move to the other BEs. A separate `dropBackend` removes the row when none is left. */
   decommissionBackend: kind<AboutNode>({
-    text: 'draining the BE',
-    after: (world, node) => updateBackendRow(world, node, { system_decommissioned: true }),
+    nameInErrors: 'draining the BE',
+    worldAfter: (world, node) => updateBackendRow(world, node, { system_decommissioned: true }),
   }),
   /**
    * Changes the address under which a BE is registered. It keeps its id and its tablets, and works once it starts
    * there.
    */
   moveBackend: kind<AboutNode & { readonly to: string }>({
-    text: 'telling the new address of the BE',
-    after: movedBackend,
-    between: (world, { to, ...node }) => [
-      updateBackendRow(world, node, { host: to, registered: `${IPV4_MAPPED_PREFIX}${to}` }),
+    nameInErrors: 'telling the new address of the BE',
+    worldAfter: movedBackend,
+    statesIfCutOff: (world, { to, ...node }) => [
+      updateBackendRow(world, node, { host: to, registered_host: `${IPV4_MAPPED_PREFIX}${to}` }),
     ],
   }),
   cancelDecommission: kind<AboutNode>({
-    text: 'cancelling the drain of the BE',
-    after: (world, node) => updateBackendRow(world, node, { system_decommissioned: false }),
+    nameInErrors: 'cancelling the drain of the BE',
+    worldAfter: (world, node) => updateBackendRow(world, node, { system_decommissioned: false }),
   }),
   addToBlacklist: blacklistChange('blacklisting the BE', id => ({ id, automatic: false })),
   removeFromBlacklist: blacklistChange('ending the blacklisting of the BE', () => null),
   /** Waits a limited time for the running loads to end, because a load keeps using the BEs that it began with. */
-  awaitLoads: kind({ text: 'waiting for running loads', after: world => world }),
+  awaitLoads: kind({ nameInErrors: 'waiting for running loads', worldAfter: world => world }),
   /**
    * Makes this follower the leader, while the old leader keeps running. If that fails, the cluster elects one later.
    */
   transferLeader: kind<AboutNode>({
-    text: 'handing leadership over to',
-    after: (world, { host }) => withNewLeader(world, host),
+    nameInErrors: 'handing leadership over to',
+    worldAfter: (world, { host }) => withNewLeader(world, host),
   }),
   /** Sets the tablet balancing settings on all running FEs. An FE that starts later has the values of its fe.conf. */
-  setSwitches: kind<{ readonly switches: UpgradeSettings }>({
-    text: 'changing tablet balancing',
-    after: (world, { switches }) => withSwitches(world, Object.keys(world.switches), switches),
+  setSwitches: kind<{ readonly switches: SettingsOverriddenForUpgrade }>({
+    nameInErrors: 'changing tablet balancing',
+    worldAfter: (world, { switches }) => withSwitches(world, Object.keys(world.upgrade_overrides), switches),
     // The statement changes one FE after another. If one is down, it fails with the others changed (seen on real FEs).
-    between: (world, { switches }) => {
-      const addresses = Object.keys(world.switches);
+    statesIfCutOff: (world, { switches }) => {
+      const addresses = Object.keys(world.upgrade_overrides);
       return addresses.slice(1).map((_, at) => withSwitches(world, addresses.slice(0, at + 1), switches));
     },
   }),
   /** The leader writes its metadata to an image file and sends it to the other FEs. */
   createImage: kind<{ readonly when: MetadataCheckpointPhase }>({
-    text: 'writing the metadata as an image',
-    after: world =>
+    nameInErrors: 'writing the metadata as an image',
+    worldAfter: world =>
       (world.cluster.known ? world.cluster.value.frontends : [])
         .filter(row => row.alive)
         .reduce((at, row) => updateMachine(at, row.host, machine => updateFeData(machine, withNewImage)), world),
@@ -145,15 +145,18 @@ export const sqlStatementDefinition = (statement: SqlStatement): StatementKind<S
  * Defines a statement that adds a BE to the FEs' blacklists, or removes it. Each FE changes its own list, so a broken
  * connection can leave only some of the lists changed.
  */
-function blacklistChange(text: string, entry: (id: string) => BlacklistEntry | null): StatementKind<OnBlacklists> {
+function blacklistChange(
+  nameInErrors: string,
+  entry: (id: string) => BlacklistEntry | null,
+): StatementKind<OnBlacklists> {
   const changed = (world: World, node: AboutNode, frontends: readonly string[]): World => {
     const row = world.cluster.known ? world.cluster.value.backends.find(one => isBackendAt(one, node)) : undefined;
     return row === undefined ? world : withBlacklistEntry(world, frontends, row.id, entry(row.id));
   };
   return {
-    text,
-    after: (world, statement) => changed(world, statement, statement.frontends),
-    between: (world, statement) =>
+    nameInErrors,
+    worldAfter: (world, statement) => changed(world, statement, statement.frontends),
+    statesIfCutOff: (world, statement) =>
       statement.frontends.length < 2 ? [] : [changed(world, statement, statement.frontends.slice(0, 1))],
   };
 }
@@ -182,19 +185,22 @@ function withoutBackend(world: World, node: AboutNode): World {
 function movedBackend(world: World, { to, ...node }: AboutNode & { readonly to: string }): World {
   return updateClusterRows(world, rows => ({
     backends: rows.backends.map(row => {
-      const { registered: _, ...others } = row;
+      const { registered_host: _, ...others } = row;
       return isBackendAt(row, node) ? { ...others, host: to } : row;
     }),
   }));
 }
 
-const withSwitches = (world: World, addresses: readonly string[], switches: UpgradeSettings): World => ({
+const withSwitches = (world: World, addresses: readonly string[], switches: SettingsOverriddenForUpgrade): World => ({
   ...world,
-  switches: { ...world.switches, ...Object.fromEntries(addresses.map(address => [address, switches])) },
+  upgrade_overrides: {
+    ...world.upgrade_overrides,
+    ...Object.fromEntries(addresses.map(address => [address, switches])),
+  },
 });
 
 const withNewImage = (fe: FeData): FeData => ({
   ...fe,
-  image: (fe.image ?? 0) + 1,
-  ...(fe.shared_data && { storage_image: (fe.storage_image ?? 0) + 1 }),
+  image_journal_id: (fe.image_journal_id ?? 0) + 1,
+  ...(fe.shared_data && { storage_image_journal_id: (fe.storage_image_journal_id ?? 0) + 1 }),
 });

@@ -1,23 +1,23 @@
 /** The leader's SHOW FRONTENDS, SHOW BACKENDS and SHOW COMPUTE NODES, with related facts. */
 export interface ClusterStatusRows {
   /** Address of the FE that answered. It forwards the statement to the leader. */
-  readonly asked: string;
+  readonly answering_fe: string;
   /** Address of the leader; null if no row has the role LEADER. */
   readonly leader: string | null;
   /** Addresses of all FEs that were the leader at some time during this run. */
-  readonly led?: readonly string[];
+  readonly leaders_during_run?: readonly string[];
   readonly frontends: readonly FrontendRow[];
   /**
    * The IP of each host name, as an FE's machine resolves it. Looked up only if a node is registered under another
    * address than cluster.yaml declares.
    */
-  readonly names?: Readonly<Record<string, string>>;
+  readonly ip_by_host_name?: Readonly<Record<string, string>>;
   /** The rows of SHOW BACKENDS, followed by those of SHOW COMPUTE NODES. */
   readonly backends: readonly BackendRow[];
   /** UnhealthyTabletNum of SHOW PROC '/statistic'; null if it could not be read. */
   readonly unhealthy_tablets: number | null;
   /** Those of `unhealthy_tablets` that belong to StarRocks' own database; absent if there are none. */
-  readonly own_unhealthy?: number;
+  readonly unhealthy_internal_tablets?: number;
   /** TabletNum and ReplicaNum of SHOW PROC '/statistic'. */
   readonly tablets?: number | null;
   /** InconsistentTabletNum: StarRocks compares the replicas of each tablet at night, at one version. */
@@ -26,11 +26,11 @@ export interface ClusterStatusRows {
    * By BackendId: how many tablets would have too few healthy replicas without that BE. Read only for BEs that have
    * lost a disk. A BE is left out if its number is unknown.
    */
-  readonly scarce_without?: Readonly<Record<string, number>>;
+  readonly tablets_at_risk_without_be?: Readonly<Record<string, number>>;
   /** By BackendId: where else the tablets of that BE are. Read only for `rejoin`; absent if that is unknown. */
   readonly other_replicas?: Readonly<Record<string, readonly OtherReplicas[]>>;
   /** Tables that need more BEs than cluster.yaml names. Observed only while a BE leaves; absent if that is unknown. */
-  readonly wide_tables?: readonly TableWithTooManyReplicas[];
+  readonly tables_needing_more_bes?: readonly TableWithTooManyReplicas[];
   readonly replicas?: number | null;
   /**
    * Why StarRocks does not copy tablets now, in its own words. Observed only while a BE drains; absent if it says
@@ -38,9 +38,9 @@ export interface ClusterStatusRows {
    */
   readonly clone_error?: string;
   /** Root still logs in without a password, although one is configured. */
-  readonly root_open: boolean;
+  readonly root_lacks_password: boolean;
   /** StarRocks denies access to the user of cluster.yaml, and the run has logged in as root. */
-  readonly user_missing?: boolean;
+  readonly deploy_user_missing?: boolean;
   /**
    * The cluster's storage volume; null if it has none yet. Absent if cluster.yaml declares none, or if the read failed.
    */
@@ -56,7 +56,7 @@ export interface OtherReplicas {
   /** `database.table` */
   readonly table: string;
   /** BackendIds of the other BEs whose replica is complete and healthy, as far as the leader knows. */
-  readonly on: readonly string[];
+  readonly healthy_backend_ids: readonly string[];
 }
 
 export interface GlobalVariable {
@@ -86,7 +86,7 @@ export interface StorageVolume {
    * Whether the volume is up to date: this tool made the last change of its properties and secrets, and they match
    * cluster.yaml and the secrets of this run.
    */
-  readonly current: boolean;
+  readonly is_up_to_date: boolean;
 }
 
 /** A row of SHOW FRONTENDS. 'NULL' is null and 'true' is true here. Times are `YYYY-MM-DD HH:MM:SS` in UTC. */
@@ -116,11 +116,11 @@ export const IPV4_MAPPED_PREFIX = '::ffff:';
 
 export interface BackendRow {
   /** A compute node, which holds no tablets. Absent for a BE. */
-  readonly computes?: true;
+  readonly is_compute_node?: true;
   readonly id: string;
   readonly host: string;
   /** The address or name under which StarRocks has registered the BE, if that differs from the one in cluster.yaml. */
-  readonly registered?: string;
+  readonly registered_host?: string;
   readonly heartbeat_port: number;
   readonly be_port: number;
   readonly http_port: number;
@@ -128,7 +128,7 @@ export interface BackendRow {
   readonly last_start_time: string | null;
   readonly last_heartbeat: string | null;
   /** When the leader last got the list of its tablets; absent for a compute node, and if it never did. */
-  readonly reported?: string;
+  readonly last_tablet_report?: string;
   readonly alive: boolean;
   readonly system_decommissioned: boolean;
   readonly cluster_decommissioned: boolean;

@@ -64,7 +64,7 @@ export interface Step {
   /** Names what is unavailable during the step, or null. A step with an outage runs only with `allow_outage: true`. */
   readonly outage: string | null;
   /** The step begins only when the earlier steps of its wave have ended. */
-  readonly afterEarlier?: true;
+  readonly waitsForEarlierSteps?: true;
 }
 
 /** A change that a deploy leaves for a later run, with the reason. */
@@ -95,7 +95,7 @@ export type PlannerDecision =
        */
       readonly reason: string;
       /** Machines to observe again during the wait. */
-      readonly hosts: readonly string[];
+      readonly hosts_to_observe: readonly string[];
       readonly service: ServiceName | null;
       readonly limit_seconds: number;
       /** Number of tablets that still await repair. The time limit starts again whenever this number falls. */
@@ -103,11 +103,11 @@ export type PlannerDecision =
       /**
        * Set if the wait may take days. After `limit_seconds`, the run ends successfully, and a later run checks again.
        */
-      readonly days?: boolean;
+      readonly may_take_days?: boolean;
       /** Set if the run goes on after `limit_seconds`, even though the awaited event has not happened. */
       readonly optional?: true;
       /** Changes that wait for other reasons; absent if there are none. */
-      readonly waiting?: readonly PostponedChange[];
+      readonly postponed?: readonly PostponedChange[];
     }
   | {
       readonly kind: 'blocked';
@@ -115,7 +115,7 @@ export type PlannerDecision =
       /** A deploy postpones these changes, goes on with the rest, and lists them at its end. */
       readonly optional?: true;
     }
-  | { readonly kind: 'done'; readonly waiting?: readonly PostponedChange[] };
+  | { readonly kind: 'done'; readonly postponed?: readonly PostponedChange[] };
 
 /** Title of a step in plans, logs and reports: `restart starrocks-be on 10.0.0.11`. */
 export const stepTitle = ({ action, host, service }: Pick<Step, 'action' | 'host' | 'service'>): string =>

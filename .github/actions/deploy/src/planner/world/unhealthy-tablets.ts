@@ -7,11 +7,11 @@ export interface UnhealthyTablet {
   /** `database.table` */
   readonly table: string;
   /** The tablet belongs to one of StarRocks' internal tables, which no client writes to. */
-  readonly is_own: boolean;
+  readonly is_internal: boolean;
   /** The number of replicas that it should have. */
-  readonly wanted: number;
+  readonly wanted_replicas: number;
   /** BackendIds of the replicas that have missed no write. Their BEs may be down. */
-  readonly whole_on: readonly string[];
+  readonly up_to_date_backend_ids: readonly string[];
   /** How many writes its oldest replica lacks; 0 if none lags. */
   readonly versions_behind: number;
 }
@@ -28,12 +28,17 @@ export function tabletsLosingMajority(
 ): UnhealthyTablet[] {
   const listed = new Set(blacklistedBackends(v));
   const idsOf = (nodes: ClusterView['backends']) => new Set(nodes.map(({ row }) => row?.id));
-  const ailing = idsOf(allBackends(v).filter(node => !isNodeUp(node, v.memory) || listed.has(node)));
+  const ailing = idsOf(allBackends(v).filter(node => !isNodeUp(node, v.progress) || listed.has(node)));
   const stopping = idsOf(allBackends(v).filter(node => keys.includes(node.key)));
   const working = new Set(v.rows?.backends.flatMap(({ id, alive }) => (alive && !ailing.has(id) ? id : [])));
-  return tablets.filter(({ is_own, wanted, whole_on }) => {
-    const now = whole_on.filter(id => working.has(id));
+  return tablets.filter(({ is_internal, wanted_replicas, up_to_date_backend_ids }) => {
+    const now = up_to_date_backend_ids.filter(id => working.has(id));
     const then = now.filter(id => !stopping.has(id));
-    return !is_own && maxBackendsDown(wanted) > 0 && now.length >= majority(wanted) && then.length < majority(wanted);
+    return (
+      !is_internal &&
+      maxBackendsDown(wanted_replicas) > 0 &&
+      now.length >= majority(wanted_replicas) &&
+      then.length < majority(wanted_replicas)
+    );
   });
 }

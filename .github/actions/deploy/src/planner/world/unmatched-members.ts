@@ -23,8 +23,11 @@ import {
 } from './status-rows.ts';
 
 /** Returns the IP of an address or host name, as a machine of the cluster resolves it; undefined if unknown. */
-const resolvedIpOf = ({ names = {} }: Pick<ClusterStatusRows, 'names'>, address: string): string | undefined =>
-  isHostNameRatherThanIp(address) ? names[address] : address.replace(IPV4_MAPPED_PREFIX, '');
+const resolvedIpOf = (
+  { ip_by_host_name = {} }: Pick<ClusterStatusRows, 'ip_by_host_name'>,
+  address: string,
+): string | undefined =>
+  isHostNameRatherThanIp(address) ? ip_by_host_name[address] : address.replace(IPV4_MAPPED_PREFIX, '');
 
 /**
  * Rewrites the rows of BEs to the addresses that cluster.yaml has for their machines. StarRocks lets people register a
@@ -39,7 +42,7 @@ export function withBackendAddressesFromConfig(
   const isTaken = (host: string, port: number) => rows.backends.some(row => isBackendAt(row, { host, port }));
   const backends = rows.backends.map((row): BackendRow => {
     const { host: registered, heartbeat_port: port } = row;
-    if (row.computes === true || backendPlacementOf(places, row) !== undefined) return row;
+    if (row.is_compute_node === true || backendPlacementOf(places, row) !== undefined) return row;
     const found = places.backends.filter(
       ({ host, service }) =>
         !isComputeService(service) &&
@@ -49,7 +52,7 @@ export function withBackendAddressesFromConfig(
         resolvedIpOf(rows, host.address) === resolvedIpOf(rows, registered),
     );
     const [one, ...more] = found;
-    return one === undefined || more.length > 0 ? row : { ...row, host: one.host.address, registered };
+    return one === undefined || more.length > 0 ? row : { ...row, host: one.host.address, registered_host: registered };
   });
   // If two rows now have the same address and port, return the original rows, so that a person sees the duplicate.
   const owners = backends.map(memberEndpoint);
@@ -62,7 +65,7 @@ type Address = Parameters<typeof isBackendAt>[1];
 export function statementWithRegisteredAddress<
   S extends { readonly kind: string; readonly node?: Address } & Partial<Address>,
 >(statement: S, { backends }: Pick<ClusterStatusRows, 'backends'>): S {
-  const nameOf = (one: Address): string => backends.find(row => isBackendAt(row, one))?.registered ?? one.host;
+  const nameOf = (one: Address): string => backends.find(row => isBackendAt(row, one))?.registered_host ?? one.host;
   const { node, host, port } = statement;
   if (node !== undefined) return { ...statement, node: { ...node, host: nameOf(node) } };
   return host === undefined || port === undefined ? statement : { ...statement, host: nameOf({ host, port }) };
@@ -75,9 +78,9 @@ export function statementWithRegisteredAddress<
 export interface MemberRegisteredByHostName {
   readonly row: FrontendRow | BackendRow;
   /** The declared nodes that the row may belong to: just one if its name resolves, or if only one node lacks a row. */
-  readonly nodes: readonly ClusterNode[];
+  readonly candidateNodes: readonly ClusterNode[];
   /** Whether the row cannot be renamed, so that it must be dropped before the node can register by its address. */
-  readonly isReplaced: boolean;
+  readonly mustBeDropped: boolean;
   readonly message: string;
   readonly hint: string;
 }
@@ -91,7 +94,7 @@ export const membersRegisteredByHostName = memoize((v: ClusterView): readonly Me
     .filter(row => usesHostNames(v, row) && !own.has(row))
     .map(row => ({
       row,
-      nodes: v.frontends.filter(
+      candidateNodes: v.frontends.filter(
         node => node.service.ports.edit_log_port === row.edit_log_port && mayBeRowOf(v, node, row),
       ),
     }));
@@ -99,18 +102,23 @@ export const membersRegisteredByHostName = memoize((v: ClusterView): readonly Me
     .filter(row => usesHostNames(v, row))
     .map(row => ({
       row,
-      nodes: v.backends.filter(
+      candidateNodes: v.backends.filter(
         node =>
           node.service.ports.heartbeat_service_port === row.heartbeat_port &&
-          isComputeNode(node) === (row.computes === true) &&
+          isComputeNode(node) === (row.is_compute_node === true) &&
           mayBeRowOf(v, node, row),
       ),
     }));
-  const all: readonly Claim[] = [...frontends, ...backends].filter(({ nodes }) => nodes.length > 0);
+  const all: readonly Claim[] = [...frontends, ...backends].filter(({ candidateNodes }) => candidateNodes.length > 0);
   return all.map(claim => {
     const isCertain =
-      claim.nodes.length === 1 && all.filter(one => one.nodes.some(node => claim.nodes.includes(node))).length === 1;
-    return { ...claim, isReplaced: !mayBeRunning(claim) && !canRename(v, claim.row), ...textOf(v, claim, isCertain) };
+      claim.candidateNodes.length === 1 &&
+      all.filter(one => one.candidateNodes.some(node => claim.candidateNodes.includes(node))).length === 1;
+    return {
+      ...claim,
+      mustBeDropped: !mayBeRunning(claim) && !canRename(v, claim.row),
+      ...textOf(v, claim, isCertain),
+    };
   });
 });
 
@@ -118,16 +126,17 @@ export const membersRegisteredByHostName = memoize((v: ClusterView): readonly Me
 const usesHostNames = ({ desired }: ClusterView, { host }: FrontendRow | BackendRow): boolean =>
   isHostNameRatherThanIp(host) || isHostNameRatherThanIp(desired.master_host);
 
-type Claim = Pick<MemberRegisteredByHostName, 'row' | 'nodes'>;
+type Claim = Pick<MemberRegisteredByHostName, 'row' | 'candidateNodes'>;
 
 /** Returns the address of the row's machine: the one in cluster.yaml if exactly one node fits, else the row's own. */
-export const machineAddressOfMember = ({ row, nodes: [first, ...more] }: Claim): string =>
+export const machineAddressOfMember = ({ row, candidateNodes: [first, ...more] }: Claim): string =>
   first === undefined || more.length > 0 ? row.host : first.host.address;
 
 /**
  * Whether the node is alive or answers directly. A running node looks dead if the leader cannot reach it by its name.
  */
-const mayBeRunning = ({ row, nodes }: Claim): boolean => row.alive || nodes.some(node => node.answers === true);
+const mayBeRunning = ({ row, candidateNodes }: Claim): boolean =>
+  row.alive || candidateNodes.some(node => node.answers === true);
 
 /**
  * Whether the row may belong to this node. Compares their IPs if the row's name resolves on the leader's machine.
@@ -139,7 +148,7 @@ function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | Ba
   if (address !== undefined) return address === resolvedIpOf(v.rows ?? {}, node.host.address);
   const { machine, service } = node;
   if (machine === null) return true;
-  const isThere = node.container !== null || machine.by_hand.some(one => one.service === service.name);
+  const isThere = node.container !== null || machine.hand_made_containers.some(one => one.service === service.name);
   return isThere && nodeDataMatchesClusterId(v, node) && !(row.alive && node.answers === false);
 }
 
@@ -150,15 +159,15 @@ const formOf = ({ host }: FrontendRow | BackendRow): string => (isHostNameRather
  * cluster on object storage. These hold no data of their own.
  */
 const canRename = ({ desired }: ClusterView, row: FrontendRow | BackendRow): boolean =>
-  'edit_log_port' in row ? row.role !== 'OBSERVER' : row.computes !== true && desired.shared_data === undefined;
+  'edit_log_port' in row ? row.role !== 'OBSERVER' : row.is_compute_node !== true && desired.shared_data === undefined;
 
 function textOf(
   v: ClusterView,
   claim: Claim,
   isCertain: boolean,
 ): Pick<MemberRegisteredByHostName, 'message' | 'hint'> {
-  const { row, nodes } = claim;
-  const hosts = nodes.map(node => node.host.address).join(' or ');
+  const { row, candidateNodes } = claim;
+  const hosts = candidateNodes.map(node => node.host.address).join(' or ');
   if (isCertain) {
     const message = `The ${nodeKindOfMember(row)} of ${hosts} is registered by ${formOf(row)}, ${memberEndpoint(row)}.`;
     return { message, hint: renameBackHint(v, claim, hosts) };
@@ -171,13 +180,13 @@ function textOf(
 
 /** Says how to give the node its address back. A BE can be renamed while it runs, an FE only while it is stopped. */
 function renameBackHint(v: ClusterView, claim: Claim, address: string): string {
-  const { row, nodes } = claim;
+  const { row, candidateNodes } = claim;
   const isFrontend = 'edit_log_port' in row;
   const rename = renameHostSql(isFrontend ? 'FRONTEND' : 'BACKEND', row.host, address);
   if (canRename(v, row) && !isFrontend)
     return `Give it back the address that cluster.yaml has: \`${rename}\`. It keeps its data and does not restart.`;
   if (mayBeRunning(claim)) {
-    const [node] = nodes.filter(one => one.container !== null);
+    const [node] = candidateNodes.filter(one => one.container !== null);
     const how =
       node === undefined
         ? ''
@@ -192,23 +201,23 @@ function renameBackHint(v: ClusterView, claim: Claim, address: string): string {
 
 /** Returns the machine's deploy marker if another cluster wrote it; null if the machine is free or in this cluster. */
 export const deployMarkerOfOtherCluster = (
-  { marker }: ObservedMachine,
+  { last_deploy }: ObservedMachine,
   { cluster }: ClusterJson,
-): DeployMarker | null => (marker === null || marker.cluster === cluster ? null : marker);
+): DeployMarker | null => (last_deploy === null || last_deploy.cluster === cluster ? null : last_deploy);
 
 /**
  * Whether the SHOW results came from a machine with StarRocks that this tool did not start. They may then describe
  * another cluster.
  */
-export const areRowsFromUnmanagedFe = ({ rows, machines }: ClusterView): boolean =>
-  (machines.get(rows?.asked ?? '')?.strangers.length ?? 0) > 0;
+export const didForeignStarRocksAnswer = ({ rows, machines }: ClusterView): boolean =>
+  (machines.get(rows?.answering_fe ?? '')?.foreign_starrocks.length ?? 0) > 0;
 
 /** A registered node that neither cluster.yaml nor its history in git names by the address and port of its row. */
 export interface UndeclaredMember {
   readonly code: 'E_RENAMED' | 'E_FE_PORT_MOVED' | 'E_BE_PORT_MOVED' | 'E_COMPUTE_NODES' | 'E_UNKNOWN_MEMBER';
   readonly row: FrontendRow | BackendRow;
   /** The declared nodes that the row may belong to; [] if it belongs to none of them. */
-  readonly nodes: readonly ClusterNode[];
+  readonly candidateNodes: readonly ClusterNode[];
   readonly message: string;
   /** Advice for the user. It never suggests dropping a live node, which may be somebody else's or have another name. */
   readonly hint: string;
@@ -240,7 +249,7 @@ function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
     return {
       code: 'E_FE_PORT_MOVED',
       row,
-      nodes: [node],
+      candidateNodes: [node],
       message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${v.desired.fe_ports.edit_log_port}.`,
       hint: "An FE's edit_log_port is part of its identity, and all FEs share it: put the old port back. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.",
     };
@@ -249,7 +258,7 @@ function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
   return {
     code: 'E_UNKNOWN_MEMBER',
     row,
-    nodes: [],
+    candidateNodes: [],
     message: inNoFile(row),
     hint: `Add its machine to cluster.yaml.${gone}`,
   };
@@ -258,19 +267,19 @@ function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
 /** Explains a row that matches no declared BE: either a node's port has changed, or nobody declared the node. */
 function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredMember {
   const { host, heartbeat_port: port } = row;
-  const cn = row.computes === true;
+  const cn = row.is_compute_node === true;
   const what = nodeKindOfMember(row);
   const node = v.backends.find(one => one.host.address === host && one.row === null && isComputeNode(one) === cn);
   if (node !== undefined) {
     return {
       code: 'E_BE_PORT_MOVED',
       row,
-      nodes: [node],
+      candidateNodes: [node],
       message: `The ${what} of ${host} is registered with heartbeat_service_port ${port}, but cluster.yaml has another port.`,
       hint: `Its address and heartbeat_service_port are its identity: put the old port back, or take the ${what} out (\`${cn ? 'cn' : 'be'}: none\`), deploy until it is gone, and add it with the new port.`,
     };
   }
-  const unnamed = { row, nodes: [], message: inNoFile(row) };
+  const unnamed = { row, candidateNodes: [], message: inNoFile(row) };
   const gone = row.alive ? '' : ` If its machine is gone for good, ${cn ? dropRow(row) : dropBackendRow(row)}`;
   return cn
     ? { code: 'E_COMPUTE_NODES', ...unnamed, hint: `Write \`cn: true\` at its host in cluster.yaml.${gone}` }

@@ -11,7 +11,7 @@ export const UPGRADE_SETTING_NAMES = [
   'metadata_ignore_unknown_operation_type',
 ] as const;
 
-export type UpgradeSettings = Readonly<Record<(typeof UPGRADE_SETTING_NAMES)[number], string>>;
+export type SettingsOverriddenForUpgrade = Readonly<Record<(typeof UPGRADE_SETTING_NAMES)[number], string>>;
 
-export const areUpgradeSettingsEqual = (a: UpgradeSettings, b: UpgradeSettings): boolean =>
+export const areUpgradeSettingsEqual = (a: SettingsOverriddenForUpgrade, b: SettingsOverriddenForUpgrade): boolean =>
   UPGRADE_SETTING_NAMES.every(key => a[key] === b[key]);

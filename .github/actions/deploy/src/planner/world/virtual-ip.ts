@@ -16,7 +16,7 @@ export function virtualIpOf(
 /** Returns the machines that answered and have this address from keepalived. More than one is a fault. */
 export const virtualIpHolders = (address: string, hosts: World['hosts']): string[] =>
   [...reachedMachines(hosts)].flatMap(([host, { keepalived }]) =>
-    keepalived?.address === address && keepalived.holds ? host : [],
+    keepalived?.address === address && keepalived.holds_address ? host : [],
   );
 
 export const runsKeepalived = ({ containers }: ObservedMachine): boolean =>

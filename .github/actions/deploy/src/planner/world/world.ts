@@ -3,7 +3,7 @@ import type { MetricSample } from '#compiler/health/health-check.ts';
 import type { KnownOrUnknown } from './known-or-unknown.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import type { ClusterStatusRows, FrontendRow } from './status-rows.ts';
-import type { UpgradeSettings } from './upgrade-overrides.ts';
+import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 
 /** Everything that the planner knows about the machines and the cluster at one moment, as plain JSON data. */
 export interface World {
@@ -15,7 +15,7 @@ export interface World {
    * Hosts with services that cluster.yaml no longer declares, but that the cluster or the machine still has. The
    * definitions come from the git history, and each host has only those services.
    */
-  readonly leaving: readonly CompiledHost[];
+  readonly leaving_hosts: readonly CompiledHost[];
   /**
    * Location labels that an earlier cluster.yaml gave to BEs and the current one does not, by the machine's address.
    */
@@ -32,7 +32,7 @@ export interface World {
   /** Describes the changes in each node's container definition, such as `FLAG true → True`, by `address/service`. */
   readonly changed_definitions?: Readonly<Record<string, string>>;
   /** Changed settings that each running node can apply without a restart, by `address/service`. */
-  readonly live_changes?: Readonly<Record<string, LiveSettingChange>>;
+  readonly live_setting_changes?: Readonly<Record<string, LiveSettingChange>>;
   /**
    * The running settings of each node that differ from cluster.yaml, by `address/service`. A run reads them once, and
    * forgets them when the node stops. Nodes without such differences are left out.
@@ -43,15 +43,15 @@ export interface World {
   /** Tables with one replica, as `database.table`. Observed only if the data of a BE is to move. */
   readonly single_replica_tables?: readonly string[];
   /** Settings with which BEs have written data that the declared release cannot read. */
-  readonly one_way?: readonly string[];
+  readonly irreversible_settings?: readonly string[];
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
-  readonly answers: Readonly<Record<string, NodeAnswer>>;
+  readonly node_answers: Readonly<Record<string, NodeAnswer>>;
   /** The balancing settings of each FE that answers, by address. Observed only until a release change restores them. */
-  readonly switches: Readonly<Record<string, UpgradeSettings>>;
+  readonly upgrade_overrides: Readonly<Record<string, SettingsOverriddenForUpgrade>>;
   /** The BE and compute node blacklist of each FE that answers, by the FE's address. Absent if none was read. */
   readonly blacklists?: Readonly<Record<string, KnownOrUnknown<readonly BlacklistEntry[]>>>;
   /** Set if the StarRocks user lacks the privilege BLACKLIST, so that the FEs' blacklists could not be read. */
-  readonly blacklist_denied?: true;
+  readonly lacks_blacklist_privilege?: true;
   /** Tables with one or two replicas, as `database.table`. Observed only if a BE may have to stop. */
   readonly low_replica_tables?: KnownOrUnknown<readonly string[]>;
   /** Facts for the health checks, by `address/service`. A run that may change the cluster reads only settings. */
@@ -95,15 +95,15 @@ export interface BlacklistEntry {
 /** Settings that a running node can take without a restart. With them, it fully matches its new definition. */
 export interface LiveSettingChange {
   /** Digest of the container that lacks these settings, and nothing else. */
-  readonly from: string;
+  readonly from_digest: string;
   /** Digest of the service as it is declared. */
-  readonly to: string;
+  readonly to_digest: string;
   /** Path of the conf file that has the changed settings. */
   readonly path: string;
   /** The new value of each changed setting, by name. */
   readonly settings: Readonly<Record<string, string>>;
   /** Their values by the conf file on the machine, or their defaults. One that no running node can take is left out. */
-  readonly deployed?: Readonly<Record<string, string>>;
+  readonly rollback_values?: Readonly<Record<string, string>>;
 }
 
 /** A setting of a running node that has another value than its declared conf file gives it. */
@@ -114,9 +114,9 @@ export interface SettingDrift {
   /** The value in the conf file, or else the setting's default. */
   readonly expected: string;
   /** Whether the conf file has a line for it. */
-  readonly declared: boolean;
+  readonly is_in_conf_file: boolean;
   /** The value to send to the running node to undo the drift; absent if only a restart undoes it. */
-  readonly live?: string;
+  readonly value_to_send?: string;
   /** The value differs only from our table of defaults, and the FE cannot tell whether somebody has set it. */
   readonly may_be_default?: true;
 }
@@ -131,7 +131,7 @@ export interface MemoryChange {
   /**
    * Digest of the running container, if the memory limit is its only difference from cluster.yaml; otherwise absent.
    */
-  readonly from?: string;
+  readonly from_digest?: string;
 }
 
 /** Machines that answered, by address. */
@@ -154,17 +154,17 @@ export function findReachedMachine(hosts: World['hosts'], address: string): Obse
 }
 
 /** Whether the node with this `nodeKey` is known to answer. */
-export function isNodeResponding(answers: World['answers'], key: string): boolean {
+export function isNodeResponding(answers: World['node_answers'], key: string): boolean {
   const answer = answers[key];
   return answer?.known === true && answer.value;
 }
 
 /** Returns the error with which the node with this `nodeKey` has answered; null if there is none. */
-export const errorAnswerOf = ({ answers }: Pick<World, 'answers'>, key: string): ErrorAnswer | null =>
-  answers[key]?.error ?? null;
+export const errorAnswerOf = ({ node_answers }: Pick<World, 'node_answers'>, key: string): ErrorAnswer | null =>
+  node_answers[key]?.error ?? null;
 
 /** Whether the FE with this `nodeKey` works, but takes no further connection. */
-export const isAtConnectionLimit = (world: Pick<World, 'answers'>, key: string): boolean =>
+export const isAtConnectionLimit = (world: Pick<World, 'node_answers'>, key: string): boolean =>
   errorAnswerOf(world, key)?.kind === 'connection-limit';
 
 /** Returns the container of the node with this `nodeKey`; undefined if its machine did not answer or has none. */

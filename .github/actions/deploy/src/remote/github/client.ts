@@ -23,9 +23,9 @@ export interface GitHubAccess {
   /** `owner/name` */
   readonly repository: string;
   /** The result of `gitHubApiUrl`. */
-  readonly api: string;
+  readonly apiUrl: string;
   /** Replaces the function that sleeps until a rate limit ends. */
-  readonly wait?: (seconds: number) => Promise<void>;
+  readonly sleep?: (seconds: number) => Promise<void>;
 }
 
 const PER_PAGE = 100;
@@ -37,39 +37,39 @@ const MAX_PAGES = 30;
  */
 const MAX_RATE_LIMIT_WAIT_SECONDS = 300;
 
-interface Refusal {
+interface GitHubRefusal {
   /** The request's method and path, such as `POST issues/7/comments`. */
-  readonly asked: string;
+  readonly request: string;
   /** null if there was no answer. */
   readonly status: number | null;
   /** GitHub's own words. */
-  readonly said: string;
+  readonly gitHubMessage: string;
   /** If a rate limit lasts too long to wait for, the minutes until it ends; otherwise null. */
-  readonly limited: number | null;
+  readonly rateLimitMinutes: number | null;
 }
 
 /** A request to GitHub's API failed. The message quotes GitHub's answer. */
 export class GitHubError extends DeployError {
   /** null if there was no answer. */
   readonly status: number | null;
-  constructor(refusal: Refusal) {
-    const { asked, status, said } = refusal;
+  constructor(refusal: GitHubRefusal) {
+    const { request, status, gitHubMessage } = refusal;
     super({
       code: isForbidden(refusal) ? 'E_GITHUB_FORBIDDEN' : 'E_GITHUB',
       step: 'github',
-      message: `GitHub answered ${asked} with ${status ?? 'nothing'}: ${said.slice(0, 300).replace(/\.$/, '')}.`,
+      message: `GitHub answered ${request} with ${status ?? 'nothing'}: ${gitHubMessage.slice(0, 300).replace(/\.$/, '')}.`,
       hint: hintFor(refusal),
     });
     this.status = status;
   }
 }
 
-const isForbidden = ({ status, limited }: Refusal): boolean =>
-  limited === null && (status === 401 || status === 403 || status === 404);
+const isForbidden = ({ status, rateLimitMinutes }: GitHubRefusal): boolean =>
+  rateLimitMinutes === null && (status === 401 || status === 403 || status === 404);
 
-function hintFor(refusal: Refusal): string {
-  if (refusal.limited !== null) {
-    return `This is a rate limit, not a missing permission. Run it again in ${refusal.limited} min.`;
+function hintFor(refusal: GitHubRefusal): string {
+  if (refusal.rateLimitMinutes !== null) {
+    return `This is a rate limit, not a missing permission. Run it again in ${refusal.rateLimitMinutes} min.`;
   }
   if (refusal.status === 410) return "Switch Issues on in the repository's settings, under General, Features.";
   if (isForbidden(refusal)) {
@@ -79,7 +79,7 @@ function hintFor(refusal: Refusal): string {
 }
 
 /** Returns a client whose methods wait for the end of a rate limit, and throw GitHubError. */
-export function createGitHubClient({ token, repository, api, wait = announceAndWait }: GitHubAccess): GitHub {
+export function createGitHubClient({ token, repository, apiUrl, sleep = announceAndWait }: GitHubAccess): GitHub {
   const client = new HttpClient('starrocks-ha', [new BearerCredentialHandler(token)], {
     allowRetries: true,
     maxRetries: 3,
@@ -90,7 +90,7 @@ export function createGitHubClient({ token, repository, api, wait = announceAndW
     },
     socketTimeout: 30_000,
   });
-  const url = (path: string) => (path.startsWith('/') ? `${api}${path}` : `${api}/repos/${repository}/${path}`);
+  const url = (path: string) => (path.startsWith('/') ? `${apiUrl}${path}` : `${apiUrl}/repos/${repository}/${path}`);
   let patience = MAX_RATE_LIMIT_WAIT_SECONDS;
   let waiting: Promise<void> | null = null;
   /**
@@ -102,7 +102,7 @@ export function createGitHubClient({ token, repository, api, wait = announceAndW
     if (waiting === null) {
       if (seconds > patience) return false;
       patience -= seconds;
-      waiting = wait(seconds).finally(() => {
+      waiting = sleep(seconds).finally(() => {
         waiting = null;
       });
     }
@@ -110,17 +110,18 @@ export function createGitHubClient({ token, repository, api, wait = announceAndW
     return true;
   };
   const ask = async <T>(verb: string, path: string, body?: unknown): Promise<T> => {
-    const asked = `${verb} ${path}`;
+    const request = `${verb} ${path}`;
     for (;;) {
       const answer = await send(client, verb, url(path), body).catch(error => {
-        throw new GitHubError({ asked, status: null, said: String(error), limited: null });
+        throw new GitHubError({ request, status: null, gitHubMessage: String(error), rateLimitMinutes: null });
       });
       const { status } = answer;
-      if (status >= 200 && status < 300) return answer.value as T;
-      const said = errorMessageOf(answer);
-      const pause = rateLimitWaitSeconds({ ...answer, said }, Date.now());
-      if (pause === null) throw new GitHubError({ asked, status, said, limited: null });
-      if (!(await sitOut(pause))) throw new GitHubError({ asked, status, said, limited: Math.ceil(pause / 60) });
+      if (status >= 200 && status < 300) return answer.body as T;
+      const gitHubMessage = errorMessageOf(answer);
+      const pause = rateLimitWaitSeconds({ ...answer, gitHubMessage }, Date.now());
+      if (pause === null) throw new GitHubError({ request, status, gitHubMessage, rateLimitMinutes: null });
+      if (!(await sitOut(pause)))
+        throw new GitHubError({ request, status, gitHubMessage, rateLimitMinutes: Math.ceil(pause / 60) });
     }
   };
   const get = <T>(path: string) => ask<T>('GET', path);
@@ -150,14 +151,14 @@ interface Answer {
   /** Names in lower case. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   /** The parsed JSON, or the raw text if it is not JSON. */
-  readonly value: unknown;
+  readonly body: unknown;
 }
 
 async function send(client: HttpClient, verb: string, url: string, body: unknown): Promise<Answer> {
   const response = await client.request(verb, url, body === undefined ? null : JSON.stringify(body));
   const text = await response.readBody();
   const { statusCode: status = 0, headers } = response.message;
-  return { status, headers, value: parsed(text) };
+  return { status, headers, body: parsed(text) };
 }
 
 function parsed(text: string): unknown {
@@ -169,9 +170,9 @@ function parsed(text: string): unknown {
 }
 
 /** Returns the message and the errors that explain it: `Validation Failed: body is too long`. */
-function errorMessageOf({ value }: Answer): string {
-  if (typeof value !== 'object' || value === null) return String(value);
-  const { message, errors } = value as { readonly message?: unknown; readonly errors?: unknown };
+function errorMessageOf({ body }: Answer): string {
+  if (typeof body !== 'object' || body === null) return String(body);
+  const { message, errors } = body as { readonly message?: unknown; readonly errors?: unknown };
   const reasons = (Array.isArray(errors) ? errors : []).map(one => String(one?.message ?? one?.code ?? one));
   return [String(message ?? 'no reason given'), ...reasons].join(': ');
 }
@@ -203,7 +204,7 @@ interface RefusedResponse {
   /** Names in lower case. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   /** GitHub's own words. */
-  readonly said: string;
+  readonly gitHubMessage: string;
 }
 
 /** How many seconds to wait after a rate limit if GitHub's response does not say when the limit ends. */
@@ -215,7 +216,7 @@ const DEFAULT_WAIT_SECONDS = 60;
  * https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api
  * @param now milliseconds since 1970
  */
-function rateLimitWaitSeconds({ status, headers, said }: RefusedResponse, now: number): number | null {
+function rateLimitWaitSeconds({ status, headers, gitHubMessage }: RefusedResponse, now: number): number | null {
   if (status !== 403 && status !== 429) return null;
   const after = integerHeader(headers['retry-after']);
   if (after !== null) return Math.max(1, after);
@@ -224,7 +225,7 @@ function rateLimitWaitSeconds({ status, headers, said }: RefusedResponse, now: n
     // Wait one extra second, because the rate limit still applies during the second that the reset time names.
     return reset === null ? DEFAULT_WAIT_SECONDS : Math.max(1, Math.ceil(reset - now / 1000) + 1);
   }
-  return status === 429 || /rate limit/i.test(said) ? DEFAULT_WAIT_SECONDS : null;
+  return status === 429 || /rate limit/i.test(gitHubMessage) ? DEFAULT_WAIT_SECONDS : null;
 }
 
 const integerHeader = (header: string | string[] | undefined): number | null =>

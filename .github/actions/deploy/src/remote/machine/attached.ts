@@ -8,17 +8,17 @@ interface AttachedCommand {
   readonly command: string;
   readonly sudo: boolean;
   /** If the SSH connection is lost, a `tied` command ends, and a `free` one keeps running. */
-  readonly life: 'tied' | 'free';
+  readonly lifetime: 'tied' | 'free';
 }
 
 /** Runs a command on a machine and streams its output. */
 export const runStreamedCommand = (
   connection: StreamingConnection,
-  { command, sudo, life }: AttachedCommand,
+  { command, sudo, lifetime }: AttachedCommand,
   to: { readonly stdout: Writable; readonly stderr: Writable },
 ): Promise<StreamedCommand> =>
   connection.attach(
-    `${sudo ? 'sudo -n ' : ''}sh -c ${shellQuote(minifyScript(attachedScript))} sh ${life} ${shellQuote(command)}`,
+    `${sudo ? 'sudo -n ' : ''}sh -c ${shellQuote(minifyScript(attachedScript))} sh ${lifetime} ${shellQuote(command)}`,
     to,
   );
 

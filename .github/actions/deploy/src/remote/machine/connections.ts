@@ -34,12 +34,12 @@ const OUTPUT_BYTES = 16 * 2 ** 20;
 export class MachineConnections {
   readonly #options: Options;
   readonly #pool: ConnectionPool;
-  readonly #seen = new Map<string, ObservedMachine>();
+  readonly #lastObserved = new Map<string, ObservedMachine>();
   /** Machines whose SSH servers do not forward ports. */
-  readonly #deaf = new Set<string>();
+  readonly #hostsWithoutForwarding = new Set<string>();
   /** Why machines could not be reached or asked, by address. */
-  readonly unreached = new Map<string, DeployError>();
-  readonly atOnce: Semaphore;
+  readonly errorsByAddress = new Map<string, DeployError>();
+  readonly parallelismLimit: Semaphore;
 
   constructor(options: Options) {
     this.#options = options;
@@ -47,7 +47,7 @@ export class MachineConnections {
       { ...options.connection, limitSeconds: options.cluster.timeouts.ssh },
       options.parallelism,
     );
-    this.atOnce = new Semaphore(options.parallelism);
+    this.parallelismLimit = new Semaphore(options.parallelism);
   }
 
   get addresses(): string[] {
@@ -61,14 +61,14 @@ export class MachineConnections {
   /** Observes the machine with one command, and connects to it first if necessary. */
   async observe(host: CompiledHost): Promise<KnownOrUnknown<ObservedMachine>> {
     if (host.maintenance) return unknownWithReason('it is in maintenance');
-    return this.atOnce.run(async () => {
+    return this.parallelismLimit.run(async () => {
       try {
         const { address, ssh } = host;
         const connection = this.#pool.get(address) ?? (await this.#pool.connect({ ...ssh, address }));
         const asked = Date.now();
         const answer = await connection.exec(readMachineStateCommand(host), this.#limits);
         const machine = parseObservedMachine(host, this.#options.cluster, answer, asked);
-        this.#seen.set(address, machine);
+        this.#lastObserved.set(address, machine);
         return knownValue(machine);
       } catch (error) {
         return this.failed(host.address, error);
@@ -81,20 +81,20 @@ export class MachineConnections {
    */
   failed(address: string, error: unknown): KnownOrUnknown<never> {
     if (!(error instanceof DeployError)) throw error;
-    this.unreached.set(address, error);
+    this.errorsByAddress.set(address, error);
     return unknownWithReason(error.problem.message.replace(/\.$/, ''));
   }
 
   /** Returns the facts about a machine that do not change within a run. */
   cachedFacts(address: string): CachedMachineFacts {
-    return this.#seen.get(address) ?? NO_CACHED_FACTS;
+    return this.#lastObserved.get(address) ?? NO_CACHED_FACTS;
   }
 
   /** Returns the SSH connection to a machine. @throws DeployError with the reason if the machine was not reached */
   reached(address: string): StreamingConnection {
     const connection = this.#pool.get(address);
     if (connection !== undefined) return connection;
-    throw this.unreached.get(address) ?? unreachable(address);
+    throw this.errorsByAddress.get(address) ?? unreachable(address);
   }
 
   /** Returns the route to StarRocks through this machine's SSH connection; undefined if the machine was not reached. */
@@ -111,11 +111,11 @@ export class MachineConnections {
       try {
         return await this.reached(address).forward(host, port);
       } catch (error) {
-        if (isForwardingForbidden(error)) this.#deaf.add(address);
+        if (isForwardingForbidden(error)) this.#hostsWithoutForwarding.add(address);
         throw error;
       }
     };
-    return { address, clock_skew_ms: this.#seen.get(address)?.clock_skew_ms ?? 0, forward };
+    return { address, clock_skew_ms: this.#lastObserved.get(address)?.clock_skew_ms ?? 0, forward };
   }
 
   /** Returns whether the machine's SSH server forwards to the ports of its nodes; null if that cannot be tested. */
@@ -123,9 +123,12 @@ export class MachineConnections {
     const port = host.fe?.ports.query_port ?? host.be[0]?.ports.be_http_port ?? host.tools?.[0]?.port;
     const ask = this.ask(host.address);
     if (port === undefined || ask === undefined) return null;
-    const late = () => new Error('no answer');
+    const timeoutError = () => new Error('no answer');
     try {
-      const stream = await withDeadline(ask.forward(host.address, port), { ms: this.#limits.timeoutMs, late });
+      const stream = await withDeadline(ask.forward(host.address, port), {
+        limitMs: this.#limits.timeoutMs,
+        timeoutError,
+      });
       stream.on('error', () => undefined).destroy();
       return true;
     } catch (error) {
@@ -139,7 +142,7 @@ export class MachineConnections {
    * would wait in vain for the nodes that it starts there.
    */
   withNonForwardingAsUnknown(hosts: World['hosts']): World['hosts'] {
-    const deaf = [...this.#deaf].map(
+    const deaf = [...this.#hostsWithoutForwarding].map(
       address => [address, this.failed(address, sshForwardingDisabledError(address))] as const,
     );
     return { ...hosts, ...Object.fromEntries(deaf) };

@@ -28,7 +28,7 @@ function dockerComplaint(said: string): string {
 }
 
 /** The fields of `docker inspect` that this file reads. */
-interface Inspected {
+interface DockerInspectOutput {
   readonly Id: string;
   readonly Image: string;
   readonly RestartCount: number;
@@ -66,13 +66,13 @@ interface Inspected {
  * A manually started container that this tool has taken over. The machine's file state/adopted lists each as `<service>
  * <container id> <digest>`.
  */
-interface Adopted {
+interface AdoptionRecord {
   readonly service: string;
   readonly digest: string;
   readonly cluster: string;
 }
 
-export const parseAdoptedContainers = (text: string, cluster: string): Map<string, Adopted> =>
+export const parseAdoptedContainers = (text: string, cluster: string): Map<string, AdoptionRecord> =>
   new Map(
     text.split('\n').flatMap(line => {
       const match = /^(starrocks-[a-z0-9-]+) ([0-9a-f]{64}) ([0-9a-f]{64})$/.exec(line);
@@ -84,20 +84,20 @@ export const parseAdoptedContainers = (text: string, cluster: string): Map<strin
 
 /**
  * Records that a running container took new settings without a restart. The container keeps its old configuration hash
- * in a Docker label (`label`), but counts as having the new one (`digest`). The machine's file state/live holds these
+ * in a Docker label (`labelDigest`), but counts as having the new one (`liveDigest`). The machine's file state/live holds these
  * records as `<service> <label> <digest>`; in state/declined they mean that the settings were refused.
  */
 export interface RuntimeConfigChangeRecord {
   readonly service: string;
-  readonly label: string;
-  readonly digest: string;
+  readonly labelDigest: string;
+  readonly liveDigest: string;
 }
 
 export const parseRuntimeConfigChangeRecords = (text: string): RuntimeConfigChangeRecord[] =>
   text.split('\n').flatMap(line => {
     const [, service = '', label = '', digest = ''] =
       /^(starrocks-\S+) ([0-9a-f]{64}) ([0-9a-f]{64})$/.exec(line) ?? [];
-    return service === '' ? [] : [{ service, label, digest }];
+    return service === '' ? [] : [{ service, labelDigest: label, liveDigest: digest }];
   });
 
 /**
@@ -125,7 +125,7 @@ export function addConfFileToContainer(hand: HandMadeContainer, conf: string | n
   if (conf === null) return hand;
   const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
   const values = parseHandWrittenConf(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
-  return { ...hand, conf, data: containerDataFoldersOnHost(kind, values, hand.mounts) };
+  return { ...hand, conf, data_folders: containerDataFoldersOnHost(kind, values, hand.mounts) };
 }
 
 export interface InspectedContainer {
@@ -134,12 +134,12 @@ export interface InspectedContainer {
   /** The cluster's name; '' if this tool has neither created nor adopted the container. */
   readonly cluster: string;
   readonly container: Container;
-  readonly hand: HandMadeContainer | null;
+  readonly handMadeContainer: HandMadeContainer | null;
 }
 
 export function parseInspectedContainers(
   text: string | null,
-  adopted: ReadonlyMap<string, Adopted>,
+  adopted: ReadonlyMap<string, AdoptionRecord>,
   ofImages: ReadonlyMap<string, ReadonlySet<string>>,
   {
     settled = [],
@@ -151,13 +151,13 @@ export function parseInspectedContainers(
     readonly changing?: string;
   } = {},
 ): InspectedContainer[] {
-  return (parseJsonOrNull<Inspected[]>(text) ?? []).map(one => {
+  return (parseJsonOrNull<DockerInspectOutput[]>(text) ?? []).map(one => {
     const labels = one.Config.Labels ?? {};
     const taken = labels['starrocks-ha.cluster'] === undefined ? adopted.get(one.Id) : undefined;
     const service = labels['starrocks-ha.service'] ?? taken?.service ?? '';
     const label = labels['starrocks-ha.digest'] ?? taken?.digest ?? '';
     const digestOf = (lines: readonly RuntimeConfigChangeRecord[]) =>
-      lines.find(line => line.service === service && line.label === label)?.digest;
+      lines.find(line => line.service === service && line.labelDigest === label)?.liveDigest;
     const declines = digestOf(declined);
     const changes = changingIn(changing, `${service} ${one.State.StartedAt}`);
     const memory = one.HostConfig?.Memory ?? 0;
@@ -169,8 +169,8 @@ export function parseInspectedContainers(
       container: {
         service,
         digest: digestOf(settled) ?? label,
-        ...(declines !== undefined && { declines }),
-        ...(changes.length > 0 && { changing: changes }),
+        ...(declines !== undefined && { digest_needing_restart: declines }),
+        ...(changes.length > 0 && { settings_being_changed: changes }),
         image: one.Config.Image,
         image_id: one.Image,
         state: one.State.Status,
@@ -181,16 +181,16 @@ export function parseInspectedContainers(
         ...exitOf(one.State),
         mounts,
       },
-      hand: handMade(one, mounts, ofImages.get(one.Image)),
+      handMadeContainer: handMade(one, mounts, ofImages.get(one.Image)),
     };
   });
 }
 
-const exitOf = ({ ExitCode = 0, OOMKilled = false }: Inspected['State']): Pick<Container, 'exit'> =>
+const exitOf = ({ ExitCode = 0, OOMKilled = false }: DockerInspectOutput['State']): Pick<Container, 'exit'> =>
   ExitCode === 0 && !OOMKilled ? {} : { exit: { code: ExitCode, oom_killed: OOMKilled } };
 
 function handMade(
-  one: Inspected,
+  one: DockerInspectOutput,
   mounts: Readonly<Record<string, string>>,
   ofImage: ReadonlySet<string> = new Set(),
 ): HandMadeContainer | null {
@@ -217,13 +217,13 @@ function handMade(
     ...(one.HostConfig?.ExtraHosts?.length && { extra_hosts: one.HostConfig.ExtraHosts }),
     ...(composeFile !== undefined && { compose_file: composeFile }),
     conf: null,
-    conf_differs: [],
+    conf_differences: [],
   };
 }
 
 /** Docker has two forms of a CPU limit: billionths of a CPU, or microseconds of each period (0.1 s by default). */
 function limitsOf(
-  config: Inspected['HostConfig'] = {},
+  config: DockerInspectOutput['HostConfig'] = {},
 ): Pick<HandMadeContainer, 'cpus' | 'cpuset' | 'memory_nodes' | 'limits'> {
   const { NanoCpus = 0, CpuQuota = 0, CpuPeriod = 0, CpusetCpus = '', CpusetMems = '', Ulimits } = config;
   const cpus = NanoCpus > 0 ? NanoCpus / 1e9 : CpuQuota / (CpuPeriod || 100_000);
@@ -239,7 +239,7 @@ function limitsOf(
 }
 
 /** One line of `docker ps --format json`. */
-interface Listed {
+interface DockerPsRow {
   readonly ID: string;
   readonly Names: string;
   readonly Image: string;
@@ -248,12 +248,12 @@ interface Listed {
 }
 
 /** Whether a line of `docker ps` has all expected fields. A program that stands in for `docker` may print anything. */
-const isListed = (one: Partial<Listed> | null): one is Listed =>
+const isListed = (one: Partial<DockerPsRow> | null): one is DockerPsRow =>
   one !== null && [one.ID, one.Names, one.Image, one.Command, one.Labels].every(value => typeof value === 'string');
 
 export function unmanagedStarRocksContainers(text: string, cluster: string, own: ReadonlySet<string>): string[] {
   return text.split('\n').flatMap(line => {
-    const one = parseJsonOrNull<Partial<Listed>>(line);
+    const one = parseJsonOrNull<Partial<DockerPsRow>>(line);
     if (!isListed(one) || own.has(one.ID)) return [];
     if (one.Labels.split(',').includes(`starrocks-ha.cluster=${cluster}`)) return [];
     const starrocks =

@@ -7,7 +7,7 @@ export interface MachineInventory {
   /** Every FE, BE and CN that runs there. */
   readonly nodes: readonly RunningNode[];
   /** Whether the inventory ran as root. If not, it may have missed StarRocks processes. */
-  readonly root: boolean;
+  readonly ranAsRoot: boolean;
 }
 
 export type InventoryByAddress = Readonly<Record<string, KnownOrUnknown<MachineInventory>>>;
@@ -19,7 +19,7 @@ export interface RunningNode {
   /** null for a process outside of containers. */
   readonly container: InventoryContainer | null;
   /** The systemd unit that started it; '' if there is none. */
-  readonly unit: string;
+  readonly systemdUnit: string;
   /** Text of fe.conf, be.conf or cn.conf; null if it could not be read. */
   readonly conf: string | null;
   readonly env: Readonly<Record<string, string>>;
@@ -30,7 +30,7 @@ export interface RunningNode {
   readonly cpuset: string;
   readonly memory_nodes: string;
   /** The metadata folder of an FE as the process sees it, with the free and total bytes of its disk. */
-  readonly meta: { readonly path: string; readonly free: number; readonly total: number } | null;
+  readonly metadataFolder: { readonly path: string; readonly free: number; readonly total: number } | null;
 }
 
 export interface InventoryContainer {

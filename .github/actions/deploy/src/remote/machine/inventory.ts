@@ -124,9 +124,9 @@ export function parseInventory(address: string, stdout: string): MachineInventor
     return [nodeOf(text, own, containers)];
   });
   return {
-    facts: parseProbeAnswer(machineQuestions(address), stdout.slice(0, at)).machine,
+    facts: parseProbeAnswer(machineQuestions(address), stdout.slice(0, at)).machineFacts,
     nodes,
-    root: one('user') === '0',
+    ranAsRoot: one('user') === '0',
   };
 }
 
@@ -143,14 +143,14 @@ function nodeOf(
     kind: kind === 'fe' || kind === 'cn' ? kind : 'be',
     home: value('home'),
     container: containers.get(value('container')) ?? null,
-    unit: value('unit'),
+    systemdUnit: value('unit'),
     conf: own.find(({ name }) => name === 'conf')?.text ?? null,
     env: pairs(environ.split('\n')),
     limits: { nofile: value('nofile'), nproc: value('nproc') },
     user: value('user'),
     cpuset: value('cpus') === value('all_cpus') ? '' : value('cpus'),
     memory_nodes: value('bound') || (value('mems') === value('all_mems') ? '' : value('mems')),
-    meta: value('meta') === '' || !(total > 0) ? null : { path: value('meta'), free, total },
+    metadataFolder: value('meta') === '' || !(total > 0) ? null : { path: value('meta'), free, total },
   };
 }
 
@@ -163,7 +163,7 @@ const pairs = (lines: readonly string[]): Record<string, string> =>
   );
 
 /** The fields of `docker inspect` that this file reads. */
-interface Inspected {
+interface DockerInspectOutput {
   readonly Id: string;
   /** The id of the image. */
   readonly Image: string;
@@ -178,7 +178,7 @@ function containersOf(
   ofImages: ReadonlyMap<string, ReadonlySet<string>>,
 ): Map<string, InventoryContainer> {
   return new Map(
-    (parseJsonOrNull<readonly Inspected[]>(text) ?? []).map(
+    (parseJsonOrNull<readonly DockerInspectOutput[]>(text) ?? []).map(
       ({ Id, Image, Name = '', Config, HostConfig, Mounts = [] }) => [
         Id,
         {

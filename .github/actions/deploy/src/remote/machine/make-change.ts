@@ -14,7 +14,7 @@ function words(change: MachineChange): readonly string[] {
       return [change.kind, change.path, ...change.lines];
     case 'run':
     case 'try':
-      return ['run', ...change.words];
+      return ['run', ...change.commandWords];
   }
 }
 

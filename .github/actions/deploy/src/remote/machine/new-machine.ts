@@ -5,9 +5,9 @@ import { LIST_DISKS_COMMAND, parseDataDisks } from '../../planner/conditions/dis
 export interface NewMachineFacts {
   readonly isRoot: boolean;
   /** May the user become root without a password? */
-  readonly sudo: boolean;
+  readonly hasPasswordlessSudo: boolean;
   /** Free bytes by mount point. */
-  readonly free: ReadonlyMap<string, number>;
+  readonly freeBytesByMount: ReadonlyMap<string, number>;
 }
 
 const SCRIPT = `echo "uid $(id -u)"
@@ -26,8 +26,8 @@ export function parseNewMachineFacts(text: string): NewMachineFacts | null {
   if (uid === undefined) return null;
   return {
     isRoot: uid === '0',
-    sudo: /^sudo$/m.test(text),
-    free: parseDataDisks(/^disks (.*)$/m.exec(text)?.[1] ?? ''),
+    hasPasswordlessSudo: /^sudo$/m.test(text),
+    freeBytesByMount: parseDataDisks(/^disks (.*)$/m.exec(text)?.[1] ?? ''),
   };
 }
 

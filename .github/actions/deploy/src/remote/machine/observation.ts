@@ -123,14 +123,15 @@ export function parseObservedMachine(
     info: text('docker-info'),
     hostname: text('hostname'),
     endpoint: text('docker-host'),
-    proven: inspected.some(({ container }) => !container.started_at.startsWith('0')),
+    hasRunStarRocks: inspected.some(({ container }) => !container.started_at.startsWith('0')),
   });
   const confs = new Map(all('conf').map(parseObservedConfFile));
   // Map processes to our services. A hand-made container with the name of one of our services counts as that service,
   // so its ports are not reported as taken by another program.
   const pids = new Map(
-    inspected.flatMap(({ pid, id, cluster: name, container, hand }) => {
-      const service = name === cluster.cluster ? container.service : name === '' ? hand?.service : undefined;
+    inspected.flatMap(({ pid, id, cluster: name, container, handMadeContainer }) => {
+      const service =
+        name === cluster.cluster ? container.service : name === '' ? handMadeContainer?.service : undefined;
       return service === undefined ? [] : [[String(pid), service] as const, [id, service] as const];
     }),
   );
@@ -139,38 +140,42 @@ export function parseObservedMachine(
   return {
     clock_skew_ms: skew(Number(clock) * 1000, asked, Date.now()),
     docker: parseDockerStatus(found('docker'), found('docker-error'), before.docker, unfit),
-    marker: markerOf(found('marker')),
-    files: asCompiled(filesOf(text('files')), text('definitions')),
-    ...(found('text') !== null && { texts: Object.fromEntries(all('text').map(splitNamedFact)) }),
-    ...(found('left') !== null && { left_unseen: lines(text('left')).map(note => note.split(' ')[0] ?? '') }),
-    staged: text('staged')
+    last_deploy: markerOf(found('marker')),
+    file_hashes: asCompiled(filesOf(text('files')), text('definitions')),
+    ...(found('text') !== null && { differing_file_texts: Object.fromEntries(all('text').map(splitNamedFact)) }),
+    ...(found('left') !== null && {
+      hosts_removed_while_unreachable: lines(text('left')).map(note => note.split(' ')[0] ?? ''),
+    }),
+    staged_digests: text('staged')
       .split('\n')
       .filter(name => /^[0-9a-f]{64}$/.test(name)),
     containers: containers.map(({ container }) => container),
-    by_hand: inspected.flatMap(({ cluster: name, hand }) =>
-      name === '' && hand !== null ? [addConfFileToContainer(hand, confs.get(hand.service) ?? null)] : [],
+    hand_made_containers: inspected.flatMap(({ cluster: name, handMadeContainer }) =>
+      name === '' && handMadeContainer !== null
+        ? [addConfFileToContainer(handMadeContainer, confs.get(handMadeContainer.service) ?? null)]
+        : [],
     ),
-    strangers: [
+    foreign_starrocks: [
       ...unmanagedStarRocksContainers(text('containers'), cluster.cluster, new Set(containers.map(({ id }) => id))),
       ...unmanagedStarRocksProcesses(text('starrocks'), pids),
     ],
-    vacant: lines(text('vacant')),
+    undeclared_empty_folders: lines(text('vacant')),
     ...parseDataMoveProgress(text('copies'), Number(clock)),
-    ...(found('taken') !== null && { taken: lines(text('taken')) }),
-    ...(found('brought') !== null && { brought: lines(text('brought')) }),
-    ...(found('unmounted') !== null && { unmounted: lines(text('unmounted')) }),
+    ...(found('taken') !== null && { occupied_new_folders: lines(text('taken')) }),
+    ...(found('brought') !== null && { folders_moved_by_hand: lines(text('brought')) }),
+    ...(found('unmounted') !== null && { unmounted_folders: lines(text('unmounted')) }),
     fe: parseFeData(text('fe')),
     be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host))),
     listeners: parsePortListeners(host, text('listening'), text('holders'), pids),
     ...keepalivedOf(text('keepalived')),
     disks: parseDisks(text('disks'), text('df')),
-    ...(text('former') !== '' && { former_disks: parseFormerDisks(text('former'), text('former-df')) }),
+    ...(text('former') !== '' && { disks_of_old_folders: parseFormerDisks(text('former'), text('former-df')) }),
     memory: Number(memory) * 1024,
     images: { ...before.images, ...imagesOf(text('images')) },
     lock: found('lock') === null ? null : lockOf(text('lock')),
     ...rebootOf(text('reboot'), Number(clock)),
-    ...(isThisMachine(text('boot')) && { own: true }),
-    ...(/^[1-9]/.test(text('uid')) && { visitor: true }),
+    ...(isThisMachine(text('boot')) && { hosts_this_run: true }),
+    ...(/^[1-9]/.test(text('uid')) && { is_without_root: true }),
   };
 }
 
@@ -182,7 +187,7 @@ const lines = (text: string): string[] => text.split('\n').filter(line => line !
  */
 function keepalivedOf(text: string): Pick<ObservedMachine, 'keepalived'> {
   const [address = '', state, holds] = text.split(' ');
-  return address === '' ? {} : { keepalived: { address, ready: state === 'ready', holds: holds === 'holds' } };
+  return address === '' ? {} : { keepalived: { address, ready: state === 'ready', holds_address: holds === 'holds' } };
 }
 
 const DAY_SECONDS = 86_400;

@@ -21,14 +21,14 @@ export type ProbeQuestion =
   | { readonly kind: 'tcp'; readonly address: string; readonly port: number }
   /** Can this machine reach the registry of the image? */
   | { readonly kind: 'registry'; readonly image: string }
-  /** Asks for the facts that the checks of a machine need: only those relevant to the task in `before`, or else all. */
+  /** Asks for the facts that the checks of a machine need: only those relevant to the task in `beforeTask`, or else all. */
   | {
       readonly kind: 'machine';
       readonly address: string;
       readonly folder: string;
-      readonly before?: DeployTaskOnMachine;
+      readonly beforeTask?: DeployTaskOnMachine;
       /** The names of all machines, if the cluster addresses them by name. */
-      readonly names?: readonly string[];
+      readonly hostNames?: readonly string[];
     };
 
 export interface ContainerState {
@@ -45,9 +45,9 @@ export interface ProbeAnswer {
   /** Container logs as `<service>/container.log`, files under their names; empty ones are left out. */
   readonly logs: readonly { readonly name: string; readonly text: string }[];
   /** Keys are `address:port`, and the image for its registry. */
-  readonly reach: Readonly<Record<string, ConnectResult>>;
+  readonly connectResults: Readonly<Record<string, ConnectResult>>;
   /** Facts by name; '?' if the machine could not tell. */
-  readonly machine: Readonly<Record<string, string>>;
+  readonly machineFacts: Readonly<Record<string, string>>;
 }
 
 const words = (question: ProbeQuestion): string[] => {
@@ -67,8 +67,8 @@ const words = (question: ProbeQuestion): string[] => {
         question.kind,
         question.address,
         question.folder,
-        factsBefore(question.before).join(' '),
-        question.names?.join(' ') ?? '',
+        factsBefore(question.beforeTask).join(' '),
+        question.hostNames?.join(' ') ?? '',
       ];
   }
 };
@@ -79,13 +79,19 @@ const words = (question: ProbeQuestion): string[] => {
  */
 const factsBefore = (task?: DeployTaskOnMachine): string[] => [
   ...commandsOf(
-    MACHINE_CONDITIONS.filter(one => task === undefined || (one.asks !== null && taskNeedsCondition(task, one))),
+    MACHINE_CONDITIONS.filter(
+      one => task === undefined || (one.factCommands !== null && taskNeedsCondition(task, one)),
+    ),
   ).keys(),
 ];
 
 /** Returns the shell commands that collect the facts for these machine checks, by fact name and without duplicates. */
 const commandsOf = (conditions: typeof MACHINE_CONDITIONS): ReadonlyMap<string, string> =>
-  new Map(conditions.flatMap(({ asks, fixAsks }) => Object.entries({ ...asks, ...fixAsks })));
+  new Map(
+    conditions.flatMap(({ factCommands, factCommandsOfFix }) =>
+      Object.entries({ ...factCommands, ...factCommandsOfFix }),
+    ),
+  );
 
 /** The script that probes a machine: one shell function `fact_NAME` for each fact that a check needs, then probe.sh. */
 export const PROBE_SCRIPT = [
@@ -120,8 +126,8 @@ export function parseProbeAnswer(questions: readonly ProbeQuestion[], stdout: st
   }
   const containers: Record<string, ContainerState> = {};
   const logs: { name: string; text: string }[] = [];
-  const reach: Record<string, ConnectResult> = {};
-  const machine: Record<string, string> = {};
+  const connectResults: Record<string, ConnectResult> = {};
+  const machineFacts: Record<string, string> = {};
   for (const [at, question] of questions.entries()) {
     const text = answers[at]?.text ?? '';
     if (question.kind === 'container') Object.assign(containers, containerState(question.service, text));
@@ -129,10 +135,10 @@ export function parseProbeAnswer(questions: readonly ProbeQuestion[], stdout: st
     else if (question.kind === 'file') logs.push({ name: question.name, text });
     else if (question.kind === 'tcp' || question.kind === 'registry') {
       const to = question.kind === 'tcp' ? hostPort(question.address, question.port) : question.image;
-      reach[to] = CONNECT_RESULTS.find(one => one === answers[at]?.word) ?? 'unknown';
-    } else Object.assign(machine, facts(text));
+      connectResults[to] = CONNECT_RESULTS.find(one => one === answers[at]?.word) ?? 'unknown';
+    } else Object.assign(machineFacts, facts(text));
   }
-  return { containers, logs: logs.filter(log => log.text.trim() !== ''), reach, machine };
+  return { containers, logs: logs.filter(log => log.text.trim() !== ''), connectResults, machineFacts };
 }
 
 function containerState(service: string, text: string): Record<string, ContainerState> {

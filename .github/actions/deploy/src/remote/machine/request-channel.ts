@@ -5,7 +5,7 @@ import { connectionLostError } from '../ssh/connection.ts';
 /** A request to session.sh: an operation with its arguments and its standard input. */
 export interface SessionRequest {
   readonly op: string;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   readonly payload?: Buffer;
 }
 
@@ -26,9 +26,9 @@ const HEADER_BYTES = 2048;
 const ANSWER_HEADER_BYTES = 64;
 const NEWLINE = 10;
 
-function frame({ op, words, payload = Buffer.alloc(0) }: SessionRequest): Buffer {
-  if (words.some(word => word.includes('\0'))) throw new Error('NUL cannot be part of a request');
-  const block = words.map(word => `${escaped(word)}\n`).join('');
+function frame({ op, args, payload = Buffer.alloc(0) }: SessionRequest): Buffer {
+  if (args.some(word => word.includes('\0'))) throw new Error('NUL cannot be part of a request');
+  const block = args.map(word => `${escaped(word)}\n`).join('');
   const first = `${op} ${block.length} ${payload.length}\n`;
   const fits = first.length + block.length < HEADER_BYTES;
   const header = `${first}${fits ? block : ''}`.padEnd(HEADER_BYTES - 1);
@@ -45,11 +45,11 @@ const escaped = (word: string): string =>
     [...Buffer.from(character)].map(byte => `\\0${byte.toString(8).padStart(3, '0')}`).join(''),
   );
 
-interface Waiting {
+interface PendingRequest {
   readonly resolve: (answer: SessionResponse) => void;
   readonly reject: (error: DeployError) => void;
-  readonly what: string;
-  readonly seconds: number;
+  readonly description: string;
+  readonly limitSeconds: number;
 }
 
 /**
@@ -59,14 +59,14 @@ export class ShellRequestChannel {
   readonly #stream: Duplex;
   readonly #address: string;
   readonly #nonce: string;
-  readonly #waiting: Waiting[] = [];
+  readonly #pendingRequests: PendingRequest[] = [];
   readonly #ended: Promise<void>;
   #resolveEnded: () => void = () => undefined;
-  readonly #ping: NodeJS.Timeout;
-  #timer: NodeJS.Timeout | undefined;
-  #line: Buffer[] = [];
-  #complaints = '';
-  #over = false;
+  readonly #pingTimer: NodeJS.Timeout;
+  #answerTimer: NodeJS.Timeout | undefined;
+  #partialLine: Buffer[] = [];
+  #stderrText = '';
+  #isClosed = false;
 
   constructor(stream: Duplex, stderr: Readable, nonce: string, address: string) {
     this.#stream = stream;
@@ -75,9 +75,9 @@ export class ShellRequestChannel {
     this.#ended = new Promise(resolve => {
       this.#resolveEnded = resolve;
     });
-    this.#ping = setInterval(() => stream.write(frame({ op: 'ping', words: [] })), PING_MS);
+    this.#pingTimer = setInterval(() => stream.write(frame({ op: 'ping', args: [] })), PING_MS);
     stderr.on('data', (chunk: Buffer) => {
-      this.#complaints = `${this.#complaints}${chunk.toString('utf8')}`.slice(-2000);
+      this.#stderrText = `${this.#stderrText}${chunk.toString('utf8')}`.slice(-2000);
     });
     stream.on('data', (chunk: Buffer) => this.#take(chunk));
     const over = () => {
@@ -92,23 +92,23 @@ export class ShellRequestChannel {
   }
 
   ask(request: SessionRequest, what: string, seconds: number): Promise<SessionResponse> {
-    if (this.#over) return Promise.reject(this.#lost(what));
+    if (this.#isClosed) return Promise.reject(this.#lost(what));
     this.#stream.write(frame(request));
     return this.answer(what, seconds);
   }
 
-  answer(what: string, seconds: number): Promise<SessionResponse> {
-    if (this.#over) return Promise.reject(this.#lost(what));
+  answer(description: string, limitSeconds: number): Promise<SessionResponse> {
+    if (this.#isClosed) return Promise.reject(this.#lost(description));
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ resolve, reject, what, seconds });
-      if (this.#waiting.length === 1) this.#watch();
+      this.#pendingRequests.push({ resolve, reject, description, limitSeconds });
+      if (this.#pendingRequests.length === 1) this.#watch();
     });
   }
 
   /** Tells the shell to end after the requests that it already has. */
   release(): void {
-    clearInterval(this.#ping);
-    if (!this.#over && !this.#stream.writableEnded) this.#stream.end(frame({ op: 'release', words: [] }));
+    clearInterval(this.#pingTimer);
+    if (!this.#isClosed && !this.#stream.writableEnded) this.#stream.end(frame({ op: 'release', args: [] }));
   }
 
   async close(): Promise<void> {
@@ -121,40 +121,40 @@ export class ShellRequestChannel {
 
   /** Starts the timeout of the oldest pending request only, because the machine answers requests one by one. */
   #watch(): void {
-    clearTimeout(this.#timer);
-    const [first] = this.#waiting;
-    if (first !== undefined) this.#timer = setTimeout(() => this.#tooLate(first), first.seconds * 1000);
+    clearTimeout(this.#answerTimer);
+    const [first] = this.#pendingRequests;
+    if (first !== undefined) this.#answerTimer = setTimeout(() => this.#tooLate(first), first.limitSeconds * 1000);
   }
 
   /** Ends the session after a timeout: a late answer would be taken for the answer to the next request. */
-  #tooLate({ what, seconds }: Waiting): void {
+  #tooLate({ description, limitSeconds }: PendingRequest): void {
     const error = new DeployError({
       code: 'E_SSH_TIMEOUT',
       host: this.#address,
-      message: `${this.#address} did not answer within ${seconds} s while ${what}.`,
+      message: `${this.#address} did not answer within ${limitSeconds} s while ${description}.`,
       hint: 'Check whether the machine is overloaded or its Docker hangs, then deploy again: the next run checks the machine and continues.',
     });
-    this.#waiting.shift()?.reject(error);
+    this.#pendingRequests.shift()?.reject(error);
     this.#end();
     this.#stream.destroy();
   }
 
   #end(): void {
-    this.#over = true;
-    clearInterval(this.#ping);
-    clearTimeout(this.#timer);
-    for (const { reject, what } of this.#waiting.splice(0)) reject(this.#lost(what));
+    this.#isClosed = true;
+    clearInterval(this.#pingTimer);
+    clearTimeout(this.#answerTimer);
+    for (const { reject, description } of this.#pendingRequests.splice(0)) reject(this.#lost(description));
     this.#resolveEnded();
   }
 
   #take(chunk: Buffer): void {
     let rest = chunk;
     for (let at = rest.indexOf(NEWLINE); at >= 0; at = rest.indexOf(NEWLINE)) {
-      this.#read(Buffer.concat([...this.#line, rest.subarray(0, at)]).toString('latin1'));
-      this.#line = [];
+      this.#read(Buffer.concat([...this.#partialLine, rest.subarray(0, at)]).toString('latin1'));
+      this.#partialLine = [];
       rest = rest.subarray(at + 1);
     }
-    if (rest.length > 0) this.#line.push(rest);
+    if (rest.length > 0) this.#partialLine.push(rest);
   }
 
   #read(line: string): void {
@@ -163,12 +163,12 @@ export class ShellRequestChannel {
     const [nonce, , code] = bytes.toString('latin1', 0, ANSWER_HEADER_BYTES).trimEnd().split(' ');
     // Skip lines that lack this session's random id (the nonce), such as output of the login shell.
     if (nonce !== this.#nonce) return;
-    this.#waiting.shift()?.resolve({ code: Number(code), output: bytes.subarray(ANSWER_HEADER_BYTES) });
+    this.#pendingRequests.shift()?.resolve({ code: Number(code), output: bytes.subarray(ANSWER_HEADER_BYTES) });
     this.#watch();
   }
 
   #lost(what: string): DeployError {
-    const said = this.#complaints.trim();
+    const said = this.#stderrText.trim();
     const error = connectionLostError(this.#address, what);
     return said === '' ? error : new DeployError({ ...error.problem, detail: said.split('\n') });
   }

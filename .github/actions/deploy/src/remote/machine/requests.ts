@@ -22,11 +22,11 @@ import type { SessionRequest } from './request-channel.ts';
 export type SessionOperation = Exclude<MachineOperation, { readonly kind: 'tryVolume' }>;
 
 /** The data of the current deploy that is needed to turn an operation into a request for the shell on a machine. */
-export interface DeployContext {
+export interface SessionRequestContext {
   readonly cluster: ClusterJson;
   /** The host's compiled files by path. */
   readonly files: ReadonlyMap<string, Buffer>;
-  readonly owner: Omit<LockOwner, 'since'>;
+  readonly lockOwner: Omit<LockOwner, 'since'>;
   readonly repository: string;
   /** Secret values, by the name of their environment variable. */
   readonly service_secrets?: Readonly<Record<string, string>>;
@@ -66,7 +66,7 @@ export const gracefulExitSeconds = (operation: SessionOperation): number =>
 type Words<Kind> = (
   operation: Extract<SessionOperation, { readonly kind: Kind }>,
   host: CompiledHost,
-  deployed: DeployContext,
+  deployed: SessionRequestContext,
 ) => readonly string[];
 
 /**
@@ -77,7 +77,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   pull: ({ image }, _, { cluster }) => [image, String(cluster.timeouts.pull)],
   activate: (operation, host, deployed) => [
     operation.service,
-    operation.expects ?? '',
+    operation.expected_digest ?? '',
     operation.digest,
     host.digest,
     marker(deployed),
@@ -105,7 +105,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   copyMetadata: (operation, host) => [
     feFolderOnHost(host, 'meta'),
     operation.release,
-    operation.expects,
+    operation.expected_digest,
     String(gracefulExitSeconds(operation)),
   ],
   asideMetadata: ({ reason }, host) => [
@@ -121,27 +121,32 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     marker(deployed),
     ...pathsOf(host, service),
   ],
-  announce: ({ service, expects, started_at, settings }) => [service, expects, started_at, settings.join()],
-  settle: ({ service, expects, started_at, digest, path }, host, deployed) => [
+  announce: ({ service, expected_digest, started_at, settings }) => [
     service,
-    expects,
+    expected_digest,
+    started_at,
+    settings.join(),
+  ],
+  settle: ({ service, expected_digest, started_at, digest, path }, host, deployed) => [
+    service,
+    expected_digest,
     started_at,
     digest,
     host.digest,
     marker(deployed),
     path,
   ],
-  decline: ({ service, expects, digest }) => [service, expects, digest],
-  limitMemory: ({ service, expects, digest, bytes }, _, deployed) => [
+  decline: ({ service, expected_digest, digest }) => [service, expected_digest, digest],
+  limitMemory: ({ service, expected_digest, digest, bytes }, _, deployed) => [
     service,
-    expects,
+    expected_digest,
     digest,
     String(bytes),
     marker(deployed),
   ],
-  restart: operation => [operation.service, operation.expects, String(gracefulExitSeconds(operation))],
-  stop: operation => [operation.service, operation.expects, String(gracefulExitSeconds(operation))],
-  removeContainer: ({ service, expects }) => [service, expects],
+  restart: operation => [operation.service, operation.expected_digest, String(gracefulExitSeconds(operation))],
+  stop: operation => [operation.service, operation.expected_digest, String(gracefulExitSeconds(operation))],
+  removeContainer: ({ service, expected_digest }) => [service, expected_digest],
   retire: ({ service, folders }, host, deployed) => [
     marker(deployed),
     serviceStateFolder(host, service),
@@ -163,7 +168,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
   moveData: (operation, _, { cluster }) => [
     operation.service,
     SLICE_SECONDS,
-    operation.expects ?? '',
+    operation.expected_digest ?? '',
     String(gracefulExitSeconds(operation)),
     String(downSeconds(cluster)),
     ...pairsOf(operation.folders),
@@ -188,10 +193,10 @@ const ON_DEMAND_SCRIPTS = [moveDataScript, notesScript, rebootScript];
 export async function sessionRequestFor(
   operation: SessionOperation,
   host: CompiledHost,
-  deployed: DeployContext,
+  deployed: SessionRequestContext,
 ): Promise<SessionRequest> {
   const { kind } = operation;
-  const request = { op: kind, words: (words[kind] as Words<unknown>)(operation, host, deployed) };
+  const request = { op: kind, args: (words[kind] as Words<unknown>)(operation, host, deployed) };
   const script = ON_DEMAND_SCRIPTS.find(text => text.includes(`\ndo_${kind}() {`));
   if (script !== undefined) return { ...request, payload: Buffer.from(script) };
   if (kind === 'stage') return { ...request, payload: await archive(host, deployed.files) };
@@ -203,7 +208,7 @@ export async function sessionRequestFor(
 /**
  * Returns the secrets of a service as lines NAME=value. They are sent on standard input, never as command arguments.
  */
-function secretsOf(name: ServiceName, host: CompiledHost, { service_secrets = {} }: DeployContext): Buffer {
+function secretsOf(name: ServiceName, host: CompiledHost, { service_secrets = {} }: SessionRequestContext): Buffer {
   const { secrets = {} } = nodeServicesOf(host).find(service => service.name === name) ?? {};
   const lines = Object.entries(secrets).map(([variable, from]) => `${variable}=${service_secrets[from] ?? ''}\n`);
   return Buffer.from(lines.join(''));
@@ -212,7 +217,7 @@ function secretsOf(name: ServiceName, host: CompiledHost, { service_secrets = {}
 /** Returns a Docker config.json with the login for the image's registry; empty if the run has no such login. */
 export function dockerLoginConfig(
   image: string,
-  { cluster: { registry_login: login }, service_secrets = {} }: DeployContext,
+  { cluster: { registry_login: login }, service_secrets = {} }: SessionRequestContext,
 ): Buffer {
   const [first = '', ...more] = image.split('/');
   // Docker treats the first part as a registry if it looks like a host name.
@@ -255,8 +260,8 @@ const copiesOf = ({ fe, be }: CompiledHost): string[] =>
 const copyOf = (host: CompiledHost, service: ServiceName): string =>
   foldersOf(host, service).find(folder => folder.use === 'state-copy')?.host ?? serviceStateFolder(host, service);
 
-function marker({ cluster, owner, repository }: DeployContext): string {
-  const { commit, run } = owner;
+function marker({ cluster, lockOwner, repository }: SessionRequestContext): string {
+  const { commit, run } = lockOwner;
   return JSON.stringify({
     cluster: cluster.cluster,
     repository,

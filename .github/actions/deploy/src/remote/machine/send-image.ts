@@ -20,8 +20,8 @@ const AT_ONCE = 4;
 
 /** Copies Docker images over SSH, from the machine that runs the deploy to machines that cannot reach a registry. */
 export class ImageSender {
-  readonly #here = new LocalImages();
-  readonly #atOnce = new Semaphore(AT_ONCE);
+  readonly #localImages = new LocalImages();
+  readonly #parallelismLimit = new Semaphore(AT_ONCE);
 
   /**
    * Does nothing if the machine has the image already.
@@ -29,9 +29,9 @@ export class ImageSender {
    */
   async send(image: string, target: Target): Promise<void> {
     const platform = await askDocker(target, ['version', '--format', PLATFORM]);
-    await this.#here.use(image, /^\w+\/\w+$/.test(platform) ? platform : null, async here => {
+    await this.#localImages.use(image, /^\w+\/\w+$/.test(platform) ? platform : null, async here => {
       if ((await remoteLayers(image, target)) === here.layers) return;
-      await this.#atOnce.run(() => load(here, target));
+      await this.#parallelismLimit.run(() => load(here, target));
       if ((await remoteLayers(image, target)) === here.layers) return;
       throw notSentError(
         image,
@@ -57,7 +57,7 @@ async function askDocker(target: Target, words: readonly string[]): Promise<stri
 const remoteLayers = (image: string, target: Target): Promise<string> =>
   askDocker(target, ['image', 'inspect', '--format', LAYERS, image]);
 
-async function load({ image, save }: LocalImage, target: Target): Promise<void> {
+async function load({ image, dockerSaveArgs }: LocalImage, target: Target): Promise<void> {
   const { connection, limitSeconds } = target;
   const { stream, stderr } = await connection.open(dockerCommand(target, ['load', '--quiet']));
   let said = '';
@@ -70,7 +70,7 @@ async function load({ image, save }: LocalImage, target: Target): Promise<void> 
     stream.on('exit', resolve);
     stream.on('close', () => resolve(null));
   });
-  const saving = spawn('docker', save, { stdio: ['ignore', 'pipe', 'ignore'] });
+  const saving = spawn('docker', dockerSaveArgs, { stdio: ['ignore', 'pipe', 'ignore'] });
   const limit = AbortSignal.timeout(limitSeconds * 1000);
   try {
     await pipeline(saving.stdout, createGzip({ level: 1 }), stream, { signal: limit });
@@ -104,16 +104,16 @@ interface LocalImage {
   /** The image's layer digests, as JSON. */
   readonly layers: string;
   /** The docker arguments that write the image to standard output. */
-  readonly save: readonly string[];
+  readonly dockerSaveArgs: readonly string[];
 }
 
 /** A period in which a local image is reserved for one platform. All transfers that need that platform share it. */
-interface Turn {
+interface ImageLease {
   readonly platform: string | null;
-  readonly ready: Promise<LocalImage>;
-  readonly over: Promise<void>;
-  readonly end: () => void;
-  users: number;
+  readonly localImage: Promise<LocalImage>;
+  readonly released: Promise<void>;
+  readonly release: () => void;
+  userCount: number;
 }
 
 /**
@@ -121,7 +121,7 @@ interface Turn {
  * keep only one platform under an image name, so one platform is used at a time.
  */
 class LocalImages {
-  readonly #turns = new Map<string, Turn>();
+  readonly #leases = new Map<string, ImageLease>();
 
   /**
    * Pulls the image if it is missing, and keeps it for this platform until `work` has ended.
@@ -129,24 +129,24 @@ class LocalImages {
    * @throws DeployError E_IMAGE_SENT
    */
   async use<T>(image: string, platform: string | null, work: (here: LocalImage) => Promise<T>): Promise<T> {
-    let turn = this.#turns.get(image);
+    let turn = this.#leases.get(image);
     while (turn !== undefined && turn.platform !== platform) {
-      await turn.over;
-      turn = this.#turns.get(image);
+      await turn.released;
+      turn = this.#leases.get(image);
     }
     if (turn === undefined) {
       const { promise: over, resolve: end } = withResolvers();
-      turn = { platform, ready: findOrPull(image, platform), over, end, users: 0 };
-      this.#turns.set(image, turn);
+      turn = { platform, localImage: findOrPull(image, platform), released: over, release: end, userCount: 0 };
+      this.#leases.set(image, turn);
     }
-    turn.users += 1;
+    turn.userCount += 1;
     try {
-      return await work(await turn.ready);
+      return await work(await turn.localImage);
     } finally {
-      turn.users -= 1;
-      if (turn.users === 0) {
-        this.#turns.delete(image);
-        turn.end();
+      turn.userCount -= 1;
+      if (turn.userCount === 0) {
+        this.#leases.delete(image);
+        turn.release();
       }
     }
   }
@@ -203,11 +203,11 @@ async function inspectLocalImage(
   const { ok, said } = await docker('image', 'inspect', '--format', FORMAT, image);
   if (!ok) return { has: null };
   const [has = '', layers = ''] = said.split(' ');
-  if (platform === null) return { image, layers, save: ['save', image] };
+  if (platform === null) return { image, layers, dockerSaveArgs: ['save', image] };
   // Without `--platform`, a Docker that keeps several platforms shows this machine's and saves all of them.
   const chosen = await docker('image', 'inspect', '--platform', platform, '--format', FORMAT, image);
   if (chosen.ok && chosen.said.startsWith(`${platform} `)) {
-    return { image, layers: chosen.said.split(' ')[1] ?? '', save: ['save', '--platform', platform, image] };
+    return { image, layers: chosen.said.split(' ')[1] ?? '', dockerSaveArgs: ['save', '--platform', platform, image] };
   }
-  return has === platform ? { image, layers, save: ['save', image] } : { has };
+  return has === platform ? { image, layers, dockerSaveArgs: ['save', image] } : { has };
 }

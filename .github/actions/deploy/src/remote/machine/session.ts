@@ -17,23 +17,23 @@ import observeScript from './observe.sh';
 import rebootScript from './reboot.sh';
 import { type SessionRequest, type SessionResponse, ShellRequestChannel } from './request-channel.ts';
 import {
-  type DeployContext,
   gracefulExitSeconds,
   isDataMoveOperation,
   PRE_REBOOT_COMMAND_TIMEOUT_SECONDS,
   type SessionOperation,
+  type SessionRequestContext,
   sessionRequestFor,
 } from './requests.ts';
 import sessionScript from './session.sh';
 
-export interface MachineSessionContext extends DeployContext {
+export interface MachineSessionContext extends SessionRequestContext {
   /** Values to redact from all output of the machine. */
   readonly secrets: readonly string[];
   readonly counters: SshCounters;
   /** The Docker status and images that this run found when it first inspected the machine. */
-  readonly before: CachedMachineFacts;
+  readonly cachedFacts: CachedMachineFacts;
   /** The shell on the machine ends after this many seconds without a request or ping. */
-  readonly silenceSeconds?: number;
+  readonly idleLimitSeconds?: number;
 }
 
 /** A shell that stays open on one machine and runs operations there: see session.sh. */
@@ -92,9 +92,9 @@ export async function openMachineSession(
   const words = [
     nonce,
     host.deploy_dir,
-    String(context.silenceSeconds ?? SILENCE_SECONDS),
+    String(context.idleLimitSeconds ?? SILENCE_SECONDS),
     minifyScript(observeScript),
-    ...observeScriptArguments(host, context.before),
+    ...observeScriptArguments(host, context.cachedFacts),
   ];
   const command = [
     ...(host.ssh.sudo ? ['sudo', '-n'] : []),
@@ -116,10 +116,10 @@ export async function openMachineSession(
   };
   const say = (output: Buffer): string => redactText(output.toString(), context.secrets);
   const parse = (stdout: Buffer, asked: number, code = 0): ObservedMachine =>
-    parseObservedMachine(host, context.cluster, { stdout, stderr: '', code }, asked, context.before);
+    parseObservedMachine(host, context.cluster, { stdout, stderr: '', code }, asked, context.cachedFacts);
   const observe = async (): Promise<ObservedMachine> => {
     const asked = Date.now();
-    const { code, output } = await ask({ op: 'observe', words: [] }, 'it was being checked', query);
+    const { code, output } = await ask({ op: 'observe', args: [] }, 'it was being checked', query);
     return parse(output, asked, code);
   };
   const begin = async (
@@ -145,8 +145,8 @@ export async function openMachineSession(
   return {
     lock: async () => {
       const asked = new Date();
-      const owner: LockOwner = { ...context.owner, since: asked.toISOString() };
-      const { code, output } = await ask({ op: 'lock', words: [JSON.stringify(owner)] }, 'the lock was taken', query);
+      const owner: LockOwner = { ...context.lockOwner, since: asked.toISOString() };
+      const { code, output } = await ask({ op: 'lock', args: [JSON.stringify(owner)] }, 'the lock was taken', query);
       if (code === 0) return { locked: true, machine: parse(output, asked.getTime()) };
       if (code === 75) return { locked: false, owner: ownerOf(output.toString()) };
       throw operationError(host, 'lock', say(output));
@@ -165,26 +165,26 @@ export async function openMachineSession(
       return seen;
     },
     logs: async (service, lines) => {
-      const { output } = await ask({ op: 'logs', words: [service, String(lines)] }, 'logs were read', query);
+      const { output } = await ask({ op: 'logs', args: [service, String(lines)] }, 'logs were read', query);
       return say(output);
     },
     record: async text => {
       const payload = Buffer.from(text);
-      const kept = ask({ op: 'record', words: [nonce], payload }, 'the record was kept', query);
+      const kept = ask({ op: 'record', args: [nonce], payload }, 'the record was kept', query);
       frames.release();
       const { code, output } = await kept;
       if (code !== 0) throw operationError(host, 'record', say(output));
     },
     writeBackups: async text => {
       const { code, output } = await ask(
-        { op: 'writeBackups', words: [text.trimEnd()] },
+        { op: 'writeBackups', args: [text.trimEnd()] },
         'the backups were told',
         query,
       );
       if (code !== 0) throw operationError(host, 'writeBackups', say(output));
     },
     writeRestores: async text => {
-      const request = { op: 'writeRestores', words: [], payload: Buffer.from(text) };
+      const request = { op: 'writeRestores', args: [], payload: Buffer.from(text) };
       const { code, output } = await ask(request, 'the restore was recorded', query);
       if (code !== 0) throw operationError(host, 'recording the restore', say(output));
     },
@@ -201,7 +201,7 @@ function ownerOf(text: string): LockOwner | null {
 }
 
 interface Cause {
-  readonly sign: RegExp;
+  readonly errorPattern: RegExp;
   readonly code: Problem['code'];
   readonly message: (host: CompiledHost) => string;
   readonly hint: string;
@@ -210,110 +210,112 @@ interface Cause {
 /** Known error output of machines, with what a person can do about it; the first match counts. */
 const CAUSES: readonly Cause[] = [
   {
-    sign: /^E_SWAP/m,
+    errorPattern: /^E_SWAP/m,
     code: 'E_SWAP',
     message: host => `The container on ${host.address} changed during this run`,
     hint: 'Deploy again: the next run makes a new plan.',
   },
   {
-    sign: /^E_DATA_MOVED/m,
+    errorPattern: /^E_DATA_MOVED/m,
     code: 'E_DATA_MOVED',
     message: host => `Data on ${host.address} cannot move to its new folder`,
     hint: 'The reason is below. The node goes on with its old folder, which nothing has changed. Fix the reason and deploy again, or put the old folder back into cluster.yaml.',
   },
   {
-    sign: /^E_TMP/m,
+    errorPattern: /^E_TMP/m,
     code: 'E_TMP',
     message: host => `Cannot create a temporary folder on ${host.address}`,
     hint: 'Check whether /tmp there is full or read-only.',
   },
   {
-    sign: /^E_NAME_TAKEN|is already in use by container|conflict\. the container name/im,
+    errorPattern: /^E_NAME_TAKEN|is already in use by container|conflict\. the container name/im,
     code: 'E_NAME_TAKEN',
     message: host => `Another container on ${host.address} has the name that the service needs`,
     hint: 'Remove or rename that container.',
   },
   {
-    sign: /^E_PULL_SLOW/m,
+    errorPattern: /^E_PULL_SLOW/m,
     code: 'E_PULL_SLOW',
     message: host => `${host.address} did not finish pulling the image in time`,
     hint: 'Deploy again: the machine keeps the layers that it already has. Or raise `timeouts.pull`.',
   },
   {
-    sign: /\bdocker: (command )?not found/i,
+    errorPattern: /\bdocker: (command )?not found/i,
     code: 'E_DOCKER_MISSING',
     message: host => `docker is not installed on ${host.address}`,
     hint: 'Install Docker Engine and the Compose plugin (v2) there.',
   },
   {
-    sign: /^E_INHIBITED/m,
+    errorPattern: /^E_INHIBITED/m,
     code: 'E_INHIBITED',
     message: host => `A program on ${host.address} forbids a reboot, so nothing was stopped there`,
     hint: 'It is named below. When it has ended, run this again: it goes on with the machines that are left.',
   },
   {
-    sign: /^E_DISK_SHORT/m,
+    errorPattern: /^E_DISK_SHORT/m,
     code: 'E_DISK_SHORT',
     message: host =>
       `${host.address} has too little disk space for a copy of the metadata, which every release change needs`,
     hint: 'Free some space on the disk of the metadata folder, for example by deleting older copies beside it (`meta.copy-…`), and deploy again.',
   },
   {
-    sign: /no space left on device|disk quota exceeded/i,
+    errorPattern: /no space left on device|disk quota exceeded/i,
     code: 'E_DISK_FULL',
     message: host => `The disk of ${host.deploy_dir} on ${host.address} is full`,
     hint: 'Free some space there and deploy again. The running services were not changed.',
   },
   {
-    sign: /error while creating mount source path|bind source path does not exist/i,
+    errorPattern: /error while creating mount source path|bind source path does not exist/i,
     code: 'E_DOCKER',
     message: host => `Docker on ${host.address} does not see a folder that the container mounts`,
     hint: 'Docker from a snap, Docker Desktop and rootless Docker see other folders than the machine: install Docker Engine there.',
   },
   {
-    sign: /read-only file system/i,
+    errorPattern: /read-only file system/i,
     code: 'E_READ_ONLY',
     message: host => `${host.deploy_dir} on ${host.address} is on a file system that is mounted read-only`,
     hint: 'See `dmesg` there for disk errors, and mount it read-write.',
   },
   {
-    sign: /docker.sock.*permission denied|permission denied.*docker/i,
+    errorPattern: /docker.sock.*permission denied|permission denied.*docker/i,
     code: 'E_DOCKER_PERMISSION',
     message: host => `The user ${host.ssh.user} may not use Docker on ${host.address}`,
     hint: 'Log in as root, or set `ssh: { sudo: true }` in cluster.yaml: the group docker is not enough, because containers write their data as root.',
   },
   {
-    sign: /cannot connect to the docker daemon|is the docker daemon running/i,
+    errorPattern: /cannot connect to the docker daemon|is the docker daemon running/i,
     code: 'E_DOCKER_DOWN',
     message: host => `Docker does not run on ${host.address}`,
     hint: 'Start it there: `systemctl start docker`.',
   },
   {
-    sign: /toomanyrequests|too many requests|pull rate limit/i,
+    errorPattern: /toomanyrequests|too many requests|pull rate limit/i,
     code: 'E_PULL_LIMIT',
     message: host => `The registry lets ${host.address} pull no more images for now`,
     hint: 'Write `images: { login: … }` in cluster.yaml: registries let accounts pull more. Or write `images: { over_ssh: true }` in cluster.yaml, so that one machine pulls and sends the images, or name those of a mirror in `images`. Then deploy again.',
   },
   {
-    sign: /manifest unknown|not found: manifest|pull access denied|repository does not exist|no such image|unauthorized|: not found$|: denied\b/im,
+    errorPattern:
+      /manifest unknown|not found: manifest|pull access denied|repository does not exist|no such image|unauthorized|: not found$|: denied\b/im,
     code: 'E_IMAGE',
     message: host => `${host.address} cannot pull the image`,
     hint: 'Check the version and `images` in cluster.yaml, and whether `images.login` or a `docker login` there opens the registry.',
   },
   {
-    sign: /i\/o timeout|no such host|temporary failure in name resolution|connection refused.*registry|tls handshake timeout|dial tcp/i,
+    errorPattern:
+      /i\/o timeout|no such host|temporary failure in name resolution|connection refused.*registry|tls handshake timeout|dial tcp/i,
     code: 'E_REGISTRY',
     message: host => `${host.address} cannot reach the registry of the image`,
     hint: 'Connect the machine to the registry (proxy, mirror), or write `images: { over_ssh: true }` in cluster.yaml: the machine that runs the deploy then sends the images. Then deploy again.',
   },
   {
-    sign: /error setting rlimit|rlimit/i,
+    errorPattern: /error setting rlimit|rlimit/i,
     code: 'E_ULIMIT',
     message: host => `Docker on ${host.address} may not raise the limits that the container asks for`,
     hint: 'Lower `ulimits` in cluster.yaml, or raise the limits of the Docker service.',
   },
   {
-    sign: /permission denied|operation not permitted/i,
+    errorPattern: /permission denied|operation not permitted/i,
     code: 'E_PERMISSION',
     message: host => `The user ${host.ssh.user} may not write ${host.deploy_dir} on ${host.address}`,
     hint: 'Log in as root, or set `ssh: { sudo: true }` in cluster.yaml: what containers write belongs to root.',
@@ -345,7 +347,7 @@ export function operationError(host: CompiledHost, step: string, output: string)
     .trim()
     .split('\n')
     .filter(line => line.trim() !== '');
-  const cause = CAUSES.find(one => one.sign.test(output));
+  const cause = CAUSES.find(one => one.errorPattern.test(output));
   const detail = lines.slice(-DETAIL_LINES);
   if (cause !== undefined) {
     return new DeployError({

@@ -29,7 +29,7 @@ interface AfterOperation {
   readonly at: number;
 }
 
-type Context = Omit<MachineSessionContext, 'files' | 'before'> & {
+type Context = Omit<MachineSessionContext, 'files' | 'cachedFacts'> & {
   readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
   /** Ends the wait for a machine that reboots. */
   readonly signal: AbortSignal;
@@ -39,9 +39,9 @@ type Context = Omit<MachineSessionContext, 'files' | 'before'> & {
 export class MachineSessions {
   readonly #connections: MachineConnections;
   readonly #context: Context;
-  readonly #open = new Map<string, { readonly host: CompiledHost; readonly session: MachineSession }>();
-  readonly #after = new Map<string, AfterOperation>();
-  readonly #images = new ImageSender();
+  readonly #openSessions = new Map<string, { readonly host: CompiledHost; readonly session: MachineSession }>();
+  readonly #lastOperations = new Map<string, AfterOperation>();
+  readonly #imageSender = new ImageSender();
 
   constructor(connections: MachineConnections, context: Context) {
     this.#connections = connections;
@@ -49,34 +49,34 @@ export class MachineSessions {
   }
 
   get addresses(): ReadonlySet<string> {
-    return new Set(this.#open.keys());
+    return new Set(this.#openSessions.keys());
   }
 
   /** Opens a session on a machine that was reached, or returns the one that is open. */
   async open(host: CompiledHost): Promise<MachineSession> {
-    const there = this.#open.get(host.address);
+    const there = this.#openSessions.get(host.address);
     if (there !== undefined) return there.session;
     const connection = this.#connections.reached(host.address);
     const files = this.#context.files.get(host.address) ?? new Map();
-    const context = { ...this.#context, files, before: this.#connections.cachedFacts(host.address) };
-    const session = await this.#connections.atOnce.run(() => openMachineSession(connection, host, context));
-    this.#open.set(host.address, { host, session });
+    const context = { ...this.#context, files, cachedFacts: this.#connections.cachedFacts(host.address) };
+    const session = await this.#connections.parallelismLimit.run(() => openMachineSession(connection, host, context));
+    this.#openSessions.set(host.address, { host, session });
     return session;
   }
 
   /** Releases the lock of a machine and ends its session. */
   async release(address: string): Promise<void> {
-    const there = this.#open.get(address);
-    this.#open.delete(address);
+    const there = this.#openSessions.get(address);
+    this.#openSessions.delete(address);
     await there?.session.close();
   }
 
   /** Observes a machine again; null if it has no session. */
   async observe(address: string): Promise<KnownOrUnknown<ObservedMachine> | null> {
-    const there = this.#open.get(address);
+    const there = this.#openSessions.get(address);
     if (there === undefined) return null;
-    const after = this.#after.get(address);
-    this.#after.delete(address);
+    const after = this.#lastOperations.get(address);
+    this.#lastOperations.delete(address);
     if (after?.machine != null && performance.now() - after.at < FRESH_MS) return knownValue(after.machine);
     try {
       return knownValue(await there.session.observe());
@@ -91,26 +91,27 @@ export class MachineSessions {
    */
   async run(operation: SessionOperation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
     const { host: address } = operation;
-    const there = this.#open.get(address);
+    const there = this.#openSessions.get(address);
     if (there === undefined) throw notLocked(address);
     const { host, session } = there;
     if (operation.kind === 'pull' && this.#context.cluster.images_over_ssh)
       await this.#sendImage(operation.image, host);
     if (operation.kind === 'reboot') return this.#reboot(operation, host, session);
-    this.#after.set(address, { operation, machine: null, at: 0 });
+    this.#lastOperations.set(address, { operation, machine: null, at: 0 });
     const running = async () =>
       then === 'observe' ? session.runAndObserve(operation, told) : session.run(operation, told);
-    const machine = (await (operation.kind === 'stage' ? this.#connections.atOnce.run(running) : running())) ?? null;
+    const machine =
+      (await (operation.kind === 'stage' ? this.#connections.parallelismLimit.run(running) : running())) ?? null;
     // If another operation has begun meanwhile, this observation is out of date.
-    if (this.#after.get(address)?.operation === operation)
-      this.#after.set(address, { operation, machine, at: performance.now() });
+    if (this.#lastOperations.get(address)?.operation === operation)
+      this.#lastOperations.set(address, { operation, machine, at: performance.now() });
   }
 
   /** Sends the image over SSH, so that the pull that follows finds it on the machine. */
   async #sendImage(image: string, host: CompiledHost): Promise<void> {
     const connection = this.#connections.reached(host.address);
     const limitSeconds = this.#context.cluster.timeouts.pull;
-    await this.#images.send(image, { connection, sudo: host.ssh.sudo, limitSeconds });
+    await this.#imageSender.send(image, { connection, sudo: host.ssh.sudo, limitSeconds });
   }
 
   /** Reboots the machine, waits until it and its Docker are back, and takes its lock again. */
@@ -132,14 +133,14 @@ export class MachineSessions {
       if (performance.now() > end || this.#context.signal.aborted) throw notBack(address, seen);
       await sleep(REBOOT_POLL_MS);
     }
-    this.#connections.unreached.delete(address);
+    this.#connections.errorsByAddress.delete(address);
     const { locked } = await (await this.open(host)).lock();
     if (!locked) throw lockTaken(address);
   }
 
   /** Returns the last log lines of a container; '' if there are none. */
   async logs(address: string, service: ServiceName): Promise<string> {
-    return (await this.#open.get(address)?.session.logs(service, LOG_LINES)) ?? '';
+    return (await this.#openSessions.get(address)?.session.logs(service, LOG_LINES)) ?? '';
   }
 
   /**
@@ -147,7 +148,7 @@ export class MachineSessions {
    * @returns the addresses where that failed
    */
   async record(addresses: ReadonlySet<string>, text: string): Promise<string[]> {
-    const written = [...this.#open].map(async ([address, { session }]) => {
+    const written = [...this.#openSessions].map(async ([address, { session }]) => {
       if (!addresses.has(address)) return [];
       return (await nullOnDeployError(session.record(text).then(() => true))) === null ? [address] : [];
     });
@@ -156,7 +157,7 @@ export class MachineSessions {
 
   /** Releases all locks. */
   async close(): Promise<void> {
-    await Promise.allSettled([...this.#open.keys()].map(address => this.release(address)));
+    await Promise.allSettled([...this.#openSessions.keys()].map(address => this.release(address)));
   }
 }
 

@@ -1,33 +1,33 @@
 import { basename } from 'node:path';
 import type { BeService, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FolderDisk } from '#compiler/health/health-check.ts';
-import type { BeData, DataFolderCopy, DoubtfulFolder, FeData, LostFolder } from '../../planner/world/node-data.ts';
+import type { BeData, DataFolderCopy, FeData, LostFolder, PossiblyOlderFolder } from '../../planner/world/node-data.ts';
 import type { Disk, ObservedMachine } from '../../planner/world/observed-machine.ts';
-import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/upgrade-overrides.ts';
+import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '../../planner/world/upgrade-overrides.ts';
 import { splitIntoLineGroups } from './command-output.ts';
 
 export function parseFeData(text: string): FeData {
   const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
   const [meta, changed] = [value('meta'), value('changed-settings')];
   return {
-    meta: meta === 'whole' || meta === 'partial' ? meta : 'empty',
-    image: value('image') === null ? null : Number(value('image')),
+    metadata: meta === 'whole' || meta === 'partial' ? meta : 'empty',
+    image_journal_id: value('image') === null ? null : Number(value('image')),
     cluster_id: /^version clusterId=([0-9-]*)/m.exec(text)?.[1] ?? null,
     ...(/^version runMode=shared_data$/m.test(text) && {
       shared_data: true,
-      storage_image: value('storage-image') === null ? null : Number(value('storage-image')),
+      storage_image_journal_id: value('storage-image') === null ? null : Number(value('storage-image')),
     }),
     ...roleOf(text),
     ...doubtsOf(text, () => value('joining') === null),
     state: {
-      member: value('member'),
+      member_of_cluster: value('member'),
       joining: value('joining') !== null,
       founding: value('founding') !== null,
-      refused: value('refused') !== null,
+      metadata_refused: value('refused') !== null,
       peers: [...new Set([...text.matchAll(/^peer ([\w.:-]+)$/gm)].flatMap(match => match[1] ?? []))].sort(),
-      switches: switchesOf(text),
+      settings_before_upgrade: switchesOf(text),
       ...unhealthyOf(text),
-      ...(/^switch reads_newer true$/m.test(text) && { reads_newer: true }),
+      ...(/^switch reads_newer true$/m.test(text) && { reads_newer_journal: true }),
       ...(changed !== null && { changed_settings: changed.match(/\w+/g) ?? [] }),
     },
   };
@@ -38,15 +38,15 @@ export function parseFeData(text: string): FeData {
  * @param text for each folder with data, `age <folder>` and a line `<its stamp>,<that of state/>[,<its last write>]`
  * @param wasUsed whether the node has run with the nth of these folders. A new one has no stamp yet.
  */
-function doubtsOf(text: string, wasUsed: (nth: number) => boolean): Pick<FeData, 'doubtful'> {
+function doubtsOf(text: string, wasUsed: (nth: number) => boolean): Pick<FeData, 'possibly_older_folders'> {
   const doubtful = [...text.matchAll(/^age (\/.*)\n(.*)$/gm)].flatMap(
-    ([, path = '', line = ''], nth): DoubtfulFolder[] => {
+    ([, path = '', line = ''], nth): PossiblyOlderFolder[] => {
       const [own = 0, kept = 0, written = 0] = line.split(',').map(word => (/^\d+$/.test(word) ? Number(word) : 0));
-      if (written > 0) return [{ path, by: 'write', seconds: written }];
-      return own < kept && wasUsed(nth) ? [{ path, by: 'stamp', seconds: kept }] : [];
+      if (written > 0) return [{ path, evidence: 'write', epoch_seconds: written }];
+      return own < kept && wasUsed(nth) ? [{ path, evidence: 'stamp', epoch_seconds: kept }] : [];
     },
   );
-  return doubtful.length === 0 ? {} : { doubtful };
+  return doubtful.length === 0 ? {} : { possibly_older_folders: doubtful };
 }
 
 function roleOf(text: string): Pick<FeData, 'name' | 'role'> {
@@ -61,17 +61,19 @@ function roleOf(text: string): Pick<FeData, 'name' | 'role'> {
 }
 
 /** Parses the FE settings, such as tablet balancing, that were saved before an upgrade; null if one is missing. */
-function switchesOf(text: string): UpgradeSettings | null {
+function switchesOf(text: string): SettingsOverriddenForUpgrade | null {
   const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(([, key, value]) => [key, value] as const);
   // Default this setting to false, because files from older releases of this program lack it.
   const written = new Map([['metadata_ignore_unknown_operation_type', 'false'], ...lines]);
   const found = UPGRADE_SETTING_NAMES.map(key => [key, written.get(key)] as const);
-  return found.every(([, value]) => value !== undefined) ? (Object.fromEntries(found) as UpgradeSettings) : null;
+  return found.every(([, value]) => value !== undefined)
+    ? (Object.fromEntries(found) as SettingsOverriddenForUpgrade)
+    : null;
 }
 
-function unhealthyOf(text: string): { unhealthy?: number } {
+function unhealthyOf(text: string): { unhealthy_tablets_before?: number } {
   const [, count] = /^switch unhealthy (\d+)$/m.exec(text) ?? [];
-  return count === undefined ? {} : { unhealthy: Number(count) };
+  return count === undefined ? {} : { unhealthy_tablets_before: Number(count) };
 }
 
 export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeData] {
@@ -89,17 +91,17 @@ export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeD
   );
   const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
   const drain = { tablets: Number(tablets), seconds: Math.max(0, Number(now) - Number(since)) };
-  const blacklisted_on = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
+  const blacklisted_on_fes = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
   return [
     name,
     {
       storage,
       cluster_id: carried[0] ?? null,
-      member: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
-      ...(lost.length === 0 ? {} : { lost }),
+      member_of_cluster: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
+      ...(lost.length === 0 ? {} : { lost_folders: lost }),
       ...doubtsOf(text, nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true),
       ...(tablets === undefined ? {} : { drain }),
-      ...(blacklisted_on === undefined ? {} : { blacklisted_on }),
+      ...(blacklisted_on_fes === undefined ? {} : { blacklisted_on_fes }),
     },
   ];
 }
@@ -136,7 +138,7 @@ const NEAR_SECONDS = 3600;
  * @param text for each folder, a line `copy <folder>` followed by that folder's progress file (move-data.sh)
  * @param clock the machine's time, in seconds
  */
-export function parseDataMoveProgress(text: string, clock: number): Pick<ObservedMachine, 'copies'> {
+export function parseDataMoveProgress(text: string, clock: number): Pick<ObservedMachine, 'data_copies'> {
   const copies = text.split(/^copy /m).flatMap((part): DataFolderCopy[] => {
     const path = part.split('\n', 1)[0] ?? '';
     const word = (name: string): string | undefined => new RegExp(`^${name} (.+)$`, 'm').exec(part)?.[1];
@@ -144,9 +146,17 @@ export function parseDataMoveProgress(text: string, clock: number): Pick<Observe
     if (from === undefined || aside === undefined) return [];
     const isNear = clock - Number(word('near') ?? 0) < NEAR_SECONDS;
     const state = word('whole') !== undefined ? 'whole' : isNear ? 'near' : 'begun';
-    return [{ path, from, aside, state, ...(tablets !== undefined && { tablets: Number(tablets) }) }];
+    return [
+      {
+        path,
+        old_folder: from,
+        old_folder_renamed_to: aside,
+        state,
+        ...(tablets !== undefined && { tablets: Number(tablets) }),
+      },
+    ];
   });
-  return copies.length === 0 ? {} : { copies };
+  return copies.length === 0 ? {} : { data_copies: copies };
 }
 
 /**

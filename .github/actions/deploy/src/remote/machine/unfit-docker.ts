@@ -18,7 +18,7 @@ export interface DockerFacts {
    * Whether a StarRocks container has already started on the machine. If so, its kind of Docker (snap, rootless, …)
    * evidently works and is not checked.
    */
-  readonly proven: boolean;
+  readonly hasRunStarRocks: boolean;
 }
 
 const INSTALL = 'Install Docker Engine there: https://docs.docker.com/engine/install/';
@@ -68,8 +68,11 @@ const KINDS: readonly { readonly sign: RegExp; readonly unfit: (host: CompiledHo
 ];
 
 /** Returns why this Docker cannot run the machine's services; null if no reason is known. */
-export function whyDockerIsUnfit(host: CompiledHost, { info, hostname, endpoint, proven }: DockerFacts): Unfit | null {
-  const kind = proven ? undefined : KINDS.find(({ sign }) => sign.test(info));
+export function whyDockerIsUnfit(
+  host: CompiledHost,
+  { info, hostname, endpoint, hasRunStarRocks }: DockerFacts,
+): Unfit | null {
+  const kind = hasRunStarRocks ? undefined : KINDS.find(({ sign }) => sign.test(info));
   if (kind !== undefined) return kind.unfit(host);
   const [, name = ''] = /^name (.+)$/m.exec(info) ?? [];
   // Compare hostnames only if docker talks to a remote endpoint, because a local daemon may have its own hostname.

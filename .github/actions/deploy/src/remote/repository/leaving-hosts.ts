@@ -49,7 +49,7 @@ function undeclared(desired: ClusterJson, world: World): Map<string, IsStillKnow
     const { address } = host;
     const answer = world.hosts[address];
     for (const { service } of answer?.known === true ? answer.value.containers : []) {
-      // Skip tools such as Prometheus: `removeUndeclaredProxiesAndMonitoring` removes their containers without their
+      // Skip tools such as Prometheus: `removeUndeclaredProxiesAndMonitoringRule` removes their containers without their
       // earlier configuration.
       if (isProxyOrMonitoringService(service)) continue;
       if (nodeServicesOf(host).every(one => one.name !== service)) add(address, (_, name) => name === service);
@@ -63,7 +63,7 @@ async function removedMonitoringHosts(
   desired: ClusterJson,
   { hosts }: World,
 ): Promise<CompiledHost[]> {
-  const markers = Object.values(hosts).flatMap(machine => (machine.known ? (machine.value.marker ?? []) : []));
+  const markers = Object.values(hosts).flatMap(machine => (machine.known ? (machine.value.last_deploy ?? []) : []));
   const [last] = markers
     .filter(({ cluster, commit }) => cluster === desired.cluster && /^[0-9a-f]{40}$/.test(commit))
     .toSorted((a, b) => b.time.localeCompare(a.time));

@@ -68,7 +68,7 @@ export async function headOfMain(
     return /^[0-9a-f]{40}/.exec(line ?? '')?.[0] ?? null;
   }
   // The checkout leaves no credentials for git, so ask the API.
-  const github = createGitHubClient({ token, repository, api: gitHubApiUrl(env) });
+  const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
   const head = await nullOnDeployError(github.get<{ readonly object: { readonly sha: string } }>('git/ref/heads/main'));
   return head?.object.sha ?? null;
 }

@@ -32,8 +32,8 @@ function checkAlone(file: string): void {
 export function checkClusterNamesDistinct(all: readonly ClusterLocation[]): void {
   for (const { folder } of all) if (folder !== null) checkClusterFolderName(folder);
   for (const [index, one] of all.entries()) {
-    const same = ({ name, declares }: ClusterLocation): boolean =>
-      name === one.name || (declares !== null && declares === one.declares);
+    const same = ({ name, declaredName }: ClusterLocation): boolean =>
+      name === one.name || (declaredName !== null && declaredName === one.declaredName);
     const other = all.slice(0, index).find(same);
     if (other !== undefined) throw duplicateClusterError(other, one);
   }
@@ -76,6 +76,6 @@ export function checkClusterFolderName(folder: string): void {
 const duplicateClusterError = (one: ClusterLocation, other: ClusterLocation): DeployError =>
   new DeployError({
     code: 'E_CLUSTER_TWICE',
-    message: `${one.file} and ${other.file} have the same name, ${one.name === other.name ? one.name : one.declares}.`,
+    message: `${one.file} and ${other.file} have the same name, ${one.name === other.name ? one.name : one.declaredName}.`,
     hint: 'Give the one that is not deployed yet another name: `cluster:` in its file, or its folder.',
   });

@@ -35,12 +35,12 @@ export function readServiceSecrets(
 ): Readonly<Record<string, string>> {
   const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariablesByUse(cluster);
   const given = (name: string) => [name, secretWithoutTrailingNewline(env[name])] as const;
-  const { usesBucket, startsServices, appliesAll } = VERB_DESCRIPTIONS[mode];
+  const { usesBucket, startsServices, appliesWholeClusterYaml } = VERB_DESCRIPTIONS[mode];
   if (!usesBucket && (!startsServices || dryRun))
     return Object.fromEntries([...ofVolume, ...ofBackup].map(given).filter(([, value]) => value !== ''));
-  const values = [...new Set(usesBucket ? ofBackup : [...inConf, ...ofRegistry, ...(appliesAll ? ofVolume : [])])].map(
-    given,
-  );
+  const values = [
+    ...new Set(usesBucket ? ofBackup : [...inConf, ...ofRegistry, ...(appliesWholeClusterYaml ? ofVolume : [])]),
+  ].map(given);
   const missing = values.filter(([, value]) => value === '').map(([name]) => name);
   const [first = ''] = missing;
   if (missing.length > 0) {

@@ -44,7 +44,7 @@ export class ConnectionPool {
   async connect(access: SshTarget): Promise<StreamingConnection> {
     const { address } = access;
     const last = this.#connections.get(address);
-    if (last?.gone.aborted === false) return last;
+    if (last?.closedSignal.aborted === false) return last;
     const pending = this.#pendingLogins.get(address);
     if (pending !== undefined) return pending.catch(() => this.connect(access));
     const login = this.#logIn(access).finally(() => this.#pendingLogins.delete(address));

@@ -58,7 +58,7 @@ export interface StreamedCommand {
 /** A connection that can also stream the output of a command for hours, and that signals its own end. */
 export interface StreamingConnection extends SshConnection {
   /** Aborted when the connection is gone. */
-  readonly gone: AbortSignal;
+  readonly closedSignal: AbortSignal;
   /** Starts a command and streams its output. @throws DeployError as `open` does */
   attach(command: string, to: { readonly stdout: Writable; readonly stderr: Writable }): Promise<StreamedCommand>;
 }
@@ -172,9 +172,9 @@ function wrapClient(
   const started = async <T>(command: string, listen: (stream: ClientChannel) => T) => {
     const opening = channel(command, listen);
     return withDeadline(opening, {
-      ms: limitSeconds * 1000,
-      late: () => commandTimeoutError(address, limitSeconds * 1000, 'ssh'),
-      stops: [lostWhile('a command was started')],
+      limitMs: limitSeconds * 1000,
+      timeoutError: () => commandTimeoutError(address, limitSeconds * 1000, 'ssh'),
+      abortSignals: [lostWhile('a command was started')],
     }).catch(error => {
       opening.then(late => late.stream.destroy()).catch(() => undefined);
       throw error;
@@ -182,7 +182,7 @@ function wrapClient(
   };
   return {
     address,
-    gone: gone.signal,
+    closedSignal: gone.signal,
     open: async command => {
       const { stream } = await started(command, () => undefined);
       return { stream, stderr: stream.stderr };
@@ -211,9 +211,9 @@ function wrapClient(
       });
       const run = opening.then(({ heard }) => heard.result);
       return withDeadline(run, {
-        ms: timeoutMs,
-        late: () => commandTimeoutError(address, timeoutMs, 'query'),
-        stops: [lostWhile('a command ran'), [signal, () => sshCancelledError(address)]],
+        limitMs: timeoutMs,
+        timeoutError: () => commandTimeoutError(address, timeoutMs, 'query'),
+        abortSignals: [lostWhile('a command ran'), [signal, () => sshCancelledError(address)]],
       }).finally(() => {
         opening.then(({ stream }) => stream.destroy()).catch(() => undefined);
       });

@@ -17,23 +17,23 @@ export class Keyring {
   /** In the order in which OpenSSH offers them. */
   readonly keys: readonly LoginKey[];
   /** Keys that were found but cannot be used, as phrases such as `a certificate in ssh-agent`. */
-  readonly unusable: readonly string[];
+  readonly unusableKeys: readonly string[];
   /** The keys that some machine has accepted, most recent first. */
-  #accepted: readonly LoginKey[] = [];
-  #first: Promise<unknown> | null = null;
+  #acceptedKeys: readonly LoginKey[] = [];
+  #firstLogin: Promise<unknown> | null = null;
 
   constructor(keys: readonly LoginKey[], unusable: readonly string[] = []) {
     this.keys = keys;
-    this.unusable = unusable;
+    this.unusableKeys = unusable;
   }
 
   /** Returns the keys for one login, beginning with those that another machine has accepted. */
   keysInOrder(): readonly LoginKey[] {
-    return [...this.#accepted, ...this.keys.filter(key => !this.#accepted.includes(key))];
+    return [...this.#acceptedKeys, ...this.keys.filter(key => !this.#acceptedKeys.includes(key))];
   }
 
   accept(key: LoginKey): void {
-    this.#accepted = [key, ...this.#accepted.filter(one => one !== key)];
+    this.#acceptedKeys = [key, ...this.#acceptedKeys.filter(one => one !== key)];
   }
 
   /**
@@ -41,13 +41,13 @@ export class Keyring {
    * them, a server refuses the client's address for a while.
    */
   async runLogin<T>(login: () => Promise<T>): Promise<T> {
-    if (this.keys.length <= MAX_SAFE_KEYS || this.#accepted.length > 0) return login();
-    if (this.#first !== null) {
-      await Promise.race([this.#first, sleep(FIRST_LOGIN_WAIT_MS, undefined, { ref: false })]);
+    if (this.keys.length <= MAX_SAFE_KEYS || this.#acceptedKeys.length > 0) return login();
+    if (this.#firstLogin !== null) {
+      await Promise.race([this.#firstLogin, sleep(FIRST_LOGIN_WAIT_MS, undefined, { ref: false })]);
       return login();
     }
     const first = login();
-    this.#first = first.catch(() => undefined);
+    this.#firstLogin = first.catch(() => undefined);
     return first;
   }
 }
@@ -55,23 +55,23 @@ export class Keyring {
 /** Offers keys to a machine one by one during a login. */
 export class SshKeyNegotiator {
   readonly #username: string;
-  readonly #left: LoginKey[];
-  readonly #offered: LoginKey[] = [];
-  #locked: LoginKey | null = null;
+  readonly #untriedKeys: LoginKey[];
+  readonly #offeredKeys: LoginKey[] = [];
+  #lockedKey: LoginKey | null = null;
 
   constructor(username: string, keys: readonly LoginKey[]) {
     this.#username = username;
-    this.#left = [...keys];
+    this.#untriedKeys = [...keys];
   }
 
   /** The keys offered so far. After a successful login, the last of them is the key that the machine accepted. */
   get offered(): readonly LoginKey[] {
-    return this.#offered;
+    return this.#offeredKeys;
   }
 
   /** The keys that have not been offered yet. */
   get left(): readonly LoginKey[] {
-    return this.#left;
+    return this.#untriedKeys;
   }
 
   /**
@@ -79,21 +79,21 @@ export class SshKeyNegotiator {
    * server would not wait while a person types.
    */
   get locked(): LoginKey | null {
-    return this.#locked;
+    return this.#lockedKey;
   }
 
   /** Returns ssh2's authentication method for the next key; false ends the login. */
   next(): AnyAuthMethod | false {
-    const key = this.#locked === null ? this.#left.shift() : undefined;
+    const key = this.#lockedKey === null ? this.#untriedKeys.shift() : undefined;
     if (key === undefined) return false;
     if (key.publicKey === null) {
       // Without its public half, a key cannot be offered.
-      if (key.state === 'locked') this.#locked = key;
+      if (key.state === 'locked') this.#lockedKey = key;
       return this.next();
     }
-    this.#offered.push(key);
+    this.#offeredKeys.push(key);
     return key.login(this.#username, () => {
-      if (key.state === 'locked') this.#locked = key;
+      if (key.state === 'locked') this.#lockedKey = key;
     });
   }
 }
@@ -147,9 +147,9 @@ export const unsupportedSshKeysSentence = (unusable: readonly string[]): string 
 
 /** Tells the user what to do when a machine rejects all these keys. */
 export function rejectedKeysHint(credentials: SshCredentials): string {
-  const { keys, unusable } = keyringOf(credentials);
+  const { keys, unusableKeys } = keyringOf(credentials);
   const its = keys.length > 1 ? 'the public key of one of them' : 'its public key';
   const there = `Put ${its} into ~/.ssh/authorized_keys of that user on that machine, or correct \`ssh.user\`.`;
   if (!(credentials instanceof Keyring)) return there;
-  return `${there}${unsupportedSshKeysSentence(unusable)} \`--identity FILE\` chooses another key. ${SSH_CONFIG_NOT_READ_HINT}`;
+  return `${there}${unsupportedSshKeysSentence(unusableKeys)} \`--identity FILE\` chooses another key. ${SSH_CONFIG_NOT_READ_HINT}`;
 }

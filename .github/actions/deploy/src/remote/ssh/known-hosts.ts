@@ -90,8 +90,8 @@ interface KeysOfHost {
 export function knownKeysOf(known: KnownHosts, host: string, port: number): KeysOfHost {
   const index = indexOf(known);
   const name = sshHostName(host, port).toLowerCase();
-  const found = index.found.get(name) ?? search(index, name);
-  index.found.set(name, found);
+  const found = index.lookupCache.get(name) ?? search(index, name);
+  index.lookupCache.set(name, found);
   return found;
 }
 
@@ -106,20 +106,20 @@ export function indexHashedHosts(
   places: readonly { readonly host: string; readonly port: number }[],
 ): void {
   const index = indexOf(known);
-  if (index.hashed.length === 0) return;
+  if (index.unmatchedHashedLines.length === 0) return;
   const names = [...new Set(places.map(({ host, port }) => sshHostName(host, port).toLowerCase()))];
-  if (names.every(name => index.recognised.has(name))) return;
+  if (names.every(name => index.alreadyHashedNames.has(name))) return;
   let last = 0;
-  const strange = index.hashed.filter(one => {
+  const strange = index.unmatchedHashedLines.filter(one => {
     const at = findNearest(names.length, last, position => one.matches(names[position] ?? ''));
     if (at === null) return true;
-    addToIndex(index.plain, names[at] ?? '', one);
+    addToIndex(index.linesByName, names[at] ?? '', one);
     last = at;
     return false;
   });
-  index.hashed.splice(0, Number.POSITIVE_INFINITY, ...strange);
-  for (const name of names) index.recognised.add(name);
-  index.found.clear();
+  index.unmatchedHashedLines.splice(0, Number.POSITIVE_INFINITY, ...strange);
+  for (const name of names) index.alreadyHashedNames.add(name);
+  index.lookupCache.clear();
 }
 
 /** Returns the position nearest to `from` that passes the test, or null. */
@@ -131,49 +131,49 @@ function findNearest(count: number, from: number, isRight: (position: number) =>
 }
 
 /** An index of a known_hosts file, so that each line is parsed once even if thousands of machines are looked up. */
-interface Index {
+interface KnownHostsIndex {
   /** The lines whose hosts are known by their plain names, by name. */
-  readonly plain: Map<string, NumberedEntry[]>;
+  readonly linesByName: Map<string, NumberedEntry[]>;
   /** The lines with patterns, which are tested against every name. */
-  readonly patterns: readonly PatternEntry[];
+  readonly patternLines: readonly PatternEntry[];
   /** The lines with a hashed name that has not been matched to a host yet. */
-  readonly hashed: PatternEntry[];
-  /** Host names that were already tested against all lines in `hashed`, and need not be hashed again. */
-  readonly recognised: Set<string>;
+  readonly unmatchedHashedLines: PatternEntry[];
+  /** Host names that were already tested against all lines in `unmatchedHashedLines`, and need not be hashed again. */
+  readonly alreadyHashedNames: Set<string>;
   /** Cache of earlier lookups, by name. */
-  readonly found: Map<string, KeysOfHost>;
+  readonly lookupCache: Map<string, KeysOfHost>;
 }
 
 interface NumberedEntry {
-  readonly line: KnownHostsEntry;
-  readonly number: number;
+  readonly entry: KnownHostsEntry;
+  readonly lineNumber: number;
 }
 
 interface PatternEntry extends NumberedEntry {
   readonly matches: (name: string) => boolean;
 }
 
-const indexes = new WeakMap<KnownHosts, Index>();
+const indexes = new WeakMap<KnownHosts, KnownHostsIndex>();
 
-function indexOf(known: KnownHosts): Index {
+function indexOf(known: KnownHosts): KnownHostsIndex {
   const before = indexes.get(known);
   if (before !== undefined) return before;
   const index = {
-    plain: new Map(),
-    patterns: [] as PatternEntry[],
-    hashed: [] as PatternEntry[],
-    recognised: new Set<string>(),
-    found: new Map(),
+    linesByName: new Map(),
+    patternLines: [] as PatternEntry[],
+    unmatchedHashedLines: [] as PatternEntry[],
+    alreadyHashedNames: new Set<string>(),
+    lookupCache: new Map(),
   };
   for (const [number, line] of known.entries()) {
     const [first = '', ...others] = line.patterns;
     if (first.startsWith('|1|') && others.length === 0)
-      index.hashed.push({ line, number, matches: hashMatcher(first) });
+      index.unmatchedHashedLines.push({ entry: line, lineNumber: number, matches: hashMatcher(first) });
     else if (line.patterns.some(pattern => /^\|1\||[*?!]/.test(pattern)))
-      index.patterns.push({ line, number, matches: matcher(line.patterns) });
+      index.patternLines.push({ entry: line, lineNumber: number, matches: matcher(line.patterns) });
     else
       for (const name of new Set(line.patterns.map(one => one.toLowerCase())))
-        addToIndex(index.plain, name, { line, number });
+        addToIndex(index.linesByName, name, { entry: line, lineNumber: number });
   }
   indexes.set(known, index);
   return index;
@@ -185,9 +185,16 @@ function addToIndex(lines: Map<string, NumberedEntry[]>, name: string, one: Numb
   else same.push(one);
 }
 
-function search({ plain, patterns, hashed: unknown, recognised }: Index, name: string): KeysOfHost {
-  const tried = [...patterns, ...(recognised.has(name) ? [] : unknown)].filter(({ matches }) => matches(name));
-  const lines = [...(plain.get(name) ?? []), ...tried].toSorted((a, b) => a.number - b.number).map(({ line }) => line);
+function search(
+  { linesByName, patternLines, unmatchedHashedLines: unknown, alreadyHashedNames }: KnownHostsIndex,
+  name: string,
+): KeysOfHost {
+  const tried = [...patternLines, ...(alreadyHashedNames.has(name) ? [] : unknown)].filter(({ matches }) =>
+    matches(name),
+  );
+  const lines = [...(linesByName.get(name) ?? []), ...tried]
+    .toSorted((a, b) => a.lineNumber - b.lineNumber)
+    .map(({ entry }) => entry);
   return {
     keys: lines.filter(line => !line.revoked).map(line => line.key),
     revoked: lines.filter(line => line.revoked).map(line => line.key),

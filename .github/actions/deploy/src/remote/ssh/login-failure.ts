@@ -25,11 +25,11 @@ export class RetryableLoginError extends DeployError {
 
 type Remedy =
   /** The server says that it accepts no logins now. */
-  | { readonly do: 'wait' }
+  | { readonly action: 'wait' }
   /** The machine knows this key, whose passphrase is missing. */
-  | { readonly do: 'unlock'; readonly key: LoginKey }
+  | { readonly action: 'unlock'; readonly key: LoginKey }
   /** The server ended the login after these wrong keys, and other keys are left. */
-  | { readonly do: 'go on'; readonly refused: readonly LoginKey[] };
+  | { readonly action: 'go on'; readonly refusedKeys: readonly LoginKey[] };
 
 export interface SshError extends Error {
   readonly level?: string;
@@ -38,9 +38,9 @@ export interface SshError extends Error {
 
 interface KeyRefusal {
   readonly credentials: SshCredentials;
-  readonly offer: SshKeyNegotiator;
+  readonly negotiator: SshKeyNegotiator;
   /** The error of ssh-agent or of a locked key if the machine accepted a key that then could not sign; otherwise ''. */
-  readonly unsigned: string;
+  readonly signingError: string;
 }
 
 /**
@@ -49,23 +49,25 @@ interface KeyRefusal {
 export function keysRefusedError(
   { level, message }: SshError,
   { address, host, port, user }: SshTarget,
-  { credentials, offer, unsigned }: KeyRefusal,
+  { credentials, negotiator, signingError }: KeyRefusal,
 ): DeployError | null {
   // sshd hangs up with these words when it was offered more keys than MaxAuthTries.
   const tooMany = /^too many auth/i.test(message);
   if (level !== 'client-authentication' && !tooMany) return null;
-  const stopped = tooMany && offer.left.length > 0;
-  const tried = keyringOf(credentials).keys.length - offer.left.length;
-  const why = stopped ? `its server stopped after ${tried} of them` : unsigned;
+  const stopped = tooMany && negotiator.left.length > 0;
+  const tried = keyringOf(credentials).keys.length - negotiator.left.length;
+  const why = stopped ? `its server stopped after ${tried} of them` : signingError;
   const problem: Problem = {
     code: 'E_AUTH',
     host: address,
     step: null,
     message: `${sshHostName(host, port)} does not let ${user} in with ${describeKeys(credentials)}${why && `: ${why}`}.`,
-    hint: stopped ? CHOOSE_KEY_HINT : unsigned === '' ? rejectedKeysHint(credentials) : UNLOCK_KEY_HINT,
+    hint: stopped ? CHOOSE_KEY_HINT : signingError === '' ? rejectedKeysHint(credentials) : UNLOCK_KEY_HINT,
   };
-  if (offer.locked !== null) return new RetryableLoginError(problem, { do: 'unlock', key: offer.locked });
-  return stopped ? new RetryableLoginError(problem, { do: 'go on', refused: offer.offered }) : new DeployError(problem);
+  if (negotiator.locked !== null) return new RetryableLoginError(problem, { action: 'unlock', key: negotiator.locked });
+  return stopped
+    ? new RetryableLoginError(problem, { action: 'go on', refusedKeys: negotiator.offered })
+    : new DeployError(problem);
 }
 
 const CHOOSE_KEY_HINT =
@@ -102,7 +104,7 @@ export function closedBeforeLoginError(address: string, name: string, why: strin
     message: `${name} closed the connection before the login was done: ${words === '' ? why : `it says "${words}"`}.`,
     hint: TEMPORARY_REFUSAL_HINT,
   };
-  return words === '' ? new DeployError(problem) : new RetryableLoginError(problem, { do: 'wait' });
+  return words === '' ? new DeployError(problem) : new RetryableLoginError(problem, { action: 'wait' });
 }
 
 export const handshakeTimeoutError = (address: string, name: string, limitSeconds: number): DeployError =>

@@ -74,12 +74,12 @@ export function loginKeyFromSshAgent(socket: string, publicKey: Buffer): LoginKe
 export class PrivateKeyFile implements LoginKey {
   readonly file: string;
   readonly #text: string;
-  readonly #ask: () => Promise<string | null>;
+  readonly #askPassphrase: () => Promise<string | null>;
   #publicKey: Buffer | null;
   #passphrase: string | null = null;
   #key: ParsedKey | null = null;
-  #asked: Promise<void> | null = null;
-  #closed = false;
+  #passphrasePrompt: Promise<void> | null = null;
+  #isPassphraseRefused = false;
 
   /**
    * @param pub the file's public half, from the file beside it, or null
@@ -89,7 +89,7 @@ export class PrivateKeyFile implements LoginKey {
   constructor(file: string, text: string, pub: Buffer | null, ask: () => Promise<string | null>) {
     this.file = file;
     this.#text = text;
-    this.#ask = ask;
+    this.#askPassphrase = ask;
     this.#publicKey = publicKeyOf(text) ?? pub;
     if (!needsPassphrase(text, null)) this.#open(null);
   }
@@ -104,7 +104,7 @@ export class PrivateKeyFile implements LoginKey {
 
   get state(): LoginKey['state'] {
     if (this.#key !== null) return 'open';
-    return this.#closed ? 'closed' : 'locked';
+    return this.#isPassphraseRefused ? 'closed' : 'locked';
   }
 
   login(username: string, accepted: () => void): AnyAuthMethod {
@@ -119,11 +119,11 @@ export class PrivateKeyFile implements LoginKey {
   }
 
   unlock(): Promise<void> {
-    this.#asked ??= this.#ask().then(passphrase => {
-      if (passphrase === null) this.#closed = true;
+    this.#passphrasePrompt ??= this.#askPassphrase().then(passphrase => {
+      if (passphrase === null) this.#isPassphraseRefused = true;
       else this.#open(passphrase);
     });
-    return this.#asked;
+    return this.#passphrasePrompt;
   }
 
   #open(passphrase: string | null): void {
@@ -177,7 +177,7 @@ const PASTE_HINT =
   'Paste the whole file, from -----BEGIN to -----END, for example with `gh secret set SSH_PRIVATE_KEY < FILE`.';
 
 interface CachedKey {
-  readonly given: string;
+  readonly keyText: string;
   readonly passphrase: string | null;
   readonly key: ParsedKey;
 }
@@ -188,11 +188,11 @@ let lastKey: CachedKey | null = null;
  * Reads a private key, and repairs the damage that pasting does to it.
  * @throws DeployError E_KEY_FORMAT, never with a part of the key
  */
-export function readPrivateKey(given: string, passphrase: string | null): ParsedKey {
+export function readPrivateKey(keyText: string, passphrase: string | null): ParsedKey {
   // ssh2 needs most of a second to decrypt a key, so do it once for the run and not once for each machine.
-  if (lastKey?.given !== given || lastKey.passphrase !== passphrase)
+  if (lastKey?.keyText !== keyText || lastKey.passphrase !== passphrase)
     // An empty secret means no passphrase. ssh-keygen reads only the first line of a passphrase.
-    lastKey = { given, passphrase, key: parsePrivateKey(given, passphrase?.replace(/[\r\n]+$/, '') || null) };
+    lastKey = { keyText, passphrase, key: parsePrivateKey(keyText, passphrase?.replace(/[\r\n]+$/, '') || null) };
   return lastKey.key;
 }
 

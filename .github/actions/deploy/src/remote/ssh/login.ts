@@ -68,11 +68,15 @@ const MAX_KEY_ROUNDS = 3;
  * @throws DeployError with the address: E_UNREACHABLE, E_CONNECTION_REFUSED_EARLY, E_SSH_TIMEOUT, E_SSH_ALGORITHMS,
  * E_AUTH, E_CANCELLED, those of host keys, and E_KEY_FORMAT
  */
-export async function logInOverSsh(access: SshTarget, options: SshLoginOptions, way: BastionTunnel): Promise<Client> {
+export async function logInOverSsh(
+  access: SshTarget,
+  options: SshLoginOptions,
+  tunnel: BastionTunnel,
+): Promise<Client> {
   const keyring = withHostInErrors(access, () => keyringOf(options.credentials));
   return keyring.runLogin(async () => {
-    const login = { access, options, way, keyring, refused: new Set<LoginKey>() };
-    const tries = { attempts: 0, rounds: 0, waits: null };
+    const login = { access, options, tunnel, keyring, refusedKeys: new Set<LoginKey>() };
+    const tries = { attempts: 0, roundsWithWrongKeys: 0, refusingLoginsSince: null };
     for (;;) {
       try {
         return await raceTwoLogins(login);
@@ -86,9 +90,9 @@ export async function logInOverSsh(access: SshTarget, options: SshLoginOptions, 
 interface RetryState {
   attempts: number;
   /** Logins that ended with wrong keys only. */
-  rounds: number;
+  roundsWithWrongKeys: number;
   /** `performance.now()` at which the server first said that it accepts no logins; null if it has not. */
-  waits: number | null;
+  refusingLoginsSince: number | null;
 }
 
 /**
@@ -98,16 +102,16 @@ interface RetryState {
 async function applyRemedy(error: unknown, login: LoginContext, tries: RetryState): Promise<void> {
   const remedy = error instanceof RetryableLoginError ? error.remedy : null;
   tries.attempts += 1;
-  if (remedy?.do === 'unlock') return unlock(remedy.key, login);
-  if (remedy?.do === 'go on') {
-    tries.rounds += 1;
-    if (tries.rounds === MAX_KEY_ROUNDS) throw error;
-    for (const key of remedy.refused) login.refused.add(key);
+  if (remedy?.action === 'unlock') return unlock(remedy.key, login);
+  if (remedy?.action === 'go on') {
+    tries.roundsWithWrongKeys += 1;
+    if (tries.roundsWithWrongKeys === MAX_KEY_ROUNDS) throw error;
+    for (const key of remedy.refusedKeys) login.refusedKeys.add(key);
     return;
   }
-  if (remedy?.do === 'wait') {
-    tries.waits ??= performance.now();
-    if (performance.now() - tries.waits > REFUSAL_WAIT_MS) throw error;
+  if (remedy?.action === 'wait') {
+    tries.refusingLoginsSince ??= performance.now();
+    if (performance.now() - tries.refusingLoginsSince > REFUSAL_WAIT_MS) throw error;
   } else if (!isTransientLoginError(error) || tries.attempts >= MAX_ATTEMPTS) throw error;
   const ms = Math.min(LONGEST_PAUSE_MS, 100 * 2 ** tries.attempts * (0.5 + Math.random()));
   await sleep(ms, undefined, { signal: login.options.signal }).catch(() => {
@@ -121,10 +125,10 @@ const isTransientLoginError = (error: unknown): boolean =>
 interface LoginContext {
   readonly access: SshTarget;
   readonly options: SshLoginOptions;
-  readonly way: BastionTunnel;
+  readonly tunnel: BastionTunnel;
   readonly keyring: Keyring;
   /** Keys that the machine has refused. */
-  readonly refused: Set<LoginKey>;
+  readonly refusedKeys: Set<LoginKey>;
 }
 
 /** Asks the user for a key's passphrase. If none is given, the next login attempt uses the other keys. */
@@ -132,9 +136,9 @@ async function unlock(key: LoginKey, { access, options, keyring }: LoginContext)
   if (key.publicKey !== null) keyring.accept(key);
   await withDeadline(key.unlock(), {
     // Set no real time limit here, because the passphrase prompt has its own.
-    ms: 2 ** 31 - 1,
-    late: () => sshCancelledError(access.address),
-    stops: [[options.signal, () => sshCancelledError(access.address)]],
+    limitMs: 2 ** 31 - 1,
+    timeoutError: () => sshCancelledError(access.address),
+    abortSignals: [[options.signal, () => sshCancelledError(access.address)]],
   });
 }
 
@@ -159,23 +163,23 @@ async function raceTwoLogins(login: LoginContext): Promise<Client> {
 }
 
 async function attemptLogin(login: LoginContext): Promise<Client> {
-  const { access, options, way } = login;
+  const { access, options, tunnel } = login;
   const { address, host, port } = access;
   const { limitSeconds, signal } = options;
   const client = new ssh2.Client();
   let stream: Duplex | null = null;
   let over = false;
   const work = async () => {
-    stream = way === null ? openSocket({ host, port }) : await way();
+    stream = tunnel === null ? openSocket({ host, port }) : await tunnel();
     stream.on('error', () => undefined);
     if (over) return void stream.destroy();
     await handshake(client, stream, login);
   };
   try {
     await withDeadline(work(), {
-      ms: limitSeconds * 1000,
-      late: () => handshakeTimeoutError(address, sshHostName(host, port), limitSeconds),
-      stops: [[signal, () => sshCancelledError(address)]],
+      limitMs: limitSeconds * 1000,
+      timeoutError: () => handshakeTimeoutError(address, sshHostName(host, port), limitSeconds),
+      abortSignals: [[signal, () => sshCancelledError(address)]],
     });
     return client;
   } catch (error) {
@@ -202,24 +206,24 @@ function withHostInErrors<T>(access: SshTarget, work: () => T): T {
 }
 
 async function handshake(client: Client, stream: Duplex, login: LoginContext): Promise<void> {
-  const { access, options, keyring, refused } = login;
+  const { access, options, keyring, refusedKeys } = login;
   const { host, port, user, address } = access;
   const name = sshHostName(host, port);
   const pin = hostKeyCheckFor(host, port, access.host_key, options.knownHosts);
   // Offer keys from the start. The usual first attempt with the method `none` would cost a round trip, and one of
   // sshd's MaxAuthTries.
-  const offer = new SshKeyNegotiator(
+  const negotiator = new SshKeyNegotiator(
     user,
-    keyring.keysInOrder().filter(key => !refused.has(key)),
+    keyring.keysInOrder().filter(key => !refusedKeys.has(key)),
   );
   let refusal: DeployError | null = null;
-  let unsigned = '';
+  let signingError = '';
   let words = () => '';
   const config: ConnectConfig = {
     host,
     port,
     username: user,
-    authHandler: () => offer.next(),
+    authHandler: () => negotiator.next(),
     readyTimeout: 0,
     // Send keepalives, so that the connection counts as lost once the machine has been silent for twice `limitSeconds`.
     keepaliveInterval: options.limitSeconds * 500,
@@ -239,17 +243,17 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
   };
   await new Promise<void>((resolve, reject) => {
     client.once('ready', () => {
-      const right = offer.offered.at(-1);
+      const right = negotiator.offered.at(-1);
       if (right !== undefined) keyring.accept(right);
       resolve();
     });
     client.on('error', (error: SshError) => {
       // After an agent's error, ssh2 tries the next key, and in the end reports only that no key was left.
-      if (error.level === 'agent') unsigned = error.message;
+      if (error.level === 'agent') signingError = error.message;
       else
         reject(
           refusal ??
-            keysRefusedError(error, access, { credentials: options.credentials, offer, unsigned }) ??
+            keysRefusedError(error, access, { credentials: options.credentials, negotiator, signingError }) ??
             loginError(error, access, words()),
         );
     });

@@ -105,7 +105,7 @@ async function queryIgnoring(sql: SqlConnection, text: string, fault: SqlFailure
   try {
     await sql.query(text);
   } catch (error) {
-    if (!(error instanceof SqlFailure && error.fault === fault)) throw error;
+    if (!(error instanceof SqlFailure && error.kind === fault)) throw error;
   }
 }
 
@@ -221,10 +221,10 @@ async function moveBackend(sql: SqlConnection, move: MoveBackendStatement): Prom
       await sql.query(renameHostSql('BACKEND', from, to));
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
-      if (REFUSALS.has(error.fault)) throw backendNotMovedError({ ...move, host: from }, error.message);
+      if (REFUSALS.has(error.kind)) throw backendNotMovedError({ ...move, host: from }, error.message);
       // Ignore "does not exist": the step of another BE on this machine, or a killed run, may have changed the address
       // already. The next SHOW checks the result.
-      if (error.fault !== 'does-not-exist') throw error;
+      if (error.kind !== 'does-not-exist') throw error;
     }
   }
 }

@@ -49,7 +49,7 @@ export async function observeBlacklist(
     });
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    return error instanceof SqlFailure && error.fault === 'no-privilege' ? 'denied' : unknownWithReason(error.message);
+    return error instanceof SqlFailure && error.kind === 'no-privilege' ? 'denied' : unknownWithReason(error.message);
   }
 }
 
@@ -65,7 +65,7 @@ export async function changeBlacklist(
   change: 'add' | 'remove',
   options: FeQueryOptions,
 ): Promise<void> {
-  const kind = row.computes === true ? 'cn' : 'be';
+  const kind = row.is_compute_node === true ? 'cn' : 'be';
   const text = LISTS[kind][change](BigInt(row.id));
   const attempt = async (sql: SqlConnection): Promise<void> => {
     await sql.query(text);

@@ -142,12 +142,12 @@ export async function logInOverStream(
   connection.on('error', () => undefined);
   const limited = <T>(work: Promise<T>, what: string): Promise<T> =>
     withDeadline(work, {
-      ms: queryTimeoutMs,
-      late: () => {
+      limitMs: queryTimeoutMs,
+      timeoutError: () => {
         close();
         return new SqlFailure('timeout', `The FE did not answer ${what} within ${queryTimeoutMs / 1000} s.`);
       },
-      stops: [[closed.signal, () => new SqlFailure('closed', `This run closed the connection before ${what}.`)]],
+      abortSignals: [[closed.signal, () => new SqlFailure('closed', `This run closed the connection before ${what}.`)]],
     });
   try {
     await limited(waitForLogin(connection, asker), 'the login');
@@ -178,7 +178,7 @@ export async function connectSql(
   try {
     return await logInOverStream(await connect(), credentials);
   } catch (error) {
-    if (!(error instanceof SqlFailure) || error.fault !== 'plain-text') throw error;
+    if (!(error instanceof SqlFailure) || error.kind !== 'plain-text') throw error;
     return logInOverStream(await connect(), { ...credentials, transport: 'tls' });
   }
 }
@@ -198,7 +198,7 @@ export interface StatementResult {
   /** null for a statement without rows, such as DROP TABLE. */
   readonly columns: readonly string[] | null;
   /** Rows that the statement has changed. */
-  readonly affected: number;
+  readonly affectedRows: number;
   /** The result rows, which are fetched only as fast as the caller reads them. @throws StatementError, SqlFailure */
   readonly rows: AsyncIterable<readonly SqlValue[]>;
 }
@@ -253,8 +253,8 @@ function streamStatement(
     rows.once('error', error => reject(toStatementError(error)));
     rows.once('fields', (fields?: readonly { readonly name: string }[]) => {
       if (fields !== undefined)
-        resolve({ columns: fields.map(({ name }) => name), affected: 0, rows: withStatementErrors(rows) });
-      else rows.once('data', ({ affectedRows }) => resolve({ columns: null, affected: affectedRows, rows: noRows() }));
+        resolve({ columns: fields.map(({ name }) => name), affectedRows: 0, rows: withStatementErrors(rows) });
+      else rows.once('data', ({ affectedRows }) => resolve({ columns: null, affectedRows, rows: noRows() }));
     });
   });
 }

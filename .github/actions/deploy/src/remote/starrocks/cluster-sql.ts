@@ -23,10 +23,10 @@ interface Options extends FeQueryOptions {
  */
 export class ClusterSql {
   readonly #options: Options;
-  readonly #fes = new FeChoice(() => this.#options.frontends());
+  readonly #feChoice = new FeChoice(() => this.#options.frontends());
   readonly #session = new SqlSession({
-    logIn: () => this.#fes.logIn(this.#options),
-    disconnectsAfter: error => !(error instanceof SqlFailure) || isTransientFailure(error),
+    logIn: () => this.#feChoice.logIn(this.#options),
+    shouldDisconnectAfter: error => !(error instanceof SqlFailure) || isTransientFailure(error),
   });
 
   constructor(options: Options) {
@@ -47,9 +47,9 @@ export class ClusterSql {
    * of forwarding them. Falls back to another FE if the leader cannot be reached.
    */
   async ofLeader(statement: string): Promise<SqlRow[]> {
-    const leader = (await this.#options.leader()) ?? this.#fes.preferred;
-    this.#fes.preferred = leader;
-    if (leader !== null && leader !== this.#fes.current?.address) this.close();
+    const leader = (await this.#options.leader()) ?? this.#feChoice.preferredAddress;
+    this.#feChoice.preferredAddress = leader;
+    if (leader !== null && leader !== this.#feChoice.current?.address) this.close();
     return this.query(statement);
   }
 

@@ -62,7 +62,7 @@ export async function observeCluster(
       leaderless ??= rows;
       reasons.push(`${fe.address}: none of its rows says LEADER`);
     } catch (error) {
-      if (isPasswordError(error) || (error instanceof SqlFailure && error.fault === 'no-privilege')) refused ??= error;
+      if (isPasswordError(error) || (error instanceof SqlFailure && error.kind === 'no-privilege')) refused ??= error;
       reasons.push(`${fe.address}: ${errorMessageWithoutPeriod(error)}`);
     }
   }
@@ -88,7 +88,9 @@ async function confirmLeader(
   { query_port, ...options }: FeQueryOptions,
 ): Promise<ClusterStatusRows> {
   const voters = rows.frontends.filter(isVoter);
-  const others = ask.filter(({ address }) => address !== rows.asked && voters.some(({ host }) => host === address));
+  const others = ask.filter(
+    ({ address }) => address !== rows.answering_fe && voters.some(({ host }) => host === address),
+  );
   const strays = (
     await Promise.all(
       others.map(async fe => ((await disputesLeader(fe, rows.leader, query_port, options)) ? [fe.address] : [])),
@@ -157,12 +159,12 @@ export async function probeNode(
   } catch (error) {
     if (error instanceof SshRouteError)
       return unknownWithReason(`cannot reach ${hostPort(ask.address, port)}: ${error.message}`);
-    if (error instanceof SqlFailure && error.fault === 'timeout') return timedOutAnswer(options.timeoutMs);
+    if (error instanceof SqlFailure && error.kind === 'timeout') return timedOutAnswer(options.timeoutMs);
     return isErrorOfStarRocks(error) ? answerWithError(error) : knownValue(false);
   }
 }
 
-function answerWithError({ fault, message }: SqlFailure): NodeAnswer {
+function answerWithError({ kind: fault, message }: SqlFailure): NodeAnswer {
   const kind = fault === 'connection-limit' ? fault : 'other';
   return { known: true, value: kind === 'connection-limit', error: { kind, text: bareStarRocksErrorText(message) } };
 }
@@ -176,7 +178,10 @@ export function sqlAccessToFe({ address, forward }: MachineRoute, options: FeQue
   const unreachable = (why: string) =>
     new SqlFailure('closed', `${hostPort(address, query_port)} cannot be reached: ${why}.`);
   const connect = () =>
-    withDeadline(forward(address, query_port), { ms: timeoutMs, late: () => unreachable('no answer') }).catch(error => {
+    withDeadline(forward(address, query_port), {
+      limitMs: timeoutMs,
+      timeoutError: () => unreachable('no answer'),
+    }).catch(error => {
       // ssh2 throws errors of its own, such as for a closed port.
       throw error instanceof DeployError ? error : unreachable(errorMessageWithoutPeriod(error));
     });
@@ -237,9 +242,9 @@ export async function withStreamsToNodePort<T>(
     streams.push(stream);
     return stream;
   };
-  const late = () => new SqlFailure('timeout', `no answer within ${timeoutMs / 1000} s`);
+  const timeoutError = () => new SqlFailure('timeout', `no answer within ${timeoutMs / 1000} s`);
   try {
-    return await withDeadline(look(connect), { ms: timeoutMs, late });
+    return await withDeadline(look(connect), { limitMs: timeoutMs, timeoutError });
   } finally {
     over = true;
     for (const stream of streams) stream.destroy();
@@ -252,8 +257,8 @@ async function readClusterRows(
   options: NodeQueryOptions,
 ): Promise<ClusterStatusRows> {
   const session = await logInToFe({ connect, ...options });
-  const { sql, root_open, user_missing } = session;
-  if (options.user !== ROOT_USER && !user_missing) await checkDeployRights(sql, options.user);
+  const { sql, root_lacks_password, deploy_user_missing } = session;
+  if (options.user !== ROOT_USER && !deploy_user_missing) await checkDeployRights(sql, options.user);
   const fes = await sql.query('SHOW FRONTENDS');
   // During an election the answer may be empty instead of an error (seen).
   if (fes.length === 0) throw new SqlFailure('no-leader', 'SHOW FRONTENDS returned no rows');
@@ -265,13 +270,13 @@ async function readClusterRows(
   const leader = leaderOf(frontends);
   const totals = await readTabletCounts(sql, asked === leader, options);
   return {
-    asked,
+    answering_fe: asked,
     leader,
     frontends,
     backends,
     ...totals,
-    root_open,
-    user_missing,
+    root_lacks_password,
+    deploy_user_missing,
     ...(await readVolumeAndGlobalVariables(session, options)),
   };
 }
@@ -289,8 +294,8 @@ async function readTabletCounts(
   };
   // Give the count a quarter of the time limit, and go on without it if it is late: it scans every tablet, and a
   // timeout must not lose the list of members that was already read.
-  const late = () => new SqlFailure('timeout', 'slow');
-  return withDeadline(look(), { ms: timeoutMs / 4, late }).catch(() => parseTabletCounts([]));
+  const timeoutError = () => new SqlFailure('timeout', 'slow');
+  return withDeadline(look(), { limitMs: timeoutMs / 4, timeoutError }).catch(() => parseTabletCounts([]));
 }
 
 async function answersSql(connect: Connect, options: NodeQueryOptions): Promise<boolean> {

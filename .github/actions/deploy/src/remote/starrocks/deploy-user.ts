@@ -16,26 +16,26 @@ const ROLE = 'starrocks_ha';
 interface NewUser {
   readonly user: string;
   /** The text after IDENTIFIED in CREATE USER: `BY '…'`, or a clause with a password hash. */
-  readonly identified: string;
+  readonly identifiedClause: string;
   /** Whether the cluster keeps its data on object storage. */
-  readonly isShared: boolean;
+  readonly isSharedData: boolean;
 }
 
 /**
  * Returns the statements with which root creates a user that has only the privileges that a deploy needs. CREATE USER
  * comes last, so that a run that was killed halfway can safely send all of them again.
  */
-export const createUserStatements = ({ user, identified, isShared }: NewUser): string[] => [
+export const createUserStatements = ({ user, identifiedClause, isSharedData }: NewUser): string[] => [
   `CREATE ROLE IF NOT EXISTS ${ROLE}`,
   `GRANT OPERATE ON SYSTEM TO ROLE ${ROLE}`,
   `GRANT BLACKLIST ON SYSTEM TO ROLE ${ROLE}`,
-  ...(isShared
+  ...(isSharedData
     ? [`GRANT CREATE STORAGE VOLUME ON SYSTEM TO ROLE ${ROLE}`, `GRANT ALTER ON ALL STORAGE VOLUMES TO ROLE ${ROLE}`]
     : []),
   `CREATE DATABASE IF NOT EXISTS ${WRITE_CHECK_DATABASE}`,
   `GRANT CREATE TABLE ON DATABASE ${WRITE_CHECK_DATABASE} TO ROLE ${ROLE}`,
   `GRANT SELECT, INSERT, DROP ON ALL TABLES IN DATABASE ${WRITE_CHECK_DATABASE} TO ROLE ${ROLE}`,
-  `CREATE USER '${user}' IDENTIFIED ${identified} DEFAULT ROLE cluster_admin, ${ROLE}`,
+  `CREATE USER '${user}' IDENTIFIED ${identifiedClause} DEFAULT ROLE cluster_admin, ${ROLE}`,
 ];
 
 /**
@@ -44,14 +44,14 @@ export const createUserStatements = ({ user, identified, isShared }: NewUser): s
  */
 export async function createDeployUser(
   sql: SqlConnection,
-  { password, ...wanted }: Omit<NewUser, 'identified'> & { readonly password: string },
+  { password, ...wanted }: Omit<NewUser, 'identifiedClause'> & { readonly password: string },
 ): Promise<void> {
-  const identified = `WITH mysql_native_password AS '${passwordHash(password)}'`;
+  const identifiedClause = `WITH mysql_native_password AS '${passwordHash(password)}'`;
   try {
-    for (const statement of createUserStatements({ ...wanted, identified })) await sql.query(statement);
+    for (const statement of createUserStatements({ ...wanted, identifiedClause })) await sql.query(statement);
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;
-    if (error.fault === 'already-exists') throw otherPasswordError(wanted.user);
+    if (error.kind === 'already-exists') throw otherPasswordError(wanted.user);
     throw error.without([password]);
   }
 }

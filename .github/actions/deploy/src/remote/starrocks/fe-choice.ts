@@ -7,14 +7,14 @@ import { connectToFirstReachable } from './retry.ts';
 export class FeChoice {
   readonly #frontends: () => readonly MachineRoute[];
   /** The address of the FE to begin with, usually the leader's. */
-  preferred: string | null;
+  preferredAddress: string | null;
   #current: MachineRoute | null = null;
-  #hasLeft = false;
+  #hasLeftCurrentFe = false;
 
   /** @param frontends returns the FEs that may be asked now */
   constructor(frontends: () => readonly MachineRoute[], preferred: string | null = null) {
     this.#frontends = frontends;
-    this.preferred = preferred;
+    this.preferredAddress = preferred;
   }
 
   /** The FE of the last connection; null before the first. */
@@ -24,8 +24,8 @@ export class FeChoice {
 
   inOrder(): MachineRoute[] {
     const all = this.#frontends();
-    const at = Math.max(0, all.findIndex(fe => fe.address === this.#current?.address) + Number(this.#hasLeft));
-    const rank = ({ address }: MachineRoute): number => Number(address !== this.preferred);
+    const at = Math.max(0, all.findIndex(fe => fe.address === this.#current?.address) + Number(this.#hasLeftCurrentFe));
+    const rank = ({ address }: MachineRoute): number => Number(address !== this.preferredAddress);
     return [...all.slice(at), ...all.slice(0, at)].sort((a, b) => rank(a) - rank(b));
   }
 
@@ -34,7 +34,7 @@ export class FeChoice {
     const attempt = async (fe: MachineRoute) => [fe, await connect(fe)] as const;
     const [fe, connection] = await connectToFirstReachable(this.inOrder(), attempt, isPasswordError);
     this.#current = fe;
-    this.#hasLeft = false;
+    this.#hasLeftCurrentFe = false;
     return connection;
   }
 
@@ -45,6 +45,6 @@ export class FeChoice {
 
   /** Puts the current FE last, for the next connection. */
   leave(): void {
-    this.#hasLeft = true;
+    this.#hasLeftCurrentFe = true;
   }
 }

@@ -82,7 +82,7 @@ async function setGlobal(sql: SqlConnection, name: string, value: string | null)
   try {
     await sql.query(setGlobalStatement(name, value));
   } catch (error) {
-    if (!(error instanceof SqlFailure) || isTransientFault(error.fault) || error.fault === 'no-privilege') throw error;
+    if (!(error instanceof SqlFailure) || isTransientFault(error.kind) || error.kind === 'no-privilege') throw error;
     const why = bareStarRocksErrorText(error.message).replace('Getting analyzing error. Detail message: ', '');
     throw variableError(
       `StarRocks refuses ${name} = ${value ?? 'DEFAULT'}: ${why}.`,

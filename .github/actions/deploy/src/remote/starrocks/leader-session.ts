@@ -13,20 +13,20 @@ export interface FeAddressesAndConnector {
   readonly addresses: readonly string[];
   readonly query_port: number;
   /** Returns a route to the machine at this address. @throws DeployError if it cannot be reached */
-  readonly to: (address: string) => Promise<MachineRoute>;
+  readonly routeTo: (address: string) => Promise<MachineRoute>;
 }
 
 export interface LeaderSessionOptions extends SqlAccount {
-  readonly ways: FeAddressesAndConnector;
+  readonly frontends: FeAddressesAndConnector;
   /** Time limit of a login and of each look for the leader, in milliseconds. */
   readonly timeoutMs: number;
   /** How long to wait for an election, in milliseconds. */
-  readonly patienceMs: number;
+  readonly electionWaitMs: number;
   /**
    * Whether to connect to any FE if no leader is found in time, instead of failing. Such an FE may show outdated data.
    */
-  readonly takesAny: boolean;
-  readonly say: (text: string) => void;
+  readonly acceptsNonLeader: boolean;
+  readonly printNotice: (text: string) => void;
 }
 
 /**
@@ -64,12 +64,12 @@ export class LeaderSession {
     logIn: () => this.#logInToLeader(),
     // Never disconnect after an error, which may be just a typo. A connection that has really ended is replaced before
     // the next statement.
-    disconnectsAfter: () => false,
+    shouldDisconnectAfter: () => false,
   });
-  #settings: readonly string[] = [];
+  #statementsToReplay: readonly string[] = [];
   /** The FEs that the next login may try. */
   #candidates: readonly MachineRoute[] = [];
-  readonly #fes = new FeChoice(() => this.#candidates);
+  readonly #feChoice = new FeChoice(() => this.#candidates);
 
   constructor(options: LeaderSessionOptions) {
     this.#options = options;
@@ -77,7 +77,7 @@ export class LeaderSession {
 
   /** Address of the FE; null before the first login. */
   get address(): string | null {
-    return this.#fes.current?.address ?? null;
+    return this.#feChoice.current?.address ?? null;
   }
 
   get user(): string {
@@ -94,13 +94,13 @@ export class LeaderSession {
   async run(statement: string): Promise<StatementResult> {
     await this.connect();
     const answer = await this.#session.once(sql => sql.answer(statement));
-    this.#settings = settingsAfter(this.#settings, statement);
+    this.#statementsToReplay = settingsAfter(this.#statementsToReplay, statement);
     return answer;
   }
 
   /** Kills the running statement. Closes the connection if StarRocks does not end the statement in time. */
   async cancel(isOver: Promise<unknown>): Promise<void> {
-    const [sql, fe] = [this.#session.connection, this.#fes.current];
+    const [sql, fe] = [this.#session.connection, this.#feChoice.current];
     if (sql === null || fe === null) return;
     const killed = this.#logIn(fe)
       .then(other => other.query(`KILL QUERY ${sql.id}`).finally(() => other.close()))
@@ -117,34 +117,34 @@ export class LeaderSession {
   async #logInToLeader(): Promise<InteractiveSqlConnection> {
     const isFirst = this.address === null;
     const sql = await this.#waitForLeader();
-    const { say } = this.#options;
-    if (!isFirst) say(`Connected again, to ${this.address}.`);
+    const { printNotice } = this.#options;
+    if (!isFirst) printNotice(`Connected again, to ${this.address}.`);
     // A failure, such as USE of a dropped database, must not keep the user from reconnecting.
-    for (const setting of this.#settings)
+    for (const setting of this.#statementsToReplay)
       await sql
         .query(setting)
-        .catch(error => say(`The new connection is without \`${setting}\`. ${errorHeadline(error)}.`));
+        .catch(error => printNotice(`The new connection is without \`${setting}\`. ${errorHeadline(error)}.`));
     return sql;
   }
 
   #waitForLeader(): Promise<InteractiveSqlConnection> {
-    const { ways, takesAny, patienceMs, say } = this.#options;
+    const { frontends, acceptsNonLeader, electionWaitMs, printNotice } = this.#options;
     let hasSaid = false;
     return withRetries<InteractiveSqlConnection>(
-      { limitMs: patienceMs, pauseMs: PAUSE_MS, shouldRetry: () => false },
+      { limitMs: electionWaitMs, pauseMs: PAUSE_MS, shouldRetry: () => false },
       async isLate => {
-        const asks = await reachableFes(ways);
+        const asks = await reachableFes(frontends);
         const rows = await this.#rows(asks);
         if (rows === 'may not look') return this.#any(asks);
         const opened = rows.leader === null ? rows.why : await this.#leader(rows.leader, asks);
         if (typeof opened !== 'string') return opened;
         if (isLate()) {
-          if (!takesAny) throw new SqlFailure('no-leader', `No FE leads: ${opened}.`);
+          if (!acceptsNonLeader) throw new SqlFailure('no-leader', `No FE leads: ${opened}.`);
           const any = await this.#any(asks);
-          say(`No FE leads. ${this.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
+          printNotice(`No FE leads. ${this.address} answers, but only from its memory: try SHOW PROC '/frontends'.`);
           return any;
         }
-        if (!hasSaid) say(`No FE leads now. Waiting for at most ${patienceMs / 1000} s …`);
+        if (!hasSaid) printNotice(`No FE leads now. Waiting for at most ${electionWaitMs / 1000} s …`);
         hasSaid = true;
         return RETRY_SENTINEL;
       },
@@ -172,33 +172,33 @@ export class LeaderSession {
 
   /** Asks the FEs which one leads, or why none does. @throws DeployError if the password is wrong */
   async #rows(asks: readonly MachineRoute[]): Promise<{ leader: string | null; why: string } | 'may not look'> {
-    const { ways, user, password, timeoutMs } = this.#options;
+    const { frontends, user, password, timeoutMs } = this.#options;
     try {
-      const rows = await observeCluster(asks, { query_port: ways.query_port, user, password, timeoutMs });
+      const rows = await observeCluster(asks, { query_port: frontends.query_port, user, password, timeoutMs });
       return rows.known
-        ? { leader: rows.value.leader ?? rows.value.asked, why: '' }
+        ? { leader: rows.value.leader ?? rows.value.answering_fe, why: '' }
         : { leader: null, why: rows.reason };
     } catch (error) {
-      if (error instanceof SqlFailure && error.fault === 'no-privilege') return 'may not look';
+      if (error instanceof SqlFailure && error.kind === 'no-privilege') return 'may not look';
       throw error;
     }
   }
 
   #any(asks: readonly MachineRoute[]): Promise<InteractiveSqlConnection> {
     this.#candidates = asks;
-    return this.#fes.open(ask => this.#logIn(ask));
+    return this.#feChoice.open(ask => this.#logIn(ask));
   }
 
   /** Logs in as the user alone, and leaves the session's variables as the cluster has them. */
   async #logIn(ask: MachineRoute): Promise<InteractiveSqlConnection> {
-    const { ways, user, password, timeoutMs } = this.#options;
-    const { connect } = sqlAccessToFe(ask, { query_port: ways.query_port, user, password, timeoutMs });
+    const { frontends, user, password, timeoutMs } = this.#options;
+    const { connect } = sqlAccessToFe(ask, { query_port: frontends.query_port, user, password, timeoutMs });
     const log = (given: string | null) => connectSql(connect, { user, password: given, queryTimeoutMs: timeoutMs });
     try {
       return await log(password);
     } catch (error) {
       // If access is denied, try again without a password, because the user may not have one yet.
-      if (!(error instanceof SqlFailure && error.fault === 'access-denied') || password === null) throw error;
+      if (!(error instanceof SqlFailure && error.kind === 'access-denied') || password === null) throw error;
       return log(null).catch(() => {
         throw error;
       });
@@ -210,11 +210,11 @@ export class LeaderSession {
  * Connects to the machines of all FEs, and returns routes to those that answer within a second of the first.
  * @throws DeployError if none is reached
  */
-export async function reachableFes({ addresses, to }: FeAddressesAndConnector): Promise<readonly MachineRoute[]> {
+export async function reachableFes({ addresses, routeTo }: FeAddressesAndConnector): Promise<readonly MachineRoute[]> {
   const asks: MachineRoute[] = [];
   const failures: DeployError[] = [];
   const tries = addresses.map(address =>
-    to(address).then(
+    routeTo(address).then(
       ask => void asks.push(ask),
       error => {
         if (!(error instanceof DeployError)) throw error;

@@ -21,15 +21,15 @@ interface SettingAccess extends FeConnectionSettings {
   /**
    * Tries to apply settings to this FE alone. Any that it still lacks afterwards are set by SQL, which reaches all FEs.
    */
-  readonly setAlone?: (values: SetSettingsStatement['settings']) => Promise<void>;
+  readonly setOnThisFeOnly?: (values: SetSettingsStatement['settings']) => Promise<void>;
 }
 
 /** Records the changes to a node so far, also those of a failed attempt, so that they can be undone. */
 interface AppliedSettings {
   /** The old values of the changed settings, by name. */
-  readonly before: Record<string, string>;
+  readonly oldValues: Record<string, string>;
   /** Whether any setting was applied by SQL. For an FE, this means that all other FEs received it too. */
-  bySql: boolean;
+  wasSetBySql: boolean;
 }
 
 /**
@@ -42,7 +42,7 @@ export async function applyLiveSettings(
   access: SettingAccess,
   statement: SetSettingsStatement,
   patience = LEADER_ELECTION_RETRY_POLICY,
-  given: AppliedSettings = { before: {}, bySql: false },
+  given: AppliedSettings = { oldValues: {}, wasSetBySql: false },
 ): Promise<void> {
   const names = Object.keys(statement.settings);
   // A BE gets its settings by UPDATE.
@@ -53,14 +53,14 @@ export async function applyLiveSettings(
       let now = await way.read(names);
       for (const name of differingSettings(now, statement)) {
         const old = now.get(name);
-        if (old !== undefined && QUOTABLE.test(old)) given.before[name] ??= toConfSyntax(old);
+        if (old !== undefined && QUOTABLE.test(old)) given.oldValues[name] ??= toConfSyntax(old);
       }
-      if (access.setAlone !== undefined && differingSettings(now, statement).length > 0) {
-        await access.setAlone(statement.settings);
+      if (access.setOnThisFeOnly !== undefined && differingSettings(now, statement).length > 0) {
+        await access.setOnThisFeOnly(statement.settings);
         now = await way.read(names);
       }
       for (const name of differingSettings(now, statement)) {
-        given.bySql = true;
+        given.wasSetBySql = true;
         await applySetting(sql, way, name, statement);
       }
       now = await way.read(names);
@@ -75,7 +75,7 @@ export async function applyLiveSettings(
 interface SettingStatements {
   /** Reads the node's current values of these settings. */
   readonly read: (names: readonly string[]) => Promise<SettingMap>;
-  readonly setting: (name: string, value: string) => string;
+  readonly statementToSet: (name: string, value: string) => string;
 }
 
 async function settingStatementsFor(
@@ -91,7 +91,7 @@ async function settingStatementsFor(
         );
         return valuesOf(rows.flat(), 'Key', 'Value');
       },
-      setting: (name, value) => `ADMIN SET FRONTEND CONFIG (${quoteSetting(name)} = ${quoteSetting(value)})`,
+      statementToSet: (name, value) => `ADMIN SET FRONTEND CONFIG (${quoteSetting(name)} = ${quoteSetting(value)})`,
     };
   }
   const rows = [
@@ -105,7 +105,7 @@ async function settingStatementsFor(
       const found = `SELECT NAME, VALUE FROM information_schema.be_configs WHERE BE_ID = ${id} AND NAME IN (${list})`;
       return valuesOf(await sql.query(found), 'NAME', 'VALUE');
     },
-    setting: (name, value) =>
+    statementToSet: (name, value) =>
       `UPDATE information_schema.be_configs SET VALUE = ${quoteSetting(value)} WHERE NAME = ${quoteSetting(name)} AND BE_ID = ${id}`,
   };
 }
@@ -126,11 +126,11 @@ async function applySetting(
   statement: SetSettingsStatement,
 ): Promise<void> {
   try {
-    await sql.query(way.setting(name, statement.settings[name] ?? ''));
+    await sql.query(way.statementToSet(name, statement.settings[name] ?? ''));
   } catch (error) {
     // Ignore a partial failure: another FE is down, but all running FEs have the value. It is read back afterwards.
-    if (error instanceof SqlFailure && error.fault === 'partly') return;
-    if (!(error instanceof SqlFailure) || !['refused', 'does-not-exist'].includes(error.fault)) throw error;
+    if (error instanceof SqlFailure && error.kind === 'partly') return;
+    if (!(error instanceof SqlFailure) || !['refused', 'does-not-exist'].includes(error.kind)) throw error;
     throw BAD_VALUE.test(error.message)
       ? badValueError(statement, name, error.message)
       : settingRefusedError(statement, name, error.message);
@@ -188,7 +188,7 @@ export async function applySettingsToOneFe(
   try {
     await withStreamsToNodePort(ask, port, options, async connect => httpGet(await connect(), place, ANSWER_BYTES));
   } catch (error) {
-    if (error instanceof SqlFailure && error.fault === 'timeout') throw error;
+    if (error instanceof SqlFailure && error.kind === 'timeout') throw error;
   }
 }
 
@@ -198,9 +198,9 @@ export interface SettingsRollbackOptions {
   readonly access: SettingAccess;
   /** The other FEs. An FE setting that is applied by SQL reaches them too, so a rollback must include them. */
   readonly otherFes: readonly FeConnectionSettings[];
-  readonly look: () => Promise<NodeHealth>;
+  readonly readHealth: () => Promise<NodeHealth>;
   /** How long to watch the node's heartbeats after the change, and how long to wait for a failed node to recover. */
-  readonly patience: RetryPolicy;
+  readonly watchPolicy: RetryPolicy;
   readonly progress?: ((text: string) => void) | undefined;
 }
 
@@ -218,8 +218,8 @@ export async function applySettingsWithRollback(
   statement: SetSettingsStatement,
   trial: SettingsRollbackOptions,
 ): Promise<void> {
-  const first = await trial.look();
-  const given: AppliedSettings = { before: {}, bySql: false };
+  const first = await trial.readHealth();
+  const given: AppliedSettings = { oldValues: {}, wasSetBySql: false };
   const isGiven = await applyOnce(statement, trial, given);
   let harm = await watchForHarm(first, trial);
   if (harm === null && !isGiven) {
@@ -230,7 +230,7 @@ export async function applySettingsWithRollback(
   trial.progress?.(`it ${harm}, and gets the old values back`);
   const back = { ...statement, settings: valuesToRestore(statement, given) };
   // If the FE had a value already, a killed run has sent it, perhaps to all FEs.
-  if (given.bySql || Object.keys(back.settings).some(name => given.before[name] === undefined))
+  if (given.wasSetBySql || Object.keys(back.settings).some(name => given.oldValues[name] === undefined))
     await Promise.all(trial.otherFes.map(access => nullOnDeployError(applyLiveSettings(access, back, NO_RETRY))));
   const isWell = await restoreOldValues(back, trial);
   const kept = Object.keys(statement.settings).filter(name => back.settings[name] === undefined);
@@ -242,11 +242,11 @@ export async function applySettingsWithRollback(
  * killed trial. Where the conf file has the new value too, the trial has replaced one that was set by hand.
  */
 function valuesToRestore(
-  { settings, deployed = {} }: SetSettingsStatement,
-  { before }: AppliedSettings,
+  { settings, rollback_values = {} }: SetSettingsStatement,
+  { oldValues }: AppliedSettings,
 ): SetSettingsStatement['settings'] {
-  const changed = Object.entries(deployed).filter(([name, value]) => value !== settings[name]);
-  return { ...deployed, ...before, ...Object.fromEntries(changed) };
+  const changed = Object.entries(rollback_values).filter(([name, value]) => value !== settings[name]);
+  return { ...rollback_values, ...oldValues, ...Object.fromEntries(changed) };
 }
 
 /**
@@ -268,11 +268,11 @@ async function applyOnce(
 }
 
 /** Polls the node until the time limit. The timer does not keep a cancelled run alive. */
-async function* pollHealth({ look, patience }: SettingsRollbackOptions): AsyncGenerator<NodeHealth> {
-  const end = performance.now() + patience.limitMs;
+async function* pollHealth({ readHealth, watchPolicy }: SettingsRollbackOptions): AsyncGenerator<NodeHealth> {
+  const end = performance.now() + watchPolicy.limitMs;
   do {
-    yield await look();
-    await sleep(patience.pauseMs, undefined, { ref: false });
+    yield await readHealth();
+    await sleep(watchPolicy.pauseMs, undefined, { ref: false });
   } while (performance.now() < end);
 }
 
@@ -294,7 +294,7 @@ async function watchForHarm(first: NodeHealth, trial: SettingsRollbackOptions): 
     if (heard.add(row.last_heartbeat).size > HEARTBEATS) return null;
     trial.progress?.(`well for ${heard.size - 1} of ${HEARTBEATS} heartbeats`);
   }
-  return `was not seen well for ${HEARTBEATS} heartbeats within ${trial.patience.limitMs / 1000} s`;
+  return `was not seen well for ${HEARTBEATS} heartbeats within ${trial.watchPolicy.limitMs / 1000} s`;
 }
 
 /** Gives a node its old settings back as soon as it responds, and returns whether it is healthy again. */

@@ -32,9 +32,9 @@ export interface FeConnectionSettings extends SqlAccount, SessionSettings {
 export interface FeLoginResult {
   readonly sql: SqlConnection;
   /** True if this run has a password, but root could log in without one. */
-  readonly root_open: boolean;
+  readonly root_lacks_password: boolean;
   /** True if StarRocks denies access to the user, and root has logged in instead. */
-  readonly user_missing: boolean;
+  readonly deploy_user_missing: boolean;
 }
 
 /**
@@ -55,14 +55,14 @@ export async function authenticateAtFe(access: FeConnectionSettings): Promise<Fe
   const { user } = access;
   const password = access.password || null;
   const own = await tryLogin(access, { user, password });
-  if (own !== null) return { sql: own, root_open: false, user_missing: false };
+  if (own !== null) return { sql: own, root_lacks_password: false, deploy_user_missing: false };
   if (password === null) throw passwordMissingError(user);
-  const user_missing = user !== ROOT_USER;
-  const root = user_missing ? await tryLogin(access, { user: ROOT_USER, password }) : null;
-  if (root !== null) return { sql: root, root_open: false, user_missing };
+  const deploy_user_missing = user !== ROOT_USER;
+  const root = deploy_user_missing ? await tryLogin(access, { user: ROOT_USER, password }) : null;
+  if (root !== null) return { sql: root, root_lacks_password: false, deploy_user_missing };
   const open = await tryLogin(access, { user: ROOT_USER, password: null });
   if (open === null) throw passwordWrongError(user);
-  return { sql: open, root_open: true, user_missing };
+  return { sql: open, root_lacks_password: true, deploy_user_missing };
 }
 
 /**
@@ -89,7 +89,7 @@ async function tryLogin(
   try {
     return await connectSql(connect, { ...account, queryTimeoutMs: timeoutMs });
   } catch (error) {
-    if (error instanceof SqlFailure && error.fault === 'access-denied') return null;
+    if (error instanceof SqlFailure && error.kind === 'access-denied') return null;
     if (isPortClosed(error)) throw new SqlFailure('closed', "The FE's query_port is closed.");
     throw error;
   }

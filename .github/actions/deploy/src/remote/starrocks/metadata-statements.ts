@@ -35,13 +35,13 @@ interface StatementHandler<S> {
 
 const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler<S> } = {
   setRootPassword: {
-    isDone: ({ root_open }) => !root_open,
+    isDone: ({ root_lacks_password }) => !root_lacks_password,
     send: async (sql, { password }) => password && setPassword(sql, password),
   },
   createUser: {
-    isDone: ({ user_missing }) => !user_missing,
+    isDone: ({ deploy_user_missing }) => !deploy_user_missing,
     send: async (sql, { user, password, volume }) =>
-      password && createDeployUser(sql, { user, password, isShared: volume !== undefined }),
+      password && createDeployUser(sql, { user, password, isSharedData: volume !== undefined }),
   },
   setVolume: {
     read: async ({ sql }, { volume }) => (volume === undefined ? {} : { volume: await readStorageVolume(sql, volume) }),
@@ -50,7 +50,7 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
       const row = await readStorageVolume(sql, volume);
       if (row !== null && row.location !== volume.location)
         throw sqlConflictError(`the storage volume ${row.name} is at ${row.location}`);
-      return row?.current === true && row.is_default;
+      return row?.is_up_to_date === true && row.is_default;
     },
     send: async (sql, { volume }) => volume && createOrUpdateStorageVolume(sql, volume),
   },

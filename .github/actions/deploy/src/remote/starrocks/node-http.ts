@@ -34,11 +34,11 @@ export function httpGet(
   });
 }
 
-interface Load extends SqlAccount {
+interface StreamLoad extends SqlAccount {
   readonly database: string;
   readonly table: string;
   /** Lines of CSV. */
-  readonly rows: string;
+  readonly csv: string;
   /** Aborts the load, whether its request is at the FE or at the BE. */
   readonly signal: AbortSignal;
 }
@@ -63,7 +63,7 @@ const ACKNOWLEDGED_STATUSES: readonly unknown[] = ['Success', 'Publish Timeout']
 export async function streamLoad(
   fe: HttpStream,
   forward: (host: string, port: number) => Promise<Duplex>,
-  load: Load,
+  load: StreamLoad,
 ): Promise<void> {
   let answer = await put(fe, load);
   if (answer.location !== undefined) {
@@ -75,7 +75,7 @@ export async function streamLoad(
   if (!ACKNOWLEDGED_STATUSES.includes(Status)) throw new Error(String(Message));
 }
 
-async function put({ host, port, stream }: HttpStream, { database, table, rows, user, password, signal }: Load) {
+async function put({ host, port, stream }: HttpStream, { database, table, csv, user, password, signal }: StreamLoad) {
   const sent = request({
     host,
     port,
@@ -83,12 +83,12 @@ async function put({ host, port, stream }: HttpStream, { database, table, rows, 
     path: `/api/${database}/${table}/_stream_load`,
     auth: `${user}:${password ?? ''}`,
     // An FE refuses a load without `expect`, and never asks for the rows.
-    headers: { expect: '100-continue', 'content-length': Buffer.byteLength(rows) },
+    headers: { expect: '100-continue', 'content-length': Buffer.byteLength(csv) },
     createConnection: () => stream,
     signal,
   });
   // Send the rows when the server asks. Ignore errors here: an unhandled one after the answer would end the process.
-  sent.on('continue', () => sent.end(rows)).on('error', () => undefined);
+  sent.on('continue', () => sent.end(csv)).on('error', () => undefined);
   try {
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
     return { status: response.statusCode, location: response.headers.location, body: await text(response) };

@@ -2,7 +2,7 @@ import { hostPort } from '#compiler/contract/address.ts';
 import { isMachineAddress } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../base/error.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
-import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/upgrade-overrides.ts';
+import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '../../planner/world/upgrade-overrides.ts';
 
 /** Statements about one node. */
 export type NodeStatement = Exclude<
@@ -40,7 +40,7 @@ function quotedNode({ host, port }: NodeStatement): string {
  * setting, because StarRocks takes only one at a time.
  * @throws DeployError E_SQL_VALUE for a value that is not a number, true or false
  */
-export const sqlToSetUpgradeSettings = (switches: UpgradeSettings): string[] =>
+export const sqlToSetUpgradeSettings = (switches: SettingsOverriddenForUpgrade): string[] =>
   UPGRADE_SETTING_NAMES.map(key => {
     const value = switches[key];
     if (!/^(?:\d{1,9}|true|false)$/.test(value)) refuseValue('a number, true or false', value);

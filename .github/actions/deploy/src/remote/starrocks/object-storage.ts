@@ -82,8 +82,8 @@ export async function withStorageService<T>(
   };
   try {
     return await withDeadline(work(service), {
-      ms: timeoutMs,
-      late: () => new Error(`no answer within ${timeoutMs / 1000} s`),
+      limitMs: timeoutMs,
+      timeoutError: () => new Error(`no answer within ${timeoutMs / 1000} s`),
     });
   } catch (error) {
     if (error instanceof DeployError) throw error;
@@ -213,7 +213,7 @@ const RENEWED_AFTER_MS = 30 * 60_000;
  */
 export class BucketCredentialsProvider {
   readonly #settings: VolumeSettings;
-  #taken: { readonly keys: StorageKeys; readonly at: number } | null = null;
+  #cachedKeys: { readonly keys: StorageKeys; readonly fetchedAt: number } | null = null;
 
   constructor(settings: VolumeSettings) {
     this.#settings = settings;
@@ -227,9 +227,12 @@ export class BucketCredentialsProvider {
     const own = storageKeysOf(this.#settings);
     const role = iamRoleOf(this.#settings);
     if (own === null || role === undefined || usesMachineCredentials(this.#settings)) return own;
-    if (this.#taken === null || Date.now() - this.#taken.at > RENEWED_AFTER_MS)
-      this.#taken = { keys: await assumeRole(service, role, own, allProperties(this.#settings)), at: Date.now() };
-    return this.#taken.keys;
+    if (this.#cachedKeys === null || Date.now() - this.#cachedKeys.fetchedAt > RENEWED_AFTER_MS)
+      this.#cachedKeys = {
+        keys: await assumeRole(service, role, own, allProperties(this.#settings)),
+        fetchedAt: Date.now(),
+      };
+    return this.#cachedKeys.keys;
   }
 }
 

@@ -1,7 +1,7 @@
 import { DeployError } from '../../base/error.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { RunningSetting } from '../../planner/world/setting-drift.ts';
-import { UPGRADE_SETTING_NAMES, type UpgradeSettings } from '../../planner/world/upgrade-overrides.ts';
+import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '../../planner/world/upgrade-overrides.ts';
 import type { SqlConnection } from './client.ts';
 import { UNSUPPORTED_RELEASE_HINT } from './rows.ts';
 import { formerNamesOfFeSetting, SHOW_FE_SETTINGS } from './survey-statements.ts';
@@ -57,7 +57,7 @@ export async function readMutableBeSettings(
         name,
         aliases: name === RENAMED_BE_SETTING.name ? [RENAMED_BE_SETTING.was] : [],
         value,
-        byDefault,
+        defaultValue: byDefault,
       })),
     ]),
   );
@@ -77,7 +77,7 @@ export async function readBeSettings(
  * Reads the settings that an upgrade changes temporarily, such as tablet balancing. Each FE has its own values.
  * @throws DeployError E_SQL_COLUMNS if a value is missing
  */
-export async function readUpgradeSettings(sql: SqlConnection): Promise<UpgradeSettings> {
+export async function readUpgradeSettings(sql: SqlConnection): Promise<SettingsOverriddenForUpgrade> {
   const like = async (name: string) => sql.query(`ADMIN SHOW FRONTEND CONFIG LIKE '${name}'`);
   const rows = [...(await like('tablet_sched%')), ...(await like('metadata_ignore_unknown_operation_type'))];
   const values = new Map(rows.map(row => [row['Key'], row['Value']]));
@@ -92,5 +92,5 @@ export async function readUpgradeSettings(sql: SqlConnection): Promise<UpgradeSe
     }
     return [key, value] as const;
   });
-  return Object.fromEntries(found) as UpgradeSettings;
+  return Object.fromEntries(found) as SettingsOverriddenForUpgrade;
 }

@@ -9,9 +9,9 @@ export interface DataTable {
   readonly database: string;
   readonly table: string;
   /** Its path under SHOW PROC '/dbs', such as `10001/10002`. */
-  readonly path: string;
+  readonly procPath: string;
   /** True for a materialized view, whose data a refresh can rebuild. */
-  readonly materialized: boolean;
+  readonly isMaterializedView: boolean;
 }
 
 /** StarRocks' own database, whose tables it repairs and changes as it needs. */
@@ -32,14 +32,14 @@ export const parseDataTables = (database: string, databaseId: string, rows: read
     .map(({ TableName: table = '', TableId: id = '', Type: type }) => ({
       database,
       table,
-      path: `${sanitizeNumericId(databaseId)}/${sanitizeNumericId(id)}`,
-      materialized: type === 'MATERIALIZED_VIEW',
+      procPath: `${sanitizeNumericId(databaseId)}/${sanitizeNumericId(id)}`,
+      isMaterializedView: type === 'MATERIALIZED_VIEW',
     }));
 
 export const quotedTableName = ({ database, table }: DataTable): string => sqlName(database, table);
 
-export const showPartitionsStatement = ({ path }: Pick<DataTable, 'path'>): string =>
-  `SHOW PROC '/dbs/${path}/partitions'`;
+export const showPartitionsStatement = ({ procPath }: Pick<DataTable, 'procPath'>): string =>
+  `SHOW PROC '/dbs/${procPath}/partitions'`;
 
 /**
  * Returns the names of a table's partitions by the number of replicas that they should have.
@@ -64,7 +64,7 @@ export const highestReplicaCountOf = (table: DataTable, rows: readonly SqlRow[])
   database: table.database,
   table: table.table,
   replicas: Math.max(0, ...partitionNamesByReplicaCount(rows).keys()),
-  kind: table.materialized ? 'view' : rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole',
+  kind: table.isMaterializedView ? 'view' : rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole',
 });
 
 /**
@@ -96,17 +96,23 @@ export function countTabletsAtRiskWithoutBe(backendId: string, rows: readonly Sq
 
 export type TabletCounts = Pick<
   ClusterStatusRows,
-  'unhealthy_tablets' | 'own_unhealthy' | 'inconsistent_tablets' | 'tablets' | 'replicas'
+  'unhealthy_tablets' | 'unhealthy_internal_tablets' | 'inconsistent_tablets' | 'tablets' | 'replicas'
 >;
 
 /** Reads the answer to SHOW PROC '/statistic'. */
 export function parseTabletCounts(rows: readonly SqlRow[]): TabletCounts {
-  const own_unhealthy = Number(rows.find(row => row['DbName'] === STATISTICS_DATABASE)?.['UnhealthyTabletNum']);
-  return { ...parseTabletTotals(rows), ...(own_unhealthy > 0 && { own_unhealthy }) };
+  const unhealthy_internal_tablets = Number(
+    rows.find(row => row['DbName'] === STATISTICS_DATABASE)?.['UnhealthyTabletNum'],
+  );
+  return { ...parseTabletTotals(rows), ...(unhealthy_internal_tablets > 0 && { unhealthy_internal_tablets }) };
 }
 
 export function tabletHealthOf(counts: TabletCounts): ClusterSurvey['tablets'] {
-  const { tablets: total, unhealthy_tablets: unhealthy, own_unhealthy } = counts;
+  const { tablets: total, unhealthy_tablets: unhealthy, unhealthy_internal_tablets } = counts;
   if (total == null || unhealthy === null) return unknownWithReason('the answer has no totals');
-  return knownValue({ total, unhealthy, ...(own_unhealthy !== undefined && { own_unhealthy }) });
+  return knownValue({
+    total,
+    unhealthy,
+    ...(unhealthy_internal_tablets !== undefined && { unhealthy_internal: unhealthy_internal_tablets }),
+  });
 }

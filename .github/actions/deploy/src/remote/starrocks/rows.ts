@@ -124,7 +124,14 @@ function parseBackend(raw: SqlRow): BackendRow {
 
 function parseComputeNode(raw: SqlRow): BackendRow {
   const row = new SqlRowReader('SHOW COMPUTE NODES', raw);
-  return { computes: true, id: row.text('ComputeNodeId'), ...sharedColumns(row), tablet_num: 0, location: '', raw };
+  return {
+    is_compute_node: true,
+    id: row.text('ComputeNodeId'),
+    ...sharedColumns(row),
+    tablet_num: 0,
+    location: '',
+    raw,
+  };
 }
 
 /** Reads the columns that BEs and compute nodes share. */
@@ -250,6 +257,6 @@ export function addLastTabletReportTime(rows: readonly BackendRow[], now: number
   const times = zone === null ? [] : rowsInUtc(reports, zone);
   return rows.map((row, at) => {
     const reported = times[at]?.['LastHeartbeat'] ?? 'NULL';
-    return reported === 'NULL' ? row : { ...row, reported };
+    return reported === 'NULL' ? row : { ...row, last_tablet_report: reported };
   });
 }

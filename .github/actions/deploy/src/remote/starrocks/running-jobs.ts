@@ -134,16 +134,16 @@ export async function readOpenLoads(
   return found;
 }
 
-/** Lets the caller of a long operation receive its progress messages (`told`) and cancel it (`signal`). */
+/** Lets the caller of a long operation receive its progress messages (`onProgress`) and cancel it (`signal`). */
 export interface ProgressAndAbortOptions {
-  readonly told?: ((progress: string) => void) | undefined;
+  readonly onProgress?: ((progress: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 interface Timing {
   readonly limitMs: number;
   /** The minimum wait. It lets a query that an FE has just planned reach its BEs, which finish it before they exit. */
-  readonly leastMs: number;
+  readonly minimumWaitMs: number;
   readonly pollMs: number;
 }
 
@@ -154,15 +154,15 @@ interface Timing {
 export class RunningLoadsWaiter {
   readonly #timing: Timing;
   /** Ids of transactions that were still open when an earlier wait timed out. Waits for other BEs ignore them. */
-  readonly #overdue = new Set<string>();
+  readonly #overdueTransactionIds = new Set<string>();
 
-  constructor(timing: Timing = { limitMs: BE_STOP_SECONDS * 1000, leastMs: 1000, pollMs: 250 }) {
+  constructor(timing: Timing = { limitMs: BE_STOP_SECONDS * 1000, minimumWaitMs: 1000, pollMs: 250 }) {
     this.#timing = timing;
   }
 
   /** Number of loads that still ran when their wait was over. */
   get overdue(): number {
-    return this.#overdue.size;
+    return this.#overdueTransactionIds.size;
   }
 
   /**
@@ -171,23 +171,24 @@ export class RunningLoadsWaiter {
    */
   async wait(
     read: (databases: readonly string[] | null) => Promise<OpenTransactionIdsByDatabase | null>,
-    { told, signal }: ProgressAndAbortOptions = {},
+    { onProgress, signal }: ProgressAndAbortOptions = {},
   ): Promise<void> {
-    const { limitMs, leastMs, pollMs } = this.#timing;
+    const { limitMs, minimumWaitMs, pollMs } = this.#timing;
     const began = performance.now();
     const isOver = () => performance.now() - began >= limitMs || signal?.aborted === true;
     let first = await read(null);
     while (first === null && !isOver()) first = await sleep(pollMs).then(() => read(null));
-    let left = filterLoads(first ?? new Map(), id => !this.#overdue.has(id));
+    let left = filterLoads(first ?? new Map(), id => !this.#overdueTransactionIds.has(id));
     while (left.size > 0 && !isOver()) {
       await sleep(pollMs);
       const before = new Set(idsOf(left));
       left = filterLoads((await read([...left.keys()])) ?? left, id => before.has(id));
-      if (left.size > 0 && performance.now() - began >= leastMs) told?.(`${plural(idsOf(left).length, 'load')} left`);
+      if (left.size > 0 && performance.now() - began >= minimumWaitMs)
+        onProgress?.(`${plural(idsOf(left).length, 'load')} left`);
     }
     if (signal?.aborted === true) return;
-    for (const id of idsOf(left)) this.#overdue.add(id);
-    await sleep(Math.max(0, began + leastMs - performance.now()));
+    for (const id of idsOf(left)) this.#overdueTransactionIds.add(id);
+    await sleep(Math.max(0, began + minimumWaitMs - performance.now()));
   }
 }
 

@@ -94,7 +94,7 @@ const ADVICE_BY_FAULT: Record<SqlFailureKind, Pick<Problem, 'code' | 'hint'>> = 
 
 /** A statement, a login or a connection to an FE failed. */
 export class SqlFailure extends DeployError {
-  readonly fault: SqlFailureKind;
+  readonly kind: SqlFailureKind;
   readonly #user: string;
 
   /** @param user the StarRocks user who sent the statement; the hint for a missing privilege names this user */
@@ -102,19 +102,19 @@ export class SqlFailure extends DeployError {
     const { code, hint } = ADVICE_BY_FAULT[fault];
     super({ code, hint: fault === 'no-privilege' ? `${hint}${grantStatementsFor(message, user)}` : hint, message });
     this.name = 'SqlFailure';
-    this.fault = fault;
+    this.kind = fault;
     this.#user = user;
   }
 
   /** Returns the same failure with these secrets struck out. */
   without(secrets: readonly string[]): SqlFailure {
-    return new SqlFailure(this.fault, redactText(this.message, secrets), this.#user);
+    return new SqlFailure(this.kind, redactText(this.message, secrets), this.#user);
   }
 }
 
 /** Returns true if the same statement may succeed later: the metadata lock is taken, no FE leads, or none answers. */
 export const isTransientFailure = (error: unknown): boolean =>
-  error instanceof SqlFailure && isTransientFault(error.fault);
+  error instanceof SqlFailure && isTransientFault(error.kind);
 
 /** Returns the statements that give the user the privilege that StarRocks names; NODE comes only with a role. */
 function grantStatementsFor(message: string, user: string): string {
@@ -126,7 +126,7 @@ function grantStatementsFor(message: string, user: string): string {
 
 /** A handler for `catch`: turns a "does not exist" error of StarRocks into an empty result, and rethrows all others. */
 export function emptyRowsOnNotFoundError(error: unknown): never[] {
-  if (error instanceof SqlFailure && error.fault === 'does-not-exist') return [];
+  if (error instanceof SqlFailure && error.kind === 'does-not-exist') return [];
   throw error;
 }
 

@@ -9,7 +9,7 @@ interface SqlSessionOptions<Connection> {
    * Returns true if the connection is to be closed after this failure, so that the next call logs in again. Default:
    * after every failure that is not an answer of StarRocks.
    */
-  readonly disconnectsAfter?: (error: unknown) => boolean;
+  readonly shouldDisconnectAfter?: (error: unknown) => boolean;
 }
 
 /**
@@ -18,7 +18,7 @@ interface SqlSessionOptions<Connection> {
  */
 export class SqlSession<Connection extends SqlConnection = SqlConnection> {
   readonly #options: SqlSessionOptions<Connection>;
-  readonly #settings: string[] = [];
+  readonly #statementsToReplay: string[] = [];
   #connection: Connection | null = null;
   #isClosed = false;
 
@@ -40,13 +40,13 @@ export class SqlSession<Connection extends SqlConnection = SqlConnection> {
       throw new SqlFailure('closed', 'This run has closed its session with StarRocks.');
     }
     this.#connection = connection;
-    for (const setting of this.#settings) await connection.query(setting);
+    for (const setting of this.#statementsToReplay) await connection.query(setting);
     return connection;
   }
 
   /** Runs a statement such as SET on the current connection, if there is one, and again on every later connection. */
   async set(setting: string): Promise<void> {
-    this.#settings.push(setting);
+    this.#statementsToReplay.push(setting);
     await this.#connection?.query(setting);
   }
 
@@ -55,8 +55,8 @@ export class SqlSession<Connection extends SqlConnection = SqlConnection> {
     try {
       return await work(await this.connect());
     } catch (error) {
-      const { disconnectsAfter = isUnanswered } = this.#options;
-      if (disconnectsAfter(error)) this.disconnect();
+      const { shouldDisconnectAfter = isUnanswered } = this.#options;
+      if (shouldDisconnectAfter(error)) this.disconnect();
       throw error;
     }
   }
@@ -80,4 +80,4 @@ export class SqlSession<Connection extends SqlConnection = SqlConnection> {
 }
 
 const isUnanswered = (error: unknown): boolean =>
-  !(error instanceof SqlFailure) || error.fault === 'timeout' || error.fault === 'closed';
+  !(error instanceof SqlFailure) || error.kind === 'timeout' || error.kind === 'closed';

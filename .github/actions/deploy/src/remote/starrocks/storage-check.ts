@@ -70,7 +70,7 @@ interface Refusal extends StorageAnswer {
 }
 
 /** The object at which the bucket has passed the check. */
-interface Passed extends Target {
+interface PassedStorageCheck extends Target {
   readonly isByPath: boolean;
   readonly demandsChecksums: boolean;
 }
@@ -81,14 +81,14 @@ async function checkBucket(
   settings: VolumeSettings,
   key: BucketKey,
   name: string,
-): Promise<Passed> {
+): Promise<PassedStorageCheck> {
   const { bucket, folder } = parseS3Location(settings.location);
   // Do not assume the IAM role of a storage volume: it is meant for the machines, and this run's keys may not be
   // allowed to.
   const isOfMachines = key === 'shared_data' && iamRoleOf(settings) !== undefined;
   const keys = isOfMachines ? null : await new BucketCredentialsProvider(settings).keys(service);
   const [byPath = '', byName] = bucketUrls(service.endpoint, bucket);
-  const attempt = async (address: string): Promise<Refusal | Passed> => {
+  const attempt = async (address: string): Promise<Refusal | PassedStorageCheck> => {
     const url = new URL(`${address}${objectUrlPath(folder === '' ? name : `${folder}/${name}`)}`);
     const passed = { url, keys, isByPath: address === byPath, demandsChecksums: false };
     if (keys === null) return (await missingBucket(service, address)) ?? passed;

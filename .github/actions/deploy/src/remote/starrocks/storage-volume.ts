@@ -34,7 +34,7 @@ const VOLUME_TYPES: Readonly<Record<string, string>> = { s3: 'S3', azblob: 'AZBL
 
 /** A volume, with the properties that StarRocks shows. */
 interface VolumeShown extends StorageVolume {
-  readonly shown: Readonly<Record<string, string>>;
+  readonly shownProperties: Readonly<Record<string, string>>;
 }
 
 /**
@@ -44,7 +44,7 @@ interface VolumeShown extends StorageVolume {
 export async function readStorageVolume(sql: SqlConnection, settings: VolumeSettings): Promise<StorageVolume | null> {
   const found = await findVolume(sql, settings);
   if (found === null) return null;
-  const { shown: _properties, ...volume } = found;
+  const { shownProperties: _properties, ...volume } = found;
   return volume;
 }
 
@@ -65,7 +65,7 @@ async function findVolume(sql: SqlConnection, settings: VolumeSettings): Promise
     const { IsDefault: isDefault, Comment: comment = '' } = row;
     const { location, properties: shown } = parseStorageVolume(row);
     const current = isSetBy(comment, settings) && !ignoresKeys(shown, settings);
-    const volume = { name, location, is_default: isDefault === 'true', current, shown };
+    const volume = { name, location, is_default: isDefault === 'true', is_up_to_date: current, shownProperties: shown };
     if (volume.is_default) return volume;
     volumes.push(volume);
   }
@@ -98,7 +98,7 @@ const NEVER_CLEARED = /^(?:dfs|fs|hadoop|io|ipc)\.|\.enable_path_style_access$/;
  * Returns an empty or `false` value for each property that a storage volume has now. This is the only way to clear
  * them, because no statement removes a property.
  */
-const clearedProperties = (shown: VolumeShown['shown']): Record<string, string> =>
+const clearedProperties = (shown: VolumeShown['shownProperties']): Record<string, string> =>
   Object.fromEntries(
     Object.entries(shown)
       .filter(([key, value]) => value !== '' && value !== 'false' && !NEVER_CLEARED.test(key))
@@ -109,7 +109,7 @@ const clearedProperties = (shown: VolumeShown['shown']): Record<string, string> 
  * Whether the volume still uses the instance profile although cluster.yaml gives access keys. StarRocks shows keys only
  * while it uses them. Up to version 0.2.0, this tool set keys but left the profile on, which overrides them.
  */
-const ignoresKeys = (shown: VolumeShown['shown'], { properties, secrets }: VolumeSettings): boolean =>
+const ignoresKeys = (shown: VolumeShown['shownProperties'], { properties, secrets }: VolumeSettings): boolean =>
   'aws.s3.use_instance_profile' in shown &&
   !('aws.s3.access_key' in shown) &&
   'aws.s3.access_key' in (secrets ?? {}) &&
@@ -125,7 +125,7 @@ export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: 
   const comment = sqlLiteral(commentOf(settings));
   const type = VOLUME_TYPES[location.replace(/:.*/s, '')] ?? 'HDFS';
   const name = sqlName(there?.name ?? VOLUME_NAME);
-  const off = { ...clearedProperties(there?.shown ?? {}), ...(type === 'S3' && S3_INSTANCE_CREDENTIALS_OFF) };
+  const off = { ...clearedProperties(there?.shownProperties ?? {}), ...(type === 'S3' && S3_INSTANCE_CREDENTIALS_OFF) };
   const all = { enabled: 'true', ...off, ...resolveS3Endpoint(properties, 'shared_data'), ...secrets };
   const changeable = Object.fromEntries(Object.entries(all).filter(([key]) => !IMMUTABLE_PROPERTY.test(key)));
   const statements = [
@@ -133,7 +133,7 @@ export async function createOrUpdateStorageVolume(sql: SqlConnection, settings: 
       ? [
           `CREATE STORAGE VOLUME ${name} TYPE = ${type} LOCATIONS = (${sqlLiteral(location)}) COMMENT ${comment} PROPERTIES (${propertyList(all)})`,
         ]
-      : there.current
+      : there.is_up_to_date
         ? []
         : [`ALTER STORAGE VOLUME ${name} COMMENT = ${comment}, SET (${propertyList(changeable)})`]),
     ...(there?.is_default ? [] : [`SET ${name} AS DEFAULT STORAGE VOLUME`]),

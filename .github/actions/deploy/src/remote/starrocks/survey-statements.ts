@@ -17,13 +17,13 @@ export const parseLowReplicaTables = (rows: readonly SqlRow[], limit: number): L
   ...groupTablesByReplicaCount(
     rows.slice(0, limit).map(row => [`${row['TABLE_SCHEMA']}.${row['TABLE_NAME']}`, Number(row['REPLICAS'])]),
   ),
-  cut: rows.length > limit,
+  is_truncated: rows.length > limit,
 });
 
 /** Sorts table names into those with one replica and those with two. @param tables each name with its replica count */
 export function groupTablesByReplicaCount(
   tables: readonly (readonly [name: string, replicas: number])[],
-): Omit<LowReplicaTables, 'cut'> {
+): Omit<LowReplicaTables, 'is_truncated'> {
   const named = (count: number) => tables.flatMap(([name, replicas]) => (replicas === count ? [name] : [])).sort();
   return { one_replica: named(1), two_replicas: named(2) };
 }

@@ -4,20 +4,20 @@ import type { BackendRow, FrontendRow } from '../../planner/world/status-rows.ts
 /** Everything that `surveyCluster` read from a running cluster over SQL, as plain data. */
 export interface ClusterSurvey {
   /** `address:query_port` of the FE that answered. */
-  readonly asked: string;
+  readonly answering_fe: string;
   readonly user: string;
   /** The user could log in without a password. */
-  readonly open: boolean;
+  readonly logs_in_without_password: boolean;
   /**
    * Whether the cluster has a leader. If not, the node lists are what the queried FE remembers, and may be outdated.
    */
-  readonly led: boolean;
+  readonly has_leader: boolean;
   /** The rows of SHOW FRONTENDS. Times in these rows, and in those of BEs and CNs, are in UTC. */
   readonly frontends: readonly FrontendRow[];
   readonly backends: readonly BackendRow[];
   readonly compute_nodes: readonly BackendRow[];
   readonly tablets: KnownOrUnknown<TabletHealth>;
-  readonly thin_tables: KnownOrUnknown<LowReplicaTables>;
+  readonly low_replica_tables: KnownOrUnknown<LowReplicaTables>;
   /** The default storage volume of a shared-data cluster; null if it has none. Absent if BEs hold the data. */
   readonly volume?: KnownOrUnknown<StorageVolumeDescription | null>;
   /** The storage disks of each BE, by BackendId. */
@@ -25,7 +25,7 @@ export interface ClusterSurvey {
   /** Every setting of each FE, by address. */
   readonly fe_settings: Readonly<Record<string, KnownOrUnknown<SettingValues>>>;
   /** The current name of each renamed FE setting, by the former name that conf files may still use. */
-  readonly fe_aliases: SettingValues;
+  readonly fe_setting_aliases: SettingValues;
   /** Global variables that differ from those of a new cluster. */
   readonly variables?: KnownOrUnknown<SettingValues>;
   /** Settings of each BE that differ from StarRocks' defaults, by BackendId. */
@@ -40,7 +40,7 @@ export interface TabletHealth {
    * How many unhealthy tablets belong to StarRocks' own database `_statistics_`. A new cluster has some for a while,
    * because it creates them with one replica and then copies them.
    */
-  readonly own_unhealthy?: number;
+  readonly unhealthy_internal?: number;
 }
 
 /** The default storage volume. */
@@ -58,7 +58,7 @@ export interface LowReplicaTables {
   readonly one_replica: readonly string[];
   readonly two_replicas: readonly string[];
   /** True if the lists were cut at a limit, and there are more such tables. */
-  readonly cut: boolean;
+  readonly is_truncated: boolean;
 }
 
 /** One folder of a BE's storage_root_path, as the BE sees it. */
@@ -84,17 +84,17 @@ export interface FeAddressAndCredentials {
 /** Limits on the time and the queries that `surveyCluster` spends on a cluster, however big that is. */
 export interface SurveyLimits {
   /** The time limit of the whole survey, in milliseconds. */
-  readonly time: number;
+  readonly totalMs: number;
   /** The time limit of each statement, in milliseconds. */
-  readonly statement: number;
+  readonly statementMs: number;
   /** The maximum number of FEs whose settings are read. */
-  readonly frontends: number;
+  readonly maxFrontends: number;
   /** The maximum number of BEs whose disks are read, the fullest first. */
-  readonly backends: number;
+  readonly maxBackends: number;
   /** The maximum number of tables that are listed by name. */
-  readonly tables: number;
+  readonly maxTables: number;
   /** The maximum number of rows of BE settings that are read. */
-  readonly settings: number;
+  readonly maxSettingRows: number;
   /** Tablets are counted only up to this number of replicas, because SHOW PROC '/statistic' walks over all of them. */
-  readonly replicas: number;
+  readonly maxReplicas: number;
 }

@@ -39,13 +39,13 @@ import type {
 import { findLowReplicaTablesAsNonAdmin } from './table-replicas.ts';
 
 export const SURVEY_LIMITS: SurveyLimits = {
-  time: 60_000,
-  statement: 10_000,
-  frontends: 16,
-  backends: 100,
-  tables: 1000,
-  settings: 20_000,
-  replicas: 3_000_000,
+  totalMs: 60_000,
+  statementMs: 10_000,
+  maxFrontends: 16,
+  maxBackends: 100,
+  maxTables: 1000,
+  maxSettingRows: 20_000,
+  maxReplicas: 3_000_000,
 };
 
 /**
@@ -57,38 +57,41 @@ export async function surveyCluster(
   access: FeAddressAndCredentials,
   limits: SurveyLimits = SURVEY_LIMITS,
 ): Promise<ClusterSurvey> {
-  const end = performance.now() + limits.time;
+  const end = performance.now() + limits.totalMs;
   const reader = readerOf(access, limits, end);
   try {
     await reader.connect();
-    const { led, frontends, backends, compute_nodes } = await readMembers(reader);
+    const { has_leader, frontends, backends, compute_nodes } = await readMembers(reader);
     // Forward later statements to the leader. Otherwise this FE answers SHOW PROC itself, and a follower may lag.
-    if (led) await reader.set(FORWARD_TO_LEADER);
+    if (has_leader) await reader.set(FORWARD_TO_LEADER);
     const config = await reader.ask(SHOW_FE_SETTINGS);
     const own = mapKnown(config, parseFeSettings);
     const isShared = own.known && own.value['run_mode'] === 'shared_data';
     const seesAll = await seesEverything(reader, access);
     return {
-      asked: hostPort(access.host, access.query_port),
+      answering_fe: hostPort(access.host, access.query_port),
       user: access.user,
-      open: access.password === null,
-      led,
+      logs_in_without_password: access.password === null,
+      has_leader,
       frontends,
       backends,
       compute_nodes,
       tablets: await readTabletHealth(reader, backends, limits),
-      thin_tables: isShared
-        ? knownValue({ one_replica: [], two_replicas: [], cut: false })
+      low_replica_tables: isShared
+        ? knownValue({ one_replica: [], two_replicas: [], is_truncated: false })
         : seesAll
-          ? mapKnown(await reader.ask(lowReplicaTablesStatement(limits.tables)), rows =>
-              parseLowReplicaTables(rows, limits.tables),
+          ? mapKnown(await reader.ask(lowReplicaTablesStatement(limits.maxTables)), rows =>
+              parseLowReplicaTables(rows, limits.maxTables),
             )
           : await findLowReplicaTablesAsNonAdmin(access, limits, end),
       ...(isShared && { volume: await defaultVolume(reader, seesAll ? null : access.user) }),
-      be_settings: beSettingsIfComplete(await reader.ask(changedBeSettingsStatement(limits.settings)), limits.settings),
+      be_settings: beSettingsIfComplete(
+        await reader.ask(changedBeSettingsStatement(limits.maxSettingRows)),
+        limits.maxSettingRows,
+      ),
       disks: await readDisks(reader, backends, limits),
       variables: await changedGlobals(reader),
-      fe_aliases: config.known ? parseFeSettingAliases(config.value) : {},
+      fe_setting_aliases: config.known ? parseFeSettingAliases(config.value) : {},
       fe_settings: await settingsOfFes(frontends, own, access, limits, end),
     };
   } finally {
@@ -96,13 +99,13 @@ export async function surveyCluster(
   }
 }
 
-const readerOf = (access: FeAddressAndCredentials, limits: SurveyLimits, end: number): SurveyReader =>
+const readerOf = (access: FeAddressAndCredentials, limits: SurveyLimits, deadline: number): SurveyReader =>
   new SurveyReader({
     user: access.user,
     password: access.password,
-    queryTimeoutMs: limits.statement,
-    connect: () => dialTcp(access.host, access.query_port, limits.statement),
-    end,
+    queryTimeoutMs: limits.statementMs,
+    connect: () => dialTcp(access.host, access.query_port, limits.statementMs),
+    deadline,
   });
 
 const mapKnown = <From, To>(answer: KnownOrUnknown<From>, change: (value: From) => To): KnownOrUnknown<To> =>
@@ -113,7 +116,7 @@ export async function readClusterMembersFromFe(
   access: FeAddressAndCredentials,
   limits: SurveyLimits = SURVEY_LIMITS,
 ): Promise<Members> {
-  const reader = readerOf(access, limits, performance.now() + limits.time);
+  const reader = readerOf(access, limits, performance.now() + limits.totalMs);
   try {
     await reader.connect();
     return await readMembers(reader);
@@ -122,7 +125,7 @@ export async function readClusterMembersFromFe(
   }
 }
 
-type Members = Pick<ClusterSurvey, 'led' | 'frontends' | 'backends' | 'compute_nodes'>;
+type Members = Pick<ClusterSurvey, 'has_leader' | 'frontends' | 'backends' | 'compute_nodes'>;
 
 /**
  * Reads the cluster's members. Without a leader, SHOW FRONTENDS hangs or fails, so this falls back to SHOW PROC, which
@@ -136,7 +139,7 @@ async function readMembers(reader: SurveyReader): Promise<Members> {
   const fes = led ? shown.value : await rows('FRONTENDS', 'frontends');
   const bes = await rows('BACKENDS', 'backends');
   const cns = await rows('COMPUTE NODES', 'compute_nodes');
-  return { led, ...parseMembersInUtc(fes, bes, cns, Date.now()) };
+  return { has_leader: led, ...parseMembersInUtc(fes, bes, cns, Date.now()) };
 }
 
 function requireRows(answer: KnownOrUnknown<SqlRow[]>, first: KnownOrUnknown<SqlRow[]>): SqlRow[] {
@@ -151,10 +154,10 @@ function requireRows(answer: KnownOrUnknown<SqlRow[]>, first: KnownOrUnknown<Sql
 async function readTabletHealth(
   reader: SurveyReader,
   backends: readonly BackendRow[],
-  { replicas }: SurveyLimits,
+  { maxReplicas }: SurveyLimits,
 ): Promise<ClusterSurvey['tablets']> {
   const held = backends.reduce((sum, { tablet_num }) => sum + tablet_num, 0);
-  if (held > replicas) return unknownWithReason(`${held} replicas are too many to count without load`);
+  if (held > maxReplicas) return unknownWithReason(`${held} replicas are too many to count without load`);
   const answer = await reader.ask("SHOW PROC '/statistic'");
   return answer.known ? tabletHealthOf(parseTabletCounts(answer.value)) : answer;
 }
@@ -214,9 +217,9 @@ async function readDisks(
   const found: Record<string, KnownOrUnknown<readonly StorageDisk[]>> = {};
   for (const [at, { id }] of fullest.entries())
     found[id] =
-      at < limits.backends
+      at < limits.maxBackends
         ? mapKnown(await reader.ask(showBackendDisksStatement(id)), parseStorageDisks)
-        : unknownWithReason(`only the ${limits.backends} fullest BEs were asked`);
+        : unknownWithReason(`only the ${limits.maxBackends} fullest BEs were asked`);
   return found;
 }
 
@@ -232,10 +235,10 @@ async function settingsOfFes(
     frontends.map(async ({ host, alive, query_port }, at): Promise<[string, KnownOrUnknown<SettingValues>]> => {
       if (host === access.host) return [host, own];
       if (!alive || query_port < 1) return [host, unknownWithReason('it is not alive')];
-      if (at >= limits.frontends)
+      if (at >= limits.maxFrontends)
         return [
           host,
-          unknownWithReason(`only ${limits.frontends} FE${limits.frontends === 1 ? ' was' : 's were'} asked`),
+          unknownWithReason(`only ${limits.maxFrontends} FE${limits.maxFrontends === 1 ? ' was' : 's were'} asked`),
         ];
       const reader = readerOf({ ...access, host, query_port }, limits, end);
       const answer = mapKnown(await reader.ask(SHOW_FE_SETTINGS), parseFeSettings);
@@ -252,7 +255,7 @@ interface ReaderOptions extends SqlCredentials {
   /** Opens a new stream to the FE's query_port. */
   readonly connect: () => Promise<Duplex>;
   /** `performance.now()` after which no further statement is sent. */
-  readonly end: number;
+  readonly deadline: number;
 }
 
 /**
@@ -260,20 +263,20 @@ interface ReaderOptions extends SqlCredentials {
  * the next query gets a new connection.
  */
 class SurveyReader extends SqlSession {
-  readonly #end: number;
+  readonly #deadline: number;
 
-  constructor({ connect, end, ...credentials }: ReaderOptions) {
+  constructor({ connect, deadline, ...credentials }: ReaderOptions) {
     // Let StarRocks end a query before the survey gives up on it.
     const settings = { timeoutMs: 0.8 * credentials.queryTimeoutMs };
     // This connection does not verify the FE's identity. That does not reveal the password, because the MySQL login
     // sends only a proof of it.
     super({ logIn: async () => withOwnVariables(await connectSql(connect, credentials), settings) });
-    this.#end = end;
+    this.#deadline = deadline;
   }
 
   /** Runs a query. Returns an `unknown` value with the reason if it fails or the deadline has passed. */
   async ask(statement: string): Promise<KnownOrUnknown<SqlRow[]>> {
-    if (performance.now() > this.#end) return unknownWithReason('the time of this look was over');
+    if (performance.now() > this.#deadline) return unknownWithReason('the time of this look was over');
     try {
       return knownValue(await this.once(sql => sql.query(statement)));
     } catch (error) {

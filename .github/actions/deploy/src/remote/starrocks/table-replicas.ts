@@ -68,7 +68,7 @@ async function queryEachTable<T>(
         answers.push(await ask(sql, table));
       } catch (error) {
         // The table was dropped in the meantime.
-        if (!(error instanceof SqlFailure && error.fault === 'does-not-exist')) throw error;
+        if (!(error instanceof SqlFailure && error.kind === 'does-not-exist')) throw error;
       }
     }
   };
@@ -104,10 +104,10 @@ export async function findLowReplicaTablesAsNonAdmin(
   limits: SurveyLimits,
   end: number,
 ): Promise<KnownOrUnknown<LowReplicaTables>> {
-  const connect = () => dialTcp(host, query_port, limits.statement);
-  const settings = { timeoutMs: limits.statement, session: ANSWERED_BY_LEADER };
+  const connect = () => dialTcp(host, query_port, limits.statementMs);
+  const settings = { timeoutMs: limits.statementMs, session: ANSWERED_BY_LEADER };
   const logIn = async () =>
-    withOwnVariables(await connectSql(connect, { user, password, queryTimeoutMs: limits.statement }), settings);
+    withOwnVariables(await connectSql(connect, { user, password, queryTimeoutMs: limits.statementMs }), settings);
   const sessions: SqlSession[] = [];
   const open = (): Promise<SqlConnection> => {
     const session = new SqlSession({ logIn });
@@ -116,18 +116,21 @@ export async function findLowReplicaTablesAsNonAdmin(
   };
   const look = async (): Promise<KnownOrUnknown<LowReplicaTables>> => {
     const tables = (await listDataTables(await open())).filter(({ database }) => database !== STATISTICS_DATABASE);
-    if (tables.length > limits.tables)
+    if (tables.length > limits.maxTables)
       return unknownWithReason(`${tables.length} tables are too many ${tooManyTablesAdvice(user)}`);
-    return knownValue({ ...groupTablesByReplicaCount(await queryEachTable(tables, open, fewestReplicas)), cut: false });
+    return knownValue({
+      ...groupTablesByReplicaCount(await queryEachTable(tables, open, fewestReplicas)),
+      is_truncated: false,
+    });
   };
-  const ms = Math.max(0, Math.min(SHARE_OF_SURVEY_TIME * limits.time, end - performance.now()));
-  const late = () =>
+  const limitMs = Math.max(0, Math.min(SHARE_OF_SURVEY_TIME * limits.totalMs, end - performance.now()));
+  const timeoutError = () =>
     new SqlFailure(
       'timeout',
-      `${Math.round(ms / 1000)} s were too short for the tables, which are too many ${tooManyTablesAdvice(user)}`,
+      `${Math.round(limitMs / 1000)} s were too short for the tables, which are too many ${tooManyTablesAdvice(user)}`,
     );
   try {
-    return await withDeadline(look(), { ms, late });
+    return await withDeadline(look(), { limitMs, timeoutError });
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     return unknownWithReason(bareStarRocksErrorText(error.message));
@@ -223,7 +226,7 @@ export async function countTabletsAtRiskByBe(
   options: FeQueryOptions,
 ): Promise<CountsByBackend> {
   // ADMIN SHOW REPLICA STATUS refuses materialized views.
-  const isTable = ({ materialized }: DataTable) => !materialized;
+  const isTable = ({ isMaterializedView }: DataTable) => !isMaterializedView;
   const counts = await queryTablesOnLeader(ask, options, isTable, (sql, table) => countScarceInTable(sql, table, ids));
   if (counts === null) return {};
   return Object.fromEntries(ids.map(id => [id, counts.reduce((sum, one) => sum + (one[id] ?? 0), 0)]));
@@ -266,10 +269,10 @@ export async function findOtherReplicas(
 }
 
 async function otherReplicasInTable(sql: SqlConnection, of: DataTable, id: string): Promise<OtherReplicas[]> {
-  if (of.materialized) {
+  if (of.isMaterializedView) {
     // ADMIN SHOW REPLICA STATUS refuses materialized views. So the single replica of one may be on any BE.
     const [table, replicas] = await fewestReplicas(sql, of);
-    return replicas < 2 ? [{ table, on: [] }] : [];
+    return replicas < 2 ? [{ table, healthy_backend_ids: [] }] : [];
   }
   const replicas = (await sql.query(showReplicaStatusStatement(of, null))).map(row => {
     const columns = new SqlRowReader('ADMIN SHOW REPLICA STATUS', row);
@@ -280,7 +283,7 @@ async function otherReplicasInTable(sql: SqlConnection, of: DataTable, id: strin
     .map(all => all.flatMap(({ be, status }) => (be !== id && status === 'OK' ? be : [])).sort());
   return [...new Map(places.map(on => [on.join(), on])).values()].map(on => ({
     table: `${of.database}.${of.table}`,
-    on,
+    healthy_backend_ids: on,
   }));
 }
 
@@ -299,22 +302,22 @@ export async function readUnhealthyTablets(sql: SqlConnection): Promise<Unhealth
     // An IndexId of -1 means that the tablet's table was dropped in the meantime.
     if (place.text('IndexId') === '-1') continue;
     const [database, table] = [place.text('DbName'), place.text('TableName')];
-    const path = `${sanitizeNumericId(place.text('DbId'))}/${sanitizeNumericId(place.text('TableId'))}`;
-    const { partitions, bad } = tables.get(path) ?? (await readTable(sql, { database, table, path }));
-    tables.set(path, { partitions, bad });
+    const procPath = `${sanitizeNumericId(place.text('DbId'))}/${sanitizeNumericId(place.text('TableId'))}`;
+    const { partitions, badReplicaIds } = tables.get(procPath) ?? (await readTable(sql, { database, table, procPath }));
+    tables.set(procPath, { partitions, badReplicaIds });
     const partition = sanitizeNumericId(place.text('PartitionId'));
     const defined = partitions.find(one => one['PartitionId'] === partition);
     const replicas = await sql.query(
-      `SHOW PROC '/dbs/${path}/partitions/${partition}/${sanitizeNumericId(place.text('IndexId'))}'`,
+      `SHOW PROC '/dbs/${procPath}/partitions/${partition}/${sanitizeNumericId(place.text('IndexId'))}'`,
     );
     for (const [tablet, rows] of groupBy(replicas, one => one['TabletId'] ?? '')) {
       if (!left.delete(tablet)) continue;
       found.push({
         table: `${database}.${table}`,
-        is_own: database === STATISTICS_DATABASE,
+        is_internal: database === STATISTICS_DATABASE,
         // A temporary partition is not in the table's list of partitions, so use the number of replicas that it has.
-        wanted: defined === undefined ? rows.length : Number(defined['ReplicationNum']),
-        ...stateOf(rows.filter(one => !bad.has(one['ReplicaId']))),
+        wanted_replicas: defined === undefined ? rows.length : Number(defined['ReplicationNum']),
+        ...stateOf(rows.filter(one => !badReplicaIds.has(one['ReplicaId']))),
       });
     }
   }
@@ -326,17 +329,17 @@ interface TableRows {
   /**
    * The ReplicaIds of replicas with the status BAD. They are read separately, because SHOW PROC lists them as healthy.
    */
-  readonly bad: ReadonlySet<string | undefined>;
+  readonly badReplicaIds: ReadonlySet<string | undefined>;
 }
 
 export const badReplicasStatement = ({ database, table }: Pick<DataTable, 'database' | 'table'>): string =>
   `ADMIN SHOW REPLICA STATUS FROM ${sqlName(database, table)} WHERE STATUS = "BAD"`;
 
-async function readTable(sql: SqlConnection, table: Omit<DataTable, 'materialized'>): Promise<TableRows> {
+async function readTable(sql: SqlConnection, table: Omit<DataTable, 'isMaterializedView'>): Promise<TableRows> {
   const partitions = await sql.query(showPartitionsStatement(table));
   // Ignore "does not exist": StarRocks gives that error for a materialized view too, not only for a dropped table.
   const bad = await sql.query(badReplicasStatement(table)).catch(emptyRowsOnNotFoundError);
-  return { partitions, bad: new Set(bad.map(row => row['ReplicaId'])) };
+  return { partitions, badReplicaIds: new Set(bad.map(row => row['ReplicaId'])) };
 }
 
 /**
@@ -356,7 +359,7 @@ async function unhealthyIds(sql: SqlConnection): Promise<Set<string>> {
   return ids;
 }
 
-function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'whole_on' | 'versions_behind'> {
+function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'up_to_date_backend_ids' | 'versions_behind'> {
   const replicas = rows.map(row => {
     const columns = new SqlRowReader("SHOW PROC '/dbs/…/partitions/…'", row);
     return {
@@ -371,7 +374,7 @@ function stateOf(rows: readonly SqlRow[]): Pick<UnhealthyTablet, 'whole_on' | 'v
   const newest = Math.max(...replicas.map(({ version }) => version));
   const lagging = replicas.filter(({ lags, isNormal }) => lags && isNormal);
   return {
-    whole_on: replicas.flatMap(({ backend, lags, isNormal }) => (isNormal && !lags ? backend : [])),
+    up_to_date_backend_ids: replicas.flatMap(({ backend, lags, isNormal }) => (isNormal && !lags ? backend : [])),
     versions_behind: Math.max(0, ...lagging.map(({ version }) => Math.max(1, newest - version))),
   };
 }

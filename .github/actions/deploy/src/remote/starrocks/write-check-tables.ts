@@ -28,7 +28,7 @@ export interface TestTableReplicaAndBeCounts {
  */
 type WriteCheckStatement =
   | ({ readonly kind: 'createRows' } & TestTableReplicaAndBeCounts)
-  | { readonly kind: 'writeRow'; readonly number: number }
+  | { readonly kind: 'writeRow'; readonly rowNumber: number }
   | { readonly kind: 'dropRows' };
 
 function textsOf(statement: WriteCheckStatement, user: string): string[] {
@@ -44,7 +44,7 @@ function textsOf(statement: WriteCheckStatement, user: string): string[] {
       ];
     }
     case 'writeRow':
-      return [`INSERT INTO ${testWriteTableName('inserts')} VALUES (${statement.number})`];
+      return [`INSERT INTO ${testWriteTableName('inserts')} VALUES (${statement.rowNumber})`];
     case 'dropRows':
       // Without FORCE, the tablets would stay for a day, and no BE that has one could be drained. Users other than root
       // drop only the tables, because they would lose their rights with the database.

@@ -33,9 +33,9 @@ export interface BucketContents {
   /** The backups, the newest first. */
   readonly backups: Backup[];
   /** Folders with a manifest that this release cannot read, so the snapshots that they need are unknown. */
-  readonly unreadable: string[];
+  readonly unreadableFolders: string[];
   /** Folders of runs that have written no manifest. */
-  readonly unfinished: string[];
+  readonly unfinishedFolders: string[];
 }
 
 /**
@@ -46,14 +46,14 @@ export class BackupBucket {
   readonly #client: ObjectStore;
   readonly #folder: string;
   /** The prefix that the folders of all snapshots share. */
-  readonly #snapshots: string;
+  readonly #snapshotPrefix: string;
   /** The size and the MD5 of each object that this run has written. */
-  readonly #written = new Map<string, Omit<StoredObject, 'name'>>();
+  readonly #writtenObjects = new Map<string, Omit<StoredObject, 'name'>>();
 
   constructor(client: ObjectStore, cluster: string) {
     this.#client = client;
     this.#folder = `${cluster}/`;
-    this.#snapshots = `__starrocks_repository_${repositoryName(cluster)}/__ss_`;
+    this.#snapshotPrefix = `__starrocks_repository_${repositoryName(cluster)}/__ss_`;
   }
 
   /** Whether the bucket answered at a path-style address rather than at its own host name. */
@@ -64,7 +64,7 @@ export class BackupBucket {
   /** Writes an object. @param name its path in the cluster's folder, such as `20261224T010000Z/manifest.json` */
   async write(name: string, content: string | Buffer): Promise<void> {
     await this.#client.write(`${this.#folder}${name}`, content);
-    this.#written.set(name, {
+    this.#writtenObjects.set(name, {
       size: Buffer.byteLength(content),
       etag: createHash('md5').update(content).digest('hex'),
     });
@@ -109,7 +109,7 @@ export class BackupBucket {
   /** Like `objects`, but has those that this run has written as they were then, even if they are lost or changed. */
   async objectsAsWritten(folder: string): Promise<StoredObject[]> {
     const listed = new Map((await this.objects(folder)).map(one => [one.name, one]));
-    const written = [...this.#written].flatMap(([path, one]) =>
+    const written = [...this.#writtenObjects].flatMap(([path, one]) =>
       path.startsWith(folder) ? { name: path.slice(folder.length), ...one } : [],
     );
     // In a bucket that encrypts, no ETag is an MD5.
@@ -123,16 +123,16 @@ export class BackupBucket {
    * @param begin a prefix of their names, relative to the snapshot
    */
   snapshotObjects(snapshot: string, begin = ''): AsyncGenerator<StoredObject[]> {
-    return this.#client.objects(`${this.#snapshots}${snapshot}/`, begin);
+    return this.#client.objects(`${this.#snapshotPrefix}${snapshot}/`, begin);
   }
 
   async readOfSnapshot(snapshot: string, name: string): Promise<string> {
-    return (await this.#client.read(`${this.#snapshots}${snapshot}/${name}`)).toString('utf8');
+    return (await this.#client.read(`${this.#snapshotPrefix}${snapshot}/${name}`)).toString('utf8');
   }
 
   /** Returns the names of all snapshots in the repository, also of unfinished ones. */
   snapshots(): Promise<string[]> {
-    return this.#client.folders(this.#snapshots);
+    return this.#client.folders(this.#snapshotPrefix);
   }
 
   /** Returns the backups, the newest first. */
@@ -162,8 +162,8 @@ export class BackupBucket {
     return {
       // Skip a folder whose manifest has another name: somebody has copied it by hand, and it is no separate backup.
       backups: found.flatMap((one, at) => (one !== null && one.name === written[at] ? one : [])),
-      unreadable: written.filter((folder, at) => found[at]?.name !== folder || isManifestLost(found[at])),
-      unfinished: folders.filter(folder => !isWritten(folder) && !has(folder, BACKUP_FILE_NAMES.deleted)),
+      unreadableFolders: written.filter((folder, at) => found[at]?.name !== folder || isManifestLost(found[at])),
+      unfinishedFolders: folders.filter(folder => !isWritten(folder) && !has(folder, BACKUP_FILE_NAMES.deleted)),
     };
   }
 
@@ -240,7 +240,7 @@ export class BackupBucket {
   async deleteSnapshot(snapshot: string): Promise<void> {
     for (const begin of ['__info', '']) {
       for await (const page of this.snapshotObjects(snapshot, begin))
-        await this.#client.delete(page.map(({ name }) => `${this.#snapshots}${snapshot}/${name}`));
+        await this.#client.delete(page.map(({ name }) => `${this.#snapshotPrefix}${snapshot}/${name}`));
     }
   }
 }

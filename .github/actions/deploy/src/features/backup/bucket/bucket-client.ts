@@ -24,11 +24,11 @@ import type { StoredObject } from '../decide/manifest.ts';
 
 export interface BucketClientOptions {
   /** The machines that are reachable now. Requests go through them, because the bucket may be open only to them. */
-  readonly machines: () => readonly MachineRoute[];
+  readonly machineRoutes: () => readonly MachineRoute[];
   /** The timeout of each attempt. */
   readonly timeoutMs: number;
   /** The pauses between retries, once the bucket has answered any request. */
-  readonly pausesMs?: readonly number[];
+  readonly retryPausesMs?: readonly number[];
   /** Stops the retries. */
   readonly signal?: AbortSignal;
 }
@@ -50,33 +50,33 @@ const DELETED_AT_ONCE = 1000;
 export class BucketClient {
   readonly #settings: VolumeSettings;
   readonly #options: BucketClientOptions;
-  readonly #login: BucketCredentialsProvider;
+  readonly #credentials: BucketCredentialsProvider;
   /** The key prefix of the configured location, with a trailing slash; '' for the root of the bucket. */
-  readonly #base: string;
+  readonly #keyPrefix: string;
   /** The base URL at which the bucket has answered; null before the first successful request. */
-  #address: string | null = null;
+  #workingBaseUrl: string | null = null;
 
   constructor(settings: VolumeSettings, options: BucketClientOptions) {
     this.#settings = settings;
     this.#options = options;
-    this.#login = new BucketCredentialsProvider(settings);
+    this.#credentials = new BucketCredentialsProvider(settings);
     const { folder } = parseS3Location(settings.location);
-    this.#base = folder === '' ? '' : `${folder}/`;
+    this.#keyPrefix = folder === '' ? '' : `${folder}/`;
   }
 
   /** Whether the bucket answered at a path-style address rather than at its own host name. */
   get isByPath(): boolean {
-    return this.#address?.endsWith(`/${parseS3Location(this.#settings.location).bucket}`) === true;
+    return this.#workingBaseUrl?.endsWith(`/${parseS3Location(this.#settings.location).bucket}`) === true;
   }
 
   async write(name: string, body: string | Buffer): Promise<void> {
-    const answer = await this.#ask({ method: 'PUT', path: objectUrlPath(`${this.#base}${name}`), body });
+    const answer = await this.#ask({ method: 'PUT', path: objectUrlPath(`${this.#keyPrefix}${name}`), body });
     if (answer.status >= 300) throw refusedError(`write ${name}`, answer);
   }
 
   /** @returns null if there is no such object */
   async find(name: string): Promise<Buffer | null> {
-    const answer = await this.#ask({ method: 'GET', path: objectUrlPath(`${this.#base}${name}`) });
+    const answer = await this.#ask({ method: 'GET', path: objectUrlPath(`${this.#keyPrefix}${name}`) });
     if (answer.status === 404 && storageErrorCode(answer) !== 'NoSuchBucket') return null;
     if (answer.status >= 300) throw refusedError(`read ${name}`, answer);
     return answer.bytes;
@@ -96,7 +96,7 @@ export class BucketClient {
     for (let at = 0; at < names.length; at += DELETED_AT_ONCE) {
       const objects = names
         .slice(at, at + DELETED_AT_ONCE)
-        .map(name => `<Object><Key>${escapeXml(`${this.#base}${name}`)}</Key></Object>`);
+        .map(name => `<Object><Key>${escapeXml(`${this.#keyPrefix}${name}`)}</Key></Object>`);
       const body = `<Delete><Quiet>true</Quiet>${objects.join('')}</Delete>`;
       const answer = await this.#ask({ method: 'POST', path: '?delete=', body });
       if (answer.status >= 300 || answer.body.includes('<Error>')) throw refusedError('delete old backups', answer);
@@ -108,8 +108,8 @@ export class BucketClient {
    * names are relative to `folder`. The next page is fetched while the caller processes the current one.
    */
   async *objects(folder: string, begin = ''): AsyncGenerator<StoredObject[]> {
-    const cut = this.#base.length + folder.length;
-    for await (const page of this.#pages({ prefix: `${this.#base}${folder}${begin}` })) {
+    const cut = this.#keyPrefix.length + folder.length;
+    for await (const page of this.#pages({ prefix: `${this.#keyPrefix}${folder}${begin}` })) {
       yield [...page.matchAll(/<Contents>(.*?)<\/Contents>/gs)].map(([, entry = '']) => ({
         name: unescapeXml(KEY.exec(entry)?.[1] ?? '').slice(cut),
         size: Number(SIZE.exec(entry)?.[1]),
@@ -120,7 +120,7 @@ export class BucketClient {
 
   /** Returns the names of the folders that start with `begin`, without that prefix. It lists little of each. */
   async folders(begin: string): Promise<string[]> {
-    const prefix = `${this.#base}${begin}`;
+    const prefix = `${this.#keyPrefix}${begin}`;
     const found = new Set<string>();
     for await (const page of this.#pages({ prefix, delimiter: '/' })) {
       for (const [, name = ''] of page.matchAll(/<CommonPrefixes>\s*<Prefix>([^<]*)\/</g))
@@ -159,11 +159,11 @@ export class BucketClient {
   }
 
   async #ask(request: Request): Promise<StorageResponse> {
-    const { pausesMs = SHORT_RETRY_PAUSES_MS, signal } = this.#options;
+    const { retryPausesMs = SHORT_RETRY_PAUSES_MS, signal } = this.#options;
     // Retry only briefly until the bucket has answered once: a wrong endpoint is then likelier than a transient
     // failure.
-    const hasAnswered = this.#address !== null;
-    for (const ms of hasAnswered ? pausesMs : SHORT_RETRY_PAUSES_MS) {
+    const hasAnswered = this.#workingBaseUrl !== null;
+    for (const ms of hasAnswered ? retryPausesMs : SHORT_RETRY_PAUSES_MS) {
       const answer = await this.#askMachines(request).catch(error => {
         if (hasAnswered && error instanceof DeployError && !(error instanceof AssumeRoleDeniedError)) return null;
         throw error;
@@ -177,9 +177,9 @@ export class BucketClient {
 
   /** Sends the request through one machine of the cluster after another, until one of them reaches the bucket. */
   async #askMachines(request: Request): Promise<StorageResponse> {
-    const { machines, timeoutMs } = this.#options;
+    const { machineRoutes, timeoutMs } = this.#options;
     let last: unknown = null;
-    for (const ask of machines()) {
+    for (const ask of machineRoutes()) {
       try {
         const send = (service: StorageService) => this.#send(service, request);
         const answer = await withStorageService(ask, this.#settings, { key: 'backup', timeoutMs }, send);
@@ -195,13 +195,13 @@ export class BucketClient {
   /** Sends the request to each possible base URL of the bucket, and remembers the first URL that works. */
   async #send(service: StorageService, { path, ...request }: Request): Promise<StorageResponse | null> {
     const addresses = bucketUrls(service.endpoint, parseS3Location(this.#settings.location).bucket);
-    const keys = await this.#login.keys(service);
+    const keys = await this.#credentials.keys(service);
     let first: StorageResponse | null = null;
-    for (const address of this.#address === null ? addresses : [this.#address]) {
+    for (const address of this.#workingBaseUrl === null ? addresses : [this.#workingBaseUrl]) {
       const sent = service.send({ ...request, url: new URL(`${address}${path}`), keys });
       const answer: StorageResponse | null = first === null ? await sent : await sent.catch(() => null);
       if (answer !== null && answer.status < 300) {
-        this.#address = address;
+        this.#workingBaseUrl = address;
         return answer;
       }
       first ??= answer;

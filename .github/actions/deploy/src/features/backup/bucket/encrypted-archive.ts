@@ -12,7 +12,7 @@ export interface ArchiveLocation {
   };
   /** The archive's objects are named `name`, a dot and a number. */
   readonly name: string;
-  readonly key: string;
+  readonly encryptionKey: string;
 }
 
 /**
@@ -36,7 +36,7 @@ function keyAndVector(key: string, salt: Buffer): [Buffer, Buffer] {
  */
 export async function uploadEncrypted(
   archive: AsyncIterable<Buffer>,
-  { bucket, name, key }: ArchiveLocation,
+  { bucket, name, encryptionKey }: ArchiveLocation,
 ): Promise<EncryptedArchive> {
   const salt = randomBytes(SALT_BYTES);
   const hash = createHash('sha256');
@@ -60,7 +60,7 @@ export async function uploadEncrypted(
     }
     await bucket.write(partName(name, parts++), Buffer.concat(held));
   };
-  await pipeline(hashed, createGzip(), createCipheriv(CIPHER, ...keyAndVector(key, salt)), upload);
+  await pipeline(hashed, createGzip(), createCipheriv(CIPHER, ...keyAndVector(encryptionKey, salt)), upload);
   return { parts, sha256: hash.digest('hex') };
 }
 
@@ -71,7 +71,7 @@ export async function uploadEncrypted(
  */
 export async function* downloadDecrypted(
   { parts, sha256 }: EncryptedArchive,
-  { bucket, name, key }: ArchiveLocation,
+  { bucket, name, encryptionKey }: ArchiveLocation,
 ): AsyncGenerator<Buffer> {
   const first = await bucket.readBytes(partName(name, 0));
   const start = SALTED.length + SALT_BYTES;
@@ -79,7 +79,10 @@ export async function* downloadDecrypted(
     yield first.subarray(start);
     for (let part = 1; part < parts; part++) yield await bucket.readBytes(partName(name, part));
   };
-  const decipher: Transform = createDecipheriv(CIPHER, ...keyAndVector(key, first.subarray(SALTED.length, start)));
+  const decipher: Transform = createDecipheriv(
+    CIPHER,
+    ...keyAndVector(encryptionKey, first.subarray(SALTED.length, start)),
+  );
   const plain = createGunzip();
   // Ignore the pipeline's rejection, because the same error is thrown by the loop over `plain` below.
   pipeline(Readable.from(downloaded(), { highWaterMark: 1 }), decipher, plain).catch(() => undefined);

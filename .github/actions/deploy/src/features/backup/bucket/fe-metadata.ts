@@ -28,17 +28,17 @@ interface Connections {
 }
 
 const imageOn = (machine: World['hosts'][string] | undefined): number =>
-  (machine?.known === true ? machine.value.fe.image : null) ?? -1;
+  (machine?.known === true ? machine.value.fe.image_journal_id : null) ?? -1;
 
 /** Copies an image (checkpoint) of the FE metadata between a machine and the bucket. */
 export class FeMetadataCopier {
   readonly #options: RunOptions;
-  readonly #connected: Connections;
+  readonly #connections: Connections;
   readonly #frontends: readonly CompiledHost[];
 
   constructor(options: RunOptions, connected: Connections) {
     this.#options = options;
-    this.#connected = connected;
+    this.#connections = connected;
     this.#frontends = options.desired.cluster.hosts.filter(({ fe }) => fe !== null);
   }
 
@@ -48,7 +48,7 @@ export class FeMetadataCopier {
    * @returns a function that waits for the image and uploads it; it throws DeployError E_METADATA or E_STORAGE
    */
   async beginUpload(backup: string, pace: JobPollingSettings): Promise<() => Promise<SavedFeMetadata>> {
-    const { sql, hosts, machines } = this.#connected;
+    const { sql, hosts, machines } = this.#connections;
     // Remember the highest image number of all FEs; only a higher one counts as new. An FE that was down may fetch the
     // others' old image, which would look new if that FE were compared with itself.
     const before = Math.max(...this.#frontends.map(({ address }) => imageOn(hosts[address])));
@@ -69,14 +69,14 @@ export class FeMetadataCopier {
     for (;;) {
       let isHeard = false;
       for (const host of this.#frontends) {
-        const seen = await this.#connected.machines.connections.observe(host);
+        const seen = await this.#connections.machines.connections.observe(host);
         if (imageOn(seen) > before) return { host, image: imageOn(seen) };
         isHeard ||= seen.known;
       }
       if (performance.now() >= end)
         throw metadataNotSavedError(`no FE has written a new image within ${seconds} s`, CHECKPOINT_HINT);
       // Reconnect if no machine answered: SSH connections may have broken during the hours of the copy.
-      if (!isHeard) await this.#connected.connect();
+      if (!isHeard) await this.#connections.connect();
       onProgress({ host: null, service: null, doing: 'waiting for an image of the metadata' });
       await waitForNextPoll(pace, signal, BACKUP_INTERRUPTED_PROBLEM);
     }
@@ -87,7 +87,7 @@ export class FeMetadataCopier {
    * @throws DeployError E_RESTORE if the backup has no image, or no machine can take it
    */
   prepareDownload({ name, metadata }: Backup): { where: string; image: number; download: () => Promise<void> } {
-    const { hosts, machines } = this.#connected;
+    const { hosts, machines } = this.#connections;
     if (metadata === undefined)
       throw restoreError(`The backup ${name} has no metadata of the FEs.`, 'Name another with `--from`.');
     const reached = this.#frontends.filter(({ address }) => hosts[address]?.known === true);
@@ -111,10 +111,11 @@ export class FeMetadataCopier {
    * of catalogs, which other readers of the bucket must not see.
    */
   #location(backup: string): ArchiveLocation {
-    const { bucket, settings } = this.#connected;
-    const key = storageKeysOf(settings)?.secretAccessKey;
-    if (key === undefined) throw metadataNotSavedError('this run has no secret key of the bucket to encrypt it with');
-    return { bucket, name: `${backup}/${BACKUP_FILE_NAMES.metadata}`, key };
+    const { bucket, settings } = this.#connections;
+    const encryptionKey = storageKeysOf(settings)?.secretAccessKey;
+    if (encryptionKey === undefined)
+      throw metadataNotSavedError('this run has no secret key of the bucket to encrypt it with');
+    return { bucket, name: `${backup}/${BACKUP_FILE_NAMES.metadata}`, encryptionKey };
   }
 }
 

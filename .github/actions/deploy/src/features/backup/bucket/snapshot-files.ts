@@ -183,38 +183,42 @@ export async function recordSnapshotFiles(
 
 /** Counts lost files by table, and keeps only the description of each table's first loss. */
 class LossCounter {
-  readonly #byTable = new Map<string | null, MissingOrChangedFiles>();
+  readonly #lossesByTable = new Map<string | null, MissingOrChangedFiles>();
 
   add({ table, count, first }: MissingOrChangedFiles): void {
-    const before = this.#byTable.get(table);
-    this.#byTable.set(table, { table, count: count + (before?.count ?? 0), first: before?.first ?? first });
+    const before = this.#lossesByTable.get(table);
+    this.#lossesByTable.set(table, { table, count: count + (before?.count ?? 0), first: before?.first ?? first });
   }
 
   get all(): MissingOrChangedFiles[] {
-    return [...this.#byTable.values()];
+    return [...this.#lossesByTable.values()];
   }
 }
 
 /** Compares objects as they were listed with those that the bucket has now. */
-class Comparison {
-  readonly #lost = new LossCounter();
-  readonly #rewritten = new LossCounter();
-  #keepsDigests = false;
-  readonly #tableOf: (name: string) => string | null;
+class FileListComparison {
+  readonly #lostFiles = new LossCounter();
+  readonly #rewrittenFiles = new LossCounter();
+  #bucketKeepsEtags = false;
+  readonly #tableOfObject: (name: string) => string | null;
 
   constructor(tableOf: (name: string) => string | null) {
-    this.#tableOf = tableOf;
+    this.#tableOfObject = tableOf;
   }
 
   see({ name, size, etag }: StoredObject, now: StoredObject | undefined): void {
     const add = (to: LossCounter, what: string) =>
-      to.add({ table: this.#tableOf(name), count: 1, first: `${name.replace(/.*\/|\.[\da-f]{32}$/g, '')} ${what}` });
-    if (now === undefined) add(this.#lost, 'is missing');
-    else if (now.size !== size) add(this.#lost, `has ${now.size} of ${size} bytes`);
-    else if (now.etag === etag) this.#keepsDigests = true;
+      to.add({
+        table: this.#tableOfObject(name),
+        count: 1,
+        first: `${name.replace(/.*\/|\.[\da-f]{32}$/g, '')} ${what}`,
+      });
+    if (now === undefined) add(this.#lostFiles, 'is missing');
+    else if (now.size !== size) add(this.#lostFiles, `has ${now.size} of ${size} bytes`);
+    else if (now.etag === etag) this.#bucketKeepsEtags = true;
     // A changed ETag need not mean changed content. StarRocks ends each name with the content's MD5, so an ETag that
     // matches the name is fine. The ETag of a multipart copy (with `-`) is no MD5, and cannot be checked.
-    else if (!now.etag.includes('-') && !name.endsWith(`.${now.etag}`)) add(this.#rewritten, 'has changed');
+    else if (!now.etag.includes('-') && !name.endsWith(`.${now.etag}`)) add(this.#rewrittenFiles, 'has changed');
   }
 
   /**
@@ -223,7 +227,8 @@ class Comparison {
    */
   get losses(): MissingOrChangedFiles[] {
     const all = new LossCounter();
-    for (const loss of [...this.#lost.all, ...(this.#keepsDigests ? this.#rewritten.all : [])]) all.add(loss);
+    for (const loss of [...this.#lostFiles.all, ...(this.#bucketKeepsEtags ? this.#rewrittenFiles.all : [])])
+      all.add(loss);
     return all.all;
   }
 }
@@ -231,7 +236,7 @@ class Comparison {
 export interface SnapshotFileCheckResult {
   readonly losses: readonly MissingOrChangedFiles[];
   /** The parts of the file list that cannot be read. Their objects were not checked. */
-  readonly unread: readonly string[];
+  readonly unreadListParts: readonly string[];
 }
 
 /**
@@ -246,7 +251,7 @@ export async function checkSnapshotFiles(
 ): Promise<SnapshotFileCheckResult> {
   const { folders, gaps } = files;
   const tablesByFolder = new Map(Object.entries(folders).map(([table, folder]) => [folder, table]));
-  const comparison = new Comparison(name => tablesByFolder.get(tableFolderOf(name)) ?? null);
+  const comparison = new FileListComparison(name => tablesByFolder.get(tableFolderOf(name)) ?? null);
   const wanted = Object.entries(folders).filter(([table]) => tables?.includes(table));
   const isAll = wanted.length !== tables?.length;
   const unread: string[] = [];
@@ -265,7 +270,7 @@ export async function checkSnapshotFiles(
     }
   }
   const isNeeded = ({ table }: MissingOrChangedFiles): boolean => isAll || table === null || tables.includes(table);
-  return { losses: [...gaps.filter(isNeeded), ...comparison.losses], unread: [...new Set(unread)] };
+  return { losses: [...gaps.filter(isNeeded), ...comparison.losses], unreadListParts: [...new Set(unread)] };
 }
 
 /** Returns the table's folder in an object's name, such as `__ss_content/__db_10088/__tbl_10623/`. */
@@ -279,7 +284,7 @@ export async function checkBackupFolder(
   { name, objects = [] }: BackupManifest,
 ): Promise<string[]> {
   const present = new Map((await bucket.objects(`${name}/`)).map(one => [one.name, one]));
-  const comparison = new Comparison(object => object);
+  const comparison = new FileListComparison(object => object);
   for (const object of objects) comparison.see(object, present.get(object.name));
   const { fault } = await bucket.manifestOf(name);
   return [...(fault === null ? [] : [fault]), ...comparison.losses.map(({ first }) => first)];

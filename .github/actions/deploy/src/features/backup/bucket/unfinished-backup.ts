@@ -47,11 +47,11 @@ export const deleteProgressRecord = (bucket: BackupBucket, { name }: Pick<Unfini
  */
 export class BackupProgressRecord {
   readonly #bucket: BackupBucket;
-  #written: StoredRecord;
+  #storedRecord: StoredRecord;
 
   private constructor(bucket: BackupBucket, backup: UnfinishedBackup) {
     this.#bucket = bucket;
-    this.#written = { ...backup, format: 1, run: randomUUID() };
+    this.#storedRecord = { ...backup, format: 1, run: randomUUID() };
   }
 
   static async take(bucket: BackupBucket, backup: UnfinishedBackup): Promise<BackupProgressRecord> {
@@ -61,11 +61,11 @@ export class BackupProgressRecord {
   }
 
   get name(): string {
-    return this.#written.name;
+    return this.#storedRecord.name;
   }
 
   get snapshots(): ReadonlyMap<string, StartedSnapshot> {
-    return new Map(Object.entries(this.#written.snapshots));
+    return new Map(Object.entries(this.#storedRecord.snapshots));
   }
 
   /**
@@ -76,7 +76,7 @@ export class BackupProgressRecord {
     const before = this.snapshots;
     if (before.size === snapshots.size && [...snapshots].every(([name, begun]) => before.get(name) === begun)) return;
     await this.checkOwner();
-    this.#written = { ...this.#written, snapshots: Object.fromEntries(snapshots) };
+    this.#storedRecord = { ...this.#storedRecord, snapshots: Object.fromEntries(snapshots) };
     await this.#write();
   }
 
@@ -85,7 +85,7 @@ export class BackupProgressRecord {
    * @throws DeployError E_LOCKED if another run has taken over
    */
   async checkOwner(): Promise<void> {
-    if ((await readRecord(this.#bucket, this.name))?.run === this.#written.run) return;
+    if ((await readRecord(this.#bucket, this.name))?.run === this.#storedRecord.run) return;
     throw new DeployError({
       code: 'E_LOCKED',
       step: 'backup',
@@ -95,6 +95,6 @@ export class BackupProgressRecord {
   }
 
   #write(): Promise<void> {
-    return this.#bucket.write(objectOf(this.name), JSON.stringify(this.#written));
+    return this.#bucket.write(objectOf(this.name), JSON.stringify(this.#storedRecord));
   }
 }

@@ -17,27 +17,27 @@ export interface BackupCatalog {
   /** The newest first. */
   readonly backups: readonly Backup[];
   /** Set if they are in the folder of another cluster. */
-  readonly source?: Pick<ExternalBackupSource, 'location' | 'cluster'> | undefined;
+  readonly externalSource?: Pick<ExternalBackupSource, 'location' | 'cluster'> | undefined;
 }
 
-export interface BackupWish {
+export interface BackupSelector {
   /** The name of the backup; '' to choose one. */
   readonly name: string;
   /** The arguments of the command, without `--from`. */
-  readonly words: readonly string[];
+  readonly commandArguments: readonly string[];
   /** Whether a backup was meant to hold the wanted part. The newest of these is taken, even if it lacks that part. */
-  readonly covers: (one: Backup) => boolean;
+  readonly wasMeantToHoldTarget: (one: Backup) => boolean;
   /** Whether a backup does hold it. */
-  readonly has: (one: Backup) => boolean;
+  readonly holdsTarget: (one: Backup) => boolean;
   /** Whether this cluster had restored the wanted part of another cluster before it made its own backup. */
-  readonly supersedes?: (own: Backup, other: Backup) => boolean;
+  readonly ownBackupSupersedesOther?: (own: Backup, other: Backup) => boolean;
 }
 
 /**
  * Returns the backup to restore from: the one that is named, or else the newest, if nobody could mean another.
  * @throws DeployError E_RESTORE if there is none, or if two choices are reasonable; it then has the command for each
  */
-export function chooseBackup(catalog: BackupCatalog, wish: BackupWish): Backup {
+export function chooseBackup(catalog: BackupCatalog, wish: BackupSelector): Backup {
   const { backups } = catalog;
   refuseClusterSnapshots(backups);
   if (wish.name !== '') {
@@ -49,7 +49,7 @@ export function chooseBackup(catalog: BackupCatalog, wish: BackupWish): Backup {
   if (first === undefined) throw noSuchBackupError(catalog, '');
   if (first.damaged === undefined && rivals.length === 0) return first;
   const choices = [first, ...rivals].flatMap(one =>
-    one.damaged === undefined ? one : [one, ...otherBackupsThatHave(backups, one, wish.has).slice(0, 1)],
+    one.damaged === undefined ? one : [one, ...otherBackupsThatHave(backups, one, wish.holdsTarget).slice(0, 1)],
   );
   throw new DeployError({
     code: 'E_RESTORE',
@@ -59,7 +59,7 @@ export function chooseBackup(catalog: BackupCatalog, wish: BackupWish): Backup {
         : `The newest backup, ${first.name}, is damaged: ${first.damaged.why}.`,
     detail: [...new Set(choices)]
       .filter(one => !isManifestLost(one))
-      .flatMap(one => [`${choiceText(one)}:`, `  ${restoreCommand(catalog, wish.words, one)}`]),
+      .flatMap(one => [`${choiceText(one)}:`, `  ${restoreCommand(catalog, wish.commandArguments, one)}`]),
     hint: 'Choose a backup with `--from`. `npm run restore` shows all of them.',
   });
 }
@@ -81,8 +81,11 @@ export function chooseBackupToProve(backups: readonly Backup[], wanted: Selected
  * Returns this cluster's newest backup, followed by that of each other cluster that somebody could mean instead. A
  * cluster that was founded anew backs up its scratch data, or empty tables with the names of the lost ones.
  */
-function newestOfEachCluster(backups: readonly Backup[], { covers, has, supersedes }: BackupWish): Backup[] {
-  const fitting = backups.filter(one => covers(one) || isManifestLost(one));
+function newestOfEachCluster(
+  backups: readonly Backup[],
+  { wasMeantToHoldTarget, holdsTarget, ownBackupSupersedesOther }: BackupSelector,
+): Backup[] {
+  const fitting = backups.filter(one => wasMeantToHoldTarget(one) || isManifestLost(one));
   const own = fitting.find(one => one.foreign !== true);
   const foreign = fitting.filter(one => one.foreign === true);
   const ids = [...new Set(foreign.flatMap(one => one.cluster_id ?? []))];
@@ -92,7 +95,9 @@ function newestOfEachCluster(backups: readonly Backup[], { covers, has, supersed
   const firstOwn = backups.findLast(one => one.foreign !== true)?.name ?? '';
   const isEarlier = ({ cluster_id: id }: Backup): boolean => (backups.findLast(isOfCluster(id))?.name ?? '') < firstOwn;
   const isRival = (other: Backup): boolean =>
-    isEarlier(other) && backups.filter(isOfCluster(other.cluster_id)).some(has) && supersedes?.(own, other) !== true;
+    isEarlier(other) &&
+    backups.filter(isOfCluster(other.cluster_id)).some(holdsTarget) &&
+    ownBackupSupersedesOther?.(own, other) !== true;
   return [own, ...others.filter(isRival)];
 }
 
@@ -134,17 +139,21 @@ export const lostDataHint = (catalog: BackupCatalog, backup: Backup, what: strin
   `No other backup has ${what}. Tables that have all their files come back one by one.`;
 
 /** Returns the command line of a restore, for a person to copy. */
-export function restoreCommand({ source }: Partial<BackupCatalog>, words: readonly string[], from?: Backup): string {
-  const folder = source === undefined ? '' : `${source.location}/${source.cluster}/`;
+export function restoreCommand(
+  { externalSource }: Partial<BackupCatalog>,
+  words: readonly string[],
+  from?: Backup,
+): string {
+  const folder = externalSource === undefined ? '' : `${externalSource.location}/${externalSource.cluster}/`;
   const all = [...words, ...(from === undefined ? [] : ['--from', `${folder}${from.name}`])];
   return `npm run restore -- ${all.map(word => (/^[\p{L}\p{N}_.,:/-]+$/u.test(word) ? word : shellQuote(word))).join(' ')}`;
 }
 
-function noSuchBackupError({ source }: BackupCatalog, name: string): DeployError {
-  const of = source === undefined ? 'this cluster' : source.cluster;
+function noSuchBackupError({ externalSource }: BackupCatalog, name: string): DeployError {
+  const of = externalSource === undefined ? 'this cluster' : externalSource.cluster;
   return restoreError(
     name === '' ? `The bucket has no backup of ${of}.` : `The bucket has no backup ${name}.`,
-    source === undefined
+    externalSource === undefined
       ? '`npm run backup -- --list` shows the backups. Check `backup.location` in cluster.yaml, and the name of the cluster.'
       : 'Write `backup.location` of the other cluster, a slash and its name. `npm run restore` with only `--from` shows its backups.',
   );

@@ -12,7 +12,7 @@ export interface PartitionVersion {
    * The ids of the partition's sub-partitions, separated by spaces. The version alone is not enough, because INSERT
    * OVERWRITE and TRUNCATE replace a partition with a new one that may have the same version.
    */
-  readonly ids: string;
+  readonly subPartitionIds: string;
 }
 
 /** The partitions of a database, by table name and then by partition name. */
@@ -31,17 +31,17 @@ export type RowCounts = Readonly<Record<string, Readonly<Record<string, Partitio
 
 /** Whether a partition has been neither written to nor replaced since it was counted. */
 export const isRowCountStillValid = (now: PartitionVersion | undefined, [version, , ids]: PartitionRowCount): boolean =>
-  now !== undefined && now.version === version && now.ids === ids;
+  now !== undefined && now.version === version && now.subPartitionIds === ids;
 
 /** A table as a backup has it. */
 export interface SavedTable {
   readonly name: string;
   /** The partitions of the snapshot. */
   readonly partitions: ReadonlyMap<string, PartitionVersion>;
-  readonly counts: RowCounts[string];
+  readonly rowCounts: RowCounts[string];
   readonly schema: TableSchema | undefined;
   /** A clause that says why equal counts would prove nothing, such as a mark of damage; null if they do. */
-  readonly doubt: string | null;
+  readonly whyCountsProveNothing: string | null;
 }
 
 /**
@@ -55,10 +55,10 @@ export function savedTablesOf(
   versions: PartitionVersionsByTable | null,
   counts: ReadonlyMap<string, RowCounts> | null,
 ): Map<string, SavedTable> {
-  const copied = databases[plan.from];
+  const copied = databases[plan.sourceDatabase];
   const byTable = <T>(all: Readonly<Record<string, T>> = {}) => new Map(Object.entries(all));
   const [rows, schemas, uncounted] = [
-    byTable(counts?.get(plan.from)),
+    byTable(counts?.get(plan.sourceDatabase)),
     byTable(copied?.schemas),
     byTable(copied?.uncounted),
   ];
@@ -70,12 +70,15 @@ export function savedTablesOf(
     return isUncounted || uncounted.has(table) ? 'the backup could not count its rows' : null;
   };
   return new Map(
-    plan.tables.map(({ from, to, partition }) => {
-      const partitions = [...(versions?.get(from) ?? [])].filter(
+    plan.tables.map(({ nameInBackup, restoredName, partition }) => {
+      const partitions = [...(versions?.get(nameInBackup) ?? [])].filter(
         ([name]) => partition === undefined || name === partition,
       );
-      const saved = { name: from, partitions: new Map(partitions), counts: rows.get(from) ?? {} };
-      return [to, { ...saved, schema: schemas.get(from), doubt: doubtAbout(from) }];
+      const saved = { name: nameInBackup, partitions: new Map(partitions), rowCounts: rows.get(nameInBackup) ?? {} };
+      return [
+        restoredName,
+        { ...saved, schema: schemas.get(nameInBackup), whyCountsProveNothing: doubtAbout(nameInBackup) },
+      ];
     }),
   );
 }
@@ -84,8 +87,8 @@ export function savedTablesOf(
 export interface LiveTable {
   readonly name: string;
   readonly id: number;
-  /** `written` is the time of a partition's version, in the form of `RestoreJob.finished`. */
-  readonly partitions: ReadonlyMap<string, PartitionVersion & { readonly written: string }>;
+  /** `writtenAt` is the time of a partition's version, in the form of `RestoreJob.finished`. */
+  readonly partitions: ReadonlyMap<string, PartitionVersion & { readonly writtenAt: string }>;
   readonly schema: TableSchema;
 }
 
@@ -95,7 +98,11 @@ export const shortDigest = (value: unknown): string =>
 /** Returns a text that changes with any write to a table and with its columns, but not with its name. */
 export function tableDigest({ id, schema, partitions }: LiveTable): string {
   const written = [...partitions.values()].filter(({ version }) => version > EMPTY_PARTITION_VERSION);
-  return shortDigest([id, schema, written.map(({ ids, version }) => `${ids}:${version}`).toSorted()]);
+  return shortDigest([
+    id,
+    schema,
+    written.map(({ subPartitionIds, version }) => `${subPartitionIds}:${version}`).toSorted(),
+  ]);
 }
 
 /** The evidence that a table is still the one that a restore job has made. */
@@ -111,9 +118,9 @@ export type RestoreEvidence =
 export function isAsRestored(live: LiveTable, saved: SavedTable, evidence: RestoreEvidence): boolean {
   if (evidence.kind === 'recorded') return evidence.digests[live.name] === tableDigest(live);
   if (evidence.kind === 'watched') return true;
-  const { id, finished } = evidence.job;
+  const { id, finishedAt } = evidence.job;
   const isUnwritten = [...live.partitions.values()].every(
-    ({ version, written }) => version === EMPTY_PARTITION_VERSION || written <= finished,
+    ({ version, writtenAt }) => version === EMPTY_PARTITION_VERSION || writtenAt <= finishedAt,
   );
   return live.id > id && isUnwritten && live.schema.join() === saved.schema?.join();
 }
@@ -124,12 +131,17 @@ export interface TableComparison {
   /** A clause with the reason; '' if the table is verified. */
   readonly why: string;
   /** The number of partitions that have as many rows as in the backup, and the sum of these rows. */
-  readonly equal: number;
-  readonly rows: number;
+  readonly equalPartitions: number;
+  readonly rowsInEqualPartitions: number;
 }
 
 /** Returns the comparison of a table that could not be looked at, or that somebody has changed. */
-export const notCompared = (why: string): TableComparison => ({ kind: 'not-compared', why, equal: 0, rows: 0 });
+export const notCompared = (why: string): TableComparison => ({
+  kind: 'not-compared',
+  why,
+  equalPartitions: 0,
+  rowsInEqualPartitions: 0,
+});
 
 /**
  * Compares a restored table with the backup: its columns, its partitions with their versions, and their rows.
@@ -140,9 +152,9 @@ export function compareTable(
   live: LiveTable,
   counted: { readonly counts: RowCounts[string]; readonly failure: string | undefined },
 ): TableComparison {
-  const [before, now] = [new Map(Object.entries(saved.counts)), new Map(Object.entries(counted.counts))];
+  const [before, now] = [new Map(Object.entries(saved.rowCounts)), new Map(Object.entries(counted.counts))];
   const [lost, gone]: [string[], string[]] = [[], []];
-  const doubts = saved.doubt === null ? [] : [saved.doubt];
+  const doubts = saved.whyCountsProveNothing === null ? [] : [saved.whyCountsProveNothing];
   if (saved.schema !== undefined && saved.schema[0] !== live.schema[0]) doubts.push("its columns are not the backup's");
   const added = new Map(live.partitions);
   let [equal, rows, uncounted] = [0, 0, 0];
@@ -159,11 +171,19 @@ export function compareTable(
     else lost.push(`partition ${partition} has ${found} of ${wanted} rows`);
   }
   if ([...added.values()].some(({ version }) => version > EMPTY_PARTITION_VERSION)) doubts.push(WRITTEN_SINCE);
-  if (lost.length > 0) return { kind: 'lost', why: abbreviateList(lost, 3), equal, rows };
-  if (gone.length > 0) return { kind: 'failed', why: abbreviateList(gone, 3), equal, rows };
-  if (doubts[0] !== undefined) return { kind: 'not-compared', why: doubts[0], equal, rows };
-  if (uncounted === 0) return { kind: 'verified', why: '', equal, rows };
-  return { kind: 'uncounted', why: `${plural(uncounted, 'partition')} changed during the backup`, equal, rows };
+  if (lost.length > 0)
+    return { kind: 'lost', why: abbreviateList(lost, 3), equalPartitions: equal, rowsInEqualPartitions: rows };
+  if (gone.length > 0)
+    return { kind: 'failed', why: abbreviateList(gone, 3), equalPartitions: equal, rowsInEqualPartitions: rows };
+  if (doubts[0] !== undefined)
+    return { kind: 'not-compared', why: doubts[0], equalPartitions: equal, rowsInEqualPartitions: rows };
+  if (uncounted === 0) return { kind: 'verified', why: '', equalPartitions: equal, rowsInEqualPartitions: rows };
+  return {
+    kind: 'uncounted',
+    why: `${plural(uncounted, 'partition')} changed during the backup`,
+    equalPartitions: equal,
+    rowsInEqualPartitions: rows,
+  };
 }
 
 const WRITTEN_SINCE = 'somebody has written to it since it came back';

@@ -64,17 +64,17 @@ export interface BackupDecision {
   /** The databases to copy. */
   readonly databases: readonly Database[];
   /** Databases that have data but were not chosen. */
-  readonly others: readonly string[];
+  readonly unchosenDatabases: readonly string[];
   /** Databases that cluster.yaml names but the cluster does not have. */
-  readonly absent: readonly string[];
+  readonly absentDatabases: readonly string[];
   /** The interrupted backup that this run completes; null for a new one. */
-  readonly resumes: UnfinishedBackup | null;
+  readonly backupToResume: UnfinishedBackup | null;
   /** The records of backups that no run can complete. */
-  readonly abandons: readonly UnfinishedBackup[];
+  readonly backupsToAbandon: readonly UnfinishedBackup[];
   /** The last test restore will be too old by the next backup. */
-  readonly mustProve: boolean;
+  readonly needsTestRestore: boolean;
   /** The backups that are deleted if this one has no flaw. */
-  readonly replaces: readonly Backup[];
+  readonly backupsToDelete: readonly Backup[];
 }
 
 /**
@@ -99,31 +99,31 @@ export function decideBackup(
     });
   }
   const isChosen = (name: string): boolean => chosen?.includes(name) ?? true;
-  const { resumes, abandons } = sortUnfinishedBackups(chosen, world);
+  const { backupToResume, backupsToAbandon } = sortUnfinishedBackups(chosen, world);
   // A resumed backup also copies the databases that were dropped since: its snapshots may have their last rows.
-  const begun = Object.entries(resumes?.snapshots ?? {}).map(([name, { id }]) => ({ name, id }));
+  const begun = Object.entries(backupToResume?.snapshots ?? {}).map(([name, { id }]) => ({ name, id }));
   const databases = [
     ...withData.filter(({ name }) => isChosen(name)),
     ...begun.filter(one => !names.includes(one.name)),
   ];
-  const mustProve = databases.length > 0 && isProofDue(declared, chosen, world);
-  const coming = { chosen, gaps: [], proven: mustProve };
+  const needsTestRestore = databases.length > 0 && isProofDue(declared, chosen, world);
+  const coming = { chosen, gaps: [], passedTestRestore: needsTestRestore };
   return {
     chosen,
     databases,
-    resumes,
-    abandons,
-    mustProve,
-    others: names.filter(name => !isChosen(name)),
-    absent: absent.filter(name => !begun.some(one => one.name === name)),
-    replaces: backupsBeyondRetention(world.backups, declared?.keep, databases.length > 0 ? coming : undefined),
+    backupToResume,
+    backupsToAbandon,
+    needsTestRestore,
+    unchosenDatabases: names.filter(name => !isChosen(name)),
+    absentDatabases: absent.filter(name => !begun.some(one => one.name === name)),
+    backupsToDelete: backupsBeyondRetention(world.backups, declared?.keep, databases.length > 0 ? coming : undefined),
   };
 }
 
 function sortUnfinishedBackups(
   chosen: SelectedDatabases,
   { unfinished, backups, clusterId, now }: BackupWorld,
-): Pick<BackupDecision, 'resumes' | 'abandons'> {
+): Pick<BackupDecision, 'backupToResume' | 'backupsToAbandon'> {
   const isOver = (one: UnfinishedBackup): boolean =>
     isTooOldToResume(one, now) || backups.some(({ name }) => name === one.name);
   // A backup that has no snapshot yet is left alone: another run may be just starting it.
@@ -134,7 +134,7 @@ function sortUnfinishedBackups(
     Object.keys(one.snapshots).length > 0;
   const resumes = unfinished.find(({ record, hasSnapshot }) => isOwn(record) && !isOver(record) && hasSnapshot);
   const abandons = unfinished.filter(({ record, hasSnapshot }) => isOver(record) || (isOwn(record) && !hasSnapshot));
-  return { resumes: resumes?.record ?? null, abandons: abandons.map(({ record }) => record) };
+  return { backupToResume: resumes?.record ?? null, backupsToAbandon: abandons.map(({ record }) => record) };
 }
 
 function isProofDue(declared: ClusterJson['backup'], chosen: SelectedDatabases, world: BackupWorld): boolean {
@@ -145,10 +145,10 @@ function isProofDue(declared: ClusterJson['backup'], chosen: SelectedDatabases, 
 }
 
 /** The traits by which a whole backup with data can take the place of an older one. */
-interface Successor {
+interface ReplacingBackup {
   readonly chosen: SelectedDatabases;
   readonly gaps: readonly string[];
-  readonly proven: boolean;
+  readonly passedTestRestore: boolean;
 }
 
 /**
@@ -158,9 +158,10 @@ interface Successor {
  * @param all all backups, the newest first
  * @param coming a backup that is not made yet
  */
-export function backupsBeyondRetention(all: readonly Backup[], keep = Infinity, coming?: Successor): Backup[] {
+export function backupsBeyondRetention(all: readonly Backup[], keep = Infinity, coming?: ReplacingBackup): Backup[] {
   const own = all.filter(one => one.foreign !== true);
-  const proven = coming?.proven === true ? undefined : own.find(one => one.proven && one.damaged === undefined);
+  const proven =
+    coming?.passedTestRestore === true ? undefined : own.find(one => one.proven && one.damaged === undefined);
   const gapsOf = (one: Backup): string[] => backupGaps(one).map(({ what }) => what);
   return own.filter((old, at) => {
     const newer = goodBackups(own.slice(0, at))

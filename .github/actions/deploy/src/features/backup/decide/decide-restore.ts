@@ -31,13 +31,13 @@ export interface RestoreWorld extends BackupCatalog {
   /** The recorded restores of this cluster, the newest first. */
   readonly restores: readonly RecordedRestore[];
   /** By database, the last restore job. */
-  readonly jobs: ReadonlyMap<string, RestoreJob>;
+  readonly lastJobByDatabase: ReadonlyMap<string, RestoreJob>;
 }
 
 export interface RestoreIntent {
   readonly scope: RestoreScope;
   /** The name of the backup; '' to choose one. */
-  readonly from: string;
+  readonly backupName: string;
   /** The databases that `all` stands for. */
   readonly databases: SelectedDatabases;
 }
@@ -46,7 +46,7 @@ export interface RestoreIntent {
 export interface RestoreStep {
   readonly plan: RestorePlan;
   /** The record of an unfinished restore that this step goes on with; null if the step sends a RESTORE. */
-  readonly resumes: RecordedRestore | null;
+  readonly restoreToResume: RecordedRestore | null;
 }
 
 export interface RestoreDecision {
@@ -69,7 +69,7 @@ export function decideRestore(intent: RestoreIntent, world: RestoreWorld): Resto
   refuseIfBackupLacksScope(scope, backup, world);
   const resumed = resumableSteps(scope, backup, world);
   const others = planRestoreToOriginalNames(scope, backup).filter(plan => !resumed.some(isStepOf(plan)));
-  const fresh = resolveRestoreNameConflicts(scope, others, world.tables).map(plan => ({ plan, resumes: null }));
+  const fresh = resolveRestoreNameConflicts(scope, others, world.tables).map(plan => ({ plan, restoreToResume: null }));
   return {
     backup,
     // Unfinished restores come first, because StarRocks may be deleting the old partitions of their tables.
@@ -80,25 +80,27 @@ export function decideRestore(intent: RestoreIntent, world: RestoreWorld): Resto
   };
 }
 
-const isStepOf = (plan: RestorePlan) => (step: RestoreStep) => step.plan.from === plan.from;
-const owesDefinitions = ({ resumes }: RestoreStep): boolean => resumes?.todo.includes('definitions') === true;
+const isStepOf = (plan: RestorePlan) => (step: RestoreStep) => step.plan.sourceDatabase === plan.sourceDatabase;
+const owesDefinitions = ({ restoreToResume }: RestoreStep): boolean =>
+  restoreToResume?.todo.includes('definitions') === true;
 
-function backupToRestore({ scope, from, databases }: RestoreIntent, world: RestoreWorld): Backup {
+function backupToRestore({ scope, backupName, databases }: RestoreIntent, world: RestoreWorld): Backup {
   // An unfinished restore keeps its backup. A newer one may be that of the half-restored cluster.
   const unfinished = world.backups.find(one => resumableSteps(scope, one, world).length > 0);
-  if (from === '' && unfinished !== undefined) return unfinished;
+  if (backupName === '' && unfinished !== undefined) return unfinished;
   const hasData = (one: Backup): boolean => copiedUserDatabases(one).length > 0;
   const wanted = scope.kind === 'all' ? databases : [scope.database];
   const coversAll = (one: Backup): boolean => hasData(one) && selectionIncludesDatabases(one.chosen, wanted);
   const chosen = scope.kind === 'all' && scope.databases !== null ? ['--databases', scope.databases.join()] : [];
   return chooseBackup(world, {
-    name: from,
-    words: [restoreScopeName(scope), ...chosen],
-    covers: one => coversAll(one) || (hasData(one) && !world.backups.some(isSameClusterAnd(one, coversAll))),
-    has: one => planRestoreToOriginalNames(scope, one).length > 0,
-    supersedes: (own, other) =>
+    name: backupName,
+    commandArguments: [restoreScopeName(scope), ...chosen],
+    wasMeantToHoldTarget: one =>
+      coversAll(one) || (hasData(one) && !world.backups.some(isSameClusterAnd(one, coversAll))),
+    holdsTarget: one => planRestoreToOriginalNames(scope, one).length > 0,
+    ownBackupSupersedesOther: (own, other) =>
       planRestoreToOriginalNames(scope, other).every(
-        ({ from: database }) =>
+        ({ sourceDatabase: database }) =>
           backupHolds(own, database) &&
           world.restores.some(one => one.what === database && hasMovedIn(one, other, own, world)),
       ),
@@ -116,16 +118,20 @@ const hasMovedIn = (restore: RecordedRestore, other: Backup, own: Backup, { back
   backups.some(isSameClusterAnd(other, ({ name }) => name === restore.backup));
 
 /** Returns the restores from this backup that the record calls unfinished, and whose tables are there or on the way. */
-function resumableSteps(scope: RestoreScope, backup: Backup, { restores, jobs, tables }: RestoreWorld): RestoreStep[] {
+function resumableSteps(
+  scope: RestoreScope,
+  backup: Backup,
+  { restores, lastJobByDatabase, tables }: RestoreWorld,
+): RestoreStep[] {
   return planRestoreToOriginalNames(scope, backup).flatMap(original => {
-    const resumes = restores.find(({ what }) => what === restoredPartName(original));
-    if (resumes?.backup !== backup.name || resumes.todo.length === 0) return [];
-    if (resumes.isCopy && scope.kind === 'all') return [];
-    const plan = resumes.isCopy ? withRestoredSuffix(original) : original;
-    const job = jobOfRecordedRestore(resumes, plan.snapshot, jobs.get(plan.to));
-    const hasEnded = resumes.digests !== undefined || job?.state === 'finished';
-    const isThere = plan.tables.some(({ to }) => tables.get(plan.to)?.has(to));
-    return (hasEnded ? isThere : job !== undefined) ? { plan, resumes } : [];
+    const restoreToResume = restores.find(({ what }) => what === restoredPartName(original));
+    if (restoreToResume?.backup !== backup.name || restoreToResume.todo.length === 0) return [];
+    if (restoreToResume.isCopy && scope.kind === 'all') return [];
+    const plan = restoreToResume.isCopy ? withRestoredSuffix(original) : original;
+    const job = jobOfRecordedRestore(restoreToResume, plan.snapshot, lastJobByDatabase.get(plan.targetDatabase));
+    const hasEnded = restoreToResume.digests !== undefined || job?.state === 'finished';
+    const isThere = plan.tables.some(({ restoredName }) => tables.get(plan.targetDatabase)?.has(restoredName));
+    return (hasEnded ? isThere : job !== undefined) ? { plan, restoreToResume } : [];
   });
 }
 
@@ -169,7 +175,7 @@ const isInScope = (scope: RestoreScope, what: string): boolean => scopeHasDataba
 
 function foreignBackupNotes(scope: RestoreScope, { name, foreign }: Backup, world: RestoreWorld): string[] {
   const another = 'Another cluster of this name, or an earlier one on these machines, has made the backup';
-  if (world.source !== undefined) return [];
+  if (world.externalSource !== undefined) return [];
   if (foreign === true) return [`${another} ${name}.`];
   // The tables that came from a lost cluster may have been dropped since, and others created under their names.
   const earlier = world.backups.find(

@@ -10,7 +10,7 @@ export interface SwapDecision {
   readonly original: LiveTable;
   readonly copy: LiveTable;
   /** The name that the original gets. */
-  readonly kept: string;
+  readonly newNameOfOriginal: string;
   /** The name of the backup that the copy came from. */
   readonly backup: string;
 }
@@ -53,7 +53,7 @@ export function decideSwap(
   if (copy === undefined)
     throw notSwappedError(what, `there is no ${database}.${restored}`, `${again} brings it back.`);
   if (record?.isVerified === true && isAsRestored(copy))
-    return { database, original, copy, kept, backup: record.backup };
+    return { database, original, copy, newNameOfOriginal: kept, backup: record.backup };
   const why = record?.isVerified === true ? 'has changed since it came back' : 'was not found equal to a backup';
   const next = record?.todo.includes('rows') === true ? `${again} compares it` : `Drop it, and run ${again} again`;
   const byHand = `ALTER TABLE ${sqlName(database, name)} SWAP WITH ${sqlName(copy.name)};`;

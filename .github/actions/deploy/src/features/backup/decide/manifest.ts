@@ -257,7 +257,11 @@ export interface ClusterIdentity {
 export function clusterIdentity(frontends: readonly FrontendRow[] | null, hosts: World['hosts']): ClusterIdentity {
   const stored = Object.values(hosts).flatMap(machine =>
     machine.known
-      ? [machine.value.fe.cluster_id, machine.value.fe.state.member, ...Object.values(machine.value.be).map(idOf)]
+      ? [
+          machine.value.fe.cluster_id,
+          machine.value.fe.state.member_of_cluster,
+          ...Object.values(machine.value.be).map(idOf),
+        ]
       : [],
   );
   return { id: frontends?.[0]?.cluster_id ?? stored.find(id => id) ?? null, frontends };
@@ -290,7 +294,7 @@ export interface BackupHealth {
   /** The complete and undamaged backups, the newest first. */
   readonly good: readonly Backup[];
   /** The newest backup, if it is damaged, incomplete, or has a gap. */
-  readonly flawed: { readonly backup: Backup; readonly flaw: string } | null;
+  readonly flawedNewest: { readonly backup: Backup; readonly flaw: string } | null;
 }
 
 /**
@@ -304,5 +308,5 @@ export function backupHealth(all: readonly Backup[], wanted: SelectedDatabases):
   const gaps = backup === undefined ? [] : backupGaps(backup).map(({ what }) => what);
   const flaw =
     (backup && describeBackupDefect(backup)) ?? (gaps.length > 0 ? `has no ${abbreviateList(gaps, 3)}` : null);
-  return { good: goodBackups(own), flawed: backup === undefined || flaw === null ? null : { backup, flaw } };
+  return { good: goodBackups(own), flawedNewest: backup === undefined || flaw === null ? null : { backup, flaw } };
 }

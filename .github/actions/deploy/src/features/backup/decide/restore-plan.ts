@@ -5,8 +5,8 @@ import { type BackupManifest, type CopiedDatabase, copiedUserDatabases } from '.
 
 /** A table's name in the backup, and the name that it is restored under. */
 interface RestoredTable {
-  readonly from: string;
-  readonly to: string;
+  readonly nameInBackup: string;
+  readonly restoredName: string;
   /** The only partition to restore; if absent, the whole table is restored. */
   readonly partition?: string;
 }
@@ -14,12 +14,12 @@ interface RestoredTable {
 /** The plan for one RESTORE statement. It never overwrites a table. */
 export interface RestorePlan extends Pick<CopiedDatabase, 'snapshot' | 'timestamp' | 'as_of'> {
   /** The database in the backup. */
-  readonly from: string;
+  readonly sourceDatabase: string;
   /** The database that it is restored into. */
-  readonly to: string;
+  readonly targetDatabase: string;
   readonly tables: readonly RestoredTable[];
   /** The whole database is restored, with its views and functions. */
-  readonly isWhole: boolean;
+  readonly isWholeDatabase: boolean;
 }
 
 /** The part of a backup that the user asks to restore. */
@@ -74,30 +74,41 @@ export const planRestoreToOriginalNames = (part: RestoreScope, backup: BackupMan
       snapshot,
       timestamp,
       as_of,
-      from: database,
-      to: database,
-      isWhole: part.kind !== 'table',
-      tables: (part.kind === 'table' ? [part.table] : all).map(table => ({ from: table, to: table })),
+      sourceDatabase: database,
+      targetDatabase: database,
+      isWholeDatabase: part.kind !== 'table',
+      tables: (part.kind === 'table' ? [part.table] : all).map(table => ({ nameInBackup: table, restoredName: table })),
     }));
 
 /** Returns the part of the backup that a plan restores: `sales` or `sales.orders`. */
-export const restoredPartName = ({ from, to, tables, isWhole }: RestorePlan): string =>
-  isWhole || from !== to ? from : `${from}.${tables[0]?.from}`;
+export const restoredPartName = ({ sourceDatabase, targetDatabase, tables, isWholeDatabase }: RestorePlan): string =>
+  isWholeDatabase || sourceDatabase !== targetDatabase
+    ? sourceDatabase
+    : `${sourceDatabase}.${tables[0]?.nameInBackup}`;
 
 /** Returns the part with its new name, if it gets one: `sales` or `sales.orders as sales.orders_restored`. */
 export function restorePlanText(plan: RestorePlan): string {
-  const target = plan.from === plan.to ? `${plan.to}.${plan.tables[0]?.to}` : plan.to;
+  const target =
+    plan.sourceDatabase === plan.targetDatabase
+      ? `${plan.targetDatabase}.${plan.tables[0]?.restoredName}`
+      : plan.targetDatabase;
   return `${restoredPartName(plan)}${restoresUnderDifferentName(plan) ? ` as ${target}` : ''}`;
 }
 
 /** Returns the plan with `_restored` appended to its target names, for use when the original names are taken. */
 export const withRestoredSuffix = (plan: RestorePlan): RestorePlan =>
-  plan.isWhole
-    ? { ...plan, to: `${plan.to}${RESTORED_SUFFIX}`, isWhole: false }
-    : { ...plan, tables: plan.tables.map(({ from }) => ({ from, to: `${from}${RESTORED_SUFFIX}` })) };
+  plan.isWholeDatabase
+    ? { ...plan, targetDatabase: `${plan.targetDatabase}${RESTORED_SUFFIX}`, isWholeDatabase: false }
+    : {
+        ...plan,
+        tables: plan.tables.map(({ nameInBackup }) => ({
+          nameInBackup,
+          restoredName: `${nameInBackup}${RESTORED_SUFFIX}`,
+        })),
+      };
 
-export const restoresUnderDifferentName = ({ from, to, tables }: RestorePlan): boolean =>
-  from !== to || tables.some(table => table.from !== table.to);
+export const restoresUnderDifferentName = ({ sourceDatabase, targetDatabase, tables }: RestorePlan): boolean =>
+  sourceDatabase !== targetDatabase || tables.some(table => table.nameInBackup !== table.restoredName);
 
 /**
  * Decides where data is restored: under its original name if that is free, otherwise as a copy with a suffix.
@@ -109,10 +120,12 @@ export function resolveRestoreNameConflicts(
   plans: readonly RestorePlan[],
   present: ExistingTables,
 ): RestorePlan[] {
-  const takenIn = ({ to, tables }: RestorePlan): string | undefined => {
-    const there = [...(present.get(to)?.keys() ?? [])];
-    if (part.kind !== 'table') return there.length > 0 ? to : undefined;
-    return tables.filter(table => there.includes(table.to)).map(table => `${to}.${table.to}`)[0];
+  const takenIn = ({ targetDatabase, tables }: RestorePlan): string | undefined => {
+    const there = [...(present.get(targetDatabase)?.keys() ?? [])];
+    if (part.kind !== 'table') return there.length > 0 ? targetDatabase : undefined;
+    return tables
+      .filter(table => there.includes(table.restoredName))
+      .map(table => `${targetDatabase}.${table.restoredName}`)[0];
   };
   const taken = plans.flatMap(plan => takenIn(plan) ?? []);
   if (taken.length === 0) return [...plans];

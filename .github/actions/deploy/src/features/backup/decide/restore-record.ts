@@ -83,7 +83,7 @@ export interface RestoreJob {
   readonly snapshot: string;
   readonly state: 'running' | 'finished' | 'cancelled';
   /** In UTC+8, as `2026-12-24 09:00:00`. */
-  readonly finished: string;
+  readonly finishedAt: string;
 }
 
 /** Tells a job from the ended one before it. The id alone cannot, because it is -1 until a job has begun its work. */

@@ -62,12 +62,12 @@ export function resultsOfTables(
   const reasonOf = ({ kind, why }: TableComparison): string => (kind === 'uncounted' ? kind : why);
   const alike = groupBy(compared, ([, one]) => reasonOf(one));
   return [...compared].map(([name, one]): ItemResult => {
-    const { kind, why, rows } = one;
-    if (kind === 'verified') return { item: 'table', name, kind, rows };
+    const { kind, why, rowsInEqualPartitions } = one;
+    if (kind === 'verified') return { item: 'table', name, kind, rows: rowsInEqualPartitions };
     const all = abbreviateList(alike.get(reasonOf(one))?.map(([table]) => table) ?? [], 5);
     if (kind === 'uncounted') {
       const message = `The backup has no number of rows for the partitions of ${all} that changed while it ran. Only their versions were compared.`;
-      return { item: 'table', name, kind, rows, message };
+      return { item: 'table', name, kind, rows: rowsInEqualPartitions, message };
     }
     if (kind === 'not-compared') {
       const message = `${all} may differ from the backup: ${why}. ${hints.notCompared}`.trimEnd();
@@ -91,7 +91,7 @@ const DROPPED_SINCE_HINT =
 export function comparisonSummary(compared: readonly TableComparison[]): string {
   const count = (wanted: TableComparison['kind']): number => compared.filter(({ kind }) => kind === wanted).length;
   const broken = count('lost') + count('failed');
-  const equal = compared.reduce((sum, one) => sum + one.equal, 0);
+  const equal = compared.reduce((sum, one) => sum + one.equalPartitions, 0);
   return [
     `${plural(equal, 'partition has', 'partitions have')} all rows`,
     ...(broken === 0 ? [] : [`${plural(broken, 'table is', 'tables are')} not whole`]),

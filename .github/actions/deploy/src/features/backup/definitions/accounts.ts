@@ -72,10 +72,10 @@ export async function readAccounts(sql: Queryable): Promise<Accounts> {
   for (const row of await sql.query('SHOW ALL AUTHENTICATION')) {
     const identity = row['UserIdentity'] ?? '';
     const user = parseUserName(identity);
-    if (user === null) all.push({ roles: [], grants: [], others: [`all rights of ${identity}`] });
+    if (user === null) all.push({ roles: [], grants: [], unparsedGrants: [`all rights of ${identity}`] });
     else users.push({ ...user, login: loginOf(row), roles: await rolesOf(userIdentitySql(user), { user }) });
   }
-  return { roles, users, grants: all.flatMap(one => one.grants), otherRights: all.flatMap(one => one.others) };
+  return { roles, users, grants: all.flatMap(one => one.grants), otherRights: all.flatMap(one => one.unparsedGrants) };
 }
 
 function loginOf({ Password: password, AuthPlugin: named, UserForAuthPlugin: as }: SqlRow): SqlUser['login'] {
@@ -154,16 +154,20 @@ export function userAndRoleChanges(wanted: Accounts, present: Accounts): SqlChan
     const what = granteeName({ role: name });
     const create = `CREATE ROLE IF NOT EXISTS ${sqlName(name)}${comment === '' ? '' : ` COMMENT ${sqlLiteral(comment)}`}`;
     const statements = present.roles.some(role => role.name === name) ? [] : [create];
-    return { what, statements, ...(name !== PUBLIC_ROLE && { gain: { verb: 'create', to: what, what: '' } }) };
+    return {
+      what,
+      statements,
+      ...(name !== PUBLIC_ROLE && { gainedRight: { verb: 'create', grantee: what, loginOrRight: '' } }),
+    };
   });
   const known = new Set(present.users.map(userIdentitySql));
   const users = wanted.users.map((user): SqlChange => {
-    const to = userIdentitySql(user);
-    const gain = { verb: 'create', to, what: loginText(user) } as const;
+    const grantee = userIdentitySql(user);
+    const gainedRight = { verb: 'create', grantee, loginOrRight: loginText(user) } as const;
     return {
-      what: `the user ${to}`,
-      statements: known.has(to) ? [] : [userStatement(user)],
-      ...(!isRoot(user) && { gain }),
+      what: `the user ${grantee}`,
+      statements: known.has(grantee) ? [] : [userStatement(user)],
+      ...(!isRoot(user) && { gainedRight }),
     };
   });
   return [...roles, ...users];
@@ -173,10 +177,12 @@ export function userAndRoleChanges(wanted: Accounts, present: Accounts): SqlChan
 const isRoot = ({ name, host }: UserName): boolean => name === 'root' && host === '%';
 
 function rightChanges({ roles, users, grants }: Accounts): SqlChange[] {
-  const change = (statement: string, to: Grantee, what: string): SqlChange => ({
+  const change = (statement: string, to: Grantee, loginOrRight: string): SqlChange => ({
     what: statement,
     statements: [statement],
-    ...(!('user' in to && isRoot(to.user)) && { gain: { verb: 'give', to: granteeName(to), what } }),
+    ...(!('user' in to && isRoot(to.user)) && {
+      gainedRight: { verb: 'give', grantee: granteeName(to), loginOrRight },
+    }),
   });
   const memberships = (of: readonly string[], to: Grantee): SqlChange[] =>
     of.map(role => change(`GRANT ${sqlName(role)} TO ${granteeSql(to)}`, to, `the role ${role}`));
@@ -187,7 +193,7 @@ function rightChanges({ roles, users, grants }: Accounts): SqlChange[] {
       return {
         what,
         statements: [],
-        leftOut: `The backup has ${what} in a form that could mean more. It was not given.`,
+        whyLeftOut: `The backup has ${what} in a form that could mean more. It was not given.`,
       };
     }),
     ...roles.flatMap(one => memberships(one.roles, { role: one.name })),
@@ -218,17 +224,17 @@ export function grantChanges(wanted: Accounts, present: Accounts): SqlChange[] {
  */
 export function loginSettingChanges(wanted: readonly LoginSettings[], present: readonly LoginSettings[]): SqlChange[] {
   return wanted.flatMap(({ user, defaultRoles, properties }) => {
-    const to = userIdentitySql(user);
-    const now = present.find(one => userIdentitySql(one.user) === to);
+    const grantee = userIdentitySql(user);
+    const now = present.find(one => userIdentitySql(one.user) === grantee);
     const changes = Object.entries(properties).map(([key, value]) => ({
-      what: `the property ${key} of ${to}`,
+      what: `the property ${key} of ${grantee}`,
       statements: now?.properties[key] === value ? [] : [propertyStatement(user, key, value)],
     }));
     if (defaultRoles === null || defaultRoles.length === 0 || isRoot(user)) return changes;
     const roles = new Set([...(now?.defaultRoles ?? []), ...defaultRoles]);
     const statements = roles.size === now?.defaultRoles?.length ? [] : [defaultRolesStatement(user, [...roles])];
-    const gain = { verb: 'give', to, what: `${defaultRoles.join(', ')} as default roles` } as const;
-    return [{ what: defaultRolesStatement(user, defaultRoles), statements, gain }, ...changes];
+    const gainedRight = { verb: 'give', grantee, loginOrRight: `${defaultRoles.join(', ')} as default roles` } as const;
+    return [{ what: defaultRolesStatement(user, defaultRoles), statements, gainedRight }, ...changes];
   });
 }
 

@@ -15,7 +15,7 @@ import {
   userAndRoleChanges,
 } from './accounts.ts';
 import { type ClusterDefinitions, unreadableDefinitionText } from './definitions.ts';
-import { type Gain, gainSentences } from './gained-rights.ts';
+import { type GainedRight, gainSentences } from './gained-rights.ts';
 import { userIdentitySql } from './grants.ts';
 import { quotaChanges, sqlBlacklistChanges } from './limits.ts';
 import { listNameOnlyObjects } from './name-only-objects.ts';
@@ -36,9 +36,9 @@ import { createViewSqlChange, viewLabel } from './views.ts';
 interface TargetCluster {
   readonly sql: Session;
   /** How many BEs can hold a replica. */
-  readonly backends: number;
+  readonly backendCount: number;
   /** True if this run continues a restore that an earlier run began. */
-  readonly isResumed: boolean;
+  readonly isResumedRestore: boolean;
 }
 
 /** Compares one kind of object, such as views, with the cluster, and returns a change for each one in the backup. */
@@ -61,7 +61,7 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
     return Object.entries(variables).map(([name, value]) => ({
       what: `the global variable ${name} = ${value}`,
       statements: present.get(name.toLowerCase())?.value === value ? [] : [setGlobalStatement(name, value)],
-      ...(/^activate_all_roles_on_login$/i.test(name) && value !== 'false' && { gain: ALL_ROLES_AT_LOGIN }),
+      ...(/^activate_all_roles_on_login$/i.test(name) && value !== 'false' && { gainedRight: ALL_ROLES_AT_LOGIN }),
     }));
   },
   databases: async ({ databases }, { sql }) => {
@@ -75,7 +75,7 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
   'users and roles': async (wanted, { sql }) => userAndRoleChanges(wanted.accounts, await presentAccounts(wanted, sql)),
   'resource groups': async ({ groups }, { sql }) =>
     groups.length === 0 ? [] : resourceGroupChanges(groups, await readResourceGroups(sql)),
-  views: async ({ views }, { sql, backends }) => {
+  views: async ({ views }, { sql, backendCount }) => {
     if (views.length === 0) return [];
     // Creating a view changes the session, which must not affect what is read here and afterwards.
     sql.close();
@@ -83,7 +83,7 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
     return views.map(view =>
       present.get(view.database)?.has(view.table)
         ? { what: viewLabel(view), statements: [] }
-        : createViewSqlChange(view, backends, globals),
+        : createViewSqlChange(view, backendCount, globals),
     );
   },
   grants: async (wanted, { sql }) => grantChanges(wanted.accounts, await presentAccounts(wanted, sql)),
@@ -98,9 +98,16 @@ const KINDS: Readonly<Record<string, FindChanges>> = {
   'patterns of the SQL blacklist': ({ blacklist = [] }, { sql }) => sqlBlacklistChanges(blacklist, sql),
 };
 
-const ALL_ROLES_AT_LOGIN: Gain = { verb: 'give', to: 'every user', what: 'all their roles at each login' };
+const ALL_ROLES_AT_LOGIN: GainedRight = {
+  verb: 'give',
+  grantee: 'every user',
+  loginOrRight: 'all their roles at each login',
+};
 
-async function settingChanges({ tables }: ClusterDefinitions, { sql, backends }: TargetCluster): Promise<SqlChange[]> {
+async function settingChanges(
+  { tables }: ClusterDefinitions,
+  { sql, backendCount }: TargetCluster,
+): Promise<SqlChange[]> {
   const changes: SqlChange[] = [];
   for (const { id, name: database } of await listDatabases(sql)) {
     const wanted = new Map(tables.filter(one => one.database === database).map(one => [one.table, one]));
@@ -108,7 +115,7 @@ async function settingChanges({ tables }: ClusterDefinitions, { sql, backends }:
     for (const table of await readDataTables(sql, { id, name: database })) {
       const then = wanted.get(table.table);
       if (then === undefined) continue;
-      const replicas = Math.min(then.replicas, backends);
+      const replicas = Math.min(then.replicas, backendCount);
       const own = tableSettingChanges({ ...then, replicas }, await readTableSettings(sql, table));
       changes.push(...(own.length > 0 ? own : [{ what: `the settings of ${database}.${then.table}`, statements: [] }]));
     }
@@ -120,10 +127,10 @@ async function settingChanges({ tables }: ClusterDefinitions, { sql, backends }:
 export async function describeGains(wanted: ClusterDefinitions, into: TargetCluster): Promise<string[]> {
   const unread: UnreadableDefinition[] = [];
   const attempt = createSqlErrorCollector(unread);
-  const gains: Gain[][] = [];
+  const gains: GainedRight[][] = [];
   for (const kind of ['global variables', 'users and roles', 'grants', 'default roles and properties of users']) {
     const changes = await attempt({ what: kind }, [], async () => (await KINDS[kind]?.(wanted, into)) ?? []);
-    gains.push(changes.flatMap(({ statements, gain }) => (statements.length > 0 && gain) || []));
+    gains.push(changes.flatMap(({ statements, gainedRight }) => (statements.length > 0 && gainedRight) || []));
   }
   return [
     ...new Set(gainSentences(gains.flat(), 'planned').values()),
@@ -131,7 +138,7 @@ export async function describeGains(wanted: ClusterDefinitions, into: TargetClus
   ];
 }
 
-type Outcome = ItemResult & { readonly gain?: Gain | undefined };
+type Outcome = ItemResult & { readonly gainedRight?: GainedRight | undefined };
 
 /**
  * Creates the users, grants, views and settings of `wanted` that the cluster lacks, and checks that they then exist.
@@ -147,7 +154,7 @@ export async function applyDefinitions(
     doing(`restoring ${kind}`);
     outcomes.push(await applyAndVerify(into.sql, kind, () => compare(wanted, into)));
   }
-  return [...withGainsNamed(outcomes.flat(), into), ...fewerReplicas(wanted, into.backends)];
+  return [...withGainsNamed(outcomes.flat(), into), ...fewerReplicas(wanted, into.backendCount)];
 }
 
 async function applyAndVerify(sql: Queryable, kind: string, compare: () => Promise<SqlChange[]>): Promise<Outcome[]> {
@@ -160,29 +167,31 @@ async function applyAndVerify(sql: Queryable, kind: string, compare: () => Promi
   const refused = new Map((await executeSqlChangesWithRetry(sql, lacking)).map(one => [one.what, one]));
   const after = lacking.length === 0 ? [] : await read();
   const unseen = new Set(after?.flatMap(({ what, statements }) => (statements.length > 0 ? what : [])));
-  return before.map(({ what: name, statements, gain, leftOut }): Outcome => {
+  return before.map(({ what: name, statements, gainedRight, whyLeftOut }): Outcome => {
     const refusal = refused.get(name);
-    if (leftOut !== undefined) return openResult('left-out', name, leftOut);
-    if (statements.length === 0) return { item: 'definition', kind: 'present', name, gain };
+    if (whyLeftOut !== undefined) return openResult('left-out', name, whyLeftOut);
+    if (statements.length === 0) return { item: 'definition', kind: 'present', name, gainedRight };
     if (refusal !== undefined) return openResult('left-out', name, rejectedSqlChangeMessage(refusal));
     const message = `StarRocks took the ${kind}, but did not show them afterwards: ${unread[0]?.why}.`;
-    if (after === null) return { ...openResult('not-compared', name, message), gain };
+    if (after === null) return { ...openResult('not-compared', name, message), gainedRight };
     if (unseen.has(name))
-      return { ...openResult('differs', name, `StarRocks took ${name}, but does not show it.`), gain };
-    return { item: 'definition', kind: 'verified', name, gain };
+      return { ...openResult('differs', name, `StarRocks took ${name}, but does not show it.`), gainedRight };
+    return { item: 'definition', kind: 'verified', name, gainedRight };
   });
 }
 
 /** Puts each new user, role and right into the message of its result. A user who needs a new password differs. */
-function withGainsNamed(outcomes: readonly Outcome[], { isResumed }: TargetCluster): ItemResult[] {
-  const done = outcomes.flatMap(({ kind, gain }) => (kind !== 'present' && gain) || []);
-  const earlier = outcomes.flatMap(({ kind, gain }) => (kind === 'present' && isResumed && gain) || []);
+function withGainsNamed(outcomes: readonly Outcome[], { isResumedRestore }: TargetCluster): ItemResult[] {
+  const done = outcomes.flatMap(({ kind, gainedRight }) => (kind !== 'present' && gainedRight) || []);
+  const earlier = outcomes.flatMap(
+    ({ kind, gainedRight }) => (kind === 'present' && isResumedRestore && gainedRight) || [],
+  );
   const sentences = new Map([...gainSentences(done, 'done'), ...gainSentences(earlier, 'earlier')]);
-  return outcomes.map(({ gain, ...result }) => {
-    const sentence = gain && sentences.get(gain);
+  return outcomes.map(({ gainedRight, ...result }) => {
+    const sentence = gainedRight && sentences.get(gainedRight);
     if (sentence === undefined || 'problem' in result) return result;
     const message = result.message === undefined ? sentence : `${sentence} ${result.message}`;
-    if (gain?.what !== LOCKED) return { ...result, message };
+    if (gainedRight?.loginOrRight !== LOCKED) return { ...result, message };
     return openResult('differs', result.name, `${message} They cannot log in before they get new passwords.`);
   });
 }
@@ -201,7 +210,7 @@ async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<
   const inactive = accounts.users.filter(user =>
     habits.some(one => one.defaultRoles === null && userIdentitySql(one.user) === userIdentitySql(user)),
   );
-  const leftOut = (what: string, why: string): SqlChange => ({ what, statements: [], leftOut: why });
+  const leftOut = (what: string, why: string): SqlChange => ({ what, statements: [], whyLeftOut: why });
   return [
     ...untold.map(one => leftOut(`the ${one.what}`, unreadableDefinitionText(one))),
     ...inactive.map(user =>

@@ -10,9 +10,9 @@ import { type RoutineLoad, readRoutineLoads } from './routine-loads.ts';
 import {
   type Attempt,
   createSqlErrorCollector,
+  type NamedDefinition,
   type Queryable,
   type Session,
-  type Subject,
   type UnreadableDefinition,
 } from './sql-changes.ts';
 import { readTableSettings, showCreateTable, type TableName, type TableSettings } from './tables-and-views.ts';
@@ -31,7 +31,7 @@ export interface ClusterDefinitions {
   /** The views, materialized views and external tables, the oldest first. */
   readonly views: readonly ViewDefinition[];
   readonly loads: readonly RoutineLoad[];
-  readonly notKept: readonly Subject[];
+  readonly notKept: readonly NamedDefinition[];
   readonly untold: readonly UnreadableDefinition[];
   /** Release 0.4.0 wrote neither of these two. */
   readonly quotas?: readonly Quota[];
@@ -76,11 +76,11 @@ async function readObjects(
   const views = new Map<number, ViewDefinition>();
   for (const { id, name: database } of await listUserDatabases(sql)) {
     databases.push(database);
-    const about = (table: string): Subject => ({ what: `definition of ${database}.${table}`, database });
+    const about = (table: string): NamedDefinition => ({ what: `definition of ${database}.${table}`, database });
     const rows = await attempt({ what: `views of ${database}`, database }, [], () =>
       sql.query(showTablesStatement(id)),
     );
-    for (const one of parseDataTables(database, id, rows).filter(({ materialized }) => !materialized))
+    for (const one of parseDataTables(database, id, rows).filter(({ isMaterializedView }) => !isMaterializedView))
       await attempt(about(one.table), 0, async () => tables.push(await readTableSettings(sql, one)));
     for (const { TableId: at, TableName: table = '', Type: type = '' } of rows.filter(row => row['Type'] !== 'OLAP')) {
       const text = await attempt(about(table), null, () => showCreateTable(sql, { database, table }));

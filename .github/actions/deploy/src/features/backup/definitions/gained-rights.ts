@@ -1,12 +1,12 @@
 import { groupBy } from '../../../base/group-by.ts';
 
 /** A new user or role, or a right that one gets. */
-export interface Gain {
+export interface GainedRight {
   readonly verb: 'create' | 'give';
   /** Such as `'ann'@'%'` or `the role analyst`. */
-  readonly to: string;
+  readonly grantee: string;
   /** For `create`, how a user logs in. For `give`, the right, such as `SELECT ON TABLE sales.orders`. */
-  readonly what: string;
+  readonly loginOrRight: string;
 }
 
 const OPENINGS = {
@@ -16,11 +16,14 @@ const OPENINGS = {
 };
 
 /** Returns the sentence that names each gain. Users and roles that gain the same things share one sentence. */
-export function gainSentences(gains: readonly Gain[], when: keyof typeof OPENINGS): ReadonlyMap<Gain, string> {
-  const sentences = new Map<Gain, string>();
-  const byGrantee = groupBy(gains, ({ verb, to }) => `${verb} ${to}`).values();
+export function gainSentences(
+  gains: readonly GainedRight[],
+  when: keyof typeof OPENINGS,
+): ReadonlyMap<GainedRight, string> {
+  const sentences = new Map<GainedRight, string>();
+  const byGrantee = groupBy(gains, ({ verb, grantee }) => `${verb} ${grantee}`).values();
   for (const [things, alike] of groupBy(byGrantee, own => `${own[0].verb}:${thingsText(own)}`)) {
-    const names = alike.map(([{ to }]) => to).join(', ');
+    const names = alike.map(([{ grantee }]) => grantee).join(', ');
     const sentence = `${OPENINGS[when][alike[0][0].verb]} ${names}${things.replace(/^create:|^give/, '')}.`;
     for (const gain of alike.flat()) sentences.set(gain, sentence);
   }
@@ -28,8 +31,8 @@ export function gainSentences(gains: readonly Gain[], when: keyof typeof OPENING
 }
 
 /** Lists what one grantee gains, with all privileges on one object together. */
-const thingsText = (gains: readonly Gain[]): string =>
-  [...groupBy(gains.map(({ what }) => what).toSorted(), what => what.replace(/^[A-Z_ ]+?(?= ON )/, ''))]
+const thingsText = (gains: readonly GainedRight[]): string =>
+  [...groupBy(gains.map(({ loginOrRight }) => loginOrRight).toSorted(), what => what.replace(/^[A-Z_ ]+?(?= ON )/, ''))]
     .map(([object, all]) => ` ${all.map(what => what.slice(0, what.length - object.length)).join(', ')}${object}`)
     .join(';')
     .trimEnd();

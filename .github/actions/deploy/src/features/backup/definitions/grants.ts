@@ -36,7 +36,7 @@ export interface ParsedGrants {
   readonly roles: readonly string[];
   readonly grants: readonly Grant[];
   /** Output of SHOW GRANTS that is ambiguous or is about an external catalog, and so is kept only as text. */
-  readonly others: readonly string[];
+  readonly unparsedGrants: readonly string[];
 }
 
 /** Reads `'ann'@'%'` or `'ann'@['example.com']`. @returns null for any other text */
@@ -56,7 +56,7 @@ export const granteeSql = (to: Grantee): string =>
  * cannot be used instead, because it expands a grant on ALL TABLES into the tables that exist today.
  */
 export function parseGrantRows(rows: readonly SqlRow[], to: Grantee): ParsedGrants {
-  const rights = { roles: [] as string[], grants: [] as Grant[], others: [] as string[] };
+  const rights = { roles: [] as string[], grants: [] as Grant[], unparsedGrants: [] as string[] };
   for (const { Grants: text = '', Catalog: catalog = '' } of rows) {
     const roles = /^GRANT '(\w+(?:', '\w+)*)' TO /.exec(text)?.[1];
     // Keep a grant on an external catalog only as text. SHOW GRANTS omits the catalog from the statement, so sending it
@@ -65,7 +65,7 @@ export function parseGrantRows(rows: readonly SqlRow[], to: Grantee): ParsedGran
     const grants = isExternal ? null : readGrants(text, to);
     if (roles !== undefined) rights.roles.push(...roles.split("', '"));
     else if (grants !== null) rights.grants.push(...grants);
-    else rights.others.push(isExternal ? `${text}, in the catalog ${catalog}` : text);
+    else rights.unparsedGrants.push(isExternal ? `${text}, in the catalog ${catalog}` : text);
   }
   return rights;
 }

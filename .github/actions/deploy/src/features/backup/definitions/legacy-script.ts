@@ -39,7 +39,8 @@ function parseAccounts(lines: readonly string[]): Pick<ClusterDefinitions, 'acco
   const rights = given.map(([text = '', role, identity = '']) => {
     const user = parseUserName(identity);
     const to: Grantee | null = role !== undefined ? { role } : user && { user };
-    const parsed = to === null ? { roles: [], grants: [], others: [text] } : parseGrantRows([{ Grants: text }], to);
+    const parsed =
+      to === null ? { roles: [], grants: [], unparsedGrants: [text] } : parseGrantRows([{ Grants: text }], to);
     return { ...parsed, to: role ?? identity };
   });
   const rolesOf = (name: string): string[] => rights.flatMap(({ to, roles }) => (to === name ? roles : []));
@@ -55,7 +56,10 @@ function parseAccounts(lines: readonly string[]): Pick<ClusterDefinitions, 'acco
       roles: roles.map(name => ({ name, comment: '', roles: rolesOf(name) })),
       users,
       grants: rights.flatMap(({ grants }) => grants),
-      otherRights: [...rights.flatMap(({ others }) => others), ...captures(lines, /^-- (In the catalog .*)/).flat()],
+      otherRights: [
+        ...rights.flatMap(({ unparsedGrants }) => unparsedGrants),
+        ...captures(lines, /^-- (In the catalog .*)/).flat(),
+      ],
     },
     habits: users
       .filter(user => lines.includes(`SET DEFAULT ROLE ALL TO ${userIdentitySql(user)}`))

@@ -1,6 +1,6 @@
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
-import { type Attempt, isSqlRefusal, type Queryable, type Subject } from './sql-changes.ts';
+import { type Attempt, isSqlRefusal, type NamedDefinition, type Queryable } from './sql-changes.ts';
 
 /** A kind of object in the plural, the statement that lists it, and the name of a row; false for a row to skip. */
 type Listing = readonly [kinds: string, statement: string, nameOf: (row: SqlRow) => string | false];
@@ -51,8 +51,8 @@ export async function listNameOnlyObjects(
   sql: Queryable,
   databases: readonly string[],
   attempt: Attempt,
-): Promise<Subject[]> {
-  const found: Subject[] = [];
+): Promise<NamedDefinition[]> {
+  const found: NamedDefinition[] = [];
   for (const owner of [undefined, ...databases]) {
     for (const [kinds, statement, nameOf] of owner === undefined ? OF_CLUSTER : ofDatabase(owner)) {
       const list = () => sql.query(statement).catch(noneIfReleaseLacksStatement);
@@ -65,7 +65,7 @@ export async function listNameOnlyObjects(
   return found;
 }
 
-const subject = (what: string, database = ''): Subject => (database === '' ? { what } : { what, database });
+const subject = (what: string, database = ''): NamedDefinition => (database === '' ? { what } : { what, database });
 
 /** A release whose grammar lacks the statement has no such objects. */
 function noneIfReleaseLacksStatement(error: unknown): SqlRow[] {

@@ -30,7 +30,7 @@ export interface SavedDefinitions {
   /** The content of definitions.json; empty for a backup of format 1. */
   readonly definitions: ClusterDefinitions;
   /** The content of definitions.sql, which only a backup of format 1 has. */
-  readonly script: ClusterDefinitions | null;
+  readonly fromLegacyScript: ClusterDefinitions | null;
 }
 
 /**
@@ -39,15 +39,15 @@ export interface SavedDefinitions {
  * @param text null if the bucket has lost the file
  */
 export function parseSavedDefinitions(format: 1 | 2, text: string | null): SavedDefinitions {
-  if (format === 1 && text !== null) return { definitions: NO_DEFINITIONS, script: parseLegacyScript(text) };
+  if (format === 1 && text !== null) return { definitions: NO_DEFINITIONS, fromLegacyScript: parseLegacyScript(text) };
   const found = parseJson(text ?? '');
   if (isClusterDefinitions(found)) {
     // Release 0.4.0 wrote the statement of a task after its schedule, with the secrets in it.
     const notKept = found.notKept.map(one => ({ ...one, what: one.what.replace(/(\(PERIODICAL.*?): .*/s, '$1)') }));
-    return { definitions: { ...found, notKept }, script: null };
+    return { definitions: { ...found, notKept }, fromLegacyScript: null };
   }
   const lost = { what: 'users, grants, views or settings', why: 'the bucket does not have them as they were written' };
-  return { definitions: { ...NO_DEFINITIONS, untold: [lost] }, script: null };
+  return { definitions: { ...NO_DEFINITIONS, untold: [lost] }, fromLegacyScript: null };
 }
 
 /** Returns the databases that had tables when the backup was made, but whose data is not in the backup. */
@@ -57,12 +57,12 @@ export const databasesWithoutSnapshot = ({ databases }: BackupManifest, { defini
 /** Returns the saved settings of the tables that a plan restores, with the names that the restored tables get. */
 export const restoredTableSettings = (
   { definitions }: SavedDefinitions,
-  { from, to, tables }: RestorePlan,
+  { sourceDatabase, targetDatabase, tables }: RestorePlan,
 ): TableSettings[] => {
-  const names = new Map(tables.map(table => [table.from, table.to]));
+  const names = new Map(tables.map(table => [table.nameInBackup, table.restoredName]));
   return definitions.tables.flatMap(one => {
-    const table = one.database === from ? names.get(one.table) : undefined;
-    return table === undefined ? [] : { ...one, database: to, table };
+    const table = one.database === sourceDatabase ? names.get(one.table) : undefined;
+    return table === undefined ? [] : { ...one, database: targetDatabase, table };
   });
 };
 
@@ -71,11 +71,11 @@ export interface DefinitionsTarget {
   readonly scope: RestoreScope;
   readonly plans: readonly RestorePlan[];
   /** The databases whose data did not come back. They get no views, or the next restore would find them in use. */
-  readonly failed: readonly string[];
+  readonly failedDatabases: readonly string[];
   /** True if a killed run may have restored some of the definitions already. */
-  readonly isResumed: boolean;
+  readonly isResumedRestore: boolean;
   /** How many BEs can hold a replica. */
-  readonly backends: number;
+  readonly backendCount: number;
 }
 
 /** Returns the sentences about the users and roles that `restoreDefinitions` would create, and the rights it would give. */
@@ -84,7 +84,7 @@ export async function describeRightsToRestore(
   saved: SavedDefinitions,
   target: DefinitionsTarget,
 ): Promise<string[]> {
-  if (saved.script !== null && target.scope.kind !== 'all') return [];
+  if (saved.fromLegacyScript !== null && target.scope.kind !== 'all') return [];
   return describeGains(await definitionsToRestore(sql, saved, target), { ...target, sql });
 }
 
@@ -99,8 +99,8 @@ export async function restoreDefinitions(
   doing: (what: string) => void,
 ): Promise<ItemResult[]> {
   const wanted = await definitionsToRestore(sql, saved, target);
-  const into = { ...target, sql, backends: Math.max(1, target.backends) };
-  if (saved.script === null) return applyDefinitions(wanted, into, doing);
+  const into = { ...target, sql, backendCount: Math.max(1, target.backendCount) };
+  if (saved.fromLegacyScript === null) return applyDefinitions(wanted, into, doing);
   const name = BACKUP_FILE_NAMES.definitions;
   const limits: ItemResult = { item: 'definition', kind: 'present', name, message: NOT_IN_FORMAT_1 };
   if (target.scope.kind !== 'all') return [...onlyInScript(wanted, target.scope), limits];
@@ -129,12 +129,12 @@ const onlyInScript = ({ accounts, views, loads }: ClusterDefinitions, scope: Res
 async function definitionsToRestore(
   sql: Session,
   saved: SavedDefinitions,
-  { scope, plans, failed }: DefinitionsTarget,
+  { scope, plans, failedDatabases }: DefinitionsTarget,
 ): Promise<ClusterDefinitions> {
-  const all = saved.script ?? saved.definitions;
+  const all = saved.fromLegacyScript ?? saved.definitions;
   if (scope.kind === 'all')
-    return definitionsOfCluster(all, name => scopeHasDatabase(scope, name) && !failed.includes(name));
-  if (failed.includes(scope.database)) return NO_DEFINITIONS;
+    return definitionsOfCluster(all, name => scopeHasDatabase(scope, name) && !failedDatabases.includes(name));
+  if (failedDatabases.includes(scope.database)) return NO_DEFINITIONS;
   // Data that is restored as a copy under another name gets only its table settings, and no grants or views.
   if (plans.some(restoresUnderDifferentName))
     return { ...NO_DEFINITIONS, tables: plans.flatMap(plan => restoredTableSettings(saved, plan)) };

@@ -16,10 +16,10 @@ export interface RoutineLoad extends TableName {
   /** By partition of the topic: the last offset that was loaded, or a word such as `OFFSET_BEGINNING`. */
   readonly progress: Properties;
   /** The job's definition; null if StarRocks does not show it, as for loads from Pulsar. */
-  readonly job: Job | null;
+  readonly job: RoutineLoadJob | null;
 }
 
-interface Job {
+interface RoutineLoadJob {
   /** The SQL clauses of CREATE ROUTINE LOAD for the separators, COLUMNS, PARTITION and WHERE. */
   readonly clauses: string;
   readonly properties: Properties;
@@ -40,7 +40,10 @@ export async function readRoutineLoads(sql: Queryable, database: string, attempt
   return loads;
 }
 
-async function readJob(sql: Queryable, { database, table, name }: TableName & { name: string }): Promise<Job | null> {
+async function readJob(
+  sql: Queryable,
+  { database, table, name }: TableName & { name: string },
+): Promise<RoutineLoadJob | null> {
   const rows = await sql.query(`SHOW CREATE ROUTINE LOAD ${sqlName(database, name)}`);
   const [, text = ''] = Object.values(rows[0] ?? {});
   const rest = text.slice(text.indexOf(` on ${table}`) + ` on ${table}`.length);

@@ -1,6 +1,6 @@
 import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { bareStarRocksErrorText, isTransientFault, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
-import type { Gain } from './gained-rights.ts';
+import type { GainedRight } from './gained-rights.ts';
 
 export type Queryable = Pick<ClusterSql, 'query'>;
 export type Session = Pick<ClusterSql, 'query' | 'close'>;
@@ -11,9 +11,9 @@ export interface SqlChange {
   readonly what: string;
   /** Empty if the cluster has the definition already. */
   readonly statements: readonly string[];
-  readonly gain?: Gain;
+  readonly gainedRight?: GainedRight;
   /** A sentence that says why the definition cannot be created. There are no statements then. */
-  readonly leftOut?: string;
+  readonly whyLeftOut?: string;
 }
 
 export interface RejectedSqlChange extends SqlChange {
@@ -29,7 +29,7 @@ export async function executeSqlChanges(sql: Queryable, changes: readonly SqlCha
       for (const statement of change.statements) await sql.query(statement);
     } catch (error) {
       if (!isSqlRefusal(error)) throw error;
-      if (error.fault !== 'already-exists') refused.push({ ...change, why: sqlRefusalReason(error) });
+      if (error.kind !== 'already-exists') refused.push({ ...change, why: sqlRefusalReason(error) });
     }
   }
   return refused;
@@ -49,7 +49,7 @@ export async function executeSqlChangesWithRetry(
  * error, such as a lost connection, would make the next statement fail too.
  */
 export const isSqlRefusal = (error: unknown): error is SqlFailure =>
-  error instanceof SqlFailure && !isTransientFault(error.fault);
+  error instanceof SqlFailure && !isTransientFault(error.kind);
 
 export const sqlRefusalReason = ({ message }: SqlFailure): string =>
   bareStarRocksErrorText(message).replace(/^Getting analyzing error.*?Detail message: /s, '');
@@ -57,7 +57,7 @@ export const sqlRefusalReason = ({ message }: SqlFailure): string =>
 export const rejectedSqlChangeMessage = ({ what, why }: RejectedSqlChange): string =>
   `StarRocks refused ${what}: ${why}.`;
 
-export interface Subject {
+export interface NamedDefinition {
   /** The name in messages, such as `the pipe sales.from_s3`. */
   readonly what: string;
   /** Absent if it belongs to the whole cluster. */
@@ -65,12 +65,12 @@ export interface Subject {
 }
 
 /** Something that StarRocks refused to show. `what` stays the same from one backup to the next. */
-export interface UnreadableDefinition extends Subject {
+export interface UnreadableDefinition extends NamedDefinition {
   readonly why: string;
 }
 
 /** Runs `read`, and returns `otherwise` if StarRocks refuses it. */
-export type Attempt = <T>(about: Subject, otherwise: T, read: () => Promise<T>) => Promise<T>;
+export type Attempt = <T>(about: NamedDefinition, otherwise: T, read: () => Promise<T>) => Promise<T>;
 
 /** @param untold the list to which the refusals are appended */
 export const createSqlErrorCollector =
@@ -79,7 +79,7 @@ export const createSqlErrorCollector =
     read().catch(error => {
       if (!isSqlRefusal(error)) throw error;
       // An object that no longer exists was dropped during the backup, so do not report it as unreadable.
-      const isGone = about.database !== undefined && error.fault === 'does-not-exist';
+      const isGone = about.database !== undefined && error.kind === 'does-not-exist';
       if (!isGone) untold.push({ ...about, why: sqlRefusalReason(error) });
       return otherwise;
     });

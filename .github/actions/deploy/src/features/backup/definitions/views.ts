@@ -82,7 +82,7 @@ type GlobalValues = ReadonlyMap<string, { readonly value: string }>;
  */
 export function createViewSqlChange(view: ViewDefinition, backends: number, globals: GlobalValues): SqlChange {
   const what = viewLabel(view);
-  const leftOut = (why: string): SqlChange => ({ what, statements: [], leftOut: `${why} Create it again.` });
+  const leftOut = (why: string): SqlChange => ({ what, statements: [], whyLeftOut: `${why} Create it again.` });
   const flaw = flawOf(view);
   if (flaw !== null) return leftOut(`The definition of ${what} ${flaw}, so it was not run.`);
   if (mayHoldSecrets(view) && /"password" = ""|=\s*["'][^"'\n]*\*{3}|:\*{6}@/.test(view.text))

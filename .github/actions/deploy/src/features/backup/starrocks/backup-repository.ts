@@ -60,8 +60,8 @@ export async function recreateRepository(
       await sql.query(`DROP REPOSITORY ${sqlName(name)}`);
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
-      if (error.fault === 'refused' && sameFolder(there['Location'] ?? '', settings.location)) return;
-      if (error.fault !== 'does-not-exist') throw error;
+      if (error.kind === 'refused' && sameFolder(there['Location'] ?? '', settings.location)) return;
+      if (error.kind !== 'does-not-exist') throw error;
     }
   }
   const properties = propertyList(repositoryProperties(settings, isByPath));
@@ -72,7 +72,7 @@ export async function recreateRepository(
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;
     // The repository exists, which is fine: the first answer was lost, so the statement was sent twice.
-    if (error.fault === 'already-exists') return;
+    if (error.kind === 'already-exists') return;
     throw error.without(Object.values(settings.secrets ?? {}));
   }
 }

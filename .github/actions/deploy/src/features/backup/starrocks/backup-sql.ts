@@ -12,8 +12,8 @@ export const queryWithinTimeLimit = (sql: BackupSql, statement: string): Promise
     return sql.query(statement);
   });
 
-export const isTooSlow = ({ fault, message }: SqlFailure): boolean =>
-  fault === 'timeout' || /time(d )?out/i.test(message);
+export const isTooSlow = ({ kind, message }: SqlFailure): boolean =>
+  kind === 'timeout' || /time(d )?out/i.test(message);
 
 /** Returns the result of `work`, or the SqlFailure that it has thrown. @throws any other error */
 export const resultOrSqlFailure = <T>(work: Promise<T>): Promise<T | SqlFailure> =>

@@ -18,16 +18,16 @@ import {
  */
 export class BackupCopier {
   readonly #copies: readonly DatabaseCopy[];
-  readonly #note: BackupProgressRecord;
-  readonly #to: DatabaseCopyContext;
+  readonly #progressRecord: BackupProgressRecord;
+  readonly #context: DatabaseCopyContext;
   readonly #meter: UploadMeter;
-  #sign = '';
-  #since = performance.now();
+  #lastProgressText = '';
+  #lastProgressAt = performance.now();
 
   constructor(databases: readonly Database[], note: BackupProgressRecord, to: DatabaseCopyContext) {
     this.#copies = databases.map(one => new DatabaseCopy(one, note.snapshots.get(one.name) ?? null, to));
-    this.#note = note;
-    this.#to = to;
+    this.#progressRecord = note;
+    this.#context = to;
     this.#meter = new UploadMeter(to);
   }
 
@@ -38,11 +38,11 @@ export class BackupCopier {
   async waitForCopy({ name }: Database): Promise<FinishedDatabaseCopy> {
     const copy = this.#copies.find(({ database }) => database.name === name);
     for (;;) {
-      const end = copy?.end ?? null;
+      const end = copy?.result ?? null;
       if (end === null) await this.#advance();
       else if (!('error' in end)) return end;
-      else if (end.upload === undefined || this.#copies.some(isCopied)) throw end.error;
-      else throw refusedUpload(end.upload);
+      else if (end.uploadError === undefined || this.#copies.some(isCopied)) throw end.error;
+      else throw refusedUpload(end.uploadError);
     }
   }
 
@@ -54,33 +54,33 @@ export class BackupCopier {
   }
 
   get #open(): readonly DatabaseCopy[] {
-    return this.#copies.filter(({ end }) => end === null);
+    return this.#copies.filter(({ result }) => result === null);
   }
 
   async #advance(): Promise<void> {
-    const { pace, signal, doing } = this.#to;
-    if (this.#sign !== '') await waitForNextPoll(pace, signal, BACKUP_INTERRUPTED_PROBLEM);
+    const { polling, signal, reportActivity } = this.#context;
+    if (this.#lastProgressText !== '') await waitForNextPoll(polling, signal, BACKUP_INTERRUPTED_PROBLEM);
     const open = this.#open;
     for (const copy of open) await copy.readJobRow();
-    const unchangedMs = performance.now() - this.#since;
+    const unchangedMs = performance.now() - this.#lastProgressAt;
     await this.#meter.measure(this.#copies, unchangedMs);
     const sign = [this.#meter.bytes ?? 0, ...open.map(copy => copy.signOfLife)].join();
-    const isStill = sign === this.#sign;
-    if (!isStill) [this.#sign, this.#since] = [sign, performance.now()];
+    const isStill = sign === this.#lastProgressText;
+    if (!isStill) [this.#lastProgressText, this.#lastProgressAt] = [sign, performance.now()];
     for (const copy of open) await copy.handleJobRow(isStill ? unchangedMs : 0);
     await this.#save();
-    await this.#begin(this.#open.filter(({ isDue }) => isDue));
-    if (this.#open.length > 0) doing(this.#text());
+    await this.#begin(this.#open.filter(({ isReadyForSnapshot }) => isReadyForSnapshot));
+    if (this.#open.length > 0) reportActivity(this.#text());
   }
 
   async #begin(due: readonly DatabaseCopy[]): Promise<void> {
     if (due.length === 0) return;
-    const { underLock, doing, signal } = this.#to;
-    await underLock(async () => {
-      await this.#note.checkOwner();
+    const { runUnderLock, reportActivity, signal } = this.#context;
+    await runUnderLock(async () => {
+      await this.#progressRecord.checkOwner();
       for (const copy of due) {
         if (signal.aborted) throw new DeployError(BACKUP_INTERRUPTED_PROBLEM);
-        doing(`beginning with ${copy.database.name}`);
+        reportActivity(`beginning with ${copy.database.name}`);
         await copy.begin();
         await this.#save();
       }
@@ -88,8 +88,12 @@ export class BackupCopier {
   }
 
   #save(): Promise<void> {
-    return this.#note.save(
-      new Map(this.#copies.flatMap(({ database, begun }) => (begun ? [[database.name, begun]] : []))),
+    return this.#progressRecord.save(
+      new Map(
+        this.#copies.flatMap(({ database, startedSnapshot }) =>
+          startedSnapshot ? [[database.name, startedSnapshot]] : [],
+        ),
+      ),
     );
   }
 
@@ -97,14 +101,14 @@ export class BackupCopier {
     const open = this.#open;
     const what = open.length === 1 ? open[0]?.database.name : plural(open.length, 'database');
     const uploads = open.some(copy => copy.isUploading);
-    const [error] = open.flatMap(copy => copy.error ?? []);
+    const [error] = open.flatMap(copy => copy.subtaskError ?? []);
     const { bytes } = this.#meter;
-    const doing = uploads ? `uploading${bytes === null ? '' : `, ${sizeText(bytes)} so far`}` : open[0]?.doing;
+    const doing = uploads ? `uploading${bytes === null ? '' : `, ${sizeText(bytes)} so far`}` : open[0]?.activity;
     return `backing up ${what}: ${doing}${error === undefined ? '' : `; trying again after: ${error}`}`;
   }
 }
 
-const isCopied = ({ end }: DatabaseCopy): boolean => end !== null && !('error' in end);
+const isCopied = ({ result }: DatabaseCopy): boolean => result !== null && !('error' in result);
 
 const refusedUpload = (why: string): DeployError =>
   new DeployError({
@@ -126,16 +130,16 @@ const PAUSE_FACTOR = 20;
  * Measures upload progress in bytes by listing the bucket, because StarRocks reports only how many tablets are left.
  */
 class UploadMeter {
-  readonly #to: DatabaseCopyContext;
+  readonly #context: DatabaseCopyContext;
   /** The bytes in the bucket at the last measurement; null before the first one. */
   bytes: number | null = null;
   /** By snapshot: its size in the bucket, and whether it was finished when it was listed. */
-  readonly #sizes = new Map<string, { readonly bytes: number; readonly isAll: boolean }>();
-  #last = performance.now();
-  #tookMs = 0;
+  readonly #sizeBySnapshot = new Map<string, { readonly bytes: number; readonly isAll: boolean }>();
+  #lastMeasuredAt = performance.now();
+  #lastMeasurementMs = 0;
 
   constructor(to: DatabaseCopyContext) {
-    this.#to = to;
+    this.#context = to;
   }
 
   /**
@@ -144,31 +148,35 @@ class UploadMeter {
    * tablet shows its progress only in the bucket
    */
   async measure(copies: readonly DatabaseCopy[], stillMs: number): Promise<void> {
-    const { pace } = this.#to;
-    const restMs = Math.max(POLLS_PER_READING * pace.pollMs, PAUSE_FACTOR * this.#tookMs);
+    const { polling } = this.#context;
+    const restMs = Math.max(POLLS_PER_READING * polling.pollMs, PAUSE_FACTOR * this.#lastMeasurementMs);
     const begun = performance.now();
-    if (!copies.some(copy => copy.isUploading)) this.#last = begun;
-    if (begun - this.#last < (stillMs < pace.stillMs / 2 ? restMs : Math.min(restMs, pace.stillMs / 4))) return;
+    if (!copies.some(copy => copy.isUploading)) this.#lastMeasuredAt = begun;
+    if (
+      begun - this.#lastMeasuredAt <
+      (stillMs < polling.stallLimitMs / 2 ? restMs : Math.min(restMs, polling.stallLimitMs / 4))
+    )
+      return;
     let bytes = 0;
     for (const copy of copies) bytes += await this.#sizeOf(copy);
     this.bytes = bytes;
-    this.#last = performance.now();
-    this.#tookMs = this.#last - begun;
+    this.#lastMeasuredAt = performance.now();
+    this.#lastMeasurementMs = this.#lastMeasuredAt - begun;
   }
 
-  async #sizeOf({ begun, end }: DatabaseCopy): Promise<number> {
-    if (begun === null) return 0;
-    const before = this.#sizes.get(begun.snapshot);
+  async #sizeOf({ startedSnapshot, result }: DatabaseCopy): Promise<number> {
+    if (startedSnapshot === null) return 0;
+    const before = this.#sizeBySnapshot.get(startedSnapshot.snapshot);
     if (before?.isAll === true) return before.bytes;
     // A failed listing must not fail the copy.
-    const bytes = (await nullOnDeployError(this.#bytesOf(begun.snapshot))) ?? before?.bytes ?? 0;
-    this.#sizes.set(begun.snapshot, { bytes, isAll: end !== null });
+    const bytes = (await nullOnDeployError(this.#bytesOf(startedSnapshot.snapshot))) ?? before?.bytes ?? 0;
+    this.#sizeBySnapshot.set(startedSnapshot.snapshot, { bytes, isAll: result !== null });
     return bytes;
   }
 
   async #bytesOf(snapshot: string): Promise<number> {
     let bytes = 0;
-    for await (const page of this.#to.bucket.snapshotObjects(snapshot)) for (const { size } of page) bytes += size;
+    for await (const page of this.#context.bucket.snapshotObjects(snapshot)) for (const { size } of page) bytes += size;
     return bytes;
   }
 }

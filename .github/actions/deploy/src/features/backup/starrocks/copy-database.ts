@@ -28,10 +28,10 @@ export interface BackupOrRestoreJobContext {
   readonly sql: BackupSql;
   readonly repository: string;
   /** Runs `work` under the cluster's lock, so that no deploy runs meanwhile. */
-  readonly underLock: <T>(work: () => Promise<T>) => Promise<T>;
-  readonly doing: (what: string) => void;
+  readonly runUnderLock: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly reportActivity: (what: string) => void;
   readonly signal: AbortSignal;
-  readonly pace: JobPollingSettings;
+  readonly polling: JobPollingSettings;
 }
 
 export interface DatabaseCopyContext extends BackupOrRestoreJobContext {
@@ -41,7 +41,7 @@ export interface DatabaseCopyContext extends BackupOrRestoreJobContext {
 export interface JobPollingSettings {
   readonly pollMs: number;
   /** How long a job may show an error and no progress before it counts as failed. */
-  readonly stillMs: number;
+  readonly stallLimitMs: number;
 }
 
 export interface FinishedDatabaseCopy extends CopiedDatabase {
@@ -53,10 +53,10 @@ export interface FinishedDatabaseCopy extends CopiedDatabase {
 }
 
 /** The reason why the backup of one database failed. */
-interface Failure {
+interface CopyFailure {
   readonly error: DeployError;
   /** The error of the BEs, if they could not write to the bucket. */
-  readonly upload?: string;
+  readonly uploadError?: string;
 }
 
 const TRIES = 2;
@@ -73,40 +73,40 @@ const BE_WORK_FACTOR = 6;
 export class DatabaseCopy {
   readonly database: Database;
   /** The snapshot that was started for this database; null before it starts and between attempts. */
-  begun: StartedSnapshot | null;
+  startedSnapshot: StartedSnapshot | null;
   /** The result; null until the copy has ended. */
-  end: FinishedDatabaseCopy | Failure | null = null;
+  result: FinishedDatabaseCopy | CopyFailure | null = null;
   /** The current activity, for the progress display. */
-  doing = 'beginning';
+  activity = 'beginning';
   /** The error of a BE's subtask of the backup job, while StarRocks retries that subtask; otherwise null. */
-  error: string | null = null;
+  subtaskError: string | null = null;
   /** Whether the database needs a snapshot and no other job blocks it. */
-  isDue = false;
-  readonly #to: DatabaseCopyContext;
-  #row: SqlRow | undefined;
-  #tries = 0;
-  #without: ExcludedTables | null = null;
+  isReadyForSnapshot = false;
+  readonly #context: DatabaseCopyContext;
+  #jobRow: SqlRow | undefined;
+  #attempts = 0;
+  #excludedTables: ExcludedTables | null = null;
 
   /** @param begun the snapshot that an interrupted run began, if any */
   constructor(database: Database, begun: StartedSnapshot | null, to: DatabaseCopyContext) {
     this.database = database;
-    this.begun = begun;
-    this.#to = to;
+    this.startedSnapshot = begun;
+    this.#context = to;
   }
 
   /** A text that changes whenever the backup job makes progress. Comparing it over time reveals a stalled job. */
   get signOfLife(): string {
-    return `${this.#row?.['SnapshotName']} ${progressFingerprint(this.#row ?? {})}`;
+    return `${this.#jobRow?.['SnapshotName']} ${progressFingerprint(this.#jobRow ?? {})}`;
   }
 
   get isUploading(): boolean {
-    return this.end === null && this.doing === 'uploading';
+    return this.result === null && this.activity === 'uploading';
   }
 
   /** Reads the state of the database's latest backup job from SHOW BACKUP. */
   readJobRow(): Promise<void> {
     return this.#alone(async () => {
-      this.#row = await lastBackupJob(this.#to.sql, this.database);
+      this.#jobRow = await lastBackupJob(this.#context.sql, this.database);
     });
   }
 
@@ -115,38 +115,40 @@ export class DatabaseCopy {
    * @param stillMs for how long no job has made progress
    */
   handleJobRow(stillMs: number): Promise<void> {
-    return this.#alone(() => (this.begun === null ? this.#awaitTurn(stillMs) : this.#follow(this.begun, stillMs)));
+    return this.#alone(() =>
+      this.startedSnapshot === null ? this.#awaitTurn(stillMs) : this.#follow(this.startedSnapshot, stillMs),
+    );
   }
 
   begin(): Promise<void> {
     return this.#alone(async () => {
-      this.isDue = false;
-      this.#tries++;
-      this.begun = await beginSnapshot(this.database, this.#to, this.#without);
+      this.isReadyForSnapshot = false;
+      this.#attempts++;
+      this.startedSnapshot = await beginSnapshot(this.database, this.#context, this.#excludedTables);
     });
   }
 
   /** Runs `work`. An error that concerns only this database ends its copy, and leaves the others running. */
   async #alone(work: () => Promise<void>): Promise<void> {
-    if (this.end !== null) return;
+    if (this.result !== null) return;
     try {
       await work();
     } catch (error) {
       // Fail only this database if StarRocks refuses the statement: somebody may have dropped the database meanwhile.
-      if (error instanceof SqlFailure && /^(refused|does-not-exist)$/.test(error.fault))
-        this.end = { error: new DatabaseNotCopiedError(this.database, bareStarRocksErrorText(error.message)) };
-      else if (error instanceof DeployError && error.problem.code === 'E_BACKUP') this.end = { error };
+      if (error instanceof SqlFailure && /^(refused|does-not-exist)$/.test(error.kind))
+        this.result = { error: new DatabaseNotCopiedError(this.database, bareStarRocksErrorText(error.message)) };
+      else if (error instanceof DeployError && error.problem.code === 'E_BACKUP') this.result = { error };
       else throw error;
     }
   }
 
   /** Waits for any other backup job of this database, because StarRocks runs only one at a time. */
   async #awaitTurn(stillMs: number): Promise<void> {
-    const row = this.#row;
-    this.isDue = row === undefined || !isJobRunning(row);
-    if (row === undefined || this.isDue) return;
+    const row = this.#jobRow;
+    this.isReadyForSnapshot = row === undefined || !isJobRunning(row);
+    if (row === undefined || this.isReadyForSnapshot) return;
     const { SnapshotName: other = '', State: state } = row;
-    this.doing = `waiting until the backup ${other} has ended`;
+    this.activity = `waiting until the backup ${other} has ended`;
     const why = this.#overdue(row, stillMs);
     if (why === null) return;
     // Cancel a stalled pending job if this program named its snapshot. FE metadata that was restored from a backup
@@ -157,8 +159,9 @@ export class DatabaseCopy {
   }
 
   async #follow(begun: StartedSnapshot, stillMs: number): Promise<void> {
-    const row = this.#row;
-    const now = row?.['SnapshotName'] === begun.snapshot ? jobProgress(row, stillMs >= this.#to.pace.stillMs) : null;
+    const row = this.#jobRow;
+    const now =
+      row?.['SnapshotName'] === begun.snapshot ? jobProgress(row, stillMs >= this.#context.polling.stallLimitMs) : null;
     // If the job is no longer shown, look for its snapshot in the bucket: StarRocks remembers only a database's last
     // job.
     if (row === undefined || now === null)
@@ -171,7 +174,7 @@ export class DatabaseCopy {
       await this.#cancel();
       return this.#again(overdue);
     }
-    [this.doing, this.error] = [now.doing, now.error];
+    [this.activity, this.subtaskError] = [now.activity, now.error];
     // Count the rows as soon as the job is past PENDING and SNAPSHOTING: the snapshot has just been taken then, and
     // only the upload remains.
     if (!/^(PENDING|SNAPSHOTING)$/.test(row['State'] ?? '')) await this.#counted(begun);
@@ -179,33 +182,33 @@ export class DatabaseCopy {
 
   /** Returns a reason if the job has stalled for too long, even without an error; otherwise null. */
   #overdue({ State: state = '' }: SqlRow, stillMs: number): string | null {
-    const limitMs = (/^(SNAPSHOTING|UPLOADING)$/.test(state) ? BE_WORK_FACTOR : 1) * this.#to.pace.stillMs;
+    const limitMs = (/^(SNAPSHOTING|UPLOADING)$/.test(state) ? BE_WORK_FACTOR : 1) * this.#context.polling.stallLimitMs;
     return stillMs < limitMs ? null : `it has stayed in ${state} without progress for ${roughDuration(limitMs / 1000)}`;
   }
 
   async #giveUp(why: string, { State: state }: SqlRow): Promise<void> {
     await this.#cancel();
     if (state !== 'UPLOADING') return this.#again(why);
-    this.end = { error: new DatabaseNotCopiedError(this.database, why, BUCKET_ACCESS_HINT), upload: why };
+    this.result = { error: new DatabaseNotCopiedError(this.database, why, BUCKET_ACCESS_HINT), uploadError: why };
   }
 
   async #cancel(): Promise<void> {
-    await this.#to.sql.query(`CANCEL BACKUP FROM ${sqlName(this.database.name)}`);
+    await this.#context.sql.query(`CANCEL BACKUP FROM ${sqlName(this.database.name)}`);
   }
 
   #again(why: string): void {
-    if (this.#tries >= TRIES) throw new DatabaseNotCopiedError(this.database, why);
-    [this.begun, this.doing, this.error] = [null, 'beginning again', null];
+    if (this.#attempts >= TRIES) throw new DatabaseNotCopiedError(this.database, why);
+    [this.startedSnapshot, this.activity, this.subtaskError] = [null, 'beginning again', null];
   }
 
   async #counted(begun: StartedSnapshot): Promise<StartedSnapshot> {
     if (begun.rows !== undefined) return begun;
-    const [{ sql }, { name }] = [this.#to, this.database];
+    const [{ sql }, { name }] = [this.#context, this.database];
     const now = Object.entries(await readTableSchemas(sql, name, begun.tables));
     const schemas = Object.fromEntries(now.filter(([table, one]) => `${begun.schemas?.[table]}` === `${one}`));
     const { counts: rows, failures: uncounted } = await countPartitionRows(sql, name, begun.tables);
-    this.begun = { ...begun, schemas, rows, uncounted };
-    return this.begun;
+    this.startedSnapshot = { ...begun, schemas, rows, uncounted };
+    return this.startedSnapshot;
   }
 
   /**
@@ -214,25 +217,28 @@ export class DatabaseCopy {
    */
   async #finish(begun: StartedSnapshot, absent: string): Promise<void> {
     const { snapshot } = begun;
-    const info = await readSnapshotInfo(this.#to.bucket, snapshot);
+    const info = await readSnapshotInfo(this.#context.bucket, snapshot);
     if (info === null) return this.#again(absent);
     const { timestamp } = info;
     const spoilt = tablesWithGarbledNames(info, begun.tables);
     if (spoilt !== null) {
-      this.#without = { tables: [...(this.#without?.tables ?? []), ...spoilt], why: LEADER_LACKS_UTF_8_MESSAGE };
+      this.#excludedTables = {
+        tables: [...(this.#excludedTables?.tables ?? []), ...spoilt],
+        why: LEADER_LACKS_UTF_8_MESSAGE,
+      };
       return this.#again(LEADER_LACKS_UTF_8_MESSAGE);
     }
     const versions = snapshotPartitionVersions(info);
     const absentees = begun.tables.filter(table => !versions.has(table));
     const why = 'StarRocks has left it out of the snapshot';
     const { schemas = {}, rows = {}, uncounted = {} } = await this.#counted(begun);
-    this.end = {
+    this.result = {
       schemas,
       uncounted,
       snapshot,
       timestamp,
       as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
-      resumed: this.#tries === 0,
+      resumed: this.#attempts === 0,
       tables: begun.tables.filter(table => versions.has(table)),
       rows: stillValidRowCounts(rows, versions),
       missing: [...begun.missing, ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why }))],

@@ -30,7 +30,7 @@ interface SubPartition {
 /** Combines the versions of a partition's sub-partitions. A growing partition gets several of them. */
 export const combineSubPartitionVersions = (parts: readonly SubPartition[]): PartitionVersion => ({
   version: parts.reduce((sum, { version }) => sum + version - 1, 1),
-  ids: parts
+  subPartitionIds: parts
     .map(({ id }) => id)
     .toSorted((a, b) => a - b)
     .join(' '),
@@ -58,7 +58,7 @@ const partitionsIn = (rows: readonly SqlRow[]): Partitions =>
     [...groupBy(rows, row => row['PARTITION_NAME'] ?? '')].map(([name, own]) => {
       const parts = own.map(row => ({ id: Number(row['PARTITION_ID']), version: Number(row['VISIBLE_VERSION']) }));
       const times = own.map(row => row['VISIBLE_VERSION_TIME'] ?? '');
-      return [name, { ...combineSubPartitionVersions(parts), written: times.toSorted().at(-1) ?? '' }];
+      return [name, { ...combineSubPartitionVersions(parts), writtenAt: times.toSorted().at(-1) ?? '' }];
     }),
   );
 
@@ -78,17 +78,17 @@ async function readTableIdsAndSchemas(
   if (there === undefined) return [];
   const wanted = new Set(names);
   const found: Omit<LiveTable, 'partitions'>[] = [];
-  for (const { table: name, path } of await readDataTables(sql, there)) {
+  for (const { table: name, procPath } of await readDataTables(sql, there)) {
     if (!wanted.has(name)) continue;
     // Leave out the lengths of types, which releases show in different ways.
     const columns = [...(await readColumnTypes(sql, database, name))].map(([column, type]) => [
       column,
       type.replaceAll(/\(.*?\)/g, ''),
     ]);
-    const [base] = await sql.query(`SHOW PROC '/dbs/${path}/index_schema'`);
+    const [base] = await sql.query(`SHOW PROC '/dbs/${procPath}/index_schema'`);
     found.push({
       name,
-      id: Number(path.split('/')[1]),
+      id: Number(procPath.split('/')[1]),
       schema: [shortDigest(columns), Number(base?.['SchemaVersion'])],
     });
   }
@@ -148,8 +148,8 @@ export async function countPartitionRows(
     for (const table of tables) {
       const rows = new Map<string, PartitionRowCount>();
       const partitions = [...(before.get(table) ?? [])];
-      for (const [partition, { version, ids }] of partitions)
-        if (version === EMPTY_PARTITION_VERSION) rows.set(partition, [version, 0, ids]);
+      for (const [partition, { version, subPartitionIds }] of partitions)
+        if (version === EMPTY_PARTITION_VERSION) rows.set(partition, [version, 0, subPartitionIds]);
       const written = partitions.filter(([partition]) => !rows.has(partition));
       for (let at = 0; at < written.length; at += PARTITIONS_PER_QUERY) {
         const slow = errors.filter(([, error]) => isTooSlow(error))[MAX_SLOW_QUERIES - 1]?.[1];
@@ -185,7 +185,10 @@ async function countRows(
   if (rows instanceof SqlFailure) return rows;
   const found = new Map(rows.map(({ part, found: count }) => [Number(part), Number(count)]));
   if (found.size !== partitions.length) return new SqlFailure('refused', 'its answer lacks a partition');
-  return partitions.map(([name, { version, ids }], at) => [name, [version, found.get(at) ?? 0, ids]]);
+  return partitions.map(([name, { version, subPartitionIds }], at) => [
+    name,
+    [version, found.get(at) ?? 0, subPartitionIds],
+  ]);
 }
 
 /**

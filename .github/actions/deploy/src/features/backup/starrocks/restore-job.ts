@@ -27,34 +27,38 @@ export async function beginRestore(
   to: RestoreContext,
   announce?: (earlierJob: string) => Promise<void>,
 ): Promise<void> {
-  const { sql, underLock } = to;
-  await underLock(async () => {
-    await sql.query(`CREATE DATABASE IF NOT EXISTS ${sqlName(plan.to)}`);
+  const { sql, runUnderLock } = to;
+  await runUnderLock(async () => {
+    await sql.query(`CREATE DATABASE IF NOT EXISTS ${sqlName(plan.targetDatabase)}`);
     // Check again that the target names are free: hours may have passed since planning, and RESTORE overwrites existing
     // tables.
-    const there = [...((await readExistingTables(sql, plan.to)).get(plan.to)?.keys() ?? [])];
-    const taken = plan.isWhole ? there : plan.tables.map(table => table.to).filter(name => there.includes(name));
-    if (taken[0] !== undefined) throw notRestoredError(plan, `somebody has made ${plan.to}.${taken[0]} meanwhile`);
-    const earlier = await readRestoreJob(sql, plan.to);
-    if (earlier?.state === 'running') throw notRestoredError(plan, `another restore into ${plan.to} is running`);
+    const there = [...((await readExistingTables(sql, plan.targetDatabase)).get(plan.targetDatabase)?.keys() ?? [])];
+    const taken = plan.isWholeDatabase
+      ? there
+      : plan.tables.map(table => table.restoredName).filter(name => there.includes(name));
+    if (taken[0] !== undefined)
+      throw notRestoredError(plan, `somebody has made ${plan.targetDatabase}.${taken[0]} meanwhile`);
+    const earlier = await readRestoreJob(sql, plan.targetDatabase);
+    if (earlier?.state === 'running')
+      throw notRestoredError(plan, `another restore into ${plan.targetDatabase} is running`);
     await announce?.(restoreJobKey(earlier));
     // Never send it twice: once the first job has ended, a second one would overwrite its tables.
     await sql.once(restoreStatement(plan, to)).catch(async error => {
-      if (restoreJobKey(await readRestoreJob(sql, plan.to)) === restoreJobKey(earlier)) throw error;
+      if (restoreJobKey(await readRestoreJob(sql, plan.targetDatabase)) === restoreJobKey(earlier)) throw error;
     });
   }).catch(error => {
-    throw error instanceof SqlFailure && error.fault === 'refused'
+    throw error instanceof SqlFailure && error.kind === 'refused'
       ? notRestoredError(plan, bareStarRocksErrorText(error.message))
       : error;
   });
 }
 
 function restoreStatement(plan: RestorePlan, { repository, replicas }: RestoreContext): string {
-  const tables = plan.tables.map(({ from, to, partition }) =>
+  const tables = plan.tables.map(({ nameInBackup, restoredName, partition }) =>
     [
-      sqlName(from),
+      sqlName(nameInBackup),
       ...(partition === undefined ? [] : [`PARTITION (${sqlName(partition)})`]),
-      ...(from === to ? [] : [`AS ${sqlName(to)}`]),
+      ...(nameInBackup === restoredName ? [] : [`AS ${sqlName(restoredName)}`]),
     ].join(' '),
   );
   const properties = {
@@ -63,26 +67,26 @@ function restoreStatement(plan: RestorePlan, { repository, replicas }: RestoreCo
     timeout: String(BACKUP_JOB_TIMEOUT_SECONDS),
   };
   return [
-    `RESTORE SNAPSHOT ${sqlName(plan.to, plan.snapshot)} FROM ${sqlName(repository)}`,
-    ...(plan.isWhole ? [] : [`ON (${tables.join(', ')})`]),
+    `RESTORE SNAPSHOT ${sqlName(plan.targetDatabase, plan.snapshot)} FROM ${sqlName(repository)}`,
+    ...(plan.isWholeDatabase ? [] : [`ON (${tables.join(', ')})`]),
     `PROPERTIES (${propertyList(properties)})`,
   ].join(' ');
 }
 
-const fileMissingError = ({ from }: RestorePlan, why: string): DeployError =>
+const fileMissingError = ({ sourceDatabase }: RestorePlan, why: string): DeployError =>
   new DeployError({
     code: 'E_ROWS_LOST',
-    step: `restore ${from}`,
-    message: `${from} did not come back, because the bucket lacks a file of it.`,
+    step: `restore ${sourceDatabase}`,
+    message: `${sourceDatabase} did not come back, because the bucket lacks a file of it.`,
     hint: 'Try an older backup with `--from`, and look for a lifecycle rule of the bucket.',
     detail: [why],
   });
 
-const notRestoredError = ({ from }: RestorePlan, why: string): DeployError =>
+const notRestoredError = ({ sourceDatabase }: RestorePlan, why: string): DeployError =>
   new DeployError({
     code: 'E_RESTORE',
-    step: `restore ${from}`,
-    message: `${from} did not come back: ${why}.`,
+    step: `restore ${sourceDatabase}`,
+    message: `${sourceDatabase} did not come back: ${why}.`,
     hint: 'Fix that, and run the restore again.',
   });
 
@@ -112,7 +116,7 @@ export async function readRestoreJob(sql: BackupSql, database: string): Promise<
   if (row === undefined) return undefined;
   const { JobId: id, Label: snapshot = '', FinishedTime: finished = '' } = row;
   const state = isJobRunning(row) ? 'running' : row['State'] === 'FINISHED' ? 'finished' : 'cancelled';
-  return { id: Number(id), snapshot, state, finished };
+  return { id: Number(id), snapshot, state, finishedAt: finished };
 }
 
 /**
@@ -121,20 +125,25 @@ export async function readRestoreJob(sql: BackupSql, database: string): Promise<
  */
 export async function waitForRestore(
   plan: RestorePlan,
-  { sql, pace, signal, doing }: Pick<BackupOrRestoreJobContext, 'sql' | 'pace' | 'signal' | 'doing'>,
+  {
+    sql,
+    polling,
+    signal,
+    reportActivity,
+  }: Pick<BackupOrRestoreJobContext, 'sql' | 'polling' | 'signal' | 'reportActivity'>,
 ): Promise<void> {
-  const { to: database, snapshot } = plan;
+  const { targetDatabase: database, snapshot } = plan;
   let [sign, since, tasks] = ['', 0, 0];
   for (;;) {
     const row = await lastRestoreJob(sql, database);
     if (row?.['Label'] !== snapshot) throw notRestoredError(plan, 'StarRocks shows no such job');
     if (progressFingerprint(row) !== sign) [sign, since] = [progressFingerprint(row), performance.now()];
     const stillMs = performance.now() - since;
-    const now = jobProgress(row, stillMs >= pace.stillMs);
+    const now = jobProgress(row, stillMs >= polling.stallLimitMs);
     if (now.kind === 'finished') return;
     const lost = taskErrors(row).find(error => MISSING_FILE_ERROR.test(error));
     const state = row['State'] ?? '';
-    const limitMs = state === 'PENDING' ? PENDING_FACTOR * pace.stillMs : 1000 * BACKUP_JOB_TIMEOUT_SECONDS;
+    const limitMs = state === 'PENDING' ? PENDING_FACTOR * polling.stallLimitMs : 1000 * BACKUP_JOB_TIMEOUT_SECONDS;
     if (now.kind !== 'running' || lost !== undefined || stillMs >= limitMs) {
       if (now.kind !== 'cancelled') await sql.query(`CANCEL RESTORE FROM ${sqlName(database)}`);
       if (lost !== undefined) throw fileMissingError(plan, lost);
@@ -144,10 +153,10 @@ export async function waitForRestore(
     const left = state === 'DOWNLOADING' ? unfinishedTasks(row).length : 0;
     tasks = Math.max(tasks, left);
     const share = left === 0 || left === tasks ? '' : `, ${Math.floor(100 * (1 - left / tasks))}%`;
-    doing(
+    reportActivity(
       `restoring ${database}: ${now.error === null ? `${state.toLowerCase()}${share}` : `trying again: ${now.error}`}`,
     );
-    await waitForNextPoll(pace, signal, RESTORE_INTERRUPTED_PROBLEM);
+    await waitForNextPoll(polling, signal, RESTORE_INTERRUPTED_PROBLEM);
   }
 }
 

@@ -28,7 +28,7 @@ export function snapshotStartTime(snapshot: string): Date | null {
 
 export type JobProgress =
   /** `error` is the error of a task that StarRocks is retrying. */
-  | { readonly kind: 'running'; readonly doing: string; readonly error: string | null }
+  | { readonly kind: 'running'; readonly activity: string; readonly error: string | null }
   | { readonly kind: 'finished' }
   /** `cancelled`: StarRocks gave up, and a retry may succeed. `hangs`: the job would keep failing until its timeout. */
   | { readonly kind: 'cancelled' | 'hangs'; readonly why: string };
@@ -59,7 +59,7 @@ export function jobProgress(job: SqlRow, isStill: boolean): JobProgress {
       why: 'the leader cannot finish it: it has changed, or the keys may not delete in the bucket',
     };
   }
-  return { kind: 'running', doing: DOING[state] ?? 'finishing', error };
+  return { kind: 'running', activity: DOING[state] ?? 'finishing', error };
 }
 
 /** Returns the ids of a job's unfinished tasks, from a column that reads like `11371=11312, 11372=11312`. */
@@ -118,7 +118,9 @@ export async function lastBackupJob(sql: BackupSql, { name }: Pick<Database, 'na
 
 /** Returns the tables that hold data, without materialized views: those rebuild their own data. */
 export const readDataTableNames = async (sql: BackupSql, database: Database): Promise<string[]> =>
-  (await readDataTables(sql, database)).filter(({ materialized }) => !materialized).map(({ table }) => table);
+  (await readDataTables(sql, database))
+    .filter(({ isMaterializedView }) => !isMaterializedView)
+    .map(({ table }) => table);
 
 /** Tables that a snapshot must not hold. */
 export interface ExcludedTables {
@@ -176,7 +178,7 @@ async function submitBackup(
   if (!(answer instanceof SqlFailure)) return snapshot;
   // Ignore the error if the job exists anyway: the first answer may have been lost, and the statement sent twice.
   if ((await lastBackupJob(sql, database))?.['SnapshotName'] === snapshot) return snapshot;
-  if (answer.fault === 'no-privilege') throw answer;
+  if (answer.kind === 'no-privilege') throw answer;
   return answer;
 }
 

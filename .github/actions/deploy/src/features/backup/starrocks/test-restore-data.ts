@@ -20,7 +20,7 @@ export interface SamplePartition {
   /** The size of one replica. */
   readonly bytes: number;
   /** The original has not been written to since the backup, so its values can be compared too. */
-  readonly unchanged: boolean;
+  readonly isUnchangedSinceBackup: boolean;
 }
 
 /** A test restore restores no more bytes than this, unless every partition is larger. */
@@ -42,7 +42,7 @@ export function chooseSamplePartitions(all: readonly SamplePartition[], seed: st
       .digest('hex');
   const order = all
     .filter(({ bytes }) => bytes <= MAX_SHARE_OF_FREE_SPACE * free)
-    .map(one => ({ one, rank: `${one.unchanged ? 0 : 1}${place(one)}` }))
+    .map(one => ({ one, rank: `${one.isUnchangedSinceBackup ? 0 : 1}${place(one)}` }))
     .sort((a, b) => (a.rank < b.rank ? -1 : 1))
     .map(({ one }) => one);
   const smallest = order.toSorted((a, b) => a.bytes - b.bytes)[0];
@@ -58,7 +58,7 @@ export function chooseSamplePartitions(all: readonly SamplePartition[], seed: st
   return chosen;
 }
 
-interface Sizes {
+interface PartitionSizes {
   /** The partition's size in bytes. `table` holds the size of its whole table. */
   partition: number;
   readonly table: { bytes: number };
@@ -68,9 +68,9 @@ interface Sizes {
  * Returns the size of each partition in a snapshot, by partition id. The sizes are taken from the bucket, because those
  * in the running cluster may be much smaller by now, or not yet reported.
  */
-async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<ReadonlyMap<string, Sizes>> {
-  const tables = new Map<string, Sizes['table']>();
-  const found = new Map<string, Sizes>();
+async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<ReadonlyMap<string, PartitionSizes>> {
+  const tables = new Map<string, PartitionSizes['table']>();
+  const found = new Map<string, PartitionSizes>();
   for await (const page of bucket.snapshotObjects(snapshot)) {
     for (const { name, size } of page) {
       const [, tableId = '', id = ''] = /\/__tbl_(\d+)\/__part_(\d+)\//.exec(name) ?? [];
@@ -112,7 +112,7 @@ export async function samplePartitionCandidates(
           table,
           partition,
           bytes,
-          unchanged: isRowCountStillValid(now.get(table)?.get(name), counted),
+          isUnchangedSinceBackup: isRowCountStillValid(now.get(table)?.get(name), counted),
         });
       }
     }
@@ -166,15 +166,15 @@ async function checksum(sql: BackupSql, place: PartitionRef, columns: readonly s
   return `${row?.['found']} ${row?.['hash']}`;
 }
 
-interface ProofContext {
+interface TestRestoreContext {
   readonly sql: BackupSql;
   readonly bucket: BackupBucket;
   /** The interval at which a test restore updates its record in the bucket, to show other runs that it is alive. */
-  readonly beatMs: number;
+  readonly heartbeatIntervalMs: number;
 }
 
 /** A record in the bucket that names the temporary database of a test restore, and the tables restored into it. */
-interface ProofRecord {
+interface TestRestoreRecord {
   readonly tables: readonly string[];
   /** A counter that rises while the run is alive. */
   readonly beat: number;
@@ -189,13 +189,13 @@ const recordName = (database: string): string => `${FOLDER}${database}.json`;
  */
 export async function withTestRestoreDatabase<T>(
   tables: readonly string[],
-  means: ProofContext,
+  means: TestRestoreContext,
   work: (database: string) => Promise<T>,
 ): Promise<{ readonly result: T; readonly left: string | null }> {
-  const { sql, bucket, beatMs } = means;
+  const { sql, bucket, heartbeatIntervalMs } = means;
   const database = `backup_proof_${randomBytes(12).toString('hex')}`;
   const tell = (beat: number) =>
-    bucket.write(recordName(database), JSON.stringify({ tables, beat } satisfies ProofRecord));
+    bucket.write(recordName(database), JSON.stringify({ tables, beat } satisfies TestRestoreRecord));
   // Record the temporary database in the bucket before creating it. If this run is killed, a later run needs that
   // record to drop the database.
   await tell(0);
@@ -203,7 +203,7 @@ export async function withTestRestoreDatabase<T>(
   let told: Promise<unknown> = Promise.resolve();
   const timer = setInterval(() => {
     told = tell(++beat).catch(() => undefined);
-  }, beatMs);
+  }, heartbeatIntervalMs);
   const remove = async () => {
     clearInterval(timer);
     await told;
@@ -213,7 +213,7 @@ export async function withTestRestoreDatabase<T>(
     // Create the database without IF NOT EXISTS, because this run may drop only a database that it created. The error
     // "already exists" is still ignored, because a retry can send the statement twice.
     await sql.query(`CREATE DATABASE ${sqlName(database)}`).catch(error => {
-      if (!(error instanceof SqlFailure) || error.fault !== 'already-exists') throw error;
+      if (!(error instanceof SqlFailure) || error.kind !== 'already-exists') throw error;
     });
     const result = await work(database);
     return { result, left: await remove() };
@@ -231,19 +231,19 @@ const MISSED_BEATS_LIMIT = 4;
  * @returns a sentence for each one that could not be dropped
  */
 export async function dropAbandonedTestRestoreDatabases(
-  means: ProofContext,
+  means: TestRestoreContext,
   doing: (what: string) => void,
 ): Promise<string[]> {
-  const { bucket, beatMs } = means;
+  const { bucket, heartbeatIntervalMs } = means;
   const before = await readRecords(bucket);
   if (before.size === 0) return [];
   doing('looking whether another run proves a backup now');
-  await sleep(MISSED_BEATS_LIMIT * beatMs);
+  await sleep(MISSED_BEATS_LIMIT * heartbeatIntervalMs);
   const now = await readRecords(bucket);
   const left: (string | null)[] = [];
   for (const [database, text] of before)
     if (now.get(database) === text)
-      left.push(await dropProofDatabase(database, (JSON.parse(text) as ProofRecord).tables, means));
+      left.push(await dropProofDatabase(database, (JSON.parse(text) as TestRestoreRecord).tables, means));
   return left.filter(why => why !== null);
 }
 
@@ -264,7 +264,7 @@ async function readRecords(bucket: BackupBucket): Promise<ReadonlyMap<string, st
 async function dropProofDatabase(
   database: string,
   tables: readonly string[],
-  { sql, bucket }: ProofContext,
+  { sql, bucket }: TestRestoreContext,
 ): Promise<string | null> {
   const name = sqlName(database);
   const present = async () => (await readExistingTables(sql, database)).get(database);

@@ -11,15 +11,15 @@ import type { World } from '../world.ts';
 export interface SqlConfigReconciler<S extends { readonly kind: string }> {
   readonly kind: S['kind'];
   /** Title of the plan steps. The placeholders SERVICE and HOST are replaced with those of the step's node. */
-  readonly title: string;
+  readonly stepTitle: string;
   /** Names the statement in error messages, such as `creating the user` in "in the middle of creating the user". */
-  readonly text: string;
+  readonly nameInErrors: string;
   /** Returns a clause for the plan's one-line summary, such as `labels 10.0.0.1`, from the steps' reasons and hosts. */
   headline?(steps: { readonly reasons: string; readonly hosts: string }): string;
   /** Compares what StarRocks has with what is declared. */
   differences(v: ClusterView): readonly SqlConfigDifference<S>[];
   /** Returns the world after the statement. Called only while the cluster has a leader. */
-  after(world: World, statement: S, desired: ClusterJson): World;
+  worldAfter(world: World, statement: S, desired: ClusterJson): World;
   /** Returns the state that this part of the configuration has in a newly created cluster, for simulations. */
   founded?(desired: ClusterJson): Partial<ClusterStatusRows>;
   /** For a pull request's review: simulates the state that a deploy of `head` finds in a cluster that runs `base`. */
@@ -34,17 +34,17 @@ export interface SqlConfigReconciler<S extends { readonly kind: string }> {
 /** A difference between StarRocks and cluster.yaml, and the step that fixes it. */
 export interface SqlConfigDifference<S> {
   /** Title of the group of parallel steps (the wave) that fixes all differences of this kind. */
-  readonly wave: string;
+  readonly waveTitle: string;
   /** The node that differs, or the address of a machine that the step needs; null for the whole cluster. */
-  readonly at: ClusterNode | string | null;
+  readonly nodeOrHost: ClusterNode | string | null;
   /** Why the step is needed, as one clause. */
   readonly reason: string;
   readonly statement: S;
   /** Operations on machines before and after the statement. */
-  readonly first?: readonly MachineOperation[];
-  readonly last?: readonly MachineOperation[];
+  readonly operationsBefore?: readonly MachineOperation[];
+  readonly operationsAfter?: readonly MachineOperation[];
   /** Reported if the difference still exists at the end of the run; absent if the step's own report is enough. */
-  readonly finding?: SqlConfigDeviation;
+  readonly deviationIfUnfixed?: SqlConfigDeviation;
 }
 
 export interface SqlConfigDeviation {

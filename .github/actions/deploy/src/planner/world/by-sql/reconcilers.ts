@@ -21,25 +21,25 @@ const ROOT_WITHOUT_PASSWORD: SqlConfigDeviation = {
 /** Sets the password of StarRocks' root user to the configured one, if root has no password yet. */
 const rootPasswordReconciler: SqlConfigReconciler<{ readonly kind: 'setRootPassword' }> = {
   kind: 'setRootPassword',
-  title: "set root's password",
-  text: "setting root's password",
+  stepTitle: "set root's password",
+  nameInErrors: "setting root's password",
   differences({ rows, desired }) {
-    if (rows?.root_open !== true) return [];
+    if (rows?.root_lacks_password !== true) return [];
     return [
       {
-        wave: rootPasswordReconciler.title,
-        at: null,
+        waveTitle: rootPasswordReconciler.stepTitle,
+        nodeOrHost: null,
         reason: 'root has no password yet',
         statement: { kind: 'setRootPassword' },
-        ...(desired.password_env !== null && { finding: ROOT_WITHOUT_PASSWORD }),
+        ...(desired.password_env !== null && { deviationIfUnfixed: ROOT_WITHOUT_PASSWORD }),
       },
     ];
   },
-  after: world => updateClusterRows(world, () => ({ root_open: false })),
-  founded: ({ password_env }) => ({ root_open: password_env !== null }),
+  worldAfter: world => updateClusterRows(world, () => ({ root_lacks_password: false })),
+  founded: ({ password_env }) => ({ root_lacks_password: password_env !== null }),
   reviewed: (world, base, head) =>
-    updateClusterRows(world, () => ({ root_open: base.password_env === null && head.password_env !== null })),
-  proofKey: (_, { root_open }) => String(root_open),
+    updateClusterRows(world, () => ({ root_lacks_password: base.password_env === null && head.password_env !== null })),
+  proofKey: (_, { root_lacks_password }) => String(root_lacks_password),
 };
 
 /**
@@ -47,18 +47,18 @@ const rootPasswordReconciler: SqlConfigReconciler<{ readonly kind: 'setRootPassw
  */
 const deployUserReconciler: SqlConfigReconciler<{ readonly kind: 'createUser' }> = {
   kind: 'createUser',
-  title: 'create the StarRocks user for deploys',
-  text: 'creating the user',
+  stepTitle: 'create the StarRocks user for deploys',
+  nameInErrors: 'creating the user',
   differences({ rows, desired }) {
-    if (rows?.user_missing !== true) return [];
+    if (rows?.deploy_user_missing !== true) return [];
     const reason = `${desired.user} does not exist yet, and gets root's password`;
-    return [{ wave: deployUserReconciler.title, at: null, reason, statement: { kind: 'createUser' } }];
+    return [{ waveTitle: deployUserReconciler.stepTitle, nodeOrHost: null, reason, statement: { kind: 'createUser' } }];
   },
-  after: world => updateClusterRows(world, () => ({ user_missing: false })),
-  founded: desired => ({ user_missing: desired.user !== undefined }),
+  worldAfter: world => updateClusterRows(world, () => ({ deploy_user_missing: false })),
+  founded: desired => ({ deploy_user_missing: desired.user !== undefined }),
   reviewed: (world, base, head) =>
-    updateClusterRows(world, () => ({ user_missing: head.user !== undefined && head.user !== base.user })),
-  proofKey: (_, { user_missing }) => String(user_missing === true),
+    updateClusterRows(world, () => ({ deploy_user_missing: head.user !== undefined && head.user !== base.user })),
+  proofKey: (_, { deploy_user_missing }) => String(deploy_user_missing === true),
 };
 
 /*
@@ -76,38 +76,40 @@ export const objectStorageWriteTestOperations = (
 /** Creates the storage volume or updates its properties and secrets, and makes it the default volume. */
 const storageVolumeReconciler: SqlConfigReconciler<{ readonly kind: 'setVolume' }> = {
   kind: 'setVolume',
-  title: 'set the storage volume',
-  text: 'setting the storage volume',
+  stepTitle: 'set the storage volume',
+  nameInErrors: 'setting the storage volume',
   differences(v) {
     const found = v.rows?.volume;
-    if (found === undefined || (found?.current && found.is_default)) return [];
+    if (found === undefined || (found?.is_up_to_date && found.is_default)) return [];
     const from = v.frontends.find(isSelectedAndReachable);
     if (from === undefined) return [];
     const reason =
       found === null
         ? 'the cluster has no storage volume yet'
-        : found.current
+        : found.is_up_to_date
           ? `${found.name} is not the default`
           : 'its properties or secrets differ';
     const statement = { kind: 'setVolume' } as const;
     return [
       {
-        wave: storageVolumeReconciler.title,
-        at: from.host.address,
+        waveTitle: storageVolumeReconciler.stepTitle,
+        nodeOrHost: from.host.address,
         reason,
-        first: objectStorageWriteTestOperations(v, from),
+        operationsBefore: objectStorageWriteTestOperations(v, from),
         statement,
       },
     ];
   },
-  after: (world, _, { shared_data }) =>
+  worldAfter: (world, _, { shared_data }) =>
     updateClusterRows(world, () => ({
-      volume: { name: 'volume', location: shared_data?.location ?? '', is_default: true, current: true },
+      volume: { name: 'volume', location: shared_data?.location ?? '', is_default: true, is_up_to_date: true },
     })),
   founded: ({ shared_data }) => (shared_data === undefined ? {} : { volume: null }),
   reviewed(world, base, head) {
     const current = JSON.stringify(base.shared_data) === JSON.stringify(head.shared_data);
-    return updateClusterRows(world, rows => (rows.volume ? { volume: { ...rows.volume, current } } : {}));
+    return updateClusterRows(world, rows =>
+      rows.volume ? { volume: { ...rows.volume, is_up_to_date: current } } : {},
+    );
   },
   proofKey: (_, rows) => JSON.stringify(rows.volume) ?? '',
 };
@@ -122,8 +124,8 @@ interface SetLocation {
 /** Sets each BE's location label, and clears a label that was removed from cluster.yaml. */
 const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
   kind: 'setLocation',
-  title: 'label SERVICE on HOST',
-  text: 'labelling the BE',
+  stepTitle: 'label SERVICE on HOST',
+  nameInErrors: 'labelling the BE',
   headline: ({ hosts }) => `labels ${hosts}`,
   differences: v =>
     v.backends.flatMap((node): SqlConfigDifference<SetLocation>[] => {
@@ -132,11 +134,11 @@ const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
       if (isComputeNode(node) || row === null || location === null || row.location === location) return [];
       return [
         {
-          wave: 'set location labels',
-          at: node,
+          waveTitle: 'set location labels',
+          nodeOrHost: node,
           reason: location === '' ? `cluster.yaml no longer names ${row.location}` : `its location is ${location}`,
           statement: { kind: 'setLocation', ...nodeHostAndPort(node), location },
-          finding: {
+          deviationIfUnfixed: {
             kind: 'wrong-location',
             expected: location || 'no location',
             found: row.location || 'no location',
@@ -145,7 +147,7 @@ const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
         },
       ];
     }),
-  after: (world, { location, host, port }) => updateBackendRow(world, { host, port }, { location }),
+  worldAfter: (world, { location, host, port }) => updateBackendRow(world, { host, port }, { location }),
   // Empty, because the key by which the proof identifies a cluster state already includes each BE's label.
   proofKey: () => '',
 };
@@ -181,8 +183,8 @@ const SHOWN = 5;
  */
 const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
   kind: 'setVariables',
-  title: 'set global variables',
-  text: 'setting global variables',
+  stepTitle: 'set global variables',
+  nameInErrors: 'setting global variables',
   headline: ({ reasons }) => `sets ${reasons}`,
   differences({ desired, world, rows }) {
     const found = rows?.variables;
@@ -200,9 +202,16 @@ const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
       return was === undefined ? `${name} = ${shown(wanted)}` : `${name} ${shown(was)} → ${shown(wanted)}`;
     });
     const statement = { kind: 'setVariables', values: Object.fromEntries(changes) } as const;
-    return [{ wave: globalVariablesReconciler.title, at: null, reason: abbreviateList(texts, SHOWN), statement }];
+    return [
+      {
+        waveTitle: globalVariablesReconciler.stepTitle,
+        nodeOrHost: null,
+        reason: abbreviateList(texts, SHOWN),
+        statement,
+      },
+    ];
   },
-  after: (world, { values }) =>
+  worldAfter: (world, { values }) =>
     updateClusterRows(world, rows => ({ variables: { ...rows.variables, ...asShown(values) } })),
   founded: desired => (desired.variables === undefined ? {} : { variables: {} }),
   reviewed(world, base, head) {
@@ -237,7 +246,7 @@ export const SQL_RECONCILERS_BY_ACTION = {
 export type SqlStepAction = keyof typeof SQL_RECONCILERS_BY_ACTION;
 
 /** Any SQL statement that one of the reconcilers sends. */
-export type SqlReconcilerStatement = Parameters<(typeof SQL_RECONCILERS_BY_ACTION)[SqlStepAction]['after']>[1];
+export type SqlReconcilerStatement = Parameters<(typeof SQL_RECONCILERS_BY_ACTION)[SqlStepAction]['worldAfter']>[1];
 
 export const sqlReconcilers = Object.entries(SQL_RECONCILERS_BY_ACTION) as readonly (readonly [
   SqlStepAction,
@@ -245,7 +254,7 @@ export const sqlReconcilers = Object.entries(SQL_RECONCILERS_BY_ACTION) as reado
 ])[];
 
 export const SQL_STEP_TITLES = Object.fromEntries(
-  sqlReconcilers.map(([action, { title }]) => [action, title]),
+  sqlReconcilers.map(([action, { stepTitle }]) => [action, stepTitle]),
 ) as Readonly<Record<SqlStepAction, string>>;
 
 export const sqlStateOfNewCluster = (desired: ClusterJson): Partial<ClusterStatusRows> =>

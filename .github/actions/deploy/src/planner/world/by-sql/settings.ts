@@ -23,14 +23,14 @@ export interface SetSettingsStatement {
   readonly node: { readonly host: string; readonly port: number };
   readonly settings: Readonly<Record<string, string>>;
   /**
-   * `expects` is the digest of the running container's definition. `digest` is the one that includes these settings.
+   * `expected_digest` is the digest of the running container's definition. `digest` is the one that includes these settings.
    */
-  readonly expects: string;
+  readonly expected_digest: string;
   readonly digest: string;
   /** Set if this node is the first to get these values. The operation then succeeds only if the node stays healthy. */
-  readonly trial?: true;
+  readonly is_first_trial?: true;
   /** The values that a failed trial goes back to, as in `LiveSettingChange`. */
-  readonly deployed?: LiveSettingChange['deployed'];
+  readonly rollback_values?: LiveSettingChange['rollback_values'];
 }
 
 /**
@@ -39,17 +39,23 @@ export interface SetSettingsStatement {
  */
 export const liveSettingsReconciler: SqlConfigReconciler<SetSettingsStatement> = {
   kind: 'setSettings',
-  title: 'change settings of SERVICE on HOST live',
-  text: 'changing settings of',
+  stepTitle: 'change settings of SERVICE on HOST live',
+  nameInErrors: 'changing settings of',
   differences(v) {
     const all = inTrialOrder(v).flatMap(node => differenceOf(v, node) ?? []);
     const first = all.find(({ statement }) =>
-      settingAssignmentKeys(statement).some(one => !v.memory.tried?.includes(one)),
+      settingAssignmentKeys(statement).some(one => !v.progress.tried_settings?.includes(one)),
     );
     if (first === undefined) return all;
-    return [{ ...first, wave: 'try settings on one node first', statement: { ...first.statement, trial: true } }];
+    return [
+      {
+        ...first,
+        waveTitle: 'try settings on one node first',
+        statement: { ...first.statement, is_first_trial: true },
+      },
+    ];
   },
-  after: worldAfterSettingsChange,
+  worldAfter: worldAfterSettingsChange,
   // The plan's safety proof already tells states apart by each container's digest and changing settings.
   proofKey: ({ setting_drift }) => JSON.stringify(setting_drift) ?? '',
 };
@@ -83,8 +89,8 @@ const inTrialOrder = ({ frontends, backends, rows }: ClusterView): ClusterNode[]
 /** Whether this run can change settings of the running node by SQL. */
 export function canChangeSettingsLive(v: ClusterView, node: ClusterNode): boolean {
   const { service, container, row } = node;
-  if (!isSelectedAndReachable(node) || !isNodeUp(node, v.memory) || container === null || row === null) return false;
-  if (container.declines === service.digest) return false;
+  if (!isSelectedAndReachable(node) || !isNodeUp(node, v.progress) || container === null || row === null) return false;
+  if (container.digest_needing_restart === service.digest) return false;
   // An FE sends no statement to a BE on its blacklist.
   if ('id' in row && blacklistedIds(v.world).has(row.id)) return false;
   // An FE passes the statement on to all other FEs, so the run must be allowed to change them all.
@@ -96,10 +102,13 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
   const change = changeOf(v, node);
   // A node that differs in more than live settings restarts instead.
   if (container === null || (change === null && !isContainerUpToDate(node))) return null;
-  const drift = settingDriftOfNode(v.world, key).flatMap(({ live, ...one }) =>
-    live === undefined ? [] : [{ ...one, live }],
+  const drift = settingDriftOfNode(v.world, key).flatMap(({ value_to_send, ...one }) =>
+    value_to_send === undefined ? [] : [{ ...one, value_to_send }],
   );
-  const values = { ...Object.fromEntries(drift.map(({ name, live }) => [name, live])), ...change?.settings };
+  const values = {
+    ...Object.fromEntries(drift.map(({ name, value_to_send }) => [name, value_to_send])),
+    ...change?.settings,
+  };
   if (Object.keys(values).length === 0 || !canChangeSettingsLive(v, node)) return null;
   const [path, expects, digest] = [change?.path ?? confPath(host, service.name), container.digest, service.digest];
   const again = Object.entries(change?.settings ?? {}).filter(([name]) => drift.every(one => one.name !== name));
@@ -109,22 +118,27 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
       : [v.world.changed_settings?.[`${host.address}/${path}`] ?? `${path} differs`]),
     ...drift.map(({ name, running, expected }) => `${name} ${running} → ${expected}`),
   ];
-  const process = { host: host.address, service: service.name, expects, started_at: container.started_at };
+  const process = {
+    host: host.address,
+    service: service.name,
+    expected_digest: expects,
+    started_at: container.started_at,
+  };
   return {
-    wave: 'change settings without a restart',
-    at: node,
+    waveTitle: 'change settings without a restart',
+    nodeOrHost: node,
     reason: reasons.join(', '),
-    first: [{ kind: 'announce', ...process, settings: Object.keys(values) }],
+    operationsBefore: [{ kind: 'announce', ...process, settings: Object.keys(values) }],
     statement: {
       kind: 'setSettings',
       service: service.name,
       node: nodeHostAndPort(node),
       settings: values,
-      expects,
+      expected_digest: expects,
       digest,
-      ...(change?.deployed !== undefined && { deployed: change.deployed }),
+      ...(change?.rollback_values !== undefined && { rollback_values: change.rollback_values }),
     },
-    last: [{ kind: 'settle', ...process, digest, path }],
+    operationsAfter: [{ kind: 'settle', ...process, digest, path }],
   };
 }
 
@@ -134,12 +148,12 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
  */
 function changeOf({ world }: ClusterView, node: ClusterNode): LiveSettingChange | null {
   const { container, service } = node;
-  const change = world.live_changes?.[node.key];
+  const change = world.live_setting_changes?.[node.key];
   if (container === null || (isContainerUpToDate(node) && !isChanging(container))) return null;
-  return change?.from === container.digest && change.to === service.digest ? change : null;
+  return change?.from_digest === container.digest && change.to_digest === service.digest ? change : null;
 }
 
-const isChanging = ({ changing = [] }: Container): boolean => changing.length > 0;
+const isChanging = ({ settings_being_changed = [] }: Container): boolean => settings_being_changed.length > 0;
 
 /**
  * Whether the deploy's SQL user can change the settings of this BE. Only root may do so without an extra grant

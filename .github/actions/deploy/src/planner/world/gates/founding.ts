@@ -6,25 +6,25 @@ import { hasNoNodes } from '../placement.ts';
  * second cluster would look healthy, and take over the machines of the first (seen on a real FE).
  */
 export function whyFoundingIsForbidden(v: ClusterView, { founder }: { readonly founder: string }): string | null {
-  for (const host of [...v.desired.hosts, ...v.world.leaving.filter(one => !hasNoNodes(one))]) {
+  for (const host of [...v.desired.hosts, ...v.world.leaving_hosts.filter(one => !hasNoNodes(one))]) {
     const answer = v.world.hosts[host.address];
     if (answer === undefined || !answer.known) {
       return `${host.address} does not answer (${answer?.reason ?? 'not asked'}), so it may carry the cluster's metadata`;
     }
-    const { fe, be, containers, by_hand, strangers } = answer.value;
-    const [foreign] = [...strangers, ...by_hand.map(({ service }) => `the container ${service}`)];
+    const { fe, be, containers, hand_made_containers, foreign_starrocks } = answer.value;
+    const [foreign] = [...foreign_starrocks, ...hand_made_containers.map(({ service }) => `the container ${service}`)];
     if (foreign !== undefined) return `${host.address} has StarRocks that this tool did not start: ${foreign}`;
-    const founding = host.address === founder && fe.state.founding && fe.state.member === null;
+    const founding = host.address === founder && fe.state.founding && fe.state.member_of_cluster === null;
     if (!founding) {
-      if (fe.meta !== 'empty') return `${host.address} has FE metadata`;
-      if (fe.state.member !== null)
-        return `${host.address} was a member of a cluster (${fe.state.member || 'id unknown'})`;
+      if (fe.metadata !== 'empty') return `${host.address} has FE metadata`;
+      if (fe.state.member_of_cluster !== null)
+        return `${host.address} was a member of a cluster (${fe.state.member_of_cluster || 'id unknown'})`;
       if (fe.state.joining) return `${host.address} was joining a cluster`;
       if (fe.state.peers.length > 0) return `${host.address} has met the FEs ${fe.state.peers.join(', ')}`;
     }
     for (const [service, data] of Object.entries(be)) {
-      if (data !== undefined && (data.storage !== 'empty' || data.member !== null)) {
-        return `the storage of ${service} on ${host.address} belongs to a cluster (${data.cluster_id ?? data.member})`;
+      if (data !== undefined && (data.storage !== 'empty' || data.member_of_cluster !== null)) {
+        return `the storage of ${service} on ${host.address} belongs to a cluster (${data.cluster_id ?? data.member_of_cluster})`;
       }
     }
     const runs = containers.some(container => container.service === 'starrocks-fe' && container.state === 'running');

@@ -9,7 +9,7 @@ import type { GateNode, GateNodes } from './gate-subjects.ts';
 export const votingFrontendRows = (v: ClusterView) => (v.rows?.frontends ?? []).filter(isVoter);
 
 export const isFrontendRowUp = (v: ClusterView, row: FrontendRow): boolean =>
-  allFrontends(v).some(node => node.row === row && isNodeUp(node, v.memory));
+  allFrontends(v).some(node => node.row === row && isNodeUp(node, v.progress));
 
 export const majority = (followers: number): number => Math.floor(followers / 2) + 1;
 
@@ -47,12 +47,14 @@ export function whyMajorityByRolesNeedsFrontend(
   v: ClusterView,
   { address }: { readonly address: string },
 ): string | null {
-  const { all, inTouch, leaders } = followersByRole(v);
-  if (leaders !== 1) return `${leaders} FEs say that they lead`;
+  const { possibleVoters, withLeader, leaderCount } = followersByRole(v);
+  if (leaderCount !== 1) return `${leaderCount} FEs say that they lead`;
   const unfit = unfitStandIns(v, address);
-  const others = inTouch.filter(one => one !== address && !unfit.has(one));
-  const [left, needed] = [others.length, majority(all.size)];
-  return left >= needed ? null : `${left} of ${all.size} followers would remain, but a majority needs ${needed}`;
+  const others = withLeader.filter(one => one !== address && !unfit.has(one));
+  const [left, needed] = [others.length, majority(possibleVoters.size)];
+  return left >= needed
+    ? null
+    : `${left} of ${possibleVoters.size} followers would remain, but a majority needs ${needed}`;
 }
 
 export function whyNotBothFollowersVote(v: ClusterView): string | null {
@@ -64,7 +66,7 @@ export function whyNotBothFollowersVote(v: ClusterView): string | null {
 
 export function whyOtherNodesAreUnhealthy(v: ClusterView, { nodes: keys }: GateNodes): string | null {
   const sick = [...allFrontends(v), ...allBackends(v)].find(
-    node => node.row !== null && !keys.includes(node.key) && !isNodeUp(node, v.memory),
+    node => node.row !== null && !keys.includes(node.key) && !isNodeUp(node, v.progress),
   );
   if (sick !== undefined) return `${sick.key} is not healthy`;
   const frontend = allFrontends(v).find(node => keys.includes(node.key));

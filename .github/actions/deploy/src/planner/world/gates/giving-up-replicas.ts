@@ -18,7 +18,7 @@ export const backendsAcceptingTablets = (v: ClusterView, keys: readonly string[]
     node =>
       !keys.includes(node.key) &&
       !isComputeNode(node) &&
-      isNodeUp(node, v.memory) &&
+      isNodeUp(node, v.progress) &&
       node.row?.system_decommissioned === false,
   );
 
@@ -49,7 +49,7 @@ function sum(nodes: readonly BeNode[], column: string): number | null {
 export function whyBackendIsNotDrained(v: ClusterView, { node: key }: GateNode): string | null {
   const row = allBackends(v).find(node => node.key === key)?.row;
   if (row == null) return `${key} is not registered`;
-  if (row.computes === true) return null;
+  if (row.is_compute_node === true) return null;
   if (!row.system_decommissioned) return `${key} still takes tablets`;
   return row.tablet_num === 0 ? null : `${key} still holds ${row.tablet_num} tablets`;
 }
@@ -66,7 +66,7 @@ export function whyDeadBackendIsNotReplaced(v: ClusterView, { node: key }: GateN
 
 /** Names the BE's empty folders whose disks are in /etc/fstab but not mounted; null if there are none. */
 export function describeUnmountedDisks(node: BeNode): string | null {
-  const unmounted = node.machine?.be[node.service.name]?.lost?.filter(folder => folder.unmounted) ?? [];
+  const unmounted = node.machine?.be[node.service.name]?.lost_folders?.filter(folder => folder.unmounted) ?? [];
   if (unmounted.length === 0) return null;
   return `/etc/fstab has a disk for ${unmounted.map(({ path }) => path).join(' and ')}, and it is not mounted`;
 }
@@ -77,7 +77,7 @@ export function whyLostDisksCannotBeGivenUp(v: ClusterView, { node: key }: GateN
   const unmounted = describeUnmountedDisks(node);
   if (unmounted !== null) return unmounted;
   const away = allBackends(v).filter(
-    one => one !== node && one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.memory),
+    one => one !== node && one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.progress),
   );
   if (node.host.disks_lost === true) {
     const coming = away.find(one => isSelectedAndReachable(one) && !hasLostData(one));
@@ -87,7 +87,7 @@ export function whyLostDisksCannotBeGivenUp(v: ClusterView, { node: key }: GateN
   if (sick !== undefined) return `${sick.key} is not healthy`;
   // The cluster keeps nothing on a BE that is not registered.
   if (node.row === null) return null;
-  const scarce = v.rows.scarce_without?.[node.row.id];
+  const scarce = v.rows.tablets_at_risk_without_be?.[node.row.id];
   if (scarce === undefined) return 'it is unknown whether the other BEs have healthy replicas of its tablets';
   return scarce === 0 ? null : `${scarce} of its tablets have too few healthy replicas on other BEs`;
 }

@@ -30,13 +30,13 @@ export function whyOtherBackendsCannotStandIn(v: ClusterView, { nodes: keys }: G
   if (v.rows === null) return 'no leader answers, so it is unknown which BEs are alive';
   const ailing = [
     ...unhealthyBackends(v),
-    ...v.leavingBackends.filter(node => !isNodeUp(node, v.memory)),
+    ...v.leavingBackends.filter(node => !isNodeUp(node, v.progress)),
     ...blacklistedBackends(v),
   ];
   const away = new Set([
     ...ailing.filter(node => node.row !== null && !holdsNoTablets(node)).map(node => node.key),
     ...undeclaredBackendMembers(v)
-      .filter(row => !row.alive && row.computes !== true)
+      .filter(row => !row.alive && row.is_compute_node !== true)
       .map(row => row.host),
     ...keys,
   ]);
@@ -53,7 +53,7 @@ export function whyOtherBackendsCannotStandIn(v: ClusterView, { nodes: keys }: G
 /** Names the other nodes that run but count as down: `; 10.0.0.1/starrocks-be is on the blacklist of 10.0.0.2`. */
 const blacklistClauses = (v: ClusterView, keys: readonly string[]): string =>
   blacklistedBackends(v)
-    .filter(node => !keys.includes(node.key) && isNodeUp(node, v.memory))
+    .filter(node => !keys.includes(node.key) && isNodeUp(node, v.progress))
     .map(node => {
       const frontends = blacklistEntriesForBackend(v.world, node).map(({ frontend }) => frontend);
       return `; ${node.key} is on the blacklist of ${joinWithAnd(frontends)}`;
@@ -80,7 +80,7 @@ export function whyQueriesNeedComputeNodes(v: ClusterView, { nodes: keys }: Gate
   const all = v.backends.filter(node => isComputeNode(node) && node.row !== null);
   if (all.every(node => !keys.includes(node.key) || isNodeDown(node))) return null;
   const listed = new Set(blacklistedBackends(v));
-  const away = all.filter(node => keys.includes(node.key) || !isNodeUp(node, v.memory) || listed.has(node));
+  const away = all.filter(node => keys.includes(node.key) || !isNodeUp(node, v.progress) || listed.has(node));
   const allowed = maxComputeNodesDown(all.length);
   if (away.length <= allowed) return unreadBlacklist(v);
   return `${away.length} of ${all.length} compute nodes would be down (${away.map(node => node.key).join(', ')}), and ${allowed} may be${blacklistClauses(v, keys)}`;

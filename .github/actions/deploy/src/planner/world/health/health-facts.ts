@@ -21,7 +21,7 @@ type NodeOnMachine = Pick<ClusterNode, 'service' | 'machine' | 'container'>;
 export function dataDisksOf({ service, machine, container }: NodeOnMachine): NodeFacts['disks'] {
   if (machine === null) return undefined;
   const diskAt = (path: string | undefined) =>
-    machine.disks.find(disk => disk.path === path) ?? machine.former_disks?.find(disk => disk.path === path);
+    machine.disks.find(disk => disk.path === path) ?? machine.disks_of_old_folders?.find(disk => disk.path === path);
   const disks = service.folders.flatMap(folder =>
     folder.use === 'meta' || folder.use === 'storage'
       ? (diskAt(container?.mounts[folder.container]) ?? diskAt(folder.host) ?? [])
@@ -55,7 +55,7 @@ export function frontendFactsOf(v: ClusterView, node: FeNode): FrontendFacts {
     ...nodeFactsOf(v, node),
     journal: row === null ? undefined : journalOf(row, leader),
     entriesSinceImage:
-      row === leader && machine !== null ? leader.replayed_journal_id - (machine.fe.image ?? 0) : undefined,
+      row === leader && machine !== null ? leader.replayed_journal_id - (machine.fe.image_journal_id ?? 0) : undefined,
     certificateDaysLeft: v.world.vitals?.[node.key]?.certificate_days_left,
     loginRefusal: isAtConnectionLimit(v.world, node.key) ? errorAnswerOf(v.world, node.key)?.text : undefined,
   };
@@ -66,12 +66,12 @@ export const clusterFactsOf = ({ world, rows }: ClusterView): ClusterFacts => ({
   inconsistentTablets: rows?.inconsistent_tablets ?? undefined,
 });
 
-interface Fleet {
+interface DeclaredAndObservedMachines {
   readonly desired: ClusterJson;
   readonly machines: MachinesByAddress;
 }
 
-export const machineFactsOf = (fleet: Fleet, { address, fe }: CompiledHost): MachineFacts => ({
+export const machineFactsOf = (fleet: DeclaredAndObservedMachines, { address, fe }: CompiledHost): MachineFacts => ({
   address,
   hasFrontend: fe !== null,
   clockOffset: clockOffsetFromFrontends(address, fleet) ?? undefined,
@@ -90,14 +90,17 @@ type ClockOffset = NonNullable<MachineFacts['clockOffset']>;
  * @returns null if the clock agrees with all FEs, or if some FE disagrees with more FEs than it does: then that FE's
  * clock is the wrong one
  */
-export function clockOffsetFromFrontends(address: string, { desired, machines }: Fleet): ClockOffset | null {
+export function clockOffsetFromFrontends(
+  address: string,
+  { desired, machines }: DeclaredAndObservedMachines,
+): ClockOffset | null {
   const fes = servicePlacementsOf(desired.hosts).frontends.flatMap(({ host: { address: from } }) => {
     const machine = machines.get(from);
     return machine === undefined ? [] : [{ from, machine }];
   });
   const off = (one: ObservedMachine): ClockOffset[] =>
     fes
-      .map(({ from, machine }) => ({ ms: one.clock_skew_ms - machine.clock_skew_ms, from }))
+      .map(({ from, machine }) => ({ ms: one.clock_skew_ms - machine.clock_skew_ms, comparedWith: from }))
       .filter(({ ms }) => Math.abs(ms) > MAX_CLOCK_DELTA_MS);
   const own = machines.get(address);
   const found = own === undefined ? [] : off(own);

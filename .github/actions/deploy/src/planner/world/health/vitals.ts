@@ -13,14 +13,14 @@ import type { NodeVitals, World } from '../world.ts';
  * Returns the keys of `fe_conf` or `be_conf` that this node should know. Keys in capitals are for its start script. A
  * node that still runs another release cannot tell which keys the declared one has.
  */
-export function declaredConfKeys({ desired }: ClusterView, node: ClusterNode, { wanted }: ConfTexts): string[] {
+export function declaredConfKeys({ desired }: ClusterView, node: ClusterNode, { declaredText }: ConfTexts): string[] {
   if (observedReleases(node).told !== desired.version) return [];
-  const lines = confOf(node, wanted).split(USER_CONF_SECTION_HEADING)[1] ?? '';
+  const lines = confOf(node, declaredText).split(USER_CONF_SECTION_HEADING)[1] ?? '';
   return [...parseCompiledConf(lines, {}).keys()].filter(key => /^[a-z]/.test(key));
 }
 
-export const servesTls = (node: ClusterNode, { now }: ConfTexts): boolean =>
-  Boolean(parseCompiledConf(confOf(node, now), {}).get('ssl_keystore_location'));
+export const servesTls = (node: ClusterNode, { deployedText }: ConfTexts): boolean =>
+  Boolean(parseCompiledConf(confOf(node, deployedText), {}).get('ssl_keystore_location'));
 
 /**
  * Returns for each node the settings that health checks read: as it reports them, or else as its conf file has them. An
@@ -34,7 +34,7 @@ export function vitalsFromSettings(
   const ofNode = (node: ClusterNode): NodeVitals => {
     const answer = running[node.key];
     const listed = answer?.known === true ? answer.value : undefined;
-    const conf = parseCompiledConf(confOf(node, files.now), {});
+    const conf = parseCompiledConf(confOf(node, files.deployedText), {});
     const settings = healthSettingNames(node.service.kind).flatMap(name => {
       const value = listed?.find(one => one.name === name)?.value ?? conf.get(name);
       return value === undefined ? [] : [[name, value] as const];
@@ -48,11 +48,15 @@ export function vitalsFromSettings(
 }
 
 /** Whether tablets of users are unhealthy. Only then can one of them be unreadable. */
-export const hasUnhealthyUserTablets = ({ unhealthy_tablets, own_unhealthy = 0 }: ClusterStatusRows): boolean =>
-  (unhealthy_tablets ?? 0) > own_unhealthy;
+export const hasUnhealthyUserTablets = ({
+  unhealthy_tablets,
+  unhealthy_internal_tablets = 0,
+}: ClusterStatusRows): boolean => (unhealthy_tablets ?? 0) > unhealthy_internal_tablets;
 
 /** Returns the table of each tablet of a user that no living BE has whole. */
 export function tablesOfUnreadableTablets({ backends }: ClusterStatusRows, all: readonly UnhealthyTablet[]): string[] {
   const alive = new Set(backends.flatMap(row => (row.alive ? row.id : [])));
-  return all.flatMap(({ table, is_own, whole_on }) => (is_own || whole_on.some(id => alive.has(id)) ? [] : table));
+  return all.flatMap(({ table, is_internal, up_to_date_backend_ids }) =>
+    is_internal || up_to_date_backend_ids.some(id => alive.has(id)) ? [] : table,
+  );
 }

@@ -42,7 +42,9 @@ export class ClusterAccess {
     const machine = machines[address];
     if (machine?.known !== true) return true;
     if (deployMarkerOfOtherCluster(machine.value, this.desired) !== null) return false;
-    return [...machine.value.containers, ...machine.value.by_hand].some(container => container.service === service);
+    return [...machine.value.containers, ...machine.value.hand_made_containers].some(
+      container => container.service === service,
+    );
   }
 
   /** Runs `work` on the leader. If the leader's machine was not reached, another FE forwards the statements. */
@@ -65,7 +67,7 @@ export class ClusterAccess {
     if (silent !== undefined) return unknownWithReason(`${silent.key} does not answer`);
     const ask = this.frontends().find(({ address }) => {
       const key = nodeKey(address, 'starrocks-fe');
-      return isNodeResponding(world.answers, key) && !isAtConnectionLimit(world, key);
+      return isNodeResponding(world.node_answers, key) && !isAtConnectionLimit(world, key);
     });
     return ask === undefined ? unknownWithReason('no FE answers') : knownValue(ask);
   }

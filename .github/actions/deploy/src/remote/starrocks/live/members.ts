@@ -17,9 +17,9 @@ import type { ClusterAccess } from './cluster-access.ts';
 export class LiveMembers {
   readonly #access: ClusterAccess;
   /** Every FE that has led during this run. */
-  readonly #led = new Set<string>();
+  readonly #leadersDuringRun = new Set<string>();
   /** The address of each host name under which a node is registered; null for a name that could not be resolved. */
-  readonly #names = new Map<string, string | null>();
+  readonly #addressByHostName = new Map<string, string | null>();
 
   constructor(access: ClusterAccess) {
     this.#access = access;
@@ -27,7 +27,7 @@ export class LiveMembers {
 
   /** Reads the cluster's members as the leader lists them. Begins with the FE that answered last time. */
   async readRows(before: Pick<World, 'hosts' | 'cluster' | 'old_variables'>): Promise<World['cluster']> {
-    const last = before.cluster.known ? before.cluster.value.asked : null;
+    const last = before.cluster.known ? before.cluster.value.answering_fe : null;
     const mayAnswer = ({ address }: MachineRoute) => this.#access.mayAnswer(before.hosts, address, 'starrocks-fe');
     const asks = new FeChoice(() => this.#access.frontends().filter(mayAnswer), last).inOrder();
     const rows = await observeCluster(asks, {
@@ -35,8 +35,12 @@ export class LiveMembers {
       variables: variablesToRead(this.#access.desired, before),
     });
     if (!rows.known || rows.value.leader === null) return rows;
-    this.#led.add(rows.value.leader);
-    const all = { ...rows.value, led: [...this.#led], ...(await this.#namesIn(rows.value)) };
+    this.#leadersDuringRun.add(rows.value.leader);
+    const all = {
+      ...rows.value,
+      leaders_during_run: [...this.#leadersDuringRun],
+      ...(await this.#namesIn(rows.value)),
+    };
     return knownValue(withBackendAddressesFromConfig(all, this.#access.desired.hosts));
   }
 
@@ -44,24 +48,28 @@ export class LiveMembers {
    * Resolves host names if a node is registered under an address that cluster.yaml does not have, to tell whether both
    * mean the same machine. The look-up runs on the machine of the FE that answered.
    */
-  async #namesIn({ asked, frontends, backends }: ClusterStatusRows): Promise<Pick<ClusterStatusRows, 'names'>> {
+  async #namesIn({
+    answering_fe,
+    frontends,
+    backends,
+  }: ClusterStatusRows): Promise<Pick<ClusterStatusRows, 'ip_by_host_name'>> {
     const declared = new Set(this.#access.desired.hosts.map(({ address }) => address));
     const others = [...frontends, ...backends].map(row => row.host).filter(host => !declared.has(host));
     const names = new Set(others.length === 0 ? [] : [...others, ...declared].filter(isHostNameRatherThanIp));
-    const fresh = [...names].filter(name => !this.#names.has(name));
-    const found = fresh.length === 0 ? undefined : await this.#access.routes.lookUp(fresh, asked);
-    if (found !== undefined) for (const name of fresh) this.#names.set(name, found.get(name) ?? null);
+    const fresh = [...names].filter(name => !this.#addressByHostName.has(name));
+    const found = fresh.length === 0 ? undefined : await this.#access.routes.lookUp(fresh, answering_fe);
+    if (found !== undefined) for (const name of fresh) this.#addressByHostName.set(name, found.get(name) ?? null);
     const resolved = [...names].flatMap(name => {
-      const address = this.#names.get(name) ?? null;
+      const address = this.#addressByHostName.get(name) ?? null;
       return address === null ? [] : [[name, address] as const];
     });
-    return names.size === 0 ? {} : { names: Object.fromEntries(resolved) };
+    return names.size === 0 ? {} : { ip_by_host_name: Object.fromEntries(resolved) };
   }
 
   /** Reads the blacklist of every FE that answers. */
-  async blacklists(world: World): Promise<Pick<World, 'blacklists' | 'blacklist_denied'>> {
+  async blacklists(world: World): Promise<Pick<World, 'blacklists' | 'lacks_blacklist_privilege'>> {
     const v = readOnlyView(this.#access.desired, world);
-    const computes = v.rows?.backends.some(row => row.computes === true) === true;
+    const computes = v.rows?.backends.some(row => row.is_compute_node === true) === true;
     const answering = allFrontends(v).filter(node => node.answers === true);
     const lists = await Promise.all(
       answering.map(async node => {
@@ -78,7 +86,10 @@ export class LiveMembers {
       }),
     );
     const read = lists.flatMap(([address, list]) => (list === 'denied' ? [] : [[address, list] as const]));
-    return { blacklists: Object.fromEntries(read), ...(read.length < lists.length && { blacklist_denied: true }) };
+    return {
+      blacklists: Object.fromEntries(read),
+      ...(read.length < lists.length && { lacks_blacklist_privilege: true }),
+    };
   }
 
   /** Counts the jobs of StarRocks that run now; none if the leader does not answer. */

@@ -55,7 +55,7 @@ export class LiveProbes {
     hosts: readonly CompiledHost[],
     machines: World['hosts'],
     cluster: World['cluster'],
-  ): Promise<World['answers']> {
+  ): Promise<World['node_answers']> {
     const gate = new Semaphore(PARALLEL_PROBES);
     const found = hosts.flatMap(host => {
       const ask = this.#access.routes.ask(host.address);
@@ -89,7 +89,7 @@ export class LiveProbes {
    * the cluster at that address. The second check fails in networks that do not let an address move between machines.
    * @param machines the current state of the machines
    */
-  async probeKeepalived(hosts: readonly CompiledHost[], machines: World['hosts']): Promise<World['answers']> {
+  async probeKeepalived(hosts: readonly CompiledHost[], machines: World['hosts']): Promise<World['node_answers']> {
     const found = servicePlacementsOf(hosts).tools.flatMap(
       ({ host, service: { moving_address: address, port }, key }) => {
         const [ask, machine] = [this.#access.routes.ask(host.address), machines[host.address]];

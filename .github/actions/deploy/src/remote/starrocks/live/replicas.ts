@@ -25,7 +25,7 @@ export class LiveReplicas {
   /**
    * The cached list of tables that have more replicas than there will be BEs after this deploy; null until it is read.
    */
-  #wide: readonly TableWithTooManyReplicas[] | null = null;
+  #tablesNeedingMoreBes: readonly TableWithTooManyReplicas[] | null = null;
 
   constructor(access: ClusterAccess) {
     this.#access = access;
@@ -37,26 +37,28 @@ export class LiveReplicas {
    */
   async withTableFacts(cluster: World['cluster'], machines: World['hosts']): Promise<World['cluster']> {
     if (!cluster.known) return cluster;
-    const { backends, leader, asked } = cluster.value;
+    const { backends, leader, answering_fe } = cluster.value;
     const asks = this.#access.frontends();
-    const ask = asks.find(({ address }) => address === leader) ?? asks.find(({ address }) => address === asked);
+    const ask = asks.find(({ address }) => address === leader) ?? asks.find(({ address }) => address === answering_fe);
     if (ask === undefined) return cluster;
     const declared = this.#access.desired.hosts.flatMap(({ address: host, be }) =>
       be.map(({ name, index, ports }) => ({ host, name, index, port: ports.heartbeat_service_port })),
     );
     const lacking = declared.flatMap(be => {
-      const isLost = findReachedMachine(machines, be.host)?.be[be.name]?.lost !== undefined;
+      const isLost = findReachedMachine(machines, be.host)?.be[be.name]?.lost_folders !== undefined;
       return isLost ? backends.filter(row => isBackendAt(row, be)).map(({ id }) => id) : [];
     });
     const scarce = lacking.length > 0 && {
-      scarce_without: await countTabletsAtRiskByBe(ask, lacking, this.#access.options),
+      tablets_at_risk_without_be: await countTabletsAtRiskByBe(ask, lacking, this.#access.options),
     };
     const stay = declared.filter(({ index }) => index !== 'cn');
     const leaves = backends.some(
-      row => row.computes !== true && !row.system_decommissioned && !stay.some(be => isBackendAt(row, be)),
+      row => row.is_compute_node !== true && !row.system_decommissioned && !stay.some(be => isBackendAt(row, be)),
     );
-    if (leaves) this.#wide ??= await findTablesWithTooManyReplicas(ask, stay.length, this.#access.options);
-    const wide = leaves && this.#wide !== null && { wide_tables: this.#wide };
+    if (leaves)
+      this.#tablesNeedingMoreBes ??= await findTablesWithTooManyReplicas(ask, stay.length, this.#access.options);
+    const wide = leaves &&
+      this.#tablesNeedingMoreBes !== null && { tables_needing_more_bes: this.#tablesNeedingMoreBes };
     const drains = backends.some(row => row.system_decommissioned && row.tablet_num > 0);
     const clone_error = drains ? await this.cloneError(ask.address) : null;
     return knownValue({ ...cluster.value, ...scarce, ...wide, ...(clone_error !== null && { clone_error }) });
@@ -64,15 +66,15 @@ export class LiveReplicas {
 
   /** Adds to the cluster's state which other BEs have the tablets of this one. That needs a statement for every table. */
   async withOtherReplicas(cluster: World['cluster'], { row }: BeNode): Promise<World['cluster']> {
-    const ask = cluster.known ? this.#access.routes.ask(cluster.value.asked) : undefined;
+    const ask = cluster.known ? this.#access.routes.ask(cluster.value.answering_fe) : undefined;
     if (!cluster.known || ask === undefined || row === null) return cluster;
     const found = await findOtherReplicas(ask, row.id, this.#access.options);
     return found === null ? cluster : knownValue({ ...cluster.value, other_replicas: { [row.id]: found } });
   }
 
   /** Finds the tables with one or two replicas. Works even if the user has no rights on those tables. */
-  async lowReplicasByPartition({ asked }: ClusterStatusRows): Promise<KnownOrUnknown<readonly string[]>> {
-    const ask = this.#access.routes.ask(asked);
+  async lowReplicasByPartition({ answering_fe }: ClusterStatusRows): Promise<KnownOrUnknown<readonly string[]>> {
+    const ask = this.#access.routes.ask(answering_fe);
     return ask === undefined
       ? unknownWithReason('no FE answers')
       : findTablesWithLowReplicaPartitions(ask, this.#access.options);

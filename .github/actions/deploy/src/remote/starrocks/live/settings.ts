@@ -19,7 +19,7 @@ export class LiveSettings {
    * Reads from each FE that answers the settings that an upgrade changes temporarily, such as tablet balancing. Reads
    * nothing unless a node runs another image than the declared one, or a version change is unfinished.
    */
-  async switches(machines: World['hosts']): Promise<World['switches']> {
+  async switches(machines: World['hosts']): Promise<World['upgrade_overrides']> {
     const changing = this.#access.desired.hosts.some(host => {
       const answer = machines[host.address];
       if (answer?.known !== true) return false;
@@ -28,7 +28,7 @@ export class LiveSettings {
       const isOther = containers.some(
         ({ service, image }) => !isProxyOrMonitoringService(service) && images.get(service) !== image,
       );
-      return fe.state.switches != null || fe.state.reads_newer === true || isOther;
+      return fe.state.settings_before_upgrade != null || fe.state.reads_newer_journal === true || isOther;
     });
     if (!changing) return {};
     const asks = this.#access

@@ -28,7 +28,7 @@ export class LiveStatements {
   readonly #access: ClusterAccess;
   readonly #members: LiveMembers;
   readonly #probes: LiveProbes;
-  readonly loadWaits = new RunningLoadsWaiter();
+  readonly runningLoadsWaiter = new RunningLoadsWaiter();
 
   constructor(access: ClusterAccess, members: LiveMembers, probes: LiveProbes) {
     this.#access = access;
@@ -39,14 +39,14 @@ export class LiveStatements {
   /** Carries out one planned SQL step on the cluster. @throws DeployError E_NO_FE, or the error of the statement */
   async apply(statement: SqlStatement, watcher?: ProgressAndAbortOptions): Promise<void> {
     const rows = await this.#members.readRows({ hosts: {}, cluster: unknownWithReason('') });
-    const leader = rows.known ? (rows.value.leader ?? rows.value.asked) : null;
+    const leader = rows.known ? (rows.value.leader ?? rows.value.answering_fe) : null;
     if ('frontends' in statement) return this.#changeBlacklists(statement, rows);
     if (statement.kind === 'awaitLoads') {
       const read = async (databases: readonly string[] | null) => {
         const found = await this.#access.askLeader(leader, sql => readOpenLoads(sql, databases));
         return found.known ? found.value : null;
       };
-      return this.loadWaits.wait(read, watcher);
+      return this.runningLoadsWaiter.wait(read, watcher);
     }
     // Send FE settings to that FE itself and not to the leader, because each FE shows only its own settings.
     const isOfFe = statement.kind === 'setSettings' && statement.service === 'starrocks-fe';
@@ -58,15 +58,17 @@ export class LiveStatements {
       rows.known ? statementWithRegisteredAddress(one, rows.value) : one;
     if (statement.kind === 'transferLeader') await handLeadershipOver(sql, told(statement));
     else if (statement.kind !== 'setSettings') await applyStatement(sql, told(statement));
-    else if (statement.trial !== true) await applyLiveSettings(sql, told(statement));
+    else if (statement.is_first_trial !== true) await applyLiveSettings(sql, told(statement));
     else {
       const { fe_ready, be_ready } = this.#access.desired.timeouts;
       await applySettingsWithRollback(told(statement), {
-        access: isOfFe ? { ...sql, setAlone: values => applySettingsToOneFe(ask, values, this.#access.options) } : sql,
+        access: isOfFe
+          ? { ...sql, setOnThisFeOnly: values => applySettingsToOneFe(ask, values, this.#access.options) }
+          : sql,
         otherFes: isOfFe ? others.map(one => sqlAccessToFe(one, this.#access.options)) : [],
-        look: () => this.#healthOf(statement, rows),
-        patience: { limitMs: (isOfFe ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
-        progress: watcher?.told,
+        readHealth: () => this.#healthOf(statement, rows),
+        watchPolicy: { limitMs: (isOfFe ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
+        progress: watcher?.onProgress,
       });
     }
   }
@@ -80,7 +82,7 @@ export class LiveStatements {
     ]);
     const v = readOnlyView(
       { ...this.#access.desired, hosts },
-      { hosts: {}, cluster, answers, leaving: [], switches: {} },
+      { hosts: {}, cluster, node_answers: answers, leaving_hosts: [], upgrade_overrides: {} },
     );
     return [...v.frontends, ...v.backends].find(one => one.service.name === service) ?? { row: null, answers: null };
   }
