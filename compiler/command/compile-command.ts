@@ -3,7 +3,7 @@ import { watch } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type CompileResult, compile } from '../compile.ts';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
-import { plural } from '../diagnostics/message-text.ts';
+import { plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
 import { renderAsAnnotations, renderAsJson, renderForTerminal } from '../diagnostics/render.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';
 import { summarizeSpellingFixes } from '../forms/describe-changes.ts';
@@ -25,7 +25,7 @@ import {
   replaceCompiledFolder,
   resolveOutFolder,
 } from './compiled-folder.ts';
-import { otherClusters } from './find-clusters.ts';
+import { enclosingClusterFolder, misnamedClusterFiles, otherClusters } from './find-clusters.ts';
 import { clusterJsonWithMainBranchPorts, hasNoGitHistory } from './main-branch-ports.ts';
 
 interface CompileOptions {
@@ -61,6 +61,7 @@ function runCompile(options: CompileOptions): number {
     );
   const forms = options.json === true ? null : summarizeSpellingFixes(compiled.spellingFixes, decodeText(text));
   if (forms !== null) printToStdout(forms);
+  warnOfMisnamedClusterFiles(dirname(resolve(options.cluster)));
   if (compiled.files === null) return 1;
   const written = filesOfLastCompile(previous);
   const found = readCompiledFolder(out, compiled.files);
@@ -73,6 +74,11 @@ function runCompile(options: CompileOptions): number {
   }
   write(out, options, compiled, changes);
   return 0;
+}
+
+function warnOfMisnamedClusterFiles(folder: string): void {
+  for (const file of misnamedClusterFiles(enclosingClusterFolder(folder)?.top ?? folder))
+    process.stderr.write(`warning: ${replaceControlCharacters(file)} is not read. Name it cluster.yaml.\n`);
 }
 
 /**

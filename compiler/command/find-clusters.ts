@@ -31,12 +31,28 @@ export const isClusterFile = (path: string): boolean => /^(clusters\/[^/]+\/)?cl
 
 /** Finds all clusters of the repository in the folder `top`: the one at the top first, the others by name. */
 export function findClusters(top: string): ClusterLocation[] {
-  const all = join(top, CLUSTERS_FOLDER);
-  const folders = statSync(all, { throwIfNoEntry: false })?.isDirectory() === true ? readdirSync(all).sort() : [];
-  return [null, ...folders]
+  return [null, ...clusterFolders(top)]
     .filter(folder => existsSync(fileOf(top, folder)))
     .map(folder => clusterLocation(top, folder));
 }
+
+/**
+ * Returns files such as `clusters/staging/cluster.yaml.txt`: named almost like a cluster file, in a folder that has none.
+ * No command reads them.
+ */
+export function misnamedClusterFiles(top: string): string[] {
+  return clusterFolders(top)
+    .filter(folder => !existsSync(fileOf(top, folder)))
+    .map(folder => join(top, CLUSTERS_FOLDER, folder))
+    .flatMap(folder =>
+      namesIn(folder).flatMap(name => (/^cluster\b|\.ya?ml$/i.test(name) ? relative('.', join(folder, name)) : [])),
+    );
+}
+
+const clusterFolders = (top: string): string[] => namesIn(join(top, CLUSTERS_FOLDER));
+
+const namesIn = (folder: string): string[] =>
+  statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true ? readdirSync(folder).sort() : [];
 
 /** Returns the name and the paths of a cluster in the repository. The cluster need not exist yet. */
 export function clusterLocation(top: string, folder: string | null): ClusterLocation {

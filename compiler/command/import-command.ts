@@ -6,11 +6,9 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { abbreviateList, plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
-import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { type HostEnvFiles, importEnvFiles, serviceOfEnvFile } from '../import/import-env-files.ts';
 import { importTopology, isInventoryOrTopologyText } from '../import/import-topology.ts';
 import type { ImportFailure, ImportSuccess } from '../import/write.ts';
-import { RECOMMENDED_RELEASE } from '../releases/release-table.ts';
 import { decodeText } from '../source/decode.ts';
 import {
   CompilerUserError,
@@ -35,11 +33,7 @@ export interface ImportOptions extends ImportOutputOptions {
 function runImport(files: readonly string[], { version, ...target }: ImportOptions): number {
   if (files.length === 0)
     throw new CompilerUserError('Name the app.env of each host, or a running cluster with --from ADDRESS.');
-  const release = version === undefined ? null : normalizeValueOfKind('version', version);
-  if (release === undefined)
-    throw new CompilerUserError(
-      `--version ${replaceControlCharacters(version ?? '')} is no release: write its three numbers, such as ${RECOMMENDED_RELEASE}.`,
-    );
+  const release = version ?? null;
   const [first = ''] = files;
   if (files.length === 1 && isTopologyFile(first)) return importYaml(first, release, target);
   const hosts = files.map(findAppEnv).map(readHostEnv);

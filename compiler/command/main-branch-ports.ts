@@ -42,8 +42,9 @@ export function hasNoGitHistory(file: string): boolean {
 
 /** The file as of the newest commit that this branch and the main branch share; null if git has none. */
 function committed(file: string): string | null {
-  // Fall back to origin/main, from which the workflows deploy: origin/HEAD exists only after `git clone`.
-  const shared = git(file, 'merge-base', 'HEAD', 'origin/HEAD') ?? git(file, 'merge-base', 'HEAD', 'origin/main');
+  // The workflows deploy main. origin/HEAD exists only after `git clone`, and origin/main only after a push.
+  const base = (branch: string): string | null => git(file, 'merge-base', 'HEAD', branch);
+  const shared = base('origin/HEAD') ?? base('origin/main') ?? base('main') ?? base('master');
   return git(file, 'show', `${shared?.trim() ?? 'HEAD'}:./${basename(file)}`);
 }
 

@@ -242,3 +242,6 @@ export const backupPeriodSeconds = (period: string): number =>
  * starts scheduled workflows late.
  */
 export const backupOverdueSeconds = (period: string): number => 1.5 * backupPeriodSeconds(period);
+
+/** The databases in which StarRocks shows its own state. They hold no data. */
+export const SYSTEM_DATABASES: readonly string[] = ['information_schema', 'sys'];

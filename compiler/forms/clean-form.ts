@@ -1,5 +1,6 @@
 import { readConfValue } from '../rules/conf-values.ts';
 import { normalizeHostKey } from '../rules/ssh.ts';
+import { readVariableValue } from '../rules/variable-values.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
 import schema from '../schema/keys.json' with { type: 'json' };
 import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from '../schema/keys.ts';
@@ -192,7 +193,8 @@ class ValueNormalizer {
 function cleanLine(name: string, text: string, kind: string): PlainYamlValue | undefined {
   if (kind === 'variables') return normalizeValueOfKind('variable', text);
   if (kind === 'addresses') return parseIpAddress(trimQuotesAndSeparators(text));
-  const { correctedText } = isConfMappingKind(kind) ? readConfValue(name, text, kind) : {};
+  const read = kind === 'sql_variables' ? readVariableValue(name, text) : {};
+  const { correctedText } = isConfMappingKind(kind) ? readConfValue(name, text, kind) : read;
   return correctedText === undefined ? undefined : parseScalar(correctedText);
 }
 

@@ -79,7 +79,7 @@ export const grammarNameForNumericKey = ({ 'x-kind': kind, minimum }: SchemaNode
  */
 const looselyDescribed: ReadonlySet<string> = new Set(['image', 'location', 'server', 'servers', 'version']);
 
-const numeric: ReadonlySet<string> = new Set(['size', 'memory', 'share', 'cpuset', 'owner']);
+const numeric: ReadonlySet<string> = new Set(['size', 'memory', 'share', 'cpuset', 'owner', 'database']);
 
 function singleValue(value: string | number | boolean, text: string, schema: SchemaNode): PlainYamlValue | undefined {
   const { 'x-kind': kind = '' } = schema;

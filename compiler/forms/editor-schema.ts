@@ -1,5 +1,5 @@
 import { renamedKeys } from '../rules/renamed-keys.ts';
-import { isConfMappingKind, type SchemaNode, schemaTypes } from '../schema/keys.ts';
+import { isSettingsKind, type SchemaNode, schemaTypes } from '../schema/keys.ts';
 import {
   allowsEmptyMapping,
   FOLLOWER_SYNONYMS_PATTERN,
@@ -71,7 +71,7 @@ const stringSchema = (pattern?: string): Json => ({
  * Returns the schema for a key such as `fe_conf:`, which may also be empty, or hold the pasted lines of a conf file.
  */
 const emptyOrPasted = ({ 'x-kind': kind = '' }: SchemaNode): Json =>
-  isConfMappingKind(kind) || kind === 'environment'
+  isSettingsKind(kind) || kind === 'environment'
     ? { type: ['object', 'null', 'string'], pattern: '^$|[=:]' }
     : { type: ['object', 'null'] };
 
@@ -97,7 +97,7 @@ function formsOf(node: SchemaNode): Json[] {
   if (isSingle && node.pattern !== undefined) {
     const numbers = kind === 'share' ? [{ type: 'number', exclusiveMinimum: 0, exclusiveMaximum: 1 }] : [];
     const bytes = ['share', 'size', 'memory'].includes(kind) ? [{ type: 'integer', minimum: 1_000_000 }] : [];
-    const counted = kind === 'cpuset' || kind === 'owner' ? [{ type: 'integer' }] : [];
+    const counted = ['cpuset', 'owner', 'database'].includes(kind) ? [{ type: 'integer' }] : [];
     // Every text may have blanks around it, or run over several lines.
     const form =
       regexSourceForValueKind(kind) ?? patternAllowingSurroundingQuotes(node.pattern.replace(/^\^|\$$/g, ''));

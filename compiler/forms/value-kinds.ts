@@ -132,6 +132,10 @@ const whole: readonly Form[] = [
   ['\\+?([0-9]+(?:_[0-9]{3,4})*)(?:\\.0{1,2})?', ([digits = '']) => plainNumber(digits)],
   ['(0x[0-9A-Fa-f]+|0o[0-7]+)', ([digits = '']) => String(Number(digits))],
   ['([1-9][0-9]{0,2}(?:,[0-9]{3})+)', ([digits = '']) => plainNumber(digits)],
+  [
+    '([0-9]+(?:\\.[0-9]+)?[Ee]\\+?[0-9]+)',
+    ([text]) => (Number.isSafeInteger(Number(text)) ? String(Number(text)) : undefined),
+  ],
   ['-1', () => '-1'],
 ];
 
@@ -214,6 +218,8 @@ const kinds = {
           .replaceAll(/[_. ]+/g, '-'),
     ],
   ],
+  /** The name of a database, also as SQL writes it. */
+  database: [['(?:default_catalog\\.)?(?:`([^`]+)`|([^`]+))', ([quoted, plain]) => quoted ?? plain]],
   label: [
     [
       '([A-Za-z0-9_]+) *[:=] *([A-Za-z0-9_]+)',

@@ -1,6 +1,7 @@
 import { BE_PORT_VARIABLES } from '../emit/env-files.ts';
 import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { type BePortName, bePortNames, defaultPort, type FePortName, fePortNames } from '../ports/names.ts';
+import { knownConfKeys } from '../releases/known-settings.ts';
 import { isReservedEnvName } from '../rules/environment.ts';
 import { normalizeToAscii, ZERO_WIDTH_CHARACTERS } from '../source/file-characters.ts';
 import { type PlainMapping, withoutEmptyValues } from './mapping.ts';
@@ -16,7 +17,7 @@ interface EnvFile {
   readonly ignoredLineNumbers: readonly number[];
 }
 
-const assignment = /^\s*(?:(?:export|set)\s+)?([A-Z][A-Z0-9_]*)\s*=\s*(?:(?:"([^"]*)"|'([^']*)')\s*(?:#.*)?|(.*))$/;
+const assignment = /^\s*(?:(?:export|set)\s+)?([A-Za-z_]\w*)\s*=\s*(?:(?:"([^"]*)"|'([^']*)')\s*(?:#.*)?|(.*))$/;
 
 /** Removes a trailing comment. As in a shell and in Compose, a `#` inside a word does not begin one. */
 const withoutComment = (text: string): string => ` ${text}`.replace(/\s#.*$/, '').trim();
@@ -47,8 +48,9 @@ const normalizePunctuation = (line: string): string =>
  * Reads KEY=value lines as people write them: with `export` or `set`, with quotes around the value, and with comments.
  */
 export function parseEnvFile(file: string, text: string): EnvFile {
-  const values: Record<string, string> = {};
-  const lineNumbers: Record<string, number> = {};
+  // Without a prototype, so that a variable may have the name `constructor`.
+  const values: Record<string, string> = Object.create(null);
+  const lineNumbers: Record<string, number> = Object.create(null);
   const ignoredLineNumbers: number[] = [];
   for (const [index, line] of text
     .replace(/^\uFEFF/, '')
@@ -62,7 +64,7 @@ export function parseEnvFile(file: string, text: string): EnvFile {
       lineNumbers[key] = index + 1;
     } else if (!/^\s*(#|$)/.test(line)) ignoredLineNumbers.push(index + 1);
   }
-  return { file, values, lineNumbers, ignoredLineNumbers };
+  return { file, values: { ...values }, lineNumbers: { ...lineNumbers }, ignoredLineNumbers };
 }
 
 /** The value that a file gives to a key. */
@@ -120,7 +122,9 @@ function userAddedEnvVariables(files: readonly EnvFile[], used: ReadonlySet<stri
   return Object.fromEntries(
     Object.entries(first?.values ?? {}).filter(
       ([name, value]) =>
-        !used.has(name) && !isReservedEnvName(name) && files.every(({ values }) => values[name] === value),
+        !used.has(name.toUpperCase()) &&
+        !isReservedEnvName(name) &&
+        files.every(({ values }) => values[name] === value),
     ),
   );
 }
@@ -197,6 +201,15 @@ const title = (version: string | null): string =>
 export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string | null = null): ImportResult {
   const problems: string[] = [];
   const machines = hosts.map(host => machineOf(host, problems));
+  const conf = machines.find(({ appEnv }) => isConfFileText(appEnv));
+  if (conf !== undefined) {
+    const way =
+      'Import the running cluster with --from ADDRESS, or paste these lines below `fe_conf` or `be_conf` in cluster.yaml.';
+    return {
+      text: null,
+      problems: [`${conf.appEnv.file} is a conf file of StarRocks, which names no machines. ${way}`],
+    };
+  }
   const files = machines.flatMap(({ appEnv, fe, be }) => [appEnv, ...(fe === null ? [] : [fe]), ...be]);
   const master = consistentEnvValue(envValuesInFiles(files, 'MASTER_HOST', 'MASTER_FE_HOST'), problems);
   if (master === undefined)
@@ -227,6 +240,10 @@ export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string |
     ]),
   });
 }
+
+const isConfFileText = ({ values }: EnvFile): boolean =>
+  values['LOCAL_HOST'] === undefined &&
+  Object.keys(values).some(key => knownConfKeys.fe_conf.has(key) || knownConfKeys.be_conf.has(key));
 
 /**
  * Returns `fe`, `be`, `be-1` … for a service's env file, else undefined. Accepts `.env.txt`: Windows hides the `.txt`.

@@ -9,6 +9,7 @@ import { schemaDefinitions, topLevelSchemas } from '../schema/cluster-yaml.ts';
 import type { SchemaNode } from '../schema/keys.ts';
 import { SSH_KEY_SYNONYMS } from '../schema/misplaced-keys.ts';
 import { lineNumberAt } from '../source/node.ts';
+import { normalizeBlanksAndSigns } from '../source/normalize.ts';
 import { parseClusterYaml } from '../source/parse.ts';
 import { serversOfInventory } from './ansible-inventory.ts';
 import { AnsibleInventory, isIniInventory, readIniInventory, readYamlInventory } from './inventory.ts';
@@ -57,8 +58,7 @@ export function parseInventoryOrTopology(
   ledger: ImportedKeyTracker,
   out: string,
 ): AnsibleInventory | ImportedServer[] {
-  // Replace no-break spaces, which a text copied from a web page has instead of blanks.
-  const text = written.replaceAll('\u00a0', ' ');
+  const text = normalizeBlanksAndSigns(written);
   if (isIniInventory(text)) return readIniInventory(text, ledger);
   const root = readYaml(text, out);
   return isStarGoTopology(root) ? serversOfTopology(root, ledger) : readYamlInventory(root, ledger);

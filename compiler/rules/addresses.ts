@@ -88,9 +88,18 @@ export function checkMachineAddress({ value, at }: Located<string>): ClusterYaml
       `Write ${entries.join(', ')}${several.length > 3 ? ' and so on' : ''}, each on a line: \`npm run format\` does it.`,
     );
   }
+  const [, user, machine = ''] = /^([\w.-]+)@(.+)$/.exec(value) ?? [];
+  if (user !== undefined && isMachineAddress(machine))
+    return finding(
+      'E_ADDRESS',
+      `\`${value.slice(0, 60)}\` contains a user name.`,
+      `Write ${machine}, and ${user} as \`ssh.user\`.`,
+    );
   const meant = correctAddressTypo(value);
   if (meant !== undefined)
     return finding('E_ADDRESS', `\`${value.slice(0, 60)}\` ${meant.slip}.`, `Write ${meant.address}.`);
+  if (value.endsWith('.') && isMachineAddress(value.slice(0, -1)))
+    return finding('E_ADDRESS', `\`${value.slice(0, 60)}\` ends with a dot.`, `Write \`${value.slice(0, -1)}\`.`);
   if (/^\d+(\.\d+){3}\/\d+$/.test(value))
     return finding('E_ADDRESS', `\`${value}\` is a network, not the address of a machine.`, ONE_ENTRY_EACH_HINT);
   if (/^[\w.-]+:\d+$/.test(value)) return finding('E_ADDRESS', `\`${value}\` contains a port.`, NO_PORT_HINT);

@@ -1,4 +1,4 @@
-import type { BackupSettings } from '../contract/cluster-json.ts';
+import { type BackupSettings, SYSTEM_DATABASES } from '../contract/cluster-json.ts';
 import { declaredScheme, isAwsEndpoint } from '../contract/s3-endpoint.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { topLevelSchemas } from '../schema/cluster-yaml.ts';
@@ -17,7 +17,26 @@ export function backupSettingsOf({ backup }: UnvalidatedCluster): BackupSettings
   if (backup === undefined) return null;
   const { location, databases, ...others } = applyDefaults(topLevelSchemas.backup, backup);
   const names = [...new Set(databases.filter(name => name !== null))];
-  return { location: location ?? '', ...others, ...(names.length > 0 && { databases: names }) };
+  return { location: location ?? '', ...others, ...(!names.every(meansAllDatabases) && { databases: names }) };
+}
+
+const meansAllDatabases = (name: string): boolean => name.toLowerCase() === 'all';
+
+/** Refuses words under `databases` that have the form of a name, but cannot be meant as one. */
+export function checkBackupDatabases({ backup }: UnvalidatedCluster): ClusterYamlFinding[] {
+  const names = backup?.databases.filter(name => name !== undefined) ?? [];
+  return names.flatMap(({ value, at }): ClusterYamlFinding[] => {
+    const refuse = (why: string, hint: string): ClusterYamlFinding[] => [
+      { code: 'E_BACKUP', at, message: `\`${value}\` ${why}.`, hint },
+    ];
+    if (meansAllDatabases(value) && names.length > 1)
+      return refuse('means every database, but has others beside it', 'Keep either that word or the names.');
+    if (/^(and|or)$/.test(value))
+      return refuse('is read as the name of a database', 'Put only commas between the names.');
+    return SYSTEM_DATABASES.includes(value)
+      ? refuse('belongs to StarRocks, and has nothing to back up', 'Take it out.')
+      : [];
+  });
 }
 
 export function checkBackupSettings({ backup }: UnvalidatedCluster): ClusterYamlFinding[] {

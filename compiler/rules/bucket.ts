@@ -125,6 +125,12 @@ function checkLocation(
     return [plaintextSecretFinding('location', location.at, LOGIN_IN_URL_HINT)];
   if (/^\w+:\/\/.*\s/.test(location.value))
     return formatError(location, { message: 'The location has a blank.', hint: 'Choose a name without blanks.' });
+  const [placeholder] = /<[^>]*>/.exec(location.value) ?? [];
+  if (placeholder !== undefined)
+    return formatError(location, {
+      message: `\`${placeholder.slice(0, 60)}\` is a placeholder.`,
+      hint: 'Write your own name in its place.',
+    });
   if (bucket === undefined) return [];
   const isServer =
     /:\d+$|@|\.amazonaws\.com(\.cn)?$/.test(bucket) ||
@@ -150,6 +156,11 @@ function checkEndpoint({ name, key, value }: ConfLine, bucket: string | undefine
     return formatError(value, { message: `\`${name}\` ${what}.`, hint });
   }
   const server = name === 'aws.s3.endpoint' ? withoutBucket(url, bucket) : undefined;
+  if (server === undefined && /^\/(browser|login|buckets)(\/|$)/.test(url.pathname))
+    return formatError(value, {
+      message: `\`${name}\` is a page of the console of a storage server, not its API.`,
+      hint: 'Write the address of the API, without a path. MinIO has it on port 9000, and the console on 9001.',
+    });
   if (server === undefined) return [];
   const scheme = text.includes('://') ? `${url.protocol}//` : '';
   return formatError(value, {

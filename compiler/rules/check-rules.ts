@@ -1,7 +1,7 @@
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
 import { checkAcceptedWarnings } from './accepted-warnings.ts';
 import { checkHostAddresses } from './addresses.ts';
-import { checkBackupSettings } from './backup.ts';
+import { checkBackupDatabases, checkBackupSettings } from './backup.ts';
 import { checkConf } from './conf.ts';
 import { checkConfNames, checkIrreversibleSettings } from './conf-names.ts';
 import { checkConfPaths, checkJavaPaths } from './conf-paths.ts';
@@ -24,6 +24,7 @@ import { checkSsh } from './ssh.ts';
 import { checkFollowers, checkMasterHost, checkReplication, checkServices } from './topology.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 import { checkValueCharacters } from './value-characters.ts';
+import { checkVariableValues } from './variable-values.ts';
 
 const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = [
   checkHostAddresses,
@@ -34,6 +35,7 @@ const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = 
   checkReplication,
   checkSharedData,
   checkBackupSettings,
+  checkBackupDatabases,
   checkMonitoring,
   checkAcceptedWarnings,
   checkProxy,
@@ -54,6 +56,7 @@ const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = 
   checkLogRetention,
   checkConfNames,
   checkConfValues,
+  checkVariableValues,
   checkIrreversibleSettings,
   checkContainerEnvAndSecrets,
   checkConfSecrets,
@@ -64,7 +67,8 @@ const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = 
 
 /**
  * Returns the findings of the rules and the schema, but only one error for each mistake. If several errors point to one
- * place, a rule wins over `checkValueCharacters`, and both win over the schema.
+ * place, a rule wins over `checkValueCharacters`, and both win over the schema. But the characters of a text do not
+ * matter where no text belongs.
  * @param schemaFindings the findings of the schema for the same file
  */
 export function checkRules(
@@ -73,7 +77,8 @@ export function checkRules(
 ): ClusterYamlFinding[] {
   const all = rules.flatMap(rule => rule(draft));
   const byRules = uniqueBy(all, one => `${one.code} ${placeKey(one)}`);
-  const byCharacters = withoutReportedPlaces(checkValueCharacters(draft), byRules);
+  const mistyped = schemaFindings.filter(({ code }) => code === 'E_TYPE');
+  const byCharacters = withoutReportedPlaces(checkValueCharacters(draft), [...byRules, ...mistyped]);
   const found = [...byRules, ...byCharacters];
   return [...found, ...withoutReportedPlaces(schemaFindings, found)];
 }

@@ -43,7 +43,7 @@ export function readConfValue(name: string, text: string, reader: ConfMappingKin
     ? (/^0*(\d+)(?:\.0{1,2})?$/.exec(text) ?? [])
     : [];
   if (whole !== undefined && whole !== text) return { correctedText: whole };
-  const correctedText = forms[kind].form.test(text) ? text : numberIn(text, kind, name);
+  const correctedText = forms[kind].form.test(text) ? text : plainNumberForKey(text, kind, name);
   const node = reader === 'be_conf' ? 'a BE' : 'an FE';
   if (correctedText !== undefined && reader !== 'volume' && kind === 'whole' && !CHECKED_BY_OTHER_RULES.test(name)) {
     const largest = maxConfInteger(reader, name);
@@ -114,7 +114,7 @@ const SIZE_UNIT_SUFFIXES: readonly (readonly [end: RegExp, bytes: number])[] = [
  * Converts a value such as `30s` or `2G` to the plain number that StarRocks reads, in the unit that the key's name ends
  * with. Returns undefined if it cannot.
  */
-function numberIn(text: string, kind: keyof typeof forms, name: string): string | undefined {
+export function plainNumberForKey(text: string, kind: keyof typeof forms, name: string): string | undefined {
   const isRead = (clean: string): boolean => forms[kind].form.test(clean);
   if (kind === 'memory') {
     const [, amount, unit] = /^(\d*\.?\d+) *([KMGT])i?b$/i.exec(text) ?? [];

@@ -109,7 +109,9 @@ function reasonAgainst(name: string, kind: Kind): MessageAndHint | undefined {
   if (beside || !RESERVED_PATHS.test(target)) return undefined;
   return {
     message: `\`${name}\` would cover what StarRocks or the compiler has there.`,
-    hint: 'Write another path, such as `/etc/krb5.conf`.',
+    hint: `${target}/`.startsWith(`${starRocksHome('be')}/lib/udf/`)
+      ? 'Choose a path outside /opt/starrocks, and name it in `user_function_dir` under `be_conf`.'
+      : 'Choose a path outside /opt/starrocks, /proc, /sys and /dev.',
   };
 }
 

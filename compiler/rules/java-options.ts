@@ -51,7 +51,7 @@ const linesOf = (host: UnvalidatedHost): Line[] => [
 
 // Matches a JVM option that has only safe characters. StarRocks' start scripts pass the options through `echo` and
 // `eval`, which would read other characters as shell syntax.
-const javaOption = /^-[A-Za-z0-9_.:=/,@%+-]+$/;
+const javaOption = /^-(?!-*$)[A-Za-z0-9_.:=/,@%+-]+$/;
 
 /**
  * Whether the start scripts or the JVM would misread the option. `-xmx8g` passes for a BE: its JVM starts only when a

@@ -30,13 +30,18 @@ export function proxyPorts(address: string, draft: UnvalidatedCluster): Readonly
 }
 
 export const checkProxy = (draft: UnvalidatedCluster): ClusterYamlFinding[] => [
-  ...(draft.clients?.hosts ?? []).flatMap(host =>
-    host === undefined
-      ? []
-      : checkAddressIsListedInHosts(host, draft, { code: 'E_CLIENTS_HOST', key: 'clients.hosts' }),
-  ),
+  ...(draft.clients?.hosts ?? []).flatMap(host => (host === undefined ? [] : checkProxyHost(host, draft))),
   ...checkMovingAddress(draft),
 ];
+
+function checkProxyHost(entry: Located<string>, draft: UnvalidatedCluster): ClusterYamlFinding[] {
+  const { host, port } = splitPort(entry.value);
+  if (port === undefined)
+    return checkAddressIsListedInHosts(entry, draft, { code: 'E_CLIENTS_HOST', key: 'clients.hosts' });
+  const message = `\`clients.hosts\` has ${entry.value}, but the port is \`clients.port\`.`;
+  const hint = `Write ${host} here, and \`port: ${port}\` beside \`hosts\` if no node has that port.`;
+  return [{ code: 'E_CLIENTS_HOST', at: entry.at, message, hint }];
+}
 
 /** The most hosts that may share a virtual IP. Each keepalived lists all the others and sends heartbeats to each. */
 const MAX_KEEPALIVED_HOSTS = 100;

@@ -30,6 +30,8 @@ const RELAXED_KEYS: ReadonlyMap<string, RegExp> = new Map([
   ['fe_conf', REFUSED_IN_CONF],
   ['be_conf', REFUSED_IN_CONF],
   ['login', REFUSED_IN_LOGIN],
+  // The schema has the grammar of these names, and they reach StarRocks only between backquotes.
+  ['databases', /\p{Cc}/u],
   ['fe_env', /\p{Cc}/u],
   ['be_env', /\p{Cc}/u],
   ...EMBEDDED_FILE_KEYS.map(key => [key, /(?![\n\t])\p{Cc}/u] as const),
@@ -63,7 +65,7 @@ function refuse(character: string, at: Span): ClusterYamlFinding {
     code: 'E_CHARACTER',
     at,
     message: `The text holds ${name}, which a shell, Compose, SQL or StarRocks would take as syntax.`,
-    hint: 'Write it without.',
+    hint: 'No value of this key can hold that character.',
   };
 }
 

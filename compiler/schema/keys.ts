@@ -12,6 +12,8 @@ export interface SchemaKey {
   /** `string`, `integer`, `boolean`, `object`, `array`, or several of them. */
   readonly types: readonly string[];
   readonly values: readonly string[] | null;
+  /** The `x-kind`; null if the type alone says how the value is read. */
+  readonly kind: string | null;
   readonly description: string;
   /** The key's default, described in words or as inline YAML; null for a required key. */
   readonly default: string | null;
@@ -30,7 +32,10 @@ export interface SchemaNode {
   readonly default?: unknown;
   readonly 'x-default'?: string;
   readonly 'x-edit'?: KeyChangeAnnotation;
-  /** The kind of value, which decides the forms that `normalizeValueOfKind` accepts. */
+  /**
+   * The kind of value, which decides the forms that `normalizeValueOfKind` accepts. A `word` has only the form of its
+   * `pattern`.
+   */
   readonly 'x-kind'?: string;
   readonly examples?: readonly unknown[];
   readonly pattern?: string;
@@ -64,6 +69,9 @@ export type ConfMappingKind = 'fe_conf' | 'be_conf' | 'volume';
 
 export const isConfMappingKind = (kind = ''): kind is ConfMappingKind =>
   ['fe_conf', 'be_conf', 'volume'].includes(kind);
+
+/** Whether a mapping holds settings of StarRocks: the lines of a conf file, properties, or variables of SQL. */
+export const isSettingsKind = (kind = ''): boolean => isConfMappingKind(kind) || kind === 'sql_variables';
 
 /**
  * Returns every key of cluster.yaml in the order of the schema, each mapping before its keys.
@@ -99,6 +107,7 @@ function keyOf(owner: SchemaNode, path: string, name: string, node: SchemaNode):
     required,
     types: schemaTypes(node),
     values: node.enum ?? null,
+    kind: node['x-kind'] ?? null,
     description: node.description ?? '',
     default: required ? null : (node['x-default'] ?? JSON.stringify(node.default)),
     examples: node.examples ?? [],

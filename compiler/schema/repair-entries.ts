@@ -12,7 +12,7 @@ import {
   type YamlNode,
 } from '../source/node.ts';
 import schema from './keys.json' with { type: 'json' };
-import { isConfMappingKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from './keys.ts';
+import { isSettingsKind, resolveSchemaRef, type SchemaNode, schemaOfKey, schemaTypes } from './keys.ts';
 import { guessFeRole, previewValue } from './suggestions.ts';
 
 /**
@@ -34,7 +34,7 @@ function repairNode(node: YamlNode, reference: SchemaNode, findings: ClusterYaml
     ? listOf(spaced, resolveSchemaRef(described.items ?? {}), findings)
     : null;
   if (list !== null) return repairNode(list, described, findings);
-  const named = isConfMappingKind(described['x-kind'])
+  const named = isSettingsKind(described['x-kind'])
     ? withoutEquals(rejoinAtCommas(spaced, findings), findings)
     : withRequiredKey(spaced, described, findings);
   return mapEntryValues(named, (value, name) => repairNode(value, schemaOfKey(described, name) ?? {}, findings));

@@ -1,6 +1,7 @@
-import { parseScalar, toInlineYaml } from '../forms/clean-value.ts';
+import { parseIpAddress } from '../forms/address.ts';
+import { parseAsSchemaValue, parseScalar, toInlineYaml } from '../forms/clean-value.ts';
 import { holdsSecret, secretProperties } from '../rules/secret-detection.ts';
-import type { MapNode, YamlNode } from '../source/node.ts';
+import { type MapNode, textValue, type YamlNode } from '../source/node.ts';
 import { schemaDefinitions } from './cluster-yaml.ts';
 import { resolveSchemaRef, type SchemaNode, schemaTypes } from './keys.ts';
 
@@ -29,14 +30,16 @@ export function previewValue(node: YamlNode, key = '', most = 3): string {
  */
 export function suggestValue(node: YamlNode, reference: SchemaNode): string | undefined {
   const schema = resolveSchemaRef(reference);
-  if (node.kind === 'map') return schemaTypes(schema).includes('array') ? listOf(node) : undefined;
+  const isList = schemaTypes(schema).includes('array');
+  if (node.kind === 'map') return isList ? listOf(node) : onlyWordOf(node, schema);
+  if (node.kind === 'scalar' && isList) return withoutDashes(node.source, schema);
   if (node.kind === 'scalar' && schema === schemaDefinitions.fe) return guessFeRole(node.source);
   if (node.kind === 'scalar' && /^\d+( +\d+)+$/.test(node.source)) return withSigns(node.source.split(/ +/), schema);
   const parts = node.kind === 'list' ? node.items : [node];
   const texts = parts.flatMap(part => (part.kind === 'scalar' && part.source !== '' ? [part.source] : []));
   // Suggest nothing unless all parts are plain values that fit into a hint of one line.
   if (texts.length === 0 || texts.length < parts.length || texts.join().length > 150) return undefined;
-  if (schema.type === 'object' && schema.properties === undefined) return mappingOf(texts);
+  if (schema.type === 'object' && schema.properties === undefined) return mappingOf(texts, schema);
   if (node.kind !== 'list') return undefined;
   const [only = '', ...others] = texts;
   return others.length === 0 && schema.enum?.includes(only) ? only : joined(texts, schema);
@@ -52,13 +55,49 @@ function withSigns(numbers: readonly string[], { 'x-kind': kind }: SchemaNode): 
   return kind === 'cpuset' && isClear ? JSON.stringify(numbers.join(',')) : undefined;
 }
 
-/** Converts entries of the form `NAME=value`, as Compose lists them, to an inline YAML mapping for a hint. */
-function mappingOf(texts: readonly string[]): string | undefined {
-  const entries = texts.flatMap(text => {
-    const [, name, value = ''] = /^([\w.]+) *= *(.*)$/.exec(text) ?? [];
-    return name === undefined ? [] : [`${name}: ${holdsSecret(name, value) ? '…' : toInlineYaml(parseScalar(value))}`];
-  });
-  return entries.length === texts.length ? `{ ${entries.join(', ')} }` : undefined;
+/** Returns the one value of a mapping such as `{ role: observer }`, if it is a word that the key takes. */
+function onlyWordOf({ entries }: MapNode, schema: SchemaNode): string | undefined {
+  const [only, other] = entries.values();
+  return schema.enum?.find(word => other === undefined && textValue(only?.value)?.value === word);
+}
+
+/** Returns the list whose entries lack the blank after their dashes. YAML has joined them into one text. */
+function withoutDashes(text: string, schema: SchemaNode): string | undefined {
+  const list = /^-\S+( -\S+)*$/.test(text) ? parseAsSchemaValue(text.replaceAll(/(^| )-/g, '$1'), schema) : undefined;
+  return list === undefined ? undefined : toInlineYaml(list);
+}
+
+type NamedValue = readonly [name: string, value: string];
+
+/** Converts lines in the form of another program to an inline YAML mapping for a hint, if each line is understood. */
+function mappingOf(texts: readonly string[], { 'x-kind': kind }: SchemaNode): string | undefined {
+  const lines = texts.flatMap(text => text.trim().split('\n'));
+  const read = lines.map(line => (kind === 'addresses' ? namesInHostsLine(line.trim()) : assignmentIn(line.trim())));
+  if (read.some(values => values.length === 0)) return undefined;
+  const entries = read
+    .flat()
+    .map(([name, value]) => `${name}: ${holdsSecret(name, value) ? '…' : toInlineYaml(parseScalar(value))}`);
+  return `{ ${entries.join(', ')} }`;
+}
+
+/** Reads a line of /etc/hosts. */
+function namesInHostsLine(line: string): NamedValue[] {
+  const [first = '', ...names] = line.split(/\s+/);
+  const address = parseIpAddress(first);
+  return address !== undefined && names.every(name => /^[\w.-]+$/.test(name) && parseIpAddress(name) === undefined)
+    ? names.map(name => [name, address])
+    : [];
+}
+
+/** Reads `NAME=value` as Compose lists it, `some_name value`, or a statement that sets one setting or variable. */
+function assignmentIn(line: string): NamedValue[] {
+  const [, setting, statement] =
+    /^(?:ADMIN SET FRONTEND CONFIG *\((.*)\)|SET (?:GLOBAL |SESSION )?(.*?));?$/i.exec(line) ?? [];
+  const [, , name, written = ''] =
+    /^(["']?)([\w.]+)\1(?: *= *|(?<=_\w+)[: ](?=[^\s=]+$))(.*)$/.exec((setting ?? statement ?? line).trim()) ?? [];
+  // A second assignment must not become a part of the first value.
+  if (name === undefined || /[\s,;][^\s,;=-][^\s,;=]* *=/.test(written)) return [];
+  return [[name, /^(["'])(.*)\1;?$/.exec(written)?.[2] ?? written]];
 }
 
 /** Joins the items of a list into one quoted string, for a key that wants several values in a single string. */

@@ -210,14 +210,22 @@ function wrongType(place: ErrorPlace): ClusterYamlFinding {
     );
   // For a key like `be`, which takes a mapping or the word `none`, prefer the schema's own message to a list of types.
   const wide = types.includes('object') && types.length > 1;
-  const message = (wide ? patternErrorMessage : undefined) ?? `${capitalize(name)} is ${wanted}, not ${kindOf(node)}.`;
+  const own = wide ? patternErrorMessage : mistakeInListText(place);
+  const message = own ?? `${capitalize(name)} is ${wanted}, not ${kindOf(node)}.`;
   return finding('E_TYPE', place, message, hintForType(types, place));
+}
+
+/** A list may be written as one text. If that is refused, the cause is in an entry. */
+function mistakeInListText({ node, schema: { items } }: ErrorPlace): string | undefined {
+  if (items === undefined || node.kind !== 'scalar' || isNoneWord(node.source)) return undefined;
+  return /^-\S/.test(node.source) ? 'A blank is missing after the dash.' : items.patternErrorMessage;
 }
 
 function kindOf(node: YamlNode): string {
   if (node.kind === 'map') return 'a mapping';
   if (node.kind === 'list') return 'a list';
-  if (typeof node.value === 'string') return `the text \`${shown(node)}\``;
+  // Do not repeat pasted statements or lines: they may hold a secret.
+  if (typeof node.value === 'string') return /[\n"'=]/.test(node.value) ? 'a text' : `the text \`${shown(node)}\``;
   return typeof node.value === 'number' ? `the number ${node.source}` : `\`${node.value}\``;
 }
 
@@ -225,7 +233,7 @@ function hintForType(types: readonly string[], place: ErrorPlace): string {
   const { node, schema } = place;
   const meant = suggestValue(node, schema);
   // For `fe: [observer]`, show the key too, or the hint would look like the text that is already there.
-  const key = node.kind === 'list' && schema.enum !== undefined ? `${place.path.split('.').at(-1)}: ` : '';
+  const key = node.kind !== 'scalar' && schema.enum !== undefined ? `${place.path.split('.').at(-1)}: ` : '';
   if (meant !== undefined) return `Write \`${key}${meant}\`.`;
   if (node.kind === 'scalar' && types.includes('object') && isNoneWord(node.source)) return 'Delete it.';
   // If the user wrote a number instead of text, show the form of that text: "write text" would not help.

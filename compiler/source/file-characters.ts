@@ -1,7 +1,9 @@
 /** Names for characters that people cannot see, or mistake for others. */
 
-import { isMap, isScalar, parseDocument, visit } from 'yaml';
-import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { isMap, isNode, isScalar, parseDocument, visit } from 'yaml';
+import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { parseDurationMs } from '../forms/value-kinds.ts';
+import { schemaKeys } from '../schema/keys.ts';
 import type { Span } from './node.ts';
 import { yamlTokens } from './tokens.ts';
 
@@ -49,6 +51,7 @@ const lookAlikes: readonly (readonly [what: string, characters: string, meant: s
   ['a bullet', '•‣◦▪●∙', '------'],
   ['an ideographic full stop', '。｡', '..'],
   ['an ideographic comma', '、､', ',,'],
+  ['an ideographic bracket', '【】', '[]'],
   ['a Cyrillic letter', 'аеорсухіјѕһԁԛԝАВЕКМНОРСТУХІЈЅ', 'aeopcyxijshdqwABEKMHOPCTYXIJS'],
   ['a Greek letter', 'αινορυΑΒΕΖΗΙΚΜΝΟΡΤΥΧ', 'aivopuABEZHIKMNOPTYX'],
 ];
@@ -102,8 +105,8 @@ const foreign = /[^\t-\r -~]/gu;
 export const EMBEDDED_FILE_KEYS: readonly string[] = ['fe_files', 'be_files', 'alertmanager_files'];
 
 /**
- * Finds characters that cluster.yaml may not contain. Comments, names of anchors, and the text of files may be in any
- * language.
+ * Finds characters that cluster.yaml may not contain. Comments, names of anchors and of databases, and the text of files
+ * may be in any language.
  */
 export function checkFileCharacters(text: string): ClusterYamlFinding[] {
   const anywhere = matches(text, forbidden, 0);
@@ -111,8 +114,9 @@ export function checkFileCharacters(text: string): ClusterYamlFinding[] {
   // Describe similar characters with the name of the first one, so that their messages are equal and get merged later.
   const kinds = new Map<string, CharacterName>();
   const variables = anywhere.length > 0 || found.length === 0 ? [] : locateEnvVariableValues(text);
-  return found.map(({ character, at }) => {
+  const findings = found.map(({ character, at }) => {
     const name = describeCharacter(character);
+    if (name.asciiReplacement === '' && VISIBLE.test(character)) return meaningful(text, at);
     if (name.asciiReplacement !== '' && variables.some(({ start, end }) => start <= at.start && at.start < end))
       return inVariable(character, name, at);
     const kind = /^\w/.test(name.asciiReplacement) ? 'letters' : name.asciiReplacement || name.name;
@@ -120,6 +124,7 @@ export function checkFileCharacters(text: string): ClusterYamlFinding[] {
     kinds.set(kind, first);
     return refuse(first, at);
   });
+  return uniqueBy(findings, ({ at }) => at.start);
 }
 
 /** A character outside printable ASCII, and its place. */
@@ -130,12 +135,40 @@ export interface NonAsciiCharacter {
   readonly isQuoted?: boolean;
 }
 
-/** Returns the non-ASCII characters outside comments and embedded files, in the order of the file. */
+/** Returns the non-ASCII characters outside comments, embedded files and names of databases, in the order of the file. */
 export function findNonAsciiCharacters(text: string): NonAsciiCharacter[] {
   // Skip the slow tokenizing for a file that is all ASCII, as most are.
   const outside = text.search(foreign) < 0 ? [] : outsideOfComments(text);
-  return outside.length === 0 ? [] : outsideOfFiles(text, outside);
+  if (outside.length === 0) return [];
+  const names = locateDatabaseNames(text);
+  return outsideOfFiles(text, outside).filter(
+    one => !(names.some(({ start, end }) => start <= one.at.start && one.at.start < end) && isOwnLetter(one, text)),
+  );
 }
+
+function locateDatabaseNames(text: string): Span[] {
+  const found: Span[] = [];
+  if (!text.includes('databases')) return found;
+  visit(parseDocument(text, { uniqueKeys: false, resolveKnownTags: false }), {
+    Pair(_, { key, value }) {
+      const [start, end] = isNode(value) ? (value.range ?? [0, 0]) : [0, 0];
+      if (isScalar(key) && key.value === 'databases') found.push({ start, end });
+    },
+  });
+  return found;
+}
+
+/** Whether a character is a letter of its own language. A Cyrillic `а` is none in a word of Latin letters. */
+function isOwnLetter({ character, at }: NonAsciiCharacter, text: string): boolean {
+  if (!/[\p{L}\p{M}\p{Nd}]/u.test(character)) return false;
+  if (describeCharacter(character).asciiReplacement === '') return true;
+  const before = /\p{L}*$/u.exec(text.slice(Math.max(at.start - NEARBY, 0), at.start));
+  const behind = /^\p{L}*/u.exec(text.slice(at.start, at.start + NEARBY));
+  return /[\p{Script=Cyrillic}\p{Script=Greek}]/u.test(character) && !/[a-z]/i.test(`${before}${behind}`);
+}
+
+/** How many characters around a place are read for its word or its key. One line may list all machines. */
+const NEARBY = 100;
 
 /**
  * Drops the characters that were found after the line of the first YAML syntax error, because embedded files, which may
@@ -218,6 +251,36 @@ const refuse = ({ name, asciiReplacement }: CharacterName, at: Span): ClusterYam
       ? 'Delete it, or type the line again.'
       : `Type ${typed(asciiReplacement)} in its place, or the line again.`,
 });
+
+const VISIBLE = /[\p{L}\p{N}\p{P}\p{S}]/u;
+
+const CHINESE_TIME_UNITS = { 毫秒: 'ms', 秒钟: 's', 秒: 's', 分钟: 'm', 个小时: 'h', 小时: 'h', 天: 'd', 周: 'w' };
+
+/**
+ * Reports the value around a character that has a meaning and no twin in ASCII. No hint may say to delete it: `10分钟`
+ * would become ten seconds.
+ */
+function meaningful(text: string, at: Span): ClusterYamlFinding {
+  const before = text.slice(Math.max(at.start - NEARBY, 0), at.start);
+  const [, key, head = ''] = /(?:([\w.]+): +)?([^\s,:[{][^\n,:[{]*)?$/.exec(before) ?? [];
+  const [tail = ''] = /^[^\n,#\]}]*/.exec(text.slice(at.start, at.start + NEARBY)) ?? [];
+  const value = `${head}${tail}`.trimEnd();
+  const latin = Object.entries(CHINESE_TIME_UNITS).reduce((one, [unit, sign]) => one.replaceAll(unit, sign), value);
+  const known = schemaKeys().find(({ name }) => name === key);
+  const takesTime = known === undefined ? key !== undefined : known.kind === 'seconds' || known.kind === 'period';
+  const start = at.start - head.length;
+  const whole = takesTime && parseDurationMs(latin) !== undefined;
+  return {
+    code: 'E_FILE_CHARACTER',
+    at: whole ? { start, end: start + value.length } : at,
+    message: whole
+      ? `\`${value}\` has a unit outside ASCII, which cluster.yaml may not contain here.`
+      : `This is ${describeCharacter(text.slice(at.start, at.end)).name}, which cluster.yaml may not contain here.`,
+    hint: whole
+      ? `Write \`${latin}\`.`
+      : 'Write this in ASCII. Only comments, files and names of databases may be in any language.',
+  };
+}
 
 /**
  * Reports a look-alike character in an environment variable. The program that reads the variable may need this very

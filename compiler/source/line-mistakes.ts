@@ -121,8 +121,13 @@ function wrongForm({ content }: Line): LineMistake {
   if (sign === ':') return ['A blank is missing after the colon.', right];
   if (sign.includes('=')) return ['A colon separates a key from its value, not `=`.', right];
   if (sign !== '' && !value.startsWith(':')) return [`A colon is missing after \`${key}\`.`, right];
-  return ['This line is neither `key: value` nor an entry `- value`.', 'Complete it, or delete it.'];
+  return NEITHER_KEY_NOR_ENTRY;
 }
+
+const NEITHER_KEY_NOR_ENTRY: LineMistake = [
+  'This line is neither `key: value` nor an entry `- value`.',
+  'Complete it, or delete it.',
+];
 
 /**
  * Finds a mistake in a line's indentation.
@@ -169,6 +174,7 @@ function keyBelowValue(line: Line, { columns, content }: Line): LineMistake {
 function wrongDash(line: Line, above: readonly Line[], beside: { sibling: Line; column: number }): LineMistake {
   const dashed = line.columns.length > 1;
   if (!dashed && !isKey.test(line.content)) {
+    if (!/^[\w/{["']/.test(line.content)) return NEITHER_KEY_NOR_ENTRY;
     const entry = above.findLast(({ columns }) => columns.length > 1)?.columns[0] ?? beside.column;
     return [
       'An entry of a list begins with a dash, but this line has none.',

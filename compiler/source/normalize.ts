@@ -47,6 +47,21 @@ export function normalizeSource(written: string): NormalizedSource {
 }
 
 /**
+ * Replaces the blanks of web pages, and the colons and comment signs of input methods, in the file of another tool. Its
+ * letters stay, because its values may be in any language.
+ */
+export function normalizeBlanksAndSigns(written: string): string {
+  return [readBlank, readSign].reduce(
+    (text, read) =>
+      text.replaceAll(/[^\t-\r -~]/gu, (character: string, start: number) => {
+        const at = { start, end: start + character.length };
+        return read({ character, at }, text) ?? character;
+      }),
+    written,
+  );
+}
+
+/**
  * Drops the edits that would change an embedded file (except its indentation) or replace a character in a container
  * variable. This runs last, because only the normalized text shows where these values begin.
  */
@@ -133,10 +148,17 @@ const readLetter: CharacterReader = ({ character, at, isQuoted }, text) => {
 };
 
 /** A key that takes the lines of a conf or env file, with no value on its line except an optional `|` or `>`. */
-const CONF_BLOCK_HEAD = /^( *(?:- +)*)(?:(?:fe|be)_(?:conf|env)|properties):(?: +&\S+)?( +[|>][+-]?)?(?= +#|\s*$)/;
+const CONF_BLOCK_HEAD =
+  /^( *(?:- +)*)(?:(?:fe|be)_(?:conf|env)|properties|variables):(?: +&\S+)?( +[|>][+-]?)?(?= +#|\s*$)/;
+
+/** The words with which a shell or SQL sets a variable. */
+const ASSIGNING_WORDS = /(?:export +|SET +(?:GLOBAL +|@@GLOBAL\.)?)/i;
 
 /** Matches `key = value`. The key may be quoted, as properties are in SQL. */
-const CONF_ASSIGNMENT = /^( *(?:export +)?(?:[A-Za-z_][\w.]*|"[\w.]+"))([ \t]*=[ \t]*)(.*?)(?:[ \t]+#.*|\s*)$/;
+const CONF_ASSIGNMENT = new RegExp(
+  String.raw`^( *${ASSIGNING_WORDS.source}?(?:[A-Z_][\w.]*|"[\w.]+"))([ \t]*=[ \t]*)(.*?)(?:[ \t]+#.*|\s*)$`,
+  'i',
+);
 
 /**
  * Returns the edits that turn a conf file pasted below `fe_conf:` into YAML: a colon for each `=`, and quotes where a
@@ -174,11 +196,11 @@ function confLineEdits(line: string, start: number): TextEdit[] {
   if (key === undefined) return [];
   const from = start + key.length + sign.length;
   const colon = { from: start + key.length, to: from, text: value === '' ? ':' : ': ' };
-  const { 0: word = '', index: begin = 0 } = /export +/.exec(key) ?? {};
+  const { 0: word = '', index: begin = 0 } = ASSIGNING_WORDS.exec(key) ?? {};
   const signs = [
     ...(word === '' ? [] : [{ from: start + begin, to: start + begin + word.length, text: '' }]),
     colon,
-    ...(/^".*",$/.test(value) ? [{ from: from + value.length - 1, to: from + value.length, text: '' }] : []),
+    ...(/^(["']).*\1[,;]$/.test(value) ? [{ from: from + value.length - 1, to: from + value.length, text: '' }] : []),
   ];
   if (value === '' || /^["'#]/.test(value) || needsNoQuotes(value)) return signs;
   // Insert quotes around the value instead of replacing it, because the compiler prints replaced text and the value may
@@ -193,9 +215,12 @@ function needsNoQuotes(value: string): boolean {
   return parseDocument(`key: ${value}`).errors.length === 0;
 }
 
-/** Values that YAML would cut short between braces: `0,1`, `0-7,16-23`, `${S3_KEY}` and `${{ secrets.S3_KEY }}`. */
+/**
+ * Values that YAML would cut short between braces: `0,1`, `0-7,16-23`, `${S3_KEY}`, `${{ secrets.S3_KEY }}`, and
+ * the words of `sql_mode`.
+ */
 const SPLIT_IN_FLOW_STYLE =
-  /(?<=: +)(?:\d+(?:-\d+)?(?:, *\d+(?:-\d+)?)+|\$\{\{ *[\w.]+ *\}\}|\$\{\w+\}[\w./-]*)(?= *(?:[,}]|\r?\n| #))/g;
+  /(?<=: +)(?:\d+(?:-\d+)?(?:, *\d+(?:-\d+)?)+|\$\{\{ *[\w.]+ *\}\}|\$\{\w+\}[\w./-]*|(?<=\bsql_mode: +)[A-Z_]+(?:, *[A-Z_]+)+)(?= *(?:[,}]|\r?\n| #))/g;
 
 /** Returns edits that quote such values, so that they mean the same between braces as on a line of their own. */
 function quoteFlowValues(text: string): TextEdit[] {

@@ -177,6 +177,11 @@ const PASTE_ARTIFACTS: readonly PasteArtifact[] = [
     hint: 'Paste the file, or apply the diff with `git apply`; its marks are',
   },
   {
+    line: /^\+\s*(- |[\w.]+:(\s|$)).*$/,
+    message: 'This line begins with the `+` by which a diff marks a new line.',
+    hint: 'Remove that sign, and keep the rest of the line',
+  },
+  {
     line: /^(\$ )?cat >.*<<.*$|^EOF$/,
     message: 'This line belongs to the shell command that writes the file, not to the file itself.',
     hint: 'Delete it',

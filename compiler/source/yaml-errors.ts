@@ -67,6 +67,7 @@ export const aliasBombError = (at: Span): ClusterYamlFinding => ({
 const PARSER_ERROR_TEXTS: Readonly<Record<string, readonly [message: string, hint: string]>> = {
   BAD_INDENT: ['The indentation does not fit the lines above.', 'Begin keys of one mapping in the same column.'],
   MISSING_CHAR: ['A quote, bracket or colon is missing here.', 'Close what was opened, and write `key: value`.'],
+  BAD_ALIAS: ['`*` begins an alias of YAML, and no key takes a pattern.', 'Write each name in full.'],
   BAD_SCALAR_START: ['A value cannot begin with this character.', 'Put the value in quotes.'],
   BLOCK_AS_IMPLICIT_KEY: [
     'There are two colons on one line, as if a mapping began within a value.',
@@ -103,6 +104,18 @@ export function syntaxError(error: YAMLError, text: string): ClusterYamlFinding 
   const quote = /^Missing closing (["'])/.exec(error.message)?.[1];
   if (quote !== undefined) return unclosedQuote(text.lastIndexOf(quote, start - 1));
   if (error.code === 'TAG_RESOLVE_FAILED') return tagError(/[^ ]*$/.exec(error.message)?.[0] ?? '', { start, end });
+  const [quoted, name] = /^`([\p{L}\p{N}_-]+)`(?=[\s,\]}]|$)/u.exec(text.slice(start, start + 300)) ?? [];
+  if (quoted !== undefined) {
+    const at = { start, end: start + quoted.length };
+    return { code: 'E_YAML_SYNTAX', at, message: 'YAML has no backquotes.', hint: `Write \`${name}\`.` };
+  }
+  if (/^["'];/.test(text.slice(start - 1, start + 1)))
+    return {
+      code: 'E_YAML_SYNTAX',
+      at: { start, end: start + 1 },
+      message: 'A semicolon follows the closing quote.',
+      hint: 'Remove the semicolon.',
+    };
   const inBrackets = error.message.startsWith('Flow ');
   const slip = inBrackets || !LINE_ERROR_CODES.has(error.code) ? undefined : findLineMistake(text, start);
   if (slip !== undefined) return slip;

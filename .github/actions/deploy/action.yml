@@ -71,7 +71,7 @@ inputs:
     required: false
     default: ""
   from:
-    description: "`restore`: name of the backup; empty for the newest. For another cluster: `s3://BUCKET/FOLDER/CLUSTER[/NAME]`, with keys in RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY"
+    description: "`restore`: name, day or time of the backup; empty for the newest. For another cluster: `s3://BUCKET/FOLDER/CLUSTER[/NAME]`, with keys in RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY"
     required: false
     default: ""
   databases:
@@ -107,7 +107,7 @@ inputs:
     required: false
     default: "32"
   timeouts:
-    description: "Limits of this run in seconds, in the place of those of cluster.yaml (`timeouts`): `lock=60 fe_ready=900`"
+    description: "Limits of this run, in the place of those of cluster.yaml (`timeouts`): `lock=60 fe_ready=15m`"
     required: false
     default: ""
 outputs:

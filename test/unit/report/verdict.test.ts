@@ -75,6 +75,17 @@ test('a deploy to some hosts does not call the others as declared', () => {
   expect(runResultSentence(report({ elsewhere: many }))).toContain('10.88.1.4 and 25 more.');
 });
 
+test('a deploy that changes no host says what it has changed instead', () => {
+  const [step] = report().steps;
+  if (step === undefined) throw new Error('the sample has no step');
+  const steps = [{ ...step, host: null, title: 'set global variables', reason: 'query_timeout 300 → 600' }];
+  const changed = 'analytics changed (set global variables: query_timeout 300 → 600)';
+  const run = report({ steps, hosts: report().hosts.map(host => ({ ...host, outcome: 'unchanged' })) });
+  expect(runResultSentence(run)).toBe(`${changed} and is as declared. All 3 FEs and 3 BEs run.`);
+  expect(runResultSentence({ ...run, outcome: 'differs' })).toBe(`${changed}.`);
+  expect(runResultSentence({ ...run, elsewhere: ['10.88.0.12'] })).toContain(`${changed}. Not yet as declared`);
+});
+
 test('a stop says what the next deploy does', () => {
   expect(runResultSentence(report({ mode: 'stop' }))).toBe(
     'analytics: stop done, 1 step on 1 host. The next deploy starts what was stopped; `maintenance: true` at a host in cluster.yaml keeps it down.',

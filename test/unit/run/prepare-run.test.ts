@@ -67,12 +67,13 @@ describe('limits of one run', () => {
   it('take the place of those of cluster.yaml, each by its name', async () => {
     const usual = await limits('');
     expect(await limits(' lock=0, fe_ready=900\n')).toEqual({ ...usual, lock: 0, fe_ready: 900 });
+    expect(await limits('lock=10m')).toEqual({ ...usual, lock: 600 });
   });
 
-  it.each(['60', 'lock', 'lock=', 'lock=1m', 'lock=-1', 'query=0', 'pull=86401', 'constructor=5', 'lock=5;id'])(
+  it.each(['60', 'lock', 'lock=', 'lock=1x', 'lock=-1', 'query=0', 'pull=86401', 'constructor=5', 'lock=5;id'])(
     'are refused when one is none: %s',
     async limit => {
-      await expect(limits(`fe_ready=5 ${limit}`)).rejects.toMatchObject({
+      await expect(limits(`${limit} fe_ready=5`)).rejects.toMatchObject({
         problem: { code: 'E_INPUT', message: `timeouts: ${JSON.stringify(limit)} is not a valid limit.` },
       });
     },

@@ -54,3 +54,24 @@ it.each([
 ])('nothing is sent of a script that cannot be read whole (%#)', (script, message) => {
   expect(() => sent(script)).toThrow(`${message} Nothing was sent.`);
 });
+
+it.each(['SELECT 1;\nexit\n', 'SELECT 1; QUIT; SELECT 2;', 'SELECT 1;\n-- enough\nexit\nSELECT 2；', 'SELECT 1;\n\\q'])(
+  'a script ends at its exit, as the prompt does: %j',
+  script => {
+    expect(sent(script)).toEqual(['SELECT 1']);
+  },
+);
+
+it.each([
+  ['SELECT 1;\nSELECT 2；\n', 'Line 2 has a full-width `;` (U+FF1B) in column 9.'],
+  ["SELECT '；',\u00a01;", 'Line 1 has a no-break space (U+00A0) in column 12.'],
+])('nothing is sent of a script with a false separator: %j', (script, message) => {
+  expect(() => sent(script)).toThrow(`${message} Nothing was sent.`);
+});
+
+it.each(["SELECT '；\u00a0' /* ； */", 'SELECT\u3000`a；` AS 金额（元）', 'SELECT\nexit\nFROM doors'])(
+  'such characters and words are sent where StarRocks reads them: %j',
+  script => {
+    expect(sent(script)).toEqual([script]);
+  },
+);

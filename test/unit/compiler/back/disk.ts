@@ -15,16 +15,20 @@ export interface Outcome {
 const PROGRAM = `
   import { Command } from 'commander';
   import { tolerateClosedPipe } from '#compiler/command/command-io.ts';
-  import { addCommand } from '#deploy/cli/command.ts';
+  import { addCommand, readOptionsByKind, runAndSetExitCode } from '#deploy/cli/command.ts';
   import { COMPILE_COMMAND } from '#deploy/cli/commands/compile.ts';
   import { FORMAT_COMMAND } from '#deploy/cli/commands/format.ts';
   import { IMPORT_COMMAND } from '#deploy/cli/commands/import.ts';
   tolerateClosedPipe();
   const program = new Command();
   for (const definition of [COMPILE_COMMAND, FORMAT_COMMAND, IMPORT_COMMAND]) addCommand(program, definition);
+  for (const command of program.commands) readOptionsByKind(command);
   const words = process.argv.slice(2);
   const namesCommand = program.commands.some(command => command.name() === words[0]);
-  program.parseAsync(namesCommand ? words : ['compile', ...words], { from: 'user' });
+  runAndSetExitCode(async () => {
+    await program.parseAsync(namesCommand ? words : ['compile', ...words], { from: 'user' });
+    return process.exitCode;
+  });
 `;
 
 /** Bundled once per test file: from source, each of many runs would take a second. */

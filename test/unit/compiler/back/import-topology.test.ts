@@ -313,3 +313,12 @@ it.each([
 ])('%j is refused: %s', (text, problem) => {
   expect(importTopology(text, null)).toMatchObject({ text: null, problems: [expect.stringContaining(problem)] });
 });
+
+it.each([
+  ['colon', stargo, stargo.replace('query_port: ', 'query_port：')],
+  ['comment sign', ini, ini.replace('; the second', '＃ 第二台')],
+])('the %s of an input method is read as in cluster.yaml', (_sign, plain, typed) => {
+  expect(typed).not.toBe(plain);
+  expect(importTopology(typed, '4.1.8')).toEqual({ ...importTopology(plain, '4.1.8'), text: expect.any(String) });
+  expect(importTopology(typed, '4.1.8').text).toBe(importTopology(plain, '4.1.8').text);
+});

@@ -34,6 +34,18 @@ hosts:
 `);
   });
 
+  it('takes over a variable with a name in lower case', () => {
+    const { text } = importEnvFiles(three(machine('h3', app('192.168.1.12'), { be: 'http_proxy=http://proxy:3128' })));
+    expect(text).toContain('be_env:\n      http_proxy: http://proxy:3128\n');
+  });
+
+  it('says that a conf file is one, and where its lines go', () => {
+    expect(importEnvFiles([{ appEnv: { file: 'fe.conf', text: 'http_port = 8030\n' }, serviceEnvs: [] }])).toEqual({
+      text: null,
+      problems: [expect.stringMatching(/^fe\.conf is a conf file .*--from ADDRESS.*`fe_conf`/)],
+    });
+  });
+
   it('takes over what differs from the defaults: ports of all FEs, ports of one BE, Kafka, replication', () => {
     const other = (address: string) =>
       `KAFKA_HOST=192.168.1.50\nDEFAULT_REPLICATION_NUM=2\nMASTER_HOST=192.168.1.10\nLOCAL_HOST=${address}\n`;
@@ -187,7 +199,7 @@ hosts:
   it('reads env files as people write them', () => {
     const text =
       '\uFEFF# ports\r\n export A="1 # 2" # three\r\nB = \'x\'\r\nC=plain # why\nD=\nlower=1\nnot a line\nA=2\n';
-    expect(parseEnvFile('f', text).values).toEqual({ A: '2', B: 'x', C: 'plain', D: '' });
+    expect(parseEnvFile('f', text).values).toEqual({ A: '2', B: 'x', C: 'plain', D: '', lower: '1' });
   });
 
   it('reads signs of web pages, word processors and input methods as what they look like', () => {

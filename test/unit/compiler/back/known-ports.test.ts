@@ -80,6 +80,14 @@ it('nor in a repository that was pushed and never cloned, which has no origin/HE
   git('checkout', '-q', '-f', 'main');
 });
 
+it('nor in a repository that was never pushed', () => {
+  git('update-ref', '-d', 'refs/remotes/origin/main');
+  git('checkout', '-q', 'other-ports');
+  declare('');
+  expect(compiled()).toEqual({ fe: 9030, be: 8040 });
+  git('checkout', '-q', '-f', 'main');
+});
+
 it('a port of the main branch stays without its line, because nodes may run with it', () => {
   declare(OTHERS);
   compiled();

@@ -28,6 +28,13 @@ afterAll(() => compiler.remove());
 const tree = () => snapshot(project.path('generated'));
 
 describe('npm run compile', () => {
+  it('warns of a cluster file that it does not read because of its name', () => {
+    mkdirSync(project.path('clusters/staging'), { recursive: true });
+    project.write('clusters/staging/cluster.yaml.txt', project.read('cluster.yaml'));
+    const { code, stderr } = project.run();
+    expect([code, stderr]).toEqual([0, expect.stringContaining('clusters/staging/cluster.yaml.txt is not read.')]);
+  });
+
   it('writes the folder, says what is new, and leaves nothing beside it', () => {
     expect(project.run()).toEqual({
       code: 0,

@@ -39,3 +39,11 @@ export function diagnose(text: string | Uint8Array, previous?: unknown): string[
 
 /** All that is said about a file with these keys in `defaults`. */
 export const saidOf = (keys: string, release?: string): string[] => diagnose(withDefaults(keys, release));
+
+/** The plain file with a `backup`, whose last key is in line 12. */
+export const withBackup = (line: string): string =>
+  withLine(`backup:
+  location: s3://backups/starrocks
+  properties: { aws.s3.region: eu-central-1 }
+  secrets: { aws.s3.access_key: ID, aws.s3.secret_key: KEY }
+  ${line}`);

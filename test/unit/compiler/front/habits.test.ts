@@ -128,7 +128,6 @@ describe('addresses', () => {
     ['192,168,1,10', 'has a comma instead of a dot'],
     ['192.168..1.10', 'has an extra dot'],
     ['192.168.1.10# founding', 'is followed by a comment that lacks its blank or its `#`'],
-    ['root@192.168.1.10', 'contains a user name'],
   ])('%s hides one', (written, slip) => {
     expect(errors(withHosts(written, '192.168.1.11', '192.168.1.12'))).toEqual([
       `E_ADDRESS \`${written.replaceAll('"', '')}\` ${slip}. | Write 192.168.1.10.`,

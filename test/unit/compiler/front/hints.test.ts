@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { diagnose, withHost, withLine } from './diagnose.ts';
+import { diagnose, three, withBackup, withHost, withHosts, withLine } from './diagnose.ts';
 import { refusedNext } from './follow-hint.ts';
 import { read } from './reading.ts';
 
@@ -28,4 +28,61 @@ it('a location with a blank after its colon is shown without', () => {
     'address: 192.168.1.13\n    labels:\n      location: rack: r1',
   );
   expect(diagnose(text)).toEqual([expect.stringContaining('| Write `location: rack:r1`.')]);
+});
+
+const byName = (last: string): string =>
+  withHosts('db-1.internal', 'db-2.internal', last).replace('192.168.1.10', 'db-1.internal');
+
+it.each([
+  ['days for `keep`', withBackup('keep: 30 days'), '`keep` counts backups, not days.'],
+  ['a unit in Chinese', withLine('timeouts: { lock: 10分钟 }'), '| Write `10m`.'],
+  ['a unit in Chinese where no time belongs', withBackup('keep: 30天'), '| Write this in ASCII.'],
+  ['a port among the proxies', withLine('clients: { hosts: [192.168.1.10:3307] }'), 'the port is `clients.port`'],
+  ['a final dot', byName('db-3.internal.'), 'ends with a dot. | Write `db-3.internal`.'],
+  ['a user before a name', byName('ops@db-3.internal'), '| Write db-3.internal, and ops as `ssh.user`.'],
+  ['a user before an address', `${three}  - ops@192.168.1.13\n`, '| Write 192.168.1.13, and ops as `ssh.user`.'],
+  ['a variable without its colon', withLine('variables:\n  query_timeout 600'), '| Write `{ query_timeout: 600 }`.'],
+  [
+    'a semicolon behind quotes',
+    withLine('variables:\n  spill_mode: "auto";'),
+    'A semicolon follows the closing quote.',
+  ],
+  ['a variable with its scope', withLine('variables: { global.query_timeout: 5 }'), 'Did you mean `query_timeout`?'],
+  ['a role as a mapping', withLine('defaults: { fe: { role: observer } }'), '| Write `fe: observer`.'],
+  ['a line of a diff', `${three}+  - 192.168.1.13\n`, '8:1 E_FILE_PASTED This line begins with the `+`'],
+  [
+    'a statement for a conf line',
+    withLine('defaults:\n  fe_conf: |\n    ADMIN SET FRONTEND CONFIG ("qe_slow_log_ms" = "3000");'),
+    '| Write `{ qe_slow_log_ms: 3000 }`.',
+  ],
+  [
+    'a line of /etc/hosts',
+    withLine('defaults:\n  extra_hosts: |\n    10.0.0.5 namenode1 nn1'),
+    '| Write `{ namenode1: 10.0.0.5, nn1: 10.0.0.5 }`.',
+  ],
+  [
+    'the folder of UDFs',
+    withLine('defaults: { be_files: { /opt/starrocks/be/lib/udf: /udf } }'),
+    '`user_function_dir`',
+  ],
+  ['a placeholder', withBackup('').replace('//backups', '//<bucket_name>'), '`<bucket_name>` is a placeholder.'],
+  [
+    'the console of a storage server',
+    withBackup('').replace('region: eu-central-1', 'endpoint: "http://minio.internal:9001/browser"'),
+    'is a page of the console',
+  ],
+])('the message about %s names the cause', (_what, text, said) => {
+  expect(diagnose(text)).toEqual([expect.stringContaining(said)]);
+});
+
+it('the way out for the folder of UDFs compiles', () => {
+  expect(diagnose(withLine('defaults: { be_conf: { user_function_dir: /udf }, be_files: { /udf: /udf } }'))).toEqual(
+    [],
+  );
+});
+
+it('a whole number with an exponent needs no hint', () => {
+  const key = 'storage_flood_stage_left_capacity_bytes';
+  const { cluster } = read(withLine(`defaults: { be_conf: { ${key}: 1E11 } }`));
+  expect(cluster?.hosts[0]?.be[0]?.conf).toEqual({ [key]: '100000000000' });
 });

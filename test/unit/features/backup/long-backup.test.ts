@@ -205,6 +205,11 @@ describe('a backup of chosen databases', () => {
     ]);
   });
 
+  it('names in a dry run one of cluster.yaml that is gone', async () => {
+    const { dangers } = await backUp(undefined, { ...declaring(['sales', 'gone']), dryRun: true });
+    expect(dangers).toEqual([expect.stringContaining('the cluster has no database gone')]);
+  });
+
   it('lacks one of cluster.yaml that is gone, and has the others', async () => {
     expect((await backUp(undefined, declaring(['sales', 'gone']))).outcome).toBe('failed');
     expect(await manifests()).toMatchObject([{ databases: { sales: {} }, missing: [{ what: 'gone' }] }]);

@@ -252,3 +252,38 @@ describe('the record of restores', () => {
     expect(namesAfter(uncounted(), copy, entry({ todo: [] }))).toEqual(['hr', 'hr.people']);
   });
 });
+
+describe('the words of a restore', () => {
+  const backups = [backup(25, { name: '20261225T170212Z' }), backup(25), backup(24)];
+
+  it.each([
+    ['2026-12-24', nameOf(24)],
+    ['2026-12-25 17:02 UTC', '20261225T170212Z'],
+    ['2026-12-25T01:00:00Z', nameOf(25)],
+    ['2026-12-25 17:02 UTC  20261225T170212Z  2 databases, 3 tables', '20261225T170212Z'],
+  ])('--from %s is the backup %s', (from, name) => {
+    expect(decide('sales', { backups }, from).backup.name).toBe(name);
+  });
+
+  it('a day with two backups is refused, with the command for each', () => {
+    const commands = ['20261225T170212Z', nameOf(25)].map(name => `  npm run restore -- sales --from ${name}`);
+    expect(refusal('sales', { backups }, '2026-12-25')).toMatchObject({ detail: expect.arrayContaining(commands) });
+  });
+
+  it('a time without a backup is refused, with the backups that are there', () => {
+    expect(refusal('sales', { backups }, '2026-12-25 18:02')).toMatchObject({
+      hint: expect.stringContaining('20261225T170212Z'),
+    });
+  });
+
+  it.each([
+    ['orders', 'sales.orders'],
+    ['ALL', 'all'],
+  ])('for %s, the refusal proposes %s', (what, meant) => {
+    expect(refusal(what)).toMatchObject({ hint: `Did you mean ${meant}?` });
+  });
+
+  it('a table may have its catalog before it', () => {
+    expect(parseRestoreScope('default_catalog.sales.orders')).toEqual(parseRestoreScope('sales.orders'));
+  });
+});

@@ -209,6 +209,12 @@ describe('a table that was dropped', () => {
     ]);
   });
 
+  it('is not looked for there if no backup has its name', async () => {
+    await backUp();
+    const { problems, dangers } = await restore('orders', '', true);
+    expect([problems[0]?.hint, dangers]).toEqual(['Did you mean sales.orders?', []]);
+  });
+
   it('before the last backup is looked for in older ones', async () => {
     await backUp();
     const [older] = await manifests();

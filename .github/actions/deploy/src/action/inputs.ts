@@ -7,7 +7,7 @@ import type { Verb } from '../base/verbs.ts';
 import type { ClusterCommandInput } from '../features/dispatch.ts';
 import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
 import { clusterNamed, repositoryClusters } from '../remote/repository/repository-clusters.ts';
-import { booleanInput, secretInput, stepInput, wholeNumberInput } from './job.ts';
+import { booleanInput, secretInput, stepInput } from './job.ts';
 
 /** The files of a cluster in the checkout. */
 export type ClusterFiles = Pick<ClusterLocation, 'file' | 'generated'>;
@@ -66,7 +66,7 @@ export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
     approved: stepInput('approved'),
     dryRun: booleanInput('dry-run'),
     checkWrites: booleanInput('check-writes'),
-    parallelism: Math.max(1, wholeNumberInput('parallelism') ?? 32),
+    parallelism: Math.max(1, Number(stepInput('parallelism') || 32)),
     timeouts: stepInput('timeouts'),
     before: stepInput('before'),
     databases: stepInput('databases'),

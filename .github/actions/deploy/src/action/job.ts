@@ -3,33 +3,62 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import * as core from '@actions/core';
 import { DeployError } from '../base/error.ts';
+import { type InputKindName, readInputValue } from '../base/input-kinds.ts';
 import { jobSummary } from '../report/job-summary.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { type RunReport, reportJson } from '../report/run-report.ts';
 import { type Annotation, escapeWorkflowCommands } from '../report/workflow-log.ts';
 
-/** Returns an input of the workflow's step; '' if it has none. */
-export const stepInput = (name: string): string => core.getInput(name);
+/** The kind of value of each input in action.yml. */
+export const INPUT_KINDS = {
+  // Workflows compare `mode` and `cluster-name` too, to choose an environment, so these have no other spellings.
+  mode: 'name',
+  'cluster-name': 'name',
+  'ssh-key': 'text',
+  'ssh-passphrase': 'text',
+  'starrocks-password': 'text',
+  'starrocks-password-new': 'text',
+  'github-token': 'text',
+  cluster: 'file',
+  generated: 'folder',
+  'known-hosts': 'file',
+  base: 'name',
+  hosts: 'addresses',
+  service: 'name',
+  before: 'command',
+  what: 'name',
+  from: 'backup',
+  databases: 'databases',
+  reason: 'text',
+  approved: 'text',
+  'dry-run': 'truth',
+  'for-approval': 'truth',
+  'skip-until-set-up': 'truth',
+  'check-writes': 'truth',
+  parallelism: 'count',
+  timeouts: 'limits',
+} as const satisfies Readonly<Record<string, InputKindName>>;
+
+type InputName = keyof typeof INPUT_KINDS;
+
+/** Returns the clean form of an input of the workflow's step; '' if it has none. @throws DeployError E_INPUT */
+export function stepInput(name: InputName): string {
+  const text = core.getInput(name);
+  return text === '' ? '' : readInputValue(INPUT_KINDS[name], text, `The input ${name}`);
+}
 
 /** Returns an input with the blanks at its ends. */
-export const untrimmedInput = (name: string): string => core.getInput(name, { trimWhitespace: false });
+export const untrimmedInput = (name: InputName): string => core.getInput(name, { trimWhitespace: false });
 
 /** Returns a secret input, and hides its value in the log of the job. */
-export function secretInput(name: string): string | null {
+export function secretInput(name: InputName): string | null {
   const value = untrimmedInput(name);
   if (value === '') return null;
   core.setSecret(value);
   return value;
 }
 
-/** @throws DeployError E_INPUT */
-export function wholeNumberInput(name: string): number | null {
-  const text = stepInput(name);
-  if (text !== '' && !/^\d+$/.test(text)) throw invalidInputError(name, 'must be a whole number');
-  return text === '' ? null : Number(text);
-}
-
-export const booleanInput = (name: string): boolean => stepInput(name) !== '' && core.getBooleanInput(name);
+export const booleanInput = (name: InputName): boolean => stepInput(name) === 'true';
 
 export const invalidInputError = (name: string, what: string): DeployError =>
   new DeployError({

@@ -12,12 +12,18 @@ import {
   clusterNamed,
   repositoryClusters,
 } from '../remote/repository/repository-clusters.ts';
-import { addCommand, type CommandDefinition, GROUP_HEADINGS, runAndSetExitCode } from './command.ts';
+import { addCommand, type CommandDefinition, GROUP_HEADINGS, readOptionsByKind, runAndSetExitCode } from './command.ts';
 import { COMMANDS } from './command-list.ts';
 
 /** Runs the command that the arguments of this process name, and sets the exit code. */
 export async function runCommandLine(): Promise<void> {
   tolerateClosedPipe();
+  const program = programOf(COMMANDS);
+  await runAndSetExitCode(() => runForClusters(program, COMMANDS, processArgsWithSwallowedNpmFlags(program)));
+}
+
+/** Returns the parser of the command line. @throws if an option has no kind of value */
+export function programOf(definitions: readonly CommandDefinition[]): Command {
   const program = new Command('starrocks-ha')
     .description('Compiles, deploys and looks after a StarRocks cluster that one cluster.yaml describes.')
     .version(VERSION)
@@ -30,9 +36,10 @@ export async function runCommandLine(): Promise<void> {
         .description('the options of a command')
         .helpGroup(GROUP_HEADINGS.program),
     );
-  for (const definition of COMMANDS) addCommand(program, definition);
+  for (const definition of definitions) addCommand(program, definition);
   addClusterNameOption(program);
-  await runAndSetExitCode(() => runForClusters(program, COMMANDS, processArgsWithSwallowedNpmFlags(program)));
+  for (const command of program.commands) readOptionsByKind(command);
+  return program;
 }
 
 /**

@@ -1,5 +1,6 @@
-import type { Command } from 'commander';
+import type { Command, Option } from 'commander';
 import { DeployError, type Problem } from '../base/error.ts';
+import { type InputKindName, isInputKind, readInputValue } from '../base/input-kinds.ts';
 import { problemText } from '../report/note-renderers.ts';
 
 /** The headings in `--help`. */
@@ -43,7 +44,7 @@ export interface CommandDefinition {
    * so the chosen cluster need not exist yet.
    */
   readonly clusters?: 'each' | 'new';
-  /** Declares the arguments and options. */
+  /** Declares the arguments and options. The placeholder of an option, such as `<addresses>`, names its kind of value. */
   readonly options?: (command: Command) => Command;
   /**
    * Runs the command. The commander library passes each argument, then the options, then the `Command` object.
@@ -57,6 +58,36 @@ export function addCommand(program: Command, { name, summary, group, options, ru
   if (group !== 'hidden') command.helpGroup(GROUP_HEADINGS[group]);
   options?.(command);
   command.action((...parsed) => runAndSetExitCode(() => run(...(parsed as never[]))));
+}
+
+/**
+ * Lets each option of the command read its value by its kind. An option that is given twice adds up or is refused.
+ * @throws if the placeholder of an option names no kind
+ */
+export function readOptionsByKind(command: Command): void {
+  for (const option of command.options.filter(({ required, optional }) => required || optional)) {
+    const [kind, name] = [kindOf(option), option.attributeName()];
+    option.argParser((text: string, before: unknown) => {
+      // `--reason --dry-run` must not start a real run whose reason is "--dry-run".
+      if (command.options.some(({ long }) => long === text)) throw missingValueError(option, text);
+      const earlier = command.getOptionValueSource(name) === 'cli' ? String(before) : undefined;
+      const clean = readInputValue(kind, text, option.long ?? name, earlier);
+      return kind === 'port' ? Number(clean) : clean;
+    });
+  }
+}
+
+const missingValueError = ({ long }: Option, next: string): DeployError =>
+  new DeployError({
+    code: 'E_INPUT',
+    message: `${long} has no value: ${next} follows it.`,
+    hint: 'Write the value behind it. Check for a variable that is not set.',
+  });
+
+function kindOf({ flags }: Option): InputKindName {
+  const [, kind = ''] = /<(.*)>$/.exec(flags) ?? [];
+  if (isInputKind(kind)) return kind;
+  throw new Error(`${flags} names no kind of value`);
 }
 
 /** Runs `work` and sets the exit code. Prints a problem that a person can fix without a stack trace. */

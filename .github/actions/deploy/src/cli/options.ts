@@ -1,20 +1,6 @@
 /** Options that several commands have. */
-import { type Command, InvalidArgumentError } from 'commander';
-import { splitList } from '../base/split-list.ts';
+import { type Command, Option } from 'commander';
 import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
-
-/** Refuses an empty value: `--hosts "$HOST"` with an unset variable must not mean all hosts. */
-export function parseNonEmptyOption(value: string): string {
-  if (splitList(value).length > 0) return value;
-  throw new InvalidArgumentError(
-    'The value is empty. Check for a variable that is not set, or leave the option out to choose all.',
-  );
-}
-
-function portNumber(value: string): number {
-  if (/^\d{1,5}$/.test(value) && Number(value) > 0 && Number(value) < 65_536) return Number(value);
-  throw new InvalidArgumentError('A port is a number from 1 to 65535.');
-}
 
 /** The options that several commands share, each as the list of arguments for `command.option`. */
 export const SHARED_OPTIONS = {
@@ -25,7 +11,7 @@ export const SHARED_OPTIONS = {
     '--identity <file>',
     'private key, or the public half of one in ssh-agent; default: the text in SSH_PRIVATE_KEY, else the keys in ssh-agent and ~/.ssh',
   ],
-  hosts: ['--hosts <addresses>', 'only these hosts, separated by commas', parseNonEmptyOption],
+  hosts: ['--hosts <addresses>', 'only these hosts, separated by commas'],
   jsonReport: ['--json', 'the whole report as JSON'],
   details: ['--details', 'everything, and not only one screen; a file or a pipe always gets it'],
   dryRun: ['--dry-run', 'show what would be done and change nothing'],
@@ -34,7 +20,7 @@ export const SHARED_OPTIONS = {
 } as const;
 
 export const timeoutsOption = (example: string) =>
-  ['--timeouts <limits>', `in seconds, instead of those of cluster.yaml: ${example}`] as const;
+  ['--timeouts <limits>', `instead of those of cluster.yaml: ${example}`] as const;
 
 export const ADDRESS_OPTION_HELP = 'a cluster without cluster.yaml, by one of its FEs: ADDRESS, or ADDRESS:QUERY_PORT';
 export const USER_OPTION_HELP = 'StarRocks user; the password is in the environment, or you are asked';
@@ -61,7 +47,7 @@ export const addSqlAndSshLoginOptions = (command: Command): Command =>
     .option('--user <name>', 'StarRocks user; the password is in STARROCKS_PASSWORD, or you are asked', 'root')
     .option('--no-ssh', 'ask only StarRocks, and not the machines')
     .option('--ssh-user <name>', 'SSH user of the machines', 'root')
-    .option('--ssh-port <number>', 'SSH port of the machines', portNumber, 22)
+    .addOption(new Option('--ssh-port <port>', 'SSH port of the machines').default(22))
     .option('--known-hosts <file>', 'host keys, besides those in ~/.ssh/known_hosts', KNOWN_HOSTS_FILE)
     .option(...SHARED_OPTIONS.identity);
 
@@ -70,4 +56,4 @@ export const addLoginOptionsForAddressFlag = (command: Command): Command =>
   command
     .option('--user <name>', `${USER_OPTION_HELP}; with --address`)
     .option('--ssh-user <name>', 'SSH user of the machines; with --address', 'root')
-    .option('--ssh-port <number>', 'SSH port of the machines; with --address', portNumber, 22);
+    .addOption(new Option('--ssh-port <port>', 'SSH port of the machines; with --address').default(22));

@@ -14,7 +14,7 @@ import { askLine, askYesNo, canPromptUser, setProgressHiderForPrompts } from './
 import { askNewPassword, askStarRocksPassword } from './ask-password.ts';
 import { parseHostsOption } from './cluster-access.ts';
 import type { CommandDefinition } from './command.ts';
-import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withReportOptions } from './options.ts';
+import { SHARED_OPTIONS, timeoutsOption, withReportOptions } from './options.ts';
 import { loadUserSshKeys } from './user-keys.ts';
 
 /** Callbacks by which a command customises `confirmAndRun`. */
@@ -250,9 +250,5 @@ export const addMutatingCommandOptions = (command: Command): Command =>
     .option(...SHARED_OPTIONS.yes)
     .option('--check-writes', 'insert and load rows while nodes restart; count failures, and check that none is lost')
     .option(...timeoutsOption('lock=60,fe_ready=900'))
-    .option(
-      '--service <name>',
-      'only this service: starrocks-fe, starrocks-be, starrocks-be-1, starrocks-cn …',
-      parseNonEmptyOption,
-    )
+    .option('--service <name>', 'only this service: starrocks-fe, starrocks-be, starrocks-be-1, starrocks-cn …')
     .option(...SHARED_OPTIONS.reason);

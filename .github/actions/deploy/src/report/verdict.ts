@@ -81,7 +81,7 @@ function outcomeSentence(report: RunReport): string {
   const nodes = nodesOf(report);
   const byHand = handVerdict(report);
   if (byHand !== null) return byHand;
-  const changed = `${report.hosts.filter(host => host.outcome === 'applied').length} of ${plural(report.hosts.length, 'host')}`;
+  const changed = changedText(report);
   switch (outcome) {
     case 'converged':
     case 'unchanged':
@@ -90,13 +90,12 @@ function outcomeSentence(report: RunReport): string {
         : `${cluster}: nothing to do on the chosen hosts. ${others}`;
     case 'changed':
       return others === ''
-        ? `${cluster} changed on ${changed} and is as declared. ${capitalize(nodes.text)}`
-        : `${cluster} changed on ${changed}${areChangedHostsDone(report) ? ', which are now as declared' : ''}. ${others}`;
+        ? `${cluster} ${changed} and is as declared. ${capitalize(nodes.text)}`
+        : `${cluster} ${changed}${areChangedHostsDone(report) ? ', which are now as declared' : ''}. ${others}`;
     case 'differs': {
       if (VERB_DESCRIPTIONS[mode].kind === 'observe')
         return `${cluster}: ${nodes.text} ${notDeployed(report)}`.trimEnd();
-      if (report.steps.some(step => step.outcome === 'done'))
-        return `${cluster} changed on ${changed}.${postponedText(report)}`;
+      if (report.steps.some(step => step.outcome === 'done')) return `${cluster} ${changed}.${postponedText(report)}`;
       const does = headline ?? (postponedText(report) === '' ? firstReason(report) : 'nothing can be done now');
       return `${cluster}: ${does.replace(/\.$/, '')}.${postponedText(report)}`;
     }
@@ -113,6 +112,16 @@ function outcomeSentence(report: RunReport): string {
         ? `${cluster}: ${noLeaderText(report)}${nodes.text}`
         : `${failureTitle(report)}: ${firstReason(report, failureTitle(report))}`;
   }
+}
+
+/** Returns `changed on 2 of 3 hosts`, or what a run has changed that touched no host, such as a global variable. */
+function changedText({ hosts, steps }: RunReport): string {
+  const applied = hosts.filter(host => host.outcome === 'applied').length;
+  if (applied > 0) return `changed on ${applied} of ${plural(hosts.length, 'host')}`;
+  const done = steps
+    .filter(({ outcome }) => outcome === 'done')
+    .map(({ title, reason }) => (reason === '' ? title : `${title}: ${reason}`));
+  return done.length === 0 ? 'changed' : `changed (${done.join('; ')})`;
 }
 
 function noLeaderText({ frontends, machines = [] }: RunReport): string {
@@ -215,7 +224,8 @@ const nodesLeftOut = ({ findings }: RunReport): string[] => [
 /** Whether nothing is left on the hosts that the run changed. A run for one service may leave their other services. */
 function areChangedHostsDone(report: RunReport): boolean {
   const left = [...(report.elsewhere ?? []), ...nodesLeftOut(report)].join(' ');
-  return report.hosts.every(({ outcome, address }) => outcome !== 'applied' || indexOfAddress(left, address) < 0);
+  const changed = report.hosts.filter(({ outcome }) => outcome === 'applied');
+  return changed.length > 0 && changed.every(({ address }) => indexOfAddress(left, address) < 0);
 }
 
 const MAX_NAMED_HOSTS = 5;

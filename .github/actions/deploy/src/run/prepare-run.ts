@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
+import { readInputValue } from '../base/input-kinds.ts';
 import { splitList } from '../base/split-list.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { parseClusterKnownHosts } from '../diagnose/host-keys.ts';
@@ -44,7 +45,7 @@ export interface RunInput {
   /** Write rows while nodes restart, and read them back at the end. */
   readonly checkWrites: boolean;
   readonly parallelism: number;
-  /** Limits in seconds that replace those of cluster.yaml in this run: `lock=60 fe_ready=900`, or ''. */
+  /** Limits that replace those of cluster.yaml in this run: `lock=60 fe_ready=900`, or ''. */
   readonly timeouts: string;
   /** `reboot`: a shell command for each machine before it reboots; '' or absent for none. */
   readonly before?: string;
@@ -128,21 +129,11 @@ function databasesOf({ mode, databases = '' }: RunInput): string[] {
   });
 }
 
-const DAY = 86_400;
-
 /** Replaces limits of cluster.yaml with those of this run. @throws DeployError E_INPUT */
 function withTimeouts({ cluster, ...rest }: DesiredState, wanted: string): DesiredState {
-  const names = Object.keys(cluster.timeouts);
-  const limits = splitList(wanted).map((limit): [string, number] => {
-    const [, name = '', seconds = ''] = /^([a-z_]+)=(\d{1,5})$/.exec(limit) ?? [];
-    // With 0, a run does not wait for the lock of another run.
-    const fewest = name === 'lock' ? 0 : 1;
-    if (names.includes(name) && Number(seconds) >= fewest && Number(seconds) <= DAY) return [name, Number(seconds)];
-    throw new DeployError({
-      code: 'E_INPUT',
-      message: `timeouts: ${JSON.stringify(limit)} is not a valid limit.`,
-      hint: `Write NAME=SECONDS, for example \`lock=60 fe_ready=900\`. The limit is one day, and the names are ${names.join(', ')}.`,
-    });
+  const limits = splitList(readInputValue('limits', wanted, 'timeouts')).map(limit => {
+    const [name, seconds] = limit.split('=');
+    return [name, Number(seconds)];
   });
   return { ...rest, cluster: { ...cluster, timeouts: { ...cluster.timeouts, ...Object.fromEntries(limits) } } };
 }

@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { renderBackupPrometheusRules } from '../../features/backup/backup-metrics.ts';
 import { backupListText, listBackups } from '../../features/backup/list-backups.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
-import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
+import { SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import {
   defineClusterCommand,
   runClusterCommandInTerminal,
@@ -27,9 +27,10 @@ export const BACKUP_COMMAND = defineClusterCommand('backup', {
       )
       .option('--prove', 'bring a part of the newest one back, compare it with the original, and delete it again')
       .addOption(
-        new Option('--databases <names>', 'only these, separated by commas; default: as cluster.yaml says')
-          .argParser(parseNonEmptyOption)
-          .conflicts(['list', 'prove']),
+        new Option(
+          '--databases <databases>',
+          'only these, separated by commas; default: as cluster.yaml says',
+        ).conflicts(['list', 'prove']),
       )
       .option('--dry-run', 'show what would be copied and change nothing')
       .option(...timeoutsOption('lock=3600'))

@@ -16,7 +16,7 @@ import {
   type TargetMachine,
 } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
-import { ADDRESS_OPTION_HELP, addLoginOptionsForAddressFlag, parseNonEmptyOption, SHARED_OPTIONS } from '../options.ts';
+import { ADDRESS_OPTION_HELP, addLoginOptionsForAddressFlag, SHARED_OPTIONS } from '../options.ts';
 import { LineSplitter, writeWithBackpressure } from '../output.ts';
 
 export const EXEC_COMMAND: CommandDefinition = {
@@ -35,11 +35,7 @@ export const EXEC_COMMAND: CommandDefinition = {
         .argument('<command...>', 'a text for the remote shell in quotes, or a program and its arguments')
         .passThroughOptions()
         .option(...SHARED_OPTIONS.hosts)
-        .option(
-          '--service <name>',
-          'in the container of this service: starrocks-fe, starrocks-be …',
-          parseNonEmptyOption,
-        )
+        .option('--service <name>', 'in the container of this service: starrocks-fe, starrocks-be …')
         .option(...SHARED_OPTIONS.generated)
         .option(...SHARED_OPTIONS.knownHosts)
         .option(...SHARED_OPTIONS.identity)

@@ -40,7 +40,6 @@ import { confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys } from '../host-keys.ts';
 import { askForNewCluster, type NewClusterOptions } from '../new-cluster.ts';
-import { parseNonEmptyOption } from '../options.ts';
 import { printLine } from '../output.ts';
 import { terminalColour } from '../run-in-terminal.ts';
 
@@ -52,19 +51,11 @@ export const INIT_COMMAND: CommandDefinition = {
     command
       .argument('[folder]', 'where to write it', '.')
       .option('--cluster <name>', 'only add clusters/NAME/cluster.yaml to the repository that is there')
-      .option('--name <cluster>', 'name of the cluster; default: that of the folder')
-      .option(
-        '--hosts <addresses>',
-        'its machines, separated by commas; the first one founds the cluster',
-        parseNonEmptyOption,
-      )
+      .option('--name <name>', 'name of the cluster; default: that of the folder')
+      .option('--hosts <machines>', 'its machines, separated by commas; the first one founds the cluster')
       .option('--version <release>', 'the StarRocks release to deploy')
-      .option(
-        '--ssh-user <name>',
-        'SSH user of the machines; a user other than root gets `sudo: true`',
-        parseNonEmptyOption,
-      )
-      .option('--data <folder>', 'folder on the machines for StarRocks and its data', parseNonEmptyOption)
+      .option('--ssh-user <name>', 'SSH user of the machines; a user other than root gets `sudo: true`')
+      .option('--data <folder>', 'folder on the machines for StarRocks and its data')
       .option('--dry-run', 'show what would be written')
       .option('--yes', 'do not ask before writing'),
   run: (folder: string, options: InitOptions) =>

@@ -23,12 +23,7 @@ import {
   type TargetMachine,
   trustedHostKeys,
 } from '../cluster-access.ts';
-import {
-  ADDRESS_OPTION_HELP,
-  addLoginOptionsForAddressFlag,
-  parseNonEmptyOption,
-  withReportOptions,
-} from '../options.ts';
+import { ADDRESS_OPTION_HELP, addLoginOptionsForAddressFlag, withReportOptions } from '../options.ts';
 import { LineSplitter, writeWithBackpressure } from '../output.ts';
 import { defineClusterCommand, exitCodeOfReport, runWithProgress, type TerminalOptions } from '../run-in-terminal.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
@@ -233,9 +228,9 @@ export const LOGS_COMMAND = defineClusterCommand('logs', {
   options: command =>
     addLoginOptionsForAddressFlag(
       withReportOptions(command)
-        .option('--service <name>', 'only this service', parseNonEmptyOption)
+        .option('--service <name>', 'only this service')
         .option('--out <folder>', 'write them there instead of printing them')
-        .option('--grep <text>', 'only lines with this text, in upper or lower case', parseNonEmptyOption)
+        .option('--grep <pattern>', 'only lines with this text, in upper or lower case')
         .addOption(new Option('--follow', 'print new lines until Ctrl-C').conflicts(['out', 'json']))
         .addOption(
           new Option('--address <address>', `follow those of ${ADDRESS_OPTION_HELP}`).conflicts(['out', 'json']),

@@ -1,4 +1,4 @@
-import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
+import { SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import { defineClusterCommand } from '../run-in-terminal.ts';
 
 export const PASSWORD_COMMAND = defineClusterCommand('password', {
@@ -7,9 +7,8 @@ export const PASSWORD_COMMAND = defineClusterCommand('password', {
   options: command =>
     withClusterOptions(command)
       .option(
-        '--new-password-env <name>',
+        '--new-password-env <variable>',
         'environment variable with the new password; default: that of the old one with _NEW behind it',
-        parseNonEmptyOption,
       )
       .option(...SHARED_OPTIONS.dryRun)
       .option(...SHARED_OPTIONS.yes)

@@ -1,6 +1,5 @@
 /** The commands that do one operation by hand: `npm run repair -- VERB`. */
 
-import { parseNonEmptyOption } from '../options.ts';
 import {
   addMutatingCommandOptions,
   defineClusterCommand,
@@ -25,7 +24,6 @@ export const REBOOT_COMMAND = defineClusterCommand('reboot', {
     addMutatingCommandOptions(command).option(
       '--before <command>',
       'a shell command that runs on each machine before it reboots; if it fails, the run stops there',
-      parseNonEmptyOption,
     ),
 });
 

@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import { DeployError } from '../../base/error.ts';
 import { backupContentsText, listBackups } from '../../features/backup/list-backups.ts';
 import { canPromptUser } from '../ask.ts';
-import { parseNonEmptyOption, SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
+import { SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import {
   confirmAndRun,
   defineClusterCommand,
@@ -21,13 +21,14 @@ export const RESTORE_COMMAND = defineClusterCommand('restore', {
     withClusterOptions(command)
       .argument('[what]', 'a database, a table as sales.orders, or all; without it, the backups are shown')
       .option(
-        '--from <name>',
-        'name of the backup; default: the newest. For another cluster: s3://BUCKET/FOLDER/CLUSTER[/NAME], with keys in RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY',
+        '--from <backup>',
+        'name, day or time of the backup; default: the newest. For another cluster: s3://BUCKET/FOLDER/CLUSTER[/NAME], with keys in RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY',
       )
       .addOption(
-        new Option('--databases <names>', 'with all: only these, separated by commas')
-          .argParser(parseNonEmptyOption)
-          .conflicts(['swap', 'metadata']),
+        new Option('--databases <databases>', 'with all: only these, separated by commas').conflicts([
+          'swap',
+          'metadata',
+        ]),
       )
       .addOption(
         new Option('--swap', 'put the table that has come back in the place of the old one, which stays').conflicts(

@@ -1,7 +1,9 @@
 import { createInterface, type Interface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
+import type { Command } from 'commander';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { encodingOf } from '#compiler/source/decode.ts';
+import { describeCharacter } from '#compiler/source/file-characters.ts';
 import { lineNumberAt } from '#compiler/source/node.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeOutputLine } from '../../base/safe-text/visible.ts';
@@ -12,8 +14,10 @@ import { dialTcp } from '../../remote/ssh/tcp.ts';
 import { type SqlValue, StatementError } from '../../remote/starrocks/client.ts';
 import { type FeAddressesAndConnector, LeaderSession } from '../../remote/starrocks/leader-session.ts';
 import {
+  findBareCharacter,
   findUnclosedQuoteOrComment,
   splitStatements,
+  sqlTokens,
   type UserSqlStatement,
 } from '../../remote/starrocks/split-statements.ts';
 import { problemText } from '../../report/note-renderers.ts';
@@ -35,7 +39,7 @@ export const SQL_COMMAND: CommandDefinition = {
   group: 'look',
   npmScript: [{ does: 'opens a [SQL prompt](#run-sql) on the leader' }],
   options: command =>
-    command
+    takingCommentsForStatements(command)
       .argument('[statement...]', 'statements, separated by semicolons')
       .option('--json', 'rows as JSON: an array for each statement; otherwise tabs separate the values')
       .option(...SHARED_OPTIONS.generated)
@@ -45,6 +49,13 @@ export const SQL_COMMAND: CommandDefinition = {
       .option('--user <name>', USER_OPTION_HELP),
   run: sql,
 };
+
+/** Keeps a statement that begins with a comment from being read as an option, by a blank before it. */
+function takingCommentsForStatements(command: Command): Command {
+  const parseOptions = command.parseOptions.bind(command);
+  command.parseOptions = words => parseOptions(words.map(word => (/^--(\s|.*[\r\n])/.test(word) ? ` ${word}` : word)));
+  return command;
+}
 
 interface SqlOptions extends ClusterAccessOptions {
   readonly json?: boolean;
@@ -158,15 +169,41 @@ const LOST = '\ufffd';
 /**
  * Splits a SQL script into statements, and validates all of it before any is sent. The last one needs no semicolon.
  * @param script the bytes of standard input, or the text from the command line
- * @throws DeployError E_SQL_SCRIPT if the text cannot be decoded, or if a quote, a comment or a `$$` body is not closed
+ * @returns the statements before the first `exit`
+ * @throws DeployError E_SQL_SCRIPT if the text cannot be decoded, has a character that only looks like a semicolon or a
+ *   blank, or if a quote, a comment or a `$$` body is not closed
  */
 export function parseSqlScript(script: Uint8Array | string): readonly UserSqlStatement[] {
   const text = `${typeof script === 'string' ? checkedWords(script) : decoded(script)}\n;`;
   const { statements, rest } = splitStatements(text);
-  if (rest === '') return statements;
+  const end = statements.findIndex(isExit);
+  if (end >= 0 || rest === '') return checkedCharacters(end < 0 ? statements : statements.slice(0, end), text);
   const { sign, index } = findUnclosedQuoteOrComment(rest);
   const line = lineNumberAt(text, text.length - rest.length + index);
   throw refused(`The ${sign} in line ${line} is never closed.`, 'Close it, or look for one too many above it.');
+}
+
+const EXIT = /^\s*(exit|quit|\\q)\s*;?\s*$/i;
+
+/** Whether the first line after any comments ends the script. As at the prompt, it needs no semicolon. */
+function isExit({ sql }: UserSqlStatement): boolean {
+  const first = /exit|quit|\\q/i.test(sql) ? sqlTokens(sql).find(({ text }) => !/^(--|\/\*)/.test(text)) : undefined;
+  return first !== undefined && EXIT.test(sql.slice(first.index).replace(/(--|\n).*/s, ''));
+}
+
+/** StarRocks reads these as letters of a name, and its error does not show them. It knows the ideographic space. */
+const FALSE_SEPARATORS = /[；\u200b\u2060\ufeff]|(?![ \u3000])\p{Zs}/u;
+
+function checkedCharacters(statements: readonly UserSqlStatement[], text: string): readonly UserSqlStatement[] {
+  const isSent = statements.some(({ sql }) => findBareCharacter(sql, FALSE_SEPARATORS) !== null);
+  const found = isSent ? findBareCharacter(text, FALSE_SEPARATORS) : null;
+  if (found === null) return statements;
+  const { name, asciiReplacement: meant } = describeCharacter(found.character);
+  const column = found.index - text.lastIndexOf('\n', found.index);
+  throw refused(
+    `Line ${lineNumberAt(text, found.index)} has ${name} in column ${column}.`,
+    meant === '' ? 'Delete it.' : `Type ${meant === ' ' ? 'an ordinary blank' : `\`${meant}\``} in its place.`,
+  );
 }
 
 /** Rejects a command line that is not UTF-8. Node has already decoded it, so look for the replacement character. */
@@ -293,7 +330,7 @@ function runSqlPrompt(session: LeaderSession, name: string): Promise<number> {
     reader.prompt();
   };
   const take = async (line: string): Promise<void> => {
-    if (typed === '' && /^\s*(exit|quit|\\q)\s*;?\s*$/i.test(line)) return reader.close();
+    if (typed === '' && EXIT.test(line)) return reader.close();
     if (typed === '' && /^\s*(help|\\h|\?)\s*;?\s*$/i.test(line)) process.stdout.write(HELP);
     else {
       const { statements, rest } = splitStatements(`${typed}${line}\n`);

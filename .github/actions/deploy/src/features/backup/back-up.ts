@@ -69,6 +69,10 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
     const old = backupsToDelete.map(({ name }) => name);
     if (backupToResume !== null)
       run.notes.push(`A backup would complete ${backupToResume.name}, which an earlier run has begun.`);
+    if (decision.absentDatabases.length > 0)
+      run.notes.push(
+        `A backup would fail: the cluster has no database ${abbreviateList(decision.absentDatabases, 5)}. Correct \`backup.databases\` in cluster.yaml.`,
+      );
     if (old.length > 0) run.notes.push(`A whole backup would replace ${abbreviateList(old, 3)}.`);
     const count = plural(databases.length, databaseNoun(decision));
     return { headline: `a backup would copy ${count} to ${access.settings.location}` };

@@ -4,6 +4,7 @@ import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { wrapText } from '../../report/terminal-text.ts';
 import { prepareRunWithoutSql, type RunInput } from '../../run/prepare-run.ts';
 import { BackupConnections } from './backup-connections.ts';
+import { backupsNamedBy } from './decide/choose-backup.ts';
 import {
   type Backup,
   backupContentsSummary,
@@ -45,7 +46,8 @@ const MAX_LISTED_DATABASES = 8;
  */
 export function backupContentsText(backups: readonly Backup[], from: string): string {
   const newest = backups.find(one => one.foreign !== true) ?? backups[0];
-  const chosen = backups.find(({ name }) => from.includes(name)) ?? (/^$|\//.test(from) ? newest : undefined);
+  const [named] = backupsNamedBy(from.replace(/.*\//, ''), backups);
+  const chosen = named ?? (/^$|\//.test(from) ? newest : undefined);
   if (chosen === undefined) return backupListText(backups);
   const databases = copiedUserDatabases(chosen);
   const [database = 'sales', { tables = [] } = {}] = databases[0] ?? [];
@@ -63,7 +65,7 @@ export function backupContentsText(backups: readonly Backup[], from: string): st
     escapeControlCharacters(`To bring a table back:  npm run restore -- ${database}.${tables[0] ?? 'orders'}`),
     escapeControlCharacters(`A database:             npm run restore -- ${database}`),
     'Everything, on an empty cluster:  npm run restore -- all',
-    ...(from === '' ? [] : [escapeControlCharacters(`Each with:  --from ${from}`)]),
+    ...(from === '' ? [] : [escapeControlCharacters(`Each with:  --from ${from.includes('/') ? from : chosen.name}`)]),
   ].join('\n');
 }
 

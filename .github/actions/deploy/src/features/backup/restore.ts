@@ -5,7 +5,7 @@ import type { RunOptions } from '../../run/run-state.ts';
 import { publishBackupMetrics } from './backup-metrics.ts';
 import { BackupOrRestoreRun, type BackupRunTestOverrides, type RunConclusion } from './backup-or-restore-run.ts';
 import { checkBackupFilesBeforeRestore, markBackupProven } from './check-backups.ts';
-import { chooseBackup, restoreCommand } from './decide/choose-backup.ts';
+import { backupHolds, chooseBackup, restoreCommand } from './decide/choose-backup.ts';
 import { decideRestore, type RestoreDecision, type RestoreWorld } from './decide/decide-restore.ts';
 import { type Backup, backupStartTime, utcMinuteText } from './decide/manifest.ts';
 import {
@@ -102,7 +102,10 @@ async function restoreFromBackup(run: BackupOrRestoreRun, what: string, backupNa
  * @returns a function that rewords the advice once the restore has taken the name
  */
 function adviseRecycleBin({ notes }: BackupOrRestoreRun, scope: RestoreScope, world: RestoreWorld): () => void {
-  const advice = world.backups.some(one => one.foreign !== true) ? recycleBinAdvice(scope, world.tables) : null;
+  // A name that no backup has is more likely a slip than something that was dropped.
+  const isKnown = world.backups.some(one => backupHolds(one, restoreScopeName(scope)));
+  const hasOwn = world.backups.some(one => one.foreign !== true);
+  const advice = isKnown && hasOwn ? recycleBinAdvice(scope, world.tables) : null;
   if (advice === null) return () => undefined;
   const at = notes.push(advice.before) - 1;
   return () => void notes.splice(at, 1, advice.after);

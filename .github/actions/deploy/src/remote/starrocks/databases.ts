@@ -1,3 +1,4 @@
+import { SYSTEM_DATABASES } from '#compiler/contract/cluster-json.ts';
 import type { SqlConnection } from './client.ts';
 import {
   type DataTable,
@@ -19,8 +20,7 @@ export const isTestRestoreDatabase = (name: string): boolean => /^backup_proof_[
 
 /** Whether a database holds data of users: those of StarRocks itself and of this program do not. */
 export const isUserDatabase = (name: string): boolean =>
-  ![STATISTICS_DATABASE, 'information_schema', 'sys', WRITE_CHECK_DATABASE].includes(name) &&
-  !isTestRestoreDatabase(name);
+  ![STATISTICS_DATABASE, ...SYSTEM_DATABASES, WRITE_CHECK_DATABASE].includes(name) && !isTestRestoreDatabase(name);
 
 type Queries = Pick<SqlConnection, 'query'>;
 

@@ -77,6 +77,19 @@ export function isSingleStatement(text: string): boolean {
   return parts.at(-1) === '.' && parts.every(part => /^(['"`]|--|\/\*)/.test(part) || !/[;#\\]|\$\$/.test(part));
 }
 
+/** Returns the first character of this kind outside quotes, comments and function bodies, with its offset. */
+export function findBareCharacter(
+  text: string,
+  wanted: RegExp,
+): { readonly character: string; readonly index: number } | null {
+  if (!wanted.test(text)) return null;
+  for (const { 0: part, index } of text.matchAll(PART)) {
+    const found = /^(['"`#]|--|\/\*|\$\$)/.test(part) ? null : wanted.exec(part);
+    if (found !== null) return { character: found[0], index: index + found.index };
+  }
+  return null;
+}
+
 /** For SQL text that ends inside a quote, comment or function body, returns the opening delimiter and its offset. */
 export function findUnclosedQuoteOrComment(text: string): { readonly sign: string; readonly index: number } {
   let index = 0;

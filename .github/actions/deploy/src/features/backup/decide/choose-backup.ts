@@ -1,3 +1,5 @@
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { backupNamePrefix } from '../../../base/backup-reference.ts';
 import { DeployError } from '../../../base/error.ts';
 import { shellQuote } from '../../../base/shell-text.ts';
 import type { ExternalBackupSource } from '../../../remote/repository/external-backups.ts';
@@ -41,9 +43,11 @@ export function chooseBackup(catalog: BackupCatalog, wish: BackupSelector): Back
   const { backups } = catalog;
   refuseClusterSnapshots(backups);
   if (wish.name !== '') {
-    const named = backups.find(one => one.name === wish.name && !isManifestLost(one));
-    if (named === undefined) throw noSuchBackupError(catalog, wish.name);
-    return named;
+    const named = backupsNamedBy(wish.name, backups).filter(one => !isManifestLost(one));
+    const [only, other] = named;
+    if (only === undefined) throw noSuchBackupError(catalog, wish.name);
+    if (other === undefined) return only;
+    throw choiceError(`${named.length} backups are of ${wish.name}.`, named, catalog, wish);
   }
   const [first, ...rivals] = newestOfEachCluster(backups, wish);
   if (first === undefined) throw noSuchBackupError(catalog, '');
@@ -51,12 +55,28 @@ export function chooseBackup(catalog: BackupCatalog, wish: BackupSelector): Back
   const choices = [first, ...rivals].flatMap(one =>
     one.damaged === undefined ? one : [one, ...otherBackupsThatHave(backups, one, wish.holdsTarget).slice(0, 1)],
   );
-  throw new DeployError({
+  const message =
+    first.damaged === undefined
+      ? `${rivals.length + 1} clusters of this name have backups, and this run cannot know which you mean.`
+      : `The newest backup, ${first.name}, is damaged: ${first.damaged.why}.`;
+  throw choiceError(message, choices, catalog, wish);
+}
+
+/** Returns the backups that the value of `--from` may mean: the one of that name, or those of that day or minute. */
+export function backupsNamedBy(from: string, backups: readonly Backup[]): Backup[] {
+  const prefix = backupNamePrefix(from);
+  return backups.filter(({ name }) => (prefix === undefined ? name === from : name.startsWith(prefix)));
+}
+
+function choiceError(
+  message: string,
+  choices: readonly Backup[],
+  catalog: BackupCatalog,
+  wish: BackupSelector,
+): DeployError {
+  return new DeployError({
     code: 'E_RESTORE',
-    message:
-      first.damaged === undefined
-        ? `${rivals.length + 1} clusters of this name have backups, and this run cannot know which you mean.`
-        : `The newest backup, ${first.name}, is damaged: ${first.damaged.why}.`,
+    message,
     detail: [...new Set(choices)]
       .filter(one => !isManifestLost(one))
       .flatMap(one => [`${choiceText(one)}:`, `  ${restoreCommand(catalog, wish.commandArguments, one)}`]),
@@ -149,7 +169,13 @@ export function restoreCommand(
   return `npm run restore -- ${all.map(word => (/^[\p{L}\p{N}_.,:/-]+$/u.test(word) ? word : shellQuote(word))).join(' ')}`;
 }
 
-function noSuchBackupError({ externalSource }: BackupCatalog, name: string): DeployError {
+function noSuchBackupError({ externalSource, backups }: BackupCatalog, name: string): DeployError {
+  const names = backups.filter(one => !isManifestLost(one)).map(one => one.name);
+  if (name !== '' && names.length > 0)
+    return restoreError(
+      `The bucket has no backup ${name}.`,
+      `It has ${abbreviateList(names, 3)}. Their times are in UTC.`,
+    );
   const of = externalSource === undefined ? 'this cluster' : externalSource.cluster;
   return restoreError(
     name === '' ? `The bucket has no backup of ${of}.` : `The bucket has no backup ${name}.`,

@@ -14,6 +14,7 @@ import {
 } from './manifest.ts';
 import {
   planRestoreToOriginalNames,
+  RESTORE_ALL,
   type RestorePlan,
   type RestoreScope,
   resolveRestoreNameConflicts,
@@ -142,7 +143,13 @@ function refuseIfBackupLacksScope(scope: RestoreScope, backup: Backup, world: Re
   const absent = wanted.find(name => !names.includes(name));
   if (absent === undefined) return;
   const omitted = backup.missing.find(({ what }) => what === absent || what === absent.split('.')[0]);
-  const meant = nearestMatch(absent, [...known, ...tableNamesOf(backup)]);
+  const tables = tableNamesOf(backup);
+  const sameTables = abbreviateList(
+    tables.filter(name => name.endsWith(`.${absent}`)),
+    5,
+  );
+  const meant =
+    sameTables || nearestMatch(absent, [...known, ...tables, ...(scope.kind === 'all' ? [] : [RESTORE_ALL])]);
   const listing = `It has the databases ${known.join(', ') || 'of an empty cluster'}. Write a table as DATABASE.TABLE.`;
   const guess = meant === undefined ? listing : `Did you mean ${meant}?`;
   const advice = otherBackupAdvice(world, backup, absent);

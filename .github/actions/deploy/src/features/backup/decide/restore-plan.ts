@@ -37,7 +37,8 @@ export const RESTORED_SUFFIX = '_restored';
 
 /**
  * Parses the argument of the `restore` command, which says what to restore.
- * @param what `all`, a database, or a table as `sales.orders`; names may be in backquotes, as in SQL
+ * @param what `all`, a database, or a table as `sales.orders`; as in SQL, names may be in backquotes
+ *   and behind `default_catalog.`
  * @param databases the value of `--databases`
  * @throws DeployError E_INPUT if `databases` is given with anything but `all`
  */
@@ -48,7 +49,7 @@ export function parseRestoreScope(what: string, databases: readonly string[] | n
     throw new DeployError({ code: 'E_INPUT', message: `Only \`${RESTORE_ALL}\` takes a choice of databases.`, hint });
   }
   // The name of a database has no dot.
-  const [first = '', ...rest] = what.split('.');
+  const [first = '', ...rest] = what.replace(/^(`?)default_catalog\1\./, '').split('.');
   const database = unquoted(first);
   return rest.length === 0
     ? { kind: 'database', database }

@@ -1,0 +1,167 @@
+/** The kinds of values that options of commands and inputs of the Action take. They use the readers of cluster.yaml. */
+import { shortIpv6 } from '#compiler/contract/address.ts';
+import { parseMachineAddress } from '#compiler/forms/address.ts';
+import { parseAsSchemaValue } from '#compiler/forms/clean-value.ts';
+import { normalizeValueOfKind, trimQuotesAndSeparators } from '#compiler/forms/value-kinds.ts';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
+import { schemaDefinitions, topLevelSchemas } from '#compiler/schema/cluster-yaml.ts';
+import { normalizeToAscii } from '#compiler/source/file-characters.ts';
+import { backupNamePrefix } from './backup-reference.ts';
+import { DeployError } from './error.ts';
+import { splitList } from './split-list.ts';
+
+interface InputKind {
+  /** Completes the message "… is not". */
+  readonly what: string;
+  readonly hint: string;
+  /** Returns the clean form of a value, or of one item of a list; undefined if the text is not of this kind. */
+  readonly read: (text: string) => string | undefined;
+  /** Splits a list. An option of such a kind adds up if it is given twice. */
+  readonly split?: (text: string) => string[];
+  /** An empty value means the same as none. For other kinds it would widen a choice: `--hosts "$HOST"` to all hosts. */
+  readonly mayBeEmpty?: true;
+  /** The text may be a secret that was typed in the wrong place, so no message repeats it. */
+  readonly isPrivate?: true;
+}
+
+/** Any text, exactly as it is typed. */
+const FREE_TEXT: InputKind = { what: 'a text', hint: '', read: text => text };
+
+/** Splits a list that may be in brackets, as in cluster.yaml and in the outputs of the Action. */
+const itemsOf = (text: string): string[] =>
+  splitList(
+    normalizeToAscii(text)
+      .trim()
+      .replace(/^\[([^[\]]*)\]$/, '$1'),
+  );
+
+/** A port behind an address may mean one node of several, so it is never dropped. */
+const NO_PORTS: ReadonlySet<number> = new Set();
+
+/** Reads a machine of cluster.yaml, or of a cluster made by hand, whose names may be any that Docker gives. */
+function readMachine(written: string): string | undefined {
+  const text = trimQuotesAndSeparators(written);
+  if (text.includes('/')) return undefined;
+  return parseMachineAddress(text, NO_PORTS) ?? shortIpv6(text) ?? /^\w[\w.-]*$/.exec(text)?.[0];
+}
+
+const TIMEOUTS = topLevelSchemas.timeouts.properties;
+
+function readLimit(text: string): string | undefined {
+  const [, name, duration = ''] = /^(\w+) *[=:](.*)$/.exec(text) ?? [];
+  const [, limit] = Object.entries(TIMEOUTS).find(([key]) => key === name) ?? [];
+  // With 0, a run does not wait for the lock of another run.
+  const seconds = limit && parseAsSchemaValue(duration, name === 'lock' ? { ...limit, minimum: 0 } : limit);
+  return seconds === undefined ? undefined : `${name}=${seconds}`;
+}
+
+/** Splits before each word that is no unit of time: `lock=1h 30m` is one limit. */
+const limitsOf = (text: string): string[] =>
+  normalizeToAscii(text)
+    .replace(/^\s*\{(.*)\}\s*$/s, '$1')
+    .replaceAll(/["']/g, '')
+    .split(/[\s,;]+(?=\w+ *[=:])/)
+    .map(limit => trimQuotesAndSeparators(limit))
+    .filter(limit => limit !== '');
+
+const KINDS = {
+  text: { ...FREE_TEXT, mayBeEmpty: true },
+  file: { ...FREE_TEXT, mayBeEmpty: true },
+  folder: FREE_TEXT,
+  command: FREE_TEXT,
+  pattern: FREE_TEXT,
+  /** The name of something that is looked up, such as a service, a user or a commit. An unknown one is refused there. */
+  name: FREE_TEXT,
+  /** One FE. `parseFeAddress` reads it. */
+  address: { ...FREE_TEXT, read: normalizeToAscii },
+  /** The machines of a new cluster. They go into cluster.yaml, and the compiler reads them there. */
+  machines: { ...FREE_TEXT, split: itemsOf },
+  addresses: {
+    what: 'the address of a machine',
+    hint: 'Write each address as cluster.yaml has it, without a port, and with commas between them.',
+    read: readMachine,
+    split: itemsOf,
+  },
+  databases: {
+    what: 'the name of a database',
+    hint: 'Write whole names with commas between them: no patterns, and no tables.',
+    read: text => parseAsSchemaValue(text, topLevelSchemas.backup.properties.databases.items)?.toString(),
+    split: itemsOf,
+  },
+  limits: {
+    what: 'a valid limit',
+    hint: `Write NAME=TIME, for example \`lock=60,fe_ready=15m\`. The limit is one day, and the names are ${Object.keys(TIMEOUTS).join(', ')}.`,
+    read: readLimit,
+    split: limitsOf,
+    mayBeEmpty: true,
+  },
+  backup: {
+    what: 'a backup',
+    hint: 'Write its name, or its day or time in UTC, as `npm run backup -- --list` prints them.',
+    read(written) {
+      const text = trimQuotesAndSeparators(normalizeToAscii(written));
+      if (written.includes('://')) return normalizeValueOfKind('location', written);
+      return backupNamePrefix(text) === undefined ? undefined : text;
+    },
+    mayBeEmpty: true,
+  },
+  port: {
+    what: 'a port',
+    hint: 'Write a number from 1 to 65535.',
+    read: text => parseAsSchemaValue(text, schemaDefinitions.port)?.toString(),
+  },
+  release: {
+    what: 'a release',
+    hint: `Write its three numbers, such as ${RECOMMENDED_RELEASE}.`,
+    read: text => normalizeValueOfKind('version', normalizeToAscii(text)),
+  },
+  variable: {
+    what: 'the name of an environment variable',
+    hint: 'Write the name without `$`, and never the password itself.',
+    read: text => normalizeValueOfKind('variable', text) ?? /^[a-z_]\w*$/i.exec(text)?.[0],
+    isPrivate: true,
+  },
+  count: {
+    what: 'a whole number',
+    hint: 'Write digits.',
+    read: text => normalizeValueOfKind('whole', text, clean => clean !== '-1'),
+  },
+  truth: {
+    what: '`true` or `false`',
+    hint: 'Write one of the two.',
+    read: text => normalizeValueOfKind('truth', text),
+  },
+} satisfies Readonly<Record<string, InputKind>>;
+
+export type InputKindName = keyof typeof KINDS;
+
+export const isInputKind = (name: string): name is InputKindName => Object.hasOwn(KINDS, name);
+
+/**
+ * Returns the clean form of a value. That of a list has commas between its items.
+ * @param place names the option or the input in messages, such as `--hosts`
+ * @param before the clean form of an earlier value of the same option
+ * @throws DeployError E_INPUT if the text is not of this kind, or contradicts `before`
+ */
+export function readInputValue(kindName: InputKindName, text: string, place: string, before?: string): string {
+  const { what, hint, read, split, mayBeEmpty, isPrivate }: InputKind = KINDS[kindName];
+  const refuse = (why: string, way: string): never => {
+    throw new DeployError({ code: 'E_INPUT', message: `${place}: ${why}.`, hint: way });
+  };
+  const items = split?.(text) ?? (text.trim() === '' ? [] : [text]);
+  if (items.length === 0 && mayBeEmpty !== true)
+    refuse('The value is empty. Check for a variable that is not set', 'Give it a value, or leave it out.');
+  const clean = items.map(
+    item => read(item) ?? refuse(`${isPrivate ? 'The value' : JSON.stringify(item)} is not ${what}`, hint),
+  );
+  if (split === undefined) {
+    const [value = ''] = clean;
+    return before === undefined || before === value ? value : refuse('It is given twice', 'Keep one of the two.');
+  }
+  const all = [...splitList(before ?? ''), ...clean];
+  const twice = kindName === 'limits' ? limitWithTwoValues(all) : undefined;
+  return twice === undefined ? [...new Set(all)].join() : refuse(`${twice} is given twice`, 'Keep one of the two.');
+}
+
+const limitWithTwoValues = (limits: readonly string[]): string | undefined =>
+  [...new Set(limits)].map(limit => limit.replace(/=.*/, '')).find((name, at, names) => names.indexOf(name) < at);

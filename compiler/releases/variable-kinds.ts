@@ -1,0 +1,94 @@
+/** The kind of value that each SQL variable takes (SessionVariable.java and GlobalVariable.java, since 3.3). */
+
+import defaults from './variable-defaults.json' with { type: 'json' };
+import types from './variable-types.json' with { type: 'json' };
+
+/** `time` has its unit, as in `30s`. `words` are one or several, with commas between them. `text` may be anything. */
+export type VariableKind = 'truth' | 'whole' | 'number' | 'time' | 'zone' | 'words' | 'text';
+
+const DEFAULTS: ReadonlyMap<string, string> = new Map(Object.entries(defaults));
+
+/** Variables that SHOW VARIABLES hides or that 4.1 lacks, so that only their type in the source tells their kind. */
+const KINDS_BY_TYPE: ReadonlyMap<string, VariableKind> = new Map([
+  ...(['truth', 'whole', 'number'] as const).flatMap(kind => types[kind].map(name => [name, kind] as const)),
+  ['time_zone', 'zone'],
+]);
+
+const KINDS_BY_DEFAULT: readonly (readonly [VariableKind, RegExp])[] = [
+  ['truth', /^(true|false)$/],
+  ['whole', /^-?\d+$/],
+  ['number', /^-?\d+\.\d+$/],
+  ['time', /^\d+s$/],
+  ['words', /^\w+$/],
+];
+
+/** Returns the kind of a variable's default. An unknown variable takes any text, because a newer release may have it. */
+export const variableKind = (name: string): VariableKind =>
+  KINDS_BY_TYPE.get(name) ?? KINDS_BY_DEFAULT.find(([, form]) => form.test(DEFAULTS.get(name) ?? ''))?.[0] ?? 'text';
+
+/** Whether `default` is one of the words that a variable takes, as it is for `exec_mode`. */
+export const takesWordDefault = (name: string): boolean => DEFAULTS.get(name)?.toLowerCase() === 'default';
+
+/** `share` is a fraction of 1. */
+type VariableUnit = 'seconds' | 'ms' | 'bytes' | 'share';
+
+const NAMES_BY_UNIT: Readonly<Record<VariableUnit, readonly string[]>> = {
+  seconds: [
+    'big_query_log_cpu_second_threshold',
+    'datacache_sharing_work_period',
+    'historical_nodes_min_update_interval',
+    'insert_timeout',
+    'interactive_timeout',
+    'metadata_collect_query_timeout',
+    'net_read_timeout',
+    'net_write_timeout',
+    'profile_timeout',
+    'query_delivery_timeout',
+    'query_timeout',
+    'runtime_profile_report_interval',
+    'tx_visible_wait_timeout',
+    'wait_timeout',
+  ],
+  ms: ['new_planner_optimize_timeout', 'optimizer_materialized_view_timelimit', 'runtime_filter_scan_wait_time'],
+  bytes: [
+    'big_query_log_scan_bytes_threshold',
+    'column_view_concat_bytes_limit',
+    'connector_huge_file_size',
+    'connector_max_split_size',
+    'connector_sink_target_max_file_size',
+    'exec_mem_limit',
+    'load_mem_limit',
+    'max_allowed_packet',
+    'query_mem_limit',
+    'spill_mem_table_size',
+  ],
+  share: [
+    'connector_scan_use_query_mem_ratio',
+    'connector_sink_spill_mem_limit_threshold',
+    'insert_max_filter_ratio',
+    'query_queue_mem_used_pct_limit',
+    'scan_use_query_mem_ratio',
+    'spill_mem_limit_threshold',
+  ],
+};
+
+/** Returns the unit of a variable whose name does not end in it. */
+export const variableUnit = (name: string): VariableUnit | undefined =>
+  (['seconds', 'ms', 'bytes', 'share'] as const).find(unit => NAMES_BY_UNIT[unit].includes(name));
+
+/** The ranges outside of which SET GLOBAL fails (SetStmtAnalyzer.java, VariableVarConverters.java). */
+export const VARIABLE_RANGES: ReadonlyMap<string, readonly [least: number, most: number]> = new Map<
+  string,
+  [number, number]
+>([
+  ...types.int32.map((name): [string, [number, number]] => [name, [-(2 ** 31), 2 ** 31 - 1]]),
+  ['chunk_size', [1, 65_535]],
+  ['exec_mem_limit', [2 ** 21, Infinity]],
+  ['insert_max_filter_ratio', [0, 1]],
+  ['insert_timeout', [1, 259_200]],
+  ['load_mem_limit', [0, Infinity]],
+  ['new_planner_optimize_timeout', [1, Infinity]],
+  ['query_mem_limit', [0, Infinity]],
+  ['query_timeout', [1, 259_200]],
+  ['sql_select_limit', [0, Infinity]],
+]);

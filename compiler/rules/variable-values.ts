@@ -1,0 +1,87 @@
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { normalizeValueOfKind, trimQuotesAndSeparators } from '../forms/value-kinds.ts';
+import {
+  takesWordDefault,
+  VARIABLE_RANGES,
+  type VariableKind,
+  variableKind,
+  variableUnit,
+} from '../releases/variable-kinds.ts';
+import { confValueText } from '../schema/settings.ts';
+import type { ListNode } from '../source/node.ts';
+import { MAX_CONF_VALUE_LENGTH } from './conf.ts';
+import { type ConfValueCheckResult, plainNumberForKey } from './conf-values.ts';
+import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
+
+/** Refuses values under `variables` that SET GLOBAL would refuse, or read in another way than people. */
+export const checkVariableValues = ({ variables }: UnvalidatedCluster): ClusterYamlFinding[] =>
+  variables.flatMap(({ name, value }) => {
+    if (value.kind === 'list' && name === 'sql_mode') return checkListOfModes(value);
+    // The schema reports a missing value, a list and a mapping.
+    if (value.kind !== 'scalar' || value.value === null) return [];
+    const { problem } = readVariableValue(name, confValueText(value));
+    return problem === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...problem }];
+  });
+
+function checkListOfModes({ items, at }: ListNode): ClusterYamlFinding[] {
+  const modes = items.map(confValueText);
+  if (!modes.every(mode => /^\w+$/.test(mode))) return [];
+  return [{ code: 'E_TYPE', at, message: '`sql_mode` is one text, not a list.', hint: `Write \`"${modes.join()}"\`.` }];
+}
+
+/** The texts that SET GLOBAL takes for each kind (VariableMgr.java). They reach it as they are written. */
+const TAKEN_AS_WRITTEN: Readonly<Record<Exclude<VariableKind, 'text'>, { form: RegExp; what: string }>> = {
+  truth: { form: /^(true|false|on|off|1|0)$/i, what: '`true` or `false`' },
+  whole: { form: /^[+-]?\d{1,19}$/, what: 'a whole number' },
+  number: { form: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, what: 'a number' },
+  time: { form: /^\d+([nN]anos|[mM]icros|[mM][sS]|[smhdSHD])$/, what: 'a time with its unit, such as `30s`' },
+  zone: { form: /^[\w+:/.-]+$/, what: 'a time zone, such as `Asia/Shanghai` or `+08:00`' },
+  words: { form: /^([\w+:/.-]+( *, *[\w+:/.-]+)*)?$/, what: 'a word, or several with commas between them' },
+};
+
+const UNIT_TEXTS = { seconds: ' of seconds', ms: ' of milliseconds', bytes: ' of bytes', share: ' from 0 to 1' };
+
+/** Reads the value of a SQL variable by the kind of its default, with the forms of `fe_conf`. */
+export function readVariableValue(name: string, text: string): ConfValueCheckResult {
+  const kind = variableKind(name);
+  if (kind === 'text') return {};
+  const refuse = (why: string, hint: string) => ({ problem: { message: `\`${name}\` ${why}.`, hint } });
+  if (/^default;?$/i.test(text) && !takesWordDefault(name))
+    return refuse('has the word `DEFAULT` as its value', "Delete the line: a deploy then sets StarRocks' default.");
+  if (text.length > MAX_CONF_VALUE_LENGTH) return refuse('is too long', `Write ${TAKEN_AS_WRITTEN[kind].what}.`);
+  // Half of the world reads `14,400` as a fraction.
+  const clean = kind !== 'words' && /\d,\d/.test(text) ? undefined : cleanValue(name, kind, text);
+  if (clean !== undefined) {
+    const range = violatedRange(name, Number(clean));
+    if (range !== undefined) return refuse(`is ${clean}, but must be ${range}`, `Write a number that is ${range}.`);
+    return clean === text ? {} : { correctedText: clean };
+  }
+  if (/[,;] *[\w ]+=/.test(text))
+    return refuse('has another variable behind its value', 'Give each variable a line of its own.');
+  const unit = variableUnit(name);
+  const what = `${TAKEN_AS_WRITTEN[kind].what}${unit === undefined ? '' : UNIT_TEXTS[unit]}`;
+  const meant = cleanValue(name, kind, text.replace(/\s(--|\/\/|\/\*).*/s, ''));
+  const isUsable = meant !== undefined && meant !== '' && violatedRange(name, Number(meant)) === undefined;
+  return refuse(`is ${what}, not \`${text.slice(0, 60)}\``, isUsable ? `Write \`${meant}\`.` : `Write ${what}.`);
+}
+
+function cleanValue(name: string, kind: keyof typeof TAKEN_AS_WRITTEN, written: string): string | undefined {
+  const text = trimQuotesAndSeparators(written);
+  if (TAKEN_AS_WRITTEN[kind].form.test(text)) return text;
+  if (kind === 'words' || kind === 'zone') return undefined;
+  if (kind === 'time') return /[a-z]/i.test(text) ? normalizeValueOfKind('seconds', text)?.concat('s') : undefined;
+  if (kind === 'truth') return normalizeValueOfKind('truth', text);
+  const unit = variableUnit(name);
+  if (unit !== 'share') return plainNumberForKey(text, kind, unit === undefined ? name : `_${unit}`);
+  const percent = plainNumberForKey(/%|percent/i.test(text) ? text : '', kind, '_percent');
+  // Move the point by an exponent, because 0.7 / 100 is not exact.
+  return percent === undefined ? undefined : String(Number(`${percent}e-2`));
+}
+
+/** Returns the range that a number is outside of, such as `from 1 to 259200`. */
+function violatedRange(name: string, value: number): string | undefined {
+  const [least, most] = VARIABLE_RANGES.get(name) ?? [-Infinity, Infinity];
+  if (value < least || value > most) return most === Infinity ? `at least ${least}` : `from ${least} to ${most}`;
+  // StarRocks takes 80 for a share, and then never reaches it.
+  return variableUnit(name) === 'share' && value >= 2 ? 'a share, such as 0.8 or 80%' : undefined;
+}

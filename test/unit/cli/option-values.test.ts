@@ -1,0 +1,78 @@
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { booleanInput, stepInput } from '#deploy/action/job.ts';
+import { programOf } from '#deploy/cli/command-line.ts';
+import { COMMANDS } from '#deploy/cli/command-list.ts';
+
+/** Returns the options and the arguments that a command gets. Runs nothing. */
+function parsed(...words: readonly string[]): Record<string, unknown> {
+  const program = programOf(COMMANDS.map(definition => ({ ...definition, run: () => 0 })));
+  const command = program.commands.find(one => one.name() === words[0])?.exitOverride();
+  program.parse([...words], { from: 'user' });
+  return { ...command?.opts(), args: command?.args };
+}
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  process.exitCode = undefined;
+});
+
+describe('an option', () => {
+  it.each([
+    [['backup', '--databases', 'sales，hr'], { databases: 'sales,hr' }],
+    [['backup', '--databases', '[`销售`, "hr"]'], { databases: '销售,hr' }],
+    [['deploy', '--timeouts', 'lock=10m'], { timeouts: 'lock=600' }],
+    [['deploy', '--timeouts', '{"lock": 60, "pull": "1h"}'], { timeouts: 'lock=60,pull=3600' }],
+    [['deploy', '--timeouts', 'lock: 0, fe_ready = 1h 30m'], { timeouts: 'lock=0,fe_ready=5400' }],
+    [['deploy', '--hosts', '192.000.002.001; FD00:0::1 sr_be_1'], { hosts: '192.0.2.1,fd00::1,sr_be_1' }],
+    [['deploy', '--reason', '', '--timeouts', ''], { reason: '', timeouts: '' }],
+    [['restore', '--from', '2026-12-27 05:02 UTC'], { from: '2026-12-27 05:02 UTC' }],
+    [['import', '--version', 'v4.1.8', '--ssh-port', '2222'], { version: '4.1.8', sshPort: 2222 }],
+    [['logs', '--grep', ' a, "b" '], { grep: ' a, "b" ' }],
+    [['sql', '-- count\nSELECT 1', '--json'], { args: [' -- count\nSELECT 1'], json: true }],
+  ])('is read as in cluster.yaml: %j', (words, options) => {
+    expect(parsed(...words)).toMatchObject(options);
+  });
+
+  it.each([
+    [['backup', '--databases', 'sales.*'], '--databases: "sales.*" is not the name of a database.'],
+    [['stop', '--hosts', '192.0.2.1:9050'], '--hosts: "192.0.2.1:9050" is not the address of a machine.'],
+    [['stop', '--hosts', '192.0.2.1/24'], '--hosts: "192.0.2.1/24" is not the address of a machine.'],
+    [['stop', '--hosts', ' , '], '--hosts: The value is empty.'],
+    [['stop', '--service', ''], '--service: The value is empty.'],
+    [['restore', '--from', '2026-12-27 05:02 CET'], '--from: "2026-12-27 05:02 CET" is not a backup.'],
+    [['password', '--new-password-env', 'hunter 2!'], '--new-password-env: The value is not the name of'],
+  ])('is refused if it is not of its kind: %j', (words, message) => {
+    expect(() => parsed(...words)).toThrow(message);
+  });
+
+  it('is refused if its value is missing, so that it does not swallow --dry-run', () => {
+    expect(() => parsed('deploy', '--reason', '--dry-run')).toThrow('--reason has no value: --dry-run follows it.');
+  });
+});
+
+describe('an option that is given twice', () => {
+  it.each([
+    [['backup', '--databases', 'sales', '--databases', 'hr,sales'], { databases: 'sales,hr' }],
+    [['destroy', '--hosts', '192.0.2.1', '--hosts', '192.0.2.2'], { hosts: '192.0.2.1,192.0.2.2' }],
+    [['deploy', '--timeouts', 'lock=1m', '--timeouts', 'pull=5'], { timeouts: 'lock=60,pull=5' }],
+    [['deploy', '--generated', 'a', '--generated', 'a'], { generated: 'a' }],
+  ])('adds up: %j', (words, options) => {
+    expect(parsed(...words)).toMatchObject(options);
+  });
+
+  it.each([
+    [['stop', '--service', 'starrocks-fe', '--service', 'starrocks-be']],
+    [['deploy', '--cluster-name', 'staging', '--cluster-name', 'production']],
+    [['deploy', '--timeouts', 'lock=1', '--timeouts', 'lock=2']],
+  ])('is refused if one value would be lost: %j', words => {
+    expect(() => parsed(...words)).toThrow('is given twice');
+  });
+});
+
+it('an input of the Action is read as the option is', () => {
+  vi.stubEnv('INPUT_HOSTS', '["192.0.2.1","192.0.2.2"]');
+  vi.stubEnv('INPUT_DRY-RUN', 'yes');
+  vi.stubEnv('INPUT_CHECK-WRITES', 'ture');
+  expect([stepInput('hosts'), booleanInput('dry-run'), stepInput('from')]).toEqual(['192.0.2.1,192.0.2.2', true, '']);
+  expect(() => booleanInput('check-writes')).toThrow('The input check-writes: "ture" is not `true` or `false`.');
+});
