@@ -26,7 +26,7 @@ function defaultOrExample({ default: standard, 'x-default': inWords, examples = 
   return [...(inWords === undefined ? [] : [cell(inWords).replaceAll('<', '&lt;')]), ...example].join('; ');
 }
 
-/** Shorter than an editor's hover text, because `LAST_COLUMN` says once what holds for all rows. */
+/** Shorter than an editor's hover text, because `ABOUT_EFFECTS` says once what holds for all rows. */
 const EFFECTS: Readonly<Record<KeyChangeImpactKind, string>> = {
   none: '',
   live: 'is applied by SQL',
@@ -41,12 +41,15 @@ const EFFECTS: Readonly<Record<KeyChangeImpactKind, string>> = {
 
 const SERVICES = { FE: 'FEs', BE: 'BEs', 'BE and FE': 'all nodes' } as const;
 
-const LAST_COLUMN =
-  'The last column says what a later change does. If it is empty, the change touches no machine. Only what it names restarts, and in [safe order](deploy.md#order-of-work). "Neighbours" are the nodes of that machine whose share of the memory changes.';
+const ABOUT_EFFECTS =
+  'The column "a change later" says what a deploy then does. Where it is empty or missing, the change touches no machine. Only what it names restarts, and in [safe order](deploy.md#order-of-work). "Neighbours" are the nodes of that machine whose share of the memory changes.';
+
+/** For a mapping that only holds other keys. */
+const SEE_BELOW = 'see below';
 
 /** The head of the column begins the sentence. */
 function later({ 'x-edit': written }: SchemaNode): string {
-  if (written === undefined) return 'see below';
+  if (written === undefined) return SEE_BELOW;
   const { class: kind, services, redistributesMemory: shares, note } = parseKeyChangeImpact(written);
   const effect = services === null ? EFFECTS[kind] : `${EFFECTS[kind]} ${SERVICES[services]}`;
   const neighbours = services === null ? ', and restarts neighbours' : ' and neighbours';
@@ -165,16 +168,18 @@ const chapterOf = (key: string): Chapter =>
 const rowsOf = (chapter: Chapter): Row[] => all.filter(({ key }) => !isRepeated(key) && chapterOf(key) === chapter);
 
 function chapterBlocks(chapter: Chapter): string[] {
-  const cells = rowsOf(chapter).map(({ key, value, meaning, later }) => [
+  const rows = rowsOf(chapter);
+  const hasEffects = rows.some(({ later }) => later !== '' && later !== SEE_BELOW);
+  const cells = rows.map(({ key, value, meaning, later }) => [
     code(key.replace('hosts[].', '')),
     value,
     isOnlyOfHost(key) ? `${meaning} Not in \`defaults\`.` : meaning,
-    later,
+    ...(hasEffects ? [later] : []),
   ]);
   return [
     `## ${chapter.heading}`,
     ...(chapter.note === undefined ? [] : [chapter.note]),
-    table(['key', 'default', 'meaning', 'a change later'], cells),
+    table(['key', 'default', 'meaning', ...(hasEffects ? ['a change later'] : [])], cells),
   ];
 }
 
@@ -194,12 +199,12 @@ function introduction(page: KeyPage): string[] {
     return [
       'These are keys of [`cluster.yaml`](cluster-yaml.md). Other pages have the rest:',
       otherPages(),
-      LAST_COLUMN,
+      ABOUT_EFFECTS,
     ];
   }
   const hasHostKeys = page.chapters.flatMap(rowsOf).some(({ key }) => key.startsWith('hosts[].'));
   const place = hasHostKeys ? 'Write these keys at an entry of `hosts`, or in `defaults`. ' : '';
-  return [`${place}[All keys](${FIRST_PAGE}) explains the last column.`];
+  return [`${place}[All keys](${FIRST_PAGE}) explains the columns.`];
 }
 
 const keyPage = (page: KeyPage): string =>
