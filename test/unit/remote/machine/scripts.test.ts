@@ -48,5 +48,5 @@ it.each(onHosts)('%s holds no here-document', file => {
 
 it.each(Object.keys(usual))('the manual says that a machine needs %s', name => {
   const page = readFileSync('.github/actions/deploy/docs/prepare-machines.md', 'utf8').replace(/\s+/g, ' ');
-  expect(/A deploy also uses programs .*?\./.exec(page)?.[0]).toContain(name);
+  expect(/## Requirements .*? ## /.exec(page)?.[0]).toMatch(new RegExp(`\\b${name}\\b`));
 });
