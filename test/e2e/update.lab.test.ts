@@ -89,7 +89,10 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
       release === '0.1.0'
         ? await succeeds('node', resolve(PROGRAM), 'migrate', '--yes')
         : await succeeds('npm', 'run', '-s', 'update', '--', resolve('.'), '--yes');
-    expect(said.replace(/\s+/g, ' ')).toMatch(/restarts no node; .*3 BEs take over .* at their next restart/);
+    // be.conf has not changed since 0.4.0.
+    expect(said.replace(/\s+/g, ' ')).toMatch(
+      release === '0.4.0' ? /restarts no node\. / : /restarts no node; .*3 BEs take over .* at their next restart/,
+    );
     if (existsSync(join(folder, 'node_modules'))) rmSync(join(folder, 'node_modules'));
     commit('Update');
     expect(readFileSync(join(folder, '.github/workflows/ci.yml'), 'utf8')).toBe('name: ours\n');
