@@ -79,6 +79,25 @@ describe('the planner, in worlds that nobody thought of', () => {
     expect(complaint).toBeNull();
   });
 
+  it('expects a BE to start after it has lost its storage while it ran, and was registered anew', () => {
+    const { complaint } = judged({
+      hosts: [{ fe: 'follower', be: 2, rack: 0 }],
+      replication: 2,
+      allow_outage: true,
+      password: false,
+      release: 0,
+      fresh: false,
+      killed: null,
+      live: false,
+      edits: [{ kind: 'host-added', host: { fe: 'follower', be: 1, rack: 0 } }],
+      before: [{ kind: 'storage-lost-unnoticed', at: 1 }],
+      after: [{ kind: 'silent', at: 0 }],
+      monitoring: null,
+      shared_data: false,
+    });
+    expect(complaint).toBeNull();
+  });
+
   it('may keep a compute node running while another one of three is down', () => {
     const { complaint } = judged({
       hosts: (['follower', 'follower', 'follower'] as const).map(fe => ({ fe, be: 1, rack: 0 })),

@@ -277,8 +277,11 @@ export const machineOperations = {
       if (service === 'starrocks-fe') {
         return updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, member_of_cluster: null } }));
       }
-      const data = machine.be[service];
-      return data === undefined ? machine : withBe(machine, service, { ...data, member_of_cluster: null });
+      const there = machine.be[service];
+      if (there === undefined) return machine;
+      // Only the membership says which folders had data.
+      const { lost_folders: _, ...data } = there;
+      return withBe(machine, service, { ...data, member_of_cluster: null });
     },
   }),
   /**
