@@ -17,6 +17,7 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
   let leader: LabHost;
   let followers: readonly LabHost[] = [];
   let last: LabHost;
+  let ofFirstLeader = {};
 
   const declare = (moved: readonly LabHost[], more: ClusterOptions['more'] = {}, ofLast: object = {}) =>
     cluster.declare({
@@ -24,6 +25,7 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
       host: ({ address }) => ({
         be: { storage: [{ path: '/data1/be' }] },
         folders: { fe_meta: moved.some(one => one.address === address) ? '/data1/fe' : '/meta1/fe' },
+        ...(address === leader?.address && ofFirstLeader),
         ...(address === last?.address && ofLast),
       }),
     });
@@ -85,6 +87,28 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
 
     await must(last, MOUNT);
     await cluster.deploy();
+  });
+
+  it('stops a BE whose disk was emptied, and restarts no other BE before the leader knows what it lacks', async () => {
+    await must(last, 'rm -rf /data1/be/*');
+    expect((await cluster.run('diagnose')).diagnoses.map(({ code }) => code)).toEqual(['D_DATA_LOST']);
+    const stop = [`stop starrocks-be on ${last.address}`];
+    for (const mode of ['plan', 'deploy'] as const) {
+      const report = await cluster.run(mode);
+      expect([codesOf(report), titlesOf(report)]).toEqual([['E_STORAGE_LOST'], stop]);
+    }
+
+    ofFirstLeader = { be_conf: { load_process_max_memory_limit_percent: 25 } };
+    declare(followers, {}, { disks_lost: true });
+    const atRestarts: ReturnType<typeof rowOfLast>[] = [];
+    const report = await cluster.project.run('deploy', {}, ({ doing }) => {
+      if (doing?.startsWith('restart ')) atRestarts.push(rowOfLast());
+    });
+    expect([codesOf(report), titlesOf(report).at(-1)]).toEqual([[], `restart starrocks-be on ${leader.address}`]);
+    const { LastStartTime = '', Status = '' } = (await atRestarts[0]) ?? {};
+    const reported = JSON.parse(Status).lastSuccessReportTabletsTime;
+    expect(Date.parse(reported) - Date.parse(LastStartTime)).toBeGreaterThanOrEqual(50_000);
+    await cluster.expectAllRows();
   });
 
   it('stops the leader of two followers before the other one, and keeps every row', async () => {
