@@ -9,7 +9,7 @@ export function describeInBrowser(name: string, tests: () => void): void {
   if (available) return void describe(name, tests);
   if (process.env['LAB'] !== 'required') return void describe.skip(name, tests);
   describe(name, () => {
-    it('has the browser that LAB=required asks for', () => {
+    it('finds a browser installed, as LAB=required demands', () => {
       throw new Error('there is no chromium; .ci/run installs it');
     });
   });

@@ -15,7 +15,7 @@ import { context, growth, pages } from './pages.ts';
 /** The folder for pictures of the pages, if a person wants to look at them. */
 const pictures = process.env['REPORT_PICTURES'];
 
-describeInBrowser('what GitHub shows', () => {
+describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
   let browser: Browser;
 
   beforeAll(() => {
@@ -44,26 +44,29 @@ describeInBrowser('what GitHub shows', () => {
   };
 
   describe('every page', () => {
-    it.each(Object.keys(pages) as (keyof typeof pages)[])('%s is whole, acts on nobody, and fits', async name => {
-      const page = await pageOf(name);
-      expect([page.acting, page.links, page.beyond]).toEqual([[], [], 0]);
-      expect(page.tables.filter(ragged)).toEqual([]);
-      // Of StarRocks' own many columns some are out of sight; of what is decided on, none.
-      expect(page.tables.filter(table => !ofStarRocks(table) && table.hidden > 0)).toEqual([]);
-      for (const { error, links, width } of page.drawings) {
-        expect([error, links]).toEqual([null, 0]);
-        expect(width).toBeGreaterThan(100);
-        expect(width).toBeLessThanOrEqual(WIDTH);
-      }
-      // Marks that were not read as marks.
-      expect(page.words).not.toMatch(/^\s*\||\| ?---|\*\*|<\/?\w+>|```|\[!/m);
-      // Dangers come before anything else that one might stop reading at.
-      const alert = page.order.findLastIndex(one => one === 'WARNING' || one === 'CAUTION');
-      if (alert >= 0) expect(page.order.slice(0, alert).filter(one => !/^[A-Z]+$|^h2$/.test(one))).toEqual([]);
-    });
+    it.each(Object.keys(pages) as (keyof typeof pages)[])(
+      '%s: renders completely, has no active HTML or links, and fits the page width',
+      async name => {
+        const page = await pageOf(name);
+        expect([page.acting, page.links, page.beyond]).toEqual([[], [], 0]);
+        expect(page.tables.filter(ragged)).toEqual([]);
+        // Of StarRocks' own many columns some are out of sight; of what is decided on, none.
+        expect(page.tables.filter(table => !ofStarRocks(table) && table.hidden > 0)).toEqual([]);
+        for (const { error, links, width } of page.drawings) {
+          expect([error, links]).toEqual([null, 0]);
+          expect(width).toBeGreaterThan(100);
+          expect(width).toBeLessThanOrEqual(WIDTH);
+        }
+        // Marks that were not read as marks.
+        expect(page.words).not.toMatch(/^\s*\||\| ?---|\*\*|<\/?\w+>|```|\[!/m);
+        // Dangers come before anything else that one might stop reading at.
+        const alert = page.order.findLastIndex(one => one === 'WARNING' || one === 'CAUTION');
+        if (alert >= 0) expect(page.order.slice(0, alert).filter(one => !/^[A-Z]+$|^h2$/.test(one))).toEqual([]);
+      },
+    );
   });
 
-  it('the growth of a cluster: the new machine, marked in the drawing, and what follows what', async () => {
+  it('the plan to add a machine marks it as new in the diagram, and lists the steps in order', async () => {
     const page = await pageOf('growth of a machine');
     expect(page.headings[0]).toBe('📝 analytics: adds 192.168.1.13 as FE follower and BE; restarts no node');
     expect(page.alerts).toEqual([]);
@@ -78,7 +81,7 @@ describeInBrowser('what GitHub shows', () => {
     expect(time?.words).toEqual(expect.arrayContaining(['192.168.1.13', 'join starrocks-fe', 'add starrocks-be']));
   });
 
-  it('an outage: the warning is the first thing under the headline', async () => {
+  it('a plan with an outage shows the warning right under the headline', async () => {
     const page = await pageOf('config change with an outage');
     expect(page.order.slice(0, 3)).toEqual(['h2', 'WARNING', 'h3']);
     expect(page.headings[0]).toBe('⚠️ analytics: restarts 1 FE and 1 BE');
@@ -94,7 +97,7 @@ describeInBrowser('what GitHub shows', () => {
     ]);
   });
 
-  it('an upgrade: from which release to which, in the order of the plan', async () => {
+  it('an upgrade plan names the old and new release, and lists the steps in order', async () => {
     const page = await pageOf('upgrade');
     expect(page.headings[0]).toContain('upgrades StarRocks from 3.3.18 to 3.4.10; restarts 3 FEs and 3 BEs');
     expect(cells(page, 'What').map(first)).toEqual([
@@ -104,7 +107,7 @@ describeInBrowser('what GitHub shows', () => {
     ]);
   });
 
-  it('thirty machines that change alike: one phase, and each in the drawing', async () => {
+  it('the same change on thirty machines shows as one phase, with every machine in the diagrams', async () => {
     const page = await pageOf('thirty hosts');
     const all = Array.from({ length: 30 }, (_, at) => `192.168.1.${10 + at}`);
     expect(cells(page, 'What').map(first)).toEqual(['restart 30 BEs, one at a time']);
@@ -115,19 +118,19 @@ describeInBrowser('what GitHub shows', () => {
     expect(page.folds.at(-1)?.title).toBe('conf/be/be.conf on 192.168.1.10–39');
   });
 
-  it('nothing to do: one line', async () => {
+  it('a plan without changes is a single line', async () => {
     const page = await pageOf('nothing to do');
     expect(page.words.trim()).toBe('✅ analytics: changes nothing on any machine For commit 4f2a9c1d0b7e.');
   });
 
-  it('a plan that would be refused: why, before all else', async () => {
+  it('a plan that would be refused shows the reason first', async () => {
     const page = await pageOf('refused');
     expect(page.headings[0]).toMatch(/^❌ analytics: /);
     expect(page.order.slice(0, 3)).toEqual(['h2', 'CAUTION', 'CAUTION']);
     expect(page.alerts[1]?.text).toMatch(/^A deploy would refuse this\.\s*E_FE_PORT_MOVED/);
   });
 
-  it('a failed deploy: what failed, its log, its cause, and who was not reached because of it', async () => {
+  it('a failed deploy shows the failed step, its log and the likely cause', async () => {
     const page = await pageOf('deploy that failed');
     expect(page.headings).toEqual(['❌ analytics: deploy failed on 10.88.0.12']);
     expect(squeezed(page.alerts[0]?.text ?? '')).toBe(
@@ -142,13 +145,13 @@ describeInBrowser('what GitHub shows', () => {
     );
   });
 
-  it('a rollout that failed in the middle: how far it came', async () => {
+  it('a rollout that failed midway counts the done, failed and unstarted steps', async () => {
     const page = await pageOf('deploy that failed on thirty hosts');
     expect(page.headings[0]).toBe('❌ analytics: deploy failed on 192.168.1.22');
     expect(cells(page, 'Outcome').map(squeezed)[0]).toBe('✅ done: 12 ❌ failed: 1 ⏹️ not begun: 17');
   });
 
-  describe('text of others', () => {
+  describe('untrusted text', () => {
     const now = '2026-11-23T12:00:00.000Z';
     const makers: Record<string, (text: string) => string> = {
       comment: text => planComment(hostileReview(growth, text), { ...context, warnings: [text] }),
@@ -156,7 +159,7 @@ describeInBrowser('what GitHub shows', () => {
       'drift issue': text => driftIssue(hostile(text), null, now)?.body ?? '',
     };
 
-    it.each(Object.keys(makers))('adds nothing to a %s but itself', async name => {
+    it.each(Object.keys(makers))('appears literally in a %s, and injects no HTML, links or structure', async name => {
       const make = makers[name] ?? (() => '');
       const texts = hostileTexts.map(text => text.slice(0, 80).trim());
       const innocent = await look(`innocent ${name}`, make('innocent'));

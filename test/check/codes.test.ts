@@ -10,21 +10,21 @@ const explained = entries.map(([name]) => name);
 const used = new Set([...sourcesWithoutComments().values()].flatMap(text => text.match(CODE) ?? []));
 
 describe(CODES, () => {
-  it('explains every code of the program: add the missing ones there, and run `npm run docs`', () => {
+  it('explains every error code of the program: add the missing ones there, and run `npm run docs`', () => {
     expect([...used].filter(name => !explained.includes(name))).toEqual([]);
   });
 
-  it('explains no code that the program lacks', () => {
+  it('explains no error code that the program lacks', () => {
     expect(explained.filter(name => !used.has(name))).toEqual([]);
   });
 
-  it('has each code once, with its meaning and what to do', () => {
+  it('lists each error code once, with its meaning and what to do', () => {
     expect(explained.filter((name, at) => explained.indexOf(name) !== at)).toEqual([]);
     const isSentence = (text: string | undefined): boolean => text?.endsWith('.') === true;
     expect(entries.filter(([, entry]) => !isSentence(entry.means) || !isSentence(entry.do))).toEqual([]);
   });
 });
 
-it.each([...pageTexts()])('%s names only codes that exist', (_page, text) => {
+it.each([...pageTexts()])('%s names only error codes that exist', (_page, text) => {
   expect((text.match(CODE) ?? []).filter(name => !used.has(name))).toEqual([]);
 });

@@ -14,11 +14,11 @@ it.each([
   expect(text).toBe(freshText(text));
 });
 
-it('every verb has a command', () => {
+it('every run mode has a CLI command of the same name', () => {
   expect(COMMANDS.map(({ name }) => name)).toEqual(expect.arrayContaining([...VERB_NAMES]));
 });
 
-it('the list of commands keeps its order, loses a deleted command, and gets new ones at its end', () => {
+it('regenerating the command list keeps its order, drops deleted commands and appends new ones', () => {
   const list = withAllCommands('export const COMMANDS = [SQL_COMMAND, DELETED_COMMAND, INIT_COMMAND];');
   const names = list.slice(list.indexOf('= [')).match(/\w+_COMMAND/g);
   expect(names?.slice(0, 3)).toEqual(['SQL_COMMAND', 'INIT_COMMAND', 'BACKUP_COMMAND']);

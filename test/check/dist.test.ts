@@ -7,7 +7,7 @@ import { compile } from '#compiler/compile.ts';
 import { bundle } from '../../.github/actions/deploy/build.ts';
 
 it.each(['index.cjs', 'licenses.txt'])(
-  'dist/%s is what the sources bundle to: mend it with `npm run bundle`',
+  'dist/%s matches a fresh bundle of the sources: fix it with `npm run bundle`',
   async file => {
     const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-dist-'));
     try {
@@ -22,7 +22,7 @@ it.each(['index.cjs', 'licenses.txt'])(
 );
 
 it.runIf(process.platform === 'linux')(
-  'the bundle compiles where `ulimit -v` leaves no room for the WebAssembly of SSH',
+  "the bundled `compile` works under a `ulimit -v` too low for the SSH library's WebAssembly",
   async () => {
     const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-dist-'));
     try {
@@ -38,7 +38,7 @@ it.runIf(process.platform === 'linux')(
   },
 );
 
-it('the validators that the bundle brings compiled find the same mistakes as the sources', async () => {
+it("the bundle's precompiled validators report the same cluster.yaml mistakes as the sources", async () => {
   const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-dist-'));
   const text = `cluster: Two Words
 starrocks: { version: 4.1.8, pasword: X }

@@ -12,12 +12,12 @@ it('an editor that opens this repository checks and completes cluster.yaml', () 
   expect(recommendations).toContain('redhat.vscode-yaml');
 });
 
-it('an editor that opens cluster.yaml alone finds the same schema, whoever made it', () => {
+it('the header comments of cluster.yaml point to the same schema as the VS Code settings', () => {
   const [[schema = ''] = []] = Object.entries<string>(settings['yaml.schemas']);
   const head = readFileSync('cluster.yaml', 'utf8').split('\n').slice(0, 2);
   expect(head).toEqual([`# yaml-language-server: $schema=${schema}`, `# $schema: ${schema}`]);
 });
 
-it('an editor does not let anybody edit what is generated', () => {
+it('the VS Code settings make generated/ read-only', () => {
   expect(settings['files.readonlyInclude']).toEqual({ 'generated/**': true });
 });

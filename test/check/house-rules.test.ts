@@ -79,20 +79,20 @@ function users(folder: string, globals: readonly string[]): string[] {
 
 const inFolder = (folder: string) => (file: string) => file.startsWith(`${folder}/`);
 
-describe('the import graph', () => {
-  it('holds the compiler and the Action', () => {
+describe('the source code', () => {
+  it('includes both the compiler and the Action in the checked import graph', () => {
     expect([...graph.keys()].filter(inFolder('compiler')).length).toBeGreaterThan(10);
     expect([...graph.keys()].filter(inFolder(action)).length).toBeGreaterThan(10);
   });
 
-  it('has a compiler that knows nothing of the Action', () => {
+  it('of the compiler imports nothing from the Action', () => {
     const strayed = [...graph].filter(
       ([file, imports]) => inFolder('compiler')(file) && imports.some(inFolder('.github')),
     );
     expect(strayed).toEqual([]);
   });
 
-  it('has a compiler whose command line alone knows disk, network, clock and environment', () => {
+  it('of the compiler imports disk, network and process modules only in its command line', () => {
     const impure =
       /^(node:)?(fs|fs\/promises|net|http|https|child_process|os|process|timers|timers\/promises|dns|tls|worker_threads)$/;
     expect(
@@ -102,14 +102,14 @@ describe('the import graph', () => {
     ).toEqual([]);
   });
 
-  it('has a compiler that asks no clock, environment or chance, and of cryptography takes only hashes', () => {
+  it('of the compiler uses no clock, environment or randomness, and uses crypto only for hashes', () => {
     expect(importers(/^(node:)?crypto$/).filter(inFolder('compiler'))).toEqual(['compiler/emit/sha256.ts']);
     expect(users('compiler', ['Date', ...impureGlobals]).filter(file => !inFolder('compiler/command')(file))).toEqual(
       [],
     );
   });
 
-  it('has pure folders where the table says so', () => {
+  it("does no I/O and reads no clock in the folders that the README's layer table marks as pure", () => {
     const pure = layers.filter(({ isPure, path }) => isPure && path !== 'compiler');
     expect(pure.length).toBeGreaterThan(5);
     const impure =
@@ -120,13 +120,13 @@ describe('the import graph', () => {
     }
   });
 
-  it('has a layer for each file, and a file in each layer', () => {
+  it("has every file in a layer of the README's table, and no empty layer", () => {
     expect(sources().filter(file => layerOf(file) < 0)).toEqual([]);
     const used = new Set(sources().map(layerOf));
     expect(layers.filter((_, row) => !used.has(row))).toEqual([]);
   });
 
-  it('runs from each layer only to those below it', () => {
+  it('never imports from a higher layer', () => {
     const strayed = sources().flatMap(file =>
       importsOf(file)
         .filter(target => layerOf(target) < layerOf(file))
@@ -135,7 +135,7 @@ describe('the import graph', () => {
     expect(strayed).toEqual([]);
   });
 
-  it('has no circle', () => {
+  it('has no import cycle', () => {
     const done = new Set<string>();
     const circles: string[] = [];
     const visit = (file: string, way: readonly string[]): void => {
@@ -148,15 +148,15 @@ describe('the import graph', () => {
     expect(circles).toEqual([]);
   });
 
-  it('lets remote/ssh/ alone know ssh2', () => {
+  it('imports ssh2 only in remote/ssh/', () => {
     expect(importers(/^ssh2$/).filter(file => !inFolder(`${action}/remote/ssh`)(file))).toEqual([]);
   });
 
-  it('lets remote/starrocks/ alone know mysql2', () => {
+  it('imports mysql2 only in remote/starrocks/', () => {
     expect(importers(/^mysql2/).filter(file => !inFolder(`${action}/remote/starrocks`)(file))).toEqual([]);
   });
 
-  it('lets action/job.ts alone know @actions/core', () => {
+  it('imports @actions/core only in action/job.ts', () => {
     expect(importers(/^@actions\/core$/)).toEqual([`${action}/action/job.ts`]);
   });
 });
@@ -174,12 +174,12 @@ describe('the sources', () => {
     expect([...exporters].filter(([, files]) => files.length > 1)).toEqual([]);
   });
 
-  it('spread no object literal to hold off the formatter', () => {
+  it('contain no `...{` spread of an object literal, a trick that defeats the formatter', () => {
     expect(sources().filter(file => /\.\.\.\{/.test(readFileSync(file, 'utf8')))).toEqual([]);
   });
 });
 
-it('every kind of test belongs to a command', async () => {
+it('every Vitest project is run by an npm test script', async () => {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
   const { default: config } = await import('../vitest.config.ts');
   const kinds = config.test?.projects?.map(project => (project as { test: { name: string } }).test.name);

@@ -17,12 +17,12 @@ test('npm ci runs no script of a package, whatever npm the machine has, and refu
   expect(Object.values(manifest.allowScripts).filter(Boolean)).toEqual([]);
 });
 
-test('who installs the program gets no package but this one, because all others are bundled', () => {
+test('package.json has no runtime dependencies, because all packages are bundled', () => {
   expect(Object.keys(manifest).filter(key => /dependencies/i.test(key))).toEqual(['devDependencies']);
   expect(VERSION).toBe(manifest.version);
 });
 
-test('every version is exact', () => {
+test('package.json pins every dependency to an exact version', () => {
   expect(
     Object.entries(manifest.devDependencies).filter(([, version]) => !/^(npm:\S+@)?\d+\.\d+\.\d+$/.test(version)),
   ).toEqual([]);

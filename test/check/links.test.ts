@@ -28,7 +28,7 @@ function linksOf(page: string): string[] {
   return links;
 }
 
-describe('links', () => {
+describe('documentation links', () => {
   it.each([...pageTexts().keys()])('of %s lead to files and headings that exist', page => {
     expect(linksOf(page).flatMap(href => broken(page, href) ?? [])).toEqual([]);
   });
@@ -46,7 +46,7 @@ describe('links', () => {
     expect(manualPages().filter(page => !reached.has(page))).toEqual([]);
   });
 
-  it('are checked by the anchors that GitHub makes', () => {
+  it('are checked against heading anchors built the way GitHub builds them', () => {
     const page = lexer('# `cluster.yaml`, and *more*\n## Ports\n## Ports\n## E_OUTAGE: what now?\n');
     expect([...headingSlugs(page)]).toEqual(['clusteryaml-and-more', 'ports', 'ports-1', 'e_outage-what-now']);
   });

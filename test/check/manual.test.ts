@@ -14,7 +14,7 @@ it.each(['README.md', MANUAL_INDEX_PATH, ...manualPages()])('%s has at most abou
   expect(statSync(page).size).toBeLessThan(10_500);
 });
 
-it('a cluster gets every page at the same path: add a new one to features/install/manual.ts', () => {
+it("every manual page ships to a cluster's repository at the same path: add a new one to features/install/manual.ts", () => {
   const pages = Object.fromEntries(
     [MANUAL_INDEX_PATH, ...manualPages()].map(page => [page, readFileSync(page, 'utf8')]),
   );
@@ -22,7 +22,7 @@ it('a cluster gets every page at the same path: add a new one to features/instal
   expect(release.action).toMatchObject(pages);
 });
 
-it('every page that a message names is in the repository of a cluster, with that heading', () => {
+it("every manual page and heading that a message refers to ships to a cluster's repository", () => {
   // A text that is only the name of a file is no message.
   // features/install/ writes pages, and its test follows their links.
   const named = [...sourcesWithoutComments()]
@@ -42,18 +42,18 @@ it('every page that a message names is in the repository of a cluster, with that
   expect(named.filter(link => !exists(link))).toEqual([]);
 });
 
-describe('the README that release 0.2.0 or 0.3.0 wrote for a cluster', () => {
+describe('a cluster repository whose README was written by release 0.2.0 or 0.3.0', () => {
   const moved = ['.github/actions/deploy/cluster-yaml.md', '.github/actions/deploy/github.md'];
   const old = { ...release, action: Object.fromEntries(moved.map(path => [path, 'the old page'])) };
   const update = (readme: string) =>
     planUpdate(old, withMovedPageRedirects(release, readme), new Map(Object.entries(old.action)), true);
 
   it.each(['prepare-machines', 'backups', 'bring-data-back', 'another-password-for-root', 'repair'])(
-    'still finds #%s in the index',
+    "still finds the anchor #%s in the manual's index",
     id => expect(release.action[MANUAL_INDEX_PATH]).toContain(`<a id="${id}"></a>`),
   );
 
-  it('finds the way to each moved page after an update', () => {
+  it('gets a redirect for each moved manual page when it updates', () => {
     const { filesToWrite, filesToRemove } = update(moved.map(path => `[more](${path})`).join('\n'));
     expect(filesToRemove).toEqual([]);
     expect(moved.map(path => /\]\((.+?)\)/.exec(filesToWrite.get(path) ?? '')?.[1])).toEqual([
@@ -62,7 +62,7 @@ describe('the README that release 0.2.0 or 0.3.0 wrote for a cluster', () => {
     ]);
   });
 
-  it('keeps no old page that it does not link to', () => {
+  it('loses the old manual pages that its README does not link to when it updates', () => {
     expect(update('# Our cluster\n').filesToRemove).toEqual(moved);
   });
 });

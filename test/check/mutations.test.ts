@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { patched, patches } from '../mutations/patch.ts';
 
 // Trying all patches takes many minutes. A rule that was reworded shows here within a second.
-it('every patch in test/mutations finds its rule in the sources, and the files of its tests', () => {
+it('every patch in test/mutations still applies to the sources, and names test files that exist', () => {
   const stale = patches.flatMap(patch => {
     try {
       for (const { file } of patch.missedBy) readFileSync(file);

@@ -33,7 +33,7 @@ const wholeFile = (example: string): string =>
   example.startsWith('cluster:') ? example : stringify({ ...parse(FIRST_EXAMPLE), ...parse(example) });
 
 describe.each([...texts])('%s', (_path, text) => {
-  it('has fresh tables: write them anew with `npm run docs`', () => {
+  it('has up-to-date generated tables: regenerate them with `npm run docs`', () => {
     expect(text).toBe(withTables(text));
   });
 
@@ -44,7 +44,7 @@ describe.each([...texts])('%s', (_path, text) => {
     expect([...new Set(named)].filter(name => scripts[name] === undefined && !others.includes(name))).toEqual([]);
   });
 
-  it('shows only cluster files that compile', () => {
+  it('has only cluster.yaml examples that compile', () => {
     const findings = yamlExamples(text).flatMap(
       example => compile({ file: 'cluster.yaml', text: wholeFile(example), previous: null }).diagnostics,
     );
@@ -52,23 +52,26 @@ describe.each([...texts])('%s', (_path, text) => {
   });
 });
 
-it.each([...generatedPages()])('%s is fresh: write it anew with `npm run docs`', (path, text) => {
-  expect(texts.get(path)).toBe(text);
-});
+it.each([...generatedPages()])(
+  'the generated page %s is up to date: regenerate it with `npm run docs`',
+  (path, text) => {
+    expect(texts.get(path)).toBe(text);
+  },
+);
 
-it('each generated table stands on one page', () => {
+it('each generated table appears on exactly one documentation page', () => {
   const found = [...texts.values()].flatMap(text => [...text.matchAll(/<!-- (\w+):/g)].map(match => match[1]));
   expect(found.toSorted()).toEqual(Object.keys(TABLES).toSorted());
 });
 
-it('the pages of keys have every key once', () => {
+it('the reference pages list every cluster.yaml key exactly once', () => {
   const listed = [...[...keyPages().values()].join('').matchAll(/^\| `([^`]+)`/gm)].map(match => match[1] ?? '');
   expect(listed).toEqual([...new Set(listed)]);
   const lastPart = (key: string) => key.slice(key.lastIndexOf('.') + 1);
   expect(new Set(listed.map(lastPart))).toEqual(new Set(schemaKeys().map(({ name }) => name)));
 });
 
-it('no README takes the place of the front page', () => {
+it('there is no .github/README.md, which GitHub would show instead of the main README', () => {
   // GitHub looks in .github first.
   expect(existsSync('.github/README.md')).toBe(false);
 });
@@ -88,7 +91,7 @@ it('README.md says on its first screen that hosted runners reach no private addr
   expect(lines.slice(0, 30).join(' ')).toContain("GitHub's hosted runners cannot reach private addresses.");
 });
 
-it('an editor shows of every key what a change later does: fix it with `npm run docs`', async () => {
+it("the schema's hover text says for every key what changing it later does: fix it with `npm run docs`", async () => {
   const text = await readFile(KEYS, 'utf8');
   expect(text).toBe(withHoverText(text));
   expect(await readFile(SCHEMA, 'utf8')).toBe(schemaOf(text));
@@ -98,7 +101,7 @@ it('an editor shows of every key what a change later does: fix it with `npm run 
 it.each([
   [REPAIR, withChoices],
   [ACTION, withModes],
-])('%s names every verb: fix it with `npm run docs`', async (path, withVerbs) => {
+])('%s lists every run mode: fix it with `npm run docs`', async (path, withVerbs) => {
   const text = await readFile(path, 'utf8');
   expect(text).toBe(withVerbs(text));
   expect(text).toMatch(/reboot`?, `?register/);

@@ -4,7 +4,7 @@ import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import SAMPLE_MACHINES from '#deploy/remote/repository/sample-machines.json' with { type: 'json' };
 
-it('a new cluster begins with the recommended release, wherever somebody copies it from', () => {
+it('the sample cluster.yaml, the README and the schema all show the recommended StarRocks release', () => {
   const line = `starrocks: { version: ${RECOMMENDED_RELEASE} }`;
   const own = readFileSync('cluster.yaml', 'utf8');
   // A real cluster has the release of its owner's choice.

@@ -31,7 +31,7 @@ function isRecorded(statement: string): boolean {
   return recorded.some(line => pattern.test(line));
 }
 
-it('each statement of the program has a recorded real answer: add it to test/contract, and record that anew', () => {
+it('each SQL statement of the program has a recorded real StarRocks answer: add it to test/contract and record again', () => {
   const statements = programStatements().filter(text => !MESSAGES.includes(text));
   expect(statements).toContain('SHOW FRONTENDS');
   expect(statements.filter(text => !isRecorded(text))).toEqual(Object.keys(UNRECORDED).sort());

@@ -92,7 +92,7 @@ function outcomesOf(file: keyof typeof FILES): Record<string, string> {
 
 const blockedBy = (name: string): string => `Error: Not run: this test depends on "${name}", which did not pass.`;
 
-it('a chosen test brings the tests before it along, except those that the source skips', () => {
+it('selecting an e2e test also runs the earlier tests of its file, except skipped ones', () => {
   expect(outcomesOf('e2e/chosen')).toEqual({
     founds: 'passed',
     'is skipped': 'skipped',
@@ -112,19 +112,22 @@ it('after a failure, the later tests fail without running and name the test that
   });
 });
 
-it('a test that a failed hook has kept from running stops the story too', () => {
+it('a failed hook makes the later tests of an e2e file fail without running', () => {
   expect(outcomesOf('e2e/hook')).toEqual({ founds: 'skipped', 'is chosen': blockedBy('founds') });
 });
 
-it.each(['e2e/independent', 'unit/other'] as const)('the tests of %s run alone and keep their results', file => {
-  expect(outcomesOf(file)).toEqual({
-    'is left out': 'skipped',
-    'is chosen and fails': 'Error: broken',
-    'is chosen and passes': 'passed',
-  });
-});
+it.each(['e2e/independent', 'unit/other'] as const)(
+  'the tests of %s run independently: a failure does not block the next test',
+  file => {
+    expect(outcomesOf(file)).toEqual({
+      'is left out': 'skipped',
+      'is chosen and fails': 'Error: broken',
+      'is chosen and passes': 'passed',
+    });
+  },
+);
 
-it('a failure stops only its own story where a file has several', () => {
+it('a failure blocks only its own test sequence when a file has several', () => {
   expect(outcomesOf('e2e/two-stories')).toEqual({
     'prepares both': 'passed',
     'founds one': 'Error: broken',
@@ -136,6 +139,6 @@ it('a failure stops only its own story where a file has several', () => {
   });
 });
 
-it('is the runner of this project', () => {
+it('the Vitest config uses story-runner.ts as its test runner', () => {
   expect(resolve(config.test?.runner ?? '')).toBe(RUNNER);
 });

@@ -29,19 +29,19 @@ function keysWithoutKind(reference: SchemaNode, path: string): string[] {
   return hasKind && node.type !== undefined ? [] : [path];
 }
 
-it('every key of cluster.yaml has a kind of value: give it an `x-kind`', () => {
+it('every cluster.yaml key declares its value type: give it an `x-kind`', () => {
   expect(keysWithoutKind(schema, '')).toEqual([]);
   const properties = { a: { type: 'string' }, b: { type: 'object' }, c: { items: { type: 'string', 'x-kind': 'x' } } };
   expect(keysWithoutKind({ properties }, '')).toEqual(['.a', '.b', '.c[]']);
 });
 
-it('every option has a kind of value: name it in its placeholder', () => {
+it('every CLI option declares its value type: name it in its placeholder', () => {
   expect(() => programOf(COMMANDS)).not.toThrow();
   const options: CommandDefinition['options'] = command => command.option('--speed <knots>');
   expect(() => programOf([{ name: 'sail', summary: '', group: 'hidden', options, run: () => 0 }])).toThrow('<knots>');
 });
 
-it('every input of the Action has a kind of value: add it to INPUT_KINDS', () => {
+it('every input of the Action declares its value type: add it to INPUT_KINDS', () => {
   const { inputs } = parse(readFileSync('.github/actions/deploy/action.yml', 'utf8'));
   expect(Object.keys(INPUT_KINDS).sort()).toEqual(Object.keys(inputs).sort());
 });

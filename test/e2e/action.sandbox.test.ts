@@ -73,7 +73,7 @@ const inputs = (mode: string): Record<string, string> => ({
 });
 
 describe('the Action', () => {
-  it('deploys, and tells other jobs and people what it did', async () => {
+  it('deploys, and reports what it did in its outputs and the job summary', async () => {
     const { code, outputs, summary, log } = await action(inputs('deploy'));
     expect(log).not.toContain('::error');
     expect(code).toBe(0);
@@ -109,7 +109,7 @@ describe('the Action', () => {
     expect([code, outputs['changed'], outputs['outcome']]).toEqual([0, 'false', 'unchanged']);
   });
 
-  it('fails with one clear line, no stack trace, for what a person can mend', async () => {
+  it('fails with one clear line and no stack trace for an invalid SSH key or mode', async () => {
     const wrong = { ...inputs('deploy'), 'ssh-key': 'ssh-ed25519 AAAAC3 me@home' };
     const { code, log } = await action(wrong);
     expect(code).toBe(1);

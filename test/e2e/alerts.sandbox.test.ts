@@ -36,7 +36,7 @@ interface Notification {
 
 /** Prometheus and Alertmanager run with their compiled files, Alertmanager also with its options. */
 const tests = (): void => {
-  it('is told to the receiver that cluster.yaml names', async () => {
+  it('Alertmanager sends a critical alert to the receiver that cluster.yaml names', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-alerts-'));
     const { files } = compile({ file: 'cluster.yaml', text, previous: null });
     const host = `hosts/${ADDRESS}`;
@@ -72,4 +72,4 @@ const tests = (): void => {
   }, 120_000);
 };
 
-describeWithPrometheus('a cluster of which no node answers', tests, [ALERTMANAGER]);
+describeWithPrometheus('a cluster in which no node answers', tests, [ALERTMANAGER]);

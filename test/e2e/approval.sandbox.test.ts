@@ -56,7 +56,7 @@ describe('a deploy that waited for its approval', () => {
     expect(containers()).toEqual(before);
   });
 
-  it('is refused when its approval was lost on the way, and touches nothing', async () => {
+  it('is refused and changes nothing when the approval output was lost between the jobs', async () => {
     project.compile(wanted());
     const before = containers();
     await expect(project.run('deploy', { approved: 'lost' })).rejects.toMatchObject({
@@ -65,7 +65,7 @@ describe('a deploy that waited for its approval', () => {
     expect(containers()).toEqual(before);
   });
 
-  it('does nothing when a machine needs more than was approved, and shows both', async () => {
+  it('does nothing when a machine needs more than was approved, and lists approved and unapproved steps', async () => {
     project.compile(wanted());
     const approved = await approve();
     const [, , third] = sandbox.hosts;
@@ -80,7 +80,7 @@ describe('a deploy that waited for its approval', () => {
     expect(containers()).toEqual(before);
   });
 
-  it('does what was approved once that is all there is to do', async () => {
+  it('runs the approved steps once no other step is needed', async () => {
     const [, , third] = sandbox.hosts;
     third?.engine.containers.find(one => one.service.name === 'starrocks-be')?.start();
     await expect.poll(async () => (await project.run('status')).outcome, { timeout: 60_000 }).toBe('differs');

@@ -35,7 +35,7 @@ const owner = (path: string) => statSync(join(root, path)).uid;
 describeInLab('a node that does not run as root', () => {
   independentTests();
 
-  it('owns what it writes, also data of a node that ran as root, and neither programs nor secrets', () => {
+  it('takes ownership of its folders and of data written as root, but not of programs or secrets', () => {
     const { status, stdout, stderr } = run('id -u; echo more >"$STARROCKS_ROOT/be/pid"');
     expect([status, stderr]).toEqual([0, '']);
     expect(stdout).toMatch(new RegExp(`be/storage now belongs to ${UID}:${UID}\\n(.*\\n)*${UID}\\n$`));
@@ -45,7 +45,7 @@ describeInLab('a node that does not run as root', () => {
     expect(['be/lib/starrocks_be', 'run/state/be/secrets'].map(owner)).toEqual([0, 0]);
   });
 
-  it('is spared the work when nobody else has run it since', () => {
+  it('changes the ownership of its files again only if root has written there since', () => {
     run('true');
     expect(run('true').stdout).toBe('');
     // Deep files alone are not looked at: a node that starts as root also writes at the top.

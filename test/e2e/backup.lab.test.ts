@@ -29,7 +29,7 @@ describeInLab('backups on real machines', () => {
     await lab?.stop();
   });
 
-  it('all machines are lost, and new ones have every row, grant, group, view and variable', async () => {
+  it('a restore on new machines brings back every row, grant, group, view and variable after all were lost', async () => {
     cluster.project.env = s3.env;
     const { backup } = s3;
     cluster.declare({ more: { backup } });

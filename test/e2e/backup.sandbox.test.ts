@@ -82,7 +82,7 @@ const backup = (...options: readonly string[]) => run('backup', ...options);
 
 const listed = async (): Promise<BackupManifest[]> => JSON.parse((await backup('--list', '--json')).stdout);
 
-it('says what it would copy, and that there is no backup yet', async () => {
+it('`backup --dry-run` says what it would copy, and `backup --list` says that there is no backup yet', async () => {
   const { code, stdout } = await backup('--dry-run');
   expect([code, stdout]).toEqual([
     2,
@@ -92,12 +92,12 @@ it('says what it would copy, and that there is no backup yet', async () => {
   expect(s3.objects()).toEqual([]);
 });
 
-it('would copy only the databases that the command line chooses', async () => {
+it('`backup --dry-run --databases` plans to copy only the chosen databases', async () => {
   const { stdout } = await backup('--dry-run', '--databases', 'sales');
   expect(stdout).toContain('lab: a backup would copy 1 chosen database to s3://backups/of/all');
 });
 
-it('leaves none if its runner is killed, and the next run goes on with the snapshot', async () => {
+it('a killed backup is not listed, and the next run completes it from the same snapshot', async () => {
   await killedAt(cluster.project, /backing up \w+: uploading/, undefined, 'backup');
   expect(await listed()).toEqual([]);
   const [begun] = await cluster.sql(cluster.host(1), 'SHOW BACKUP');
@@ -108,7 +108,7 @@ it('leaves none if its runner is killed, and the next run goes on with the snaps
   expect(Object.values(manifest?.databases ?? {}).map(({ snapshot }) => snapshot)).toContain(begun?.['SnapshotName']);
 });
 
-it('proves itself: a part has come back, was compared, and is gone; Prometheus knows', async () => {
+it('a backup is verified by a trial restore that is dropped afterwards, and Prometheus gets its timestamp', async () => {
   expect(await listed()).toMatchObject([{ proven: true }]);
   expect(said).toMatch(/prove the backup .* came back with all \d+ rows?, and their values/);
   const databases = await cluster.sql(cluster.host(0), "SHOW PROC '/dbs'");
@@ -118,7 +118,7 @@ it('proves itself: a part has come back, was compared, and is gone; Prometheus k
   expect((await backup('--list', '--rules')).stdout).toBe(stdout);
 });
 
-it('survives the loss of the leader, and copies what is there now', async () => {
+it('a backup survives a restart of the leader during the upload, and uses a new snapshot', async () => {
   const leader = await cluster.leader();
   let struck: Promise<unknown> | null = null;
   const report = await cluster.project.run('backup', {}, ({ doing }) => {
@@ -141,7 +141,7 @@ async function inTerminal(options: readonly string[], answers: Readonly<Record<s
   return shown;
 }
 
-it('brings a table back beside the one that somebody has spoilt', async () => {
+it('`restore` brings a table back under a new name beside the damaged table', async () => {
   await cluster.sql(cluster.host(0), 'INSERT INTO sales.orders VALUES (8)');
   expect((await run('restore')).stdout).toContain('  sales: orders\n');
   // `--yes` is no answer to a swap.
@@ -151,7 +151,7 @@ it('brings a table back beside the one that somebody has spoilt', async () => {
   expect([await rowsOf('sales.orders'), await rowsOf('sales.orders_restored')]).toEqual(['2', '1']);
 });
 
-it('swaps it after a yes that names the table, and keeps the old rows', async () => {
+it('`restore` swaps the restored table in after a confirmation that names it, and keeps the old rows', async () => {
   await cluster.sql(cluster.host(0), 'DROP TABLE IF EXISTS sales.orders_restored FORCE');
   const answers = { 'Restore this?': 'y', 'Replace sales.orders?': 'y' };
   const { code, text, questions } = await inTerminal(['sales.orders'], answers);
@@ -160,7 +160,7 @@ it('swaps it after a yes that names the table, and keeps the old rows', async ()
   expect([await rowsOf('sales.orders'), await rowsOf('sales.orders_replaced')]).toEqual(['1', '2']);
 });
 
-it('brings the metadata of the FEs back, beside what is there', async () => {
+it('`restore --metadata` puts the FE metadata into a new folder beside the current one', async () => {
   const [{ name = '', metadata } = {}] = await listed();
   const { code, stdout } = await run('restore', '--metadata');
   expect([code, stdout], said).toEqual([0, expect.stringContaining(`/meta.backup-${name} on ${metadata?.host}.`)]);
@@ -170,7 +170,7 @@ it('brings the metadata of the FEs back, beside what is there', async () => {
   expect(readdirSync(`${meta}.backup-${name}/image/v2`)).toEqual([`image.${metadata?.image}`]);
 });
 
-it('shows the keys in no output, no argument of a process and no log of StarRocks', async () => {
+it("the bucket's secret key appears in no output, no process argument and no StarRocks log", async () => {
   const forms = formsOf(KEYS.BACKUP_KEY);
   const outputs = cluster.hosts.flatMap(({ engine }) => engine.containers.map(({ log }) => log));
   const files = cluster.hosts.flatMap(({ deployDir }) =>
@@ -185,7 +185,7 @@ it('shows the keys in no output, no argument of a process and no log of StarRock
   expect(await watch.end()).toMatchObject({ hits: [] });
 });
 
-it('tells a file that the bucket has lost before it restores anything, and the list and Prometheus know', async () => {
+it('`restore` fails if the bucket has lost a file, and the backup list and Prometheus show the damage', async () => {
   const [{ databases = {} } = {}] = await listed();
   s3.lose(new RegExp(String.raw`__ss_${databases['sales']?.snapshot}/.*\.dat\.`));
   const { code, stdout } = await run('restore', 'sales.orders');
@@ -196,7 +196,7 @@ it('tells a file that the bucket has lost before it restores anything, and the l
   expect(told.stdout).toContain('starrocks_incomplete_backup_timestamp_seconds');
 });
 
-it('brings a table back from the folder of a cluster, with keys that may only read', async () => {
+it('`restore --from` brings a table back from an S3 path with read-only keys', async () => {
   const [, { name = '' } = {}] = await listed();
   const keys = { RESTORE_ACCESS_KEY: s3.reader.access_key, RESTORE_SECRET_KEY: s3.reader.secret_key };
   const { code, stdout } = await runWith(keys, 'restore', 'sales.orders', '--from', `s3://backups/of/all/lab/${name}`);

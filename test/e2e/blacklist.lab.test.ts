@@ -5,7 +5,7 @@ import { BE_PORT, becomes, closes, laterOf, titlesOf } from './cluster.ts';
 import { killedAt } from './killed-runner.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
-describeInLab('BEs that leave before they stop', () => {
+describeInLab('blacklisting BEs before their restart', () => {
   let cluster: LabCluster;
   inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, made => {
     cluster = made;
@@ -37,7 +37,7 @@ describeInLab('BEs that leave before they stop', () => {
       kind === 'blacklisted' ? [`${severity} ${node}`] : [],
     );
 
-  it('are named by status if the runner is killed while one is out', async () => {
+  it('status names a BE that a killed run has left on the blacklist', async () => {
     const id = await idOf(0);
     declare(20);
     await killedAt(cluster.project, /starrocks-be: restart/, () => closes(cluster.host(0), BE_PORT));
@@ -45,7 +45,7 @@ describeInLab('BEs that leave before they stop', () => {
     await becomes(blacklistFindings, [`error ${cluster.host(0).address}/starrocks-be`]);
   });
 
-  it('are all back after the next run, also if others are killed while they take one back and one out', async () => {
+  it('the next run takes every BE off the blacklist, even after runs were killed while changing it', async () => {
     await killedAt(cluster.project, /off the blacklist/);
     const id = await idOf(1);
     const isOut = async () => (await entries()).flat().includes(id);
@@ -56,7 +56,7 @@ describeInLab('BEs that leave before they stop', () => {
     expect(await blacklistFindings()).toEqual([]);
   });
 
-  it("keep a person's entry, and no other BE stops while it exists", async () => {
+  it('a deploy keeps a blacklist entry that a person made, and stops no other BE while it exists', async () => {
     const [id, third] = [await idOf(2), cluster.host(2).address];
     await cluster.sql(cluster.host(1), `ADD BACKEND BLACKLIST ${id}`);
     expect(await blacklistFindings()).toEqual([`warning ${third}/starrocks-be`]);
@@ -69,7 +69,7 @@ describeInLab('BEs that leave before they stop', () => {
     expect(laterOf(await cluster.deploy())).toEqual([]);
   });
 
-  it('have every acknowledged row on all replicas', async () => {
+  it('every acknowledged row is on all replicas afterwards', async () => {
     expect(await (await cluster.client()).end()).toEqual({ lost: 0, differing: 0 });
   });
 });

@@ -29,7 +29,7 @@ describeInLab('a cluster of three machines that was made by hand', () => {
     await lab?.stop();
   });
 
-  it('is described by look and import, adopted without a restart, and then as declared', async () => {
+  it('is imported into a cluster.yaml, adopted without a restart, and then matches that file', async () => {
     const [first, second, third] = [cluster.host(0), cluster.host(1), cluster.host(2)];
     const sql = (statement: string) => cluster.sql(first, statement);
     const network = `priority_networks = 192.168.0.0/24;${first.address.split('.').slice(0, 2).join('.')}.0.0/16`;

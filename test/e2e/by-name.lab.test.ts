@@ -49,7 +49,7 @@ function story(): void {
     cluster.project.commit('another cluster.yaml');
   };
 
-  it('is imported with its names, and adopted without a restart', async () => {
+  it('an FQDN cluster is imported with its host names, and adopted without a restart', async () => {
     const [first, ...others] = [cluster.host(0), cluster.host(1), cluster.host(2)] as const;
     const sql = (statement: string) => cluster.sql(first, statement);
     const alive = async (nodes: string) => column(await sql(`SHOW ${nodes}`), 'Alive').filter(one => one === 'true');
@@ -78,7 +78,7 @@ function story(): void {
     expect(await cluster.containers()).toEqual(before);
   });
 
-  it('is upgraded, each node comes back under its name, and proxies with names share an address', async () => {
+  it('an upgrade brings each node back under its host name, and proxies with host names share a virtual IP', async () => {
     const clients = `clients: { hosts: [${names.slice(0, 2).join(', ')}], address: ${lab.freeAddress} }\n`;
     declare(`${yaml.replaceAll(version, next)}${clients}`);
     const report = await cluster.deploy();

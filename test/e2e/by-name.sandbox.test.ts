@@ -10,7 +10,7 @@ const cluster = await clusterInSandbox({ hosts: 4, named: true });
 const three = cluster.hosts.slice(0, 3);
 const names = cluster.hosts.map(({ address }) => address);
 
-it('a cluster of machines with names is founded, and all its nodes are registered by these', async () => {
+it('a cluster is created on machines with host names, and every node is registered by its name', async () => {
   expect(names[0]).toBe('db-1.sandbox');
   cluster.declare({ hosts: three });
   const report = await cluster.deploy();
@@ -21,7 +21,7 @@ it('a cluster of machines with names is founded, and all its nodes are registere
   expect([again.outcome, again.counters['exchanges']]).toEqual(['unchanged', 3]);
 });
 
-it('a fourth machine joins it by one name', async () => {
+it('a fourth machine joins the cluster when its host name is added to cluster.yaml', async () => {
   cluster.declare();
   const report = await cluster.deploy();
   expect(titlesOf(report)).toContain('join starrocks-fe on db-4.sandbox');
@@ -29,7 +29,7 @@ it('a fourth machine joins it by one name', async () => {
   expect(column(report.frontends, 'IP').toSorted()).toEqual(names);
 });
 
-it('a machine that does not know a name is not touched, and the name is told', async () => {
+it('a deploy is refused if a machine cannot resolve the other host names, and the error lists them', async () => {
   const [before, last] = [await cluster.containers(), cluster.host(3)];
   writeFileSync(join(last.folder, 'etc/hosts'), `${last.ip} ${last.address}\n`);
   cluster.declare({ host: (_, at) => (at === 3 ? { be_conf: { be_service_threads: '70' } } : {}) });

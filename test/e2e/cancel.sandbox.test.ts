@@ -101,7 +101,7 @@ const told = (steps: readonly { readonly title: string; readonly outcome: string
 describe('a deploy that is cancelled while a machine is busy', () => {
   let docker: SlowDocker;
 
-  it('has left a report that says so before anything can go wrong', async () => {
+  it('has already written a failure report in advance, in case the process is killed', async () => {
     project.compile(yaml(20));
     docker = new SlowDocker();
     const { child, over } = beginDeploy();
@@ -112,7 +112,7 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     expect(await over).toBe(1);
   });
 
-  it('tells what it left running, in report, summary and outputs', () => {
+  it('names the step that it left running, in its report and the job summary', () => {
     expect(docker.hangs).toBe(true);
     expect(report()).toMatchObject({
       outcome: 'failed',
@@ -124,7 +124,7 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     expect(readFileSync(files().GITHUB_OUTPUT, 'utf8')).toMatch(/outcome<<\S+\nfailed\n/);
   });
 
-  it('leaves its record, with the rows from before, in the artifact', () => {
+  it('leaves its audit record in the artifact, with the node list from before the run', () => {
     const record = JSON.parse(kept('record.json'));
     expect(record).toMatchObject({ mode: 'deploy', outcome: 'failed', actor: 'ada', repository: 'acme/infra' });
     expect(told(record.steps)).toEqual(told(report().steps));
@@ -136,7 +136,7 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     ]);
   });
 
-  it('is waited for by the next one, which finds its work done', async () => {
+  it('holds up the next deploy, which waits for the lock and then finds the work done', async () => {
     const [before] = host(1).engine.containers.map(container => container.id);
     let waited = false;
     const next = project.run('deploy', {}, ({ doing }) => {
@@ -152,7 +152,7 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     expect((await project.run('status')).outcome).toBe('converged');
   });
 
-  it('is remembered by both machines: by the FE’s at once, by the busy one when it was done', async () => {
+  it('is recorded in the history of both the FE machine and the busy machine', async () => {
     const { runs } = await readRunHistory(await project.prepare('status'));
     expect(runs.map(({ mode, outcome, hosts }) => [mode, outcome, hosts])).toEqual([
       ['deploy', 'failed', ['127.0.0.161', '127.0.0.162']],
@@ -160,7 +160,7 @@ describe('a deploy that is cancelled while a machine is busy', () => {
     ]);
   });
 
-  it('prints nothing that the runner would obey when Docker answers with commands of its own', async () => {
+  it("escapes workflow commands in Docker's output, so that the runner does not execute them", async () => {
     project.compile(yaml(30));
     docker.turnHostile();
     expect(await beginDeploy().over).toBe(1);

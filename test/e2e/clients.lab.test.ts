@@ -64,7 +64,7 @@ function story(): void {
 
   const about = (service: string, titles: readonly string[]): string[] => titles.filter(one => one.includes(service));
 
-  it('start after the cluster, pass HTTP on, and the report says where they are', async () => {
+  it('the proxies start after the cluster, forward HTTP, and are listed in the report with their URLs', async () => {
     declare({});
     const report = await cluster.deploy();
     expect(titlesOf(report).slice(-2)).toEqual([first, second].map(one => `start starrocks-haproxy on ${one.address}`));
@@ -75,7 +75,7 @@ function story(): void {
     expect(await answer.json()).toMatchObject({ status: 'OK' });
   });
 
-  it('take a Stream Load from a client that follows no redirect', async () => {
+  it('a proxy accepts a Stream Load from a client that follows no redirect', async () => {
     const answer = await fetch(`http://${first.address}:8080/api/${CLIENT_DATABASE}/stock/_stream_load`, {
       method: 'PUT',
       headers: { authorization: `Basic ${btoa('root:')}` },
@@ -85,7 +85,7 @@ function story(): void {
     expect(await answer.json()).toMatchObject({ Status: 'Success' });
   });
 
-  it('are replaced one by one, and clients that know both always find one', async () => {
+  it('the proxies are replaced one by one, so a client that knows both always reaches one', async () => {
     const both = [first, second].map(({ address: host }) => ({ host, port: 3306 }));
     const { failures } = await withClients(both, async () => {
       declare({ image: 'haproxy:3.4.9' });
@@ -96,7 +96,7 @@ function story(): void {
     expect(failures).toEqual([]);
   });
 
-  it('take no address that another machine has', async () => {
+  it('a deploy refuses a virtual IP that another machine already has', async () => {
     await must(third, `ip address add ${moving.host}/25 dev eth0`);
     declare({ moves: true });
     const report = await cluster.run('deploy');
@@ -104,7 +104,7 @@ function story(): void {
     expect([report.outcome, ...new Set(codesOf(report))]).toEqual(['refused', 'E_ADDRESS_TAKEN']);
   });
 
-  it('get a free address on one machine, and nothing restarts', async () => {
+  it('a free virtual IP is assigned to one proxy machine without restarting anything', async () => {
     const before = await cluster.containers();
     const report = await cluster.deploy();
     expect(await cluster.touchedSince(before)).toEqual(
@@ -119,7 +119,7 @@ function story(): void {
     expect((await cluster.run('deploy')).outcome).toBe('unchanged');
   });
 
-  it('hide the restart of every FE at that address, and a third proxy does not take it', async () => {
+  it('clients of the virtual IP see no failure while every FE restarts, and a new third proxy does not take the IP', async () => {
     const { answered, failures } = await withClients([moving], async () => {
       declare({ connections: '4097', proxies: 3 });
       const report = await cluster.deploy();
@@ -132,7 +132,7 @@ function story(): void {
     expect(await takeovers(cluster.hosts)).toEqual([1, 0, 0]);
   });
 
-  it('hide an FE that dies', async () => {
+  it('clients of the virtual IP lose at most three queries when an FE dies', async () => {
     const leader = await cluster.leader();
     const follower = cluster.hosts.find(host => host !== leader) ?? leader;
     const { answered, failures } = await withClients([moving], async () => {
@@ -144,7 +144,7 @@ function story(): void {
     expect(answered).toBeGreaterThan(20);
   });
 
-  it('move the address when its machine loses power, and not back', async ({ annotate }) => {
+  it('the virtual IP moves when its machine loses power, and does not move back', async ({ annotate }) => {
     const begin = performance.now();
     await first.kill();
     await becomes(() => isServed(moving), true);
@@ -155,7 +155,7 @@ function story(): void {
     expect(await holders()).toEqual([second.name]);
   });
 
-  it('move the address at most once for a new image, and never to one that leaves', async () => {
+  it('the virtual IP moves at most once for a new HAProxy image, and never to a proxy that is being removed', async () => {
     declare({ image: 'haproxy:3.4.10', proxies: 2 });
     const report = await cluster.deployWith(/remove starrocks-haproxy/, async () =>
       expect(await takeovers([third])).toEqual([0]),
@@ -175,14 +175,14 @@ function story(): void {
     expect(await isServed(moving)).toBe(true);
   });
 
-  it('move the address when HAProxy stops', async () => {
+  it('the virtual IP moves to the other proxy when HAProxy stops', async () => {
     const [holder, other] = (await holders()).includes(first.name) ? [first, second] : [second, first];
     await must(holder, 'docker stop starrocks-haproxy');
     await becomes(holders, [other.name]);
     await must(holder, 'docker start starrocks-haproxy');
   });
 
-  it('are both found with the address behind a firewall, and after keepalived was killed', async () => {
+  it('status reports the virtual IP on two machines when a firewall blocks VRRP, and after keepalived was killed', async () => {
     const open = await blockVrrp(second);
     await becomes(errors, [`it is on ${first.address} and ${second.address}`]);
     await must(second, 'docker kill starrocks-keepalived');
@@ -192,7 +192,7 @@ function story(): void {
     expect(await holders()).toEqual([first.name]);
   });
 
-  it('give the address up with its key', async () => {
+  it('the virtual IP and keepalived are removed when the address is deleted from cluster.yaml', async () => {
     declare({ moves: false });
     expect(about('starrocks-', titlesOf(await cluster.deploy()))).toEqual(
       [first, second].map(one => `remove starrocks-keepalived on ${one.address}`),
@@ -201,4 +201,4 @@ function story(): void {
   });
 }
 
-describeInLab('the proxies of clients', () => describeWith(PROXY_PROGRAMS, 'in their real programs', story));
+describeInLab('the HAProxy proxies for clients', () => describeWith(PROXY_PROGRAMS, 'in their real programs', story));

@@ -152,12 +152,12 @@ interface Check {
 describe('before anything is deployed', () => {
   independentTests();
 
-  it('history has nothing to tell, and says so', async () => {
+  it('history says that no run has changed anything yet', async () => {
     expect(await command('history')).toEqual({ code: 0, stdout: 'No run has changed anything yet.\n', stderr: '' });
     expect(await json('history')).toEqual([]);
   });
 
-  it('doctor looks at the checkout and at every machine, and its exit code says whether something is to be mended', async () => {
+  it('doctor checks the checkout and every machine, and exits with 2 only if a check fails', async () => {
     const { code, stdout, stderr } = await command('doctor', [...files(), '--json']);
     const checks = JSON.parse(stdout) as Check[];
     const levels = (of: string) =>
@@ -181,7 +181,7 @@ describe('before anything is deployed', () => {
     expect([code, stderr]).toEqual([checks.some(one => one.level === 'fail') ? 2 : 0, '']);
   });
 
-  it('doctor says once what is the same on all machines, and only counts what is well', async () => {
+  it('doctor prints a result that all machines share once, and only counts the checks that pass', async () => {
     const { stdout } = await command('doctor');
     expect(stdout).toMatch(/^ok {6}here {2}private key: the key in SSH_PRIVATE_KEY \(SHA256:\S+\) can be used$/m);
     expect(stdout).toMatch(new RegExp(`^ok {6}${addresses().join(', ')} {2}\\d+ checks each$`, 'm'));
@@ -191,7 +191,7 @@ describe('before anything is deployed', () => {
     expect(stdout).toMatch(/^\d+ checks of this checkout and 3 machines: \d+ to fix, /m);
   });
 
-  it('doctor names a missing key, and asks no machine', async () => {
+  it('doctor reports a missing SSH key, and checks no machine', async () => {
     const { code, stdout } = await command('doctor', files(), without('SSH_PRIVATE_KEY'));
     expect([code, stdout]).toEqual([
       2,
@@ -202,14 +202,14 @@ describe('before anything is deployed', () => {
     expect(stdout).not.toContain('GitHub');
   });
 
-  it('doctor --github shows the settings on GitHub and how they are made, and nothing else', async () => {
+  it('doctor --github shows only the GitHub settings and the commands that create them', async () => {
     const { stdout } = await command('doctor', [...files(), '--github']);
     expect(stdout).toMatch(/^\? {7}GitHub {2}environments, secrets and the runner: this clone has no origin/);
     expect(stdout).toContain('gh secret set SSH_PRIVATE_KEY --env starrocks');
     expect(stdout).not.toContain('127.0.0.');
   });
 
-  it('doctor --fix changes nothing where nobody can agree', async () => {
+  it('doctor --fix changes nothing without a terminal in which to confirm', async () => {
     const { stdout, stderr } = await command('doctor', [...files(), '--fix']);
     expect(stderr).toMatch(
       /^(There is nothing that --fix could do\.|.+Nothing was changed: nobody can answer here\.)/s,
@@ -217,12 +217,12 @@ describe('before anything is deployed', () => {
     expect(stdout).toMatch(/checks of this checkout and 3 machines/);
   });
 
-  it('doctor names a key that nobody can open', async () => {
+  it('doctor reports an SSH key whose passphrase is missing', async () => {
     const { code, stdout } = await command('doctor', files(), without('SSH_PASSPHRASE'));
     expect([code, stdout]).toEqual([2, expect.stringMatching(/^FAIL {4}here {2}private key: .+passphrase/m)]);
   });
 
-  it('doctor names a missing password, and looks at the machines all the same', async () => {
+  it('doctor reports a missing root password, and still checks the machines', async () => {
     const { code, stdout } = await command('doctor', files(), without('STARROCKS_PASSWORD'));
     expect([code, stdout]).toEqual([
       2,
@@ -231,7 +231,7 @@ describe('before anything is deployed', () => {
     expect(stdout).toContain('and 3 machines');
   });
 
-  it('doctor names a machine whose host key nobody vouched for, and looks at the others', async () => {
+  it('doctor reports a machine whose host key is unknown, and checks the other machines', async () => {
     const other = new Project(key);
     try {
       const text = readFileSync(join(project.folder, 'cluster.yaml'), 'utf8');
@@ -249,7 +249,7 @@ describe('before anything is deployed', () => {
     }
   });
 
-  it('drift says with exit code 2 that all is still to be done', async () => {
+  it('drift exits with 2 and plans to create the cluster', async () => {
     const { code, stdout } = await command('drift');
     expect([code, stdout]).toEqual([2, expect.stringContaining('planned   found the cluster on 127.0.0.181')]);
   });
@@ -289,17 +289,17 @@ describe('a cluster that the Action has deployed', () => {
     expect(await json('drift')).toMatchObject({ outcome: 'converged', steps: [], findings: [] });
   });
 
-  it('is verified', async () => {
+  it('passes `verify`', async () => {
     const { code, stdout } = await command('verify');
     expect([code, stdout]).toEqual([0, expect.stringContaining('sandbox is as declared')]);
   });
 
-  it('is shown by look without an address', async () => {
+  it('is shown as running by the `look` command, which needs no address', async () => {
     const { code, stdout } = await command('look');
     expect([code, stdout]).toEqual([0, expect.stringContaining('All 3 FEs and 3 BEs run.')]);
   });
 
-  it.each(['register', 'drop', 'adopt'])('has nothing to %s, and nobody is touched', async verb => {
+  it.each(['register', 'drop', 'adopt'])('needs no change from `%s`, which touches no container', async verb => {
     const before = containers();
     const { code, stdout } = await command(verb, [...files(), '--reason', 'a look']);
     const unchanged = addresses().map(address => `${address}  unchanged\n`);
@@ -307,7 +307,7 @@ describe('a cluster that the Action has deployed', () => {
     expect(containers()).toEqual(before);
   });
 
-  it('remembers who did what, from which run, for which commit', async () => {
+  it('has a history that shows who deployed what, from which workflow run and commit', async () => {
     const { code, stdout, stderr } = await command('history');
     expect([code, stderr]).toEqual([0, '']);
     const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: project.folder, encoding: 'utf8' }).slice(0, 12);
@@ -326,7 +326,7 @@ describe('an operator', () => {
     join(project.folder, 'known_hosts'),
   ];
 
-  it('runs a command everywhere, whose arguments stay arguments, and learns where it failed', async () => {
+  it('runs a command on every machine with `exec`, with its arguments intact, and sees where it failed', async () => {
     const printed = await command('exec', [...reach(), 'printf', '%s\\n', `it's  $HOME`, ';']);
     expect([printed.code, printed.stdout.split('\n').toSorted().slice(1)]).toEqual([
       0,
@@ -339,14 +339,14 @@ describe('an operator', () => {
     expect(failed.stderr).toMatch(/^The command failed on 1 of 2 machines:\n127\.0\.0\.182: exit code 7\n$/m);
   });
 
-  it('runs one in the containers of a service, and none where nothing is chosen', async () => {
+  it('runs `exec` in the containers of a service, and gets an error if no machine has that service', async () => {
     const inside = await command('exec', [...reach(), '--service', 'starrocks-be', 'test -e /opt/starrocks/be']);
     expect(inside.stderr).toBe('The command succeeded on all 3 machines.\n');
     const nowhere = await command('exec', [...reach(), '--service', 'starrocks-cn', 'true']);
     expect([nowhere.code, nowhere.stderr]).toEqual([1, expect.stringContaining('E_NO_MACHINE')]);
   });
 
-  it('asks the leader in a script, which ends at the first error, in the words of StarRocks', async () => {
+  it("runs statements with `sql`, which stops at the first error and prints StarRocks' message", async () => {
     const rows = await command('sql', [...reach(), 'SHOW FRONTENDS; SELECT 2']);
     expect([rows.code, rows.stderr]).toEqual([0, '']);
     expect(rows.stdout).toMatch(/^Name\tIP\t.+\n(.+\n){3}2\n2\n$/);
@@ -362,7 +362,7 @@ describe('an operator', () => {
     });
   });
 
-  it('works on a cluster that no cluster.yaml describes', async () => {
+  it('uses `sql` and `exec` with --address on a cluster without a cluster.yaml', async () => {
     const { code, stdout } = await command('sql', ['--address', '127.0.0.182', 'SELECT 1']);
     expect([code, stdout]).toEqual([0, '1\n1\n']);
     const hosts = join(runner, 'known_hosts');
@@ -401,7 +401,7 @@ describe('an operator', () => {
     await expect.poll(followers).toBe('');
   });
 
-  it('types the password that the environment lacks, cancels a statement, and is led to a new leader', async () => {
+  it('types the missing password in the `sql` shell, cancels a statement, and is reconnected to a new leader', async () => {
     const prompt = [process.execPath, ...program(), 'sql', ...reach()].map(shellQuote).join(' ');
     const child = spawn('script', ['--quiet', '--return', '--command', prompt, '/dev/null'], {
       env: { ...without('STARROCKS_PASSWORD'), TERM: 'xterm' },
@@ -447,7 +447,7 @@ describe('restart', () => {
     return Object.fromEntries([...of(frontends, 'FE', 'StartTime'), ...of(backends, 'BE', 'LastStartTime')]);
   };
 
-  it('does nothing when nobody says why', async () => {
+  it('is refused without --reason, and changes nothing', async () => {
     const before = containers();
     const { code, stdout, stderr } = await command('restart', [...files(), ...wanted]);
     expect([code, stdout, stderr]).toEqual([
@@ -458,7 +458,7 @@ describe('restart', () => {
     expect(containers()).toEqual(before);
   });
 
-  it('takes the one service once, and nobody else', async () => {
+  it('restarts only the chosen service, exactly once', async () => {
     const before = await starts();
     const others = containers().filter(one => !one.startsWith('127.0.0.182 starrocks-be'));
     const started = vi.spyOn(container(1, 'starrocks-be'), 'start');
@@ -471,7 +471,7 @@ describe('restart', () => {
     expect(containers().filter(one => others.includes(one))).toEqual(others);
   });
 
-  it('is remembered with its reason and the terminal that it came from, on the machine that it was about', async () => {
+  it('is recorded with its reason and its user, in the history of the affected machine only', async () => {
     const [first, second] = (await command('history')).stdout.split('\n\n');
     expect(first?.split('\n').slice(1)).toEqual([
       expect.stringMatching(/^ {2}by ada@laptop, commit [0-9a-f]{12}$/),
@@ -487,7 +487,7 @@ describe('restart', () => {
     ]);
   });
 
-  it('is told by history even while a machine is away, which is named', async () => {
+  it('is shown by `history` even while another machine is unreachable, and that machine is named', async () => {
     await host(2).closeSsh();
     const { code, stdout, stderr } = await command('history');
     await host(2).openSsh();
@@ -497,7 +497,7 @@ describe('restart', () => {
 });
 
 describe('a BE that somebody stops', () => {
-  it('goes with a reason only', async () => {
+  it('is stopped by `stop` only if --reason is given', async () => {
     const wanted = [...files(), '--hosts', '127.0.0.183', '--service', 'starrocks-be'];
     expect((await command('stop', wanted)).stderr).toContain('E_NO_REASON');
     expect(container(2, 'starrocks-be').status).toBe('running');
@@ -506,7 +506,7 @@ describe('a BE that somebody stops', () => {
     expect(container(2, 'starrocks-be').status).toBe('exited');
   });
 
-  it('is drift: exit code 2, and what differs', async () => {
+  it('makes `drift` exit with 2 and name the difference', async () => {
     const { code, stdout } = await command('drift');
     expect([code, stdout]).toEqual([2, expect.stringContaining('planned   start starrocks-be on 127.0.0.183: ')]);
     // The leader marks it dead only after some heartbeats.
@@ -515,7 +515,7 @@ describe('a BE that somebody stops', () => {
     expect(report).toMatchObject({ outcome: 'differs', steps: [{ title: 'start starrocks-be on 127.0.0.183' }] });
   });
 
-  it('is what diagnose names, with the cause and what to do', async () => {
+  it('is named by `diagnose` with the cause D_STOPPED', async () => {
     const { code, stdout } = await command('diagnose');
     expect([code, stdout]).toEqual([
       2,
@@ -525,7 +525,7 @@ describe('a BE that somebody stops', () => {
     expect((await json('diagnose')).diagnoses).toMatchObject([{ node: '127.0.0.183/starrocks-be', code: 'D_STOPPED' }]);
   });
 
-  it('comes back, and nothing ails the cluster', async () => {
+  it('comes back with `start`, and the cluster is healthy again', async () => {
     const { code, stdout } = await command('start', [...files(), '--reason', 'the disk is in']);
     expect([code, stdout]).toEqual([0, expect.stringContaining('sandbox: start done, 1 step on 1 host.')]);
     expect(await command('diagnose')).toMatchObject({
@@ -539,7 +539,7 @@ describe('a BE that somebody stops', () => {
 describe('logs', () => {
   const log = () => join(host(0).deployDir, 'log/fe/fe.log');
 
-  it('are written into a folder, a file each, without a secret that StarRocks let slip', async () => {
+  it('are written into a folder, one file each, with secrets redacted', async () => {
     appendFileSync(log(), `first line\nSET PASSWORD = ${PASSWORD}; url=${encodeURIComponent(PASSWORD)}\nlast line\n`);
     const out = join(runner, 'logs');
     const { code, stdout, stderr } = await command('logs', [...files(), '--out', out]);
@@ -549,7 +549,7 @@ describe('logs', () => {
     expect(readFileSync(file, 'utf8')).toContain('first line\nSET PASSWORD = ***; url=***\nlast line\n');
   });
 
-  it('are data with --json', async () => {
+  it('are returned as JSON with --json', async () => {
     const report = await json('logs', '--hosts', '127.0.0.181', '--service', 'starrocks-fe');
     expect(report.logs).toContainEqual({
       name: '127.0.0.181/starrocks-fe/fe.log',
@@ -558,14 +558,14 @@ describe('logs', () => {
     writeFileSync(log(), '');
   });
 
-  it('say why there are none', async () => {
+  it('of an unreachable machine fail with E_UNREACHABLE', async () => {
     await host(2).closeSsh();
     const { code, stdout, stderr } = await command('logs', [...files(), '--hosts', '127.0.0.183']);
     await host(2).openSsh();
     expect([code, stdout, stderr]).toEqual([1, '', expect.stringContaining('127.0.0.183: connect: E_UNREACHABLE')]);
   });
 
-  it('cannot be written where a file is in the way, which is said', async () => {
+  it('fail with a hint if --out names a file instead of a folder', async () => {
     appendFileSync(log(), 'a line\n');
     const { code, stderr } = await command('logs', [...files(), '--out', join(runner, 'summary')]);
     writeFileSync(log(), '');
@@ -591,12 +591,12 @@ describe('unlock', () => {
     expect((await json('unlock', '--dry-run')).outcome).toBe('converged');
   });
 
-  it('only looks when nobody says why', async () => {
+  it('only reports the state of the locks when no --reason is given', async () => {
     const { code, stdout } = await command('unlock');
     expect([code, stdout]).toEqual([0, expect.stringMatching(/^No machine is locked\.$/m)]);
   });
 
-  it('leaves a run alone that lives, says whose it is, and frees what that run leaves when it is killed', async () => {
+  it('refuses to free the lock of a live run and names its owner, but frees it after that run is killed', async () => {
     const docker = join(host(1).folder, 'bin/docker');
     renameSync(docker, `${docker}.real`);
     writeFileSync(
@@ -644,7 +644,7 @@ describe('unlock', () => {
     expect([drift.code, drift.stdout]).toEqual([2, expect.stringContaining('off the blacklist')]);
   });
 
-  it('is remembered by the machine that it freed, with what it ended and why', async () => {
+  it('is recorded in the history of the freed machine, with the stopped processes and the reason', async () => {
     const [last] = await json('history', '--hosts', '127.0.0.182');
     expect(last).toMatchObject({
       mode: 'unlock',
@@ -656,13 +656,13 @@ describe('unlock', () => {
     expect(last.notes).toEqual([expect.stringMatching(/^The lock of 127\.0\.0\.182, held by .+ stopped: .*sleep/)]);
   });
 
-  it('leaves the BE of that run to the next deploy, which takes it back in', async () => {
+  it('leaves the BE that the killed run blacklisted to the next deploy, which takes it off the blacklist', async () => {
     const { steps } = await json('deploy', '--yes');
     expect(steps).toMatchObject([{ title: 'take starrocks-be on 127.0.0.182 off the blacklist', outcome: 'done' }]);
     expect((await command('drift')).code).toBe(0);
   });
 
-  it('is refused by what does not end, and names it', async () => {
+  it('fails and names the process if the lock holder ignores SIGTERM', async () => {
     const holder = spawn('flock', [lock(2), 'sh', '-c', 'trap "" TERM; echo; while :; do sleep 1; done'], {
       stdio: ['ignore', 'pipe', 'ignore'],
       detached: true,
@@ -739,14 +739,14 @@ describe('destroy', () => {
     expect(before.folders.length).toBeGreaterThan(60);
   });
 
-  it('prints for chosen hosts only, and names one that is none of the cluster', async () => {
+  it('prints commands for the chosen hosts only, and refuses a host that is not in the cluster', async () => {
     const one = await command('destroy', ['--generated', project.generated, '--hosts', '127.0.0.182']);
     expect(one.stdout.match(/^# 127.+$/gm)).toEqual(['# 127.0.0.182: starrocks-be, starrocks-fe']);
     const none = await command('destroy', ['--generated', project.generated, '--hosts', '127.0.0.9']);
     expect([none.code, none.stdout, none.stderr]).toEqual([1, '', expect.stringContaining('E_UNKNOWN_HOST')]);
   });
 
-  it('cannot delete anything here, when the whole text is pasted and a machine is not reached', async () => {
+  it('prints a script that deletes nothing on the local machine when it is pasted and SSH fails', async () => {
     const { stdout } = await command('destroy', ['--generated', project.generated]);
     const bin = mkdtempSync(join(runner, 'bin-'));
     for (const [name, text] of Object.entries({
@@ -764,7 +764,7 @@ describe('destroy', () => {
     expect([complaints, existsSync(join(bin, 'ran'))]).toEqual(['', false]);
   });
 
-  it('does not mind a reader that has seen enough', async () => {
+  it('exits with 0 when the reader of its output closes the pipe early', async () => {
     const { child, over } = begin('npm', words('destroy', ['--generated', project.generated]), person());
     child.stdout?.destroy();
     expect(await over).toMatchObject({ code: 0, stderr: '' });
@@ -796,13 +796,13 @@ describe('the password of root, the SSH key and its passphrase', () => {
     expect(forms().filter(form => printed.includes(form))).toEqual([]);
   });
 
-  it('are known to StarRocks alone, and to it as a hash in the metadata of its FEs', () => {
+  it("are stored only as the password's hash, in the metadata of the FEs", () => {
     const found = holding(join(sandbox.folder, 'hosts'), [HASH]).map(one => one.split(': ')[0] ?? '');
     expect(new Set(found.map(file => file.split('/')[0]))).toEqual(new Set(addresses()));
     expect(found.filter(file => !/^[\d.]+\/starrocks-ha\/data\/fe\/meta\//.test(file))).toEqual([]);
   });
 
-  it('were in the arguments of no process, and in the environment of none on a machine', async () => {
+  it("appear in no process's arguments, and in no process's environment on a machine", async () => {
     const { arguments: seen, environments, hits } = await watch.end();
     expect(hits).toEqual([]);
     // Prove that the watch works: it saw the commands here, the sessions on the machines, and processes in containers.

@@ -33,7 +33,7 @@ describe('compute nodes', () => {
     expect((await cluster.deploy()).outcome).toBe('unchanged');
   });
 
-  it('restart one after the other when their settings change, and nobody else does', async () => {
+  it('restart one after the other when their settings change, and no other node restarts', async () => {
     declare(CONF);
     expect(nodes(await cluster.deploy())).toEqual([2, 3, 4].map(index => `restart starrocks-cn on ${address(index)}`));
   });
@@ -43,7 +43,7 @@ describe('compute nodes', () => {
     expect(nodes(await cluster.deploy())).toEqual([`start starrocks-cn on ${address(3)}`]);
   });
 
-  it('leave without a drain', async () => {
+  it('are removed without being decommissioned first', async () => {
     declare(CONF, [0, 1, 2, 3]);
     const report = await cluster.deploy();
     expect(nodes(report)).toEqual([`remove starrocks-cn on ${address(4)}`]);
@@ -51,7 +51,7 @@ describe('compute nodes', () => {
     expect(cluster.host(4).engine.containers).toEqual([]);
   });
 
-  it('change their release with the BEs, before the FEs', async () => {
+  it('are upgraded after the BEs and before the FEs', async () => {
     declare(CONF, [0, 1, 2, 3], '3.4.10');
     const upgrades = nodes(await cluster.deploy()).filter(title => title.startsWith('upgrade'));
     expect(upgrades.map(title => title.split(' ')[1])).toEqual([

@@ -10,7 +10,7 @@ import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
 const LIMIT = 50;
 
-describeInLab('a pool of connections that leaks', () => {
+describeInLab('a client connection pool that leaks', () => {
   let cluster: LabCluster;
   const declare = (qe_max_connection: number) => cluster.declare({ defaults: { fe_conf: { qe_max_connection } } });
   inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, made => {
@@ -53,7 +53,7 @@ describeInLab('a pool of connections that leaks', () => {
   let leader: LabHost;
   let followers: LabHost[];
 
-  it('is named by every command when it has filled the leader', async () => {
+  it('makes status, drift, diagnose and plan quote the connection limit when the leader is full', async () => {
     leader = await cluster.leader();
     followers = cluster.hosts.filter(host => host !== leader);
     await fill(leader);
@@ -62,12 +62,12 @@ describeInLab('a pool of connections that leaks', () => {
     );
   });
 
-  it('is named by every command when it has filled all FEs', async () => {
+  it('makes status, drift, diagnose and plan quote the connection limit when all FEs are full', async () => {
     await Promise.all(followers.map(fill));
     expect(await allCommandsNameTheLimit()).toContain('all 3 FEs and 3 BEs run. No free connection: ');
   });
 
-  it('loses the connections of an FE that a person restarts', async () => {
+  it('does not prevent `restart` of a full FE, which frees its connections', async () => {
     const chosen = followers.slice(0, 1);
     const hosts = chosen.map(({ address }) => address);
     const report = await cluster.run('restart', { hosts, service: 'starrocks-fe', reason: 'no connection is free' });
@@ -76,7 +76,7 @@ describeInLab('a pool of connections that leaks', () => {
     await Promise.all(chosen.map(fill));
   });
 
-  it('does not hold up the deploy that raises the limit, and costs no row', async () => {
+  it('does not block the deploy that raises the connection limit', async () => {
     expect((await cluster.run('status')).frontends).toEqual([]);
     declare(2 * LIMIT);
     expect((await cluster.run('plan')).outcome).toBe('differs');

@@ -26,7 +26,7 @@ const LIMIT = 300;
 const yaml = (conf: string): string =>
   sandbox.clusterYaml(`default_replication_num: 1\nallow_outage: true\ntimeouts: { be_ready: ${LIMIT} }\n`, () => conf);
 
-it('a BE that ends at every start is reported long before the limit, with the cause and the line that says it', async () => {
+it('a BE in a crash loop is reported long before the timeout, with the cause and the log line that shows it', async () => {
   project.compile(yaml(''));
   expect((await project.run('deploy')).outcome).toBe('changed');
   // The first line needs a restart. The compiler knows the types of 4.1, which has the second key no more.

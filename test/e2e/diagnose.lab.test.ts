@@ -15,7 +15,7 @@ import { LabCluster } from './lab-cluster.ts';
 const version = storyRelease('3.3.18');
 
 /** Causes real faults on real machines; `diagnose` must name each cause. */
-describeInLab('the causes of trouble on real machines', () => {
+describeInLab('diagnosing real machines', () => {
   let lab: Lab;
   let cluster: LabCluster;
 
@@ -65,14 +65,14 @@ describeInLab('the causes of trouble on real machines', () => {
   const eventually = (node: string, code: string) => becomes(async () => (await codes(node)).includes(code), true);
   const well = () => becomes(async () => (await cluster.run('diagnose')).diagnoses, []);
 
-  it('are none while all is well', well);
+  it('finds nothing in a healthy cluster', well);
 
-  it('name a user who may not become root', async () => {
+  it('names an SSH user who may not use sudo', async () => {
     const { diagnoses: found } = await withoutSudo(other => other.run('diagnose'));
     expect(found.map(one => [one.node, one.code])).toEqual([[host(2).address, 'D_SUDO']]);
   });
 
-  it('name a BE that somebody stopped, and the process that has the port of another one', async () => {
+  it('names a BE that somebody stopped, and the process that holds the port of another BE', async () => {
     await Promise.all([host(1), host(2)].map(one => one.run('docker stop starrocks-be')));
     const { stdout: pid } = await host(2).run('cd /tmp; nohup python3 -m http.server 9050 >/dev/null 2>&1 & echo $!');
     await opens(host(2), 9050);
@@ -92,7 +92,7 @@ describeInLab('the causes of trouble on real machines', () => {
     await well();
   });
 
-  it('name the kernel that killed a BE for want of memory, and storage that belongs to another cluster', async () => {
+  it('names a BE that the kernel killed for lack of memory, and storage that belongs to another cluster', async () => {
     const limited = (memory: string) =>
       host(1).run(
         `docker stop -t 1 starrocks-be; docker update --memory ${memory} --memory-swap ${memory} starrocks-be && docker start starrocks-be`,
@@ -109,7 +109,7 @@ describeInLab('the causes of trouble on real machines', () => {
     await well();
   });
 
-  it('name the way to the leader that is cut', async () => {
+  it('names a blocked network route from a BE to the leader', async () => {
     const leader = await cluster.leader();
     const other = lab.hosts.find(one => one !== leader);
     if (other === undefined) throw new Error('there is a follower');
@@ -125,7 +125,7 @@ describeInLab('the causes of trouble on real machines', () => {
     await well();
   });
 
-  it('name an engine that is stopped', async () => {
+  it('names a stopped Docker Engine', async () => {
     await host(1).stopDocker();
     const found = await codes(host(1).address);
     const missing = await doctor();
@@ -146,7 +146,7 @@ describeInLab('the causes of trouble on real machines', () => {
     await well();
   });
 
-  describe('of an FE that does not run', () => {
+  describe('with an FE that does not run', () => {
     const there = '/opt/starrocks-ha';
     const meta = `${there}/data/fe/meta`;
     const storage = `${there}/data/be/storage`;
@@ -160,7 +160,7 @@ describeInLab('the causes of trouble on real machines', () => {
       expect([code, stderr]).toEqual([0, '']);
     };
 
-    it('name a clock that is wrong, and a row with another port', async () => {
+    it('names a wrong clock, and an FE that is registered with another edit_log_port', async () => {
       const stranger = `${host(1).address.replace(/\d+$/, '250')}:9011`;
       const date = '/usr/local/bin/date';
       const fast = 'case $* in +%s) echo "$(($(/usr/bin/date +%s) + 60))" ;; *) exec /usr/bin/date "$@" ;; esac';
@@ -177,7 +177,7 @@ describeInLab('the causes of trouble on real machines', () => {
       });
     });
 
-    it('name a folder that it may not write', async () => {
+    it('names a metadata folder that the FE may not write', async () => {
       try {
         await started(`chattr -R +i ${meta}`);
         await eventually(fe(), 'D_PERMISSION');
@@ -187,7 +187,7 @@ describeInLab('the causes of trouble on real machines', () => {
       }
     });
 
-    it('name disks that are too small, and a processor that is too old for its BE', async () => {
+    it('names disks that are too small, and a CPU without AVX2 for the BE', async () => {
       await host(1).run('docker stop starrocks-fe starrocks-be');
       for (const folder of [meta, storage]) await host(1).fillDisk(folder, 64 * 2 ** 20);
       await host(1).run("sed 's/avx2//' /proc/cpuinfo >/root/cpuinfo; mount --bind /root/cpuinfo /proc/cpuinfo");
@@ -198,7 +198,7 @@ describeInLab('the causes of trouble on real machines', () => {
       await host(1).run('docker start starrocks-be');
     });
 
-    it('name a helper that somebody gave to an FE that has metadata', async () => {
+    it('names a wrong --helper that somebody gave to an FE that has metadata', async () => {
       const helper = `${host(1).address.replace(/\d+$/, '250')}:9010`;
       await started(`cp ${script} /root/script; sed -i 's/^      start$/      start --helper ${helper}/' ${script}`);
       await eventually(fe(), 'D_WRONG_HELPER');
@@ -207,7 +207,7 @@ describeInLab('the causes of trouble on real machines', () => {
     });
   });
 
-  it('name a machine that is off the network', async () => {
+  it('names a machine that is off the network', async () => {
     await host(2).partition();
     const found = await codes(host(2).address);
     await host(2).heal();
@@ -215,7 +215,7 @@ describeInLab('the causes of trouble on real machines', () => {
     await well();
   });
 
-  it('name a majority that is lost', async () => {
+  it('names a lost FE majority', async () => {
     await Promise.all([host(1), host(2)].map(one => one.run('docker stop starrocks-fe')));
     const lost = { code: 'D_QUORUM_LOST', seen: '1 of 3 followers run, and 2 are needed' };
     // The remaining FE needs a moment to notice.
@@ -226,14 +226,14 @@ describeInLab('the causes of trouble on real machines', () => {
     await well();
   });
 
-  it('come with a deploy that failed: limits that the engine may not raise', async () => {
+  it('happens after a failed deploy too, and names ulimits that Docker may not raise', async () => {
     cluster.declare({ defaults: { ulimits: { nofile: 655_350, nproc: 4096 } } });
     const report = await cluster.run('deploy');
     expect(codesOf(report)).toEqual(['E_ULIMIT']);
     expect(report.diagnoses.map(one => one.code)).toContain('D_ULIMIT');
   });
 
-  it('can be looked for in the logs of every machine', async () => {
+  it('is supported by `logs`, which returns the FE container log of every machine', async () => {
     const { logs } = await cluster.run('logs');
     for (const one of lab.hosts) {
       const { text = '' } = logs.find(({ name }) => name === `${one.address}/starrocks-fe/container.log`) ?? {};

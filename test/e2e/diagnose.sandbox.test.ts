@@ -163,7 +163,7 @@ async function shut(privateKey: string, options: ClusterOptions): Promise<readon
   }
 }
 
-describe('the causes of trouble in a cluster', () => {
+describe('diagnosing a cluster', () => {
   beforeAll(async () => {
     sandbox = await Sandbox.start({
       hosts: LAST + 1,
@@ -181,7 +181,7 @@ describe('the causes of trouble in a cluster', () => {
 
   const node = (index: number, service: Service): string => `${sandbox.host(index).address}/${service}`;
 
-  it('are none beside a first deploy that could not pull an image: nothing ever ran', async () => {
+  it('reports only that nothing is deployed after a first deploy that could not pull an image', async () => {
     cluster.declare({ hosts: [sandbox.host(0)], more: { images: { be: 'starrocks/be-ubuntu:none' } } });
     const { outcome, problems, findings, diagnoses } = await cluster.run('deploy');
     expect([outcome, problems.map(one => one.code), findings, diagnoses]).toEqual(['failed', ['E_IMAGE'], [], []]);
@@ -190,13 +190,13 @@ describe('the causes of trouble in a cluster', () => {
     ]);
   });
 
-  it('are none while all is well', async () => {
+  it('finds nothing in a healthy cluster', async () => {
     cluster.declare(declared);
     expect((await cluster.run('deploy')).outcome).toBe('changed');
     expect((await cluster.run('diagnose')).diagnoses).toEqual([]);
   });
 
-  it('are a key that the machines do not know, and a machine that shows another key than the pinned one', async () => {
+  it('names an SSH key that the machines reject, and a host key that differs from the pinned one', async () => {
     const all = sandbox.hosts.map(host => host.address);
     expect(await shut(keyPair().private, declared)).toEqual(all.map(address => [address, 'D_LOGIN']));
     const { ssh } = sandbox.host(0).entry;
@@ -206,14 +206,14 @@ describe('the causes of trouble in a cluster', () => {
     expect(await shut(sandbox.privateKey, another)).toEqual([[all[1], 'D_HOST_KEY']]);
   });
 
-  it('are an SSH server that is stopped, on a machine that is up', async () => {
+  it('names a stopped SSH server on a machine that is up', async () => {
     await sandbox.host(1).closeSsh();
     const { diagnoses } = await cluster.run('diagnose');
     await sandbox.host(1).openSsh();
     expect(diagnoses.map(one => [one.node, one.code])).toEqual([[sandbox.host(1).address, 'D_SSH_REFUSED']]);
   });
 
-  it('are a name that somebody gave to a BE', async () => {
+  it('names a BE that somebody renamed from its address to a host name', async () => {
     const { address } = sandbox.host(0);
     await cluster.sql(sandbox.host(0), `ALTER SYSTEM MODIFY BACKEND HOST "${address}" TO "be1.example"`);
     const { diagnoses } = await cluster.run('diagnose');
@@ -221,7 +221,7 @@ describe('the causes of trouble in a cluster', () => {
     expect(diagnoses.map(one => [one.node, one.code])).toEqual([[node(0, 'starrocks-be'), 'D_RENAMED']]);
   });
 
-  it('are told apart on twelve machines, each with another one', async () => {
+  it('names the right cause on each of twelve machines with different faults', async () => {
     await Promise.all(troubles.map(([, , happens], at) => happens(sandbox.host(FIRST_TROUBLE + at))));
     const expected = troubles.map(([, service, , codes], at) => [node(FIRST_TROUBLE + at, service), codes]);
     await eventually(Object.fromEntries(expected));
@@ -229,7 +229,7 @@ describe('the causes of trouble in a cluster', () => {
     await Promise.all(troubles.map((_, at) => sandbox.host(FIRST_TROUBLE + at).engine.clear()));
   });
 
-  it('are told apart where the only FE is down: an FE that waits for it, and a BE that is well', async () => {
+  it('names the lost quorum for an FE that waits for the stopped leader, and finds no fault in a healthy BE', async () => {
     await docker(sandbox.host(0), 'stop', 'starrocks-fe');
     await meanwhile('starrocks-fe', host => remove(host, 'data/fe', 'state'))(sandbox.host(LAST));
     await eventually({

@@ -38,18 +38,18 @@ export function dockerContract(machine: () => Machine): void {
     await env('one');
   });
 
-  it('says which versions of engine and Compose there are', async () => {
+  it('Docker prints the versions of the Engine and of Compose', async () => {
     expect((await docker('version', '--format', '{{.Server.Version}}')).stdout).toMatch(/^\d+\.\d+/);
     expect((await docker('version')).code).toBe(0);
     expect((await docker('compose', 'version', '--short')).stdout).toMatch(/^v?2\.\d+/);
   });
 
-  it('fails for a container and an image that are not there', async () => {
+  it('`docker inspect` fails for a container or an image that does not exist', async () => {
     expect((await docker('inspect', '--format', '{{.State.Running}}', 'starrocks-fe')).code).toBe(1);
     expect((await docker('image', 'inspect', '--format', '{{.Id}}', 'no/such:1.0.0')).code).toBe(1);
   });
 
-  it('accepts the file and refuses one with a key that nobody knows', async () => {
+  it('`compose config` accepts a valid file and refuses one with an unknown key', async () => {
     const check = () => compose('config', '-q');
     expect((await check()).code).toBe(0);
     await write('docker-compose.yml', service('    netwrk_mode: host\n'));
@@ -58,7 +58,7 @@ export function dockerContract(machine: () => Machine): void {
     await write('docker-compose.yml', service());
   });
 
-  it('starts a service with its labels and mounts, and makes the folders that are missing', async () => {
+  it('`compose up` starts a service with its labels and mounts, and creates missing folders', async () => {
     const started = await up();
     expect(started.code, started.stderr).toBe(0);
     expect(await inspect('{{.State.Running}}')).toBe('true');
@@ -74,7 +74,7 @@ export function dockerContract(machine: () => Machine): void {
     expect(mounts).toEqual([`/opt/starrocks/fe/meta ${folder()}/data`, `/opt/starrocks/run/conf/fe ${folder()}/conf`]);
   });
 
-  it('prints a definition, with all values, from which Compose makes no other container', async () => {
+  it('`compose config` prints a resolved definition for which `up` keeps the same container', async () => {
     const before = await id();
     const printed = await docker(
       'compose',
@@ -95,7 +95,7 @@ export function dockerContract(machine: () => Machine): void {
     await env('one');
   });
 
-  it('lists it with its label, and shows its log', async () => {
+  it('`docker ps` lists the container with its label, and `docker logs` shows its log', async () => {
     const { stdout } = await docker('ps', '-a', '--no-trunc', '--format', '{{json .}}');
     const listed = stdout
       .trim()
@@ -109,7 +109,7 @@ export function dockerContract(machine: () => Machine): void {
     await expect.poll(async () => (await docker('logs', '--tail', '5', 'starrocks-fe')).stdout).toContain('started');
   });
 
-  it('makes a service that does not run yet, and keeps the NUMA nodes that it then gets', async () => {
+  it('`compose up --no-start` creates a container, which keeps the NUMA nodes that `docker update` gives it', async () => {
     await env('of one on a NUMA node');
     const make = () => compose('up', '--no-start', '--no-deps', '--pull', 'never', 'starrocks-fe');
     expect((await make()).code).toBe(0);
@@ -126,13 +126,13 @@ export function dockerContract(machine: () => Machine): void {
     expect((await up()).code).toBe(0);
   });
 
-  it('leaves it alone when nothing changed', async () => {
+  it('`compose up` keeps the container when nothing changed', async () => {
     const before = [await id(), await inspect('{{.State.Running}}')];
     expect((await up()).code).toBe(0);
     expect([await id(), await inspect('{{.State.Running}}')]).toEqual(before);
   });
 
-  it('makes it anew when its definition changed', async () => {
+  it('`compose up` recreates the container when its definition changed', async () => {
     const before = await id();
     await env('two');
     expect((await up()).code).toBe(0);
@@ -140,7 +140,7 @@ export function dockerContract(machine: () => Machine): void {
     expect(await inspect('{{index .Config.Labels "starrocks-ha.digest"}}')).toBe('two');
   });
 
-  it('keeps a stopped service stopped, and starts the same one again', async () => {
+  it('a stopped container stays stopped, and `compose up` starts the same container again', async () => {
     const before = await id();
     expect((await docker('stop', 'starrocks-fe')).code).toBe(0);
     expect(await inspect('{{.State.Running}}')).toBe('false');
@@ -148,21 +148,21 @@ export function dockerContract(machine: () => Machine): void {
     expect([await id(), await inspect('{{.State.Running}}')]).toEqual([before, 'true']);
   });
 
-  it('refuses an image that is not there, and leaves the running service', async () => {
+  it('`compose up` fails for a missing image, and leaves the running container alone', async () => {
     const before = await id();
     await write('.env', 'FE_IMAGE=starrocks/fe-ubuntu:9.9.9\nFE_DIGEST=three\nCOMPOSE_PROJECT_NAME=contract\n');
     expect((await up()).code).not.toBe(0);
     expect([await id(), await inspect('{{.State.Running}}')]).toEqual([before, 'true']);
   });
 
-  it('runs a program in a container, with its exit code', async () => {
+  it('`docker exec` runs a program in a container and returns its exit code', async () => {
     const path = '/opt/starrocks/fe/meta';
     expect((await docker('exec', 'starrocks-fe', 'sh', '-c', `echo here >${path}/written`)).code).toBe(0);
     expect((await machine().run(`cat ${folder()}/data/written && rm ${folder()}/data/written`)).stdout).toBe('here\n');
     expect((await docker('exec', 'starrocks-fe', 'sh', '-c', 'exit 3')).code).toBe(3);
   });
 
-  it('copies a folder out of a container under another name, and fails where there is none', async () => {
+  it('`docker cp` copies a folder out of a container under another name, and fails for a missing folder', async () => {
     const fill = 'mkdir -p /opt/starrocks/fe/kept/1 && echo jar >/opt/starrocks/fe/kept/1/a.jar';
     expect((await docker('exec', 'starrocks-fe', 'sh', '-c', fill)).code).toBe(0);
     const copy = (path: string) => docker('cp', `starrocks-fe:/opt/starrocks/fe/${path}`, `${folder()}/copy`);
@@ -171,7 +171,7 @@ export function dockerContract(machine: () => Machine): void {
     expect((await machine().run(`cat ${folder()}/copy/1/a.jar && rm -r ${folder()}/copy`)).stdout).toBe('jar\n');
   });
 
-  it('keeps a container stopped whose process has just ended by itself', async () => {
+  it('`docker stop` keeps a container stopped whose process has just exited by itself', async () => {
     await write('data/end', '');
     expect((await docker('stop', 'starrocks-fe')).code).toBe(0);
     expect(await inspect('{{.State.Running}}')).toBe('false');
@@ -180,7 +180,7 @@ export function dockerContract(machine: () => Machine): void {
     expect(await inspect('{{.State.Running}}')).toBe('true');
   });
 
-  it('restarts a container as it is', async () => {
+  it('`docker restart` restarts the same container without recreating it', async () => {
     const data = async () => JSON.parse((await docker('inspect', 'starrocks-fe')).stdout)[0];
     const before = await data();
     expect((await docker('restart', 'starrocks-fe')).code).toBe(0);
@@ -189,7 +189,7 @@ export function dockerContract(machine: () => Machine): void {
     expect(after.State.StartedAt).not.toBe(before.State.StartedAt);
   });
 
-  it('removes a running service only if it must, and leaves its folders', async () => {
+  it('`docker rm` removes a running container only with -f, and leaves its mounted folders', async () => {
     const isThere = async () => (await docker('inspect', '--format', '{{.State.Running}}', 'starrocks-fe')).code === 0;
     expect([(await docker('rm', 'starrocks-fe')).code, await isThere()]).toEqual([1, true]);
     await docker('stop', 'starrocks-fe');

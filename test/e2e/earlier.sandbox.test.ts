@@ -33,7 +33,7 @@ async function node(cwd: string, ...args: string[]): Promise<void> {
 
 independentTests();
 
-describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that $release deployed', old => {
+describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that starrocks-ha $release deployed', old => {
   let sandbox: Sandbox;
   let project: Project;
   /** The folder with the earlier release. */
@@ -60,7 +60,7 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that $release de
     rmSync(earlier, { recursive: true, force: true });
   });
 
-  it('keeps every container and every process after an update', async () => {
+  it('keeps every container and every process after an update of starrocks-ha', async () => {
     const before = containers();
     for (const name of ['cluster.yaml', 'generated'])
       cpSync(join(earlier, name), join(project.folder, name), { recursive: true });

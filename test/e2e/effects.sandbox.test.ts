@@ -54,7 +54,9 @@ const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
 
 const addresses = (...indexes: readonly number[]): string[] => indexes.map(index => host(index).address);
 
-describe('what an operation does to machines and rows is what the model says', { timeout: 300_000 }, () => {
+describe("each operation changes the machines and the node list as the planner's model predicts", {
+  timeout: 300_000,
+}, () => {
   it('in a bootstrap', async () => {
     declare([0, 1, 2]);
     const done = await deployed();
@@ -86,7 +88,7 @@ describe('what an operation does to machines and rows is what the model says', {
     expect(await deployed()).toContain('activate');
   });
 
-  it('when it grows', async () => {
+  it('when the cluster grows by a machine', async () => {
     declare([0, 1, 2, 3]);
     expect(await deployed()).toEqual(expect.arrayContaining(['writeState', 'addFollower', 'addBackend']));
   });
@@ -146,7 +148,7 @@ describe('what an operation does to machines and rows is what the model says', {
     await wantReplicas(3);
   });
 
-  it('when somebody restarts a service as it is', async () => {
+  it('when somebody restarts a service without changing it', async () => {
     const input = { mode: 'restart', hosts: [host(1).address], service: 'starrocks-be', reason: 'a test' } as const;
     expect(await deployed(input)).toEqual([...LEAVES, 'restart', ...RETURNS]);
   });
@@ -165,7 +167,7 @@ describe('what an operation does to machines and rows is what the model says', {
   const labelled = (index: number) => `, labels: { location: "rack:r${index}" }`;
   const kafka = 'kafka_host: 10.9.9.1\n';
 
-  it('when the release changes', async () => {
+  it('when the StarRocks version changes', async () => {
     declare([0, 1, 2], labelled, kafka, 'version: 3.4.10');
     const kinds = ['stage', 'pull', 'writeSwitches', 'setSwitches', 'createImage', 'copyMetadata', 'activate'];
     expect(new Set(await deployed())).toEqual(new Set([...kinds, ...LEAVES, ...RETURNS]));

@@ -44,7 +44,7 @@ describeInLab('in an emergency', () => {
     expect(Number(starts)).toBeGreaterThan(0);
   });
 
-  it('a BE that runs with an emptied disk is not healthy, and a deploy stops it before all else', async () => {
+  it('a running BE with an emptied disk is reported as unhealthy, and a deploy stops it first', async () => {
     const host = cluster.host(2);
     const leader = await cluster.leader();
     await becomes(() => hasAllReplicas(leader), true);
@@ -57,7 +57,7 @@ describeInLab('in an emergency', () => {
     await isWell();
   });
 
-  it('no FE that lives is called down while a machine is off', async () => {
+  it('status shows no live FE as down while another machine is off', async () => {
     const leader = await cluster.leader();
     const [off = leader] = cluster.hosts.filter(host => host !== leader);
     await off.kill();
@@ -75,7 +75,7 @@ describeInLab('in an emergency', () => {
     await cluster.expectAllRows();
   });
 
-  it('a cluster that somebody stopped has that one cause, and starts with all its rows', async () => {
+  it('after `stop`, status diagnoses every node as stopped, and `start` brings back all rows', async () => {
     expect(codesOf(await cluster.run('stop', { reason: 'the power goes off' }))).toEqual([]);
     const { diagnoses } = await cluster.run('status');
     expect(diagnoses.map(({ code }) => code)).toEqual(Array(6).fill('D_STOPPED'));

@@ -21,7 +21,7 @@ function late(): Passage {
 
 const cluster = await clusterInSandbox({ tap: () => ({ exec: late, forward: late }) });
 
-it('a cluster that answers now quickly, now slowly is founded and changed as any other, and no client fails', async () => {
+it('a cluster behind a link with varying latency is created and changed as usual, and no client fails', async () => {
   cluster.declare();
   await cluster.deploy();
   const be_conf = { load_process_max_memory_limit_percent: '21' };

@@ -27,10 +27,10 @@ const there = '/opt/starrocks-ha';
 
 /** Two clusters: one has faults, the other changes its shape. */
 describeInLab('a cluster of several machines', () => {
-  describe('of its', () => {
+  describe('in a test lab', () => {
     independentTests();
 
-    describeSideBySide('own in trouble', () => {
+    describeSideBySide('with injected faults', () => {
       let faulty: LabCluster;
       inOwnLab({ machines: 3, version, watch: observed }, made => {
         faulty = made;
@@ -50,7 +50,7 @@ describeInLab('a cluster of several machines', () => {
         await faulty.deploy();
       });
 
-      it('is left alone while the clocks of two machines differ by a minute', async () => {
+      it('is not changed by a deploy while the clocks of two machines differ by a minute', async () => {
         const relieve = await setAhead(faulty.host(1), 60);
         faulty.declare(wantsBe('20'));
         const before = await faulty.containers();
@@ -64,7 +64,7 @@ describeInLab('a cluster of several machines', () => {
         expect(await faulty.containers()).toEqual(before);
       });
 
-      it('is left alone while the SSH server of one machine takes connections and says nothing', async () => {
+      it('is not changed by a deploy while the SSH server of one machine accepts connections but never answers', async () => {
         const way = await silentWay();
         faulty.declare(wantsBe('20', only(2, { ssh_host: '127.0.0.1', port: way.port })));
         const before = await faulty.containers();
@@ -76,7 +76,7 @@ describeInLab('a cluster of several machines', () => {
         expect(await faulty.containers()).toEqual(before);
       });
 
-      it('is left alone by a machine that has no room for the upload', async () => {
+      it('is not changed by a deploy if a machine has no disk space for the upload', async () => {
         faulty.declare(wantsBe('20'));
         const staged = `${there}/.staged`;
         await faulty.host(1).run(`mkdir -p ${staged}`);
@@ -92,7 +92,7 @@ describeInLab('a cluster of several machines', () => {
         expect(await faulty.containers()).toEqual(before);
       });
 
-      it('restarts no FE while one has no room for its metadata, because the other two are its majority', async () => {
+      it('restarts no FE while one FE has no disk space for its metadata, because the other two are the majority', async () => {
         faulty.declare({ defaults: { fe_conf: { qe_max_connection: '4000' } } });
         await faulty.host(2).fillDisk(`${there}/data/fe/meta`, 64 * 2 ** 20);
         const before = await faulty.containers();
@@ -105,7 +105,7 @@ describeInLab('a cluster of several machines', () => {
         await faulty.deploy();
       });
 
-      it('stops when Docker ends at the moment of a step, and the next run finishes', async () => {
+      it('fails a deploy when Docker stops during a step, and the next deploy finishes the change', async () => {
         faulty.declare(wantsBe('20'));
         const untouched = [faulty.host(0), faulty.host(2)];
         const before = await faulty.containers(untouched);
@@ -120,7 +120,7 @@ describeInLab('a cluster of several machines', () => {
         expect((await faulty.deploy()).outcome).toBe('unchanged');
       });
 
-      it('is changed over a link that takes 200 ms, in no more exchanges than over another', async () => {
+      it('is changed over a link with 200 ms latency without extra SSH round trips', async () => {
         const way = await slowWay(faulty.host(1).address, 100);
         faulty.declare(wantsBe('30', only(1, { ssh_host: '127.0.0.1', port: way.port })));
         const report = await faulty.deploy();
@@ -133,7 +133,7 @@ describeInLab('a cluster of several machines', () => {
         faulty.declare(wantsBe('30'));
       });
 
-      it('has an FE that lost its metadata back under the same cluster id', async () => {
+      it('rejoins an FE that lost its metadata, under the same cluster id', async () => {
         const lost = faulty.host(0);
         const [id] = await faulty.clusterIds();
         const meta = `${lost.deployDir}/data/fe/meta`;
@@ -147,7 +147,7 @@ describeInLab('a cluster of several machines', () => {
         ]);
       });
 
-      it('has an FE back that somebody dropped and added again, with what it knew by its old name aside', async () => {
+      it('rejoins an FE that somebody dropped and added again, after moving its old metadata aside', async () => {
         const leader = await faulty.leader();
         const other = faulty.hosts.find(host => host !== leader);
         for (const verb of ['DROP', 'ADD']) {
@@ -171,7 +171,7 @@ describeInLab('a cluster of several machines', () => {
         expect(await faulty.clusterIds()).toHaveLength(1);
       });
 
-      it('is not given a BE whose storage is gone', async () => {
+      it('refuses to start a BE whose storage is gone', async () => {
         const storage = `${there}/data/be/storage`;
         await faulty.host(2).run(`docker stop starrocks-be && mv ${storage} /opt/away && mkdir ${storage}`);
         const report = await faulty.run('deploy');
@@ -187,7 +187,7 @@ describeInLab('a cluster of several machines', () => {
         return [leader, ...faulty.hosts.filter(host => host !== leader).slice(0, 1)];
       };
 
-      it('that lost its quorum is started together, another conf or not', async () => {
+      it('starts its stopped FEs together after losing its quorum, even if their conf has changed', async () => {
         const away = await majority();
         await Promise.all(away.map(host => host.run('docker stop starrocks-fe')));
         faulty.declare({ ...wantsBe('30'), defaults: { fe_conf: { qe_max_connection: '3000' } } });
@@ -197,7 +197,7 @@ describeInLab('a cluster of several machines', () => {
         expect(Date.parse(second?.started ?? '')).toBeLessThan(Date.parse(first?.ended ?? ''));
       });
 
-      it('whose majority lost its metadata is refused with the recipe, and nothing is founded', async () => {
+      it('refuses a deploy with recovery steps if most FEs lost their metadata, and creates no new cluster', async () => {
         const away = await majority();
         const id = await faulty.clusterIds();
         const meta = `${there}/data/fe/meta`;
@@ -215,7 +215,7 @@ describeInLab('a cluster of several machines', () => {
         expect(await faulty.clusterIds()).toEqual(id);
       });
 
-      it('is left alone while a majority of its machines cannot be reached', async () => {
+      it('is not changed by a deploy while a majority of its machines cannot be reached', async () => {
         const away = [faulty.host(1), faulty.host(2)];
         await Promise.all(away.map(host => host.partition()));
         faulty.declare(wantsBe('20'));
@@ -233,7 +233,7 @@ describeInLab('a cluster of several machines', () => {
       });
     });
 
-    describeSideBySide('shape changes', () => {
+    describeSideBySide('whose topology changes', () => {
       let shaped: LabCluster;
       inOwnLab({ machines: 4, version, watch: observed }, made => {
         shaped = made;
@@ -256,7 +256,7 @@ describeInLab('a cluster of several machines', () => {
       const roles = (report: RunReport) =>
         report.frontends.map(row => (row['Role'] === 'LEADER' ? 'FOLLOWER' : row['Role'])).sort();
 
-      it('is brought up with an observer and with labels, and other labels restart nobody', async () => {
+      it('is brought up with an observer and location labels, and changing a label restarts no node', async () => {
         declare({ fe: 'observer' });
         const report = await shaped.deploy();
         expect(roles(report)).toEqual(['FOLLOWER', 'FOLLOWER', 'FOLLOWER', 'OBSERVER']);
@@ -267,7 +267,7 @@ describeInLab('a cluster of several machines', () => {
         expect(await shaped.containers()).toEqual(before);
       });
 
-      it('makes its observer a follower, with its metadata aside', async () => {
+      it('turns its observer into a follower, and moves the old metadata aside', async () => {
         declare({});
         expect(roles(await shaped.deploy())).toEqual(['FOLLOWER', 'FOLLOWER', 'FOLLOWER', 'FOLLOWER']);
         const aside = await last().run(`ls -d ${there}/data/fe/meta.aside-*`);
@@ -286,7 +286,7 @@ describeInLab('a cluster of several machines', () => {
         expect(await shaped.touchedSince(before)).toEqual([`${last().address} starrocks-be`]);
       });
 
-      it('takes that disk away again once no tablet is on it, and its folder stays', async () => {
+      it("removes a BE's second disk once no tablet is on it, and keeps the folder", async () => {
         const before = await shaped.containers();
         await last().run('mkdir -p /data/disk2/data/7/10042');
         declare({ be: disks('disk1') });
@@ -302,7 +302,7 @@ describeInLab('a cluster of several machines', () => {
         await balance(true);
       });
 
-      it('lets a BE begin anew whose disks are empty, once the others have all that it had', async () => {
+      it('removes and re-adds a BE with empty disks, once the other BEs have all its tablets', async () => {
         declare({ be: disks('disk1', 'disk2') });
         await last().run('docker stop starrocks-be && mkdir /opt/lost && mv /data/disk1 /data/disk2 /opt/lost');
         await last().run('mkdir /data/disk1 /data/disk2');
@@ -322,7 +322,7 @@ describeInLab('a cluster of several machines', () => {
 
       const isOf = (host: LabHost) => (node: string) => node.startsWith(`${host.address} `);
 
-      it('lets a machine go though its runner is killed in the drain, and its data stays and says since when', async () => {
+      it('removes a machine although the run is killed during the drain, and keeps its data marked as retired', async () => {
         const leader = await shaped.leader();
         const drains = async () =>
           expect(column(await shaped.sql(leader, 'SHOW BACKENDS'), 'SystemDecommissioned')).toContain('true');
@@ -340,7 +340,7 @@ describeInLab('a cluster of several machines', () => {
         expect(left.stdout.trim().split('\n')).toHaveLength(3);
       });
 
-      it('takes a machine in and lets its leader go, killed when that is stopped, and stays one cluster', async () => {
+      it("adds a machine and removes the leader's, although the run is killed as the leader stops, and keeps its id", async () => {
         const leader = await shaped.leader();
         const id = await shaped.clusterIds();
         declare(

@@ -48,7 +48,7 @@ describeInLab('the first day on real machines whose Docker is stopped', () => {
     rmSync(home, { recursive: true, force: true });
   });
 
-  it('needs `init` and `deploy`, and ends with an address that answers', async () => {
+  it('needs only `init` and `deploy` to get a running cluster and the address to connect to', async () => {
     const env = { HOME: home, SSH_PRIVATE_KEY: lab.privateKey };
     writeFileSync(join(home, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
     const run = (words: readonly string[], answers: Readonly<Record<string, string>>, cwd: string) =>

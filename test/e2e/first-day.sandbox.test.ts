@@ -102,7 +102,7 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
     expect(log).toContain(`\n${file}\n`);
 });
 
-it('the next change is compiled, committed and deployed, and no machine is prepared again', async () => {
+it('for the next change, `deploy` offers to compile, commit and deploy, and prepares no machine again', async () => {
   const file = join(repository(), 'cluster.yaml');
   writeFileSync(file, `${readFileSync(file, 'utf8')}kafka_host: 10.9.9.9\n`);
   const { code, text, questions } = await dialogue(
@@ -114,7 +114,7 @@ it('the next change is compiled, committed and deployed, and no machine is prepa
   expect(text).toMatch(/This change is in no commit: the\s+next deploy from main takes it back/);
 });
 
-it('a fourth machine is prepared alone, and joins', async () => {
+it('`deploy` prepares only the newly added fourth machine, which then joins', async () => {
   const { address, deployDir: deploy_dir } = await sandbox.addHost();
   const file = join(repository(), 'cluster.yaml');
   const document = parseDocument(readFileSync(file, 'utf8'));

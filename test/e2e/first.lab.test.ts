@@ -43,7 +43,7 @@ describeInLab('the first cluster on real machines', () => {
       cluster.remove();
     });
 
-    it('is finished though its runner is killed while it uploads, founds, and lets an FE join and adds BEs', async () => {
+    it("is completed although runs are killed during the upload, the bootstrap and an FE's join", async () => {
       const { project, hosts } = cluster;
       cluster.declare();
       const anyone = () => true;
@@ -57,7 +57,7 @@ describeInLab('the first cluster on real machines', () => {
       expect((await cluster.run('deploy')).outcome).toBe('unchanged');
     });
 
-    it('is done by hand, the founding machine last, and a deploy finds it as declared', async () => {
+    it('can be started by hand with the bootstrap machine last, and a deploy then restarts nothing', async () => {
       const { hosts } = cluster;
       cluster.declare();
       for (const host of hosts.toReversed()) await startByHand(cluster, host);
@@ -80,7 +80,7 @@ describeInLab('the first cluster on real machines', () => {
       await lab?.stop();
     });
 
-    it('sets the password of root though its runner is killed right then, and starts two BEs on one machine', async () => {
+    it('gets its root password although the run is killed at that step, and runs two BEs on one machine', async () => {
       const { project, hosts } = cluster;
       const [first, second] = hosts;
       project.env = { STARROCKS_PASSWORD: PASSWORD };
@@ -100,7 +100,7 @@ describeInLab('the first cluster on real machines', () => {
       await expect(cluster.run('plan')).rejects.toMatchObject({ problem: { code: 'E_PASSWORD_MISSING' } });
     });
 
-    it('is not told the password', async () => {
+    it('has the root password in no file, process argument or container log on its machines', async () => {
       const found = await Promise.all(
         lab.hosts.map(host =>
           host.run(

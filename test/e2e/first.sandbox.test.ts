@@ -41,14 +41,14 @@ describe('a first deploy', () => {
   const host = (index: number): SandboxHost => cluster.host(index);
   const containers = () => cluster.hosts.flatMap(one => one.engine.containers);
 
-  it('is finished though its runner is killed while it waits for the founding FE', async () => {
+  it('is completed by the next run if it is killed while it waits for the first FE', async () => {
     cluster.declare();
     // If the founding FE is fast, there is nothing to wait for.
     await killedAt(cluster.project, /waiting until a leader|join starrocks-fe/);
     expectWhole(await cluster.deploy(), 2);
   });
 
-  it('gives each container what cluster.yaml says of it: environment, names, files, folders, memory and secrets; and speaks TLS', async () => {
+  it('gives each container its declared environment, hosts, files, folders, memory and secrets, and works with TLS', async () => {
     const site = '<configuration><!-- $HOME "a" --></configuration>\n';
     const keystore = join(sandbox.folder, 'keystore.p12');
     const KEYSTORE_PASSWORD = 'hunter $2 "#';
@@ -103,7 +103,7 @@ describe('a first deploy', () => {
     expect(containers()).toEqual([]);
   });
 
-  it('founds nothing while a machine is in maintenance, and does not connect to that one', async () => {
+  it('is refused while a machine is in maintenance, and does not connect to that machine', async () => {
     const before = cluster.hosts.map(one => one.connections);
     cluster.declare({ host: one => (one === host(1) ? { maintenance: true } : {}) });
     const report = await cluster.run('deploy');
@@ -124,7 +124,7 @@ describe('three machines that are started by hand', () => {
   });
 
   it.each([[[0, 1, 2]], [[1, 0, 2]], [[1, 2, 0]]])(
-    'in the order %j, each when the one before can do no more, become one cluster',
+    'become one cluster when they are started one after the other in the order %j',
     async order => {
       cluster.declare();
       for (const index of order) {

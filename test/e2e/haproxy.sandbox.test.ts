@@ -85,7 +85,7 @@ const PATIENT = { timeout: 60_000, interval: 200 };
 describe.skipIf(!canRun)('HAProxy', () => {
   independentTests();
 
-  it('drains an FE without a leader, and none that is only slow to name its leader', async () => {
+  it('drains an FE that has no leader, but not an FE that is only slow to name its leader', async () => {
     await startFe(at(1));
     await startFe(at(2), { ms: 3500 });
     await startFe(at(3), { ms: 4500, master: 'unknown' });
@@ -144,10 +144,10 @@ async function send(options: RequestOptions, rows = '') {
   };
 }
 
-describe.skipIf(!canRun)('HAProxy and a Stream Load', () => {
+describe.skipIf(!canRun)('HAProxy, for Stream Loads,', () => {
   independentTests();
 
-  it('sends each one to the BE that an FE chooses, which sees the login and the headers but no row', async () => {
+  it('sends each load to the BE that an FE chooses, and the FE gets the login and the headers but no rows', async () => {
     await Promise.all([startBe(at(11)), startBe(at(12))]);
     const chosen = [at(12), at(11), at(11)];
     const seen: IncomingMessage['headers'][] = [];
@@ -201,7 +201,7 @@ describe.skipIf(!canRun)('HAProxy and a Stream Load', () => {
     }
   });
 
-  it('gives the client a refusal of the FE, and the redirect to a BE that the proxy cannot reach', async () => {
+  it("passes an FE's refusal on to the client, and also a redirect to a BE that the proxy cannot reach", async () => {
     const away = [`http://${at(13)}:8040${LOAD}`, `http://db-9:8040${LOAD}`];
     const answers: HttpAnswer[] = [{ status: 401, body: 'denied' }, ...away.map(location => ({ location })), 'cut'];
     await startFeThat(at(1), () => answers.shift() ?? {});
@@ -211,7 +211,7 @@ describe.skipIf(!canRun)('HAProxy and a Stream Load', () => {
     expect((await send({}, '1')).status).toBe(502);
   });
 
-  it('follows no other redirect, and gives no client the connection of another one', async () => {
+  it('follows no redirect of other requests, and never shares an FE connection between clients', async () => {
     await startBe(at(11));
     const ports = new Set<number | undefined>();
     await startFeThat(at(1), one => {

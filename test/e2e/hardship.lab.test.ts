@@ -28,7 +28,7 @@ const noticedBesides = (hosts: readonly LabHost[], { interruption }: RunReport):
 ];
 
 /** Each deploy restarts the BE of one machine and then the FE of another. Trouble begins with the first restart. */
-describeInLab('a cluster that changes', () => {
+describeInLab('a rolling deploy under faults', () => {
   let lab: Lab;
   let cluster: LabCluster;
 
@@ -117,7 +117,7 @@ describeInLab('a cluster that changes', () => {
     return [report, during];
   };
 
-  it('restarts no FE while its leader is cut off from the others, though the runner reaches all', async () => {
+  it('restarts no FE while the leader is cut off from the other FEs, although the runner reaches all', async () => {
     const [leader, first, second] = await roles();
     changeBe(first);
     changeFe(second);
@@ -147,7 +147,7 @@ describeInLab('a cluster that changes', () => {
     expect(noticedBesides([first], report)).toEqual([]);
   });
 
-  it('restarts no FE after the clock of a machine has jumped by a minute, until that is right again', async () => {
+  it("restarts no FE after a machine's clock has jumped by a minute, until the clock is correct again", async () => {
     const [, first, second] = await roles();
     changeBe(first);
     changeFe(second);
@@ -161,7 +161,7 @@ describeInLab('a cluster that changes', () => {
     expect(restarts).toEqual([`restart starrocks-fe on ${second.address}`]);
   });
 
-  it('gives a BE a tenth of a processor while packets are late, and two machines lose some', async () => {
+  it('succeeds with a BE limited to 0.1 CPU while the network delays and drops packets', async () => {
     const [, first, second] = await roles();
     const late = cluster.hosts.map(host => delayPackets(host, { least: 10, most: 50 }));
     const relieves = await Promise.all([...late, ...[first, second].map(losePackets)]);
@@ -172,7 +172,7 @@ describeInLab('a cluster that changes', () => {
     expect(noticedBesides([first, second], report)).toEqual([]);
   });
 
-  it('gets a new machine for one that died, and no other BE restarts before that has all its tablets', async () => {
+  it('replaces a dead machine, and restarts no other BE until the new one has all its tablets', async () => {
     const [leader, dead, other] = await roles();
     const known = join(cluster.project.folder, 'known_hosts');
     await writeFile(known, lab.knownHosts);

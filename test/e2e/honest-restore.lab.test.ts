@@ -36,7 +36,7 @@ const SHOP: readonly string[] = [
   'SET GLOBAL exec_mem_limit = 3000000000',
 ];
 
-describeInLab('a restore says what has come back, and ends with 0 only for the data of the backup', () => {
+describeInLab('a restore reports what it restored, and exits with 0 only for verified data', () => {
   let lab: Lab;
   let cluster: Cluster;
   let s3: BackupBucket;
@@ -84,7 +84,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     await lab?.stop();
   });
 
-  it('begins with a proven backup', async () => {
+  it('setup: a backup is made and verified', async () => {
     await cluster.deploy();
     await send(...SHOP);
     await becomes(() => columnsOf('prices').then(columns => columns.includes('gross')), true);
@@ -95,7 +95,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     whole = await newest();
   });
 
-  it('a backup that loses the values of a column before its manifest is damaged', async () => {
+  it("a backup that loses a column's data file before its manifest is written is marked as damaged", async () => {
     await commands.kill('backup', /backing up shop: (taking the snapshot|uploading|finishing)/);
     await becomes(() => valuesOf('SHOW BACKUP FROM shop', 'State'), ['FINISHED']);
     const [snapshot] = await valuesOf('SHOW BACKUP FROM shop', 'SnapshotName');
@@ -109,7 +109,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     damaged = await newest();
   });
 
-  it('a damaged backup is not taken by default, and its name does not make it whole', async () => {
+  it('a damaged backup is not restored by default, and fails with E_ROWS_LOST when chosen with --from', async () => {
     await sql('DROP DATABASE IF EXISTS shop FORCE');
     const refusal = await isRefused('restore shop');
     for (const name of [whole, damaged]) expect(refusal).toContain(`--from ${name}`);
@@ -119,7 +119,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     expect(s3.objects().filter(name => name.includes(`${damaged}/proof.json`))).toEqual([]);
   });
 
-  it("on a cluster founded anew, a backup of scratch data is not taken for the lost cluster's", async () => {
+  it("on a recreated cluster, `restore all` asks for --from instead of choosing the new cluster's own backup", async () => {
     await cluster.wipe();
     await cluster.deploy();
     await send(PATIENT_PLANNER, 'CREATE DATABASE scratch', ...table('scratch.notes'));
@@ -131,7 +131,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     expect((await databases()).filter(name => name === 'shop' || name === 'scratch')).toEqual([]);
   });
 
-  it('what a killed `deploy --check-writes` has left is no data, and replaces no backup', async () => {
+  it('the test table of a killed `deploy --check-writes` is not backed up, and displaces no older backup', async () => {
     await send('CREATE DATABASE starrocks_ha_write_check', ...table('starrocks_ha_write_check.acknowledged'));
     await commands.run('backup');
     const held = (await commands.list()).flatMap(({ name, databases }) =>
@@ -140,7 +140,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     expect(held).toEqual([`${scratch} scratch`, `${damaged} shop`, `${whole} shop`]);
   });
 
-  it('a killed `restore all` goes on, and runs no name of a column as SQL', async () => {
+  it('a killed `restore all` resumes, and does not execute SQL hidden in a column name', async () => {
     await commands.kill(`restore all --from ${whole}`, /restoring shop: download/);
     // The job ends while no run is looking, so the next run must find out that nobody has written since.
     await becomes(() => valuesOf('SHOW RESTORE FROM shop', 'State'), ['FINISHED']);
@@ -161,7 +161,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     ]);
   });
 
-  it('quotas, the SQL blacklist and a hidden variable are back', async () => {
+  it('quotas, the SQL blacklist and a hidden variable are restored', async () => {
     const quotas = (await sql("SHOW PROC '/dbs'")).filter(({ DbName: name }) => name === 'shop');
     expect(quotas).toMatchObject([{ Quota: '50.000 GB', ReplicaQuota: '5000' }]);
     expect(await valuesOf('SHOW SQLBLACKLIST', 'Forbidden SQL')).toEqual(['count.+hits_restored']);
@@ -190,7 +190,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     expect(await sql('SELECT COUNT(gross) AS filled FROM shop.prices')).toEqual([{ filled: '3' }]);
   });
 
-  it('a global sql_select_limit hides no partition, and condemns no backup', async () => {
+  it('a global sql_select_limit does not make a restore miss partitions or mark the backup as damaged', async () => {
     await sql('SET GLOBAL sql_select_limit = 1');
     expect(await idsOf('shop.prices')).toEqual(['1']);
     const restored = await succeeds(`restore shop.orders --from ${whole}`);
@@ -200,7 +200,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     expect((await commands.list()).flatMap(backup => (backup.damaged ? backup.name : []))).toEqual([damaged]);
   });
 
-  it('a copy that somebody has emptied is not swapped in', async () => {
+  it('a restored table that somebody has emptied is not swapped in', async () => {
     await send(
       'INSERT INTO shop.orders SELECT g, g FROM TABLE(generate_series(7, 7)) t(g)',
       'TRUNCATE TABLE shop.orders_restored',
@@ -209,7 +209,7 @@ describeInLab('a restore says what has come back, and ends with 0 only for the d
     expect(await idsOf('shop.orders')).toEqual(['7']);
   });
 
-  it('a copy whose rows cannot be counted ends with 2, and is not swapped in', async () => {
+  it('a restored table whose rows cannot be counted gives exit code 2, and is not swapped in', async () => {
     await sql('ADMIN SET FRONTEND CONFIG ("enable_sql_blacklist" = "true")');
     const restored = await commands.run(`restore shop.hits --from ${whole}`);
     const { code, report, screen } = restored;

@@ -88,7 +88,7 @@ describe('a new repository', () => {
       ],
     ];
 
-  it.each(ways)('comes from %s, and compiles there without packages', async (name, way) => {
+  it.each(ways)('is created by `init` via %s, and compiles without node_modules', async (name, way) => {
     const home = emptyFolder(name.replaceAll(' ', '-'));
     const { install, program } = way();
     if (install !== undefined) expect(await run(home, install)).toMatchObject({ status: 0 });

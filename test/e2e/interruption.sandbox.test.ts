@@ -12,12 +12,12 @@ const cluster = await clusterInSandbox({ env: { STANDIN_ELECTION_MS: String(ELEC
 const restart = (service: string, { address }: SandboxHost, checkWrites = false) =>
   cluster.run('restart', { hosts: [address], service, checkWrites, reason: 'a test' });
 
-it('is measured for no cluster that is only being founded', async () => {
+it('no client interruption is measured while a cluster is first created', async () => {
   cluster.declare();
   expect((await cluster.deploy()).interruption).toBeUndefined();
 });
 
-it('is none while a BE restarts, and none while a follower does', async () => {
+it('clients see no interruption while a BE or a follower restarts', async () => {
   const leader = await cluster.leader();
   const follower = cluster.hosts.find(host => host !== leader) as SandboxHost;
   for (const [service, host] of [
@@ -33,7 +33,7 @@ it('is none while a BE restarts, and none while a follower does', async () => {
   }
 });
 
-it('is one gap for writes while the leader restarts, which lasts until the election', async () => {
+it('a restart of the leader causes one gap in writes, which lasts until the election', async () => {
   const leader = await cluster.leader();
   const report = await restart('starrocks-fe', leader);
   expect([report.outcome, noticedBy(report)]).toEqual(['changed', [{}, 0, 1]]);
@@ -43,7 +43,7 @@ it('is one gap for writes while the leader restarts, which lasts until the elect
   expect(report.record?.interruption).toEqual(report.interruption);
 });
 
-it('costs no row that was acknowledged meanwhile, and the table of those rows is gone afterwards', async () => {
+it('a BE restart loses no acknowledged test row, and the test database is dropped afterwards', async () => {
   const leader = await cluster.leader();
   const database = () => cluster.sql(leader, "SHOW DATABASES LIKE 'starrocks_ha_write_check'");
   const { interruption } = await restart('starrocks-be', leader, true);

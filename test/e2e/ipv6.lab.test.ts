@@ -38,7 +38,7 @@ function story(): void {
       more: { clients: { hosts: addresses(), address: lab.freeAddress }, monitoring: { host: addresses()[2] } },
     });
 
-  it('found a cluster with monitoring, behind an address that moves', async () => {
+  it('a deploy creates an IPv6 cluster with monitoring and a virtual IP', async () => {
     declare();
     const report = await cluster.deploy();
     expectWhole(report, 3);
@@ -54,7 +54,7 @@ function story(): void {
     expect((await cluster.run('deploy')).outcome).toBe('unchanged');
   });
 
-  it('keep the BE of the founding machine when that boots with another address', async () => {
+  it('the BE of the first machine keeps its id when that machine boots with another IPv6 address', async () => {
     const [moves, ...others] = [cluster.host(0), cluster.host(1), cluster.host(2)] as const;
     const { address: old } = moves;
     const oldRow = async () => (await cluster.sql(others[0], 'SHOW BACKENDS')).find(row => row['IP'] === old) ?? {};
@@ -77,7 +77,7 @@ function story(): void {
     expect((await cluster.run('deploy')).outcome).toBe('unchanged');
   });
 
-  it('are imported and adopted without a restart, if somebody made their cluster by hand', async () => {
+  it('a hand-made IPv6 cluster is imported and adopted without a restart', async () => {
     await cluster.wipe();
     cluster.remove();
     const host = lab.host(1);

@@ -36,8 +36,8 @@ async function runDuring(job: string, last: string) {
   return { report, begun, waits: [...waits] };
 }
 
-describe('backups', () => {
-  it('end before a BE restarts, and those that have failed delay nothing', async () => {
+describe('running backup jobs', () => {
+  it('are waited for before a BE restarts, but failed backups delay nothing', async () => {
     const leader = await cluster.leader();
     for (const statement of [
       'CREATE REPOSITORY store WITH BROKER ON LOCATION "hdfs://name-node/backups"',
@@ -68,7 +68,7 @@ describe('ALTER jobs', () => {
     return { dangers: report.dangers.join('\n'), ms: Date.parse(first?.started ?? '') - begun };
   }
 
-  it('end before a BE restarts', async () => {
+  it('are waited for before a BE restarts', async () => {
     cluster.declare(memory(21));
     const { dangers, ms } = await deployed('waiting until these have finished: 1 schema change');
     expect(ms).toBeGreaterThan(60_000 / SPEED);
@@ -81,7 +81,7 @@ describe('ALTER jobs', () => {
     expect(dangers).toContain('while these still ran: 1 schema change');
   });
 
-  it('stop the run before it restarts a BE, if cluster.yaml says so', async () => {
+  it('that take too long fail the run before it restarts a BE, if cluster.yaml sets interrupt_jobs: false', async () => {
     cluster.declare({ ...memory(23), more: { interrupt_jobs: false, timeouts: { jobs: 1 } } });
     const { report } = await run('never');
     expect([report.outcome, codesOf(report)]).toEqual(['failed', ['E_JOBS_RUNNING']]);

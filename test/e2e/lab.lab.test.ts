@@ -25,7 +25,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-describeInLab('a lab of three hosts', () => {
+describeInLab('a test lab of three hosts', () => {
   independentTests();
 
   let lab: Lab;
@@ -50,7 +50,7 @@ describeInLab('a lab of three hosts', () => {
     expect(stderr).toContain('REMOTE HOST IDENTIFICATION HAS CHANGED');
   });
 
-  it('has a user who may do all by sudo, and one who may neither that nor use Docker', async () => {
+  it('has one user with full sudo rights, and one who may use neither sudo nor Docker', async () => {
     const [host] = pair(lab);
     expect(await ssh(lab, host, 'sudo -n id -u', users.sudo)).toEqual(result('0\n'));
     expect(await ssh(lab, host, 'sudo -n true', users.plain)).toMatchObject({ code: 1 });
@@ -78,7 +78,7 @@ describeInLab('a lab of three hosts', () => {
     expect(await other.run('docker ps --format "{{.Names}}"')).toEqual(result(''));
   });
 
-  it('cuts a host off and joins it again', async () => {
+  it('disconnects a host from the network and reconnects it', async () => {
     const [host, other] = pair(lab);
     expect(await canReach(host, other)).toBe(true);
     await other.partition();
@@ -88,7 +88,7 @@ describeInLab('a lab of three hosts', () => {
     await vi.waitFor(async () => expect(await canReach(host, other)).toBe(true), 10_000);
   });
 
-  it('keeps the disk over a power loss, and nothing else', async () => {
+  it("keeps a host's disk over a simulated power loss, but not its /run or its processes", async () => {
     const [host] = pair(lab);
     await composeUp(host);
     await host.run('mkdir -p /opt/starrocks-ha && echo kept >/opt/starrocks-ha/file && echo lost >/run/file');
@@ -163,7 +163,7 @@ describeInLab('a lab of three hosts', () => {
   });
 });
 
-describeInLab('a lab behind a bastion', () => {
+describeInLab('a test lab behind a bastion', () => {
   independentTests();
 
   let lab: Lab;
@@ -195,7 +195,7 @@ describeInLab('a lab behind a bastion', () => {
   });
 });
 
-describeInLab('the end of a lab', () => {
+describeInLab('the shutdown of a test lab', () => {
   independentTests();
 
   it('leaves no process, namespace, link, control group, mount or file, and spares another lab', async () => {
@@ -221,7 +221,7 @@ describeInLab('the end of a lab', () => {
     }
   });
 
-  it('comes with the process that started it, and the next lab removes what is left', async () => {
+  it('happens when the process that started the lab is killed, and the next lab removes the leftovers', async () => {
     const child = spawn(
       process.execPath,
       [

@@ -27,7 +27,7 @@ const setTablets = (most: number) =>
   cluster.sql(host(0), `ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "${most}")`);
 
 describe('a cluster of five machines', () => {
-  it('loses two of them in an order that keeps quorum and replicas, and leaves their data marked', async () => {
+  it('removes two machines in an order that keeps quorum and replicas, and marks their data as retired', async () => {
     declare([0, 1, 2, 3, 4]);
     await cluster.deploy();
     declare([0, 1, 2]);
@@ -61,12 +61,12 @@ describe('a cluster of five machines', () => {
     }
   });
 
-  it('is as declared from then on, and asks the machines that are gone nothing any more', async () => {
+  it('is unchanged by the deploy after a removal, which no longer connects to the removed machines', async () => {
     const report = await cluster.deploy();
     expect([report.outcome, report.counters]).toMatchObject(['unchanged', { connections: 3 }]);
   });
 
-  it('has a removed machine back like a new one', async () => {
+  it('adds a removed machine again like a new one', async () => {
     declare([0, 1, 2, 3]);
     const report = await cluster.deploy();
     expect(titlesOf(report).slice(0, 2)).toEqual([
@@ -79,7 +79,7 @@ describe('a cluster of five machines', () => {
     expect(report.outcome).toBe('changed');
   });
 
-  it('tells of a drain that takes longer than the run, as drift does, and cancels it when the machine stays', async () => {
+  it('reports a drain that outlasts the run in deploy and drift, and cancels it when the BE is declared again', async () => {
     const before = await cluster.containers();
     declare([0, 1, 2, 3], { be: 'none' }, 1);
     // Nothing moves while the other BEs accept no tablets.
@@ -99,7 +99,7 @@ describe('a cluster of five machines', () => {
     await setTablets(10_000);
   });
 
-  it('removes one BE of a machine that stays, in a later run than the one that began', async () => {
+  it('removes the BE of a machine that keeps its FE, even if the drain takes several runs', async () => {
     declare([0, 1, 2, 3], { be: 'none' }, 1);
     const outcomes = [(await cluster.deploy()).outcome];
     while (outcomes.at(-1) === 'draining' && outcomes.length < 60) outcomes.push((await cluster.deploy()).outcome);
@@ -107,7 +107,7 @@ describe('a cluster of five machines', () => {
     expect(host(3).engine.containers.map(one => one.service.name)).toEqual(['starrocks-fe']);
   });
 
-  it('makes a follower an observer and a follower again, with its metadata aside each time', async () => {
+  it('turns a follower into an observer and back into a follower', async () => {
     declare([0, 1, 2, 3], { be: 'none', fe: 'observer' });
     const observing = await cluster.deploy();
     expect(titlesOf(observing).filter(title => title.includes('starrocks-fe'))).toEqual([
@@ -120,7 +120,7 @@ describe('a cluster of five machines', () => {
     expect(members(await cluster.deploy())[host(3).address]).toBe('FOLLOWER');
   });
 
-  it('goes on when its leader leaves, though it founded the cluster', async () => {
+  it('elects a new leader when the leader that bootstrapped the cluster is removed', async () => {
     declare([1, 2, 3]);
     const report = await cluster.deploy();
     expect(Object.keys(members(report)).sort()).toEqual([1, 2, 3].map(index => host(index).address));
@@ -129,7 +129,7 @@ describe('a cluster of five machines', () => {
     expect((await cluster.deploy()).outcome).toBe('unchanged');
   });
 
-  it('drops what has lost its machine by SQL alone, once the leader has not heard of it', async () => {
+  it('drops the nodes of a dead machine by SQL alone, once the leader sees them as dead', async () => {
     declare([1, 2, 3, 4]);
     await cluster.deploy();
     const history = async () => (await readRunHistory(await cluster.project.prepare('status'))).runs;
@@ -155,7 +155,7 @@ describe('a cluster of five machines', () => {
     expect([runs[0]?.before.frontends.length, runs.at(-1)?.after.frontends.length]).toEqual([4, 3]);
   });
 
-  it('notices that such a machine has power again, and removes what runs there', async () => {
+  it('notices when a removed dead machine boots again, and removes the containers there', async () => {
     await host(4).boot();
     expect(host(4).engine.containers.map(({ status }) => status)).toEqual(['running', 'running']);
     const { address } = host(4);
@@ -173,7 +173,7 @@ describe('a cluster of five machines', () => {
     expect((await cluster.run('status')).dangers).not.toContainEqual(told);
   });
 
-  it('is remembered by those that stay, what was done to those that left as well', async () => {
+  it('keeps the history of removed machines on the machines that stay', async () => {
     const { runs } = await readRunHistory(await cluster.project.prepare('status'));
     const left = runs.filter(({ steps }) =>
       steps.some(step => step.title === `stop starrocks-fe on ${host(0).address}`),
@@ -206,7 +206,7 @@ describe('a BE with three disks', () => {
     (await cluster.run('status')).backends.map(row => row['TabletNum']);
   const whole = ['120', '120', '120'];
 
-  it('starts without one of them after a deploy, and gets its tablets from the other BEs', async () => {
+  it('is started by a deploy after losing one disk, and gets its tablets from the other BEs', async () => {
     for (const one of disks) mkdirSync(disk(one));
     declareDisks();
     await cluster.deploy();
@@ -221,7 +221,7 @@ describe('a BE with three disks', () => {
     await expect.poll(() => readFileSync(at(0, 'state/be/member'), 'utf8').trim().split('\n')).toHaveLength(4);
   });
 
-  it('is an error on every page if one is emptied while it runs, and a deploy stops it first', async () => {
+  it('is an error in status, drift and diagnose if a disk is emptied while it runs, and a deploy stops it first', async () => {
     rmSync(disk(3), { recursive: true });
     mkdirSync(disk(3));
     const node = `${host(0).address}/starrocks-be`;
@@ -238,7 +238,7 @@ describe('a BE with three disks', () => {
     await expect.poll(() => readFileSync(at(0, 'state/be/member'), 'utf8').trim().split('\n')).toHaveLength(4);
   });
 
-  it('starts without any of them only if cluster.yaml says that the data is lost', async () => {
+  it('starts after losing all disks only if cluster.yaml says that the data is lost', async () => {
     await lose(...disks);
     expect((await cluster.run('deploy')).problems.map(({ code }) => code)).toEqual(['E_STORAGE_LOST']);
     declareDisks({ disks_lost: true });

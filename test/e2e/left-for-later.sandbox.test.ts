@@ -20,7 +20,7 @@ const later = (...hosts: number[]) => hosts.map(index => `E_OUTAGE ${cluster.hos
 const confOf = (index: number) => readFileSync(join(cluster.host(index).deployDir, 'conf/be/be.conf'), 'utf8');
 
 describe('a cluster with two replicas of each tablet', () => {
-  it('gets a BE back that was stopped, though the others would have to restart as well', async () => {
+  it('starts a stopped BE, and postpones the restarts of the other BEs, which would cause an outage', async () => {
     declare(3, '20');
     await cluster.deploy();
     const stopped = cluster.host(2);
@@ -36,21 +36,21 @@ describe('a cluster with two replicas of each tablet', () => {
     expect([0, 1, 2].map(index => confOf(index).includes('25'))).toEqual([false, false, true]);
   });
 
-  it('grows by a machine', async () => {
+  it('grows by a machine while the restarts stay postponed', async () => {
     declare(4, '25');
     const report = await cluster.run('deploy');
     expect([report.outcome, problemsOf(report), laterOf(report)]).toEqual(['differs', [], later(0, 1)]);
     expect(column(report.backends, 'Alive')).toEqual(['true', 'true', 'true', 'true']);
   });
 
-  it('is left alone by the next deploy, which names the same', async () => {
+  it('is not changed by the next deploy, which lists the same postponed restarts', async () => {
     const before = await cluster.files();
     const report = await cluster.run('deploy');
     expect([report.outcome, titlesOf(report), laterOf(report)]).toEqual(['differs', [], later(0, 1)]);
     expect(await cluster.files()).toEqual(before);
   });
 
-  it('restarts the rest once a person allows the outage', async () => {
+  it('restarts the remaining BEs once cluster.yaml allows an outage', async () => {
     declare(4, '25', { allow_outage: true });
     const report = await cluster.deploy();
     expect([report.outcome, laterOf(report)]).toEqual(['changed', []]);

@@ -68,7 +68,7 @@ describeInLab('a cluster on real machines', () => {
     expect([await cluster.containers(), await cluster.files()]).toEqual(before);
   });
 
-  it('is shown by a dry run what a changed BE and a fourth machine need, and nothing changes', async () => {
+  it('is not changed by a dry run, which lists the steps for a changed BE and a fourth machine', async () => {
     const [founder, changed, , fourth] = cluster.hosts.map(host => host.address);
     const machines = async () => [await cluster.containers(), await cluster.files(), await identities(founder ?? '')];
     const before = await machines();
@@ -89,7 +89,7 @@ describeInLab('a cluster on real machines', () => {
     expect(await machines()).toEqual(before);
   });
 
-  it('gets that BE restarted and nobody else, and clients notice nothing', async () => {
+  it('restarts only the changed BE, and clients notice nothing', async () => {
     cluster.declare({ ...changedBe, hosts: three() });
     const before = await cluster.containers();
     const report = await cluster.deploy();
@@ -99,7 +99,7 @@ describeInLab('a cluster on real machines', () => {
     expect(noticedBy(report)).toEqual([{}, 0, 0]);
   });
 
-  it('takes in a fourth machine by one address, restarting nobody, though the runner is killed while its FE joins', async () => {
+  it('adds a fourth machine without restarting other nodes, although the run is killed while its FE joins', async () => {
     const fourth = cluster.host(3);
     const before = await cluster.containers();
     cluster.declare(changedBe);
@@ -112,7 +112,7 @@ describeInLab('a cluster on real machines', () => {
     expect((await cluster.touchedSince(before)).every(isNew)).toBe(true);
   });
 
-  it('gets its leader restarted last, which is not the founding FE any more, though two runners are killed', async () => {
+  it('restarts its current leader last, even after a leader change and two killed runs', async () => {
     const founder = cluster.host(0);
     await founder.run('docker stop starrocks-fe');
     await cluster.elects(founder);
@@ -132,7 +132,7 @@ describeInLab('a cluster on real machines', () => {
     expect(noticedBy(report)).toEqual([{}, 0, expect.any(Number)]);
   });
 
-  it('goes on with queries that run on an FE while that FE restarts, also on the leader', async () => {
+  it('completes queries that run on an FE while that FE restarts, also on the leader', async () => {
     const leader = await cluster.leader();
     cluster.declare({ defaults: { fe_conf: { qe_max_connection: '3000' } } });
     const answers: [string, unknown][] = [];
@@ -147,7 +147,7 @@ describeInLab('a cluster on real machines', () => {
     expect(answers.at(-1)?.[0]).toBe(leader.address);
   });
 
-  it('is left as declared by that, and is reached by a user with sudo as well', async () => {
+  it('is changed through an SSH user with sudo, and only on the machine that differs', async () => {
     const be_conf = { load_process_max_memory_limit_percent: '25' };
     cluster.declare({
       defaults: { fe_conf: { qe_max_connection: '3000' }, ssh: { user: users.sudo, sudo: true } },
@@ -158,7 +158,7 @@ describeInLab('a cluster on real machines', () => {
 
   let declared = '';
 
-  it('tells of a machine that is still away after all lost power, and stops nobody meanwhile', async () => {
+  it('reports a machine that is still down after a total power loss, and stops no node meanwhile', async () => {
     const late = cluster.host(3);
     const others = cluster.hosts.filter(host => host !== late);
     await Promise.all(cluster.hosts.map(host => host.kill()));
@@ -182,7 +182,7 @@ describeInLab('a cluster on real machines', () => {
     expect(await cluster.containers(others)).toEqual(before);
   });
 
-  it('comes back by itself, and needs no step', async () => {
+  it('recovers by itself when the last machine boots after a power loss, and needs no deploy step', async () => {
     await cluster.host(3).boot();
     cluster.project.compile(declared);
     await cluster.settles();
@@ -201,7 +201,7 @@ describeInLab('a cluster on real machines', () => {
     expect((await boots()).filter(id => before.includes(id))).toEqual([]);
   });
 
-  it('was watched by one who sees what must never be, whoever does it', async () => {
+  it('has a test monitor that detects deliberate safety violations, such as a lost majority or deleted data', async () => {
     const nobody = () => false;
     const [, broken] = await observed(lab.hosts, nobody, async () => {
       const leader = await cluster.leader();

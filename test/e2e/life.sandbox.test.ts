@@ -58,8 +58,8 @@ const limited = (...indexes: readonly number[]) => ({
 
 const kafka = { more: { kafka_host: '10.9.9.9' } };
 
-describe('a cluster of some machines', () => {
-  it('needs few exchanges: a new machine twelve at most, a changed BE eight', async () => {
+describe('a cluster of several machines', () => {
+  it('needs few SSH round trips: at most twelve for a new machine, and eight for a changed BE', async () => {
     const hosts = cluster.hosts.slice(0, 3);
     cluster.declare({ hosts });
     await cluster.deploy();
@@ -78,7 +78,7 @@ describe('a cluster of some machines', () => {
     ]);
   });
 
-  it('needs as few for a restart of every FE, once a fourth machine has come', async () => {
+  it('needs at most six SSH round trips per FE to restart every FE of four machines', async () => {
     cluster.declare({ host: limited(1).host });
     await cluster.deploy();
     cluster.declare(slowLog(4000));
@@ -89,7 +89,7 @@ describe('a cluster of some machines', () => {
     expect(asked).toEqual([frontend, both, frontend, frontend]);
   });
 
-  it('has a machine in maintenance, which nobody connects to, and no second follower stopped meanwhile', async () => {
+  it('gets no connection to a machine in maintenance, and postpones FE restarts that would lose the majority', async () => {
     const declare = (ms: number) =>
       cluster.declare({ ...slowLog(ms), host: (_host, index) => (index === 3 ? { maintenance: true } : {}) });
     const [before, connections] = [await cluster.containers(), host(3).connections];
@@ -127,7 +127,7 @@ describe('a cluster of some machines', () => {
     expect(await cluster.containers()).toEqual(before);
   });
 
-  it('is changed on the named machine only, though another one differs as well', async () => {
+  it('is changed only on the machine that --hosts names, although another machine differs too', async () => {
     const conf = (index: number) => readFileSync(join(host(index).deployDir, 'conf/be/be.conf'), 'utf8');
     const [before, confBefore] = [await cluster.containers(), conf(0)];
     const report = await cluster.run('deploy', { hosts: [host(2).address] });
@@ -142,7 +142,7 @@ describe('a cluster of some machines', () => {
     ]);
   });
 
-  it('has all its files after a run that was killed while it refreshed them, and nobody is restarted', async () => {
+  it('gets all its files from the next run after a run was killed while updating them, and no node restarts', async () => {
     const before = await cluster.containers();
     cluster.declare({ ...limited(2), ...kafka });
     await killedAt(cluster.project, /refresh files on/);
@@ -153,7 +153,7 @@ describe('a cluster of some machines', () => {
     expect(await cluster.containers()).toEqual(before);
   });
 
-  it('gives a BE whose storage is gone a new row, because no tablet misses it', async () => {
+  it('re-registers a BE whose storage is gone under a new id, once its tablets are cloned to other BEs', async () => {
     const lost = host(3);
     const rowOf = (report: RunReport) => report.backends.find(row => row['IP'] === lost.address);
     const storage = join(lost.deployDir, 'data/be/storage');
@@ -173,7 +173,7 @@ describe('a cluster of some machines', () => {
     expect(await cluster.touchedSince(before)).toEqual([`${lost.address} starrocks-be`]);
   });
 
-  it('waits for a node that answers no more, or not yet, and finds nothing to do once it does', async () => {
+  it('waits for an FE that has stopped answering, and finds nothing to do once it answers again', async () => {
     const leader = await cluster.leader();
     const other = sandbox.hosts.find(one => one !== leader);
     const fe = other?.engine.containers.find(one => one.service.name === 'starrocks-fe');
@@ -189,7 +189,7 @@ describe('a cluster of some machines', () => {
     expect(told).toContain(awaited);
   });
 
-  it('stops at a machine that shows another host key', async () => {
+  it('fails the plan for a machine that shows a different SSH host key', async () => {
     const [changed, other] = [host(1), host(2)];
     const { host_key } = other.entry.ssh;
     cluster.declare({ host: one => (one === changed ? { ssh: { host_key } } : {}) });
@@ -197,7 +197,7 @@ describe('a cluster of some machines', () => {
     expect(report.problems.find(problem => problem.host === changed.address)?.code).toBe('E_HOST_KEY_CHANGED');
   });
 
-  it('does not move the port of its FEs', async () => {
+  it('refuses a change of the edit_log_port of its FEs', async () => {
     const before = await cluster.containers();
     cluster.declare({ defaults: { ports: { edit_log_port: 9011 } } });
     const report = await cluster.run('deploy');
@@ -206,7 +206,7 @@ describe('a cluster of some machines', () => {
     expect(await cluster.containers()).toEqual(before);
   });
 
-  it('takes in a machine without an FE while the founding one is down: its BE finds the others, registers and starts', async () => {
+  it('adds a BE-only machine while the bootstrap machine is down: the BE registers through the other FEs', async () => {
     await host(0).kill();
     await cluster.elects(host(0));
     const added = await sandbox.addHost();

@@ -35,8 +35,8 @@ const valueOn = async (address: string, name: string) =>
   (await ask(address, `ADMIN SHOW FRONTEND CONFIG LIKE '${name}'`))?.[0]?.['Value'];
 const valuesOf = (name: string) => Promise.all(sandbox.hosts.map(({ address }) => valueOn(address, name)));
 
-describe('a setting that StarRocks takes while it runs', { timeout: 300_000 }, () => {
-  it('reaches all FEs without a restart, and is no difference after that', async () => {
+describe('a setting that StarRocks can change at runtime', { timeout: 300_000 }, () => {
+  it('reaches all FEs without a restart, and the next deploy finds nothing to do', async () => {
     const before = containers();
     declare(', fe_conf: { qe_slow_log_ms: 3000 }');
     const { problems, headline, steps } = await project.run('deploy');
@@ -51,7 +51,7 @@ describe('a setting that StarRocks takes while it runs', { timeout: 300_000 }, (
     expect(containers()).toEqual(before);
   });
 
-  it('reaches all BEs in the same way', async () => {
+  it('reaches all BEs without a restart', async () => {
     const before = containers();
     declare(', fe_conf: { qe_slow_log_ms: 3000 }, be_conf: { tablet_max_versions: 900 }');
     const { problems, headline } = await project.run('deploy');
@@ -60,14 +60,14 @@ describe('a setting that StarRocks takes while it runs', { timeout: 300_000 }, (
     expect(containers()).toEqual(before);
   });
 
-  it('is still there after a crash', async () => {
+  it('keeps its value after an FE crashes', async () => {
     const [{ engine, address } = sandbox.host(0)] = sandbox.hosts;
     process.kill(engine.containers.find(({ service }) => service.name === 'starrocks-fe')?.pid ?? 0, 'SIGKILL');
     await expect.poll(() => valueOn(address, 'qe_slow_log_ms').catch(() => null), { timeout: 60_000 }).toBe('3000');
     expect((await project.run('deploy')).outcome).toBe('unchanged');
   });
 
-  it('that every FE refuses ends the run, which names another way, and the others go back with it', async () => {
+  it('fails the deploy with a hint if every FE refuses it, and a revert also resets the settings changed with it', async () => {
     const before = containers();
     declare(', fe_conf: { qe_slow_log_ms: 4000, authentication_chain: ldap }');
     const { problems } = await project.run('deploy');
@@ -81,7 +81,7 @@ describe('a setting that StarRocks takes while it runs', { timeout: 300_000 }, (
     expect(containers()).toEqual(before);
   });
 
-  it('goes back to its default when its line is gone', async () => {
+  it('goes back to its default when it is removed from cluster.yaml', async () => {
     const before = containers();
     declare('');
     expect((await project.run('deploy')).problems).toEqual([]);
@@ -90,7 +90,7 @@ describe('a setting that StarRocks takes while it runs', { timeout: 300_000 }, (
     for (const { deployDir } of sandbox.hosts) expect(readFileSync(join(deployDir, 'state/live'), 'utf8')).toBe('');
   });
 
-  it('that ends a BE reaches only one, which comes back with its old value', async () => {
+  it('that crashes a BE reaches only one BE, which comes back with the old value', async () => {
     const before = containers();
     declare(', be_conf: { compact_threads: 32 }');
     const { problems, outcome, backends } = await project.run('deploy');

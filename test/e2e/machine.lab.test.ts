@@ -34,7 +34,7 @@ describeInLab('a real machine', () => {
   });
 
   /** Each message must say what to do. */
-  describe('in trouble', () => {
+  describe('with a fault', () => {
     independentTests();
 
     afterEach(async () => {
@@ -52,7 +52,7 @@ describeInLab('a real machine', () => {
       return problems;
     };
 
-    it('whose Docker is stopped is named, with what to do, and nothing is written there', async () => {
+    it('fails the deploy with a hint if its Docker is stopped, and nothing is written there', async () => {
       await host.stopDocker();
       const problems = await deploy();
       await host.startDocker();
@@ -60,7 +60,7 @@ describeInLab('a real machine', () => {
       expect((await host.run('ls -A /opt')).stdout).not.toContain('starrocks-ha');
     });
 
-    it('that has no docker is told what to install, and nothing is written there', async () => {
+    it('fails the deploy with install instructions if it has no Docker, and nothing is written there', async () => {
       const programs = '/usr/local/bin/docker /usr/bin/docker';
       await host.run(`for one in ${programs}; do [ ! -e $one ] || mount --bind /dev/null $one; done`);
       const problems = await deploy();
@@ -72,7 +72,7 @@ describeInLab('a real machine', () => {
       expect((await host.run('ls -A /opt')).stdout).not.toContain('starrocks-ha');
     });
 
-    it('that shows another host key than known_hosts knows is refused, until somebody has replaced that one', async () => {
+    it('is refused if its host key differs from known_hosts, until that entry is replaced', async () => {
       const known = join(cluster.project.folder, 'known_hosts');
       const unpinned = { host: () => ({ ssh: { host_key: undefined } }) };
       await writeFile(known, lab.knownHosts);
@@ -97,13 +97,13 @@ describeInLab('a real machine', () => {
       expect([trusted.problems, trusted.outcome]).toEqual([[], 'differs']);
     });
 
-    it('that cannot get the image says so, and no service is touched', async () => {
+    it('fails the deploy if it cannot pull the image, and no container is created', async () => {
       const problems = await deploy({ more: { images: { fe: 'localhost:1/no-such-image:1.0.0' } } });
       expect(problems.map(problem => problem.code)).toEqual([expect.stringMatching(/^E_(IMAGE|REGISTRY)$/)]);
       expect((await host.run('docker ps -aq')).stdout).toBe('');
     });
 
-    it('whose SSH user is not root says only that, also where this user may use Docker', async () => {
+    it('fails the deploy with E_NOT_ROOT alone if its SSH user is not root, even if that user may use Docker', async () => {
       const options = { defaults: { deploy_dir: '/srv/starrocks', ssh: { user: users.plain } } };
       const message = expect.stringContaining(`${users.plain} is not root on ${host.address}.`);
       const problems = await deploy(options);
@@ -114,7 +114,7 @@ describeInLab('a real machine', () => {
       expect(permitted).toMatchObject([{ code: 'E_NOT_ROOT', message }]);
     });
 
-    it('whose deploy folder is on a disk that went read-only is told so, and where to look', async () => {
+    it('fails the deploy with a hint to run `dmesg` if its deploy folder is on a read-only disk', async () => {
       await host.run('mkdir -p /srv/fixed && mount -t tmpfs -o ro tmpfs /srv/fixed');
       const problems = await deploy({ defaults: { deploy_dir: '/srv/fixed' } });
       await host.run('umount /srv/fixed');
@@ -125,7 +125,7 @@ describeInLab('a real machine', () => {
       expect((await host.run('docker ps -aq')).stdout).toBe('');
     });
 
-    it('whose disk is full is left with its services as they are', async () => {
+    it('fails the deploy if its disk is full, and no container is created', async () => {
       await host.run(
         'mkdir -p /srv/full && mount -t tmpfs -o size=64k tmpfs /srv/full && head -c 60000 /dev/zero > /srv/full/filler',
       );
@@ -138,7 +138,7 @@ describeInLab('a real machine', () => {
       expect((await host.run('docker ps -aq')).stdout).toBe('');
     });
 
-    it('whose FE does not become ready in time is shown with the last lines of its log', async () => {
+    it('fails the deploy with the last lines of the log if its FE does not become ready in time', async () => {
       const problems = await deploy({ more: { timeouts: { fe_ready: 1 } } });
       expect(problems.map(problem => problem.code)).toEqual(['E_NOT_READY']);
       expect(problems[0]?.detail?.join('\n')).toContain('fe-entrypoint: founding the cluster');
@@ -173,7 +173,7 @@ describeInLab('a real machine', () => {
       expect(code, stderr).toBe(0);
     }
 
-    it('is left alone by a deploy, which says what can be done', async () => {
+    it('is left alone by a deploy, which suggests `adopt`', async () => {
       const before = await cluster.containers();
       const report = await cluster.run('deploy');
       expect([report.outcome, codesOf(report)]).toEqual(['refused', ['E_FOREIGN_STARROCKS']]);
@@ -181,7 +181,7 @@ describeInLab('a real machine', () => {
       expect(await cluster.containers()).toEqual(before);
     });
 
-    it('becomes a cluster.yaml that says everything about it, and can be adopted with that', async () => {
+    it('is imported into a complete cluster.yaml, with which it can be adopted', async () => {
       const before = await cluster.containers();
       const { text, notes } = await imported(cluster, lab.knownHosts);
       expect(notes).toEqual([]);
@@ -191,14 +191,14 @@ describeInLab('a real machine', () => {
       expect(await cluster.containers()).toEqual(before);
     });
 
-    it('is not taken over while its conf is another one, and is told which line', async () => {
+    it('is not adopted while its fe.conf differs from cluster.yaml, and the error names the setting', async () => {
       cluster.declare({ ...outage, defaults: { fe_conf: { qe_slow_log_ms: '777' } } });
       const report = await cluster.run('adopt', { reason: 'a test' });
       expect(report.outcome).toBe('refused');
       expect(problemsOf(report).join()).toContain('fe.conf: qe_slow_log_ms is unset instead of 777');
     });
 
-    it('is taken over without a restart when nothing differs, and then is as declared', async () => {
+    it('is adopted without a restart when nothing differs, and then matches cluster.yaml', async () => {
       cluster.declare(outage);
       const before = await cluster.containers();
       const report = await cluster.run('adopt', { reason: 'from hand to git' });
@@ -208,7 +208,7 @@ describeInLab('a real machine', () => {
       expect((await cluster.run('plan')).outcome).toBe('converged');
     });
 
-    it('changes from then on as any other, on the same data', async () => {
+    it('is changed by normal deploys after its adoption, and keeps its data', async () => {
       const before = await cluster.clusterIds();
       cluster.declare({ ...outage, defaults: { be_conf: { load_process_max_memory_limit_percent: '20' } } });
       const report = await cluster.deploy();

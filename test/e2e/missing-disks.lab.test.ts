@@ -43,7 +43,7 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
     last = followers.at(-1) ?? leader;
   });
 
-  it('stops neither the only FE that has room, nor one that could not start again', async () => {
+  it('refuses to stop the only FE with free disk space, or to restart an FE whose disk is too full to start', async () => {
     const before = await cluster.containers();
     await Promise.all(followers.map(host => must(host, 'mount -o remount,size=4G /meta1')));
     const only = { reason, hosts: [leader.address], service: 'starrocks-fe' } as const;
@@ -58,7 +58,7 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
     for (const { address } of followers) expect(titles).toContain(`move the data of starrocks-fe on ${address}`);
   });
 
-  it('starts no empty BE on a new Linux that has not mounted its disk, and the old one once it has', async () => {
+  it('starts no empty BE on a reinstalled machine whose disk is not mounted, and the old BE once it is', async () => {
     const { BackendId } = (await rowOfLast()) ?? {};
     await reinstall();
     await must(last, 'umount /data1');
@@ -72,7 +72,7 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
     expect(await rowOfLast()).toMatchObject({ BackendId, Alive: 'true' });
   });
 
-  it('starts no node on an older copy below the mount point, neither at boot nor on a new Linux', async () => {
+  it('starts no node on a stale copy of its data under the mount point, neither at boot nor after a reinstall', async () => {
     await must(last, `docker kill ${NODES} && umount /data1 && docker start ${NODES}`);
     const refusals =
       'for node in fe be; do docker logs --tail 3 starrocks-$node; done 2>&1 | grep "older copy" | wc -l';
@@ -111,7 +111,7 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
     await cluster.expectAllRows();
   });
 
-  it('stops the leader of two followers before the other one, and keeps every row', async () => {
+  it('with only two voting FEs stops the leader first when the other FE restarts, and keeps every row', async () => {
     declare(followers, { allow_outage: true }, { fe: 'observer' });
     await cluster.deploy();
     const leads = await cluster.leader();

@@ -26,7 +26,7 @@ describeInLab('the monitoring, deployed beside a node', () => {
     await lab?.stop();
   });
 
-  it('starts, writes its data into folders that Docker made, and may do nothing else', async () => {
+  it('starts, writes its data into folders that Docker created, and runs Grafana with minimal capabilities', async () => {
     const host = cluster.host(0);
     cluster.declare({ more: { monitoring: { host: host.address } } });
     expect(column((await cluster.deploy()).tools ?? [], 'State')).toEqual(['answers', 'answers', 'answers']);
@@ -37,7 +37,7 @@ describeInLab('the monitoring, deployed beside a node', () => {
     expect(rights.stdout).toBe('CapEff:\t0000000000000002\nNoNewPrivs:\t1\n');
   });
 
-  it('is replaced, and goes, and its data stays', async () => {
+  it('is recreated when its settings change, removed when no longer declared, and keeps its data', async () => {
     const host = cluster.host(0);
     const before = await cluster.containers();
     cluster.declare({ more: { monitoring: { host: host.address, retention: '90d' } } });

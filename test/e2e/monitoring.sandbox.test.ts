@@ -92,7 +92,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
     return (await prometheus.query(panel?.targets[0]?.expr ?? ''))[0]?.value[1];
   }
 
-  it('finds every FE and BE, and nothing wrong', async () => {
+  it('scrapes every FE and BE, and fires no alert for a healthy cluster', async () => {
     await until('six nodes answer', async () => (await prometheus.query('up == 1')).length === 6);
     await until('the dashboard says that all is well', async () => (await shownBy('Is it well?')) === '0');
     // Nodes were down until they had started.
@@ -151,7 +151,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
     expect([await shownBy('FEs down'), await shownBy('BEs down')]).toEqual(['1', '1']);
   });
 
-  it('has an answer to every question of the dashboards', async () => {
+  it('returns data for every query of the Grafana dashboards', async () => {
     const panels = [...panelsOf('overview'), ...panelsOf('nodes')];
     const empty: string[] = [];
     for (const { title, targets } of panels)
@@ -165,7 +165,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
     await untilFired('StarRocksNoLeader');
   });
 
-  it('has fired every alert by now', () => {
+  it('has fired every alert rule in the tests of this suite', () => {
     expect(
       healthAlertRules({ name: 'sandbox', hosts: [], accept_warnings: [] }).filter(({ name }) => !caused.has(name)),
     ).toEqual([]);

@@ -50,7 +50,7 @@ describeInLab('a cluster whose data is on the root disk', () => {
     await lab?.stop();
   });
 
-  it('stays there while the new disks are not mounted, whether or not /etc/fstab names them', async () => {
+  it('does not move its data while the new disks are not mounted, whether or not /etc/fstab names them', async () => {
     await everywhere('mkdir /data1');
     cluster.declare(ON_DISK);
     const before = await cluster.containers();
@@ -66,7 +66,7 @@ describeInLab('a cluster whose data is on the root disk', () => {
     await everywhere('mount /data1');
   });
 
-  it('copies its data to another disk and goes on there, though a runner is killed in each phase', async () => {
+  it('moves its data to another disk, although a run is killed in each phase', async () => {
     const ids = await cluster.clusterIds();
     cluster.declare(ON_DISK);
     for (const phase of PHASES) await killedAt(cluster.project, phase);
@@ -79,7 +79,7 @@ describeInLab('a cluster whose data is on the root disk', () => {
     expect((await mountsOf(lab.hosts)).sort()).toEqual(folders.sort());
   });
 
-  it('keeps the old folders under names that nothing mounts, and has nothing left to do', async () => {
+  it('keeps the old data folders with the suffix .moved after the move, and has nothing left to do', async () => {
     for (const host of lab.hosts) {
       const { stdout } = await host.run(`cd ${host.deployDir}/data && ls -d fe/meta* be/storage*`);
       expect(stdout.trim().split('\n')).toEqual(['be/storage.moved', 'fe/meta.moved']);
@@ -88,7 +88,7 @@ describeInLab('a cluster whose data is on the root disk', () => {
     expect([report.outcome, titlesOf(report), problemsOf(report)]).toEqual(['unchanged', [], []]);
   });
 
-  it('has every row that it acknowledged meanwhile, on all replicas', async () => {
+  it('has every row that it acknowledged during the move, on all replicas', async () => {
     expect(await (await cluster.client()).end()).toEqual({ lost: 0, differing: 0 });
   });
 

@@ -9,7 +9,7 @@ import { LabCluster } from './lab-cluster.ts';
 
 const version = storyRelease('3.3.18');
 
-describeInLab('the founding machine boots with another address', () => {
+describeInLab('the machine that bootstrapped the cluster boots with another address', () => {
   let lab: Lab;
   let cluster: LabCluster;
 

@@ -81,7 +81,7 @@ describe.skipIf(!required)('the commands (LAB=required downloads each Node and n
   });
   afterAll(() => sandbox?.stop());
 
-  it.each(found)('run with $name', async ({ bin }) => {
+  it.each(found)('init, compile, deploy and status work with $name', async ({ bin }) => {
     const home = join(bin, 'home');
     const own = join(home, 'repository');
     mkdirSync(own, { recursive: true });

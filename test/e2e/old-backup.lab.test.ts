@@ -63,7 +63,7 @@ function story(): void {
 
   const lateBackups = async () => (await cluster.run('status')).findings.filter(({ kind }) => kind === 'no-new-backup');
 
-  it('is listed, and counts for status', async () => {
+  it('a backup in the old format is listed, and status counts it as a recent backup', async () => {
     expect(await lateBackups()).toHaveLength(1);
     const [source, clone] = [mkdtempSync(join(tmpdir(), 'starrocks-ha-source-')), new Project(lab.privateKey)];
     const then = (verb: string) =>
@@ -87,7 +87,7 @@ function story(): void {
     expect(await lateBackups()).toEqual([]);
   });
 
-  it('stays beside a new one, and its rows come back', async () => {
+  it('a backup in the old format is kept beside a new backup, and its rows can be restored', async () => {
     await sql('INSERT INTO sales.orders VALUES (8)');
     await today('backup');
     expect(await listed()).toMatchObject([{ format: 2 }, { format: 1, name: old }]);

@@ -76,13 +76,13 @@ const takes = (password: string): Promise<boolean[]> =>
 const everywhere = [true, true, true];
 const nowhere = [false, false, false];
 
-it('is shown first in a terminal, where only a yes changes anything', async () => {
+it('`password` shows its plan in a terminal, and changes nothing without a yes', async () => {
   const { code, stdout } = await change(FIRST, SECOND, '');
   expect([code, stdout]).toEqual([2, expect.stringMatching(/set root's password.+Change it\?.+Nothing was changed/s)]);
   expect(await takes(FIRST)).toEqual(everywhere);
 });
 
-it('changes it on every FE, restarts nothing, and says what to do next', async () => {
+it("`password` changes root's password on every FE, restarts nothing, and says what to do next", async () => {
   const before = await cluster.containers();
   const { code, stdout } = await change(FIRST, SECOND, 'y');
   expect(code, said).toBe(0);
@@ -91,32 +91,32 @@ it('changes it on every FE, restarts nothing, and says what to do next', async (
   expect(await cluster.touchedSince(before)).toEqual([]);
 });
 
-it('makes deploys fail with the reason until they get the new one', async () => {
+it('deploys fail with E_PASSWORD_WRONG after a password change until they get the new password', async () => {
   const [problem] = (await cluster.run('deploy')).problems;
   expect(problem).toMatchObject({ code: 'E_PASSWORD_WRONG', hint: expect.stringContaining('If it was changed') });
   cluster.project.env = { STARROCKS_PASSWORD: SECOND };
   expect(codesOf(await cluster.run('deploy'))).toEqual([]);
 });
 
-it('ends well when it runs again', async () => {
+it('`password` succeeds when it runs again, and says that the new password is already in force', async () => {
   const { code, stdout } = await change(FIRST, SECOND);
   expect([code, stdout]).toEqual([0, expect.stringMatching(/^lab: the new password is in force already\. Now put/m)]);
 });
 
-it('is finished by the next run if its runner is killed right then', async () => {
+it('a password change that is killed midway is finished by the next run', async () => {
   cluster.project.env = { STARROCKS_PASSWORD: SECOND, STARROCKS_PASSWORD_NEW: THIRD };
   await killedAt(cluster.project, /set root's password/, undefined, 'password');
   expect((await change(SECOND, THIRD)).code, said).toBe(0);
   expect([await takes(THIRD), await takes(SECOND)]).toEqual([everywhere, nowhere]);
 });
 
-it('refuses a change that starts from a wrong password', async () => {
+it('`password` refuses a change if the current password is wrong', async () => {
   const { code, stdout } = await change(FIRST, SECOND);
   expect([code, stdout]).toEqual([1, expect.stringContaining('E_PASSWORD_WRONG')]);
   expect(await takes(THIRD)).toEqual(everywhere);
 });
 
-it('shows no password in its output, in the arguments of a process, or in a file on the machines', async () => {
+it('`password` leaks no password into its output, the arguments of a process, or a file on the machines', async () => {
   expect(forms.filter(form => said.includes(form))).toEqual([]);
   expect(await watch.end()).toMatchObject({ hits: [] });
   const files = cluster.hosts.flatMap(({ deployDir }) =>

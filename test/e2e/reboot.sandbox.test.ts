@@ -26,7 +26,7 @@ const rebootsOf = (report: Parameters<typeof titlesOf>[0]) =>
 describe('a reboot of machines', () => {
   const addresses = () => cluster.hosts.map(host => host.address);
 
-  it('is shown first, and changes nothing then', async () => {
+  it('is only planned in a dry run, which reboots no machine', async () => {
     const before = boots();
     const report = await reboot({ dryRun: true, reason: '' });
     expect(report.outcome).toBe('differs');
@@ -34,7 +34,7 @@ describe('a reboot of machines', () => {
     expect(rebootedSince(before)).toEqual([false, false, false]);
   });
 
-  it('takes the chosen one with its nodes, waits until they are back, and touches no other', async () => {
+  it('reboots the chosen machine, waits until its nodes are back, and touches no other machine', async () => {
     const [before, containers, second] = [boots(), await cluster.containers(), cluster.host(1)];
     const report = await reboot({ hosts: [second.address], before: `printf %s "it's $HOME" >patched` });
     expect([report.problems, report.outcome]).toEqual([[], 'changed']);
@@ -47,7 +47,7 @@ describe('a reboot of machines', () => {
     for (const rows of [frontends, backends]) expect(column(rows, 'Alive')).toEqual(['true', 'true', 'true']);
   });
 
-  it('stops before a machine where the command fails, and the next run does only what is left', async () => {
+  it('stops at a machine where the `before` command fails, and the next run reboots only the remaining ones', async () => {
     const before = boots();
     const leader = (await cluster.leader()).address;
     const [first, then] = addresses().filter(address => address !== leader);
@@ -62,7 +62,7 @@ describe('a reboot of machines', () => {
     await cluster.settles();
   });
 
-  it('leaves clients an FE that answers all the time, and costs no row', async () => {
+  it('always leaves clients an FE that answers, and loses no row', async () => {
     const { interruption, problems } = await reboot({ checkWrites: true });
     expect([problems, interruption?.failed, interruption?.reads.count]).toEqual([[], {}, 0]);
     expect(interruption?.rows).toEqual({ written: expect.any(Number), lost: 0 });

@@ -66,7 +66,7 @@ describeInLab('nodes whose files are damaged', () => {
 
   const checksums = (host: LabHost, files: string) => must(host, `sha256sum ${files} | cut -c 1-64 | sort`);
 
-  it('the founding FE joins anew as diagnose advises, and its damaged journal is kept', async () => {
+  it('the first FE rejoins with the command that diagnose advises, and its damaged journal is kept', async () => {
     const host = cluster.host(0);
     await must(host, 'docker stop starrocks-fe');
     await must(host, `for one in ${META}/bdb/*.jdb; do yes | head -c 4096 | dd of=$one conv=notrunc 2>&1; done`);
@@ -88,7 +88,7 @@ describeInLab('nodes whose files are damaged', () => {
   const rejoinBe = (dryRun: boolean) =>
     cluster.run('rejoin', { hosts: [damaged.address], service: 'starrocks-be', reason: 'damaged', dryRun });
 
-  it('a BE with damaged tablet headers keeps its data while a table has its only replica there', async () => {
+  it('`rejoin` refuses a BE with damaged tablet headers while it holds the only replica of a table', async () => {
     const leader = await cluster.leader();
     await cluster.sql(
       leader,
@@ -118,7 +118,7 @@ describeInLab('nodes whose files are damaged', () => {
   });
 
   it(
-    'without that table, the BE joins anew as diagnose advises, and gets every tablet again',
+    "once it holds no table's only replica, the damaged BE rejoins as diagnose advises and gets its tablets back",
     async () => {
       const leader = await cluster.leader();
       await cluster.sql(leader, `DROP TABLE IF EXISTS ${SINGLE} FORCE`);
@@ -139,7 +139,7 @@ describeInLab('nodes whose files are damaged', () => {
     patience(300_000),
   );
 
-  it('a second run has nothing to do, and all replicas have the same rows', async () => {
+  it('a second `rejoin` has nothing to do, and all replicas have the same rows', async () => {
     expect(await (await cluster.client()).end()).toEqual({ lost: 0, differing: 0 });
     const again = await rejoinBe(false);
     expect([codesOf(again), titlesOf(again)]).toEqual([[], []]);

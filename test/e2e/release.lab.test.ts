@@ -27,7 +27,7 @@ function olderCluster(): () => LabCluster {
 }
 
 /** Three clusters side by side, because a cut connection is noticed late. */
-describeInLab('another release on real machines', () => {
+describeInLab('a StarRocks upgrade on real machines', () => {
   /**
    * Deploys and cuts off a machine when its node stops; without `at`, the first one. All others must stay up and
    * balance.
@@ -56,10 +56,10 @@ describeInLab('another release on real machines', () => {
       .filter(step => step.title.startsWith(`upgrade ${service} on`) && step.outcome === 'done')
       .map(step => step.host);
 
-  describe('of the next series', () => {
+  describe('to the next minor version', () => {
     independentTests();
 
-    describeSideBySide('whose trial BE is cut off', () => {
+    describeSideBySide('whose first upgraded BE is cut off', () => {
       const own = olderCluster();
 
       it('stops at that machine, and tablets are balanced again on the others', async () => {
@@ -73,7 +73,7 @@ describeInLab('another release on real machines', () => {
         await host.heal();
       });
 
-      it('goes back when the change is reverted midway', async () => {
+      it('downgrades that BE again when the version change is reverted midway', async () => {
         const cluster = own();
         cluster.declare({ version: older });
         const report = await cluster.deploy();
@@ -89,7 +89,7 @@ describeInLab('another release on real machines', () => {
         await host.heal();
       });
 
-      it('is carried through by the next run although its leader dies at the moment of an FE step', async () => {
+      it("is completed by the next run although the leader dies during an FE's upgrade", async () => {
         const cluster = own();
         const leader = await cluster.leader();
         const report = await cluster.deployWith(/^upgrade starrocks-fe on/, () =>
@@ -105,7 +105,7 @@ describeInLab('another release on real machines', () => {
 
       let first: LabHost;
 
-      it('stops at the machine of the first, and another release leads only at the end', async () => {
+      it("stops at the first follower's machine, and the leader still runs the old version", async () => {
         const cluster = own();
         cluster.declare({ version: newer });
         const [host, report] = await cutAt(cluster, 'starrocks-fe');
@@ -115,7 +115,7 @@ describeInLab('another release on real machines', () => {
         first = host;
       });
 
-      it('stops at the machine of the second', async () => {
+      it("stops at the second follower's machine, and the leader still runs the old version", async () => {
         const cluster = own();
         const leader = await cluster.leader();
         const second = cluster.hosts.find(host => host !== leader && host !== first);
@@ -124,7 +124,7 @@ describeInLab('another release on real machines', () => {
         await host.heal();
       });
 
-      it('is carried through by the next run', async () => {
+      it('is completed by the next run', async () => {
         const cluster = own();
         const [, fewest] = await watched(cluster.hosts, () => cluster.deploy());
         expect([fewest.frontends, fewest.backends >= 2]).toEqual([2, true]);
@@ -152,7 +152,7 @@ describeInLab('another release on real machines', () => {
         await leader.heal();
       });
 
-      it('is carried through by the next run', async () => {
+      it('is completed by the next run once the leader is reachable again', async () => {
         await own().deploy();
         await expectRelease(own(), newer);
       });

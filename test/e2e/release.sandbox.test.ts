@@ -28,7 +28,7 @@ async function expectSwitches(expected: Readonly<Record<string, string>>): Promi
 }
 
 describe(`a cluster that runs ${older}`, { timeout: 240_000 }, () => {
-  it('comes to the next series: BEs, followers, the leader last, each of them with a way back', async () => {
+  it('is upgraded to the next minor version: BEs, followers, then the leader, with a metadata copy on each FE', async () => {
     cluster.declare({ version: older });
     await cluster.deploy();
     for (const [name, value] of Object.entries(usual)) {
@@ -46,13 +46,13 @@ describe(`a cluster that runs ${older}`, { timeout: 240_000 }, () => {
     for (const { stdout } of copies) expect(stdout).toMatch(/^\S+\/meta\.copy-\w+-3\.4\.10\n$/);
   });
 
-  it('has its tablets balanced as before, on every FE, and nothing left to do', async () => {
+  it('has its tablet balancing settings restored on every FE after the upgrade, and nothing left to do', async () => {
     await expectSwitches(usual);
     await expectRelease(cluster, newer);
     expect((await cluster.run('deploy')).outcome).toBe('unchanged');
   });
 
-  it('is refused a series that is left out, and more than a release at the same time, before anything is touched', async () => {
+  it('refuses to skip a minor version, or to combine a version change with a role change, before any step', async () => {
     const refused = async () => {
       const report = await cluster.run('deploy');
       return [report.outcome, codesOf(report), report.steps];
@@ -65,7 +65,7 @@ describe(`a cluster that runs ${older}`, { timeout: 240_000 }, () => {
 
   goesBack(() => cluster, older);
 
-  it('whose new release does not start stops after the first BE, with tablets balanced as before', async () => {
+  it('stops an upgrade after the first BE if the new version does not start, and restores tablet balancing', async () => {
     cluster.declare({
       version: newer,
       defaults: { be_conf: { datacache_disk_high_level: 1.5 } },

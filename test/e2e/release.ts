@@ -26,7 +26,7 @@ export async function expectRelease(cluster: Cluster, version: string): Promise<
 
 /** A cluster of three machines goes back to the release that it ran before. */
 export function goesBack(cluster: () => Cluster, older: string): void {
-  it('goes back in the other order: followers, leader, BEs', async () => {
+  it('a downgrade goes in reverse order: followers, then the leader, then BEs', async () => {
     const leader = await cluster().leader();
     cluster().declare({ version: older });
     const [report, fewest] = await watched(cluster().hosts, () => cluster().deploy());

@@ -8,7 +8,7 @@ import { imported } from './imported.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
 /** Three machines have an FE and a BE. Each test continues from the one before, and none restarts a node. */
-describeInLab('what runs, and what git says', () => {
+describeInLab('a deploy of live settings and global variables', () => {
   let cluster: LabCluster;
   let containers: string[];
   let fe_conf: object = { max_running_txn_num_per_db: 1500 };
@@ -68,7 +68,7 @@ describeInLab('what runs, and what git says', () => {
     expect(verdict(await cluster.run('drift'))).toEqual(AS_DECLARED);
   });
 
-  it('names a value that has no line, leaves it, and says that a restart would lose it', async () => {
+  it('warns about a value set by hand that is not in cluster.yaml, keeps it, and says that a restart would lose it', async () => {
     await setOnFes('max_routine_load_task_num_per_be', 64);
     const toKeep = 'To keep it, write `max_routine_load_task_num_per_be: 64` under `fe_conf` in cluster.yaml.';
     const { outcome, findings } = await cluster.deploy();
@@ -114,7 +114,7 @@ describeInLab('what runs, and what git says', () => {
     await expectVariable('time_zone', 'Europe/Berlin');
   });
 
-  it('imports a setting that was changed live, and the variables that differ from those of a new cluster', async () => {
+  it('is captured by `import`, which writes live settings and non-default variables into cluster.yaml', async () => {
     fe_conf = { ...fe_conf, tablet_create_timeout_second: 120 };
     const follower_query_forward_mode = 'leader';
     declare({ query_timeout: 700, time_zone: 'Europe/Berlin', enable_profile: 'on', follower_query_forward_mode });
@@ -129,7 +129,7 @@ describeInLab('what runs, and what git says', () => {
     });
   });
 
-  it('gives a variable its default when its line is gone, and leaves one that it never had', async () => {
+  it('resets a variable that is removed from cluster.yaml, and leaves alone a variable that was never declared', async () => {
     await sql("SET GLOBAL activate_all_roles_on_login = 'true'");
     declare();
     await cluster.deploy();

@@ -46,7 +46,7 @@ const nodes = (report: RunReport): string[] => titlesOf(report).filter(title => 
 const running = () => cluster.hosts.flatMap(host => host.engine.containers);
 
 describe('a cluster on object storage', () => {
-  it('is not founded while its bucket does not exist, or its key is wrong', async () => {
+  it('is not created while its bucket does not exist, or its S3 key is wrong', async () => {
     declare('nowhere');
     expect(problemsOf(await cluster.run('deploy'))).toEqual([
       expect.stringContaining('The bucket nowhere does not exist'),
@@ -58,7 +58,7 @@ describe('a cluster on object storage', () => {
     expect(running()).toEqual([]);
   });
 
-  it('is founded with its volume, and compute nodes join', async () => {
+  it('is created with its storage volume, and compute nodes join', async () => {
     const report = await cluster.deploy();
     expect(column(report.compute_nodes ?? [], 'Alive')).toEqual(['true', 'true', 'true']);
     expect(report.backends).toEqual([]);
@@ -69,7 +69,7 @@ describe('a cluster on object storage', () => {
     expect((await cluster.run('status')).outcome).toBe('converged');
   });
 
-  it('keeps snapshots of itself in the place for backups', async () => {
+  it('is backed up by a cluster snapshot in the backup location', async () => {
     declare('lake', '4.1.8', {}, 's3://lake/snapshots');
     await cluster.deploy();
     const report = await cluster.run('backup');
@@ -79,7 +79,7 @@ describe('a cluster on object storage', () => {
     declare();
   });
 
-  it('gets a new key by SQL, and only one with which the bucket can be written', async () => {
+  it('gets a new S3 key by SQL, but only a key that can write to the bucket', async () => {
     cluster.project.env = { ...KEYS, S3_KEY: 'another' };
     expect(problemsOf(await cluster.run('deploy'))).toEqual([expect.stringContaining('answers 403')]);
     await s3.stop();
@@ -94,13 +94,13 @@ describe('a cluster on object storage', () => {
     expect(nodes(await cluster.deploy())).toEqual(restarts);
   });
 
-  it('cannot move', async () => {
+  it('refuses to move its data to another bucket', async () => {
     declare('other');
     expect(problemsOf(await cluster.run('deploy'))).toEqual([expect.stringContaining('keeps its data in s3://lake')]);
     declare();
   });
 
-  it('changes its release once both images of its metadata are on every FE', async () => {
+  it('is upgraded, compute nodes first, once both metadata images are on every FE', async () => {
     declare('lake', '4.1.9');
     // FEs write the second image only if something has changed.
     await cluster.sql(cluster.host(0), 'CREATE DATABASE e');

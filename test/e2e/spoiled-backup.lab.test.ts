@@ -12,7 +12,7 @@ import { LabCluster } from './lab-cluster.ts';
 const version = storyRelease('4.1.8');
 
 /** The tests build on one another. */
-describeInLab('a spoilt backup never ends with exit code 0', () => {
+describeInLab('a damaged backup never gives exit code 0', () => {
   let lab: Lab;
   let cluster: LabCluster;
   let s3: BackupBucket;
@@ -55,7 +55,7 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
     await lab?.stop();
   });
 
-  it('begins with two whole backups', async () => {
+  it('setup: two intact backups are made, and status exits with 0', async () => {
     await foundCluster(2);
     await sql('CREATE DATABASE sales');
     await sql('CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")');
@@ -70,7 +70,7 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
     ['a data file', String.raw`\.dat\.`],
     ['another file', String.raw`\.dcgs_snapshot\.`],
     ['a whole tablet', String.raw`/__idx_\d+/__\d+/`],
-  ])('without %s, a restore begins nothing and names the older backup', async (_, files) => {
+  ])('if the backup lacks %s, a restore does not begin and names the older backup', async (_, files) => {
     const bringBack = s3.lose(new RegExp(`__ss_${snapshot}/.*${files}`));
     const restored = await cluster.project.restore('sales.orders');
     expect([exitCodeOfReport(restored), restored.problems]).toMatchObject([1, [{ code: 'E_ROWS_LOST' }]]);
@@ -82,7 +82,7 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
     s3.lose(/damaged\.json/);
   });
 
-  it('without its manifest, it is named, and the next backup keeps the older one in its place', async () => {
+  it('status reports a backup without a manifest, and the next backup keeps the older intact one instead', async () => {
     s3.lose(new RegExp(String.raw`${newer}/manifest\.json`));
     const status = await cluster.run('status');
     expect([exitCodeOfReport(status), told(status)]).toEqual([2, expect.stringContaining('manifest.json is missing')]);
@@ -91,7 +91,7 @@ describeInLab('a spoilt backup never ends with exit code 0', () => {
     expect(kept()).toEqual([older, expect.any(String)]);
   });
 
-  it('of a foreign cluster, it is not the newest of this one, comes back, and is never deleted', async () => {
+  it('a backup of another cluster with the same name does not count as recent, can be restored, and is never deleted', async () => {
     const before = kept();
     await cluster.wipe();
     await foundCluster(1);

@@ -25,8 +25,8 @@ async function answersOf(importImages: (lab: Lab) => Promise<void>): Promise<Exc
   }
 }
 
-describeInLab('the contract of StarRocks', () => {
-  it(`is answered by the stand-in as by the real ${version}`, async () => {
+describeInLab('the StarRocks responses that the tool relies on', () => {
+  it(`are the same from the simulated StarRocks as from the real ${version}`, async () => {
     const real = isReal ? await answersOf(lab => importStarRocks(lab, version)) : null;
     if (real !== null && isRecording) writeRecord(asText(real));
     // A new cluster has no tables of users.

@@ -107,7 +107,7 @@ const addresses = [31, 32, 33, 34].map(last => `127.0.0.${last}`);
 describe('npm start', () => {
   independentTests();
 
-  it('shows three machines and then a fourth, whose rows it draws as StarRocks would, and leaves nothing', async () => {
+  it('deploys a demo of three machines, adds a fourth, prints the node tables, and cleans up', async () => {
     const program = start();
     expect([await program.ended, program.said]).toEqual([0, expect.stringContaining('stopped and removed')]);
     const frontends = table(program.said, 'SHOW FRONTENDS');
@@ -131,7 +131,7 @@ describe('npm start', () => {
     await expect.poll(left).toEqual([]);
   });
 
-  it('-- --keep leaves it up to play with as it says, and Ctrl-C ends that without a trace', async () => {
+  it('-- --keep leaves the demo cluster running, its printed commands work, and Ctrl-C removes everything', async () => {
     const program = start('--', '--keep');
     await program.says('-u root\n');
     const client = await createConnection({ host: '127.0.0.31', port: 9030, user: 'root' });
@@ -150,13 +150,13 @@ describe('npm start', () => {
   });
 });
 
-describe('the place of that sandbox', () => {
+describe('the demo sandbox of `npm start`', () => {
   independentTests();
 
   /** No other test has hosts there. */
   const network = '127.0.77';
 
-  it('is beside other sandboxes, and has other ports if a program listens on all addresses', async () => {
+  it('uses free addresses beside other sandboxes, and other ports if a program listens on all addresses', async () => {
     const servers = await Promise.all(
       [31, 71, 111, 151, 191].map(async last => {
         const server = createServer();
@@ -174,7 +174,7 @@ describe('the place of that sandbox', () => {
     ]);
   });
 
-  it('shows no StarRocks of this machine, which a deploy would refuse', async () => {
+  it('hides the StarRocks processes of this machine, which would make a deploy refuse', async () => {
     const [, pattern = ''] =
       /grep -lE '([^']+)' \/proc/.exec(readFileSync('.github/actions/deploy/src/remote/machine/observe.sh', 'utf8')) ??
       [];

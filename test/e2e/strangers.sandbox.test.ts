@@ -97,7 +97,7 @@ async function look(): Promise<RunReport> {
   return report;
 }
 
-describe('look', () => {
+describe('the `look` command', () => {
   /** A person who has no cluster.yaml: an address, a password, and an SSH key. */
   const looked = (more: Partial<LookOptions> = {}) =>
     inspectCluster(address(1), {
@@ -119,7 +119,7 @@ describe('look', () => {
     delete process.env['STARROCKS_PASSWORD'];
   });
 
-  it('tells of members, machines and settings what one FE and SSH show, and changes nothing', async () => {
+  it("reports members, machines and settings from one FE's address and SSH, and changes nothing", async () => {
     const before = machines();
     const { cluster, machines: seen } = await looked();
     const { machines: states, findings, unseen } = assessCluster(cluster, seen);
@@ -151,7 +151,7 @@ describe('look', () => {
 describe('drift', () => {
   let before: string;
 
-  it('is none of a cluster as it was deployed', async () => {
+  it('finds no difference in a cluster that was just deployed', async () => {
     const report = await look();
     expect([report.outcome, driftRows(report)]).toEqual(['converged', []]);
   });
@@ -180,7 +180,7 @@ describe('drift', () => {
     expect(before).toContain(`| ${address(3)}:9050 | stranger: `);
   });
 
-  it('names a machine that is not reached as new, and what was put right since as gone', async () => {
+  it('marks an unreachable machine as new in its issue, and differences that were fixed as gone', async () => {
     await sql(`ALTER SYSTEM MODIFY BACKEND "${address(0)}:9050" SET ("labels.location" = "rack:r1")`);
     for (const command of ['stop', 'rm']) await host(1).engine.docker([command, 'starrocks-be-7'], '/');
     await host(2).closeSsh();
@@ -195,7 +195,7 @@ describe('drift', () => {
     );
   });
 
-  it('is a release that is declared and does not run', async () => {
+  it('reports every node that does not run the StarRocks version in cluster.yaml', async () => {
     declare([0, 1, 2], '3.3.19');
     const { outcome, findings } = await look();
     declare([0, 1, 2]);
@@ -213,7 +213,7 @@ describe('drop', () => {
     expect([outcome, problems.map(one => [one.code, one.host])]).toEqual(['refused', [['E_DECLARED', address(1)]]]);
   });
 
-  it('drops the rows that nobody declared, and touches no container', async () => {
+  it('drops the FE and BE that are not in cluster.yaml, and touches no container', async () => {
     const before = containers();
     const report = await run('drop');
     expect([report.outcome, report.steps.map(step => [step.title, step.outcome])]).toEqual([
@@ -230,8 +230,8 @@ describe('drop', () => {
   });
 });
 
-describe('a compute node', () => {
-  it('is named, and nothing is deployed beside it', async () => {
+describe('a compute node that is not in cluster.yaml', () => {
+  it('makes a deploy refuse with an error that names the node', async () => {
     await sql(`ALTER SYSTEM ADD COMPUTE NODE "${address(3)}:9059"`);
     const before = containers();
     const { outcome, problems } = await run('deploy');
@@ -242,7 +242,7 @@ describe('a compute node', () => {
   });
 });
 
-describe('a BE that somebody renamed, as StarRocks’ page on host names says', () => {
+describe('a BE that somebody renamed with MODIFY BACKEND HOST', () => {
   it('is recognised, left alone, and gets its address back by the statement that the plan proposes', async () => {
     await sql(`ALTER SYSTEM MODIFY BACKEND HOST "${address(1)}" TO "be2.example"`);
     const before = containers();
@@ -260,7 +260,7 @@ describe('a BE that somebody renamed, as StarRocks’ page on host names says', 
 });
 
 describe('a machine of another cluster', () => {
-  it('is reported as exactly that, and nothing is said about its neighbours', async () => {
+  it('is reported as belonging to another cluster, with no other finding or step', async () => {
     const other = new Project(sandbox.privateKey);
     try {
       const text = sandbox.clusterYaml('default_replication_num: 1\n', () => '', [host(2)]);

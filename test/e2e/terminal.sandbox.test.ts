@@ -88,28 +88,28 @@ afterAll(async () => {
   project?.remove();
 });
 
-describe('a person with two machines and a terminal', () => {
-  it('compiles', async () => {
+describe('the command line, run on a cluster of two machines', () => {
+  it('`compile` exits with 0 and names cluster.json', async () => {
     const { code, stdout } = await compile();
     expect(code).toBe(0);
     expect(stdout).toContain('cluster.json');
   });
 
-  it('is stopped by host keys that nobody vouched for', async () => {
+  it('`plan` fails on unknown host keys and points to `npm run trust`', async () => {
     const { code, stdout } = await command('plan', ...files());
     expect(code).toBe(1);
     expect(stdout).toContain('E_HOST_KEY_UNKNOWN');
     expect(stdout).toContain('npm run trust');
   });
 
-  it('is shown the fingerprints, and nothing is written without a yes', async () => {
+  it('`trust` shows the fingerprints and writes nothing without --yes', async () => {
     const { code, stdout } = await command('trust', '--generated', project.generated, '--known-hosts', knownHosts());
     expect(code).toBe(0);
     expect(stdout.match(/SHA256:/g)?.length).toBe(2);
     expect(() => readFileSync(knownHosts())).toThrow('ENOENT');
   });
 
-  it('is told in a sentence what its own disk refuses, without a stack trace', async () => {
+  it('a local file error is reported in one sentence, without a stack trace', async () => {
     const nowhere = join(project.folder, 'no-folder', 'known_hosts');
     const trust = await command('trust', '--yes', '--generated', project.generated, '--known-hosts', nowhere);
     const ports = await command('ports', '--generated', project.generated, '--cluster', join(nowhere, 'x'));
@@ -119,14 +119,14 @@ describe('a person with two machines and a terminal', () => {
     }
   });
 
-  it('trusts them after a yes', async () => {
+  it('`trust --yes` writes both host keys to known_hosts', async () => {
     await command('trust', '--yes', '--generated', project.generated, '--known-hosts', knownHosts());
     expect(readFileSync(knownHosts(), 'utf8').trim().split('\n').length).toBe(2);
     const again = await command('trust', '--generated', project.generated, '--known-hosts', knownHosts());
     expect(again.stdout).toContain('already');
   });
 
-  it('learns of a taken port, and gets a free one written into cluster.yaml with its comments kept', async () => {
+  it('`plan` reports a port in use, and `ports` writes a free one into cluster.yaml and keeps its comments', async () => {
     const planned = await command('plan', ...files());
     expect([planned.code, planned.stdout]).toEqual([1, expect.stringContaining('be_http_port 8040')]);
     const { code, stdout, stderr } = await command('ports', ...files());
@@ -137,7 +137,7 @@ describe('a person with two machines and a terminal', () => {
     expect((await compile()).code).toBe(0);
   });
 
-  it('sees a plan with exit code 2, deploys with 0, and then sees nothing to do', async () => {
+  it('`plan` exits with 2 before the deploy, `deploy` with 0, and `plan` with 0 afterwards', async () => {
     await git('add', '-A');
     await git('commit', '-q', '-m', 'first');
     const plan = await command('plan', ...files());
@@ -152,7 +152,7 @@ describe('a person with two machines and a terminal', () => {
     expect([status.code, status.stdout]).toEqual([0, expect.stringContaining('| LEADER')]);
   });
 
-  it('needs no setting where ssh-agent has the key, which the Action never asks', async () => {
+  it('`status` uses the key in ssh-agent without any setting, but the GitHub Action never uses the agent', async () => {
     const agent = new SshAgent(sandbox.privateKey);
     const runner = mkdtempSync(join(tmpdir(), 'starrocks-ha-runner-'));
     const env = { SSH_PRIVATE_KEY: '', SSH_AUTH_SOCK: agent.socket, RUNNER_TEMP: runner };
@@ -180,7 +180,7 @@ describe('a person with two machines and a terminal', () => {
     }
   });
 
-  it('is let in with a key in ~/.ssh while ssh-agent has another one, and types its passphrase once', async () => {
+  it('`status` logs in with a key in ~/.ssh when ssh-agent has another key, and asks for the passphrase once', async () => {
     const agent = new SshAgent(keyPair().private);
     const home = mkdtempSync(join(tmpdir(), 'starrocks-ha-home-'));
     mkdirSync(join(home, '.ssh'));
@@ -202,7 +202,7 @@ describe('a person with two machines and a terminal', () => {
     }
   });
 
-  it('cannot take the cluster back to a commit that is older than the deployed one', async () => {
+  it('`deploy` refuses a commit that is older than the deployed one', async () => {
     const text = readFileSync(join(project.folder, 'cluster.yaml'), 'utf8');
     writeFileSync(join(project.folder, 'cluster.yaml'), text.replace('hosts:', 'kafka_host: 10.9.9.9\nhosts:'));
     await compile();
@@ -222,7 +222,7 @@ describe('a person with two machines and a terminal', () => {
       engine.containers.flatMap(one => (one.status === 'running' ? [] : [`${address} ${one.service.name}`])),
     );
 
-  it('is shown what a stop of the whole cluster would do and asked: only a yes stops anything', async () => {
+  it('`stop` shows what it would stop, and stops the cluster only after a yes', async () => {
     const wanted = ['--reason', 'a new room', ...files()];
     const { code, stdout } = await answering('', 'stop', ...wanted);
     expect([code, stdout]).toEqual([
@@ -237,7 +237,7 @@ describe('a person with two machines and a terminal', () => {
     expect(stopped().length).toBe(4);
   });
 
-  it('starts them again with a deploy, which asks only where there is something to do', async () => {
+  it('`deploy` starts the stopped nodes, and asks for confirmation only if there is something to do', async () => {
     const deploy = await answering('yes', 'deploy', ...files());
     expect([deploy.code, deploy.stdout]).toEqual([0, expect.stringContaining('Do this?')]);
     expect(stopped()).toEqual([]);
@@ -245,7 +245,7 @@ describe('a person with two machines and a terminal', () => {
     expect([again.code, again.stdout]).toEqual([0, expect.not.stringContaining('Do this?')]);
   });
 
-  it('is stopped by an empty variable where hosts or a service belong', async () => {
+  it('`stop` refuses an empty value for --hosts or --service', async () => {
     for (const empty of [['--hosts', ''], ['--hosts', ' , '], ['--hosts='], ['--service', '']]) {
       const { code, stderr } = await command('stop', '--reason', 'x', ...empty, ...files());
       expect([code, stderr]).toEqual([
@@ -256,7 +256,7 @@ describe('a person with two machines and a terminal', () => {
     expect(stopped()).toEqual([]);
   });
 
-  it('is told what is stale when generated/ is not what cluster.yaml says', async () => {
+  it('`deploy` fails with E_STALE_GENERATED when generated/ does not match cluster.yaml', async () => {
     const file = join(project.folder, 'cluster.yaml');
     const text = readFileSync(file, 'utf8');
     writeFileSync(file, text.replace('10.9.9.9', '10.9.9.10'));

@@ -9,7 +9,7 @@ import { expectRelease, goesBack } from './release.ts';
 const [older, newer] = storyReleases('4.1.8', '4.1.9');
 
 /** Each BE misses writes while it restarts, and must get them before the next one may stop. */
-describeInLab('a change of release while a client writes', () => {
+describeInLab('a change of the StarRocks version while a client writes', () => {
   let cluster: LabCluster;
   inOwnLab({ machines: 3, version: older, next: newer }, made => {
     cluster = made;
@@ -17,7 +17,7 @@ describeInLab('a change of release while a client writes', () => {
     return cluster.deploy();
   });
 
-  it('goes up in one run: BEs, followers, leader', async () => {
+  it('upgrades in one run: first the BEs, then the followers, then the leader', async () => {
     const [client, leader] = [await cluster.client(), await cluster.leader()];
     const before = client.written;
     cluster.declare({ version: newer });

@@ -54,10 +54,10 @@ async function action(inputs: Readonly<Record<string, string>>, env: Readonly<Re
 
 independentTests();
 
-describe('drift', () => {
+describe('the drift job at GitHub, when the cluster differs from cluster.yaml', () => {
   const drift = () => action({ mode: 'drift', 'ssh-key': sandbox.privateKey });
 
-  it('that no issue can tell of, because Issues are switched off, fails the job', async () => {
+  it('fails if it cannot open an issue because Issues are switched off', async () => {
     github.issuesOff = true;
     const { code, said } = await drift();
     github.issuesOff = false;
@@ -66,13 +66,13 @@ describe('drift', () => {
     expect(said).toContain("Switch Issues on in the repository's settings");
   });
 
-  it('that an issue tells of leaves the job green', async () => {
+  it('opens an issue and stays green', async () => {
     const { code, said } = await drift();
     expect([code, github.issues.map(({ title }) => title)], said).toEqual([0, ['sandbox differs from cluster.yaml']]);
   });
 });
 
-describe('the plan of a pull request', () => {
+describe('the job that posts the plan as a pull request comment', () => {
   const git = (...args: string[]) => execFileSync('git', args, { cwd: project.folder, encoding: 'utf8' }).trim();
 
   /** Reviews the newest commit. */
@@ -84,7 +84,7 @@ describe('the plan of a pull request', () => {
     return action({ mode: 'review' }, { GITHUB_EVENT_PATH: file });
   }
 
-  it('is green without a comment where none was ever written, and says why there is none', async () => {
+  it('passes with a warning if GitHub refuses its first comment', async () => {
     github.readOnly = true;
     const { code, said } = await review();
     github.readOnly = false;
@@ -92,7 +92,7 @@ describe('the plan of a pull request', () => {
     expect(said).toMatch(/^::warning.+Resource not accessible by integration/m);
   });
 
-  it('fails where the comment still shows the plan of an earlier commit', async () => {
+  it('fails if GitHub refuses the update and the comment still shows the plan of an earlier commit', async () => {
     expect(await review()).toMatchObject({ code: 0 });
     project.compile(`${alone()}allow_outage: true\n`);
     project.commit('another plan');
@@ -104,11 +104,11 @@ describe('the plan of a pull request', () => {
   });
 });
 
-describe('an edit that a deploy refuses', () => {
+describe('an edit of cluster.yaml that a deploy refuses', () => {
   const compiled = (): string => join(project.generated, 'cluster.json');
   const cluster = (): ClusterJson => JSON.parse(readFileSync(compiled(), 'utf8'));
 
-  it('is refused before the merge, in the same words', async () => {
+  it('is refused by the pull request review too, with the same message', async () => {
     project.compile(alone());
     expect((await project.run('deploy')).outcome).toBe('changed');
     const base = cluster();

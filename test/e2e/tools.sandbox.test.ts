@@ -36,8 +36,8 @@ const states = (report: RunReport): string[] => column(report.tools ?? [], 'Stat
 const running = ({ engine }: SandboxHost): string[] =>
   engine.containers.filter(({ status }) => status === 'running').map(({ service }) => service.name);
 
-describe('the monitoring', () => {
-  it('starts after the cluster, and the report says where it is', async () => {
+describe('deploying the monitoring tools (Prometheus, Alertmanager, Grafana)', () => {
+  it('starts them after the cluster and reports their URLs', async () => {
     declare();
     const report = await cluster.deploy();
     expect(services(report).slice(-3)).toEqual(each('start'));
@@ -50,7 +50,7 @@ describe('the monitoring', () => {
     expect((await cluster.run('drift')).outcome).toBe('converged');
   });
 
-  it('learns of a new BE without a restart', async () => {
+  it('adds a new BE to the Prometheus targets without a restart', async () => {
     const before = await cluster.containers([watcher]);
     declare({ hosts: [0, 1, 2, 3, 4] });
     expect(titlesOf(await cluster.deploy())).toContain(`refresh files on ${watcher.address}`);
@@ -59,7 +59,7 @@ describe('the monitoring', () => {
     expect(stdout).toContain(`${cluster.host(3).address}:8040`);
   });
 
-  it('is replaced tool by tool, and no node is touched', async () => {
+  it('replaces only the tool whose setting changed, and touches no node', async () => {
     const before = await cluster.containers();
     declare({ hosts: [0, 1, 2, 3, 4], monitoring: { retention: '90d' } });
     const report = await cluster.deploy();
@@ -67,7 +67,7 @@ describe('the monitoring', () => {
     expect(await cluster.touchedSince(before)).toEqual([`${watcher.address} starrocks-prometheus`]);
   });
 
-  it('fails the run at its end if an image is missing, with all other work done', async () => {
+  it('finishes all other work and then fails if the image of a tool is missing', async () => {
     const images = { grafana: 'nobody/grafana:1' };
     const be_conf = { be_service_threads: '65' };
     declare({ hosts: [0, 1, 2, 3, 4], monitoring: { retention: '30d' }, more: { images }, be_conf });
@@ -80,7 +80,7 @@ describe('the monitoring', () => {
     expect(running(watcher)).toContain('starrocks-grafana');
   });
 
-  it('is started again if somebody has stopped it', async () => {
+  it('starts a tool again that somebody has stopped', async () => {
     declare({ hosts: [0, 1, 2, 3, 4] });
     await cluster.deploy();
     await watcher.run('docker stop starrocks-alertmanager');
@@ -89,7 +89,7 @@ describe('the monitoring', () => {
     expect(titlesOf(await cluster.deploy())).toEqual([`start starrocks-alertmanager on ${watcher.address}`]);
   });
 
-  it('fails the run if another program has its port, which the report names', async () => {
+  it('fails and names the port if another program listens on the port of a tool', async () => {
     await watcher.run('docker stop starrocks-grafana');
     const other = createServer((_request, response) => response.writeHead(404).end()).listen(3000, watcher.address);
     await once(other, 'listening');
@@ -103,7 +103,7 @@ describe('the monitoring', () => {
     await watcher.run('docker restart starrocks-grafana');
   });
 
-  it('moves to another machine, and leaves nothing but its data on one that cluster.yaml no longer names', async () => {
+  it('moves them to another machine, and leaves only their data on the machine that left cluster.yaml', async () => {
     const [first] = cluster.hosts;
     if (first === undefined) throw new Error('there is a first host');
     declare({ hosts: [0, 1, 2, 3], monitoring: { host: first.address } });

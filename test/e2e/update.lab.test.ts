@@ -74,7 +74,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it('is deployed by its own release, and has files of its owner', async () => {
+  it("the old starrocks-ha release deploys a cluster from a repository that also has the user's own files", async () => {
     writeFileSync(join(folder, '.github/workflows/ci.yml'), 'name: ours\n');
     appendFileSync(join(folder, 'README.md'), '\n## Our on-call rota\n');
     await declare({});
@@ -84,7 +84,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     expect(before).toHaveLength(2 * lab().hosts.length);
   });
 
-  it('gets this release, which names no restart, and keeps these files', async () => {
+  it("updating the repository to this release announces no restart and keeps the user's own files", async () => {
     const said =
       release === '0.1.0'
         ? await succeeds('node', resolve(PROGRAM), 'migrate', '--yes')
@@ -99,18 +99,18 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     expect(readFileSync(join(folder, 'README.md'), 'utf8')).toContain('## Our on-call rota');
   });
 
-  it('restarts no node, and then all is as declared', async () => {
+  it('the first deploy after the update restarts no node, and `plan` then finds nothing to do', async () => {
     await succeeds('npm', 'run', '-s', 'deploy');
     expect(await cluster.containers()).toEqual(before);
     await succeeds('npm', 'run', '-s', 'plan');
   });
 
-  it('restarts none either when a person lets Compose start everything', async () => {
+  it('a manual `docker compose up -d` after the update restarts no node', async () => {
     await byHand('docker compose up -d');
     expect(await cluster.containers()).toEqual(before);
   });
 
-  it('starts containers of the old release with its own files, as after a crash', async () => {
+  it('containers created by the old release come back with the updated files after `docker restart`', async () => {
     for (const host of lab().hosts) {
       expect((await host.run('docker restart starrocks-be starrocks-fe')).code).toBe(0);
       await expect
@@ -120,7 +120,7 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
     before = await cluster.containers();
   });
 
-  it('restarts each FE once for a setting of FEs, and no BE, also by hand', async () => {
+  it('after the update, a changed FE setting restarts each FE and no BE, even with a manual `docker compose up`', async () => {
     await declare({ defaults: { fe_env: { TZ: 'UTC' } } });
     await succeeds('npm', 'run', '-s', 'deploy');
     await byHand('docker compose up -d');
@@ -131,19 +131,22 @@ function updateRestartsNothing(release: OldRelease, lab: () => Lab): void {
   });
 }
 
-describeInLab('an update of the program', () => {
+describeInLab('an update of starrocks-ha', () => {
   independentTests();
 
-  describe.skipIf(!hasRelease('0.1.0')).each(['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const)('from %s', release => {
-    let lab: Lab;
+  describe.skipIf(!hasRelease('0.1.0')).each(['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const)(
+    'from release %s',
+    release => {
+      let lab: Lab;
 
-    beforeAll(async () => {
-      lab = await startLab({ hosts: 3, docker: true });
-      await importStarRocks(lab, version);
-    });
+      beforeAll(async () => {
+        lab = await startLab({ hosts: 3, docker: true });
+        await importStarRocks(lab, version);
+      });
 
-    afterAll(() => lab?.stop());
+      afterAll(() => lab?.stop());
 
-    updateRestartsNothing(release, () => lab);
-  });
+      updateRestartsNothing(release, () => lab);
+    },
+  );
 });

@@ -19,7 +19,7 @@ async function sql(user: string, password: string, statement: string): Promise<v
   await connection.query(statement).finally(() => connection.destroy());
 }
 
-it('is created by the first deploy, with the password that root gets too', async () => {
+it('the first deploy creates the StarRocks user for deploys, with the same password as root', async () => {
   declare('starrocks_ha');
   const report = await cluster.deploy();
   expect(titlesOf(report).filter(title => /password|user/.test(title))).toEqual([
@@ -30,7 +30,7 @@ it('is created by the first deploy, with the password that root gets too', async
   for (const user of ['starrocks_ha', 'root']) await sql(user, FIRST, 'SHOW FRONTENDS');
 });
 
-it('gets a password of its own', async () => {
+it('`password` changes the password of the deploy user and not that of root', async () => {
   cluster.project.env = { STARROCKS_PASSWORD: FIRST, STARROCKS_PASSWORD_NEW: OF_USER };
   const report = await cluster.run('password');
   expect([report.outcome, titlesOf(report)]).toEqual(['changed', ["set starrocks_ha's password"]]);
@@ -39,14 +39,14 @@ it('gets a password of its own', async () => {
   expect(titlesOf(await cluster.deploy())).toEqual([]);
 });
 
-it('restarts nodes and checks writes without the password of root', async () => {
+it('the deploy user restarts nodes and checks writes without the password of root', async () => {
   const report = await cluster.run('restart', { service: 'starrocks-fe', checkWrites: true, reason: 'a test' });
   expect(problemsOf(report)).toEqual([]);
   expect(report.interruption?.rows?.lost).toBe(0);
   expect(report.interruption?.rows?.written).toBeGreaterThan(0);
 });
 
-it('is refused with the missing right before anything stops', async () => {
+it('a restart by a user who lacks a privilege is refused before anything stops, with the GRANT to run', async () => {
   await sql('root', OF_ROOT, `CREATE USER weak IDENTIFIED BY '${OF_USER}'`);
   await sql('root', OF_ROOT, 'GRANT OPERATE ON SYSTEM TO USER weak');
   declare('weak');
@@ -59,7 +59,7 @@ it('is refused with the missing right before anything stops', async () => {
   expect(await cluster.touchedSince(before)).toEqual([]);
 });
 
-it('is created on a running cluster too, while the run has the password of root', async () => {
+it('a deploy with the password of root creates a new deploy user on a running cluster', async () => {
   declare('another');
   expect(codesOf(await cluster.run('deploy'))).toEqual(['E_PASSWORD_WRONG']);
   cluster.project.env = { STARROCKS_PASSWORD: OF_ROOT };
@@ -69,7 +69,7 @@ it('is created on a running cluster too, while the run has the password of root'
   expect(await cluster.touchedSince(before)).toEqual([]);
 });
 
-it('gives way to root again', async () => {
+it('switching from the deploy user back to root needs no step and restarts nothing', async () => {
   declare(null);
   const before = await cluster.containers();
   expect(titlesOf(await cluster.deploy())).toEqual([]);

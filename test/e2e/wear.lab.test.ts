@@ -13,7 +13,7 @@ import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 const KEYSTORE = '/etc/starrocks/keystore.p12';
 
 /** Three machines, with a small disk each for metadata and data. Each trouble ends as its advice says. */
-describeInLab('a cluster that wears out', () => {
+describeInLab('the health checks of a running cluster', () => {
   let cluster: LabCluster;
   inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, own => {
     cluster = own;
@@ -84,7 +84,7 @@ describeInLab('a cluster that wears out', () => {
     await cluster.expectAllRows();
   }
 
-  it('is silent while it is new', async () => {
+  it('report nothing on a new cluster', async () => {
     for (const host of cluster.hosts) {
       await must(
         host,
@@ -99,7 +99,7 @@ describeInLab('a cluster that wears out', () => {
     expect([issue, outcomes]).toEqual(['', ALL_PASS]);
   });
 
-  it('warns of a certificate that runs out, until its FE has restarted with a new one', async () => {
+  it('warn of an expiring certificate until its FE has restarted with a new one', async () => {
     declare();
     const { issue, outcomes } = await allCommandsFind('warn certificate');
     expect(outcomes).toEqual(ALL_PASS);
@@ -114,7 +114,7 @@ describeInLab('a cluster that wears out', () => {
     await isWellAgain();
   });
 
-  it('warns of keys that its nodes do not know, before they are deployed', async () => {
+  it('warn in `plan` of conf keys that the FEs and BEs do not know', async () => {
     declare({ fe_conf: { enable_ssl: true }, be_conf: { made_up_by_a_guide: 1, sys_log_roll_num: 5 } });
     const plan = await cluster.run('plan');
     expect(troublesOf(plan)).toEqual(['warn unknown-be-setting', 'warn unknown-fe-setting']);
@@ -125,7 +125,7 @@ describeInLab('a cluster that wears out', () => {
     await isWellAgain();
   });
 
-  it('warns of a filling metadata disk, and fails before the FE would stop', async () => {
+  it('warn of a filling metadata disk, and fail before the FE would stop', async () => {
     const resize = (size: string) => must(cluster.host(2), `mount -o remount,size=${size} /meta`);
     await resize('8G');
     expect((await allCommandsFind('warn meta-disk')).outcomes).toEqual(ALL_PASS);
@@ -136,7 +136,7 @@ describeInLab('a cluster that wears out', () => {
     await isWellAgain();
   });
 
-  it('warns of a filling data disk, and fails when StarRocks would refuse loads', async () => {
+  it('warn of a filling data disk, and fail when StarRocks would refuse loads', async () => {
     const fill = (percent: number) =>
       must(
         cluster.host(1),
@@ -150,7 +150,7 @@ describeInLab('a cluster that wears out', () => {
     await isWellAgain();
   });
 
-  it('warns of scarce connections while clients still get one', async () => {
+  it('warn that an FE has few connections left while clients can still connect', async () => {
     const idle: Connection[] = [];
     try {
       while (idle.length < 40) idle.push(await connect(cluster.host(1)));
@@ -161,7 +161,7 @@ describeInLab('a cluster that wears out', () => {
     await isWellAgain();
   });
 
-  it('warns of many versions while loads still pass, until their limit is raised', async () => {
+  it('warn of a tablet with many versions until tablet_max_versions is raised', async () => {
     const compaction = (threads: number) =>
       cluster.sql(
         cluster.host(0),
@@ -185,7 +185,7 @@ describeInLab('a cluster that wears out', () => {
     if (isReal) await compaction(-1);
   });
 
-  it('names the table that a stopped BE had alone, and the journal that is kept for a stopped FE', async () => {
+  it('name the table whose only replica is on a stopped BE, and warn of the journal kept for a stopped FE', async () => {
     const be_conf = { tablet_max_versions: 5000 };
     const fe_conf = { edit_log_roll_num: 20 };
     declare({ fe_conf, be_conf, more: { accept_warnings: ['checkpoint'] } });
@@ -213,7 +213,7 @@ describeInLab('a cluster that wears out', () => {
     await isWellAgain();
   });
 
-  it('warns of a heap that runs out while its FE still answers, until a deploy raises it', async () => {
+  it('warn of a nearly full FE heap while the FE still answers, until a deploy raises the heap', async () => {
     const leader = await cluster.leader();
     const host = cluster.hosts.find(one => one !== leader) as LabHost;
     const session = await connect(host);

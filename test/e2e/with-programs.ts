@@ -16,7 +16,7 @@ export function describeWith(programs: readonly string[], name: string, tests: (
   if (missing === undefined) return void describe(name, tests);
   if (process.env['LAB'] !== 'required') return void describe.skip(`${name} (no ${missing} here)`, tests);
   describe(name, () => {
-    it(`has the ${missing} that LAB=required asks for`, () => {
+    it(`finds ${missing} installed, as LAB=required demands`, () => {
       throw new Error(`there is no ${missing}; .ci/run installs it`);
     });
   });

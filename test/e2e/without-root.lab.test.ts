@@ -8,7 +8,7 @@ import { LabCluster } from './lab-cluster.ts';
 
 const version = storyRelease('3.3.18');
 
-describeInLab('StarRocks without root', () => {
+describeInLab('StarRocks as a non-root user (`run_as`)', () => {
   let lab: Lab;
   let cluster: LabCluster;
 
@@ -36,13 +36,13 @@ describeInLab('StarRocks without root', () => {
     return [outcome, ...stdout.trim().split(/\s+/)];
   };
 
-  it('takes over what a node wrote as root, and root reads what another user wrote', async () => {
+  it('takes over the data that a node wrote as root, and can switch back to root', async () => {
     expect(await usersWith({})).toEqual(['changed', '0', '0', '0', '0', '0']);
     expect(await usersWith({ run_as: '1000' })).toEqual(['changed', '0', '1000', '0', '1000', '0', '1000', '1000']);
     expect(await usersWith({})).toEqual(['changed', '0', '0', '0', '1000', '1000']);
   });
 
-  it('starts with a text and a file of the machine, which keeps its owner', async () => {
+  it('starts with an inline file and a file mounted from the machine, whose owner and mode stay unchanged', async () => {
     const [host, keystore] = [lab.host(0), '/etc/keystore.p12'];
     await must(host, `install -m 600 /dev/null ${keystore}`);
     const be_files = { 'hdfs-site.xml': '<configuration/>\n', 'keystore.p12': keystore };

@@ -41,12 +41,12 @@ const sql = (cutter: Cutter) => cutter.tap('127.0.0.9').forward(9030);
 
 const STOP = frame('stop', ['starrocks-fe']);
 
-describe('a run that is cut at an operation on a machine', () => {
+describe('the fault injector, cutting the connection at a machine operation', () => {
   it.each([
     ['before' as const, '', ''],
     ['during' as const, STOP, ''],
     ['after' as const, STOP, ''],
-  ])('%s it, leaves no more behind than that', async (cut, arrives, answered) => {
+  ])('%s the operation, lets no later request or answer through', async (cut, arrives, answered) => {
     const { cutter, passage, passed, severed, turn } = cutting('stop', cut, session);
     const before = frame('observe', []);
     // Requests arrive in pieces of any length.
@@ -64,7 +64,7 @@ describe('a run that is cut at an operation on a machine', () => {
     });
   });
 
-  it('in the middle of an upload, leaves half of it', async () => {
+  it('in the middle of an upload, lets only half of the upload through', async () => {
     const upload = frame('stage', ['digest'], 'x'.repeat(1000));
     const { passage, passed, severed, turn } = cutting('stage', 'half', session);
     passage.up.write(upload);
@@ -72,7 +72,7 @@ describe('a run that is cut at an operation on a machine', () => {
     expect([passed.up, severed()]).toEqual([upload.slice(0, upload.length / 2), 1]);
   });
 
-  it('counts what it does, and lets pass what only looks', async () => {
+  it('counts the operations that change something, and ignores read-only ones', async () => {
     const { cutter, passage, turn } = cutting('none', 'before', session);
     for (const text of [frame('ping', []), STOP, frame('observe', []), STOP]) passage.up.write(text);
     await turn();
@@ -83,14 +83,14 @@ describe('a run that is cut at an operation on a machine', () => {
   });
 });
 
-describe('a run that is cut at a statement', () => {
+describe('the fault injector, cutting the connection at an SQL statement', () => {
   const add = query('ALTER SYSTEM ADD FOLLOWER "127.0.0.9:9010"');
 
   it.each([
     ['before' as const, 1],
     ['during' as const, 2],
     ['after' as const, 2],
-  ])('%s it, has sent that much', async (cut, packets) => {
+  ])('%s the statement, forwards only the packets up to that point and no answer', async (cut, packets) => {
     const { passage, passed, severed, turn } = cutting('SQL ADD FOLLOWER', cut, sql);
     const show = query('SHOW FRONTENDS');
     passage.up.write(Buffer.concat([show, add]));
@@ -101,7 +101,7 @@ describe('a run that is cut at a statement', () => {
     expect([passed.down, severed()]).toEqual(['', 1]);
   });
 
-  it('shows no password', async () => {
+  it('records the statement without its password', async () => {
     const { cutter, passage, turn } = cutting('none', 'before', sql);
     passage.up.write(query("SET PASSWORD = PASSWORD('secret')"));
     await turn();

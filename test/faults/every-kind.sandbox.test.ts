@@ -23,9 +23,9 @@ const LIFE: readonly Change[] = [changeNamed('first bootstrap'), changeNamed('gr
 /** These changes always do these. Registering an FE is missing, because the run or the FE's own script may be first. */
 const KINDS = ['activate', 'lock', 'pull', 'stage', 'writeState'];
 
-describe('a cluster whose runs are killed', () => {
+describe('killing deploys at every kind of operation', () => {
   it.each(LIFE.map(change => [change.name, change] as const))(
-    'at every kind of operation is as declared after the next one: %s',
+    'leaves a cluster that the next deploy brings to its declared state: %s',
     { timeout: 600_000 },
     async (_title, change) => {
       const { failures, samples, kills } = await killAtEveryKind(stage, change, covered);
@@ -35,12 +35,12 @@ describe('a cluster whose runs are killed', () => {
     },
   );
 
-  it.each(KINDS)('was cut before, during and after it: %s', kind => {
+  it.each(KINDS)('covers a kill before, during and after the operation %s', kind => {
     const cuts = ['before', 'during', 'after'].filter(cut => covered.has(`${kind}: ${cut}`));
     expect(cuts).toEqual(['before', 'during', 'after']);
   });
 
-  it('was cut in the middle of an upload', () => {
+  it('covers a kill in the middle of an upload', () => {
     expect(covered).toContain('stage: half');
   });
 });

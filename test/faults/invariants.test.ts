@@ -63,24 +63,24 @@ function seen(samples: readonly Sample[], allowed: Allowed = anything): readonly
 
 const twice = (sample: Sample): Sample[] => [sample, sample];
 
-describe('the observer', () => {
-  it('has nothing to say of a cluster that is whole, nor of one node away at a time', () => {
+describe('the invariant checker of the fault tests', () => {
+  it('reports nothing for a healthy cluster, or with one FE and one BE down', () => {
     expect(seen([...twice(healthy), ...twice(without('a fe', 'b be')), ...twice(healthy)])).toEqual([]);
   });
 
-  it('sees a majority that is lost', () => {
+  it('reports a lost majority of FE followers', () => {
     expect(seen([healthy, ...twice(without('a fe', 'b fe'))])).toEqual([
       'the majority was lost: 1 of 3 followers are ready',
     ]);
   });
 
-  it('takes a cluster that begins without a majority, until it has one', () => {
+  it('tolerates a missing FE majority until the cluster has had one', () => {
     const stopped = without('a fe', 'b fe', 'c fe');
     expect(seen(twice(stopped))).toEqual([]);
     expect(seen([stopped, healthy, ...twice(stopped)])).toHaveLength(1);
   });
 
-  it('counts a follower that joins from when the leader has heard of it', () => {
+  it('counts a joining follower only once the leader has its first heartbeat', () => {
     const state = {
       ...whole(),
       frontends: whole().frontends.map((fe, at) => ({ ...fe, last_heartbeat: at === 0 ? 1 : null })),
@@ -88,11 +88,11 @@ describe('the observer', () => {
     expect(seen(twice({ ...without('b fe', 'c fe'), state }))).toEqual([]);
   });
 
-  it('believes nothing that it sees once', () => {
+  it('ignores a violation that shows in only one sample', () => {
     expect(seen([healthy, without('a fe', 'b fe'), healthy, without('a be', 'b be'), healthy])).toEqual([]);
   });
 
-  it('sees more BEs away than replicas allow, and of two locations', () => {
+  it('reports more BEs down than the replica count allows, and BEs down in two locations', () => {
     expect(seen([healthy, ...twice(without('a be', 'b be'))])).toEqual([
       'replicas were away: 2 BEs, 1 are allowed',
       'replicas were away in 2 locations at once',
@@ -102,7 +102,7 @@ describe('the observer', () => {
     expect(seen([healthy, ...twice(without('a be', 'c be'))], rack)).toHaveLength(1);
   });
 
-  it('sees a second cluster by the metadata that an FE runs with, and by what one answers', () => {
+  it('reports a second cluster when FE metadata or FE answers show another cluster id', () => {
     const founded = { ...healthy, metadata: [meta('a'), meta('b'), meta('c', { cluster_id: '2' })] };
     expect(seen([healthy, ...twice(founded)])).toEqual(['a second cluster was founded: FEs run with the ids 1 and 2']);
     const invariants = new Invariants(anything);
@@ -111,7 +111,7 @@ describe('the observer', () => {
     expect(invariants.violations).toEqual(['two clusters answer: 1 and 7']);
   });
 
-  it('sees a second cluster though nothing of the first one runs any more', () => {
+  it('reports a second cluster even when no node of the first one still runs', () => {
     const alone = {
       ...healthy,
       nodes: [node('c', 'fe')],
@@ -121,14 +121,14 @@ describe('the observer', () => {
     expect(seen([healthy, ...twice(alone)])).toContain('a second cluster was founded: FEs run with the ids 1 and 2');
   });
 
-  it('sees an FE that runs under a name that was dropped', () => {
+  it('reports an FE that runs under a name that was dropped', () => {
     const state = { ...whole(), frontends: whole().frontends.slice(0, 2) };
     expect(seen([healthy, ...twice({ ...healthy, state })])).toEqual(['the FE on c runs as fe-c, which was dropped']);
     const nodes = healthy.nodes.map(one => (one.address === 'c' ? { ...one, running: false, ready: false } : one));
     expect(seen([healthy, ...twice({ ...healthy, state, nodes })])).toEqual([]);
   });
 
-  it('sees who is restarted that the change is not about', () => {
+  it('reports the restart of a node that the change does not affect', () => {
     const restarted = { ...healthy, nodes: [...healthy.nodes.slice(1), node('a', 'fe', { start: '2' })] };
     const aboutB = { ...anything, touches: (name: string) => name === 'b starrocks-fe' };
     expect(seen([healthy, ...twice(restarted)], aboutB)).toEqual([
@@ -136,7 +136,7 @@ describe('the observer', () => {
     ]);
   });
 
-  it('sees metadata and storage that are deleted, and lets them be moved aside', () => {
+  it('reports deleted data folders, but allows moving them aside', () => {
     const moved = { ...healthy, folders: healthy.folders.map(one => ({ ...one, path: `${one.path}.aside` })) };
     expect(seen([healthy, ...twice(moved)])).toEqual([]);
     expect(seen([healthy, ...twice({ ...healthy, folders: healthy.folders.slice(1) })])).toEqual([
@@ -144,7 +144,7 @@ describe('the observer', () => {
     ]);
   });
 
-  it('sees a BE that is dropped before it is drained', () => {
+  it('reports a BE that is dropped before it is drained', () => {
     const dropped = (state: ClusterState): ClusterState => ({ ...state, backends: state.backends.slice(1) });
     expect(seen([healthy, ...twice({ ...healthy, state: dropped(whole()) })])).toEqual([
       'the BE on a was dropped with 30 tablets on it',

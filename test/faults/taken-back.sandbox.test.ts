@@ -21,7 +21,7 @@ const starts = async () => (await takeSample(stage.sandbox)).nodes.map(({ start 
 /** StarRocks has the new values then, and no file says so. */
 const unsaved = ({ kind }: Position) => (kind === 'settle' ? 'before' : null);
 
-it('settings of a killed run go when cluster.yaml takes them back, and no node restarts', {
+it('reverting cluster.yaml undoes the settings that a killed deploy applied, without a restart', {
   timeout: 300_000,
 }, async () => {
   const nodes = await starts();

@@ -17,7 +17,7 @@ export function describeInLab(name: string, tests: () => void): void {
   if (process.env['LAB'] !== 'required') return void describe.skip(name, tests);
   const { why } = availability;
   describe(name, () => {
-    it('has the lab that LAB=required asks for', () => {
+    it('finds the test lab available, as LAB=required demands', () => {
       throw new Error(`no lab can run here: ${why}; .ci/run installs what it needs`);
     });
   });

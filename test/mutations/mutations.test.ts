@@ -47,7 +47,7 @@ function stop(): void {
 afterAll(stop);
 
 /** A rule that nobody would miss is no rule. */
-describe('a safety rule that is taken out is missed', () => {
+describe('a patch that removes a safety rule makes the expected tests fail', () => {
   it.for(patches.map(patch => [patch.name, patch] as const))('%s', async ([, patch], { task }) => {
     if (runner === undefined) {
       const wanted = task.suite?.tasks.filter(({ mode }) => mode === 'run').map(({ name }) => name);

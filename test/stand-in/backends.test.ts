@@ -27,7 +27,7 @@ const untilAlive = (of: Machine): Promise<boolean> =>
 /** The FE, as the product asks it. */
 const sql = { query: async (text: string) => [...(await fe.sql(text))], close: () => undefined };
 
-describe('BEs of one FE', () => {
+describe('simulated BEs of one FE', () => {
   beforeEach(async () => {
     site = await openSite(141, '3.4.2');
     fe = site.machine(1);
@@ -59,7 +59,7 @@ describe('BEs of one FE', () => {
     expect(one.read('be/storage/cluster_id')).toBe(`${(await fe.sql('SHOW FRONTENDS'))[0]?.['ClusterId']}-3.4.2`);
   });
 
-  it('copy the rows that a replica lacks since its BE was down', async () => {
+  it('catch up on the rows that were written while they were down', async () => {
     const machines = [1, 2, 3].map(number => site.machine(number)) as [Machine, Machine, Machine];
     for (const machine of machines) {
       machine.start('be');
@@ -87,7 +87,7 @@ describe('BEs of one FE', () => {
     expect(await replicas()).toHaveLength(3);
   });
 
-  it('make a table only if there are as many as it has replicas, and take its rows while most of these are up', async () => {
+  it('create a table only with one BE per replica, and accept writes only while a majority of replicas is up', async () => {
     const [one, two] = [site.machine(1), site.machine(2)];
     const create = () => sendWriteCheckStatement(sql, { kind: 'createRows', replicas: 2, backends: 2 }, 'root');
     const write = (rowNumber: number) => sendWriteCheckStatement(sql, { kind: 'writeRow', rowNumber }, 'root');
@@ -113,7 +113,7 @@ describe('BEs of one FE', () => {
     expect(await hasWriteCheckDatabase(sql)).toBe(false);
   });
 
-  it('go at once when dropped, run on, and come back under another id', async () => {
+  it('vanish from SHOW BACKENDS when dropped, keep running, and get a new id when added again', async () => {
     const be = site.machine(2);
     const running = be.start('be');
     await addBackend(be);
@@ -127,7 +127,7 @@ describe('BEs of one FE', () => {
     expect((await row(be))['BackendId']).not.toBe(id);
   });
 
-  it('stay alive through a restart, and for a while after a stop', async () => {
+  it('are shown alive throughout a restart, and for a while after a stop', async () => {
     const be = site.machine(2);
     be.start('be');
     await addBackend(be);
@@ -159,7 +159,7 @@ describe('BEs of one FE', () => {
     ]);
   });
 
-  it('obey one cluster: storage of another one is refused', async () => {
+  it('report "Unmatched cluster id" if their storage belongs to another cluster', async () => {
     const be = site.machine(2);
     writeFileSync(be.path('be/storage/cluster_id'), '12345-3.3.15');
     be.start('be');
@@ -169,7 +169,7 @@ describe('BEs of one FE', () => {
     expect(be.read('be/storage/cluster_id')).toBe('12345-3.3.15');
   });
 
-  it('refuse to be registered under another address than their own', async () => {
+  it('are unreachable when registered under an address that is not their own', async () => {
     const be = site.machine(2);
     be.start('be', [], { HOST_IP: '127.0.0.1' });
     await fe.sql('ALTER SYSTEM ADD BACKEND "127.0.0.1:9050"');
@@ -180,7 +180,7 @@ describe('BEs of one FE', () => {
     );
   });
 
-  it('carry a location as soon as it is set, if it is one', async () => {
+  it('show a location label as soon as it is set, and refuse a malformed label', async () => {
     const be = site.machine(2);
     await addBackend(be);
     const set = (location: string): string =>
@@ -193,7 +193,7 @@ describe('BEs of one FE', () => {
   });
 });
 
-describe('tablets', () => {
+describe('simulated tablets', () => {
   const unhealthy = async (): Promise<number> =>
     Number((await fe.sql("SHOW PROC '/statistic'")).at(-1)?.['UnhealthyTabletNum']);
 
@@ -240,7 +240,7 @@ describe('tablets', () => {
     await untilAlive(be);
   });
 
-  it('leave a decommissioned BE, whose row then goes; a cancelled one stays', async () => {
+  it('move off a decommissioned BE, which then leaves SHOW BACKENDS unless the decommission is cancelled', async () => {
     const be = site.machine(4);
     await fe.sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "0")');
     await decommission(be);
@@ -257,14 +257,14 @@ describe('tablets', () => {
     expect(left.map(({ TabletNum }) => TabletNum)).toEqual(['30', '30', '30']);
   });
 
-  it('go with an empty BE at once', async () => {
+  it('do not delay the decommission of an empty BE', async () => {
     const empty = '127.9.9.9:9050';
     await fe.sql(`ALTER SYSTEM ADD BACKEND "${empty}"`);
     await fe.sql(`ALTER SYSTEM DECOMMISSION BACKEND "${empty}"`);
     await until('its row is gone', async () => (await fe.sql('SHOW BACKENDS')).length === 3);
   });
 
-  it('hold a BE that their table needs, until it wants fewer replicas', async () => {
+  it('block the decommission of a BE that their table needs, until replication_num is lowered', async () => {
     const be = site.machine(3);
     expect(await fe.refusal(`ALTER SYSTEM DECOMMISSION BACKEND "${be.heartbeat}"`)).toContain(
       'It will cause insufficient BE number if these BEs are decommissioned because the table shop.orders requires 3 replicas.',
@@ -281,7 +281,7 @@ describe('tablets', () => {
   });
 });
 
-describe('a BE by itself', () => {
+describe('a simulated BE without an FE', () => {
   let be: Machine;
   beforeAll(async () => {
     site = await openSite(143, '3.3.15');
@@ -313,7 +313,7 @@ describe('a BE by itself', () => {
     expect([code, output.includes('parse config storage path failed, path=/no/such/folder')]).toEqual([134, true]);
   });
 
-  it('refuses folders of two clusters', async () => {
+  it('refuses storage folders that belong to two different clusters', async () => {
     be.copy('be/storage', 'disk1');
     be.copy('be/storage', 'disk2');
     writeFileSync(be.path('disk1/cluster_id'), '1-3.3.15');
@@ -323,7 +323,7 @@ describe('a BE by itself', () => {
     rmSync(be.path('disk1'), { recursive: true });
   });
 
-  it('refuses a variable that is not there, and values that do not parse', async () => {
+  it('refuses a be.conf with an undefined variable or a value that does not parse', async () => {
     expect((await ended('mem_limit = ${NOPE}'))[1]).toContain('Non-existent environment variable: NOPE');
     expect((await ended('mem_limit = 50GB'))[1]).toContain("Failed to parse mem limit from '50GB'");
     expect((await ended('be_port = many'))[1]).toBe(
@@ -332,7 +332,7 @@ describe('a BE by itself', () => {
     expect((await ended('be_port = many'))[0]).toBe(255);
   });
 
-  it('knows the keys of its release: the others are ignored, whatever they say', async () => {
+  it('parses the be.conf keys of its release and ignores all other keys', async () => {
     await be.install('3.5.12');
     expect((await ended('arrow_flight_port = none'))[1]).toContain("Invalid value of config 'arrow_flight_port'");
     const seen: string[] = [];
@@ -356,7 +356,7 @@ describe('a BE by itself', () => {
     await be.install('3.3.15');
   });
 
-  it('warns of an unknown key and ends with a taken port', async () => {
+  it('warns of an unknown conf key, and exits if its port is in use', async () => {
     const first = be.start('be');
     await until('it is up', () => first.output.includes('BE started successfully'));
     rmSync(be.path('be/bin/be.pid'));

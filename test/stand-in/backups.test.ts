@@ -25,7 +25,7 @@ const job = async (asked = fe) => (await asked.sql('SHOW BACKUP FROM `sales`'))[
 const hasState = (state: string, asked = fe) =>
   until(`the backup is ${state}`, async () => (await job(asked))['State'] === state);
 
-it('counts a backup in the metrics of its FE: until it succeeds, but after a failure until that FE restarts', async () => {
+it('a simulated FE counts a backup as unfinished in its metrics until it succeeds, and still after it fails', async () => {
   expect([await fe.sql('SHOW BACKUP'), await fe.sql('SHOW RESTORE'), await metric()]).toEqual([[], [], '0']);
   await fe.sql('BACKUP SNAPSHOT sales.first TO store ON (orders)');
   await hasState('UPLOADING');
@@ -40,7 +40,7 @@ it('counts a backup in the metrics of its FE: until it succeeds, but after a fai
   expect(await fe.sql("SHOW PROC '/tasks'")).toContainEqual({ TaskType: 'UPLOAD', FailedNum: '0', TotalNum: '0' });
 });
 
-it('shows backups only to users with REPOSITORY on SYSTEM and EXPORT on their tables', async () => {
+it('SHOW BACKUP lists backups only to users with REPOSITORY on SYSTEM and EXPORT on their tables', async () => {
   await fe.sql("CREATE USER deployer IDENTIFIED BY 'secret'");
   const login = { user: 'deployer', password: 'secret' };
   expect(await fe.refusal('SHOW BACKUP', login)).toMatch(/^ERROR 5203 .* the REPOSITORY privilege\(s\) on SYSTEM/);
@@ -50,7 +50,7 @@ it('shows backups only to users with REPOSITORY on SYSTEM and EXPORT on their ta
   expect(await fe.sql('SHOW BACKUP', login)).toMatchObject([{ SnapshotName: 'second' }]);
 });
 
-describe('a repository in a bucket', () => {
+describe('a simulated backup repository in an S3 bucket', () => {
   let s3: S3Server;
   const create = (secret = s3.keys.secret_key) =>
     `CREATE REPOSITORY \`bucket\` WITH BROKER ON LOCATION 's3://starrocks/a' PROPERTIES ('aws.s3.endpoint' = '${s3.endpoint}', 'aws.s3.access_key' = '${s3.keys.access_key}', 'aws.s3.secret_key' = '${secret}')`;
@@ -61,7 +61,7 @@ describe('a repository in a bucket', () => {
   // A test has stopped it.
   afterAll(() => s3.stop().catch(() => undefined));
 
-  it('is refused with wrong keys, and written to with right ones', async () => {
+  it('cannot be created with wrong keys, and is written to the bucket with the right keys', async () => {
     expect(await fe.refusal(create('wrong'))).toMatch(
       /^ERROR 1064 .*: Failed to create repository: .*Status Code: 403/,
     );
@@ -73,7 +73,7 @@ describe('a repository in a bucket', () => {
     expect(s3.objects().join('\n')).toContain('__starrocks_repository_bucket/__repo_info');
   });
 
-  it('takes a whole database, and each name once', async () => {
+  it('takes a backup of a whole database, and refuses a snapshot name that exists already', async () => {
     await fe.sql('BACKUP SNAPSHOT `sales`.`whole` TO `bucket`');
     expect(await fe.refusal('BACKUP SNAPSHOT sales.other TO bucket')).toContain('Can only run one backup or restore');
     expect(await fe.refusal('DROP REPOSITORY bucket')).toContain('Can not drop it');
@@ -84,7 +84,7 @@ describe('a repository in a bucket', () => {
     ]);
   });
 
-  it('gives a table back with ids above that of the job, with its version, and without the values of a lost file', async () => {
+  it('restores a table with new partition ids and its old version, but without the column values of a lost file', async () => {
     const partitions = () =>
       fe.sql(
         "SELECT PARTITION_ID, VISIBLE_VERSION, VISIBLE_VERSION_TIME FROM information_schema.partitions_meta WHERE DB_NAME = 'lab'",
@@ -118,7 +118,7 @@ describe('a repository in a bucket', () => {
     await fe.sql('DROP DATABASE IF EXISTS lab FORCE');
   });
 
-  it('has the files of a real one, and a restore waits for ever for one that is lost', async () => {
+  it('holds the same files as a real repository, and a restore hangs if a data file is lost', async () => {
     await fe.sql('INSERT INTO sales.orders VALUES (7)');
     await fe.sql('BACKUP SNAPSHOT sales.rows TO bucket PROPERTIES ("timeout" = "600")');
     expect(await job()).toMatchObject({ JobId: '-1', BackupObjs: '[sales.orders AS orders]', Timeout: '600' });
@@ -145,7 +145,7 @@ describe('a repository in a bucket', () => {
     await fe.sql('CANCEL RESTORE FROM sales');
   });
 
-  it('repeats an upload that fails until somebody cancels it', async () => {
+  it('retries a failing upload until the backup is cancelled', async () => {
     await fe.sql('BACKUP SNAPSHOT sales.refused TO bucket');
     await s3.stop();
     await until('a task has failed', async () => (await job())['TaskErrMsg'] !== '');
@@ -155,7 +155,7 @@ describe('a repository in a bucket', () => {
   });
 });
 
-it('knows DROP SNAPSHOT from 4.2 on', async () => {
+it('a simulated FE accepts DROP SNAPSHOT only from StarRocks 4.2 on', async () => {
   expect(await fe.refusal('DROP SNAPSHOT whole ON bucket')).toContain('syntax error');
   expect(parseStatement('DROP SNAPSHOT `whole` ON `bucket` FORCE', '4.2.0')).toEqual({
     kind: 'dropSnapshot',
@@ -165,7 +165,7 @@ it('knows DROP SNAPSHOT from 4.2 on', async () => {
   });
 });
 
-it('a new leader never finishes a backup whose last files the old one had', async () => {
+it('a new leader never finishes a backup that the old leader left in the state UPLOAD_INFO', async () => {
   await fe.sql('BACKUP SNAPSHOT sales.left TO store');
   await hasState('UPLOAD_INFO');
   const machines = [1, 2, 3].map(number => site.machine(number));

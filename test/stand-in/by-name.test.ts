@@ -22,7 +22,7 @@ afterAll(async () => {
 const first = () => site.machine(1);
 const hosts = async (statement: string) => (await first().sql(statement)).map(row => row['IP']);
 
-it('registers an FE by the name of its address, and starts it by that name again', async () => {
+it('a simulated FE in FQDN mode registers under its host name and keeps that name after a restart', async () => {
   knows(`${first().address} db-1.internal db-1`);
   for (const options of [['--host_type', 'FQDN'], []]) {
     first().start('fe', options);
@@ -37,14 +37,14 @@ it.each([
   ['by address', ['--host_type', 'IP'], ['db-1.internal']],
   ['with a short name before the registered one', ['--host_type', 'FQDN'], ['db-1', 'db-1.internal']],
   ['without a name for its address', ['--host_type', 'FQDN'], []],
-])('does not start it %s', async (_what, options, names) => {
+])('a simulated FE that is registered by host name exits when started %s', async (_what, options, names) => {
   knows(`${first().address} ${names.join(' ')}`);
   const fe = first().start('fe', options);
   expect(await fe.exited).toBe(255);
   expect(fe.output).toContain('current node is not added to the cluster, will exit');
 });
 
-it('calls a BE by each name that belongs to it, and by no other', async () => {
+it('a simulated BE can be registered under any host name of its address, and is dead under an unknown name', async () => {
   knows(`${first().address} db-1.internal be-1.internal`, '127.9.9.9 other.internal');
   first().start('fe', ['--host_type', 'FQDN']);
   first().start('be');

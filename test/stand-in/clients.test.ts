@@ -29,7 +29,7 @@ beforeAll(async () => {
 });
 afterAll(() => site.close());
 
-it('prints tab-separated rows as the mysql client does in batch mode', () => {
+it('the simulated mysql client prints tab-separated rows in batch mode, like the real one', () => {
   expect(mysql('--batch', '-e', 'SELECT 1')).toEqual({ code: 0, out: '1\n1\n', err: '' });
   const rows = mysql('--batch', '--skip-column-names', '--connect-timeout=2', '-e', 'SHOW FRONTENDS');
   expect(rows.out.split('\t').slice(1, 3)).toEqual([fe.address, '9010']);
@@ -41,7 +41,7 @@ it('prints tab-separated rows as the mysql client does in batch mode', () => {
   expect(mysql('-t', '-e', 'SELECT 1').out).toBe('+---+\n| 1 |\n+---+\n| 1 |\n+---+\n');
 });
 
-it('prints errors as the mysql client does, and ends with 1', () => {
+it('the simulated mysql client prints errors like the real one and exits with 1', () => {
   expect(mysql('-e', 'SHOW NOTHING')).toEqual({
     code: 1,
     out: '',
@@ -56,7 +56,7 @@ it('prints errors as the mysql client does, and ends with 1', () => {
   expect(wrong.err).toBe("ERROR 1045 (28000): Access denied for user 'root' (using password: YES)\n");
 });
 
-it('asks over HTTP as curl does, with its exit codes', () => {
+it('the simulated curl makes HTTP requests and has the exit codes of the real one', () => {
   const url = `http://${fe.address}:8030`;
   expect(run('curl', ['-f', `${url}/api/health`])).toEqual({
     code: 0,
@@ -73,7 +73,7 @@ it('asks over HTTP as curl does, with its exit codes', () => {
   expect(fe.read('health')).toContain('"status":"OK"');
 });
 
-it('gives up after --max-time or --connect-timeout when nobody answers', () => {
+it('the simulated curl and mysql give up after --max-time or --connect-timeout when the FE does not answer', () => {
   fe.signal('fe', 'SIGSTOP');
   expect(run('curl', ['-s', '-m', '1', `http://${fe.address}:8030/api/health`]).code).toBe(28);
   expect(mysql('--connect-timeout=1', '-e', 'SELECT 1').err).toBe(
@@ -82,7 +82,7 @@ it('gives up after --max-time or --connect-timeout when nobody answers', () => {
   fe.signal('fe', 'SIGCONT');
 });
 
-it('takes localhost for the host that a script belongs to', () => {
+it('the simulated curl and mysql map localhost to HOST_IP when STARROCKS_LOCALHOST is set', () => {
   const env = { STARROCKS_LOCALHOST: '1', HOST_IP: fe.address };
   expect(run('curl', ['-f', 'http://localhost:8030/api/bootstrap'], env).code).toBe(0);
   expect(run('curl', ['-fs', 'http://localhost:8030/api/bootstrap']).code).toBe(7);

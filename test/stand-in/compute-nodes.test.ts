@@ -26,14 +26,14 @@ it.each([
   ['3.3.2', 'CpuCores NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics HasStoragePath'],
   ['3.3.15', 'CpuCores MemLimit NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics HasStoragePath'],
   ['3.4.0', 'CpuCores MemLimit NumRunningQueries MemUsedPct CpuUsedPct DataCacheMetrics HasStoragePath StatusCode'],
-])('SHOW COMPUTE NODES has the columns of %s', (release, last) => {
+])('SHOW COMPUTE NODES has the columns of StarRocks %s', (release, last) => {
   const viewer = { release, time_zone: 'UTC', cluster_id: '7', host: '', http_port: 0, journal_index: 0, leader: null };
   const first =
     'ComputeNodeId IP HeartbeatPort BePort HttpPort BrpcPort LastStartTime LastHeartbeat Alive SystemDecommissioned ClusterDecommissioned ErrMsg Version';
   expect(computeNodeRows(emptyState, viewer).columns.join(' ')).toBe(`${first} ${last}`);
 });
 
-describe('compute nodes beside three BEs', () => {
+describe('simulated compute nodes beside three BEs', () => {
   let node: Machine;
   let other: Machine;
   let follower: Machine;
@@ -53,7 +53,7 @@ describe('compute nodes beside three BEs', () => {
   });
   afterAll(() => site.close());
 
-  it('connect, and are alive once the leader has heard them', async () => {
+  it('are shown as CONNECTING when added, and alive after their first heartbeat', async () => {
     await add(node);
     const before = await row(node);
     expect([before['StatusCode'], before['BePort'], before['HttpPort'], before['LastStartTime']]).toEqual([
@@ -81,7 +81,7 @@ describe('compute nodes beside three BEs', () => {
     expect(Math.round(ahead / 3_600_000)).toBe(8);
   });
 
-  it('hold no tablets, and no count of BEs has them', async () => {
+  it('hold no tablets and are not counted as BEs', async () => {
     const id = (await row(node))['ComputeNodeId'];
     await node.stop('cn');
     await until('it is dead', async () => (await row(node))['Alive'] === 'false');
@@ -99,7 +99,7 @@ describe('compute nodes beside three BEs', () => {
     expect(await fe.refusal(`SHOW PROC '/backends/${id}'`)).toContain(`Backend[${id}] does not exist.`);
   });
 
-  it('show a newer start after a restart, and stay alive', async () => {
+  it('show a newer LastStartTime after a restart, and stay alive', async () => {
     const before = await untilAlive(node);
     await node.stop('cn');
     // LastStartTime has whole seconds.
@@ -124,7 +124,7 @@ describe('compute nodes beside three BEs', () => {
     expect((await row(node))['ComputeNodeId']).toBe(id);
   });
 
-  it('go at once when dropped, run on, and come back under another id', async () => {
+  it('vanish from SHOW COMPUTE NODES when dropped, and get a new id when added again', async () => {
     const before = await untilAlive(node);
     await drop(node);
     expect(await fe.sql('SHOW COMPUTE NODES')).toEqual([]);
@@ -132,7 +132,7 @@ describe('compute nodes beside three BEs', () => {
     expect((await untilAlive(node))['ComputeNodeId']).not.toBe(before['ComputeNodeId']);
   });
 
-  it('are not BEs: each statement wants its own kind', async () => {
+  it('are refused by ALTER SYSTEM statements for BEs, as BEs are by those for compute nodes', async () => {
     const be = site.machine(3);
     const refusals = await Promise.all(
       [
@@ -158,7 +158,7 @@ describe('compute nodes beside three BEs', () => {
     expect((await fe.sql('SHOW COMPUTE NODES')).map(({ IP }) => IP)).toEqual([node.address]);
   });
 
-  it('refuse to be registered as a BE, and BEs as a compute node', async () => {
+  it('report "Unmatched node type" when registered as a BE, as does a BE registered as a compute node', async () => {
     const refused = (look: () => Promise<Row | undefined>): Promise<Row> =>
       until('it compares the kinds', async () => {
         const seen = await look();
@@ -182,7 +182,7 @@ describe('compute nodes beside three BEs', () => {
   });
 });
 
-describe('a compute node by itself', () => {
+describe('a single simulated compute node', () => {
   let node: Machine;
   beforeAll(async () => {
     site = await openSite(181, '3.3.15');
@@ -194,7 +194,7 @@ describe('a compute node by itself', () => {
 
   const isUp = async (): Promise<boolean> => (await node.get('/api/health', 8040)) !== null;
 
-  it('reads cn.conf, and has files of its own beside those of a BE', async () => {
+  it('reads cn.conf and writes its own log and pid files, not those of a BE', async () => {
     rmSync(node.path('be/conf/be.conf'));
     node.start('cn', ['--to-file']);
     await until('it is up', isUp);
@@ -211,7 +211,7 @@ describe('a compute node by itself', () => {
     await node.install('3.3.15');
   });
 
-  it('needs no storage, which a BE does', async () => {
+  it('starts without a storage folder, unlike a BE', async () => {
     for (const kind of ['be', 'cn'] as const) {
       appendFileSync(node.path(`be/conf/${kind}.conf`), 'storage_root_path = /no/such/folder\n');
     }
@@ -223,7 +223,7 @@ describe('a compute node by itself', () => {
     await node.install('3.3.15');
   });
 
-  it('belongs to no cluster by its storage, and follows a release that does not compare kinds of nodes', async () => {
+  it('writes no cluster id into its storage, and passes for a BE on 3.3, which does not check the node type', async () => {
     await bootstrap(site, 1);
     node.start('cn');
     await fe.sql(`ALTER SYSTEM ADD BACKEND "${node.heartbeat}"`);

@@ -17,14 +17,14 @@ afterEach(() => site.close());
 
 const feConf = (machine: Machine, line: string): void => appendFileSync(machine.path('fe/conf/fe.conf'), `${line}\n`);
 
-it('does not start with a number that is none', async () => {
+it('a simulated FE exits if a numeric key of fe.conf has a value that is not a number', async () => {
   feConf(one, 'heartbeat_timeout_second = 5s');
   const fe = one.startFe();
   expect(await fe.exited).toBe(255);
   expect(fe.output).toContain('NumberFormatException: For input string: "5s"');
 });
 
-it('refuses clients that speak plain text where TLS is forced, and only releases that know the key', async () => {
+it('a simulated FE with ssl_force_secure_transport refuses plain-text clients on 3.5, but not on 3.4', async () => {
   const answers: string[] = [];
   for (const release of ['3.4.10', '3.5.12']) {
     await one.install(release);
@@ -37,7 +37,7 @@ it('refuses clients that speak plain text where TLS is forced, and only releases
   expect(answers).toEqual(['it succeeded', 'ERROR 5205 (HY000): Connections using insecure transport are prohibited']);
 });
 
-it('takes TLS with a keystore, also from the deploy', async () => {
+it("a simulated FE with a keystore accepts a TLS login from the deploy's SQL client", async () => {
   const keystore = one.path('fe/conf/keystore.p12');
   const script = `openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=fe -keyout "$1.key" -out "$1.pem" 2>/dev/null
     openssl pkcs12 -export -inkey "$1.key" -in "$1.pem" -out "$1" -passout pass:changeit`;
@@ -58,7 +58,7 @@ it('takes TLS with a keystore, also from the deploy', async () => {
   sql.close();
 });
 
-it('asks health checks for a login where HTTP does, and goes on hearing its followers', async () => {
+it('a simulated FE with enable_http_auth demands a login for health checks, and followers can still join', async () => {
   for (const number of [1, 2]) feConf(site.machine(number), 'enable_http_auth = true');
   one.startFe();
   const status = async (headers = {}) =>
@@ -72,7 +72,7 @@ it('asks health checks for a login where HTTP does, and goes on hearing its foll
   await until('the follower is alive', async () => (await one.frontend(two))?.['Alive'] === 'true');
 });
 
-it('hands over and ends with 0 at SIGUSR1, if enough followers are left', async () => {
+it('a simulated leader hands over and exits with 0 on SIGUSR1, if enough followers are left', async () => {
   await bootstrap(site, 3);
   const all = [1, 2, 3].map(number => site.machine(number));
   await until('all are alive', async () => (await one.sql('SHOW FRONTENDS')).every(row => row['Alive'] === 'true'));

@@ -12,7 +12,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-it('holds the programs of the real image and nothing of the other kind', () => {
+it('the simulated BE image holds the programs of the real BE image and no FE files', () => {
   const names = execFileSync('tar', ['-tf', join(folder, 'be.tar')], { encoding: 'utf8' }).split('\n');
   for (const name of ['bash', 'mysql', 'curl', 'timeout', 'awk', 'sed', 'grep', 'env']) {
     expect(names).toContain(`./usr/bin/${name}`);
@@ -26,7 +26,7 @@ it('holds the programs of the real image and nothing of the other kind', () => {
   expect(statSync(join(folder, 'be.tar')).size).toBeLessThan(50_000_000);
 });
 
-it('brings every library its programs need: they run with no other root', () => {
+it('the simulated BE image contains every shared library that its programs need', () => {
   execFileSync('tar', ['-C', folder, '-xf', join(folder, 'be.tar')]);
   const loader = execFileSync(
     'sh',

@@ -17,7 +17,7 @@ async function started(release: string): Promise<Running> {
   return fe;
 }
 
-it('begins with about a hundred lines of XML, then says what a healthy FE says', async () => {
+it('the log of a simulated FE begins with about a hundred lines of XML, then has startup lines and no error', async () => {
   const lines = (await started('3.5.12')).output.split('\n');
   const xml = lines.filter(line => /^\s*<.*>\s*$/.test(line));
   expect(xml.length).toBeGreaterThan(90);
@@ -32,7 +32,7 @@ it('begins with about a hundred lines of XML, then says what a healthy FE says',
 it.each([
   ['only to the console with --logconsole', [], [true, false, false]],
   ['only to files without it', ['--to-file'], [false, true, true]],
-])('a BE logs %s', async (_, args, expected) => {
+])('a simulated BE logs %s', async (_, args, expected) => {
   const be = one.start('be', args);
   await until('it is up', async () =>
     `${be.output}${one.has('be/log/be.INFO') ? one.read('be/log/be.INFO') : ''}`.includes('BE started successfully'),
@@ -40,7 +40,7 @@ it.each([
   expect([be.output !== '', one.has('be/log/be.INFO'), one.has('be/log/be.out')]).toEqual(expected);
 });
 
-it('shows a new password in the audit log from 4.0 on, and hides it before', async () => {
+it('a simulated FE shows a new password in the audit log from 4.0 on, and masks it in earlier releases', async () => {
   const seen: (string | undefined)[] = [];
   for (const release of ['3.5.12', '4.0.16']) {
     const fe = await started(release);
@@ -53,7 +53,7 @@ it('shows a new password in the audit log from 4.0 on, and hides it before', asy
   expect(seen).toEqual(["SET PASSWORD = PASSWORD('***')", "SET PASSWORD = PASSWORD('it is secret')"]);
 });
 
-it('takes the hash of a password, which is all that a log can then show', async () => {
+it('a simulated FE accepts SET PASSWORD with a hash, so the plain password never reaches the log', async () => {
   const fe = await started('4.1.8');
   await one.sql("SET PASSWORD = '*6BB4837EB74329105EE4568DDA7DC67ED2CA2AD9'");
   expect(await one.sql('SELECT 1', { password: '123456' })).toEqual([{ '1': '1' }]);

@@ -26,7 +26,7 @@ function machine(which: Machine | undefined): Machine {
   return which;
 }
 
-it('lets a follower that was started before ADD FOLLOWER wait, and join after it', async () => {
+it('a follower that was started before ADD FOLLOWER waits, and joins after the statement', async () => {
   await bootstrap(site, 1);
   const [leader, joiner] = [machine(one), machine(two)];
   const fe = joiner.startFe(leader);
@@ -37,7 +37,7 @@ it('lets a follower that was started before ADD FOLLOWER wait, and join after it
   expect(await joiner.isReady()).toBe(true);
 });
 
-it('joins with a helper that is down, a follower and the leader, and with a follower alone', async () => {
+it('a new FE joins when one of its helpers is down, and when its only helper is a follower', async () => {
   await bootstrap(site, 2);
   const [leader, follower, third, fourth] = [machine(one), machine(two), machine(three), machine(four)];
   await leader.sql(`ALTER SYSTEM ADD FOLLOWER "${third.editLog}"`);
@@ -50,7 +50,7 @@ it('joins with a helper that is down, a follower and the leader, and with a foll
   expect((await leader.frontend(fourth))?.['IsHelper']).toBe('false');
 });
 
-it('takes back a follower that lost its metadata, under its old name and without DROP and ADD', async () => {
+it('a follower that lost its metadata rejoins under its old name, without DROP and ADD', async () => {
   await bootstrap(site, 3);
   const [leader, lost] = [machine(one), machine(three)];
   const name = (await leader.frontend(lost))?.['Name'];
@@ -62,7 +62,7 @@ it('takes back a follower that lost its metadata, under its old name and without
   expect((await untilAlive(leader, lost))['Name']).toBe(name);
 });
 
-it('founds a second cluster on a founding host that lost its metadata and has no helper', async () => {
+it('the first FE creates a second cluster if it lost its metadata and starts without a helper', async () => {
   await bootstrap(site, 3);
   const [founder, second, third] = [machine(one), machine(two), machine(three)];
   second.start('be');
@@ -92,7 +92,7 @@ it('founds a second cluster on a founding host that lost its metadata and has no
   expect([stolen['Alive'], stolen['ErrMsg']]).toEqual(['false', 'Out-dated epoch']);
 });
 
-it('takes back two of three followers that lost their metadata while the leader runs', async () => {
+it('two of three followers that lost their metadata rejoin while the leader runs', async () => {
   const [leader, second, third] = [machine(one), machine(two), machine(three)];
   // A leader exits if it loses its majority during a write, and every heartbeat is one. So heartbeats are 2.5 s apart
   // here, and the third follower goes right after one.
@@ -112,7 +112,7 @@ it('takes back two of three followers that lost their metadata while the leader 
   await leader.sql('ALTER SYSTEM ADD BACKEND "127.9.9.9:9050"');
 });
 
-it('throws out an observer that was added again as a follower with its old metadata', async () => {
+it('a former observer that is added again as a follower exits if it still has its old metadata', async () => {
   await bootstrap(site, 1);
   const [leader, node] = [machine(one), machine(two)];
   await leader.sql(`ALTER SYSTEM ADD OBSERVER "${node.editLog}"`);
@@ -133,7 +133,7 @@ it('throws out an observer that was added again as a follower with its old metad
   expect((await leader.frontend(node))?.['Role']).toBe('FOLLOWER');
 });
 
-it('does not count a follower that never started for the majority', async () => {
+it('a follower that was added but never started does not count toward the majority', async () => {
   await bootstrap(site, 2);
   const [leader, second] = [machine(one), machine(two)];
   await leader.sql('ALTER SYSTEM ADD FOLLOWER "127.9.9.7:9010"');
@@ -147,13 +147,13 @@ it('does not count a follower that never started for the majority', async () => 
   await second.sql('ALTER SYSTEM DROP BACKEND "127.9.9.9:9050"');
 });
 
-it('stores the address of a host name', async () => {
+it('ADD FOLLOWER with a host name stores the IP address of that name', async () => {
   await bootstrap(site, 1);
   await machine(one).sql('ALTER SYSTEM ADD FOLLOWER "localhost:9010"');
   expect((await machine(one).sql('SHOW FRONTENDS')).map(row => row['IP'])).toContain('127.0.0.1');
 });
 
-it('lets a dropped follower run on with its old view, and does not take it back', async () => {
+it('a dropped follower keeps running with stale metadata, and cannot rejoin until that metadata is moved aside', async () => {
   await bootstrap(site, 3);
   const [leader, dropped] = [machine(one), machine(three)];
   const drop = `ALTER SYSTEM DROP FOLLOWER "${dropped.editLog}"`;
@@ -178,7 +178,7 @@ it('lets a dropped follower run on with its old view, and does not take it back'
   await untilAlive(leader, dropped);
 });
 
-it('stops an observer that is dropped', async () => {
+it('an observer exits when it is dropped', async () => {
   await bootstrap(site, 1);
   const [leader, node] = [machine(one), machine(two)];
   await leader.sql(`ALTER SYSTEM ADD OBSERVER "${node.editLog}"`);
@@ -188,7 +188,7 @@ it('stops an observer that is dropped', async () => {
   expect(await fe.exited).toBe(255);
 });
 
-it('ends a join that was killed midway in a crash loop, until the metadata is moved aside', async () => {
+it('an FE that was killed while joining crashes at every start until its metadata is moved aside', async () => {
   await bootstrap(site, 1);
   const [leader, node] = [machine(one), machine(two)];
   await leader.sql(`ALTER SYSTEM ADD FOLLOWER "${node.editLog}"`);

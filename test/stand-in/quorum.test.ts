@@ -25,7 +25,7 @@ async function roles(): Promise<readonly [Machine, Machine, Machine]> {
 
 const count = (text: string, part: string): number => text.split(part).length - 1;
 
-it('elects another leader when the leader stops; the stopped one stays alive in SHOW for a while', async () => {
+it('the FEs elect a new leader when the leader stops, and SHOW FRONTENDS shows the old one alive for a while', async () => {
   const [old, second, third] = await roles();
   await old.stop('fe');
   const next = await leaderOf(second, [second, third]);
@@ -44,7 +44,7 @@ it('elects another leader when the leader stops; the stopped one stays alive in 
   expect((await old.sql('SHOW BACKENDS')).map(row => row['IP'])).toEqual(['127.9.9.9']);
 });
 
-it('elects another leader when the leader is cut off, and the old one gives up', async () => {
+it('the FEs elect a new leader when the leader is cut off, and the old leader gives up', async () => {
   const [old, second, third] = await roles();
   old.signal('fe', 'SIGSTOP');
   expect(await second.refusal('SHOW FRONTENDS', { limit: 300 })).toContain('timeout');
@@ -61,7 +61,7 @@ it('elects another leader when the leader is cut off, and the old one gives up',
   expect((await old.frontend(old))?.['Role']).toBe('FOLLOWER');
 });
 
-it('fails SHOW and answers everything else on the last of three followers', async () => {
+it('the last of three FEs fails SHOW FRONTENDS, but still answers HTTP, SHOW PROC and SELECT 1', async () => {
   const [leader, second, third] = await roles();
   await second.stop('fe');
   await leader.stop('fe');
@@ -89,7 +89,7 @@ it('fails SHOW and answers everything else on the last of three followers', asyn
   await until('both are ready', async () => (await third.isReady()) && (await second.isReady()));
 });
 
-it('makes a leader without followers give up', async () => {
+it('a leader stops serving when it loses all its followers', async () => {
   const [leader, second, third] = await roles();
   const running = leader.startFe();
   expect(await running.exited).toBe(1);
@@ -98,7 +98,7 @@ it('makes a leader without followers give up', async () => {
   await until('the leader has given up', async () => !(await leader.isReady()));
 });
 
-it('starts all again after a full stop, and not one after the other', async () => {
+it('all FEs come back under their old names when they are started together after a full stop', async () => {
   const before = await site.machine(1).sql('SHOW FRONTENDS');
   for (const machine of all) await machine.kill('fe');
   site.machine(1).startFe();
@@ -109,7 +109,7 @@ it('starts all again after a full stop, and not one after the other', async () =
   expect(names((await first?.sql('SHOW FRONTENDS')) ?? [])).toEqual(names(before));
 });
 
-it('calls a follower alive through its whole restart, and moves only StartTime', async () => {
+it('SHOW FRONTENDS shows a follower alive throughout its restart, and only StartTime changes', async () => {
   await site.close();
   await open(2);
   const [leader, second] = await roles();
@@ -130,7 +130,7 @@ it('calls a follower alive through its whole restart, and moves only StartTime',
   expect(seen.length).toBeGreaterThan(3);
 });
 
-it('sets a config on every FE that is up, and fails when one is down', async () => {
+it('ADMIN SET FRONTEND CONFIG changes every running FE, and reports an error if an FE is down', async () => {
   const [leader, second, third] = await roles();
   await third.stop('fe');
   const set = 'ADMIN SET FRONTEND CONFIG ("tablet_sched_max_scheduling_tablets" = "0")';
@@ -144,7 +144,7 @@ it('sets a config on every FE that is up, and fails when one is down', async () 
   expect(await Promise.all([leader, second, third].map(read))).toEqual(['0', '0', '10000']);
 });
 
-it('shows the columns of the leader during an upgrade, and the old version of a stopped FE', async () => {
+it("during an upgrade, SHOW FRONTENDS has the columns of the leader's release and a stopped FE's old version", async () => {
   const [leader, second, third] = await roles();
   for (const machine of [second, third]) {
     await machine.stop('fe');
@@ -163,7 +163,7 @@ it('shows the columns of the leader during an upgrade, and the old version of a 
   expect((await columns(leader))[0]).toBe('Id');
 });
 
-it('loses no write that it has acknowledged, whichever FE is killed in between', async () => {
+it('no acknowledged metadata write is lost, whichever FE is killed during the write', async () => {
   const acknowledged: string[] = [];
   for (let round = 0; round < 9; round++) {
     const victim = all[round % 3];

@@ -31,7 +31,7 @@ async function expectImages(places: (made: string) => readonly (readonly string[
 }
 
 it.each(['3.4.10 3.5.0', '3.5.20 4.0.0', '4.0.16 4.1.0', '4.1.9 4.2.0'])(
-  'writes entries of a kind of its own from series to series: %s',
+  'each simulated StarRocks series writes a journal operation that the previous series does not know: %s',
   neighbours => {
     const [older = '', newer = ''] = neighbours.split(' ');
     const written = newOperation(newer) ?? 0;
@@ -39,14 +39,14 @@ it.each(['3.4.10 3.5.0', '3.5.20 4.0.0', '4.0.16 4.1.0', '4.1.9 4.2.0'])(
   },
 );
 
-describe('an FE', () => {
+describe('a simulated FE', () => {
   beforeEach(async () => {
     site = await openSite(block++, '3.5.12');
     [one, two] = [site.machine(1), site.machine(2)];
   });
   afterEach(() => site.close());
 
-  it('writes the image where its release does: image/, then image/v2/ too, then only there', async () => {
+  it('writes its metadata image to image/ on 3.3, also to image/v2/ on 3.4, and only to image/v2/ on 3.5', async () => {
     await runs('3.3.2');
     await expectImages(made => [[made], []]);
     await runs('3.4.10');
@@ -63,7 +63,7 @@ describe('an FE', () => {
     await until('the image is there', () => images('v2').length === 1);
   });
 
-  it('cannot replay what a leader of the next series writes, start after start, unless fe.conf lets it pass', async () => {
+  it('exits at every start on journal entries from a newer series, unless ignore_unknown_log_id is set', async () => {
     await bootstrap(site, 3);
     await two.stop('fe');
     await two.install('3.4.10');
@@ -85,7 +85,7 @@ describe('an FE', () => {
     expect((await two.sql("SHOW PROC '/backends'")).map(row => row['IP'])).toEqual(['127.9.9.9']);
   });
 
-  it('needs no such permission for what the newest image holds', async () => {
+  it('of an older series starts without ignore_unknown_log_id if the newest image covers the unknown entries', async () => {
     await bootstrap(site, 2);
     await one.sql('ALTER SYSTEM ADD BACKEND "127.9.9.9:9050"');
     await one.sql('ALTER SYSTEM CREATE IMAGE');
@@ -96,7 +96,7 @@ describe('an FE', () => {
     await until('it is ready', () => two.isReady());
   });
 
-  it('cannot load metadata of a newer release below the floor of the way back', async () => {
+  it('cannot load the metadata of a newer release if it is older than the lowest supported downgrade target', async () => {
     await runs('4.0.16');
     await expectImages(made => [[], [made]]);
     await one.stop('fe');
@@ -139,7 +139,7 @@ describe('an FE', () => {
     ]);
   });
 
-  it("shows when a BE started by the BE's own clock, and when it was heard by the leader's", async () => {
+  it("shows a BE's LastStartTime by the BE's clock, and its LastHeartbeat by the leader's clock", async () => {
     await bootstrap(site, 1);
     one.start('be', [], { STANDIN_CLOCK_AHEAD_MS: '300000' });
     await one.sql(`ALTER SYSTEM ADD BACKEND "${one.heartbeat}"`);
@@ -151,7 +151,7 @@ describe('an FE', () => {
     expect(Math.round(ahead / 60_000)).toBe(5);
   });
 
-  it('hands leadership over from 4.2 on, and the process of the former leader goes on', async () => {
+  it('of 4.2 hands over the leadership on TRANSFER LEADER and keeps running as a follower', async () => {
     for (const number of [1, 2, 3]) await site.machine(number).install('4.2.0');
     await bootstrap(site, 3);
     const before = (await one.frontend(one))?.['StartTime'];
@@ -165,7 +165,7 @@ describe('an FE', () => {
     expect((await two.frontend(one))?.['StartTime']).toBe(before);
   });
 
-  it('keeps no configuration where fe.conf is mounted', async () => {
+  it('refuses ADMIN SET FRONTEND CONFIG WITH PERSISTENT, as a real FE with a mounted fe.conf does', async () => {
     await bootstrap(site, 1);
     const set = 'ADMIN SET FRONTEND CONFIG ("tablet_sched_disable_balance" = "true") WITH PERSISTENT';
     expect(await one.refusal(set)).toContain('set persisted config failed');

@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 afterAll(() => site.close());
 
-it('greets a MySQL client as 5.1.0, answers with strings and refuses prepared statements', async () => {
+it('a simulated FE greets a MySQL client as 5.1.0, answers with strings and refuses prepared statements', async () => {
   const connection = await createConnection({ host: follower.address, port: 9030, user: 'root' });
   const greeting = (connection as unknown as { connection: { _handshakePacket: Record<string, unknown> } }).connection
     ._handshakePacket;
@@ -35,7 +35,7 @@ it('greets a MySQL client as 5.1.0, answers with strings and refuses prepared st
   await connection.end();
 });
 
-it('reports errors with 1064 and keeps the connection', async () => {
+it('a simulated FE reports a failed statement as error 1064 and keeps the connection open', async () => {
   const connection = await createConnection({ host: follower.address, port: 9030, user: 'root' });
   const refused = connection.query('ALTER SYSTEM DROP BACKEND "127.9.9.9:9050"');
   await expect(refused).rejects.toMatchObject({
@@ -48,7 +48,7 @@ it('reports errors with 1064 and keeps the connection', async () => {
   await connection.end();
 });
 
-it('runs every statement of a query, although the client has not asked for that', async () => {
+it('a simulated FE runs all statements of a query even if the client has not enabled multi-statements', async () => {
   const connection = await createConnection({ host: follower.address, port: 9030, user: 'root' });
   const [results] = await connection.query("SELECT 1; CREATE DATABASE second; SHOW DATABASES LIKE 'second'");
   expect(results).toMatchObject([[{ '1': '1' }], { affectedRows: 0 }, [expect.anything()]]);
@@ -57,7 +57,7 @@ it('runs every statement of a query, although the client has not asked for that'
   await connection.end();
 });
 
-it("cuts queries at a global sql_select_limit, but not those of the program's connections", async () => {
+it('a global sql_select_limit truncates query results, except on the connections that starrocks-ha opens', async () => {
   await follower.sql('SET GLOBAL sql_select_limit = 0');
   await follower.sql("SET GLOBAL sql_mode = 'PIPES_AS_CONCAT'");
   expect([await follower.sql('SELECT 1'), await follower.sql('SELECT 1 LIMIT 1')]).toEqual([[], [{ '1': '1' }]]);
@@ -78,7 +78,7 @@ it("cuts queries at a global sql_select_limit, but not those of the program's co
   sql.close();
 });
 
-it('ends a query by the number of its connection, which only its own FE knows', async () => {
+it('KILL QUERY ends a query by its connection id, and fails for an id that the FE does not know', async () => {
   const [running, other] = await Promise.all(
     [0, 1].map(() => createConnection({ host: follower.address, port: 9030, user: 'root' })),
   );
@@ -95,7 +95,7 @@ it('ends a query by the number of its connection, which only its own FE knows', 
   await Promise.all([running?.end(), other?.end()]);
 });
 
-it('answers SHOW PROC locally, or by the leader with SET forward_to_leader = true', async () => {
+it('a follower answers SHOW PROC itself, or forwards it to the leader after SET forward_to_leader = true', async () => {
   const own = (rows: readonly Readonly<Record<string, string>>[]): string | undefined =>
     rows.find(row => row['IP'] === follower.address)?.['ReplayedJournalId'];
   // The FE that answers shows its own position; the leader shows the one from the last heartbeat.
@@ -109,7 +109,7 @@ it('answers SHOW PROC locally, or by the leader with SET forward_to_leader = tru
   expect(await follower.refusal("SHOW PROC '/nothing'")).toContain("Proc path '/nothing' doesn't exist");
 });
 
-it('lets a user with cluster_admin alone see FEs, and only with OPERATE the rest', async () => {
+it('cluster_admin is enough for SHOW FRONTENDS, but SHOW PROC and ADMIN SET need the OPERATE privilege', async () => {
   await leader.sql("CREATE USER deployer IDENTIFIED BY 'secret'");
   await leader.sql('GRANT cluster_admin TO USER deployer');
   const login = { user: 'deployer', password: 'secret' };
@@ -124,7 +124,7 @@ it('lets a user with cluster_admin alone see FEs, and only with OPERATE the rest
   await follower.sql('ALTER SYSTEM ADD BACKEND "127.9.9.9:9050"', login);
 });
 
-it("sets root's password on all FEs at once; HTTP needs none", async () => {
+it("SET PASSWORD changes root's password on all FEs at once, and the HTTP health checks need no password", async () => {
   await follower.sql(String.raw`SET PASSWORD = PASSWORD('it\'s "new"')`);
   const password = `it's "new"`;
   for (const machine of [leader, follower]) {

@@ -14,7 +14,7 @@ function occupy(host: string, port: number): Promise<Server> {
   });
 }
 
-describe('run_mode of one FE', () => {
+describe('the run_mode of a simulated FE', () => {
   let site: Site;
   let one: Machine;
   let two: Machine;
@@ -31,13 +31,13 @@ describe('run_mode of one FE', () => {
   });
   afterAll(() => site.close());
 
-  it('is written into VERSION, and its port for StarManager is open', async () => {
+  it('is written into the VERSION file, and shared_data opens the StarManager port', async () => {
     expect(one.read('fe/meta/image/VERSION')).toMatch(/\nrunMode=shared_data\n$/);
     await expect(occupy(one.address, 6090)).rejects.toMatchObject({ code: 'EADDRINUSE' });
     expect((await one.sql("ADMIN SHOW FRONTEND CONFIG LIKE 'run_mode'"))[0]?.['Value']).toBe('shared_data');
   });
 
-  it('cannot change: the FE ends, and starts again with the old one', async () => {
+  it('cannot be changed: the FE exits, and starts again once the old mode is restored', async () => {
     await one.kill('fe');
     one.copy('fe/conf/fe.conf', 'fe.conf-kept');
     appendFileSync(one.path('fe/conf/fe.conf'), 'run_mode = shared_nothing\n');
@@ -51,7 +51,7 @@ describe('run_mode of one FE', () => {
     await until('it is ready', () => one.isReady());
   });
 
-  it('must be one that StarRocks knows', async () => {
+  it('makes the FE exit if it is neither shared_nothing nor shared_data', async () => {
     appendFileSync(two.path('fe/conf/fe.conf'), 'run_mode = elsewhere\n');
     const fe = two.startFe();
     expect(await fe.exited).toBe(255);
@@ -59,7 +59,7 @@ describe('run_mode of one FE', () => {
     await two.install('4.1.8');
   });
 
-  it('of a joining FE must be that of its helper', async () => {
+  it('must match that of the helper FE, or the joining FE exits', async () => {
     await one.sql(`ALTER SYSTEM ADD OBSERVER "${two.editLog}"`);
     const fe = two.startFe(one);
     expect(await fe.exited).toBe(255);
@@ -85,7 +85,7 @@ describe('run_mode of one FE', () => {
     await one.sql(`ALTER SYSTEM DROP OBSERVER "${two.editLog}"`);
   });
 
-  it('needs a free port for StarManager', async () => {
+  it('shared_data makes the FE exit if the StarManager port is in use', async () => {
     await one.kill('fe');
     const other = await occupy(one.address, 6090);
     const fe = one.startFe();
@@ -95,7 +95,7 @@ describe('run_mode of one FE', () => {
   });
 });
 
-describe('storage volumes', () => {
+describe('simulated storage volumes', () => {
   let site: Site;
   let leader: Machine;
   let follower: Machine;
@@ -125,7 +125,7 @@ describe('storage volumes', () => {
     expect(await follower.sql('DESC STORAGE VOLUME w')).toEqual([]);
   });
 
-  it('change their properties and comment, and nothing else', async () => {
+  it('allow ALTER of their properties and comment, but not of their location', async () => {
     const shown = async (): Promise<unknown> => (await leader.sql('DESC STORAGE VOLUME w'))[0];
     await leader.sql(`${create('w').replace(' PROPERTIES', " COMMENT 'cold''s' PROPERTIES")};`);
     await leader.sql(create('IF NOT EXISTS w', `"enabled" = "false", ${keys}`));
@@ -152,12 +152,12 @@ describe('storage volumes', () => {
   it.each([
     ['"aws.s3.region" = "eu-central-1"', 'Storage params is not valid {"aws.s3.region":"eu-central-1"}'],
     ['"aws.s3.acess_key" = "a"', 'Invalid properties aws.s3.acess_key'],
-  ])('need properties that make sense, unlike %s', async (properties, text) => {
+  ])('are refused with incomplete or misspelt properties: %s', async (properties, text) => {
     expect(await leader.refusal(create('x', properties))).toContain(text);
     expect(await leader.sql('SHOW STORAGE VOLUMES')).toHaveLength(1);
   });
 
-  it('keep their keys out of the audit log', async () => {
+  it('keep their access keys out of the audit log', async () => {
     const fe = site.machine(3);
     onObjectStorage(fe);
     const running = fe.startFe();
@@ -169,7 +169,7 @@ describe('storage volumes', () => {
     expect(running.output).not.toContain('sesa');
   });
 
-  it('belong to root and db_admin: others see none', async () => {
+  it('can be listed and created by db_admin, but not by cluster_admin', async () => {
     for (const role of ['cluster_admin', 'db_admin']) {
       await leader.sql(`CREATE USER ${role} IDENTIFIED BY ''`);
       await leader.sql(`GRANT '${role}' TO ${role}`);
@@ -184,7 +184,7 @@ describe('storage volumes', () => {
   });
 });
 
-describe('a cluster on object storage', () => {
+describe('a simulated shared-data cluster', () => {
   let site: Site;
   let leader: Machine;
   let follower: Machine;
@@ -207,7 +207,7 @@ describe('a cluster on object storage', () => {
   });
   afterAll(() => site.close());
 
-  it('spreads its tablets over the nodes that are alive, and loses none with them', async () => {
+  it('spreads its tablets over the live compute nodes, and loses no tablet when a node dies or is dropped', async () => {
     const [one, two] = nodes as [Machine, Machine];
     expect(await stored()).toBe('0');
     one.start('cn');
@@ -231,7 +231,7 @@ describe('a cluster on object storage', () => {
     await untilTablets('30');
   });
 
-  it('has one more tablet for each table, which any node reads', async () => {
+  it('gains a tablet for a new table, which is readable only while a compute node is alive', async () => {
     await leader.sql('ADMIN SET FRONTEND CONFIG ("enable_storage_volume_access_check" = "false")');
     const keys = '"aws.s3.access_key" = "open", "aws.s3.secret_key" = "sesame"';
     await leader.sql(`CREATE STORAGE VOLUME v TYPE = S3 LOCATIONS = ("s3://bucket") PROPERTIES (${keys})`);
@@ -252,7 +252,7 @@ describe('a cluster on object storage', () => {
     expect(await leader.sql(count)).toEqual([{ found: '1' }]);
   });
 
-  it('has two images of its metadata on every FE, also on one that joins later', async () => {
+  it('keeps both metadata images (FE and StarManager) on every FE, also on an FE that joins later', async () => {
     const images = (machine: Machine): readonly (readonly string[])[] =>
       ['v2', 'starmgr'].map(folder => readdirSync(machine.path('fe/meta/image', folder)));
     expect(images(leader)).toEqual([[], []]);

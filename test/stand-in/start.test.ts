@@ -17,7 +17,7 @@ function isOpen(host: string, port: number): Promise<boolean> {
   });
 }
 
-describe('one FE by itself', () => {
+describe('a single simulated FE', () => {
   beforeAll(async () => {
     site = await openSite(103, '3.3.15');
     one = site.machine(1);
@@ -40,14 +40,14 @@ describe('one FE by itself', () => {
     expect(one.has('fe/meta/bdb/00000000.jdb')).toBe(true);
   });
 
-  it('ends with 255 when fe.conf names a variable that is not there', async () => {
+  it('exits with 255 when fe.conf names an undefined variable', async () => {
     const fe = one.start('fe', [], { FE_QUERY_PORT: undefined });
     expect(await fe.exited).toBe(255);
     expect(fe.output).toContain('InvalidConfException: no such env variable: FE_QUERY_PORT');
     expect(fe.output).toContain('StarRocksFE start failed');
   });
 
-  it('goes on with default Java options in an empty conf folder, and dies', async () => {
+  it('falls back to default Java options when its conf folder is empty, and then exits with 255', async () => {
     one.copy('fe/conf', 'conf-kept');
     rmSync(one.path('fe/conf'), { recursive: true });
     one.copy('fe/log', 'fe/conf');
@@ -89,7 +89,7 @@ describe('one FE by itself', () => {
     expect(await Promise.all([8030, 9020, 9030].map(port => isOpen(one.address, port)))).toEqual([true, true, true]);
   });
 
-  it('founds a cluster of its own each time its metadata is empty', async () => {
+  it('creates a new cluster each time it starts with empty metadata', async () => {
     one.startFe();
     await until('it is ready', () => one.isReady());
     const first = one.read('fe/meta/image/VERSION');
@@ -113,7 +113,7 @@ describe('one FE by itself', () => {
     expect([after?.['Name'], after?.['ClusterId']]).toEqual([before?.['Name'], before?.['ClusterId']]);
   });
 
-  it('refuses ROLE without VERSION', async () => {
+  it('exits if its metadata has a ROLE file but no VERSION file', async () => {
     one.startFe();
     await until('it is ready', () => one.isReady());
     await one.kill('fe');
@@ -123,7 +123,7 @@ describe('one FE by itself', () => {
     expect(fe.output).toContain('role file and version file must both exist or both not exist');
   });
 
-  it('crashes with ROLE, VERSION and an empty bdb/, again and again', async () => {
+  it('crashes at every start if its metadata has ROLE and VERSION but an empty bdb/', async () => {
     one.startFe();
     await until('it is ready', () => one.isReady());
     await one.kill('fe');
@@ -135,7 +135,7 @@ describe('one FE by itself', () => {
     }
   });
 
-  it('crashes with an image and a bdb/ without journal files, whatever else lies there', async () => {
+  it('crashes if its metadata has an image but no journal files in bdb/', async () => {
     one.startFe();
     await until('it is ready', () => one.isReady());
     await one.sql('ALTER SYSTEM CREATE IMAGE');
@@ -152,7 +152,7 @@ describe('one FE by itself', () => {
     }
   });
 
-  it('refuses itself as helper, and --daemon', async () => {
+  it('refuses to start with itself as helper or with --daemon', async () => {
     const fe = one.startFe(one);
     expect(await fe.exited).toBe(255);
     expect(fe.output).toContain('Do not specify the helper node to FE itself');
@@ -165,7 +165,7 @@ describe('one FE by itself', () => {
     expect(fe.output).toMatch(/Free capacity left for meta dir: \S+ is less than 9000000GB/);
   });
 
-  it('does not start twice', async () => {
+  it('refuses a second start while it is running', async () => {
     const first = one.startFe();
     await until('it is ready', () => one.isReady());
     const second = one.startFe();
@@ -186,7 +186,7 @@ describe('one FE by itself', () => {
   });
 });
 
-describe('an initialised FE that is given helpers', () => {
+describe('a simulated FE that restarts with existing metadata and --helper', () => {
   let two: Machine;
   let three: Machine;
 
@@ -197,7 +197,7 @@ describe('an initialised FE that is given helpers', () => {
   });
   afterAll(() => site.close());
 
-  it('crashes with two', async () => {
+  it('crashes when given two helpers', async () => {
     await three.stop('fe');
     const fe = three.startFe(one, two);
     expect(await fe.exited).toBe(255);
@@ -205,13 +205,13 @@ describe('an initialised FE that is given helpers', () => {
     expect(fe.output).toContain('NodeMgr.getClusterIdAndRoleOnStartup');
   });
 
-  it('starts with one that is up', async () => {
+  it('starts when its one helper is up', async () => {
     three.startFe(one);
     await until('it is ready', () => three.isReady());
     await three.stop('fe');
   });
 
-  it('waits for one that is down', async () => {
+  it('waits while its one helper is down', async () => {
     await two.stop('fe');
     const fe = three.startFe(two);
     await until('it waits', () => fe.output.includes('not in local or not reachable'));

@@ -21,7 +21,7 @@ server.bind(53, '127.0.0.1');
 `;
 
 /** The surroundings of an FE at its start: name servers, and mounts over its conf folder. */
-describeInLab('an FE in a network and with mounts of its own', () => {
+describeInLab('a simulated FE in its own network and mount namespaces', () => {
   let folder: string;
   const at = (...parts: string[]) => join(folder, ...parts);
 
@@ -81,7 +81,7 @@ exec bash ${at('starrocks/fe/bin/start_fe.sh')} --logconsole --host_type IP`;
   const nameServer = `"$STANDIN_NODE" -e "${SILENT_NAME_SERVER.replaceAll('\n', ' ')}" &
 until grep -q ':0035 ' /proc/net/udp; do sleep 0.02; done`;
 
-  it('is held up by a name server that does not answer who it is, before it does anything', async () => {
+  it('delays its start while the name server does not answer the lookup of its own address', async () => {
     const said = await saidUntil(`${hosts('nameless')}\n${nameServer}`, started);
     const story = [
       'the name server was asked, 1',
@@ -96,7 +96,7 @@ until grep -q ':0035 ' /proc/net/udp; do sleep 0.02; done`;
     expect(said).toContain(story[3]);
   });
 
-  it('does not ask where an entry of /etc/hosts names it', async () => {
+  it('does not ask the name server if /etc/hosts has its address', async () => {
     const said = await saidUntil(`${hosts('named')}\n${nameServer}`, started);
     expect(said).toContain('FE started successfully');
     expect(said).not.toContain('was asked');
@@ -107,7 +107,7 @@ until grep -q ':0035 ' /proc/net/udp; do sleep 0.02; done`;
     ['a folder that holds fe.conf alone, read-only', 'conf', 'starrocks/fe/conf', 'bind,ro', ['fe.conf']],
     ['the file fe.conf alone, read-write', 'conf/fe.conf', 'starrocks/fe/conf/fe.conf', 'bind', null],
     ['the file fe.conf alone, read-only', 'conf/fe.conf', 'starrocks/fe/conf/fe.conf', 'bind,ro', null],
-  ])('starts with %s, mounted over its own', async (_what, from, to, options, seen) => {
+  ])('starts when its conf is replaced by a mount of %s', async (_what, from, to, options, seen) => {
     const look = `ls ${at('starrocks/fe/conf')} | sed 's/^/conf: /'; touch ${at(to)} && echo 'conf is writable' || echo 'conf is fixed'`;
     const said = await saidUntil(`${hosts('named')}\nmount -o ${options} ${at(from)} ${at(to)}\n${look}`, started);
     expect(said).toContain('FE started successfully');

@@ -18,21 +18,21 @@ beforeAll(async () => {
 });
 afterAll(() => site.close());
 
-it('needs a BE for information_schema', async () => {
+it('queries of information_schema fail while no BE is alive', async () => {
   const refused = 'ERROR 1064 (HY000): Backend node not found. Check if any backend node is down.';
   expect([await fe.refusal(TABLES), await fe.refusal(SETTINGS)]).toEqual([refused, refused]);
   fe.start('be');
   await until('the BE is alive', async () => (await fe.backend(fe))?.['Alive'] === 'true');
 });
 
-it('names tables with one or two replicas', async () => {
+it('information_schema.tables_config lists the tables with one or two replicas', async () => {
   expect(await fe.sql(TABLES)).toEqual([
     { TABLE_SCHEMA: 'shop', TABLE_NAME: 'notes', REPLICAS: '1' },
     { TABLE_SCHEMA: 'shop', TABLE_NAME: 'tags', REPLICAS: '2' },
   ]);
 });
 
-it('names no table on which the user has no right, but SHOW PROC tells of each', async () => {
+it('tables_config hides tables on which the user has no privilege, but SHOW PROC lists them', async () => {
   const login = { user: 'ops', password: 'secret' };
   await fe.sql("CREATE USER ops IDENTIFIED BY 'secret'");
   await fe.sql('GRANT OPERATE ON SYSTEM TO USER ops');
@@ -44,7 +44,7 @@ it('names no table on which the user has no right, but SHOW PROC tells of each',
   expect(await fe.sql(TABLES, login)).toHaveLength(2);
 });
 
-it('tells the settings of a BE that differ from the defaults, and its disks', async () => {
+it('be_configs lists the non-default settings of a BE, and SHOW PROC lists its disks', async () => {
   const id = (await fe.backend(fe))?.['BackendId'] ?? '';
   const settings = await fe.sql(SETTINGS);
   expect(settings).toContainEqual({ BE_ID: id, NAME: 'datacache_skip_read_factor', VALUE: '1', DEFAULT: '1.0' });

@@ -72,7 +72,7 @@ async function answers(
   return { real, ours };
 }
 
-describe('3.3: three followers, three BEs', () => {
+describe('simulated StarRocks 3.3 with three followers and three BEs', () => {
   let site: Site;
   let leader: Machine;
   let follower: Machine;
@@ -91,18 +91,18 @@ describe('3.3: three followers, three BEs', () => {
     expectLike(await follower.sql('SHOW FRONTENDS'), '3.3/show-frontends.tsv');
   });
 
-  it("answers SHOW PROC '/frontends' on a follower", async () => {
+  it("answers SHOW PROC '/frontends' on a follower as a real FE does", async () => {
     expectLike(await follower.sql("SHOW PROC '/frontends'"), '3.3/proc-frontends-follower.tsv');
   });
 
-  it('answers SHOW BACKENDS and its local view', async () => {
+  it("answers SHOW BACKENDS and SHOW PROC '/backends' as a real FE does", async () => {
     expectLike(await follower.sql('SHOW BACKENDS'), '3.3/show-backends.tsv');
     const local = table(transcript('3.3/proc-backends-follower.tsv'));
     const rows = await follower.sql("SHOW PROC '/backends'");
     expect(Object.keys(rows[0] ?? {})).toEqual(local.columns);
   });
 
-  it('shows a FE and a BE that were just added', async () => {
+  it('shows a newly added FE and BE as a real FE does', async () => {
     await follower.sql('ALTER SYSTEM ADD FOLLOWER "127.0.0.97:9010"');
     const row = (await follower.sql('SHOW FRONTENDS')).find(({ IP }) => IP === '127.0.0.97');
     const real = table(transcript('3.3/show-frontends-just-added.tsv')).rows[0] ?? [];
@@ -116,7 +116,7 @@ describe('3.3: three followers, three BEs', () => {
     await follower.sql('ALTER SYSTEM DROP BACKEND "127.0.0.98:9050"');
   });
 
-  it('refuses statements in the words of a real FE', async () => {
+  it('refuses statements with the error messages of a real FE', async () => {
     const known = new Map([
       ['10.88.0.11', site.machine(3).address],
       ['10.88.0.12', follower.address],
@@ -145,7 +145,7 @@ describe('3.3: three followers, three BEs', () => {
     ]);
   });
 
-  it('answers HTTP byte by byte', async () => {
+  it('answers HTTP requests with the same bytes as a real FE', async () => {
     const blocks = transcript('3.3/http.txt').split(/\n\n\n/);
     const block = (title: string): string => blocks.find(text => text.startsWith(title)) ?? '';
     const wanted = (title: string): string => block(title).split('\n').slice(1).join('\n').trim();
@@ -199,7 +199,7 @@ function raw(host: string, path: string, from: string): Promise<string> {
   });
 }
 
-describe('3.5: one FE, one follower that never started, one BE', () => {
+describe('simulated StarRocks 3.5 with one FE, one BE and a follower that never started', () => {
   let site: Site;
   let fe: Machine;
 
@@ -220,11 +220,11 @@ describe('3.5: one FE, one follower that never started, one BE', () => {
     expectLike(await fe.sql("SHOW PROC '/frontends'"), '3.5/proc-frontends.tsv');
   });
 
-  it('ends SHOW BACKENDS with StatusCode', async () => {
+  it('has StatusCode as the last column of SHOW BACKENDS', async () => {
     expectLike(await fe.sql('SHOW BACKENDS'), '3.5/show-backends.tsv');
   });
 
-  it('words errors as 3.5 does, where 4.1 has other texts', async () => {
+  it('uses the error messages of 3.5 where they differ from those of 4.1', async () => {
     const blocks = transcript('3.5/contract-differences.txt').matchAll(/^> (.+)\n(.+)$/gm);
     const real = [...blocks].map(([, statement = '', answer]) => [statement, answer] as const);
     await fe.sql("CREATE USER 'deployer'");
@@ -238,7 +238,7 @@ describe('3.5: one FE, one follower that never started, one BE', () => {
   });
 });
 
-describe('4.1: one FE of a cluster on object storage', () => {
+describe('simulated StarRocks 4.1 with one FE in shared-data mode', () => {
   let site: Site;
   let fe: Machine;
 
@@ -269,7 +269,7 @@ describe('4.1: one FE of a cluster on object storage', () => {
     return [Object.keys(rows[0] ?? {}), ...rows.map(row => Object.values(row))].map(row => row.join('\t')).join('\n');
   }
 
-  it('answers each statement as the real one did, in the same order', async () => {
+  it('answers each recorded statement as the real FE did', async () => {
     const [statements = '', withNode = ''] = transcript('4.1/statements-shared-data.txt')
       .replaceAll('10.88.0.11', fe.address)
       .split('\n\n\nWith a node');
@@ -292,7 +292,7 @@ describe('4.1: one FE of a cluster on object storage', () => {
   });
 });
 
-describe('4.1: three followers, three BEs', () => {
+describe('simulated StarRocks 4.1 with three followers and three BEs', () => {
   let site: Site;
   let leader: Machine;
 
@@ -328,7 +328,7 @@ describe('4.1: three followers, three BEs', () => {
     expect(names((await leader.get('/metrics')) ?? '').sort()).toEqual(names(real).sort());
   });
 
-  it('answers statements in the words of a real FE', async () => {
+  it('accepts and refuses statements with the same messages as a real FE', async () => {
     const known = new Map([
       ['10.88.0.11', leader.address],
       ['10.88.0.12', site.machine(2).address],
@@ -342,7 +342,7 @@ describe('4.1: three followers, three BEs', () => {
     expect(real).toHaveLength(21);
   });
 
-  it('shows a compute node that was just added, and configs', async () => {
+  it('shows a newly added compute node and the FE config as a real FE does', async () => {
     const tables = transcript('4.1/statements.txt').split('\n\n');
     const like = async (statement: string): Promise<void> => {
       const real = table(tables.find(text => text.startsWith(`${statement}\n`))?.slice(statement.length) ?? '');

@@ -28,12 +28,12 @@ function create(volume: string, other: Readonly<Record<string, string>> = {}, bu
   );
 }
 
-it('is tried by a file that does not stay', async () => {
+it('CREATE STORAGE VOLUME checks access to the bucket and leaves no test file behind', async () => {
   expect(await create('v')).toBe('it succeeded');
   expect(s3.objects().filter(name => name.includes('starrocks_sv_access_check'))).toEqual([]);
 });
 
-it('fails before anything is written down', async () => {
+it('CREATE STORAGE VOLUME fails and creates no volume if the keys, bucket or endpoint are wrong', async () => {
   const failed = (volume: string, location: string, why: string): string =>
     `ERROR 1064 (HY000): Storage volume accessibility check failed. storage volume: '${volume}', type: 'S3', location: '${location}', error: ${why}`;
   const own = `s3://${s3.bucket}/a/b`;
@@ -65,14 +65,14 @@ it('fails before anything is written down', async () => {
   expect(await fe.sql('SHOW STORAGE VOLUMES')).toEqual([{ 'Storage Volume': 'v' }]);
 });
 
-it('is tried again with new properties, and not at all when that is switched off', async () => {
+it('ALTER STORAGE VOLUME checks access again, unless enable_storage_volume_access_check is off', async () => {
   const alter = 'ALTER STORAGE VOLUME v SET ("aws.s3.secret_key" = "barley")';
   expect(await fe.refusal(alter)).toContain('Storage volume accessibility check failed');
   await fe.sql('ADMIN SET FRONTEND CONFIG ("enable_storage_volume_access_check" = "false")');
   expect(await fe.refusal(alter)).toBe('it succeeded');
 });
 
-it('is for nobody who shows no key, but everybody may know whether there is a bucket', async () => {
+it('the test S3 server answers requests without a key with 403, or with 404 if the bucket does not exist', async () => {
   const status = async (path: string, method: string): Promise<number> =>
     (await fetch(`${s3.endpoint}/${path}`, { method })).status;
   expect(await status(`${s3.bucket}/`, 'HEAD')).toBe(403);

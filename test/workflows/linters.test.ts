@@ -47,25 +47,25 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')('linters', () =>
       .filter(({ ignored, determinations }) => !ignored && determinations.severity !== 'Informational')
       .map(({ ident }) => ident);
 
-  it('actionlint has nothing to say', () => {
+  it('actionlint finds no problem in the workflows', () => {
     expect(actionlint()).toBe('');
   });
 
-  it('actionlint would tell an expression that reads what is not there', () => {
+  it('actionlint detects an expression that reads an undefined job output', () => {
     change(deploy, 'needs.plan.outputs.changed', 'needs.plan.outputs.differs');
     expect(actionlint()).toContain('property "differs" is not defined');
   });
 
-  it('zizmor has nothing to say above informational that is not explained in place', () => {
+  it('zizmor has no finding above informational, except those ignored by a comment', () => {
     expect(zizmor()).toEqual([]);
   });
 
-  it('zizmor would tell what a stranger may write into a script', () => {
+  it('zizmor detects a template injection in a script', () => {
     change(deploy, "echo 'The plan was approved.'", "echo '${{ github.event.head_commit.message }}'");
     expect(zizmor()).toContain('template-injection');
   });
 
-  it('nothing is ignored without a reason beside it', () => {
+  it('every `zizmor: ignore` comment gives a reason', () => {
     for (const file of readdirSync('.github/workflows').filter(name => name.endsWith('.yml'))) {
       const ignored = readFileSync(join('.github/workflows', file), 'utf8').match(/zizmor: ignore.*/g) ?? [];
       for (const line of ignored) expect(line, file).toMatch(/^zizmor: ignore\[[a-z-]+\] \w+( \S+){4}/);

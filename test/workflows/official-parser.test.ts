@@ -38,11 +38,11 @@ async function findings(file: string, text: string): Promise<string[]> {
 }
 
 describe("GitHub's own parser", () => {
-  it.each(workflows)('takes %s without a word', async name => {
+  it.each(workflows)('validates %s without a finding', async name => {
     expect(await findings(`${folder}/${name}`, readFileSync(`${folder}/${name}`, 'utf8'))).toEqual([]);
   });
 
-  it.each(workflows)('reads %s to its end', name => {
+  it.each(workflows)('parses %s without an error', name => {
     const { context, value } = parseWorkflow(
       { name, content: readFileSync(`${folder}/${name}`, 'utf8') },
       new NoOperationTraceWriter(),
@@ -51,14 +51,14 @@ describe("GitHub's own parser", () => {
     expect(value).toBeDefined();
   });
 
-  it('takes the Action', async () => {
+  it('accepts the action.yml of the deploy Action', async () => {
     const file = '.github/actions/deploy/action.yml';
     const text = readFileSync(file, 'utf8');
     expect(await findings(file, text)).toEqual([]);
     expect(parse(text).runs).toEqual({ using: 'node24', main: 'dist/index.cjs' });
   });
 
-  it('would not take a wrong key, an unknown job, or an input that does not exist', async () => {
+  it('rejects a wrong key, an unknown job, or an input that does not exist', async () => {
     const deploy = readFileSync(`${folder}/deploy.yml`, 'utf8');
     for (const [from, to] of [
       ['timeout-minutes: 5', 'timeout: 5'],
@@ -76,14 +76,14 @@ function refusedByOlder(name: string, content: string): string[] {
   return context.errors.getErrors().map(({ message }) => message);
 }
 
-describe("Enterprise Server's older parser", () => {
-  it.each(workflows)('takes %s, and what its expressions come to there', name => {
+describe('the older workflow parser of GitHub Enterprise Server', () => {
+  it.each(workflows)('accepts %s, also with its expressions evaluated for Enterprise Server', name => {
     const text = readFileSync(`${folder}/${name}`, 'utf8');
     expect(refusedByOlder(name, text)).toEqual([]);
     expect(refusedByOlder(name, asSeenBy(SERVERS.enterprise, text))).toEqual([]);
   });
 
-  it('would refuse what they come to on github.com, which takes it', async () => {
+  it('rejects the `deployment` and `queue` keys that the expressions yield on github.com, where they are valid', async () => {
     const text = asSeenBy(SERVERS.github, readFileSync(`${folder}/deploy-cluster.yml`, 'utf8'));
     expect(refusedByOlder('deploy-cluster.yml', text)).toEqual([
       expect.stringContaining("Unexpected value 'deployment'"),

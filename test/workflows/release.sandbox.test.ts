@@ -41,7 +41,7 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')(
       ).toEqual([expect.stringMatching(/^docker run .*\.ci\/run/), 'npm ci', 'npm test']);
     });
 
-    it('come before a release, which has all files, their checksums and a proof before anybody sees it', async () => {
+    it('run before a release, which is published only with all its files, checksums and attestations', async () => {
       playTools();
       const npm = execFileSync('sh', ['-c', 'command -v npm'], { encoding: 'utf8' }).trim();
       repository.tool(

@@ -318,12 +318,12 @@ const MUTATIONS: readonly (readonly [rule: string, file: string, from: string, t
   ['a schedule in a file of its own', 'drift.yml', '  workflow_dispatch:\n', '  workflow_dispatch:\n  push:\n'],
 ];
 
-describe('the workflows', () => {
-  it('keep every rule', () => {
+describe("the project's rules for its GitHub workflows", () => {
+  it('are all met by the current workflow files', () => {
     expect(violations(real, action)).toEqual([]);
   });
 
-  it.each(MUTATIONS)('would be caught: %s (%s)', (rule, file, from, to) => {
+  it.each(MUTATIONS)('catch an edit that breaks the rule "%s" in %s', (rule, file, from, to) => {
     const before = real.get(file) ?? '';
     const after = replaced(before, from, to);
     expect(after, `${JSON.stringify(from)} does not stand in ${file}`).not.toBe(before);
@@ -331,7 +331,7 @@ describe('the workflows', () => {
     expect(broken).toContain(rule);
   });
 
-  it('have no rule that nothing shows to bite', () => {
+  it('each have a test edit that breaks them', () => {
     expect([...new Set(MUTATIONS.map(([rule]) => rule))].sort()).toEqual(Object.keys(RULES).sort());
   });
 });

@@ -54,7 +54,7 @@ describe("this project's tests", () => {
     ]);
   });
 
-  it('run beside a real cluster only for a change of the project, by hand, or in a template', () => {
+  it("run in a repository with a real cluster only for a change of the tool's code, by hand, or in a template", () => {
     const before = head();
     project.compile(sampleClusterYaml().replaceAll('192.168.1.', '192.0.2.'));
     project.commit('my machines');
@@ -65,12 +65,12 @@ describe("this project's tests", () => {
     expect(scope('push', { before })).toEqual(ALL);
   });
 
-  it("do not run at night beside a real cluster that has the sample's addresses", () => {
+  it("do not run at night in a repository whose real cluster has the sample's addresses", () => {
     write('.github/known_hosts', '');
     expect(scope('schedule')).toEqual([]);
   });
 
-  it('are only those of `npm test` without the history, which the others need', () => {
+  it('are limited to `npm test` if the git history of earlier releases is missing', () => {
     release('1'.repeat(40));
     expect(scope('push', { before: '0'.repeat(40) })).toEqual(['quick']);
   });

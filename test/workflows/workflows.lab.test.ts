@@ -84,7 +84,7 @@ describeUnderAct('the workflows under a real runner', () => {
     const green = { check: 'success', plan: 'success', gate: 'success' };
     const lookAt = (change: () => void): Promise<Ran> => repository.trying(change, pullRequest);
 
-    it('that founds a cluster is told what would happen, in one comment', async () => {
+    it('that creates a cluster gets one comment with the plan', async () => {
       repository.compile(yaml());
       repository.commit(ILL_NAMED);
       const { jobs, summaries, log, annotations } = await pullRequest();
@@ -100,7 +100,7 @@ describeUnderAct('the workflows under a real runner', () => {
       repository.push();
     });
 
-    it('gets that comment brought up to date, and only that one', async () => {
+    it('that changes again gets its plan comment updated, and no second comment', async () => {
       await lookAt(() => repository.compile(yaml(limit(5))));
       expect(api.comments.map(comment => comment.body.includes('restarts 3 BEs'))).toEqual([true]);
     });
@@ -116,7 +116,7 @@ describeUnderAct('the workflows under a real runner', () => {
       expect(api.comments[0]?.body).toContain('CAUTION');
     });
 
-    it('of which no plan can be made says so in the place of its earlier plan', async () => {
+    it('that cannot be planned gets its earlier plan comment replaced by the failure', async () => {
       const { jobs, summaries } = await lookAt(() => repository.write('generated/cluster.json', '<<<<<<< HEAD'));
       expect(jobs).toEqual({ check: 'failure', plan: 'failure', gate: 'failure' });
       const said = api.comments.map(({ body }) => body);
@@ -125,7 +125,7 @@ describeUnderAct('the workflows under a real runner', () => {
       expect(summaries.join('\n')).toContain('E_GENERATED_BROKEN');
     });
 
-    it('that does not compile fails at the line', async () => {
+    it('whose cluster.yaml does not compile fails with an annotation at the faulty line', async () => {
       const { jobs, annotations } = await lookAt(() =>
         repository.write('cluster.yaml', yaml().replace('cluster:', 'clutser:')),
       );
@@ -135,7 +135,7 @@ describeUnderAct('the workflows under a real runner', () => {
       );
     });
 
-    it('that breaks a rule further down fails at that line', async () => {
+    it('with an invalid address further down in cluster.yaml fails with an annotation at that line', async () => {
       const text = yaml()
         .replace(`"${host(2).address}"`, '"10.0.0.300"')
         .replace(`: ${host(2).address}`, ': 10.0.0.300');
@@ -148,7 +148,7 @@ describeUnderAct('the workflows under a real runner', () => {
       );
     });
 
-    it('from a fork, whose token may not comment, is told in the summary', async () => {
+    it('from a fork, whose token may not comment, gets its plan in the job summary', async () => {
       api.readOnly = true;
       const changes = [...api.changes];
       const { jobs, summaries } = await repository.trying(
@@ -161,7 +161,7 @@ describeUnderAct('the workflows under a real runner', () => {
       expect(summaries.join('\n')).toContain('restarts 3 BEs');
     });
 
-    it('that waits in a merge queue is looked at again, and its number is not known there', async () => {
+    it('in a merge queue is checked and planned again, without a comment', async () => {
       const changes = [...api.changes];
       const { jobs, summaries, log } = await repository.trying(
         () => repository.compile(yaml(limit(5))),
@@ -197,7 +197,7 @@ describeUnderAct('the workflows under a real runner', () => {
       }
     });
 
-    it('that changes no machine ends after the plan, and asks nobody', async () => {
+    it('that changes no machine ends after the plan, and asks for no approval', async () => {
       repository.write('README.md', 'hello\n');
       repository.commit('words');
       repository.push();
@@ -205,7 +205,7 @@ describeUnderAct('the workflows under a real runner', () => {
       expect(jobs).toEqual(planned);
     });
 
-    it('that main has moved on from is left to the next run, which deploys', async () => {
+    it('that a newer commit on main supersedes is not deployed, and the next run deploys the newer commit', async () => {
       repository.compile(yaml(limit(6)));
       repository.commit('first');
       repository.push();
@@ -251,7 +251,7 @@ describeUnderAct('the workflows under a real runner', () => {
       expect((await merge()).jobs).toEqual(planned);
     });
 
-    it('is deployed though a force push took away what the machines run', async () => {
+    it('is deployed even if a force push removed the commit that the machines run', async () => {
       repository.git('reset', '-q', '--soft', 'HEAD~1');
       repository.compile(yaml(limit(9)));
       repository.commit('third, written anew');
@@ -261,7 +261,7 @@ describeUnderAct('the workflows under a real runner', () => {
       expect((await merge()).jobs).toEqual(planned);
     });
 
-    it('is planned for main alone, whoever calls by hand from another branch', async () => {
+    it('on main is the only source of a deploy: a manual run from another branch skips every job', async () => {
       const elsewhere = { ref: 'refs/heads/other', inputs: { verb: 'plan' } };
       for (const workflow of ['deploy.yml', 'repair.yml', 'drift.yml']) {
         const { jobs } = await repository.act('workflow_dispatch', workflow, elsewhere);
@@ -270,7 +270,7 @@ describeUnderAct('the workflows under a real runner', () => {
     });
   });
 
-  describe('repair by hand', () => {
+  describe('the manually dispatched repair workflow', () => {
     // The other verbs run in earnest below.
     it.each<[string, string, string]>([
       ['plan', 'converged', 'as declared'],
@@ -278,7 +278,7 @@ describeUnderAct('the workflows under a real runner', () => {
       ['adopt', 'converged', 'nothing to adopt'],
       ['diagnose', 'converged', 'is healthy'],
       ['stop', 'differs', '6 steps'],
-    ])('%s looks without changing anything', async (verb, outcome, sentence) => {
+    ])('runs %s as a dry run that changes nothing', async (verb, outcome, sentence) => {
       const ran = await repair(verb);
       expect([ran.jobs, ran.outputs['plan.outcome']], ran.log).toEqual([looked, outcome]);
       expect(ran.summaries.join('\n')).toContain(sentence);
@@ -291,7 +291,7 @@ describeUnderAct('the workflows under a real runner', () => {
       expect((await repair('verify')).outputs['plan.outcome']).toBe('converged');
     });
 
-    it('logs become an artifact, without what StarRocks has let slip', async () => {
+    it('logs become an artifact, with the secrets in them redacted', async () => {
       const url = encodeURIComponent(PASSWORD);
       const log = '/opt/starrocks-ha/log/fe/fe.log';
       await host(1).run(`cp ${log} /run/kept; echo "SET PASSWORD = '${PASSWORD}' ${url} ${PASSPHRASE} end" >>${log}`);
@@ -304,7 +304,7 @@ describeUnderAct('the workflows under a real runner', () => {
       expect(shownBy(ran, 'logs-1')).toEqual([]);
     });
 
-    it('restart takes one service of one host, with the reason in the record', async () => {
+    it('restart restarts one service of one host, and records the reason in the history', async () => {
       const wanted = { hosts: host(2).address, service: 'starrocks-be', 'dry-run': 'false', reason: 'it felt slow' };
       const ran = await repair('restart', wanted);
       expect([ran.jobs, ran.outputs['repair.outcome']], ran.log).toEqual([repaired, 'changed']);
@@ -330,7 +330,7 @@ describeUnderAct('the workflows under a real runner', () => {
       expect((await repair('verify')).outputs['plan.outcome']).toBe('converged');
     });
 
-    it('changes nothing without a reason', async () => {
+    it('refuses a restart for which no reason is given', async () => {
       const ran = await repair('restart', { 'dry-run': 'false', reason: ' ' });
       expect(ran.jobs).toEqual(refused);
       expect(ran.log).toContain('E_NO_REASON');
@@ -338,13 +338,13 @@ describeUnderAct('the workflows under a real runner', () => {
     });
   });
 
-  describe('drift', () => {
-    it('is nobody’s business while there is none', async () => {
+  describe('the drift workflow', () => {
+    it('opens no issue while there is no drift', async () => {
       const { jobs, outputs } = await drift();
       expect([jobs, outputs['drift.outcome'], api.issues]).toEqual([watched, 'converged', []]);
     });
 
-    it('says nothing of a cluster that is locked, until unlock has freed it from a run that is gone', async () => {
+    it('opens no issue while the cluster is locked, and `unlock` frees the stale lock', async () => {
       await host(1).run('setsid -f flock /opt/starrocks-ha/.lock sleep 600 </dev/null >/dev/null 2>&1');
       await host(2).run('docker stop starrocks-be');
       const ran = await drift();

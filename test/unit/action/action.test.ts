@@ -21,21 +21,21 @@ function action(
   return { code: status, said: stdout + stderr };
 }
 
-describe('the Action', () => {
-  it('says as an annotation which input it lacks', () => {
+describe('the GitHub Action', () => {
+  it('reports a missing input as an error annotation', () => {
     const { code, said } = action({ mode: 'deploy' });
     expect(code, said).toBe(1);
     expect(said, said).toMatch(/^::error.*::.*The input ssh-key is empty: is the secret set/m);
     expect(said).not.toMatch(/^ {4}at /m);
   });
 
-  it('hides a secret before it does anything else', () => {
+  it('masks a secret input before it does anything else', () => {
     const { said } = action({ mode: 'deploy', 'ssh-key': 'no key at all', generated: '/nowhere' });
     expect(said).toMatch(/^::add-mask::no key at all$/m);
     expect(said).toMatch(/^::error.*E_NO_GENERATED/m);
   });
 
-  it('checks every cluster of a repository, and names both that claim one machine', () => {
+  it('checks every cluster of a repository, and names both clusters if two claim the same machine', () => {
     const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-action-'));
     mkdirSync(join(folder, '.git'));
     try {
@@ -74,7 +74,7 @@ const outcomes: Readonly<Record<RunOutcome, true>> = {
   failed: true,
 };
 
-it('action.yml names every outcome that the output may have', () => {
+it('action.yml documents every value of the output `outcome`', () => {
   const { outputs } = parse(readFileSync('.github/actions/deploy/action.yml', 'utf8'));
   const named = [...outputs.outcome.description.matchAll(/`([a-z]+)`/g)].map(([, name]) => name);
   expect(named.toSorted()).toEqual(Object.keys(outcomes).toSorted());

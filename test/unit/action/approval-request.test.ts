@@ -26,7 +26,7 @@ const request = (more: Partial<ClusterCommandInput>) =>
 
 const withCode = (code: string) => expect.objectContaining({ problem: expect.objectContaining({ code }) });
 
-it('only these verbs run on GitHub without an approval', () => {
+it('only plan, verify, status, drift, diagnose and logs run on GitHub without an approval', () => {
   expect(VERB_NAMES.filter(isReadOnlyVerb)).toEqual(['plan', 'verify', 'status', 'drift', 'diagnose', 'logs']);
 });
 
@@ -47,21 +47,21 @@ describe('a request for an approval', () => {
     rmSync(folder, { recursive: true });
   });
 
-  it('names its cluster only in the way that leads to the environment with its reviewers', () => {
+  it('accepts only the exact folder name of its cluster, which selects the GitHub environment with the reviewers', () => {
     for (const name of ['', 'staging']) checkApprovalRequest(request({}), name, {});
     for (const name of ['analytics', ' ', 'staging '])
       expect(() => checkApprovalRequest(request({}), name, {}), name).toThrow(withCode('E_INPUT'));
   });
 
-  it('is a dry run', () => {
+  it('is refused unless it is a dry run', () => {
     expect(() => checkApprovalRequest(request({ dryRun: false }), '', {})).toThrow(withCode('E_INPUT'));
   });
 
-  it('has the reason that the run will need', () => {
+  it('is refused without a reason', () => {
     expect(() => checkApprovalRequest(request({ reason: ' ' }), '', {})).toThrow(withCode('E_NO_REASON'));
   });
 
-  it('shows all of a command, however long it is, and whatever would hide a part of it', () => {
+  it('shows the whole shell command to the reviewer, with long lines wrapped and control characters escaped', () => {
     const command = `apt-get -y upgrade${' '.repeat(3000)}; echo \`\`\` \u202e\r the end`;
     const lines = approvalRequestSummary(request({ before: command }), 'ada').split('\n');
     const fenced = lines.slice(lines.indexOf('````sh') + 1, lines.lastIndexOf('````'));
@@ -85,11 +85,11 @@ describe('an approved restore', () => {
       return dryRun(newest);
     });
 
-  it('starts if it would take the backup that was shown', async () => {
+  it('starts if it would still restore the backup that the reviewer saw', async () => {
     await expect(check('20261224T012300Z')).resolves.toBeUndefined();
   });
 
-  it('is refused if a night has brought a newer backup', async () => {
+  it('is refused if a newer backup has appeared since the approval', async () => {
     await expect(check('20261225T012300Z')).rejects.toEqual(withCode('E_NOT_APPROVED'));
   });
 });

@@ -55,8 +55,8 @@ async function touched(more: Readonly<Record<string, string>> = {}): Promise<str
 
 const ALL = ['', 'staging', 'staging-eu'];
 
-describe('a deploy visits', () => {
-  it('the clusters whose files have changed since the last one that ended well', async () => {
+describe('the deploy workflow selects', () => {
+  it('the clusters whose files have changed since the last successful deploy', async () => {
     commit('README.md');
     expect(await touched()).toEqual([]);
     commit('clusters/staging/cluster.yaml', 'clusters/staging/generated/cluster.json');
@@ -66,7 +66,7 @@ describe('a deploy visits', () => {
     expect(await touched()).toEqual(['', 'staging']);
   });
 
-  it('the cluster of a failed deploy after its revert, although the files are as before', async () => {
+  it('the cluster of a failed deploy after its commit is reverted, although the files are as before', async () => {
     commit('clusters/staging/cluster.yaml');
     ran('failure');
     git('revert', '--no-edit', '--no-gpg-sign', 'HEAD');
@@ -76,14 +76,14 @@ describe('a deploy visits', () => {
     expect(await touched()).toEqual([]);
   });
 
-  it('all, if a force push has taken the commit of a failed deploy away', async () => {
+  it('all clusters if a force push has removed the commit of a failed deploy', async () => {
     commit('clusters/staging/cluster.yaml');
     ran('failure');
     git('reset', '-q', '--hard', 'HEAD~1');
     expect(await touched()).toEqual(ALL);
   });
 
-  it('not those that only main had changed beside a merged branch', async () => {
+  it('only the cluster that a merged branch changed, not one that main changed and deployed meanwhile', async () => {
     git('branch', 'side');
     commit('cluster.yaml');
     ran('success');
@@ -94,7 +94,7 @@ describe('a deploy visits', () => {
     expect(await touched()).toEqual(['staging']);
   });
 
-  it('the old and the new cluster of a file that moved', async () => {
+  it('both clusters when a file moves from one cluster to another', async () => {
     commit('clusters/staging/generated/host');
     ran('success');
     mkdirSync('clusters/staging-eu/generated');
@@ -103,12 +103,12 @@ describe('a deploy visits', () => {
     expect(await touched()).toEqual(['staging', 'staging-eu']);
   });
 
-  it('all, if the program or the trusted host keys have changed', async () => {
+  it('all clusters if the trusted host keys have changed', async () => {
     commit('.github/known_hosts');
     expect(await touched()).toEqual(ALL);
   });
 
-  it('all, if somebody starts it by hand, or nobody knows what was deployed', async () => {
+  it('all clusters if it is started by hand or the last deployed commit is unknown', async () => {
     expect(await touched({ GITHUB_EVENT_NAME: 'workflow_dispatch' })).toEqual(ALL);
     api.runs = [];
     expect(await touched()).toEqual(ALL);
@@ -126,7 +126,7 @@ describe('a deploy visits', () => {
   });
 });
 
-it('a backup visits clusters with a place for it, and those whose generated files say nothing', () => {
+it('the backup workflow selects clusters with a backup location, and those whose cluster.json is invalid', () => {
   const bucket =
     'backup: { location: "s3://b/a", properties: { aws.s3.region: eu-central-1 }, secrets: { aws.s3.access_key: ID, aws.s3.secret_key: KEY } }';
   const declared = `cluster: lab

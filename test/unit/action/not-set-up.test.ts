@@ -21,35 +21,35 @@ function ran(workflow: string, name: string, how: 'with the key' | 'without a ke
   api.runs.push({ workflow, head_sha: '', conclusion, jobs: [{ name, conclusion, steps }] });
 }
 
-describe('a cluster without a key', () => {
-  it('was never set up if no run has had one', async () => {
+describe('a cluster whose workflow has no SSH key', () => {
+  it('counts as never set up if no earlier run had a key', async () => {
     expect(await wasClusterSetUp(github(), '')).toBe(false);
     ran('deploy.yml', 'cluster / plan', 'failed');
     ran('drift.yml', 'drift ', 'without a key');
     expect(await wasClusterSetUp(github(), '')).toBe(false);
   });
 
-  it('has lost it if a run had one, however many have failed since', async () => {
+  it('counts as set up if an earlier run had a key, however many runs have failed since', async () => {
     ran('deploy.yml', 'cluster / plan', 'without a key');
     ran('drift.yml', 'drift', 'with the key');
     for (let count = 0; count < 200; count += 1) ran('drift.yml', 'drift', 'failed');
     expect(await wasClusterSetUp(github(), '')).toBe(true);
   });
 
-  it('is not judged by the runs of another cluster', async () => {
+  it('counts as set up only by its own runs, not by those of another cluster', async () => {
     ran('deploy.yml', 'staging / plan', 'with the key');
     ran('deploy.yml', 'cluster / plan', 'without a key');
     const answers = await Promise.all(['', 'staging', 'eu'].map(folder => wasClusterSetUp(github(), folder)));
     expect(answers).toEqual([false, true, false]);
   });
 
-  it('is not taken for new if GitHub does not show the runs', async () => {
+  it('causes an error, instead of counting as new, if GitHub refuses to list the runs', async () => {
     api.instead.push({ status: 403, value: { message: 'Resource not accessible by integration' } });
     await expect(wasClusterSetUp(github(), '')).rejects.toMatchObject({ status: 403 });
   });
 });
 
-it('the steps to set up a cluster are only those that are missing, with the key last', async () => {
+it('the setup instructions for a cluster list only the missing steps, with the SSH key last', async () => {
   const project = new Project('');
   const declare = (host: string) =>
     project.compile(`cluster: lab

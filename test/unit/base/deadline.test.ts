@@ -6,7 +6,7 @@ import { DeployError } from '#deploy/base/error.ts';
 const failure = (code: `E_${string}`) => () => new DeployError({ code, message: code, hint: '' });
 const never = new Promise<never>(() => undefined);
 
-it('hands on what the work brings, and leaves no listener on the signal of the run', async () => {
+it('withDeadline passes on the result or error of the work, and leaves no abort listener', async () => {
   const { signal } = new AbortController();
   const bounds = {
     limitMs: 60_000,
@@ -18,13 +18,13 @@ it('hands on what the work brings, and leaves no listener on the signal of the r
   expect(getEventListeners(signal, 'abort')).toEqual([]);
 });
 
-it('ends work that hangs at its limit', async () => {
+it('withDeadline rejects hanging work at the time limit', async () => {
   await expect(withDeadline(never, { limitMs: 1, timeoutError: failure('E_LATE'), abortSignals: [] })).rejects.toThrow(
     'E_LATE',
   );
 });
 
-it('ends work that hangs with the signal, also one that was given before', async () => {
+it('withDeadline rejects hanging work on abort, also if the signal was aborted beforehand', async () => {
   const stop = new AbortController();
   const bounds = {
     limitMs: 60_000,

@@ -32,12 +32,12 @@ function read(shell: string, words: readonly string[]): string[] {
   return out.split('\0').slice(1, -1);
 }
 
-describe.each(['dash', 'bash'])('a quoted word, read by %s', shell => {
-  it.each(hostile)('is the text again: %j', text => {
+describe.each(['dash', 'bash'])('a shell-quoted word, parsed by %s', shell => {
+  it.each(hostile)('gives back the original text: %j', text => {
     expect(read(shell, [text])).toEqual([text]);
   });
 
-  it('is one word whatever the text', () => {
+  it('stays one unchanged word for any random text', () => {
     const text = fc.string({ unit: 'binary' }).filter(one => !one.includes('\0'));
     fc.assert(
       fc.property(fc.array(text, { minLength: 1, maxLength: 30 }), words => {
@@ -48,10 +48,10 @@ describe.each(['dash', 'bash'])('a quoted word, read by %s', shell => {
   });
 });
 
-it.each(hostile)('a quoted word, read by fish, is the text again: %j', text => {
+it.each(hostile)('a shell-quoted word, parsed by fish, gives back the original text: %j', text => {
   expect(read('fish', [text])).toEqual([text]);
 });
 
-it('refuses NUL, which no command line can carry', () => {
+it('shellQuote refuses NUL, which no command line can carry', () => {
   expect(() => shellQuote('a\0b')).toThrow('NUL');
 });

@@ -6,8 +6,8 @@ import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { cluster } from '../planner/plan/worlds.ts';
 import { tcpServer } from '../remote/ssh/sshd.ts';
 
-describe('works that may run at the same time', () => {
-  it('are as many as were allowed, and the others begin in their order, also after one that failed', async () => {
+describe('a semaphore', () => {
+  it('runs at most its limit of tasks at once, and starts the rest in order, also after a failure', async () => {
     const atOnce = new Semaphore(2);
     const begun: number[] = [];
     const ends: (() => void)[] = [];
@@ -31,8 +31,8 @@ describe('works that may run at the same time', () => {
   });
 });
 
-describe('machines', () => {
-  it('are connected to by `parallelism` at once, not all together', async () => {
+describe('SSH connections to the machines', () => {
+  it('are limited by `parallelism`, not all opened at once', async () => {
     let open = 0;
     let most = 0;
     let all = 0;

@@ -3,7 +3,7 @@ import { minifyScript, shellQuote } from '#deploy/base/shell-text.ts';
 import observeScript from '#deploy/remote/machine/observe.sh';
 import { SESSION_SCRIPT } from '#deploy/remote/machine/session.ts';
 
-it('a shorter script lacks indentation, and the lines that are empty or only comments', () => {
+it('minifyScript removes indentation, empty lines and comment-only lines', () => {
   expect(minifyScript("# a\n\nif x; then\n  # b\n  echo '#c' # d\nfi\n")).toBe("if x; then\necho '#c' # d\nfi\n");
 });
 

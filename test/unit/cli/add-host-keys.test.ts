@@ -11,7 +11,7 @@ const [old, fresh] = [key(), key()];
 const line = `10.0.0.1 ${old.type} ${old.blob.toString('base64')}`;
 const seen = [{ host: '10.0.0.2', port: 2222, key: fresh }];
 
-describe('new host keys in a known_hosts file', () => {
+describe('adding host keys to a known_hosts file', () => {
   it.each([
     ['a last line without an end', line],
     ['a comment without an end', `${line}\n# the end`],
@@ -20,7 +20,7 @@ describe('new host keys in a known_hosts file', () => {
     ['line ends of Windows', `${line}\r\n# the end`],
     ['line ends of an old Mac', `${line}\r`],
     ['nothing', ''],
-  ])('are known afterwards, and so are the old ones: %s', (_, text) => {
+  ])('keeps the old keys and the new ones readable in a file with %s', (_, text) => {
     const next = withAddedHostKeys(text, seen, 'known_hosts');
     const known = parseKnownHosts(next);
     expect(next.startsWith(normalizeKnownHosts(text))).toBe(true);
@@ -29,7 +29,7 @@ describe('new host keys in a known_hosts file', () => {
     expect(next.includes('\r\n')).toBe(/\r\0?\n/.test(text));
   });
 
-  it('are not called written where the file says that they are revoked', () => {
+  it('fails if the file marks the new key as revoked', () => {
     const revoked = `@revoked * ${fresh.type} ${fresh.blob.toString('base64')}\n`;
     expect(() => withAddedHostKeys(revoked, seen, 'known_hosts')).toThrow(
       /was not changed: .+10\.0\.0\.2.+ is revoked/,

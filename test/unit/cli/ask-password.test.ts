@@ -23,22 +23,22 @@ const cluster =
     right === null ? 'new' : password === right ? 'right' : 'wrong';
 const QUESTION = 'StarRocks password of root on analytics: \n';
 
-describe('a StarRocks password that the environment lacks', () => {
-  it('is asked for once, tried against the cluster, and asked for again after a slip', async () => {
+describe('a StarRocks password that is not set in the environment', () => {
+  it('is asked for, tried against the cluster, asked for again if wrong, and then remembered', async () => {
     terminal.answers = ['a slip', 'a secret'];
     for (const mode of ['status', 'deploy'] as const)
       expect(await askStarRocksPassword(mode, options(), cluster('a secret'))).toBe('a secret');
     expect(terminal.said).toBe(`${QUESTION}StarRocks does not take this password.\n${QUESTION}`);
   });
 
-  it('is typed twice before a deploy gives it to a cluster that has none', async () => {
+  it('must be typed twice before a deploy sets it on a new cluster', async () => {
     terminal.answers = ['a slip', 'a secret', 'a secret', 'a secret'];
     expect(await askStarRocksPassword('deploy', options(), cluster(null))).toBe('a secret');
     expect(terminal.said).toContain('These are two different passwords.\n');
     expect(terminal.answers).toEqual([]);
   });
 
-  it('is not asked for in a script, nor where it is set or the person gives none', async () => {
+  it('is not asked for in CI or once it is set, and not again after an empty answer', async () => {
     terminal.answers = ['', ''];
     expect(await askStarRocksPassword('status', options(), cluster('x'))).toBeNull();
     expect(terminal.said).toBe(QUESTION);
@@ -50,13 +50,13 @@ describe('a StarRocks password that the environment lacks', () => {
     expect(terminal.said).toBe(QUESTION);
   });
 
-  it('is not asked for where a change of it finds none', async () => {
+  it('is not asked for by `password` if the cluster has no password yet', async () => {
     expect(await askStarRocksPassword('password', options(), async () => 'right')).toBeNull();
     expect(terminal.said).toBe('');
   });
 });
 
-it('a new password is typed twice', async () => {
+it('a new StarRocks password is asked for until it is typed twice alike', async () => {
   terminal.answers = ['one', 'two', 'three', 'three'];
   expect(await askNewPassword(project.generated, undefined)).toBe('three');
   expect(terminal.said).toContain('New StarRocks password of root on analytics: ');

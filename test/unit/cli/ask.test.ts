@@ -12,8 +12,8 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-describe('a question in a terminal where nobody is', () => {
-  it('is a no after five minutes, names the option that answers, and no later question waits', async () => {
+describe('a prompt in an unattended terminal', () => {
+  it('counts as no after five minutes and suggests --yes, and later prompts do not wait', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const answer = module.askYesNo('Do this?');
     await vi.advanceTimersByTimeAsync(299_000);
@@ -26,20 +26,20 @@ describe('a question in a terminal where nobody is', () => {
     expect(await module.promptForSecret('Passphrase: ', 'SSH_PASSPHRASE')).toBeNull();
   });
 
-  it('is a no when the input has ended', async () => {
+  it('counts as no at the end of input', async () => {
     terminal.keyboard.end();
     expect(await module.askYesNo('Do this?')).toBe(false);
     expect(terminal.said).toMatchSnapshot();
   });
 
-  it('for a secret ends too when the input has ended, which a terminal shows as NUL', async () => {
+  it('gives up on a secret at the end of input, which a terminal sends as NUL', async () => {
     terminal.keyboard.write('\0');
     expect(await module.promptForSecret('Passphrase: ', 'SSH_PASSPHRASE')).toBeNull();
     expect(terminal.said).toMatchSnapshot();
   });
 });
 
-it('waits for a clear answer', async () => {
+it('a yes/no prompt asks again after an unclear answer', async () => {
   const answer = module.askYesNo('Do this?');
   for (const line of ['perhaps', ' YES ']) {
     await expect.poll(() => terminal.said.match(/\?/g)).toHaveLength(line === 'perhaps' ? 1 : 2);
@@ -54,12 +54,12 @@ it.each([
   ['false', true],
   ['true', false],
   ['1', false],
-])('with CI=%s, the job of a CI system is a script and not asked: %s', (value, asked) => {
+])('with CI=%s, prompting the user is allowed: %s', (value, asked) => {
   vi.stubEnv('CI', value);
   expect(module.canPromptUser()).toBe(asked);
 });
 
-it('hides what is drawn again and again while it waits', async () => {
+it('a prompt hides the live progress display while it waits for an answer', async () => {
   const seen: string[] = [];
   module.setProgressHiderForPrompts(() => {
     seen.push(`hidden after ${JSON.stringify(terminal.said)}`);

@@ -60,8 +60,8 @@ const TOP = 'cluster.yaml generated .github/known_hosts';
 const inFolder = (name: string): string =>
   `clusters/${name}/cluster.yaml clusters/${name}/generated .github/known_hosts`;
 
-describe('a repository with the one cluster at its top', () => {
-  it('needs no choice, and takes its name for one', async () => {
+describe('a repository with a single cluster at its root', () => {
+  it('needs no --cluster-name, and accepts only the name of that cluster', async () => {
     cluster('cluster.yaml', 'analytics');
     expect(await run('deploy')).toEqual([TOP]);
     expect(await run('deploy', '--cluster-name', 'analytics')).toEqual([TOP]);
@@ -70,7 +70,7 @@ describe('a repository with the one cluster at its top', () => {
     });
   });
 
-  it('may have no cluster file yet, which the command itself reports', async () => {
+  it('still runs the command when cluster.yaml does not exist yet', async () => {
     expect(await run('deploy')).toEqual([TOP]);
   });
 });
@@ -90,13 +90,13 @@ describe('a repository with several clusters', () => {
     cluster('clusters/production/cluster.yaml');
   });
 
-  it('is looked at as a whole, and the worst exit code counts', async () => {
+  it('runs `status` for all clusters and exits with the worst exit code', async () => {
     expect(await run('status')).toEqual([TOP, inFolder('production'), inFolder('staging')]);
     expect(process.exitCode).toBe(2);
   });
 
   it.each([['deploy'], ['import'], ['status', '--json'], ['status', '--hosts', '192.0.2.1']])(
-    'does nothing without a choice: %s %s',
+    'refuses a command that needs --cluster-name: %s %s',
     async (...words) => {
       await expect(run(...words)).rejects.toMatchObject({
         problem: {
@@ -107,7 +107,7 @@ describe('a repository with several clusters', () => {
     },
   );
 
-  it('takes a name, or the folder in which somebody stands', async () => {
+  it('selects a cluster by --cluster-name or by the current folder', async () => {
     expect(await run('deploy', '--cluster-name', 'staging')).toEqual([inFolder('staging')]);
     expect(await run('deploy', '--cluster-name', 'analytics')).toEqual([TOP]);
     // `npm run` starts the program at the top, wherever it was typed.
@@ -123,14 +123,14 @@ describe('a repository with several clusters', () => {
     ]);
   });
 
-  it('leaves the options that name files as they were', async () => {
+  it('keeps an explicit --generated path as it was given', async () => {
     expect(await run('deploy', '--generated', 'elsewhere')).toEqual(['cluster.yaml elsewhere .github/known_hosts']);
     expect(await run('deploy', '--cluster-name', 'staging', '--generated', 'elsewhere')).toEqual([
       'clusters/staging/cluster.yaml elsewhere .github/known_hosts',
     ]);
   });
 
-  it('gets a new one by import', async () => {
+  it('lets `import --cluster-name` add a cluster, and refuses a name like ../test', async () => {
     expect(await run('import', '--cluster-name', 'test')).toEqual([inFolder('test')]);
     await expect(run('import', '--cluster-name', '../test')).rejects.toMatchObject({
       problem: { code: 'E_CLUSTER_FOLDER' },
@@ -138,7 +138,7 @@ describe('a repository with several clusters', () => {
   });
 });
 
-describe('clusters that nobody could tell apart', () => {
+describe('invalid or ambiguous cluster names', () => {
   it.each(['Staging', 'staging approval', 'staging-approval', 'approval', '$(reboot)', '-x'])(
     'are refused: the folder %s',
     async name => {
@@ -152,7 +152,7 @@ describe('clusters that nobody could tell apart', () => {
   it.each([
     ['analytics', 'staging', 'staging'],
     ['staging', 'staging', 'other'],
-  ])('are refused: %s at the top, and %s, which declares %s', async (top, name, declares) => {
+  ])('are refused as duplicates: %s at the root, and the folder %s, which declares %s', async (top, name, declares) => {
     cluster('cluster.yaml', top);
     cluster(`clusters/${name}/cluster.yaml`, declares);
     cluster('clusters/third/cluster.yaml', 'staging');
@@ -162,7 +162,7 @@ describe('clusters that nobody could tell apart', () => {
   });
 });
 
-describe('the program itself', () => {
+describe('the real command line in a repository with several clusters', () => {
   function program(...words: string[]) {
     const [runner, main] = ['compiler/run.mjs', '.github/actions/deploy/src/main.ts'].map(file =>
       join(import.meta.dirname, '../../..', file),
@@ -176,7 +176,7 @@ describe('the program itself', () => {
     return { code: status, said: stdout + stderr };
   }
 
-  it('compiles all clusters, and deploys none without a choice', () => {
+  it('compiles all clusters, and refuses to deploy without --cluster-name', () => {
     cluster('clusters/staging/cluster.yaml', 'staging', 1);
     cluster('clusters/production/cluster.yaml', 'production', 2);
     expect(program('compile')).toMatchObject({ code: 0 });

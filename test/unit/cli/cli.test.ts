@@ -42,7 +42,7 @@ function start(args: readonly string[], env: Readonly<Record<string, string>> = 
   });
 }
 
-it('`trust` does not say that all machines have a key while cluster.yaml has one that is not compiled', () => {
+it('`trust` fails with E_STALE_GENERATED if cluster.yaml has a machine that is not compiled yet', () => {
   const file = join(project.folder, 'cluster.yaml');
   writeFileSync(file, readFileSync(file, 'utf8').replace('127.0.0.243', '127.0.0.243, 127.0.0.244'));
   const { status, stderr } = spawnSync(process.execPath, [...program(), 'trust'], {
@@ -55,7 +55,7 @@ it('`trust` does not say that all machines have a key while cluster.yaml has one
 
 describe('standard output', () => {
   it.each(['status', 'drift', 'history', 'doctor'])(
-    'of %s --json is JSON, whatever is in PATH and packages print',
+    'of %s --json is valid JSON, even if PATH contains a file and a package prints to the console',
     mode => {
       const identity = join(home, 'key');
       writeFileSync(identity, keyPair().private, { mode: 0o600 });
@@ -71,8 +71,8 @@ describe('standard output', () => {
   );
 });
 
-describe('a person without a key', () => {
-  it('is told at a deploy where a key is looked for', () => {
+describe('without an SSH key', () => {
+  it('`deploy` fails with E_NO_KEY and says how to provide a key', () => {
     const { code, said } = command('deploy');
     expect([code, said.replaceAll(home, '~')]).toEqual([
       1,
@@ -83,7 +83,7 @@ describe('a person without a key', () => {
     expect(said).not.toMatch(/^ {4}at /m);
   });
 
-  it('doctor looks at the checkout, and asks no machine without a key', () => {
+  it('`doctor` reports the missing key and still checks the local checkout', () => {
     const { code, said } = command('doctor');
     expect(code, said).toBe(2);
     expect(said).toContain('FAIL    here  private key: No SSH key was found: ');

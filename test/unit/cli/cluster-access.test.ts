@@ -15,18 +15,18 @@ test.each([
   ['FD00:0::11', 'fd00::11', 9030],
   ['fd00::11:9031', 'fd00::11:9031', 9030],
   ['[fd00::11]:9031', 'fd00::11', 9031],
-])('%s', (given, host, query_port) => {
+])('the FE address %s is parsed into host and query port', (given, host, query_port) => {
   expect(parseFeAddress(given)).toEqual({ host, query_port });
 });
 
 test.each(['', 'mysql://10.0.0.11', '10.0.0.11:99999', '10.0.0.11:0', 'root@10.0.0.11', '-h', '[db-1]:9030'])(
-  '%j is refused',
+  'the FE address %j is refused',
   given => {
     expect(() => parseFeAddress(given)).toThrow(DeployError);
   },
 );
 
-test('a login from the terminal waits as long as timeouts.ssh says', async () => {
+test('an SSH login from the command line times out after timeouts.ssh', async () => {
   const silent = createServer(socket => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1');
   await once(silent, 'listening');
   const project = new Project('');

@@ -5,7 +5,7 @@ import { summariseOutcomes } from '#deploy/cli/commands/exec.ts';
 const gone = (host: string) =>
   makeProblem({ code: 'E_UNREACHABLE', host, message: `${host} cannot be reached.`, hint: 'Start that machine.' });
 
-it('a summary of many machines names each cause once', () => {
+it('the summary of `exec` groups the failed machines by cause', () => {
   const outcomes = new Map<
     string,
     Parameters<typeof summariseOutcomes>[0] extends ReadonlyMap<string, infer O> ? O : never

@@ -50,8 +50,8 @@ const failing = async (changes: Readonly<Record<string, object | undefined>>) =>
     level === 'fail' ? [`${check}: ${seen} → ${mend.split(' ').slice(0, 3).join(' ')}`] : [],
   );
 
-describe('what the workflows need at GitHub', () => {
-  it('is found where it is there', async () => {
+describe('the check of the GitHub settings that the workflows need', () => {
+  it('passes on a complete setup, and sends only GET requests', async () => {
     const found = await look();
     expect(found.map(({ check, level }) => [check, level])).toEqual([
       ['environment starrocks', 'ok'],
@@ -116,11 +116,11 @@ describe('what the workflows need at GitHub', () => {
       [/^rules of GitHub Apps for starrocks: change-board: github\.com fails every job .+ → Remove the rule,$/],
     ],
     ['no runner', { 'actions/variables/STARROCKS_RUNNER': undefined }, [/^variable STARROCKS_RUNNER: is not set/]],
-  ])('is named where there is %s, with the command that mends it', async (_what, changes, expected) => {
+  ])('fails and says how to fix it if there is %s', async (_what, changes, expected) => {
     expect(await failing(changes)).toEqual(expected.map(one => expect.stringMatching(one)));
   });
 
-  it('is asked of the environments of each cluster', async () => {
+  it('uses the GitHub environments of the given cluster', async () => {
     const found = await look({}, 'starrocks-staging');
     expect(found.flatMap(({ level, check, mend }) => (level === 'fail' ? [[check, mend]] : []))).toEqual([
       ['environment starrocks-staging', expect.stringContaining("/environments/starrocks-staging'")],
@@ -133,12 +133,12 @@ describe('what the workflows need at GitHub', () => {
     expect(lines.filter(line => !line.includes('starrocks-staging'))).toEqual([]);
   });
 
-  it('warns where Issues are switched off: nobody would hear of drift but by a red run', async () => {
+  it('warns if Issues are switched off, because drift could not be reported in an issue', async () => {
     const found = await look({ '/repos/acme/infra': { has_issues: false } });
     expect(found.filter(({ level }) => level !== 'ok')).toMatchObject([{ check: 'Issues', level: 'warn' }]);
   });
 
-  it('is not known to a token that may not look, which is shown to nobody', async () => {
+  it('reports "unknown" if the token lacks permission, and never prints the token', async () => {
     refuses = true;
     const found = await look();
     refuses = false;
@@ -146,7 +146,7 @@ describe('what the workflows need at GitHub', () => {
     expect(JSON.stringify(found)).not.toContain('marked-token');
   });
 
-  it('is not looked at without a token or an origin, and that is said', async () => {
+  it('is skipped, with a note, if there is no token or no git origin', async () => {
     asked.length = 0;
     const used = { environment: 'starrocks', needsPassword: true };
     expect(await checkGitHubSettings({ ...used, repository: 'acme/infra' }, {})).toMatchObject([
@@ -158,7 +158,7 @@ describe('what the workflows need at GitHub', () => {
     expect(asked).toEqual([]);
   });
 
-  it('is asked of the server of the origin alone, and without a token until that is known as a GitHub server', async () => {
+  it('contacts only the server of the git origin, and sends no token until it is known to be a GitHub server', async () => {
     const reached: string[] = [];
     const proxy = createServer().on('connect', (request, socket) => {
       reached.push(request.url ?? '');
@@ -182,12 +182,12 @@ describe('what the workflows need at GitHub', () => {
     ['git@github.com:acme/infra.git', 'acme/infra'],
     ['ssh://git@ghe.example/acme/infra', 'acme/infra'],
     ['', null],
-  ])('is looked for in the repository of %j', (origin, expected) => {
+  ])('derives the repository from the git origin %j', (origin, expected) => {
     expect(gitUrlRepository(origin)).toBe(expected);
   });
 });
 
-describe('the commands for a person who begins', () => {
+describe('the `gh` commands that are printed for the first setup', () => {
   it('name every secret and variable that the workflows need from the beginning', () => {
     const texts = readdirSync('.github/workflows').map(name => readFileSync(join('.github/workflows', name), 'utf8'));
     const used = new Set(
@@ -211,7 +211,7 @@ describe('the commands for a person who begins', () => {
     for (const name of used) expect(gitHubSetupSteps('starrocks').join('\n')).toContain(` set ${name} `);
   });
 
-  it('reach gh as they are written: no shell makes anything else of brackets and braces', () => {
+  it('pass through a shell unchanged, including brackets and braces', () => {
     const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-gh-'));
     try {
       mkdirSync(join(folder, '.ssh'));

@@ -11,15 +11,15 @@ function thrown(work: () => unknown): unknown {
   throw new Error('it did not fail');
 }
 
-describe('what the own disk refuses', () => {
-  it('is told by the path and the reason', () => {
+describe('the message for a local file error', () => {
+  it('names the path and the reason', () => {
     expect(localFileProblem(thrown(() => readFileSync('/nowhere/cluster.yaml')))?.message).toMatchSnapshot();
     expect(localFileProblem(thrown(() => writeFileSync('/', 'x')))?.message).toMatchSnapshot();
     const loop = Object.assign(new Error('x'), { code: 'ELOOP', path: '/a', syscall: 'open' });
     expect(localFileProblem(loop)?.message).toMatchSnapshot();
   });
 
-  it('is not made of a defect of ours', () => {
+  it('is not produced for other errors, such as a TypeError', () => {
     expect(localFileProblem(new TypeError('x is not a function'))).toBe(null);
     expect(localFileProblem('text')).toBe(null);
   });

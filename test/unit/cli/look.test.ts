@@ -7,7 +7,7 @@ const node = (kind: 'fe' | 'be', env: Record<string, string>, name: string | nul
   container: name === null ? null : { name },
 });
 
-it('`look` at a machine that left the cluster names what runs there, another FE, and how to end it', () => {
+it('`look` at a machine where no FE answers lists its nodes, suggests another FE, and says how to remove them', () => {
   const fe = node('fe', { MASTER_FE_HOST: '10.0.0.11' }, 'starrocks-fe');
   const be = node('be', { FE_HOST: '10.0.0.13' }, 'starrocks-be');
   expect(noFeOnHostMessage('10.0.0.13', [fe, be])).toEqual({
@@ -16,7 +16,7 @@ it('`look` at a machine that left the cluster names what runs there, another FE,
   });
 });
 
-it('a process without a container is stopped by hand', () => {
+it('`look` advises stopping a leftover BE by hand if it runs without a container', () => {
   expect(noFeOnHostMessage('10.0.0.13', [node('be', {}, null)])).toEqual({
     message: 'A BE runs on 10.0.0.13, but no FE answers there.',
     hint: 'Look at the cluster from another FE: `npm run look -- ADDRESS`. If 10.0.0.13 is not on that page, it has left the cluster: stop them there.',

@@ -30,18 +30,18 @@ it.each([
     '/opt/starrocks-ha',
   ],
   ['the usual place where no machine could be asked', [], '/opt/starrocks-ha'],
-])('proposes %s', (_what, disks, folder) => {
+])('as the data folder, `init` proposes %s', (_what, disks, folder) => {
   expect(folderFor(...disks)).toBe(folder);
 });
 
-it('reads the rights of the user, and who may log in instead', () => {
+it('`init` detects root and passwordless sudo, and the user that a refused root login suggests', () => {
   expect(answer({}, 'uid 1000\nsudo')).toMatchObject({ isRoot: false, hasPasswordlessSudo: true });
   expect(answer({}, 'uid 1000')).toMatchObject({ isRoot: false, hasPasswordlessSudo: false });
   const refusal = 'Please login as the user "ubuntu" rather than the user "root".';
   expect([parseNewMachineFacts(refusal), suggestedLoginUser(refusal)]).toEqual([null, 'ubuntu']);
 });
 
-it('takes every answer from options where nobody can be asked, and the name from the folder', async () => {
+it('`init` without a terminal takes all answers from options, and the cluster name from the folder', async () => {
   const options = { hosts: '10.0.0.1,10.0.0.2', version: '4.1.8' };
   const common = { name: 'my-cluster-2', hosts: ['10.0.0.1', '10.0.0.2'], version: '4.1.8' };
   expect(await askForNewCluster(options, '/srv/2. My Cluster_2')).toEqual({ cluster: common, hostKeys: [] });

@@ -35,14 +35,14 @@ const generated = (): string => join(folder, 'generated');
 const compiled = (): string[] => [`--cluster=${join(folder, 'cluster.yaml')}`, `--out=${generated()}`];
 
 describe('npm run', () => {
-  it('passes on flags without its two dashes whose value is certain, or npm refuses them', () => {
+  it('without `--` passes on flags whose value is unambiguous, unless npm itself refuses them', () => {
     expect(npmRun(['compile', '--check', ...compiled()])).toMatchObject({ code: keepsFlags ? 2 : 1 });
     expect(existsSync(generated())).toBe(false);
     expect(npmRun(['compile', ...compiled()])).toMatchObject({ code: keepsFlags ? 0 : 1 });
     expect(existsSync(generated())).toBe(keepsFlags);
   });
 
-  it('refuses a flag whose value npm tore off, with the command line that is right', () => {
+  it('without `--` refuses a flag that npm separated from its value, and prints the correct command line', () => {
     const { code, said } = npmRun(['deploy', '--dry-run', '--hosts', '192.0.2.1', '192.0.2.2']);
     expect(code).toBe(1);
     if (!keepsFlags) return;
@@ -55,7 +55,7 @@ describe('npm run', () => {
     expect(npmRun(['deploy', '--host=192.0.2.1'])).toEqual({ code: 1, said: expect.stringContaining(sentence) });
   });
 
-  it('takes a setting of the person for no flag, in a file or in the environment', () => {
+  it("does not mistake the user's npm settings, in .npmrc or the environment, for flags", () => {
     const settings = 'node-linker=hoisted\njson=true\nout=nowhere\nchekc=true\n';
     const env = {
       npm_config_electron_mirror: 'https://mirror.example',
@@ -66,7 +66,7 @@ describe('npm run', () => {
     expect([code, said]).toEqual([0, expect.stringContaining('compiled for 3 machines')]);
   });
 
-  it('takes no setting in a file for a flag that only the environment names', () => {
+  it('does not mistake settings in the file that NPM_CONFIG_USERCONFIG names for flags', () => {
     const file = join(folder, 'npmrc');
     writeFileSync(file, 'electron_mirror=https://mirror.example\ndryrun=true\n');
     const { code, said } = npmRun(['compile', '--', ...compiled()], '', { NPM_CONFIG_USERCONFIG: file });
@@ -74,7 +74,7 @@ describe('npm run', () => {
   });
 });
 
-describe('flags that npm kept', () => {
+describe('flags that npm swallowed because `--` was missing', () => {
   const program = new Command('starrocks-ha')
     .enablePositionalOptions()
     .exitOverride()
@@ -101,19 +101,19 @@ describe('flags that npm kept', () => {
       }),
     );
 
-  it('are not taken twice, and a no is a no', () => {
+  it('are not restored if they were also typed after `--` or are switched off', () => {
     const typed = ['deploy', '--hosts', 'b'];
     expect(words({ npm_config_hosts: 'a' }, { typed })).toEqual(typed);
     expect(words({ npm_config_dry_run: '', npm_config_yes: '' })).toEqual(['deploy']);
     expect(words({ npm_config_hosts: '' })).toEqual(['deploy', '--hosts=']);
   });
 
-  it('do not become arguments of another program, nor does that program choose the machines', () => {
+  it('are restored before the remote command of `exec`, whose own --hosts stays untouched', () => {
     const typed = ['exec', 'docker', 'ps', '--hosts', 'b'];
     expect(words({ npm_config_hosts: 'a' }, { typed })).toEqual(['exec', '--hosts=a', 'docker', 'ps', '--hosts', 'b']);
   });
 
-  it('are no consent when they may be a setting, but keep a deploy from changing anything', () => {
+  it('are ignored for --yes but honoured for --dry-run if they may come from an npm setting', () => {
     const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     const both = { npm_config_yes: 'true', npm_config_dry_run: 'true' };
     expect(words(both, { set: { yes: true, 'dry-run': true } })).toEqual(['deploy', '--dry-run']);
@@ -127,25 +127,28 @@ describe('flags that npm kept', () => {
     [['stop', 'x', '--json'], ['reason'], 'npm run repair -- stop --reason x --json'],
     [['stop', 'x', 'a'], ['reason', 'hosts'], 'npm run repair -- stop --reason <text> --hosts <addresses>'],
     [['import', 'app.env', 'x.yaml'], ['out'], 'npm run repair -- import <files> --out <file>'],
-  ])('whose value was torn off: %j %j', (typed, flags, right) => {
-    const env = Object.fromEntries(flags.map(flag => [`npm_config_${flag}`, 'true']));
-    expect(() => words(env, { typed })).toThrow(right);
-  });
+  ])(
+    'are refused with the correct command line if npm separated them from their value: %j %j',
+    (typed, flags, right) => {
+      const env = Object.fromEntries(flags.map(flag => [`npm_config_${flag}`, 'true']));
+      expect(() => words(env, { typed })).toThrow(right);
+    },
+  );
 
-  it('are no consent when they tell npx to install the program', () => {
+  it('do not include the --yes that tells npx to install the package', () => {
     const npx = { npm_lifecycle_event: 'npx', npm_config_package: 'starrocks-ha.tgz', npm_config_yes: 'true' };
     expect(words(npx)).toEqual(['deploy']);
     expect(words({ ...npx, npm_config_dry_run: 'true' })).toEqual(['deploy', '--dry-run']);
   });
 
-  it('that the command does not know are refused, but for settings and what npm itself understands', () => {
+  it("are refused if the command does not know them, unless they are npm settings or npm's own flags", () => {
     for (const flag of ['check', 'simulate', 'json', 'only'])
       expect(() => words({ [`npm_config_${flag}`]: 'true' })).toThrow(`deploy has no --${flag}.`);
     const settings = { npm_config_loglevel: 'silent', npm_config_json: 'true', npm_config_host: 'x' };
     expect(words(settings, { set: { json: true, host: 'x' } })).toEqual(['deploy']);
   });
 
-  it('and look like ours are refused, but not those that npm gives to every program', () => {
+  it('are refused if they are misspelt, but variables that npm always sets are ignored', () => {
     expect(() => words({ npm_config_dryrun: 'true' })).toThrow('Did you mean --dry-run?');
     const always = { npm_config_global_ignore_file: '/etc/npmignore', npm_config_local_prefix: '/srv' };
     expect(words({ ...always, npm_config_tomorrow: 'true', npm_config_hosts_: 'x' }, { npm: '12.2.3' })).toEqual([
@@ -153,13 +156,13 @@ describe('flags that npm kept', () => {
     ]);
   });
 
-  it('run no command on a machine because of a setting', () => {
+  it("do not include npm's `before` setting, which `reboot` would run as a command on a machine", () => {
     const before = '"2026-12-01T00:00:00.000Z"';
     const set = { before: '2026-12-01T00:00:00.000Z' };
     expect(words({ npm_config_before: before }, { typed: ['reboot'], set })).toEqual(['reboot']);
   });
 
-  it('say no to what is on without them', () => {
+  it('are restored in their negated form, such as --no-ssh', () => {
     expect(words({ npm_config_ssh: '' }, { typed: ['look'] })).toEqual(['look', '--no-ssh']);
   });
 });

@@ -16,7 +16,7 @@ afterEach(() => {
   process.exitCode = undefined;
 });
 
-describe('an option', () => {
+describe('a command-line option', () => {
   it.each([
     [['backup', '--databases', 'sales，hr'], { databases: 'sales,hr' }],
     [['backup', '--databases', '[`销售`, "hr"]'], { databases: '销售,hr' }],
@@ -29,7 +29,7 @@ describe('an option', () => {
     [['import', '--version', 'v4.1.8', '--ssh-port', '2222'], { version: '4.1.8', sshPort: 2222 }],
     [['logs', '--grep', ' a, "b" '], { grep: ' a, "b" ' }],
     [['sql', '-- count\nSELECT 1', '--json'], { args: [' -- count\nSELECT 1'], json: true }],
-  ])('is read as in cluster.yaml: %j', (words, options) => {
+  ])('accepts the same value formats as cluster.yaml: %j', (words, options) => {
     expect(parsed(...words)).toMatchObject(options);
   });
 
@@ -41,7 +41,7 @@ describe('an option', () => {
     [['stop', '--service', ''], '--service: The value is empty.'],
     [['restore', '--from', '2026-12-27 05:02 CET'], '--from: "2026-12-27 05:02 CET" is not a backup.'],
     [['password', '--new-password-env', 'hunter 2!'], '--new-password-env: The value is not the name of'],
-  ])('is refused if it is not of its kind: %j', (words, message) => {
+  ])('is refused if its value is invalid: %j', (words, message) => {
     expect(() => parsed(...words)).toThrow(message);
   });
 
@@ -56,7 +56,7 @@ describe('an option that is given twice', () => {
     [['destroy', '--hosts', '192.0.2.1', '--hosts', '192.0.2.2'], { hosts: '192.0.2.1,192.0.2.2' }],
     [['deploy', '--timeouts', 'lock=1m', '--timeouts', 'pull=5'], { timeouts: 'lock=60,pull=5' }],
     [['deploy', '--generated', 'a', '--generated', 'a'], { generated: 'a' }],
-  ])('adds up: %j', (words, options) => {
+  ])('combines both values: %j', (words, options) => {
     expect(parsed(...words)).toMatchObject(options);
   });
 
@@ -69,7 +69,7 @@ describe('an option that is given twice', () => {
   });
 });
 
-it('an input of the Action is read as the option is', () => {
+it('an input of the GitHub Action is parsed like the command-line option of the same name', () => {
   vi.stubEnv('INPUT_HOSTS', '["192.0.2.1","192.0.2.2"]');
   vi.stubEnv('INPUT_DRY-RUN', 'yes');
   vi.stubEnv('INPUT_CHECK-WRITES', 'ture');

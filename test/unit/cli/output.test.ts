@@ -9,13 +9,13 @@ async function linesOf(...chunks: (string | Buffer)[]): Promise<string[]> {
   return lines;
 }
 
-it('hands over whole lines, however they arrive, and the last one without its end', async () => {
+it('LineSplitter emits whole lines however the chunks are cut, and a last line without a newline', async () => {
   const umlaut = Buffer.from('ü');
   expect(await linesOf('a\nb', 'c\n\n', umlaut.subarray(0, 1), umlaut.subarray(1))).toEqual(['a', 'bc', '', 'ü']);
   expect(await linesOf('a\n')).toEqual(['a']);
 });
 
-it('does not hold a line without an end', async () => {
+it('LineSplitter splits an overlong line at 64,000 characters instead of buffering it', async () => {
   const lines = await linesOf('x'.repeat(100_000), '\n');
   expect(lines.map(({ length }) => length)).toEqual([64_000, 36_000]);
 });

@@ -17,7 +17,7 @@ afterEach(() => {
   rmSync(home, { recursive: true });
 });
 
-it('takes from ~/.ssh/known_hosts the lines that ssh takes, and is strict with the file of the project', async () => {
+it("malformed lines are skipped in ~/.ssh/known_hosts, but are an error in the project's known_hosts", async () => {
   const [one, other, third] = [keyPair(), keyPair(), keyPair()].map(pair => pair.public.trim());
   const lines = [
     `10.0.0.1 ${one}`,

@@ -32,7 +32,7 @@ beforeEach(() => {
   made.length = 0;
 });
 
-it('lists every change before its one question, and makes these changes after a yes', async () => {
+it('preparing machines lists every change, asks once, and makes the changes after a yes', async () => {
   terminal.answers = ['y'];
   expect(await prepareMachines(preparer(), lacking, {})).not.toBeNull();
   expect(terminal.said).toMatch(
@@ -44,24 +44,24 @@ it('lists every change before its one question, and makes these changes after a 
   ]);
 });
 
-it.each(['n', ''])('changes nothing after %j', async no => {
+it.each(['n', ''])('preparing machines changes nothing after the answer %j', async no => {
   terminal.answers = [no];
   expect([await prepareMachines(preparer(), lacking, {}), made]).toEqual([null, []]);
 });
 
-it('changes nothing where nobody can answer, unless somebody has agreed', async () => {
+it('preparing machines in CI changes nothing without --yes', async () => {
   vi.stubEnv('CI', 'true');
   expect([await prepareMachines(preparer(), lacking, {}), made]).toEqual([null, []]);
   await prepareMachines(preparer(), lacking, { yes: true });
   expect(made).toHaveLength(2);
 });
 
-it('leaves a machine alone on which another run works', async () => {
+it('preparing machines skips a machine that another run has locked', async () => {
   const locked = machine({ swappiness: '60' }, { lock: RUN });
   expect([await prepareMachines(preparer(), locked, { yes: true }), made, terminal.said]).toEqual([null, [], '']);
 });
 
-it('names what fails, and does the rest', async () => {
+it('preparing machines reports a change that fails, and still makes the other changes', async () => {
   await prepareMachines(preparer('systemctl'), lacking, { yes: true });
   expect(terminal.said).toContain('10.0.0.1: Let Docker start at boot: no space left');
   expect(made).toHaveLength(1);

@@ -31,7 +31,7 @@ it('`init` takes the address, the user and the port of an alias from ~/.ssh/conf
   expect(cluster).toMatchObject({ hosts: ['127.0.94.1', '127.0.94.2'], ssh: { user: 'deploy', port: 2222 } });
 });
 
-it('`init` proposes root, and not the own user of a person whose file says nothing of the machine', async () => {
+it('`init` proposes root as SSH user, not the local user, if ~/.ssh/config has no entry for the machine', async () => {
   terminal.answers.push('127.0.94.3', '');
   const { cluster } = await askForNewCluster({ data: '/data/sr' }, 'analytics');
   expect([cluster.hosts, cluster.ssh]).toEqual([['127.0.94.3'], undefined]);

@@ -17,7 +17,7 @@ function screen() {
   return { doing, names: () => lines().map(line => line.split(/\s+/)[0]) };
 }
 
-it('what is over stops counting in the live view', () => {
+it('the live progress view removes the line of a finished activity', () => {
   const { doing, names } = screen();
   doing({ host: null, service: null, doing: 'observing' });
   expect(names()).toEqual(['cluster']);

@@ -6,7 +6,7 @@ import { trustHostKeys } from '#deploy/cli/commands/trust.ts';
 import { Project } from '../../e2e/project.ts';
 import { describeWithSshd, Sshds } from '../remote/ssh/sshd.ts';
 
-describeWithSshd('trust, where a machine stands behind a bastion', () => {
+describeWithSshd('`trust` for a machine behind a bastion', () => {
   let sshds: Sshds;
   let project: Project;
   let gate: { port: number; hostKey: string };
@@ -58,7 +58,7 @@ describeWithSshd('trust, where a machine stands behind a bastion', () => {
     project.remove();
   });
 
-  it('learns the bastion’s key, and through it the machine’s own', async () => {
+  it('records the host key of the bastion, then that of the machine', async () => {
     expect([await run(true), said]).toEqual([0, expect.stringContaining('known_hosts. Commit it.')]);
     const written = readFileSync(knownHosts(), 'utf8').trim().split('\n');
     expect(written).toEqual([line(gate), line(machine)]);
@@ -66,19 +66,19 @@ describeWithSshd('trust, where a machine stands behind a bastion', () => {
     expect([await run(false), said]).toEqual([0, expect.stringContaining('Every machine has a host key already')]);
   });
 
-  it('does not say that all is well while only the bastion is known', async () => {
+  it('still fetches the host key of the machine if only the bastion is in known_hosts', async () => {
     writeFileSync(knownHosts(), `${line(gate)}\n`);
     expect(await run(true)).toBe(0);
     expect(readFileSync(knownHosts(), 'utf8').trim().split('\n')).toEqual([line(gate), line(machine)]);
   });
 
-  it('names the machine that could not be asked yet, and fails', async () => {
+  it('fails and names the machine that it cannot reach while the bastion is not trusted', async () => {
     expect([await run(false), said]).toEqual([1, expect.stringContaining(`Not asked yet, because they are behind`)]);
     expect(said).toContain(`[127.0.0.1]:${machine.port}`);
     expect(() => readFileSync(knownHosts())).toThrow('ENOENT');
   });
 
-  describe('asked at a terminal', () => {
+  describe('in an interactive terminal', () => {
     beforeEach(() => {
       vi.spyOn(process, 'stdin', 'get').mockReturnValue(terminal);
       process.stderr.isTTY = true;
@@ -90,7 +90,7 @@ describeWithSshd('trust, where a machine stands behind a bastion', () => {
     });
 
     it.each(['yes', ' YES '])(
-      'writes what was shown after %j, and asks again for what it learns then',
+      "writes the bastion's key after the answer %j, and asks again for the machine's key",
       async answer => {
         answers = [answer, answer];
         expect([await run(false), answers]).toEqual([0, []]);
@@ -99,14 +99,14 @@ describeWithSshd('trust, where a machine stands behind a bastion', () => {
       },
     );
 
-    it.each(['no', 'y', ''])('writes nothing after %j', async answer => {
+    it.each(['no', 'y', ''])('writes nothing after the answer %j', async answer => {
       answers = [answer];
       expect([await run(false), answers]).toEqual([1, []]);
       expect(said).toMatch(/SHA256:.+ssh-keygen -lf \/etc\/ssh\/ssh_host_ed25519_key\.pub.+Nothing was written/s);
       expect(() => readFileSync(knownHosts())).toThrow('ENOENT');
     });
 
-    it('keeps what was agreed to when the next answer is no', async () => {
+    it("keeps the accepted key of the bastion when the machine's key is declined", async () => {
       answers = ['yes', 'no'];
       await run(false);
       expect(readFileSync(knownHosts(), 'utf8')).toBe(`${line(gate)}\n`);

@@ -30,8 +30,8 @@ const keyFile = (name: string, text: string): string => {
   return file;
 };
 
-describe('with --identity', () => {
-  it('asks for the passphrase of the key once a run, and again after a slip, and shows nothing of it', async () => {
+describe('loading the SSH key given with --identity', () => {
+  it('asks for the passphrase once per run, asks again after a wrong one, and never echoes it', async () => {
     const file = keyFile('locked', lockedKey(keyPair().private, 'a secret'));
     terminal.answers = ['a slip', 'a secret'];
     for (const { keys } of [await loadUserSshKeys(file), await loadUserSshKeys(file)])
@@ -39,13 +39,13 @@ describe('with --identity', () => {
     expect(terminal.said).toBe(`Passphrase of ${file}: \n`.repeat(2));
   });
 
-  it('asks nothing of a key that needs no passphrase', async () => {
+  it('does not prompt if the key has no passphrase', async () => {
     terminal.answers = [];
     expect((await loadUserSshKeys(keyFile('open', keyPair().private))).keys).toMatchObject([{ state: 'open' }]);
     expect(terminal.said).toBe('');
   });
 
-  it('refuses a key that nobody opens', async () => {
+  it('fails after three wrong passphrases', async () => {
     terminal.answers = ['wrong', 'wrong', 'wrong'];
     const file = keyFile('locked', lockedKey(keyPair().private, 'a secret'));
     await expect(loadUserSshKeys(file)).rejects.toMatchObject({ problem: { code: 'E_KEY_FORMAT' } });
@@ -61,7 +61,7 @@ async function foundKeys(identity?: string): Promise<Keyring> {
 
 const publicHalf = (text: string): Buffer => Buffer.from(text.split(' ')[1] ?? '', 'base64');
 
-describe('of ssh-agent and ~/.ssh', () => {
+describe('finding SSH keys in ssh-agent and ~/.ssh', () => {
   let agent: SshAgent | undefined;
   const started = (...keys: readonly string[]): void => {
     agent = new SshAgent(...keys);
@@ -78,7 +78,7 @@ describe('of ssh-agent and ~/.ssh', () => {
       return `${name} in ${file === null ? 'agent' : 'file'}`;
     });
 
-  it('SSH_PRIVATE_KEY is the only one, where it is set', async () => {
+  it('uses only SSH_PRIVATE_KEY if that is set', async () => {
     const given = keyPair();
     keyFile('.ssh/id_rsa', keyPair().private);
     started(keyPair().private);
@@ -88,7 +88,7 @@ describe('of ssh-agent and ~/.ssh', () => {
     expect(found.keys[0]?.file).toBe('SSH_PRIVATE_KEY');
   });
 
-  it('those of the agent come first, and among them those that are in ~/.ssh too, as with ssh', async () => {
+  it("offers the agent's keys first, starting with those that are also in ~/.ssh, as ssh does", async () => {
     const pairs = { other: keyPair(), both: keyPair(), own: keyPair(), older: keyPair() };
     started(pairs.other.private, pairs.both.private);
     keyFile('.ssh/id_ed25519', pairs.own.private);
@@ -99,14 +99,14 @@ describe('of ssh-agent and ~/.ssh', () => {
     expect(terminal.said).toBe('');
   });
 
-  it('a key of the agent comes first too where only its public half is in ~/.ssh', async () => {
+  it('prefers an agent key whose public key file is in ~/.ssh', async () => {
     const pairs = { other: keyPair(), chosen: keyPair() };
     started(pairs.other.private, pairs.chosen.private);
     keyFile('.ssh/id_ecdsa.pub', pairs.chosen.public);
     expect(order(await foundKeys(), pairs)).toEqual(['chosen in agent', 'other in agent']);
   });
 
-  it('those in ~/.ssh are found where ssh-agent holds none, is gone, or does not answer', async () => {
+  it('uses the keys in ~/.ssh if ssh-agent is empty, gone or does not answer', async () => {
     const pairs = { own: keyPair() };
     keyFile('.ssh/id_ecdsa', pairs.own.private);
     const found = async () => order(await foundKeys(), pairs);
@@ -120,7 +120,7 @@ describe('of ssh-agent and ~/.ssh', () => {
     silent.close();
   });
 
-  it('a passphrase is asked for when a machine knows the key, not before', async () => {
+  it('asks for a passphrase only when the key is needed', async () => {
     const source = keyFile('.ssh/id_ed25519', lockedKey(keyPair().private, 'a secret'));
     const { keys } = await foundKeys();
     expect([keys[0]?.state, terminal.said]).toEqual(['locked', '']);
@@ -129,14 +129,14 @@ describe('of ssh-agent and ~/.ssh', () => {
     expect([keys[0]?.state, terminal.said]).toEqual(['open', `Passphrase of ${source}: \n`]);
   });
 
-  it('a damaged key does not keep the others from being used', async () => {
+  it('skips a damaged key and uses the others', async () => {
     keyFile('.ssh/id_ed25519', 'damaged');
     await expect(foundKeys()).rejects.toMatchObject({ problem: { code: 'E_KEY_FORMAT' } });
     keyFile('.ssh/id_rsa', keyPair().private);
     expect((await foundKeys()).keys).toHaveLength(1);
   });
 
-  it('--identity chooses a key of the agent by its public half, which needs no passphrase', async () => {
+  it('selects the agent key that matches --identity, without asking for a passphrase', async () => {
     const [chosen, other] = [keyPair(), keyPair()];
     started(other.private, chosen.private);
     const pub = keyFile('chosen.pub', chosen.public);
@@ -149,7 +149,7 @@ describe('of ssh-agent and ~/.ssh', () => {
     });
   });
 
-  it('certificates and security keys are named, because ssh uses them and this program cannot', async () => {
+  it('lists certificates and security keys as unusable', async () => {
     const own = keyFile('.ssh/id_ed25519', keyPair().private);
     const authority = keyFile('authority', keyPair().private);
     execFileSync('sh', ['-c', `ssh-keygen -y -f ${own} > ${own}.pub; ssh-keygen -q -s ${authority} -I ada ${own}.pub`]);

@@ -92,26 +92,26 @@ const LOOKS =
 /** The advice that a story follows on machines: code or health check, pieces, file and title of the test. */
 const IN_STORIES: readonly (readonly [string, readonly string[], string, string])[] = [
   ['D_OLD_ADDRESS', ['deploy'], 'new-address.lab', 'its BE keeps its id and its tablets, and its FE joins anew'],
-  [
-    'certificate',
-    ['restart'],
-    'wear.lab',
-    'warns of a certificate that runs out, until its FE has restarted with a new one',
-  ],
+  ['certificate', ['restart'], 'wear.lab', 'warn of an expiring certificate until its FE has restarted with a new one'],
   [
     'tablet-versions',
     ['tablet_max_versions', 'be_conf', 'deploy'],
     'wear.lab',
-    'warns of many versions while loads still pass, until their limit is raised',
+    'warn of a tablet with many versions until tablet_max_versions is raised',
   ],
-  ['connections', ['restart'], 'connections.lab', 'loses the connections of an FE that a person restarts'],
+  [
+    'connections',
+    ['restart'],
+    'connections.lab',
+    'does not prevent `restart` of a full FE, which frees its connections',
+  ],
   [
     'connections',
     ['qe_max_connection', 'fe_conf', 'deploy'],
     'connections.lab',
-    'does not hold up the deploy that raises the limit, and costs no row',
+    'does not block the deploy that raises the connection limit',
   ],
-  ['D_HOST_KEY', ['trust'], 'terminal.sandbox', 'trusts them after a yes'],
+  ['D_HOST_KEY', ['trust'], 'terminal.sandbox', '`trust --yes` writes both host keys to known_hosts'],
 ];
 
 const OUTSIDE = 'it changes Linux on the machine, which the model does not have';
@@ -148,7 +148,7 @@ function allAdvice(): (readonly [code: string, advice: string])[] {
   ];
 }
 
-it('each key and each command that an advice names is followed by a test', () => {
+it('every cluster.yaml key and command that diagnose advises is exercised by a test', () => {
   const followed = new Set([
     ...ADVISED.flatMap(({ code, follows }) => follows.map(piece => `${code} ${piece}`)),
     ...IN_STORIES.flatMap(([code, pieces]) => pieces.map(piece => `${code} ${piece}`)),
@@ -160,6 +160,6 @@ it('each key and each command that an advice names is followed by a test', () =>
   expect(left.filter(piece => NOT_FOLLOWED.every(([sign]) => !sign.test(piece)))).toEqual([]);
 });
 
-it.each(IN_STORIES)('the story that follows the advice of %s exists', (_code, _pieces, story, title) => {
+it.each(IN_STORIES)('the e2e test that follows the advice for %s exists', (_code, _pieces, story, title) => {
   expect(readFileSync(`test/e2e/${story}.test.ts`, 'utf8')).toContain(`it('${title}'`);
 });

@@ -601,29 +601,29 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   ['a start that is not over', FE, { row: {}, container: { health: 'starting' } }, 'D_STARTING', /starting/],
 ];
 
-describe('the most likely cause', () => {
-  it.each(table)('of %s', (_, key, sickness, code, seen) => {
+describe('diagnose', () => {
+  it.each(table)('names the right cause first for %s', (_, key, sickness, code, seen) => {
     expect(first(key, sickness)).toEqual({ code, seen: expect.stringMatching(seen) });
   });
 
-  it('is known for every sign in the table of causes', () => {
+  it('has a test case for every entry in its table of known causes', () => {
     const tested = new Set(table.map(([, , , code]) => code));
     // Below: it needs more than one node that is ill.
     expect(KNOWN_CAUSES.map(cause => cause.code).filter(code => !tested.has(code))).toEqual(['D_QUORUM_LOST']);
   });
 
-  it('comes with one sentence of cause and one of what to do', () => {
+  it('words each cause and its advice as full sentences', () => {
     for (const { cause, todo } of table.flatMap(([, key, sickness]) => diagnosed(key, sickness))) {
       expect(cause).toMatch(/^([A-Z]|root ).*\.$/s);
       expect(todo).toMatch(/^[A-Z].*\.$/s);
     }
   });
 
-  it('is not looked for where all is well', () => {
+  it('reports nothing for a healthy cluster', () => {
     expect(diagnoseCluster(desired, healthy, new Map())).toEqual([]);
   });
 
-  it('is a way that is cut though every row is healthy, told once', () => {
+  it('reports a blocked port between machines once, even when StarRocks shows all nodes alive', () => {
     const reach = { '10.0.0.2>10.0.0.3:8060': 'timeout' } as const;
     const seen = '10.0.0.2 cannot reach 10.0.0.3:8060 (brpc_port)';
     expect(diagnoseCluster(desired, healthy, answersWith(BE, { reach }))).toEqual([
@@ -634,27 +634,27 @@ describe('the most likely cause', () => {
     expect(found.filter(one => one.code === 'D_BLOCKED').map(one => one.node)).toEqual([BE]);
   });
 
-  it('of nothing known is said to be unknown, with what is seen', () => {
+  it('reports an unrecognised failure as unknown, with the errors that it saw', () => {
     const found = first(FE, { row: { err_msg: 'strange' }, log: 'INFO fine\nERROR something odd\nINFO fine' });
     expect(found.code).toBe('D_UNKNOWN');
     expect(found.seen).toContain('Alive=false, ErrMsg: strange');
     expect(found.seen).toContain('ERROR something odd');
   });
 
-  it('is at most one of three', () => {
+  it('reports at most three causes for a node', () => {
     const everything = table.flatMap(([, key, { log }]) => (key === FE && log !== undefined ? [log] : [])).join('\n');
     expect(diagnosed(FE, { log: everything })).toHaveLength(3);
   });
 });
 
-describe('signs that are no signs', () => {
-  it('are kills of other programs for memory', () => {
+describe('diagnose does not blame a failure on', () => {
+  it('out-of-memory kills of other programs', () => {
     const end = { status: 'exited', exit_code: 137 };
     const facts = { last_oom_kill: 'Out of memory: Killed process 4 (chrome)' };
     expect(first(BE, { container: { state: 'exited' }, end, facts }).code).toBe('D_STOPPED');
   });
 
-  it('are log files from before StarRocks logged to its console', () => {
+  it('old log files when the container has a console log', () => {
     const answers = answersWith(FE, { log: '2026-12-01 08:00:03.101Z INFO (main|1) [A.b():1] fine' });
     const there = answers.get('10.0.0.2');
     if (there === undefined) throw new Error('it was asked');
@@ -666,7 +666,7 @@ describe('signs that are no signs', () => {
     expect(diagnoseCluster(desired, worldWith(FE, {}), answers).map(one => one.code)).toEqual(['D_PERMISSION']);
   });
 
-  it('are followers that a first deploy has not reached, beside a founding FE that fails', () => {
+  it('followers that are not deployed yet, when the first FE of a new cluster fails', () => {
     const bare = (one: ObservedMachine): ObservedMachine => ({ ...emptyMachine(), disks: one.disks });
     const founding = ['10.0.0.1', '10.0.0.3'].reduce(
       (before, address) => withMachine(before, address, bare),
@@ -677,13 +677,13 @@ describe('signs that are no signs', () => {
     expect(found.map(one => one.code)).toEqual(['D_UNKNOWN']);
   });
 
-  it('are lines from before it was last up', () => {
+  it("log lines from before the node's last successful start", () => {
     const log =
       'WARN current node is not added to the group. please add it first.\nINFO FE started successfully\nINFO odd';
     expect(first(FE, { log }).code).toBe('D_UNKNOWN');
   });
 
-  it('are clocks that are right, beside one that is wrong', () => {
+  it("correct clocks, when another machine's clock is wrong", () => {
     const world = worldWith(FE, {});
     const wrong = world.hosts['10.0.0.3'];
     if (wrong?.known !== true) throw new Error('it is known');
@@ -695,7 +695,7 @@ describe('signs that are no signs', () => {
     expect(clocks.map(({ node }) => node)).toEqual(['10.0.0.3']);
   });
 
-  it('are clocks that agree with each other and not with the runner', () => {
+  it("clocks that agree with each other but differ from the runner's", () => {
     const hosts = Object.entries(worldWith(FE, {}).hosts).map(([address, answer]) => [
       address,
       answer.known ? knownValue({ ...answer.value, clock_skew_ms: 60_000 }) : answer,
@@ -704,7 +704,7 @@ describe('signs that are no signs', () => {
     expect(diagnoseCluster(desired, world, new Map()).map(one => one.code)).not.toContain('D_CLOCK');
   });
 
-  it('are ports that are refused: the way is open', () => {
+  it('a firewall when the connection is refused, not dropped', () => {
     expect(first(FE, { reach: { '10.0.0.2>10.0.0.1:9010': 'refused' } }).code).not.toBe('D_BLOCKED');
   });
 });
@@ -714,42 +714,42 @@ describe('a crash loop', () => {
   const at = (time: string) => ({ now: String(Date.parse(time) / 1000) });
   const codes = (sickness: Sickness) => diagnosed(BE, sickness).map(one => one.code);
 
-  it('is seen between two ends', () => {
+  it('is detected even while the container runs between two crashes', () => {
     const seen = first(BE, { container: started, facts: at('2026-12-01T08:00:20Z') });
     expect(seen).toEqual({ code: 'D_CRASHES', seen: '9 restarts' });
   });
 
-  it('is none when the last of its restarts is long ago', () => {
+  it('is not reported when the last restart was long ago', () => {
     expect(codes({ container: started, facts: at('2026-12-01T09:00:00Z') })).toEqual(['D_UNKNOWN']);
     expect(codes({ container: started })).toEqual(['D_UNKNOWN']);
   });
 
   const coming = { container: { health: 'starting' }, row: { err_msg: 'Connection refused' } } as const;
 
-  it('is no reason to wait a minute', () => {
+  it('is reported as crashes, not as a node that is still starting', () => {
     expect(codes(coming)).toEqual(['D_NOT_LISTENING', 'D_STARTING']);
     const container = { ...coming.container, ...started };
     expect(codes({ ...coming, container, facts: at('2026-12-01T08:00:20Z') })).toEqual(['D_CRASHES']);
   });
 
-  it('need not be counted first if the log names a fault', () => {
+  it('is reported by the fault in its log, without waiting for a restart count', () => {
     expect(codes({ ...coming, log: DAMAGED_HEADERS })).toEqual(['D_TABLETS_DAMAGED']);
   });
 
-  it('is not called a container that somebody stopped', () => {
+  it('is not reported as a container that somebody stopped', () => {
     expect(codes({ container: { state: 'restarting' } })).toEqual(['D_CRASHES']);
   });
 });
 
-describe('a processor', () => {
-  it('that is an ARM has no AVX2, and needs none', () => {
+describe('the AVX2 diagnosis', () => {
+  it('does not blame an ARM processor for lacking AVX2', () => {
     const arm = { facts: { avx2: '-' }, log: '*** SIGILL received by PID 25' };
     expect(diagnosed(BE, arm).map(one => one.code)).toEqual(['D_UNKNOWN']);
     expect(first(BE, { facts: { avx2: 'no' } }).code).toBe('D_NO_AVX2');
   });
 });
 
-describe('a lost majority', () => {
+describe('a lost majority of FEs', () => {
   const silent = (state: 'exited' | 'running') => {
     const hosts = Object.entries(healthy.hosts).map(([address, answer]) => {
       if (!answer.known || address === '10.0.0.1') return [address, answer];
@@ -765,7 +765,7 @@ describe('a lost majority', () => {
     };
   };
 
-  it('is told with how many followers run', () => {
+  it('is reported with the number of running followers', () => {
     expect(diagnoseCluster(desired, silent('exited'), new Map())).toMatchObject([
       { node: '10.0.0.1/starrocks-fe', code: 'D_QUORUM_LOST', seen: '1 of 3 followers run, and 2 are needed' },
       { node: FE, code: 'D_STOPPED' },
@@ -773,14 +773,14 @@ describe('a lost majority', () => {
     ]);
   });
 
-  it('is told by an FE that misses the others', () => {
+  it("is detected from InsufficientReplicasException in an FE's log", () => {
     const log = 'com.sleepycat.je.rep.InsufficientReplicasException: Commit policy: SIMPLE_MAJORITY required 1 replica';
     const found = diagnoseCluster(desired, silent('running'), answersWith(FE, { log })).find(one => one.node === FE);
     expect(found).toMatchObject({ code: 'D_QUORUM_LOST', seen: log });
   });
 });
 
-describe('rows of an FE that founded a cluster of its own, while the true leader is down', () => {
+describe('when the answering FE shows a cluster id that other FEs do not have, diagnose', () => {
   const rows = healthy.cluster.known ? healthy.cluster.value : null;
   if (rows === null) throw new Error('the healthy world has rows');
   const founder = { ...rows.frontends[0], host: '10.0.0.3', role: 'LEADER', cluster_id: '42' } as FrontendRow;
@@ -792,7 +792,7 @@ describe('rows of an FE that founded a cluster of its own, while the true leader
     cluster: knownValue({ ...rows, answering_fe: '10.0.0.3', leader: '10.0.0.3', frontends: [founder], backends: [] }),
   });
 
-  it('are not taken for the cluster’s: nobody is told that the data of all others is foreign', () => {
+  it('reports a second cluster, not foreign data on all other nodes, if most FEs have another id', () => {
     const found = diagnoseCluster(desired, world('10.0.0.3'), new Map());
     expect(found.filter(one => one.code === 'D_CLUSTER_ID')).toEqual([]);
     const first = (node: string) => found.find(one => one.node === node);
@@ -804,7 +804,7 @@ describe('rows of an FE that founded a cluster of its own, while the true leader
     );
   });
 
-  it('are the cluster’s where most FEs carry its id', () => {
+  it('blames the FE with the other id if most FEs share the id of the answering FE', () => {
     const found = diagnoseCluster(desired, world('10.0.0.1', '10.0.0.3'), new Map());
     expect(found.find(one => one.node === FE)?.code).toBe('D_CLUSTER_ID');
   });
@@ -828,13 +828,13 @@ describe('a machine', () => {
     ['10.0.0.2 cannot be reached over SSH: connect ETIMEDOUT', 'D_UNREACHABLE'],
     ['10.0.0.2 cannot be reached over SSH: ECONNREFUSED', 'D_SSH_REFUSED'],
     ['Cannot reach 10.0.0.2 through the bastion gate: gate cannot be reached over SSH: ECONNREFUSED.', 'D_BASTION'],
-  ])('that nobody could look at: %s', (reason, code) => {
+  ])('that cannot be inspected over SSH gets the matching diagnosis code: %s', (reason, code) => {
     expect(diagnoseCluster(desired, away(reason), new Map())).toEqual([
       expect.objectContaining({ node: '10.0.0.2', code, seen: reason }),
     ]);
   });
 
-  it('without a usable Docker is told once, and not as one that was never deployed to', () => {
+  it('without a usable Docker is reported once, and not as undeployed', () => {
     const world = worldWith(FE, {
       machine: one => ({ ...one, containers: [], docker: unknownWithReason('its daemon does not run') }),
     });
@@ -847,7 +847,7 @@ describe('a machine', () => {
     ]);
   });
 
-  it('of another cluster is told with its name, and not as one that was never deployed to', () => {
+  it("of another cluster is reported with that cluster's name, and not as undeployed", () => {
     const marker = { cluster: 'billing', repository: 'a/b', commit: '', run: '', time: '' };
     const world = worldWith(FE, { machine: one => ({ ...one, containers: [], last_deploy: marker }) });
     expect(diagnoseCluster(desired, world, new Map())).toEqual([
@@ -859,7 +859,7 @@ describe('a machine', () => {
     ]);
   });
 
-  it('in maintenance is left alone', () => {
+  it('in maintenance gets no diagnosis', () => {
     const resting = cluster([{}, { maintenance: true }, {}]);
     expect(
       diagnoseCluster(resting, { ...deployed(desired), hosts: away('it is in maintenance').hosts }, new Map()),
@@ -867,15 +867,15 @@ describe('a machine', () => {
   });
 });
 
-describe('text from a stranger', () => {
-  it('is shown at a length that a table bears', () => {
+describe('untrusted text from logs and error messages', () => {
+  it('is truncated to fit a table cell', () => {
     const [one] = diagnosed(BE, { row: { err_msg: `Unmatched token ${'x'.repeat(100_000)}` } });
     expect(one?.seen.length).toBeLessThan(400);
     const [other] = diagnosed(FE, { log: `Permission denied ${'y'.repeat(100_000)}` });
     expect(other?.seen.length).toBeLessThan(400);
   });
 
-  it('is read through the colours of a log', () => {
+  it('is matched and shown without ANSI colour codes', () => {
     expect(first(FE, { log: '\u001b[31mERROR\u001b[0m Permission\u001b[1m denied' })).toEqual({
       code: 'D_PERMISSION',
       seen: 'ERROR Permission denied',

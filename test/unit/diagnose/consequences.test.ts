@@ -37,11 +37,11 @@ const logs = (...addresses: readonly string[]): Map<string, ProbeAnswer> =>
     ]),
   );
 
-describe('an FE that ends because of its conf', () => {
+describe('an FE that crashes because of its fe.conf', () => {
   const desired = cluster([{}], { default_replication_num: 1 });
   const world = crashing(deployed(desired), ['10.0.0.1']);
 
-  it('is the only cause where it is the only FE, with what this run has changed', () => {
+  it('is the only reported cause in a one-FE cluster, along with the conf change of this run', () => {
     const changes = new Map([['10.0.0.1/starrocks-fe', 'conf/fe/fe.conf differs']]);
     const found = diagnoseCluster(desired, world, logs('10.0.0.1'), changes);
     expect(found.map(({ node, code }) => [node, code])).toEqual([['10.0.0.1/starrocks-fe', 'D_CRASHES']]);
@@ -50,14 +50,14 @@ describe('an FE that ends because of its conf', () => {
     expect(found[0]?.todo).toMatch(/^Take that change back and deploy/);
   });
 
-  it('is not called a lost majority by the run that waits for it', () => {
+  it('is not diagnosed as a lost majority by the run that waits for it', () => {
     const v = readOnlyView(desired, world);
     const [fe] = v.frontends;
     if (fe === undefined) throw new Error('it has an FE');
     expect(diagnoseFromLog(v, fe, LOG)).toBeNull();
   });
 
-  it('explains why the other FEs wait', () => {
+  it('is reported as the cause, instead of a lost majority or waiting BEs', () => {
     const three = cluster([{}, {}, {}]);
     const two = crashing(deployed(three), ['10.0.0.1', '10.0.0.2']);
     const alone = {
@@ -74,7 +74,7 @@ describe('an FE that ends because of its conf', () => {
   });
 });
 
-it('a cluster that nobody has deployed yet has one thing to do', () => {
+it('a cluster that was never deployed gets a single diagnosis, D_NOT_DEPLOYED', () => {
   const desired = cluster([{}, {}, {}]);
   expect(diagnoseCluster(desired, emptyWorld(desired), new Map())).toMatchObject([
     { node: 'cluster', code: 'D_NOT_DEPLOYED' },

@@ -51,14 +51,14 @@ function differences(
   return answer?.known === true ? (answer.value.hand_made_containers[0]?.conf_differences ?? []) : [];
 }
 
-describe('the conf of a hand-made FE', () => {
-  it('equals ours, whether its values stand there or come from the environment', () => {
+describe('comparing a manually started FE container with the compiled one', () => {
+  it('finds no difference in an equal conf, whether values are literal or come from the environment', () => {
     expect(differences(compiled, env)).toEqual([]);
     const literal = compiled.replace(/\$\{(\w+)\}/g, (whole, name: string) => env[name] ?? whole);
     expect(differences(literal, {})).toEqual([]);
   });
 
-  it('loses nothing of a container that has the compiled mounts, or the usual ones', () => {
+  it('accepts the compiled mounts, and the usual StarRocks mounts', () => {
     const { services } = parse(sample.text(HOST, 'docker-compose.yml'));
     const volumes: readonly string[] = services['starrocks-fe'].volumes;
     const ours = Object.fromEntries(volumes.map(volume => volume.split(':', 2).reverse()));
@@ -71,7 +71,7 @@ describe('the conf of a hand-made FE', () => {
     expect(differences(compiled, env, 'starrocks-fe', Object.fromEntries(usual))).toEqual([]);
   });
 
-  it('misses neither variables for other programs nor the script that started it', () => {
+  it('ignores environment variables for other programs and the old start script', () => {
     const given = { ...env, LOCAL_HOST: '10.0.0.1', KAFKA_HOST: '10.0.0.9' };
     const script = { '/opt/starrocks/fe_entrypoint.sh': '/srv/start.sh' };
     expect(differences(compiled, given, 'starrocks-fe', script)).toEqual([]);
@@ -83,7 +83,7 @@ describe('the conf of a hand-made FE', () => {
     ]);
   });
 
-  it('is told value by value where it does not', () => {
+  it('lists each conf value that differs', () => {
     const other = compiled.replace('${HTTP_PORT}', '18030');
     expect(differences(`${other}\nqe_slow_log_ms = 7\n`, env)).toEqual([
       'fe.conf: http_port is 18030 instead of 8030',
@@ -91,7 +91,7 @@ describe('the conf of a hand-made FE', () => {
     ]);
   });
 
-  it('keeps its secrets to itself, also those that come from the environment', () => {
+  it('hides secret values, also those from the environment', () => {
     const options = '-Xmx${FE_HEAP_MIB}m -Dstore.password=hunter2';
     const other = `${compiled.replace('-Xmx${FE_HEAP_MIB}m', options)}\nssl_keystore_password = \${KEYSTORE}\n`;
     expect(differences(other, { ...env, KEYSTORE: 'hunter2' })).toEqual([
@@ -101,7 +101,7 @@ describe('the conf of a hand-made FE', () => {
     ]);
   });
 
-  it('is told which environment variables it would lose, but not those of the image or of the compiler', () => {
+  it('lists the environment variables that would be lost, except those of the image or compiler', () => {
     const image = { JAVA_HOME: '/lib/jvm/default-java', PATH: '/usr/bin', HOST_TYPE: 'IP', MYSQL_PWD: 'hunter2' };
     expect(differences(compiled, { ...env, ...image })).toEqual([]);
     expect(differences(compiled, { ...env, LANG: 'C' })).toEqual([
@@ -109,7 +109,7 @@ describe('the conf of a hand-made FE', () => {
     ]);
   });
 
-  it('keeps a secret variable that the next deploy brings, and is told how to keep another', () => {
+  it('accepts a secret variable that the deploy supplies, and suggests `fe_secrets` for others', () => {
     const hand = { ...handMade, env: { AWS_SECRET_ACCESS_KEY: 'hunter2' } };
     expect(containerDifferences(hand, '', ['AWS_SECRET_ACCESS_KEY'])).toEqual([]);
     expect(containerDifferences(hand, '')).toEqual([
@@ -117,7 +117,7 @@ describe('the conf of a hand-made FE', () => {
     ]);
   });
 
-  it('is told of limits that differ, each with its key', () => {
+  it('lists resource limits that differ, each with its cluster.yaml key', () => {
     const compose = 'services: { starrocks-fe: { cpu_quota: 400000, ulimits: { core: { soft: 0, hard: 0 } } } }';
     expect(containerDifferences({ ...handMade, cpus: 4, limits: { core: 0 } }, compose)).toEqual([]);
     expect(containerDifferences({ ...handMade, cpus: 8 }, compose)).toEqual([
@@ -139,7 +139,7 @@ describe('the conf of a hand-made FE', () => {
     ]);
   });
 
-  it('is told when the next container runs as another user', () => {
+  it('reports that the new container would run as another user', () => {
     const command = ['bash', '/opt/starrocks/run/bin/as-user.sh', '1000', 'fe', 'bash', 'fe-entrypoint.sh'];
     const compose = JSON.stringify({ services: { 'starrocks-fe': { command } } });
     expect(containerDifferences({ ...handMade, user: '1000:1000' }, compose)).toEqual([]);
@@ -149,7 +149,7 @@ describe('the conf of a hand-made FE', () => {
     ]);
   });
 
-  it('is told which names it would lose, however Docker writes them', () => {
+  it("lists the `extra_hosts` names that would be lost, in any of Docker's notations", () => {
     const command = ['bash', 'with-names.sh', '10.0.0.9 kafka-1', 'fe80::1 nn', '--', 'bash', 'fe-entrypoint.sh'];
     const compose = JSON.stringify({ services: { 'starrocks-fe': { command } } });
     const extra_hosts = ['kafka-1:10.0.0.9', 'nn:fe80::1', 'nn=[fe80::1]'];
@@ -159,7 +159,7 @@ describe('the conf of a hand-made FE', () => {
     ]);
   });
 
-  it('is told which files and folders it would lose, and what to write', () => {
+  it('lists the mounted files that would be lost, with the cluster.yaml line that keeps them', () => {
     const own = { '/opt/starrocks/fe/log': '/log', '/opt/starrocks/fe/conf/fe.conf': '/a/fe.conf' };
     const mounts = {
       ...own,
@@ -177,7 +177,7 @@ describe('the conf of a hand-made FE', () => {
     ]);
   });
 
-  it('is told which environment variables are new to it, or have another value', () => {
+  it('lists environment variables that would be added or get another value', () => {
     const compose = `services: { starrocks-fe: { environment: ["TZ=UTC", "A=$$5=x"] } }`;
     const told = (given: Record<string, string>) => containerDifferences({ ...handMade, env: given }, compose);
     expect(told({ TZ: 'UTC', A: '$5=x' })).toEqual([]);
@@ -191,25 +191,25 @@ describe('the conf of a hand-made FE', () => {
     ['in other units', '-Xmx1g', 1024],
     ['said twice, the last counts', '-Xmx512m -Xmx2048m', 2048],
     ['not said', '', 8192],
-  ])('is told where its heap is another one: %s', (_what, options, heap) => {
+  ])('reports a different heap size: %s', (_what, options, heap) => {
     const other = compiled.replace('-Xmx${FE_HEAP_MIB}m', options);
     const ours = Number(env['FE_HEAP_MIB']);
     expect(differences(other, env)).toEqual([`fe.conf: the heap (-Xmx) is ${heap} MiB instead of ${ours} MiB`]);
     expect(differences(compiled.replace('-Xmx${FE_HEAP_MIB}m', `-Xmx${ours * 1024}k`), env)).toEqual([]);
   });
 
-  it('is told which options its JVM would lose, and which key keeps them', () => {
+  it('lists the JVM options that would be lost, and the key that keeps them', () => {
     const other = compiled.replace('-XX:+UseG1GC', '-XX:+UseZGC -Xms1g -Djava.security.krb5.conf=/etc/krb5.conf -ea');
     expect(differences(other, env)).toEqual([
       'fe.conf: the JVM would lose -Djava.security.krb5.conf=/etc/krb5.conf -ea; keep it with `fe_java_options`',
     ]);
   });
 
-  it('may log as it likes', () => {
+  it('ignores a different log level', () => {
     expect(differences(`${compiled}\nsys_log_level = WARN\n`, env)).toEqual([]);
   });
 
-  it('is told of a time for which it keeps its logs, where somebody has set one', () => {
+  it('reports a different log retention only if fe.conf sets one', () => {
     const line = /^audit_log_delete_age = .*$/m;
     expect(differences(compiled.replace(line, ''), env)).toEqual([]);
     expect(differences(compiled.replace(line, 'audit_log_delete_age = 90d'), env)).toEqual([
@@ -217,18 +217,18 @@ describe('the conf of a hand-made FE', () => {
     ]);
   });
 
-  it('is not taken for equal when nobody could read it', () => {
+  it('reports an unreadable fe.conf instead of treating it as equal', () => {
     expect(differences(null, {})).toEqual(['its fe.conf could not be read']);
   });
 });
 
-describe('the conf of a hand-made BE', () => {
+describe('comparing a manually started BE container with the compiled one', () => {
   const ours = sample.text(HOST, 'conf/be/be.conf');
   const given = envOf('starrocks-be');
   const told = (conf: string) => differences(conf, given, 'starrocks-be');
   const java = /^JAVA_OPTS\w* = .*$/m;
 
-  it('is told what its JVM would lose, in the line that its start script takes', () => {
+  it('lists the JVM options that would be lost, from the JAVA_OPTS line that the start script uses', () => {
     expect(told(ours)).toEqual([]);
     const krb5 = '-Djava.security.krb5.conf=/etc/krb5.conf';
     const lost = [`be.conf: the JVM would lose ${krb5} -Xmx12G; keep it with \`be_java_options\``];
@@ -236,7 +236,7 @@ describe('the conf of a hand-made BE', () => {
     expect(told(ours.replace(java, `JAVA_OPTS="-ea"\nJAVA_OPTS_FOR_JDK_9_AND_LATER="${krb5} -Xmx12G"`))).toEqual(lost);
   });
 
-  it('may spill into its container, and is told of a folder for it that it would lose', () => {
+  it('accepts a spill folder inside the container, and reports a mounted one that would be lost', () => {
     const line = /^spill_local_storage_dir = .*$/m;
     expect(told(ours.replace(line, ''))).toEqual([]);
     const conf = ours.replace(line, 'spill_local_storage_dir = /nvme/spill');

@@ -16,7 +16,7 @@ function spoken(key: string, sickness: Sickness): string[] {
 }
 
 /** The leader has lost this node for a reason that its log does not tell. */
-describe('no cause speaks because of the log of', () => {
+describe('diagnose finds no failure cause in the healthy log of', () => {
   describe.each(HEALTHY_STARTS)('%s', which => {
     const key = which.startsWith('an FE') ? FE : BE;
 

@@ -26,7 +26,7 @@ const unreadable = [
 ].join('\n');
 
 describe('the excerpt of a log', () => {
-  it('is the errors of the start that failed, with the heads of their traces, while the next start has begun', () => {
+  it('shows the errors of the failed start with their first stack frames, even after a new start began', () => {
     const lines = logExcerpt(`${unreadable}\n${unreadable}\n${AGAIN}`);
     expect(lines.slice(1, 8)).toEqual([
       error('load meta block 12 failed'),
@@ -45,12 +45,12 @@ describe('the excerpt of a log', () => {
     expect(logExcerpt(AGAIN)).not.toEqual([]);
   });
 
-  it('is what the process wrote, in words that mean nothing here, while the next start has begun', () => {
+  it("shows the last start's output if it has no recognised error, even after a new start began", () => {
     const start = '2026-12-01T08:00:00Z be-entrypoint: starting with the storage of cluster 1';
     expect(logExcerpt([start, 'out of luck', start].join('\n'))).toEqual([start, 'out of luck']);
   });
 
-  it('is bounded, whatever the log holds', () => {
+  it('is limited in line count and line length', () => {
     const many = Array.from({ length: 5000 }, (_, at) =>
       error(`${'x'.repeat(at % 3000)} ${String.fromCharCode(97 + (at % 26))}`),
     );
@@ -59,18 +59,18 @@ describe('the excerpt of a log', () => {
     expect(Math.max(...lines.map(line => line.length))).toBeLessThan(450);
   });
 
-  it('says once what the log repeats', () => {
+  it('collapses repeated errors', () => {
     const repeated = Array.from({ length: 100 }, (_, at) => error(`try ${at} failed`));
     expect(logExcerpt([error('the reason'), ...repeated].join('\n'))[0]).toBe(error('the reason'));
     expect(logExcerpt([error('the reason'), ...repeated].join('\n'))).toHaveLength(7);
   });
 
-  it('leaves out the troubles from before the node was last up', () => {
+  it("leaves out errors from before the node's last successful start", () => {
     const lines = logExcerpt(`${unreadable}\n${AGAIN}\n${UP}\n${error('out of disk')}`);
     expect(lines).toEqual([error('out of disk')]);
   });
 
-  it('is the end of a log without an error', () => {
+  it('is the last 30 lines if the log has no error', () => {
     const waits = Array.from(
       { length: 50 },
       (_, at) => `2026-12-01T08:00:${at}Z fe-entrypoint: waiting for an FE, ${at} s`,
@@ -89,22 +89,25 @@ describe('the excerpt of a log', () => {
       'an entrypoint',
       '2026-12-01T08:00:00Z be-entrypoint: /run/starrocks-be.env: this line is not KEY=value: BE_PORT 9060',
     ],
-  ])('knows the complaint of %s', (_, line) => {
+  ])('includes an error line written by %s', (_, line) => {
     const log = `${AGAIN}\n${line}\n${AGAIN}`;
     expect(firstLogError(log)).toBe(line);
     expect(logExcerpt(log)).toContain(line);
   });
 });
 
-it.each(HEALTHY_STARTS.filter(which => !which.includes('joins')))('a healthy start has no first error: %s', which => {
-  expect(firstLogError(healthyStart(which, '4.1'))).toBeNull();
-});
+it.each(HEALTHY_STARTS.filter(which => !which.includes('joins')))(
+  'no error is found in the log of a healthy start: %s',
+  which => {
+    expect(firstLogError(healthyStart(which, '4.1'))).toBeNull();
+  },
+);
 
-it('a normal stop of a BE has no first error, and neither have the complaints of its start script', () => {
+it('no error is found in the log of a normal BE stop, or in the warnings of its start script', () => {
   expect(firstLogError(`${STOPPED}\n${BEGINNING}`)).toBeNull();
 });
 
-it('the counters of the tablet scheduler are no errors', () => {
+it("the tablet scheduler's failure counters are not taken for errors", () => {
   const counters =
     'TStat num of tablet being scheduled failed: 3464 (+130)\nTStat num of replica missing error: 746 (+0)';
   expect(firstLogError(`${UP}\n${counters}`)).toBeNull();
@@ -116,12 +119,12 @@ it('an error from the time when the node worked does not explain why later start
   expect(firstLogError([slow, BEGINNING, BEGINNING].join('\n'))).toBeNull();
 });
 
-it('the stack trace of a BE does not push its errors aside', () => {
+it("a BE's stack trace does not crowd its errors out of the log excerpt", () => {
   expect(firstLogError(FEW_FILES)).toContain('File descriptor number is less than 60000');
   expect(logExcerpt(FEW_FILES).filter(line => line.includes('@'))).toHaveLength(2);
 });
 
-describe('an end', () => {
+describe('the exit of a node', () => {
   const failed = (reason: string) => `${AGAIN}\n${error('StarRocksFE start failed')}\n${reason}`;
 
   it.each([
@@ -130,11 +133,11 @@ describe('an end', () => {
     failed('com.sleepycat.je.rep.RollbackException: (JE 18.3.16) node must be restarted'),
     '2026-12-01T08:05:00Z fe-entrypoint: no FE of the cluster answered within 300 s: 10.0.0.1:8030 is not ready.',
     '2026-12-01T08:05:00Z be-entrypoint: no FE registered this BE within 300 s: no FE was asked yet.',
-  ])('that may pass by itself is a normal one: %s', log => {
+  ])('counts as possibly transient for this log: %s', log => {
     expect(exitMayBeTransient(log)).toBe(true);
   });
 
-  it('for another reason is not, though the log is full of warnings that pass', () => {
+  it('does not count as transient for other errors, even among transient warnings', () => {
     expect(
       exitMayBeTransient(`${healthyStart('an FE that joins', '4.1')}\n${error('load meta block 12 failed')}`),
     ).toBe(false);

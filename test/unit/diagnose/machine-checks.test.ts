@@ -50,12 +50,12 @@ const asked = (from: World = world, what = all) =>
     all.flatMap(one => (one.kind === 'tcp' ? [`${address} ${one.address}:${one.port}`] : [])),
   );
 
-describe('the gate of a deploy', () => {
-  it('lets machines pass on which nothing is missing', () => {
+describe('the preflight check of a deploy', () => {
+  it('passes machines that meet every requirement', () => {
     expect(evaluatePreflight(compiled, world, answers())).toEqual({ problems: [], warnings: [] });
   });
 
-  it('asks each machine for the ways that it lives on', () => {
+  it('probes from each machine the ports of the other machines that its nodes need', () => {
     const from = (address: string): string[] =>
       asked().flatMap(way => (way.startsWith(`${address} `) ? [way.slice(address.length + 1)] : []));
     expect(from('10.0.0.1').toSorted()).toEqual([
@@ -81,32 +81,35 @@ describe('the gate of a deploy', () => {
     ]);
   });
 
-  it('does not ask for a way to a machine that was not reached', () => {
+  it('probes no ports of an unreachable machine', () => {
     const away = { ...world, hosts: { ...world.hosts, '10.0.0.2': unknownWithReason('it is off') } };
     expect(asked(away).filter(way => way.includes('10.0.0.2'))).toEqual([]);
   });
 
-  it('stops before a BE on a processor without AVX2', () => {
+  it('refuses a BE on a processor without AVX2', () => {
     const { problems } = evaluatePreflight(compiled, world, answers({ '10.0.0.2': answer({ avx2: 'no' }) }));
     expect(problems).toEqual([expect.objectContaining({ code: 'E_NO_AVX2', host: '10.0.0.2', step: 'plan' })]);
   });
 
-  it.each(['timeout', 'unreachable'] as const)('stops where a way between machines ends in %s', reach => {
-    const { problems } = evaluatePreflight(
-      compiled,
-      world,
-      answers({ '10.0.0.2': answer({}, { '10.0.0.1:9010': reach }) }),
-    );
-    expect(problems).toEqual([
-      expect.objectContaining({
-        code: 'E_BLOCKED',
-        host: '10.0.0.2',
-        message: expect.stringMatching(/^10\.0\.0\.2 cannot reach 10\.0\.0\.1:9010 \(edit_log_port\)\. /),
-      }),
-    ]);
-  });
+  it.each(['timeout', 'unreachable'] as const)(
+    'refuses the deploy when a connection between machines ends in %s',
+    reach => {
+      const { problems } = evaluatePreflight(
+        compiled,
+        world,
+        answers({ '10.0.0.2': answer({}, { '10.0.0.1:9010': reach }) }),
+      );
+      expect(problems).toEqual([
+        expect.objectContaining({
+          code: 'E_BLOCKED',
+          host: '10.0.0.2',
+          message: expect.stringMatching(/^10\.0\.0\.2 cannot reach 10\.0\.0\.1:9010 \(edit_log_port\)\. /),
+        }),
+      ]);
+    },
+  );
 
-  it.each(['open', 'refused', 'unknown'] as const)('passes where a way is %s', reach => {
+  it.each(['open', 'refused', 'unknown'] as const)('passes when a connection between machines is %s', reach => {
     const { problems } = evaluatePreflight(
       compiled,
       world,
@@ -115,7 +118,7 @@ describe('the gate of a deploy', () => {
     expect(problems).toEqual([]);
   });
 
-  it('warns of what costs time or data later, with the command', () => {
+  it('warns of swap, huge pages and slow name lookups without refusing the deploy', () => {
     const slow = answer({ reverse_lookup: 'hangs', swap_kib: '100', huge_pages: '[always] never', somaxconn: '1' });
     const { problems, warnings } = evaluatePreflight(compiled, world, answers({ '10.0.0.1': slow }));
     expect(problems).toEqual([]);
@@ -133,13 +136,13 @@ describe('the gate of a deploy', () => {
     expect(evaluatePreflight({ cluster: desired, files: lowered }, world, limited).warnings).toEqual([]);
   });
 
-  it('neither stops nor warns for what was not answered', () => {
+  it('neither refuses nor warns when the probes got no answer', () => {
     expect(evaluatePreflight(compiled, world, new Map())).toEqual({ problems: [], warnings: [] });
   });
 
   const watched = cluster([{}, { be: 2 }, { fe: null, be: 0, tools: '' }]);
 
-  it('asks a machine that only watches the cluster whether it reaches every FE and BE', () => {
+  it('probes whether the monitoring machine reaches every FE and BE', () => {
     expect(probesForPreflightChecks(watched, world, all).get('10.0.0.3')).toEqual([
       { kind: 'tcp', address: '10.0.0.1', port: 8030 },
       { kind: 'tcp', address: '10.0.0.2', port: 8030 },
@@ -175,7 +178,7 @@ describe('the gate of a deploy', () => {
     ).toMatchSnapshot();
   });
 
-  describe('the address of clients', () => {
+  describe('the virtual IP address for clients', () => {
     const front = { fe: null, be: 0, proxy: '', keepalived: '' };
     const behind = cluster([{}, front, front]);
     const refusals = (reach: Record<string, ConnectResult>, from: World = world) =>
@@ -198,18 +201,18 @@ describe('the gate of a deploy', () => {
       expect(refusals({ [`${MOVING}:3306`]: 'timeout', [`${MOVING}:22`]: 'unreachable' })).toEqual([]);
     });
 
-    it('may answer once a keepalived of the cluster has started with it', () => {
+    it("may answer once the cluster's own keepalived has started with it", () => {
       expect(tried(holding(world, '10.0.0.3'))).toEqual([]);
       expect(refusals({ [`${MOVING}:3306`]: 'open' }, holding(world, '10.0.0.3'))).toEqual([]);
     });
   });
 
-  it('leaves a machine in maintenance alone', () => {
+  it('does not probe a machine in maintenance', () => {
     const resting = cluster([{}, { maintenance: true }, { fe: null }]);
     expect([...probesForPreflightChecks(resting, world, all).keys()]).toEqual(['10.0.0.1', '10.0.0.3']);
   });
 
-  it('asks a machine where something is restarted what would keep it from coming back, and no other', () => {
+  it('before a restart, probes only the machine where the restart happens', () => {
     const kinds = [
       ...probesForPreflightChecks(desired, deployed(desired), waves(['restart', '10.0.0.2'], ['label', '10.0.0.1'])),
     ];
@@ -220,7 +223,7 @@ describe('the gate of a deploy', () => {
     expect(new Set(ways.map(way => way.split(' ')[0]))).toEqual(new Set(['10.0.0.2']));
   });
 
-  it('warns before a reboot where Docker would stay down, and the nodes with it', () => {
+  it('warns before a reboot if Docker does not start at boot', () => {
     const reboot = waves(['reboot', '10.0.0.2']);
     expect(probesForPreflightChecks(desired, deployed(desired), reboot).get('10.0.0.2')?.[0]).toMatchObject({
       beforeTask: 'reboot',
@@ -231,7 +234,7 @@ describe('the gate of a deploy', () => {
     ]);
   });
 
-  it('asks nothing when nothing is to be done, or what is down is to be started', () => {
+  it('probes nothing if the plan is empty or only starts stopped nodes', () => {
     const there = deployed(desired);
     expect(probesForPreflightChecks(desired, there, makePlan(desired, there, everything).waves).size).toBe(0);
     const down = stopped(there, '10.0.0.2', 'starrocks-be');
@@ -240,7 +243,7 @@ describe('the gate of a deploy', () => {
     expect(probesForPreflightChecks(desired, down, plan.waves).size).toBe(0);
   });
 
-  it('judges by the little that it asked before a restart', () => {
+  it('warns and refuses correctly from the few facts that it probes before a restart', () => {
     const machineFacts = { missing_tools: '', reverse_lookup: 'hangs', inodes_free: '17' };
     const brief = { ...answer(), machineFacts };
     const told = evaluatePreflight(compiled, world, new Map([['10.0.0.1', brief]]));

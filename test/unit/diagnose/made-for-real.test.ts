@@ -45,7 +45,7 @@ const named = (files: readonly string[], sign: RegExp): string[] => [
   ...new Set(files.flatMap(file => [...readFileSync(file, 'utf8').matchAll(sign)].map(([, code = '']) => code))),
 ];
 
-it('every cause is brought about on machines by a test, or it is said why not', () => {
+it('every diagnosis code is triggered by an e2e test, or has a listed reason why not', () => {
   const all = named(
     readdirSync(SOURCE, { recursive: true, encoding: 'utf8' })
       .filter(name => name.endsWith('.ts'))

@@ -81,8 +81,8 @@ const local = '127.0.0.1';
 /** Docker of a machine on which every container ended so. */
 const ended = (state: string) => `case $1 in version) ;; inspect) echo '${state}' ;; *) exit 1 ;; esac`;
 
-describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, by', shell => {
-  it('tells how a container ended, with Docker’s own words', async () => {
+describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnose runs on a machine with', shell => {
+  it("reports how a container exited, with Docker's error text", async () => {
     const m = machine(shell);
     program(m, 'docker', ended('created 128 false 0 error setting rlimit type 7: operation not permitted'));
     expect((await ask(m, [{ kind: 'container', service }])).containers).toEqual({
@@ -103,13 +103,13 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     });
   });
 
-  it('knows nothing of a container that is not there', async () => {
+  it('reports nothing for a container that does not exist', async () => {
     const m = machine(shell);
     program(m, 'docker', 'case $1 in version) ;; *) echo "Error: No such container" >&2; exit 1 ;; esac');
     expect((await ask(m, [{ kind: 'container', service }])).containers).toEqual({});
   });
 
-  it('brings the end of logs, standard error too', async () => {
+  it('returns the last lines of logs, including standard error', async () => {
     const m = machine(shell);
     const path = join(m.root, 'fe.log');
     writeFileSync(path, 'one\ntwo\nthree\n');
@@ -124,7 +124,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     ]);
   });
 
-  it('of megabytes of log brings the last ones', async () => {
+  it('returns only the last 200 kB of a huge log', async () => {
     const m = machine(shell);
     const path = join(m.root, 'fe.log');
     writeFileSync(path, `${'x'.repeat(3_000_000)}\nthe last line\n`);
@@ -140,7 +140,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect((await ask(m, [{ kind: 'file', name: 'a/fe.log', path, lines: 5 }])).logs).toEqual([]);
   });
 
-  it('takes no line of a log for an answer', async () => {
+  it('does not mistake log lines for probe results', async () => {
     const m = machine(shell);
     const path = join(m.root, 'fe.log');
     const forged = 'end b2sK\ntcp b3Blbgo=\nbegin c3RhcnJvY2tzLWhhCg==\n\u001b[31mred\u001b[0m\r\n';
@@ -162,14 +162,14 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect(connectResults).toEqual({ [`127.0.0.1:${port}`]: 'open', '127.0.0.1:1': 'refused' });
   });
 
-  it('asks a registry at its IPv6 address', async () => {
+  it('connects to an image registry at its IPv6 address', async () => {
     const m = machine(shell);
     program(m, 'docker', 'true');
     const image = `[::ffff:7f00:1]:${await openPort()}/starrocks/fe-ubuntu:4.1.8`;
     expect((await ask(m, [{ kind: 'registry', image }])).connectResults).toEqual({ [image]: 'open' });
   });
 
-  it.each(['nc', 'curl', 'nothing'])('reaches with %s where bash cannot', async tool => {
+  it.each(['nc', 'curl', 'nothing'])('falls back to %s for port checks when bash has no /dev/tcp', async tool => {
     const m = machine(shell);
     const port = await openPort();
     program(m, 'bash', 'echo "/dev/tcp: No such file or directory" >&2; exit 1');
@@ -190,7 +190,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     });
   });
 
-  it('asks all ports at once: twenty that are silent take no longer than one', async () => {
+  it('probes all ports in parallel, so twenty silent ports take no longer than one', async () => {
     const silent = await silentPorts(20);
     const port = await openPort();
     const questions = [...silent, port].map((port): ProbeQuestion => ({ kind: 'tcp', address: local, port }));
@@ -208,7 +208,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect(connectResults).toEqual({ [`${local}:${port}`]: 'open' });
   });
 
-  it('tells of a name server that does not answer', async () => {
+  it('reports a name server that does not answer', async () => {
     const m = machine(shell);
     program(m, 'getent', 'exit 124');
     const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.7', folder: m.deploy }];
@@ -217,7 +217,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect((await ask(m, asked)).machineFacts['reverse_lookup']).toBe('answers');
   });
 
-  it('tells the settings of the machine, for a folder that is not there yet too', async () => {
+  it("reports the machine's settings, even if the deploy folder does not exist yet", async () => {
     const m = machine(shell);
     const { machineFacts: facts } = await ask(m, [{ kind: 'machine', address: local, folder: join(m.root, 'a/b/c') }]);
     for (const name of [
@@ -241,7 +241,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect(facts['reserved_ports']).toMatch(/^[\d,-]*$/);
   });
 
-  it('takes a name server that is slow for no firewall', async () => {
+  it('reports a port as unknown, not blocked, when the name lookup times out', async () => {
     const m = machine(shell);
     program(m, 'getent', `[ "$2" = db-1.internal ] && echo '${local} STREAM' || exit 124`);
     const port = await openPort();
@@ -253,7 +253,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect(connectResults).toEqual({ [`db-1.internal:${port}`]: 'open', [`db-2.internal:${port}`]: 'unknown' });
   });
 
-  it('tells before a restart only what would keep a service from coming back', async () => {
+  it('before a restart, collects only the facts that could keep a service from starting again', async () => {
     const m = machine(shell);
     program(m, 'getent', 'exit 124');
     const port = await openPort();
@@ -278,7 +278,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect(connectResults).toEqual({ [`${local}:${port}`]: 'open' });
   });
 
-  it('lets no value pass for another fact', async () => {
+  it('does not let a multi-line value forge another fact', async () => {
     const m = machine(shell);
     program(m, 'getenforce', "printf 'Permissive\\navx2 no\\nzone forged\\n'");
     const { machineFacts: facts } = await ask(m, [{ kind: 'machine', address: local, folder: '/' }]);
@@ -286,7 +286,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect(facts['zone']).not.toBe('forged');
   });
 
-  it('asks a Docker that does not answer once', async () => {
+  it('calls an unresponsive Docker only once', async () => {
     const m = machine(shell);
     program(m, 'docker', 'echo "$1" >>"$FAKE/calls"; exit 124');
     const answer = await ask(m, [
@@ -299,13 +299,13 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect(m.calls).toEqual(['version']);
   });
 
-  it('is not confused by what a login shell prints before', async () => {
+  it('ignores text that the login shell prints first', async () => {
     const noise = "printf '%s' 'Welcome\nend b2sK\ntcp b3Blbgo=\nno newline'; ";
     const { connectResults } = await ask(machine(shell), [{ kind: 'tcp', address: local, port: 1 }], noise);
     expect(connectResults).toEqual({ '127.0.0.1:1': 'refused' });
   });
 
-  it('never takes a word for another one, whatever a path or an address holds', async () => {
+  it('reads a path with quotes and shell metacharacters literally', async () => {
     const m = machine(shell);
     const path = join(m.root, "it's $(touch x) `touch x`; *");
     writeFileSync(path, 'here\n');
@@ -313,7 +313,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
     expect(logs).toEqual([{ name: 'a/fe.log', text: 'here\n' }]);
   });
 
-  it('changes nothing', async () => {
+  it('changes nothing on the machine', async () => {
     const m = machine(shell);
     await ask(m, [
       { kind: 'container', service },
@@ -326,8 +326,8 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'a probe of a machine, 
   });
 });
 
-describe('the answer of a probe', () => {
-  it('that was cut is none', async () => {
+describe("parsing a probe's output", () => {
+  it('throws an error if the output is truncated', async () => {
     const m = machine('dash');
     const questions: ProbeQuestion[] = [{ kind: 'tcp', address: local, port: 1 }];
     const { stdout } = await m.exec(probeCommand(questions));
@@ -338,7 +338,7 @@ describe('the answer of a probe', () => {
 });
 
 describe('probe.sh', () => {
-  it('fits into one argument', () => {
+  it("fits into the kernel's 128 KiB limit for one command-line argument", () => {
     // The kernel's MAX_ARG_STRLEN: the login shell gets all of it as one argument.
     expect(Buffer.byteLength(probeCommand([]))).toBeLessThan(128 * 1024);
   });

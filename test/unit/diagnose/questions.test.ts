@@ -25,8 +25,8 @@ const logged = (host: CompiledHost): CompiledHost => {
   };
 };
 
-describe('questions', () => {
-  it('are only about the ways between the machines where all is well', () => {
+describe('the probes that diagnose sends', () => {
+  it('only test connections between the machines when the cluster is healthy', () => {
     const all = asked(healthy);
     expect(Object.keys(all)).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
     expect(new Set(Object.values(all).flatMap(one => one.map(text => text.split(' ')[0])))).toEqual(new Set(['tcp']));
@@ -35,7 +35,7 @@ describe('questions', () => {
     expect(all['10.0.0.3']).toContain('tcp 10.0.0.1:8060');
   });
 
-  it('about an FE go to it and to the leader, each about the way to the other', () => {
+  it('for an unhealthy FE test the connections to and from the leader', () => {
     const all = asked(worldWith(FE, {}));
     expect(all['10.0.0.1']).toEqual(expect.arrayContaining(['tcp 10.0.0.2:9010', 'tcp 10.0.0.2:8030']));
     expect(all['10.0.0.2']?.slice(0, 6)).toEqual([
@@ -48,7 +48,7 @@ describe('questions', () => {
     ]);
   });
 
-  it('about a BE go to it and to the leader, each about the way to the other', () => {
+  it('for an unhealthy BE test the connections to and from the leader', () => {
     const all = asked(worldWith(BE, {}));
     expect(all['10.0.0.1']?.slice(0, 3)).toEqual(['tcp 10.0.0.2:9050', 'tcp 10.0.0.2:9060', 'tcp 10.0.0.2:8060']);
     expect(all['10.0.0.2']?.slice(0, 4)).toEqual([
@@ -59,7 +59,7 @@ describe('questions', () => {
     ]);
   });
 
-  it('never go over a machine that was not reached', () => {
+  it('never target an unreachable machine', () => {
     const world = worldWith(FE, {});
     const away = { ...world, hosts: { ...world.hosts, '10.0.0.1': unknownWithReason('it is off') } };
     expect(asked(away)['10.0.0.2']).toContain('tcp 10.0.0.3:9010');
@@ -67,11 +67,11 @@ describe('questions', () => {
   });
 });
 
-describe('the logs of a machine', () => {
+describe('the logs fetched from a machine', () => {
   const [first] = desired.hosts;
   if (first === undefined) throw new Error('there is a host');
 
-  it('are those of the containers and StarRocks’ own', () => {
+  it("are the container logs and StarRocks' own log files", () => {
     const names = probesForServiceLogs(logged(first), null).map(one => (one.kind === 'file' ? one.path : one.kind));
     expect(names).toEqual([
       'log',
@@ -85,7 +85,7 @@ describe('the logs of a machine', () => {
     ]);
   });
 
-  it('have other names for a compute node', () => {
+  it('are the cn.* files for a compute node', () => {
     const host = logged(first);
     const be = host.be.map(one => ({ ...one, name: 'starrocks-cn' as const, index: 'cn' as const }));
     const paths = probesForServiceLogs({ ...host, be }, 'starrocks-cn').flatMap(one =>
@@ -94,7 +94,7 @@ describe('the logs of a machine', () => {
     expect(paths).toEqual(['/srv/log/be/cn.INFO', '/srv/log/be/cn.WARNING', '/srv/log/be/cn.out']);
   });
 
-  it('are those of the one service that was asked for', () => {
+  it('are limited to the requested service', () => {
     const all = probesForServiceLogs(logged(first), 'starrocks-be');
     expect(all.map(one => (one.kind === 'file' ? one.name : one.kind))).toEqual([
       'log',

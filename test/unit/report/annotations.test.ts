@@ -11,7 +11,7 @@ const problem = (at: number) => ({
   hint: 'Look.',
 });
 
-test('problems are errors, findings go by their severity, dangers warn', () => {
+test('problems become error annotations, findings keep their severity, and dangers become warnings', () => {
   const finding = { node: '10.88.0.13/starrocks-be', expected: 'Alive true', found: 'Alive false', hint: 'Start it.' };
   expect(
     runAnnotations(
@@ -32,7 +32,7 @@ test('problems are errors, findings go by their severity, dangers warn', () => {
   ]);
 });
 
-test('of more than ten the tenth says how many there are', () => {
+test('with more than ten annotations, the tenth says how many more there are', () => {
   const all = runAnnotations(report({ problems: Array.from({ length: 25 }, (_, at) => problem(at)) }));
   expect(all).toHaveLength(10);
   expect(all[9]?.message).toBe('… and 16 more; the job summary has them all.');
@@ -41,13 +41,13 @@ test('of more than ten the tenth says how many there are', () => {
   );
 });
 
-test('no message is longer than GitHub keeps', () => {
+test("no annotation message exceeds GitHub's length limit", () => {
   expect(Math.max(...runAnnotations(hostile('x'.repeat(10_000))).map(({ message }) => message.length))).toBeLessThan(
     4096,
   );
 });
 
-test('the JSON report is the report', () => {
+test('the JSON report parses back to the same report, even with special characters', () => {
   const odd = hostile('"\u2028\u001b</script>\\');
   expect(JSON.parse(reportJson(odd))).toEqual(odd);
 });

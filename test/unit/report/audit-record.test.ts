@@ -17,7 +17,7 @@ const before = (): World => {
 };
 
 describe('the record of a run', () => {
-  it('tells who, when, why, from which commit and plan, every step with its times, and the rows before and after', () => {
+  it('holds who, when, why, the commit and plan, every step with its times, and the nodes before and after', () => {
     const told = report({
       mode: 'restart',
       why: 'it felt slow',
@@ -63,7 +63,7 @@ describe('the record of a run', () => {
     expect(told.frontends.length).toBe(3);
   });
 
-  it('has no rows of a cluster that nobody could ask', () => {
+  it('has empty node lists if the cluster could not be queried', () => {
     expect(auditRecord(report(), '', null).before).toEqual({ frontends: [], backends: [] });
   });
 });

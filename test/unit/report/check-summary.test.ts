@@ -10,8 +10,8 @@ const wrong = (count: number) =>
     previous: null,
   }).diagnostics.filter(one => one.message.includes('key'));
 
-describe('the annotations of a check', () => {
-  it('stand at the line of what is wrong', () => {
+describe('the GitHub annotations of the cluster.yaml check', () => {
+  it('point at the line of each error', () => {
     const found = checkAnnotations({ diagnostics: wrong(3), differences: [], patch: '' }, 'cluster.yaml');
     expect(found.map(({ file, startLine, message }) => [file, startLine, /key\d/.exec(message)?.[0]])).toEqual([
       ['cluster.yaml', 4, 'key0'],
@@ -20,7 +20,7 @@ describe('the annotations of a check', () => {
     ]);
   });
 
-  it('are as many as GitHub keeps, with a stale generated/ first and the rest counted', () => {
+  it("stop at GitHub's limit of 10, list a stale generated/ first, and count the rest", () => {
     const differences = [{ path: 'cluster.json', kind: 'outdated' as const }];
     // The compiler tells many faults of one kind as one.
     const diagnostics = Array.from({ length: 10 }, () => wrong(3)).flat();

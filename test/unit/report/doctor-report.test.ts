@@ -20,7 +20,7 @@ const all: DoctorCheck[] = [
   ...onAll('well', 'ok', () => 'ok'),
 ];
 
-it('thirty machines with much to say fit on one screen, what a deploy needs first', () => {
+it('the doctor report of thirty machines with many warnings fits on one screen and lists deploy blockers first', () => {
   const lines = renderDoctorSummary(all, ['npm run doctor -- --fix'], 'never').split('\n');
   expect(lines.length).toBeLessThanOrEqual(23);
   expect(lines.filter(line => line.length > 80)).toEqual([]);
@@ -40,7 +40,7 @@ it('thirty machines with much to say fit on one screen, what a deploy needs firs
   ]);
 });
 
-it('says when nothing is missing', () => {
+it('the doctor report says that a deploy has all it needs when every check passes', () => {
   expect(
     renderDoctorSummary(
       onAll('well', 'ok', () => 'ok'),

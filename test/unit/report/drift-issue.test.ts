@@ -16,12 +16,12 @@ const stopped = (host: string) => ({
 const drifted = (...hosts: string[]) =>
   report({ mode: 'drift', outcome: 'differs', hosts: [], steps: hosts.map(stopped) });
 
-describe('the drift issue', () => {
-  it('is none when nothing differs', () => {
+describe('the GitHub issue that reports drift', () => {
+  it('is not opened when nothing differs', () => {
     expect(driftIssue(clean, null, '2026-01-01T00:00:00.000Z')).toBeNull();
   });
 
-  describe('of a cluster that is as declared', () => {
+  describe('for a cluster that matches cluster.yaml', () => {
     const now = '2026-01-01T00:00:00.000Z';
     const finding = { severity: 'warning', node: '10.0.0.1/starrocks-fe', expected: 'room', hint: 'Act.' } as const;
     const scarce = {
@@ -38,13 +38,13 @@ describe('the drift issue', () => {
     } as const;
     const open = driftIssue({ ...clean, findings: [scarce] }, null, now);
 
-    it('opens on the warning of a health check, and says how much is left', () => {
+    it('opens on a health warning about the FE heap, and says how much heap is left', () => {
       expect(open?.title).toBe('analytics needs attention');
       expect(open?.body).toContain('heap: The FE has 300 of 4096 MiB of its heap left.');
     });
 
     it.each([unread, { ...finding, kind: 'settings-unread', found: 'none' } as const])(
-      'stays open on $kind and calls nothing gone, but does not open for it',
+      'stays open and marks nothing resolved on a $kind finding, but does not open for that finding alone',
       one => {
         const blind = { ...clean, findings: [one] };
         expect(driftIssue(blind, open?.body ?? '', now)?.body).toContain(one.kind);
@@ -58,7 +58,7 @@ describe('the drift issue', () => {
     });
   });
 
-  it('remembers since when, marks what is new, and names what is gone', () => {
+  it('keeps the date each difference was first seen, marks new ones, and strikes out resolved ones', () => {
     const first = driftIssue(drifted('10.0.0.1', '10.0.0.2'), null, '2026-01-01T00:00:00.000Z');
     const second = driftIssue(drifted('10.0.0.2', '10.0.0.3'), first?.body ?? '', '2026-01-02T00:00:00.000Z');
     const rows = second?.body.split('\n').filter(line => line.startsWith('| ') && line.includes('a deploy would'));
@@ -84,7 +84,7 @@ describe('the drift issue', () => {
     expect(alone).not.toContain('verb `deploy`');
   });
 
-  it('is none for a cluster that is as declared but for a machine in maintenance, and does not name it otherwise', () => {
+  it('does not open for a dead node on a machine in maintenance, and never lists that machine', () => {
     const resting = {
       kind: 'dead' as const,
       severity: 'warning' as const,
@@ -99,7 +99,7 @@ describe('the drift issue', () => {
     expect(driftIssue(both, null, '2026-01-01T00:00:00.000Z')?.body).not.toContain('10.0.0.9');
   });
 
-  it('takes a thing whose numbers change for the same thing, and shows the newest numbers', () => {
+  it('treats a finding whose numbers change as the same finding, and shows the newest numbers', () => {
     const drains = (left: number) =>
       report({
         mode: 'drift',
@@ -125,7 +125,7 @@ describe('the drift issue', () => {
     expect(second).not.toMatch(/🆕|Gone since|120 /);
   });
 
-  it('remembers hundreds of things, and what is gone of them', () => {
+  it("tracks 600 differences within GitHub's size limit, and still marks the new and the resolved one", () => {
     const many = (from: number) =>
       drifted(...Array.from({ length: 600 }, (_, at) => `10.0.${(from + at) >> 8}.${(from + at) & 255}`));
     const first = driftIssue(many(0), null, '2026-01-01T00:00:00.000Z')?.body ?? '';
@@ -141,7 +141,7 @@ describe('the drift issue', () => {
     expect(shown.at(-1)).toMatch(/^\| 🆕 10\.0\.2\.88 \| .+ 2026-01-02/);
   });
 
-  it('forgets when somebody has spoilt its memory, and no more', () => {
+  it('lists a difference as new, without failing, when the state stored in the issue is corrupt', () => {
     const spoilt = (driftIssue(drifted('10.0.0.1'), null, '2026-01-01T00:00:00.000Z')?.body ?? '').replace(
       /seen [^ ]+/,
       `seen ${Buffer.from('nonsense').toString('base64')}`,
@@ -149,13 +149,13 @@ describe('the drift issue', () => {
     expect(driftIssue(drifted('10.0.0.1'), spoilt, '2026-01-02T00:00:00.000Z')?.body).toContain('🆕 10.0.0.1');
   });
 
-  it('links to the run that looked', () => {
+  it('links to the workflow run that checked for drift', () => {
     const run = 'https://github.com/acme/infra/actions/runs/42';
     const body = driftIssue({ ...drifted('10.0.0.1'), run }, null, '2026-01-01T00:00:00.000Z')?.body;
     expect(body).toContain(`, run [42](${run}).</sub>`);
   });
 
-  it('tells all that is wrong with one machine, each under its own name', () => {
+  it('lists each problem of one machine in its own row, and tracks it by its error code', () => {
     const of = (...codes: ('E_UNDECLARED' | 'E_UNREACHABLE')[]) =>
       report({
         mode: 'drift',
@@ -174,7 +174,7 @@ describe('the drift issue', () => {
     expect(second).toContain('~~10.0.0.9 E&#95;UNDECLARED~~');
   });
 
-  it('tells of machines that were not reached, strangers and wrong rows', () => {
+  it('lists unreachable machines, and nodes that cluster.yaml does not declare', () => {
     const text = driftIssue(
       report({
         mode: 'drift',
@@ -199,7 +199,7 @@ describe('the drift issue', () => {
   });
 
   it.each(hostileTexts.map(text => [JSON.stringify(text.slice(0, 40)), text]))(
-    'lets nobody forge a row, a mention or its memory: %s',
+    "lets no hostile text forge a table row, an @mention or the issue's stored state: %s",
     (_name, text) => {
       const body = driftIssue(hostile(text), null, '2026-01-01T00:00:00.000Z')?.body ?? '';
       expect(body.length).toBeLessThanOrEqual(65_536);

@@ -57,10 +57,10 @@ const plain: Readonly<Record<string, (text: string) => string>> = {
   history: text => auditRecordText({ ...auditRecord(hostile(text), text, null), hosts: [text] }),
 };
 
-describe.each(Object.entries(plain))('text of others in %s', (_name, render) => {
+describe.each(Object.entries(plain))('untrusted text in %s', (_name, render) => {
   const lines = render('innocent').split('\n').length;
 
-  it.each(texts)('stays on its line and does nothing to the terminal: %s', (_text, text) => {
+  it.each(texts)('adds no line and no terminal control character: %s', (_text, text) => {
     const shown = render(text);
     expect(shown.split('\n').length).toBe(lines);
     expect(shown).not.toMatch(CONTROL);
@@ -87,14 +87,14 @@ function told(all: readonly Annotation[]): { level: string; properties: string[]
     });
 }
 
-describe('text of others in an annotation', () => {
+describe('untrusted text in a GitHub annotation', () => {
   const makers: Readonly<Record<string, (text: string) => Annotation[]>> = {
     run: text => runAnnotations(hostile(text)),
     check: text => checkAnnotations(found(text), 'cluster.yaml'),
   };
 
   describe.each(Object.entries(makers))('of a %s', (_name, make) => {
-    it.each(texts)('is one command to the runner, and no other: %s', (_text, text) => {
+    it.each(texts)('cannot inject another workflow command or property: %s', (_text, text) => {
       const innocent = told(make('innocent'));
       const hostileOnes = told(make(text));
       expect(hostileOnes.map(({ level, properties }) => [level, properties])).toEqual(
@@ -104,7 +104,7 @@ describe('text of others in an annotation', () => {
     });
   });
 
-  it('stands at the line that it is about, from its column', () => {
+  it('the annotation of an invalid address points at its line and column in cluster.yaml', () => {
     const { diagnostics } = compile({
       file: 'cluster.yaml',
       text: 'cluster: analytics\nstarrocks: { version: 3.3.18 }\nmaster_host: 10.0.0.1\nhosts:\n  - 10.0.0.1\n  - 10.0.0.2\n  - 10.0.0.3\n  - 10.0.0.300\n',
@@ -120,7 +120,7 @@ describe('text of others in an annotation', () => {
   });
 });
 
-describe('text of others in what a check says', () => {
+describe('untrusted text in the job summary of the cluster.yaml check', () => {
   const outside = (text: string) => {
     const [before = '', ...rest] = checkSummary({ ...found(text), patch: '', diagnostics: [] }, text, text).split(
       '<details>',
@@ -128,7 +128,7 @@ describe('text of others in what a check says', () => {
     return { before, folds: rest.length };
   };
 
-  it.each(texts)('stays text: %s', (_text, text) => {
+  it.each(texts)('cannot inject HTML, a link, an @mention or a line break: %s', (_text, text) => {
     const { before, folds } = outside(text);
     expect(folds).toBe(1);
     expect(before.split('\n').length).toBe(outside('innocent').before.split('\n').length);
@@ -138,8 +138,8 @@ describe('text of others in what a check says', () => {
   });
 });
 
-describe('text of others in data', () => {
-  it.each(texts)('is read back as it was: %s', (_text, text) => {
+describe('untrusted text in the JSON report and the audit record', () => {
+  it.each(texts)('is read back unchanged: %s', (_text, text) => {
     expect(JSON.parse(reportJson(hostile(text)))).toEqual(hostile(text));
     const record = auditRecord(hostile(text), text, null);
     const line = JSON.stringify(record);
@@ -148,7 +148,7 @@ describe('text of others in data', () => {
   });
 });
 
-describe('text of others never becomes SQL', () => {
+describe('untrusted text as a host or a location label in an SQL statement', () => {
   const codeOf = (statement: NodeStatement): string => {
     try {
       return nodeStatementText(statement);
@@ -157,7 +157,7 @@ describe('text of others never becomes SQL', () => {
     }
   };
 
-  it.each(texts)('%s', (_text, text) => {
+  it.each(texts)('is refused with E_SQL_VALUE: %s', (_text, text) => {
     const address = '10.0.0.1';
     expect([
       codeOf({ kind: 'addBackend', host: text, port: 9050 }),
@@ -167,7 +167,7 @@ describe('text of others never becomes SQL', () => {
   });
 });
 
-describe('text of others in cluster.yaml', () => {
+describe('untrusted text in cluster.yaml', () => {
   type Change = (cluster: Record<string, unknown>) => void;
   const compiled = (change: Change) => {
     const cluster = {
@@ -194,14 +194,17 @@ describe('text of others in cluster.yaml', () => {
     'the folder on the machines': text => cluster => Object.assign(cluster, { deploy_dir: text }),
   };
 
-  describe.each(Object.entries(places))('%s', (_place, put) => {
-    it.each(texts)('is refused, in words that do nothing themselves: %s', (_text, text) => {
-      const { files: made, diagnostics, text: written } = compiled(put(text));
-      expect(made).toBeNull();
-      expect(renderForTerminal(diagnostics, written, 'never')).not.toMatch(CONTROL);
-      const commands = told(checkAnnotations({ diagnostics, differences: [], patch: '' }, 'cluster.yaml'));
-      expect(commands.map(({ level }) => level)).toEqual(diagnostics.map(({ severity }) => severity));
-    });
+  describe.each(Object.entries(places))('as %s', (_place, put) => {
+    it.each(texts)(
+      'is refused, and the error message injects no control character or workflow command: %s',
+      (_text, text) => {
+        const { files: made, diagnostics, text: written } = compiled(put(text));
+        expect(made).toBeNull();
+        expect(renderForTerminal(diagnostics, written, 'never')).not.toMatch(CONTROL);
+        const commands = told(checkAnnotations({ diagnostics, differences: [], patch: '' }, 'cluster.yaml'));
+        expect(commands.map(({ level }) => level)).toEqual(diagnostics.map(({ severity }) => severity));
+      },
+    );
   });
 
   const lower = (value: string) => (cluster: Record<string, unknown>) =>
@@ -231,7 +234,7 @@ describe('text of others in cluster.yaml', () => {
     expect(env.split('\n')).toContain(`KAFKA_HOST=${text}`);
   });
 
-  it.each(texts)('as a value that a shell reads runs nothing: %s', (_text, text) => {
+  it.each(texts)('as JAVA_OPTS in be.conf cannot inject a shell command: %s', (_text, text) => {
     const changed = files(upper(text));
     const line = changed?.get('hosts/10.0.0.2/conf/be/be.conf')?.match(/^JAVA_OPTS.*$/m)?.[0] ?? '';
     expect(line).not.toMatch(/`|\$\(|;|&&|\|/);

@@ -41,18 +41,18 @@ it('the screen of a failed start shows the whole line that names the cause, and 
   `);
 });
 
-it('lines before the first error make room for it', async () => {
+it('the screen of a failed start skips the log lines before the first error, so that the error is visible', async () => {
   expect(await failedDeploy(WRONG_VALUE)).toContain(
     " log:\n  | Invalid value of config 'be_service_threads': ' 1.5'\n  | error read config file.\n",
   );
 });
 
-it('of a log without an error, the screen shows the end', async () => {
+it('the screen of a failed start shows the end of the log if the log contains no error', async () => {
   const log = Array.from({ length: 20 }, (_, at) => `step ${at + 1}`).join('\n');
   expect(await failedDeploy(log)).toContain(' log:\n  | step 18\n  | step 19\n  | step 20\n  | … 17 more lines\n');
 });
 
-it('without a line of the log, the screen announces none', async () => {
+it('the screen of a failed start has no log section if the log is empty', async () => {
   expect(await failedDeploy('')).toMatchInlineSnapshot(`
     "analytics: deploy failed on 10.0.0.2: Timed out after 0 s waiting until the
     leader shows 10.0.0.2/starrocks-be alive.
@@ -68,7 +68,7 @@ it('without a line of the log, the screen announces none', async () => {
   `);
 });
 
-it('`diagnose` shows what it has seen, also where it knows no cause', () => {
+it('`diagnose` shows the restart count and the fatal log line of a crashing BE, even if the cause is unknown', () => {
   const log = 'F20261226 07:49:09.475435 139980530626944 starrocks_main.cpp:263] All disks are broken, exit';
   const diagnoses = diagnosed(BE, { ...crashing, log });
   expect(renderRunSummaryScreen(report({ mode: 'diagnose', outcome: 'differs', diagnoses }), 'never')).toContain(

@@ -8,8 +8,8 @@ const three = cluster([{}, {}, {}]);
 const changed = cluster([{ be_conf: 'x' }, { fe_conf: 'x' }, {}]);
 const planned = planTimeline(makePlan(changed, meets(changed, deployed(three)), everything).waves);
 
-describe('the expected time of a plan', () => {
-  it('puts waves one after the other, and leaves out what nobody can foresee', () => {
+describe("the Gantt chart of a plan's expected duration", () => {
+  it('puts groups of steps one after the other, and leaves out steps whose start cannot be predicted', () => {
     expect(planned).toEqual([
       { host: '10.0.0.1', service: 'starrocks-be', action: 'restart', from: 0, to: 29 },
       { host: '10.0.0.2', service: 'starrocks-fe', action: 'restart', from: 29, to: 45 },
@@ -18,7 +18,7 @@ describe('the expected time of a plan', () => {
     expect(planTimeline(drained.waves).map(bar => bar.action)).toEqual(['drain']);
   });
 
-  it('is drawn for a pull request', () => {
+  it('is drawn as a Mermaid diagram for a pull request', () => {
     expect(ganttDrawing(planned)).toEqual([
       '%%{init: {"gantt": {"leftPadding": 130}}}%%',
       'gantt',
@@ -31,7 +31,7 @@ describe('the expected time of a plan', () => {
     ]);
   });
 
-  it('names each machine once, with all that happens there, whatever comes between', () => {
+  it('has one section per machine with all its steps, even if other steps come between them', () => {
     const bar = (host: string | null, from: number) =>
       ({ host, service: null, action: 'hold', from, to: from + 9 }) as const;
     expect(ganttDrawing([bar('10.0.0.1', 0), bar(null, 9), bar('10.0.0.1', 3600)])?.slice(3)).toEqual([
@@ -44,7 +44,7 @@ describe('the expected time of a plan', () => {
     ]);
   });
 
-  it('is drawn for a terminal', () => {
+  it('is drawn as text bars for a terminal', () => {
     expect(timelineLines(planned).slice(1)).toEqual([
       `10.0.0.1 starrocks-be  ${'█'.repeat(24)}${' '.repeat(14)}  0:00–0:29 restart`,
       `10.0.0.2 starrocks-fe  ${' '.repeat(24)}${'█'.repeat(14)}  0:29–0:45 restart`,
@@ -71,7 +71,7 @@ describe('the expected time of a plan', () => {
     ]);
   });
 
-  it('is not drawn where there is nothing, or too much for a drawing', () => {
+  it('is not drawn for a plan with no steps or with too many', () => {
     const many = Array.from({ length: 61 }, () => planned).flat();
     expect([ganttDrawing([]), ganttDrawing(many), timelineLines([]), timelineLines(many)]).toEqual([
       null,
@@ -81,7 +81,7 @@ describe('the expected time of a plan', () => {
     ]);
   });
 
-  it('takes nothing into a drawing that could leave its place', () => {
+  it('strips characters from a host name that could break out of the Mermaid diagram', () => {
     const poisoned = ganttDrawing([{ host: 'a:1\n```', service: null, action: 'stop', from: 0, to: 3 }]) ?? [];
     expect(poisoned.slice(4)).toEqual(['  section a1', '  stop :2000-01-01 00:00:00, 3s']);
   });

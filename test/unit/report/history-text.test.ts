@@ -7,7 +7,7 @@ const told = (changes: Parameters<typeof report>[0]): string | undefined =>
     '\n',
   )[1];
 
-test('a deploy is said to be of its commit only where all that was deployed is in it', () => {
+test('the history names the commit of a deploy, and says if uncommitted changes were deployed too', () => {
   expect(told({})).toBe('  by ada@laptop, commit 4f2a9c1');
   expect(told({ uncommitted: true })).toBe('  by ada@laptop, commit 4f2a9c1 and changes that were not committed');
 });

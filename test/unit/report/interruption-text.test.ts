@@ -44,18 +44,18 @@ it.each<[Partial<ClientInterruption>, string]>([
   ],
   // StarRocks made no table.
   [{ rows: { written: 0, lost: 0 } }, `${READS}; ${FES}.`],
-])('%j is one sentence', (found, sentence) => {
+])('the client interruption statistics %j are summarized in one sentence', (found, sentence) => {
   expect(interruptionText({ ...smooth, ...found })).toBe(sentence);
 });
 
-it('says of the record of an older release that it knows nothing of failures at BEs', () => {
+it('the interruption summary says that BE failures were not counted if the record is from an older release', () => {
   expect(interruptionText(ofFrontends)).toBe(`Failures at BEs were not counted; writes were not tried; ${FES}.`);
   expect(interruptionText({ ...ofFrontends, rows: { written: 3, lost: 0 } })).toBe(
     `Failures at BEs were not counted; 3 of 3 rows written meanwhile are there; ${FES}.`,
   );
 });
 
-it('stands in the terminal, the job summary, the record and its history', () => {
+it('the interruption summary appears in the terminal, the job summary, the audit record and the history', () => {
   const told = report({ interruption: smooth });
   const sentence = interruptionText(smooth);
   expect(renderRunAsPlainText(told, 'never').trimEnd().split('\n').at(-2)).toBe(sentence);

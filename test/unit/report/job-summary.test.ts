@@ -7,7 +7,7 @@ import { hostile, report } from './sample.ts';
 const read = (markdown: string): string =>
   markdown.replaceAll('<!-- -->', '').replace(/&#(\d+);/g, (_, code) => String.fromCharCode(Number(code)));
 
-test('it begins with the verdict and ends with where it came from', () => {
+test('the job summary begins with the result and ends with the commit and the run that produced it', () => {
   const lines = read(jobSummary(report())).trimEnd().split('\n');
   expect(lines[0]).toBe('## ✅ analytics changed on 1 of 3 hosts and is as declared. All 3 FEs and 3 BEs run.');
   expect(lines.at(-1)).toBe(
@@ -15,7 +15,7 @@ test('it begins with the verdict and ends with where it came from', () => {
   );
 });
 
-test('it tells what changed, why, in which order, how long it took, and every host', () => {
+test('the job summary lists each step with its order, reason and duration, and the outcome of every host', () => {
   const text = read(jobSummary(report()));
   expect(text).toContain('| 1 | restart starrocks-be on 10.88.0.11 | be.conf differs | ✅ done | 12s |');
   expect(text).toContain('| 10.88.0.11 | ✅ applied | starrocks-be | restart |');
@@ -23,7 +23,7 @@ test('it tells what changed, why, in which order, how long it took, and every ho
   expect(text).toContain('| 10.88.0.13 | 🔧 in maintenance |  | it is in maintenance |');
 });
 
-test('a plan is told as a plan: the waves in their order, and steps that are still to come', () => {
+test('the job summary of a plan lists the steps in their order and marks them as planned', () => {
   const steps = report().steps.map(step => ({ ...step, outcome: 'planned' as const, started: null, ended: null }));
   const planned: PlannedStep = {
     title: 'restart starrocks-be on 10.88.0.11',
@@ -43,7 +43,7 @@ test('a plan is told as a plan: the waves in their order, and steps that are sti
   expect(text).toContain('| 1 | restart starrocks-be on 10.88.0.11 | be.conf differs | 📝 planned |  |');
 });
 
-test("the tables carry those of StarRocks' own columns that say whether a node is well", () => {
+test('the node tables of the job summary have the StarRocks columns that show whether a node is healthy', () => {
   const text = read(jobSummary(report()));
   expect(text).toContain('| IP | Role | Alive | StartTime | Version |');
   expect(text).toContain('| 10.88.0.11 | 9050 | true | 2026-11-23 12:22:33 | 69 |');
@@ -51,7 +51,7 @@ test("the tables carry those of StarRocks' own columns that say whether a node i
   expect(read(jobSummary(report({ backends: ailing })))).toContain('| IP | Alive | SystemDecommissioned | ErrMsg |');
 });
 
-test('a failure tells the reason first, what to do, and the log that shows it', () => {
+test('the job summary of a failure shows the cause first, then what to do and the log lines', () => {
   const text = read(
     jobSummary(
       report({
@@ -81,7 +81,7 @@ test('a failure tells the reason first, what to do, and the log that shows it', 
   expect(text).toContain('\n````\nERROR no such env variable: NOPE\na line with ``` in it\n````\n');
 });
 
-test('the page of a workflow run is a link, and nothing that only begins like one', () => {
+test('the job summary links the URL of a workflow run, but no forged URL that only resembles one', () => {
   const footer = (run: string) => jobSummary(report({ run })).trimEnd().split('\n').at(-1);
   expect(footer('https://ghe.example:8443/acme/infra.git/actions/runs/42')).toContain(
     ' · run [42](https://ghe.example:8443/acme/infra.git/actions/runs/42) · ',
@@ -96,7 +96,7 @@ test('the page of a workflow run is a link, and nothing that only begins like on
     expect(footer(forged)).not.toMatch(/\]\(|:\/\//);
 });
 
-test('a run that could not ask the cluster has no tables', () => {
+test('the job summary has no node tables if the run could not query the cluster', () => {
   const text = jobSummary(report({ frontends: [], backends: [] }));
   expect(text).not.toContain('SHOW');
 });
@@ -113,7 +113,7 @@ const texts = [
   '&lt;b&gt; &amp; \\| \\',
 ];
 
-test.each(texts)('%j stays text, in its cell and on its line', text => {
+test.each(texts)('the job summary escapes %j, so that it stays plain text in its table cell and on its line', text => {
   const plain = jobSummary(hostile('plain'));
   const markdown = jobSummary(hostile(text));
   // The same lines and cells as with an innocent text.
@@ -129,7 +129,7 @@ test.each(texts)('%j stays text, in its cell and on its line', text => {
   expect(markdown).not.toMatch(/[\u0000-\u0009\u000b-\u001f\u202a-\u202e]/);
 });
 
-test('what is too long is cut between rows, lowest rank first, and said', () => {
+test('a job summary that is too long drops the least important rows first, and says how many were cut', () => {
   const backends = Array.from({ length: 300 }, (_, at) => ({ IP: `be-${at}`, ErrMsg: 'x'.repeat(100) }));
   const whole = jobSummary(report({ backends }));
   expect(whole.includes('be-299')).toBe(true);
@@ -146,7 +146,7 @@ test('what is too long is cut between rows, lowest rank first, and said', () => 
   expect(text.trimEnd().split('\n').at(-3)).toMatch(/<\/sub>$/);
 });
 
-test('a page of a thousand hosts and a huge error stays within what GitHub keeps', () => {
+test("the job summary of a thousand hosts with huge errors stays within GitHub's limit of 1 MiB", () => {
   const hosts = Array.from({ length: 1000 }, (_, at) => ({
     address: `10.88.${at >> 8}.${at & 255}`,
     outcome: 'failed' as const,

@@ -19,9 +19,9 @@ const commands = [
 /** How the runner finds a command: ActionCommand.TryParse and TryParseV2 of actions/runner. */
 const isCommand = (line: string): boolean => line.includes('##[') || line.trimStart().startsWith('::');
 
-describe('the log of a step', () => {
+describe('the log of a GitHub Actions step', () => {
   it.each([...commands, ...hostileTexts].map(text => [JSON.stringify(text.slice(0, 40)), text]))(
-    'holds no command of others: %s',
+    'contains no workflow command injected by untrusted text: %s',
     (_name, text) => {
       let said = '';
       const progress = createLogProgressView({ write: line => (said += escapeWorkflowCommands(line)) });
@@ -33,12 +33,12 @@ describe('the log of a step', () => {
     },
   );
 
-  it('leaves all other text as it is', () => {
+  it('keeps text unchanged that is not a workflow command', () => {
     const text = 'a::b ## [x] #[1] # heading\n| IP | ::1 |\n';
     expect(escapeWorkflowCommands(text)).toBe(text);
   });
 
-  it('is written by the Action in no other way', () => {
+  it('is written only through the function that escapes workflow commands', () => {
     const folder = '.github/actions/deploy/src/action';
     const sources = readdirSync(folder).map(file => readFileSync(`${folder}/${file}`, 'utf8'));
     const written = sources

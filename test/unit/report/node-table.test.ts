@@ -35,7 +35,7 @@ const backend = (at: number, more = {}) => ({
 const head = (table: string): string[] => (table.split('\n')[1] ?? '').split('|').map(name => name.trim());
 const widest = (table: string): number => Math.max(...table.split('\n').map(line => line.length));
 
-it('shows whether each node is well within 80 columns, with three nodes and with thirty', () => {
+it('the node table shows whether each node is healthy within 80 columns, with three nodes and with thirty', () => {
   for (const count of [3, 30]) {
     const hosts = Array.from({ length: count }, (_, at) => at + 10);
     const room = { columns: 80, wide: false };
@@ -58,7 +58,7 @@ it('shows whether each node is well within 80 columns, with three nodes and with
   }
 });
 
-it('never gives up which node it is for a long ErrMsg, which is cut', () => {
+it('the node table truncates a long ErrMsg and keeps the columns that identify the node', () => {
   const sick = [frontend(10), frontend(11, { Alive: 'false', ErrMsg: 'connection refused '.repeat(20) })];
   for (const columns of [80, 100, 140]) {
     const table = nodeTable('frontends', sick, { columns, wide: false });
@@ -68,13 +68,13 @@ it('never gives up which node it is for a long ErrMsg, which is cut', () => {
   }
 });
 
-it('tells BEs of one machine apart, and shows what is unusual of any', () => {
+it('the node table adds columns to distinguish BEs on one machine and to show unusual values', () => {
   const rows = [backend(10), backend(10, { HeartbeatPort: '9051', SystemDecommissioned: 'true' })];
   const columns = head(nodeTable('backends', rows, { columns: 80, wide: false }));
   expect(columns).toEqual(expect.arrayContaining(['HeartbeatPort', 'Alive', 'SystemDecommissioned']));
 });
 
-it('shows all that StarRocks says when it is asked to, and rows of a shape that nobody knows', () => {
+it('the node table shows every column in wide mode, and also when it recognizes none of the columns', () => {
   expect(head(nodeTable('backends', [backend(10)], { columns: 80, wide: true })).length).toBe(13);
   expect(head(nodeTable('backends', [{ Host: 'a', Up: 'yes' }], { columns: 80, wide: false }))).toEqual([
     '',

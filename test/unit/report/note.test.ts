@@ -22,7 +22,7 @@ const problemOn = (host: string, message: string): Problem => ({
   hint: 'Allow it.',
 });
 
-describe('one note', () => {
+describe('an error note with its hosts, code, message and hint', () => {
   const note = newNote({
     severity: 'error',
     places: hosts,
@@ -33,7 +33,7 @@ describe('one note', () => {
     hint: 'Correct be_conf.',
   });
 
-  it('on the screen', () => {
+  it('is rendered for the terminal with wrapped lines', () => {
     expect(renderNoteForTerminal(note, 'never').join('\n')).toMatchInlineSnapshot(`
       "✗ 10.0.0.1–30: The BE exits soon after each start, and the leader has not shown
         it alive within 300 s. E_NOT_READY
@@ -42,7 +42,7 @@ describe('one note', () => {
     `);
   });
 
-  it('in a log', () => {
+  it('is rendered for a log with the step that failed', () => {
     expect(renderNoteForLog(note, 'never')).toMatchInlineSnapshot(`
       "10.0.0.1–30: start starrocks-be: E_NOT_READY The BE exits soon after each start, and the leader has not shown it alive within 300 s.
           | error read config file.
@@ -50,7 +50,7 @@ describe('one note', () => {
     `);
   });
 
-  it('in markdown', () => {
+  it('is rendered in Markdown as a list item, an alert line or paragraphs', () => {
     const forms = [noteAsListItem(note), noteAsAlertBoxLine(note), ...noteAsParagraphs(note, undefined)];
     expect(forms).toMatchInlineSnapshot(`
       [
@@ -68,17 +68,17 @@ describe('one note', () => {
 });
 
 describe('the same problem on several machines', () => {
-  it('names each machine once, if the message names the first', () => {
+  it('becomes one note that names each machine once, if the message names the first machine', () => {
     const notes = mergedProblemNotes(hosts.map(host => problemOn(host, `${host} is full.`)));
     expect(notes).toMatchObject([{ places: [], message: '10.0.0.1 is full. The same on 10.0.0.2–30.' }]);
   });
 
-  it('keeps all machines, if the message names none', () => {
+  it('becomes one note that lists all machines, if the message names no machine', () => {
     const notes = postponedChangeNotes(hosts.map(host => problemOn(host, 'The disk is full.')));
     expect(notes).toMatchObject([{ severity: 'warning', places: hosts, message: 'The disk is full.' }]);
   });
 
-  it('does not repeat a machine that has it twice', () => {
+  it('does not repeat a machine that reports the problem twice', () => {
     const twice = problemOn('10.0.0.1', '10.0.0.1 is full.');
     expect(mergedProblemNotes([twice, twice])).toMatchObject([{ message: twice.message }]);
   });
@@ -95,7 +95,7 @@ it('a short note does not take the place of a more important one that does not f
   expect(fitNotesToScreen([['a', 'b', 'c']], 2)).toEqual({ lines: ['a', 'b'], omitted: '' });
 });
 
-it('an @ before a space stays text among the folded problems of a summary', () => {
+it('an @ before a space is escaped in the collapsed problems of a job summary', () => {
   const problems = ['One.', 'Two.', 'Three.', 'At @ 0x7f.'].map(message => problemOn('10.0.0.1', message));
   expect(jobSummary(report({ outcome: 'failed', problems }))).toContain('At @<!-- --> 0x7f.');
 });

@@ -29,7 +29,7 @@ const event = (host: string, doing: string, since = 0, service: string | null = 
   since,
 });
 
-test('one line per host says what it is doing and for how long, drawn over itself', () => {
+test('the live progress has one line per host with its activity and elapsed time, redrawn in place', () => {
   const { options, lines, at } = terminal();
   const view = createLiveProgressView(options);
   view.show(event('10.0.0.1', 'uploading'));
@@ -41,7 +41,7 @@ test('one line per host says what it is doing and for how long, drawn over itsel
   expect(lines()).toEqual(['10.0.0.12  starrocks-be: waiting for a heartbeat 1m 00s']);
 });
 
-test('a line that is printed stays above', () => {
+test('a printed line stays above the live progress, and remains after the progress ends', () => {
   const { options, lines } = terminal();
   const view = createLiveProgressView(options);
   view.show(event('10.0.0.1', 'uploading'));
@@ -52,7 +52,7 @@ test('a line that is printed stays above', () => {
   expect(lines()).toEqual(['wave 1: prepare']);
 });
 
-test('it makes room for a question, and comes back below it with what happened meanwhile', () => {
+test('the live progress hides for a prompt, then returns below it with what happened meanwhile', () => {
   const { options, lines } = terminal();
   const view = createLiveProgressView(options);
   view.show(event('10.0.0.1', 'connecting'));
@@ -68,7 +68,7 @@ test('it makes room for a question, and comes back below it with what happened m
   expect(lines()).toEqual(['Passphrase: ', 'cancelled', '10.0.0.1  connecting 0.0s', '10.0.0.2  connecting 0.0s']);
 });
 
-test('no line is wider than the terminal, and no view higher', () => {
+test('the live progress is never wider or taller than the terminal', () => {
   const { options, lines } = terminal(40, 8);
   const view = createLiveProgressView(options);
   for (let at = 1; at <= 30; at++) view.show(event(`10.0.0.${at}`, `pulling 磁盘 ${'x'.repeat(100)}`, -at * 1000));
@@ -78,13 +78,13 @@ test('no line is wider than the terminal, and no view higher', () => {
   expect(Math.max(...lines().map(line => line.length))).toBeLessThanOrEqual(40);
 });
 
-test('what a host says cannot act on the terminal', () => {
+test('the live progress escapes terminal control characters in text from a host', () => {
   const { options, lines } = terminal();
   createLiveProgressView(options).show(event('10.0.0.1', 'a\u001b[2Jb\nc'));
   expect(lines()).toEqual(['10.0.0.1  a\\x1b[2Jb\\nc 0.0s']);
 });
 
-test('elsewhere each event is a line that begins with its host, and a wait is told once', () => {
+test('progress in a log prints one line per event, prefixed with its host, and does not repeat a wait', () => {
   const { options, lines } = terminal();
   const view = createLogProgressView(options);
   view.show(event('10.0.0.1', 'uploading'));

@@ -23,7 +23,7 @@ test('rows are drawn as the mysql client draws them', () => {
   expect(mysqlTable([])).toBe('');
 });
 
-test('columns of a release in the middle of an upgrade stand side by side', () => {
+test('a table has the columns of all rows when the rows differ in their columns, as during an upgrade', () => {
   expect(
     mysqlTable([{ IP: 'a' }, { Id: '1', IP: 'b' }])
       .split('\n')
@@ -31,12 +31,12 @@ test('columns of a release in the middle of an upgrade stand side by side', () =
   ).toEqual(['| IP | Id |']);
 });
 
-test('wide characters keep the table straight', () => {
+test('table columns stay aligned with double-width and combining characters', () => {
   const lines = mysqlTable([{ ErrMsg: '磁盘满了' }, { ErrMsg: 'ok' }, { ErrMsg: 'e\u0301' }]).split('\n');
   expect(new Set(lines.map(textWidth))).toEqual(new Set([12]));
 });
 
-test('it ends with the verdict, after steps, hosts and tables', () => {
+test('the run log ends with the result, after the steps, hosts and tables', () => {
   const text = renderRunAsPlainText(report(), 'never');
   expect(text).toContain('done      restart starrocks-be on 10.88.0.11 (12s): be.conf differs\n');
   expect(text).toContain('10.88.0.11  applied        starrocks-be: restart\n10.88.0.12  unchanged\n');
@@ -46,7 +46,7 @@ test('it ends with the verdict, after steps, hosts and tables', () => {
   );
 });
 
-test('findings and problems tell where, what and what to do', () => {
+test('the run log shows the place, the message and the hint of each finding and problem', () => {
   const text = renderRunAsPlainText(
     report({
       findings: [
@@ -71,7 +71,7 @@ test('findings and problems tell where, what and what to do', () => {
   expect(text).toContain('observe: E_NO_LEADER No FE leads.\n    Start the others.\n');
 });
 
-test('a plan says which rows it leads to, and a run that did something leaves them to its tables', () => {
+test('the run log lists the node rows before and after for a plan, but not for a run that was executed', () => {
   const rows = { changes: [{ row: 'BE 10.88.0.14:9050', before: null, after: 'backend' }], unchanged: 6 };
   const bar = { host: '10.88.0.14', service: 'starrocks-be', action: 'add', from: 0, to: 16 } as const;
   const planned = renderRunAsPlainText(report({ rows, timeline: [bar] }), 'never');
@@ -81,13 +81,13 @@ test('a plan says which rows it leads to, and a run that did something leaves th
   expect(renderRunAsPlainText(report({ rows }), 'never')).not.toContain('Rows of the cluster');
 });
 
-test('colour is there when asked for, and never otherwise', () => {
+test('the run log is coloured only when colour is requested', () => {
   expect(renderRunAsPlainText(report(), 'always')).toContain('\u001b[32manalytics changed');
   expect(renderRunAsPlainText(report(), 'never')).not.toContain('\u001b');
 });
 
 test.each(['\u001b[2Jgone', 'a\rb', 'a\nb', '\u0007', '\u009b31m', '\u202eexe.txt'])(
-  '%j cannot act on the terminal',
+  'the run log escapes the control characters in %j',
   text => {
     const shown = renderRunAsPlainText(hostile(text), 'never');
     // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
@@ -96,7 +96,7 @@ test.each(['\u001b[2Jgone', 'a\rb', 'a\nb', '\u0007', '\u009b31m', '\u202eexe.tx
   },
 );
 
-test('a plan says what each wave takes away and what is left', () => {
+test('the run log of a plan says which nodes are down during each step and how many replicas are left', () => {
   const wave = { steps: [], impact: null };
   const impact = {
     down: ['10.88.0.11/starrocks-be'],
@@ -125,7 +125,7 @@ test('a plan says what each wave takes away and what is left', () => {
   expect(renderRunAsPlainText(report(), 'never')).not.toContain('what is left');
 });
 
-test('the monitoring has a row for each tool, with the address to open', () => {
+test('the run log and the job summary list each monitoring tool with its URL', () => {
   const tools = [{ Monitoring: 'grafana', URL: 'http://10.88.0.13:3000', State: 'answers' }];
   expect(renderRunAsPlainText(report({ tools }), 'never')).toContain(
     '| grafana    | http://10.88.0.13:3000 | answers |',

@@ -14,15 +14,18 @@ const shown = (name: string, machines: 3 | 30 = 3): string => {
   return renderRunSummaryScreen(found, 'never');
 };
 
-describe.each([3, 30] as const)('with %i machines', machines => {
-  it.each(Object.keys(reports[machines]))('%s fits on a screen of 80 × 24, with its question', name => {
-    const lines = shown(name, machines).trimEnd().split('\n');
-    expect(lines.length).toBeLessThanOrEqual(21);
-    expect(Math.max(...lines.map(textWidth))).toBeLessThanOrEqual(80);
-  });
+describe.each([3, 30] as const)('the summary screen for %i machines', machines => {
+  it.each(Object.keys(reports[machines]))(
+    'fits in 80 × 24 characters with room for the confirmation prompt: %s',
+    name => {
+      const lines = shown(name, machines).trimEnd().split('\n');
+      expect(lines.length).toBeLessThanOrEqual(21);
+      expect(Math.max(...lines.map(textWidth))).toBeLessThanOrEqual(80);
+    },
+  );
 });
 
-it('a change is named as the person made it, before anything else', () => {
+it('the screen of a plan begins with the changed setting and its old and new value', () => {
   expect(shown('one key changed')).toBe(`analytics: restarts 3 FEs (qe_max_connection 4096 → 4097). Takes about 100 s.
 
   1. restart 2 FEs, one at a time: 10.0.0.12–13
@@ -38,7 +41,7 @@ it('a change is named as the person made it, before anything else', () => {
 `);
 });
 
-it('a status tells what runs, what would stop, and what is not deployed', () => {
+it('the status screen shows which nodes run, what stops if a machine fails, and what is not deployed', () => {
   expect(
     shown('status with pending changes', 30),
   ).toBe(`analytics: all 3 FEs and 30 BEs run. 3 changes are not deployed: npm run plan
@@ -54,14 +57,14 @@ MACHINE       FE        BE  RELEASE  DISK  IF IT FAILS
 `);
 });
 
-it('the cause of dead nodes is told once, with the machine', () => {
+it("the status screen shows the cause of a machine's dead nodes once, and names the machine", () => {
   const text = shown('Docker stopped on one machine');
   expect(text).toMatch(/^analytics: 2 of 3 FEs and 2 of 3 BEs run, none on 10\.0\.0\.13\.\n/);
   expect(text.match(/^✗ .*/gm)).toEqual([expect.stringMatching(/^✗ Docker cannot be used on 10\.0\.0\.13: /)]);
   expect(text).not.toContain('diagnose');
 });
 
-it('without a majority, machines that are not reached are counted, and their state is unknown', () => {
+it('without an FE majority, the status screen counts unreachable machines and shows their state as unknown', () => {
   expect(shown('no majority')).toMatch(
     /^analytics: no FE leads\. 1 of 3 FEs and 1 of 3 BEs answer, none on 10\.0\.0\.12–13\.\n/,
   );
@@ -72,14 +75,14 @@ it('without a majority, machines that are not reached are counted, and their sta
   expect(shown('no majority')).not.toMatch(/^10\.0\.0\.1[23] +follower/m);
 });
 
-it('the phases of an upgrade take as long as its timeline, with the wait for an image of the metadata', () => {
+it('the phases of an upgrade add up to its total time, including the wait for a metadata image', () => {
   const { waves = [], timeline = [] } = reports[3]['an upgrade'] ?? {};
   const inPhases = groupWavesIntoPhases(waves).reduce((sum, { seconds }) => sum + (seconds ?? 0), 0);
   expect(timeline.find(({ action }) => action === 'image')).toMatchObject({ from: 0, to: 35 });
   expect(inPhases).toBe(timeline.at(-1)?.to);
 });
 
-it('a question names its danger', () => {
+it('the confirmation prompt names the risk of an irreversible upgrade or of stopping the cluster', () => {
   const asked = Object.fromEntries(Object.entries(reports[3]).map(([name, one]) => [name, confirmationQuestion(one)]));
   expect(asked).toMatchObject({
     'one key changed': 'Do this?',
@@ -88,14 +91,14 @@ it('a question names its danger', () => {
   });
 });
 
-it('a change that is in no commit is named before the question', () => {
+it('the screen warns that a change is not committed before it asks for confirmation', () => {
   const uncommitted = { ...reports[3]['one key changed'], uncommitted: true };
   expect(renderRunSummaryScreen(report(uncommitted), 'never')).toContain(
     '! This change is in no commit: the next deploy from main takes it back.\n',
   );
 });
 
-it('a failure shows the lines of the log that explain it, however many there are', () => {
+it('the screen of a failure shows the first log lines and counts the rest', () => {
   const problem = { code: 'E_FE_NOT_READY', host: '10.0.0.12', step: 'restart starrocks-fe' } as const;
   const text = renderRunSummaryScreen(
     report({
@@ -110,21 +113,24 @@ it('a failure shows the lines of the log that explain it, however many there are
   expect(text).toContain('  | … 88 more lines\n  Correct it.\n');
 });
 
-it.each(['\u001b[2Jgone', 'a\rb', `${'long '.repeat(900)}`])('%j can neither act on the terminal nor fill it', text => {
-  const lines = renderRunSummaryScreen(hostile(text), 'never').split('\n');
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
-  expect(lines.join('')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/);
-  expect(lines.length).toBeLessThanOrEqual(24);
-});
+it.each(['\u001b[2Jgone', 'a\rb', `${'long '.repeat(900)}`])(
+  'the hostile text %j can neither send control characters to the terminal nor overflow the screen',
+  text => {
+    const lines = renderRunSummaryScreen(hostile(text), 'never').split('\n');
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must be gone
+    expect(lines.join('')).not.toMatch(/[\u0000-\u001f\u007f-\u009f]/);
+    expect(lines.length).toBeLessThanOrEqual(24);
+  },
+);
 
-it('a danger of several machines is told once', () => {
+it('the same warning for several machines is merged into one', () => {
   const texts = ['10.0.0.11', '10.0.0.12', '10.0.0.1'].map(host => `Docker on ${host} may give 1024 open files.`);
   expect(
     mergeSentencesAcrossHosts([...texts, 'Nobody saw it.'], new Set(['10.0.0.1', '10.0.0.11', '10.0.0.12'])),
   ).toEqual(['Docker on 10.0.0.11 may give 1024 open files. The same on 10.0.0.12, 10.0.0.1.', 'Nobody saw it.']);
 });
 
-describe('a machine whose address is the beginning of another one', () => {
+describe('a machine whose address is a prefix of another address', () => {
   const silent = (host: string, other: string): Problem => ({
     code: 'E_NOT_READY',
     host,
@@ -133,14 +139,14 @@ describe('a machine whose address is the beginning of another one', () => {
     hint: '',
   });
 
-  it('is named with its problem, also where that speaks of the other one', () => {
+  it('is named with its problem, even if the message mentions the longer address', () => {
     const failed = report({ outcome: 'refused', problems: [silent('10.0.0.1', '10.0.0.12')] });
     const text = renderRunSummaryScreen(failed, 'never').replace(/\s+/g, ' ');
     expect(text).toContain('nothing was changed: 10.0.0.1: The helper 10.0.0.12 does not answer.');
     expect(text).toContain('✗ 10.0.0.1: The helper 10.0.0.12 does not answer.');
   });
 
-  it('shares its problem only with machines that have the same', () => {
+  it('is grouped only with machines that have the same problem', () => {
     const all = [silent('10.0.0.1', '10.0.0.12'), silent('10.0.0.2', '10.0.0.22'), silent('10.0.0.3', '10.0.0.12')];
     expect(mergeNotes(all.map(problemNote)).map(({ places }) => places)).toEqual([
       ['10.0.0.1', '10.0.0.3'],

@@ -7,7 +7,7 @@ const drawn = (names: readonly string[], rows: readonly (readonly (string | null
 };
 const widest = (text: string): number => Math.max(...text.split('\n').map(line => line.length));
 
-describe('a result in a terminal', () => {
+describe('an SQL result in a terminal', () => {
   it('is a table, with NULL for what is missing', () => {
     expect(
       drawn(
@@ -24,21 +24,21 @@ describe('a result in a terminal', () => {
     );
   });
 
-  it('narrows long texts until the table fits, and says how to see them', () => {
+  it('truncates long texts until the table fits, and says how to see them in full', () => {
     const text = drawn(['id', 'text'], Array(2).fill(['1', 'x'.repeat(200)]));
     expect(widest(text)).toBe(80);
     expect(text).toContain('| 1  | xxx');
     expect(text).toMatch(/x… \|\n.*\n\\G instead of ; shows texts that end with …\.\n$/s);
   });
 
-  it('leaves out the last columns where nothing else helps, and counts them', () => {
+  it('drops the last columns if the table is still too wide, and says how many it dropped', () => {
     const names = Array.from({ length: 12 }, (_, at) => `column_number_${at}`);
     const text = drawn(names, Array(2).fill(names));
     expect(widest(text)).toBeLessThanOrEqual(80);
     expect(text).toContain('shows 8 more columns');
   });
 
-  it('shows of the nodes what matters', () => {
+  it('keeps the IP, Alive and ErrMsg columns of a node list that is too wide', () => {
     const names = ['BackendId', 'IP', 'HeartbeatPort', 'BePort', 'LastStartTime', 'LastHeartbeat', 'Alive', 'ErrMsg'];
     const row = [
       '10001',
@@ -56,18 +56,18 @@ describe('a result in a terminal', () => {
     expect(text).toContain('\\G instead of ; shows all 8 columns.');
   });
 
-  it('gives a single row that is too wide a line for each column, and keeps the lines of its texts', () => {
+  it('shows a single row that is too wide vertically, and keeps the line breaks in its values', () => {
     expect(drawn(['Table', 'Create Table'], [['t', 'CREATE TABLE `t` (\n  `id` int\n)']])).toBe(
       '*** row 1 ***\n       Table: t\nCreate Table: CREATE TABLE `t` (\n                `id` int\n              )\n',
     );
   });
 
-  it('prints a plan as it is', () => {
+  it('prints an EXPLAIN plan unchanged', () => {
     const line = `PLAN FRAGMENT ${'-'.repeat(100)}`;
     expect(drawn(['Explain String'], [[line], ['  a\tb']])).toBe(`Explain String\n${line}\n  a\tb\n`);
   });
 
-  it('never lets data act on the terminal', () => {
+  it('never passes control characters in the data to the terminal', () => {
     const evil = '\u001b[2J\u202eabc\rd\u009b1m';
     const all = [
       drawn(['a', evil], [['1', evil]]),
@@ -80,8 +80,8 @@ describe('a result in a terminal', () => {
   });
 });
 
-describe('a result for a program', () => {
-  it('has a line for each row, whatever stands in it, and nothing is lost', () => {
+describe('an SQL result in a machine-readable format', () => {
+  it('is one tab-separated line per row, with tabs, backslashes and line breaks escaped', () => {
     expect(tabSeparatedLine(['a\tb', 'c\\d\ne', null, 'constructor', ''])).toBe(
       'a\\tb\tc\\\\d\\ne\tNULL\tconstructor\t\n',
     );

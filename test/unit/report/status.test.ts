@@ -16,7 +16,7 @@ const status = (world: World, unreached: readonly string[] = []): string =>
 const withoutNodes = (world: World, address: string): World =>
   stopped(stopped(world, address, 'starrocks-fe'), address, 'starrocks-be');
 
-describe('while one machine is off, and the other FEs accept no session', () => {
+describe('while one machine is off and the other FEs do not answer in time', () => {
   const off = unasked(withoutNodes(running, OFF), [OFF]);
   const slow: World = {
     ...off,
@@ -28,7 +28,7 @@ describe('while one machine is off, and the other FEs accept no session', () => 
     },
   };
 
-  it('the FEs that the leader hears are slow, and not down', () => {
+  it('status shows the FEs that the leader lists as alive as slow, not as down', () => {
     expect(status(slow, [OFF])).toMatchInlineSnapshot(`
       "analytics: 2 of 3 FEs and 2 of 3 BEs run, none on 10.0.0.3. Slow to answer:
       10.0.0.1–2.
@@ -51,7 +51,7 @@ describe('while one machine is off, and the other FEs accept no session', () => 
     `);
   });
 
-  it('nobody knows whether an FE leads, if none has returned the rows', () => {
+  it('status says that the leader is unknown if no FE has returned the node list', () => {
     expect(
       status({ ...slow, cluster: unknownWithReason("no FE returned the leader's rows") }, [OFF]),
     ).toMatchInlineSnapshot(`
@@ -80,7 +80,7 @@ describe('while one machine is off, and the other FEs accept no session', () => 
   });
 });
 
-it('a slow node is an error of a cluster that is whole otherwise', () => {
+it('status fails for one slow node in an otherwise healthy cluster', () => {
   const world = {
     ...running,
     node_answers: { ...running.node_answers, '10.0.0.2/starrocks-be': timedOutAnswer(20_000) },
@@ -109,7 +109,7 @@ describe('after `stop`', () => {
   const world = { ...addresses.reduce(withoutNodes, running), cluster: unknownWithReason('10.0.0.1:9030 is closed') };
   const report = reportOf('status', desired, world);
 
-  it('each node has one cause, which the screen tells once', () => {
+  it('status diagnoses every node as stopped, and shows that cause once', () => {
     expect(report.diagnoses.map(({ code }) => code)).toEqual(Array(6).fill('D_STOPPED'));
     expect(status(world)).toMatchInlineSnapshot(`
       "analytics: no FE leads. 0 of 3 FEs and 0 of 3 BEs run.
@@ -130,13 +130,13 @@ describe('after `stop`', () => {
     `);
   });
 
-  it('the plan does not promise rows that the cluster has already', () => {
+  it('the report does not list existing nodes as new members of the cluster', () => {
     expect(report.rows).toBeNull();
     expect(reportOf('plan', desired, emptyWorld(desired)).rows?.changes).toHaveLength(6);
   });
 });
 
-it('a compute node beside a BE counts too', () => {
+it('status counts a compute node that shares a machine with a BE', () => {
   const mixed = cluster([{ cn: 'cn' }, {}, {}]);
   expect(renderRunSummaryScreen(reportOf('status', mixed, deployed(mixed)), 'never')).toContain(
     'All 3 FEs, 3 BEs and 1 CN run.',

@@ -11,7 +11,7 @@ import { report } from './sample.ts';
 const hosts = (...outcomes: ('failed' | 'not-reached' | 'applied' | 'planned')[]) =>
   outcomes.map((outcome, at) => ({ address: `10.88.0.${at}`, outcome, why: '', services: [] }));
 
-test('a run in one sentence', () => {
+test('the result of an unchanged, planned, refused or failed run is summarized in one sentence', () => {
   expect(runResultSentence(report({ outcome: 'unchanged' }))).toBe(
     'analytics is as declared. All 3 FEs and 3 BEs run.',
   );
@@ -27,7 +27,7 @@ test('a run in one sentence', () => {
   ).toBe('analytics: deploy failed on 10.88.0.1: It is down.');
 });
 
-test('a look at a cluster that a run changes says so, and the drift issue is left as it is', async () => {
+test('a drift check says that another run is changing the cluster, and does not update the drift issue', async () => {
   const locked = report({ mode: 'drift', outcome: 'locked' });
   expect(runResultSentence(locked)).toBe('analytics was not checked: another run is changing it.');
   const nobody = { GITHUB_REPOSITORY: 'acme/infra', GITHUB_API_URL: 'http://127.0.0.1:1' };
@@ -39,7 +39,7 @@ test('a look at a cluster that a run changes says so, and the drift issue is lef
   );
 });
 
-test('a failure that only verify found tells the first error', () => {
+test('the result of a run that failed only in verification names the first error, not a warning', () => {
   const finding = { node: null, expected: 'one leader', found: 'none', hint: '' };
   const findings = [
     { kind: 'silent', severity: 'warning', ...finding, node: 'x' },
@@ -50,7 +50,7 @@ test('a failure that only verify found tells the first error', () => {
   );
 });
 
-test('durations', () => {
+test('durations are formatted as 0.4s, 12s or 1m 05s', () => {
   expect([400, 9999, 12_345, 59_999, 65_000, 3_600_000].map(durationText)).toEqual([
     '0.4s',
     '9.9s',
@@ -62,7 +62,7 @@ test('durations', () => {
   expect(durationText(Number.NaN)).toBe('');
 });
 
-test('a deploy to some hosts does not call the others as declared', () => {
+test('the result of a deploy to some hosts names the other hosts that still differ from cluster.yaml', () => {
   const elsewhere = ['10.88.0.12', '10.88.0.13'];
   const others = 'Not yet as declared: 10.88.0.12, 10.88.0.13. A deploy without --hosts and --service changes them.';
   expect(runResultSentence(report({ outcome: 'unchanged', elsewhere }))).toBe(
@@ -86,13 +86,13 @@ test('a deploy that changes no host says what it has changed instead', () => {
   expect(runResultSentence({ ...run, elsewhere: ['10.88.0.12'] })).toContain(`${changed}. Not yet as declared`);
 });
 
-test('a stop says what the next deploy does', () => {
+test('the result of `stop` warns that the next deploy starts the stopped nodes again', () => {
   expect(runResultSentence(report({ mode: 'stop' }))).toBe(
     'analytics: stop done, 1 step on 1 host. The next deploy starts what was stopped; `maintenance: true` at a host in cluster.yaml keeps it down.',
   );
 });
 
-test('a deploy that leaves something for later says so, what for, and whether the next one has anything to do', () => {
+test('a deploy that postpones changes reports them with the reason, and whether it changed anything', () => {
   const waiting = ['10.88.0.11', '10.88.0.12'].map(host => ({
     code: 'E_OUTAGE' as const,
     host,

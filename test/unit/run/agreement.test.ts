@@ -12,8 +12,8 @@ const running = withRows(deployed(three), rows => ({
   backends: rows.backends.map(row => ({ ...row, tablet_num: 12 })),
 }));
 
-describe('status, diagnose, plan and the gates', () => {
-  it.each(DAMAGES)('agree on three machines after this damage, wherever it strikes: %s', kind => {
+describe('status, diagnose, plan and the safety checks before a step', () => {
+  it.each(DAMAGES)('do not contradict each other on three machines, whichever one has this fault: %s', kind => {
     const found = [0, 1, 2, 3, 4, 5].flatMap(at => {
       const { world } = damaged(three, { world: running, downMachines: {} }, { kind, at });
       return contradictionsIn(opinionsOf(three, world));
@@ -21,7 +21,7 @@ describe('status, diagnose, plan and the gates', () => {
     expect(found).toEqual([]);
   });
 
-  it('agree in random worlds', () => {
+  it('do not contradict each other in random cluster states', () => {
     const agree = fc.property(recipe, one => {
       const { desired, truth } = triple(one);
       expect(contradictionsIn(opinionsOf(desired, truth.world))).toEqual([]);
@@ -29,7 +29,7 @@ describe('status, diagnose, plan and the gates', () => {
     fc.assert(agree, { numRuns: 200 });
   });
 
-  it('are caught if one of them has missed a trouble', () => {
+  it('are flagged as contradictory if one of them misses a fault', () => {
     const well = opinionsOf(three, running);
     const sick = opinionsOf(three, withoutRoom(three, stopped(running, '10.0.0.3', 'starrocks-fe'), '10.0.0.3'));
     const firsts = [{ status: well.status }, { diagnoses: well.diagnoses }, { plan: well.plan }, { v: well.v }].map(

@@ -12,14 +12,14 @@ const approval = approvalForPlan(desired, makePlan(desired, emptyWorld(desired),
 const [step] = approval.steps;
 const packed = (value: unknown): string => deflateRawSync(JSON.stringify(value)).toString('base64');
 
-describe('the input approved', () => {
-  it('is the output approval of a plan, unchanged', () => {
+describe('the Action input `approved`', () => {
+  it('decodes to the same approval that the plan encoded', () => {
     expect(decodeApproval(encodeApproval(approval))).toEqual(approval);
     expect(encodeApproval(approval)).toMatch(/^[A-Za-z0-9+/=]+$/);
     expect(approval.steps.length).toBeGreaterThan(1);
   });
 
-  it.each(['', ' ', '\n'])('is none when it is empty: %j', text => {
+  it.each(['', ' ', '\n'])('means no approval when it is blank: %j', text => {
     expect(decodeApproval(text)).toBeNull();
   });
 
@@ -35,13 +35,13 @@ describe('the input approved', () => {
     ['with a step that names no action', packed({ ...approval, steps: [{ ...step, action: undefined }] })],
     ['with a step that hides its outage', packed({ ...approval, steps: [{ ...step, outage: undefined }] })],
     ['larger than any', packed({ ...approval, more: 'x'.repeat(65 * 2 ** 20) })],
-  ])('is never taken for none, nor for everything: %s', (_what, text) => {
+  ])('is rejected with E_APPROVAL when it is invalid: %s', (_what, text) => {
     expect(() => decodeApproval(text)).toThrow(
       expect.objectContaining({ problem: expect.objectContaining({ code: 'E_APPROVAL' }) }),
     );
   });
 
-  it('fits into one variable of the environment for 300 machines with three nodes each', () => {
+  it('fits into one environment variable for 300 machines with three nodes each', () => {
     const large = (): ClusterJson => {
       const sketches = Array.from({ length: 300 }, (_, at) => ({
         be: 2,

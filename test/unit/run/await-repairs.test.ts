@@ -32,24 +32,24 @@ async function waits(desired: ReturnType<typeof three>, counts: readonly number[
 
 const doing = (tablets: string) => `waiting while StarRocks repairs ${tablets}`;
 
-it('waits until all tablets are repaired, so that the run accepts none', async () => {
+it('a run waits until StarRocks has repaired all unhealthy tablets before it restarts BEs', async () => {
   expect(await waits(three('', 'x'), [7, 7, 1, 0])).toEqual({
     told: [doing('7 tablets'), doing('7 tablets'), doing('1 tablet')],
     left: 0,
   });
 });
 
-it('goes on with those that StarRocks does not repair', async () => {
+it('a run stops waiting and continues when StarRocks repairs no more of the unhealthy tablets', async () => {
   const { told, left } = await waits(three('', 'x'), [7, 2]);
   expect([told[0], told.at(-1), left]).toEqual([doing('7 tablets'), doing('2 tablets'), 2]);
 });
 
-it('does not wait for ever where the number goes up and down', async () => {
+it('a run does not wait forever when the number of unhealthy tablets goes up and down', async () => {
   const counts = Array.from({ length: 1000 }, (_, index) => (index % 2 === 0 ? 7 : 3));
   expect((await waits(three('', 'x'), counts)).told.length).toBeLessThan(100);
 });
 
-it('waits for none that lack a dead BE, and for none if no BE stops', async () => {
+it('a run does not wait for tablet repairs while a BE is dead, or if the run stops no BE', async () => {
   const dead = (world: World) => stopped(world, '10.0.0.3', 'starrocks-be');
   expect(await waits(three('', 'x'), [7], dead)).toEqual({ told: [], left: 7 });
   expect(await waits(three('x', ''), [7])).toEqual({ told: [], left: 7 });

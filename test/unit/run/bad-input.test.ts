@@ -25,17 +25,17 @@ async function refused(input: Parameters<Project['prepare']>[1] = {}): Promise<u
   return { code, message: message.replaceAll(project.folder, '~'), hint };
 }
 
-describe('generated/', () => {
-  it('in order is taken', async () => {
+describe('the generated/ folder of a deploy', () => {
+  it('is accepted when it is valid', async () => {
     expect((await project.prepare('deploy')).desired.cluster.hosts.length).toBe(3);
   });
 
-  it('that is not there', async () => {
+  it('is refused with E_NO_GENERATED when it is missing', async () => {
     rmSync(project.generated, { recursive: true });
     expect(await refused()).toMatchSnapshot({ code: 'E_NO_GENERATED' });
   });
 
-  it('whose cluster.json is no JSON', async () => {
+  it('is refused when its cluster.json is not valid JSON', async () => {
     writeFileSync(at('generated/cluster.json'), '{ "format": 1,');
     expect(await refused()).toMatchSnapshot({
       code: 'E_GENERATED_BROKEN',
@@ -43,7 +43,7 @@ describe('generated/', () => {
     });
   });
 
-  it('whose cluster.json lacks what the contract names, with the place', async () => {
+  it('is refused when its cluster.json lacks a required field, and the error names the field', async () => {
     const whole = JSON.parse(readFileSync(at('generated/cluster.json'), 'utf8'));
     delete whole.hosts[1].deploy_dir;
     writeFileSync(at('generated/cluster.json'), JSON.stringify(whole));
@@ -53,13 +53,13 @@ describe('generated/', () => {
     });
   });
 
-  it('of which files are missing, all of them told', async () => {
+  it('is refused when files are missing, and the error names all of them', async () => {
     rmSync(at('generated/hosts/192.0.2.2/docker-compose.yml'));
     rmSync(at('generated/hosts/192.0.2.3/app.env'));
     expect(await refused()).toMatchSnapshot({ code: 'E_STALE_GENERATED' });
   });
 
-  it('that somebody edited, with the file', async () => {
+  it('is refused when somebody has edited a file, and the error names the file', async () => {
     appendFileSync(at('generated/hosts/192.0.2.1/conf/fe/fe.conf'), 'qe_max_connection = 1\n');
     expect(await refused()).toMatchSnapshot({
       code: 'E_STALE_GENERATED',
@@ -67,7 +67,7 @@ describe('generated/', () => {
     });
   });
 
-  it('that is not what cluster.yaml compiles to', async () => {
+  it('is refused when it is out of date with cluster.yaml', async () => {
     writeFileSync(at('cluster.yaml'), readFileSync(at('cluster.yaml'), 'utf8').replace('3.3.18', '3.3.19'));
     expect(await refused()).toMatchSnapshot({
       code: 'E_STALE_GENERATED',
@@ -78,13 +78,13 @@ describe('generated/', () => {
   });
 });
 
-describe('cluster.yaml', () => {
-  it('that is not there', async () => {
+describe('the cluster.yaml of a deploy', () => {
+  it('is refused with E_NO_CLUSTER_FILE when it is missing', async () => {
     rmSync(at('cluster.yaml'));
     expect(await refused()).toMatchSnapshot({ code: 'E_NO_CLUSTER_FILE' });
   });
 
-  it('with mistakes, the first with its place, and how many more', async () => {
+  it('is refused when it has errors, with the position of the first and a count of the others', async () => {
     writeFileSync(
       at('cluster.yaml'),
       readFileSync(at('cluster.yaml'), 'utf8').replace('192.0.2.3]', '192.0.2.300, db4]'),
@@ -96,12 +96,12 @@ describe('cluster.yaml', () => {
   });
 });
 
-describe('what a deploy was asked for', () => {
-  it('hosts that cluster.yaml does not name', async () => {
+describe('a deploy limited to some hosts or to one service', () => {
+  it('is refused for a host that is not in cluster.yaml', async () => {
     expect(await refused({ hosts: ['192.0.2.9'] })).toMatchSnapshot({ code: 'E_UNKNOWN_HOST' });
   });
 
-  it('a service that no host has', async () => {
+  it('is refused for a service that no host has', async () => {
     expect(await refused({ service: 'starrocks-cn' })).toMatchSnapshot({ code: 'E_UNKNOWN_SERVICE' });
   });
 });

@@ -6,8 +6,8 @@ afterEach(() => void vi.useRealTimers());
 
 const endless = new Promise<string>(() => undefined);
 
-describe('a run that may be cancelled', () => {
-  it('waits for its work without limit as long as it is not', async () => {
+describe('the grace period after a run is cancelled', () => {
+  it('does not limit the work as long as the run is not cancelled', async () => {
     const grace = GracePeriod.of(new AbortController().signal);
     const work = new Promise<string>(done => setTimeout(done, 3_600_000, 'done'));
     const got = grace.within(100, work);
@@ -15,7 +15,7 @@ describe('a run that may be cancelled', () => {
     expect(await got).toBe('done');
   });
 
-  it('gives all its work together one time after the cancellation', async () => {
+  it('counts from the cancellation for all pending work, and does not restart for each task', async () => {
     const cancel = new AbortController();
     const grace = GracePeriod.of(cancel.signal);
     const first = grace.within(1000, endless);
@@ -31,11 +31,11 @@ describe('a run that may be cancelled', () => {
     expect(await late).toBeNull();
   });
 
-  it('ends before a runner kills it, ten seconds after it asked', () => {
+  it('ends before the GitHub runner kills the process, 10 s after the cancellation', () => {
     expect(Math.max(...Object.values(CANCELLATION_DEADLINES_MS))).toBeLessThan(8000);
   });
 
-  it('takes what comes in time, and the failure of what fails', async () => {
+  it('passes on the result or the error of work that finishes in time', async () => {
     const cancel = new AbortController();
     const grace = GracePeriod.of(cancel.signal);
     cancel.abort();

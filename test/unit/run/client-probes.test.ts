@@ -51,7 +51,7 @@ const isAsked = (fe: FakeFe, times: number) => {
   return becomes(() => fe.statements.length >= before + times, true);
 };
 
-it('begins with the first operation that stops a node, and keeps one session for each kind of question', async () => {
+it('client probes start with the first operation that stops a node, and keep one session per kind of query', async () => {
   await run({ kind: 'pull', host: FIRST, image: '' });
   expect(first.open()).toBe(0);
   await restart('starrocks-be');
@@ -65,7 +65,7 @@ it('begins with the first operation that stops a node, and keeps one session for
   expect(probes.end()).toEqual({ probes: expect.any(Number), failed: {}, reads: none, writes: none, be_reads });
 });
 
-it('counts reads that fail at the BEs while every FE answers, and keeps the first line of the error', async () => {
+it("client probes count reads that fail at the BEs while every FE answers, and keep the error's first line", async () => {
   const error = 'Backend node not found. Check if any backend node is down.\nbackend: [10.0.0.1 alive: false]';
   first.answer = second.answer = sql => (sql === BACKEND_PROBE_SQL ? { error } : answers(sql));
   await restart('starrocks-be');
@@ -78,12 +78,12 @@ it('counts reads that fail at the BEs while every FE answers, and keeps the firs
   ]);
 });
 
-it('finds nothing in a run that stops no node', async () => {
+it('client probes report nothing for a run that stops no node', async () => {
   await run({ kind: 'pull', host: FIRST, image: '' });
   expect(probes.end()).toBe(null);
 });
 
-it('gives an FE that is being stopped no new session, because it may wait until its clients are gone', async () => {
+it('client probes open no new session to a stopping FE, because it may wait until its clients are gone', async () => {
   await restart('starrocks-be');
   await isAsked(first, 5);
   work = async () => {
@@ -99,7 +99,7 @@ it('gives an FE that is being stopped no new session, because it may wait until 
   expect(probes.end()?.failed).toEqual({});
 });
 
-it('counts failures of an FE that nobody stops', async () => {
+it('client probes count the failures of an FE that the run is not stopping', async () => {
   await restart('starrocks-be');
   await isAsked(first, 5);
   first.answer = () => ({ error: 'out of memory' });
@@ -108,12 +108,12 @@ it('counts failures of an FE that nobody stops', async () => {
   expect([Object.keys(failed), (failed[FIRST] ?? 0) > 1]).toEqual([[FIRST], true]);
 });
 
-it('lets an operation fail as it does without probes', async () => {
+it('client probes pass on the error of a failed operation unchanged', async () => {
   work = () => Promise.reject(new Error('the disk is full'));
   await expect(restart('starrocks-fe')).rejects.toThrow('the disk is full');
 });
 
-it('ends at once though no FE answers, and says the same ever after', async () => {
+it('client probes end at once although no FE answers, and their result does not change afterwards', async () => {
   first.answer = second.answer = () => 'hang';
   await restart('starrocks-be');
   await isAsked(first, 1);
@@ -122,7 +122,7 @@ it('ends at once though no FE answers, and says the same ever after', async () =
   expect(probes.end()).toBe(found);
 });
 
-it('counts new connections through the proxies, and one that another proxy answers is well', async () => {
+it('client probes count a new connection through the proxies as failed only if no proxy answers', async () => {
   const refuse = () => Promise.reject(new Error('refused'));
   proxies.push({ connect: refuse }, { connect: () => second.connect() });
   await restart('starrocks-be');

@@ -27,7 +27,7 @@ afterEach(async () => {
 const send = (statement: string) => session.ask(sql => sql.query(statement));
 const arrived = () => [first.statements, second.statements];
 
-it('stays with one FE until a statement fails there, and does not repeat that one', async () => {
+it('a client session stays on one FE until a statement fails there, and does not retry that statement', async () => {
   first.answer = sql => (sql === 'SELECT 3' ? { error: 'no BE' } : 'ok');
   await send('SELECT 1');
   await send('SELECT 2');
@@ -36,20 +36,20 @@ it('stays with one FE until a statement fails there, and does not repeat that on
   expect(arrived()).toEqual([['SELECT 1', 'SELECT 2', 'SELECT 3'], ['SELECT 4']]);
 });
 
-it('goes to another FE without a failure if its own leaves between two statements', async () => {
+it('a client session moves to another FE without an error if its FE goes away between two statements', async () => {
   await send('SELECT 1');
   await Promise.all([once(stream, 'close'), first.close()]);
   await send('SELECT 2');
   expect(arrived()).toEqual([['SELECT 1'], ['SELECT 2']]);
 });
 
-it('passes over an FE whose port is closed', async () => {
+it('a client session skips an FE whose port is closed', async () => {
   await first.close();
   await send('SELECT 1');
   expect(arrived()).toEqual([[], ['SELECT 1']]);
 });
 
-it('connects to no FE that the run has stopped', async () => {
+it('a client session connects to no FE that the run has stopped', async () => {
   away = ['first', 'second'];
   await expect(send('SELECT 1')).rejects.toThrow('No FE can be reached');
   away = ['first'];
@@ -57,7 +57,7 @@ it('connects to no FE that the run has stopped', async () => {
   expect(arrived()).toEqual([[], ['SELECT 2']]);
 });
 
-it('leaves no connection behind if it is closed while it connects', async () => {
+it('a client session leaves no connection open if it is closed while it connects', async () => {
   const sent = send('SELECT 1');
   session.close();
   await expect(sent).rejects.toThrow('The run is over');

@@ -97,8 +97,8 @@ const go = (desired: ClusterJson, fleet: ModelFleet, signal = never) =>
 
 const three = cluster([{}, {}, {}]);
 
-describe('converge', () => {
-  it('brings fresh machines to a cluster, and then finds nothing to do', async () => {
+describe('the deploy loop', () => {
+  it('builds a cluster on fresh machines, and finds nothing to do when run again', async () => {
     const fleet = new ModelFleet(three, emptyWorld(three));
     const { problems, world } = await go(three, fleet);
     expect(problems).toEqual([]);
@@ -147,7 +147,7 @@ describe('converge', () => {
     }
   });
 
-  it('starts nothing new after a failure, and tells what was not begun', async () => {
+  it('starts no further step after a step has failed', async () => {
     const fleet = new ModelFleet(three, emptyWorld(three));
     fleet.before = operation => (operation.kind === 'activate' ? 'fail' : 'do');
     const { records } = await go(three, fleet);
@@ -177,7 +177,7 @@ describe('converge', () => {
     expect(ended.filter(one => /activate|pull 10\.0\.0\.[12]/.test(one))).toEqual([]);
   });
 
-  it('does not pass over a machine that stops answering before its turn', async () => {
+  it('fails at a machine that stops answering before its turn, instead of skipping it', async () => {
     const desired = cluster([{ be_conf: 'x' }, {}, { fe_conf: 'x' }]);
     const fleet = new ModelFleet(desired, meets(desired, deployed(three)));
     const look = fleet.observe;
@@ -198,7 +198,7 @@ describe('converge', () => {
     expect((await go(desired, fleet)).records.map(({ title }) => title)).toEqual(['restart starrocks-fe on 10.0.0.3']);
   });
 
-  it('waits longer than its limit for tablets while StarRocks repairs them, and no longer', async () => {
+  it('extends the timeout for unhealthy tablets only while StarRocks is repairing them', async () => {
     const limited = { timeouts: { ...three.timeouts, be_ready: 1 } };
     const desired = cluster([{ be_conf: 'x' }, { be_conf: 'x' }, {}], limited);
     const repaired = async (everyMs: number) => {
@@ -219,7 +219,7 @@ describe('converge', () => {
     ]);
   });
 
-  it('says what it waits for, also where that is no machine of its own', async () => {
+  it('reports that it waits for a BE to drain on a machine that is no longer in cluster.yaml', async () => {
     const desired = cluster([{}, {}, {}], { timeouts: { ...three.timeouts, drain: 1 } });
     const drained = withBackends(becomes(desired, cluster([{}, {}, {}, { fe: null }])), '10.0.0.4', {
       system_decommissioned: true,
@@ -275,7 +275,7 @@ describe('converge', () => {
     expect(fleet.done.some(operation => operation.kind === 'activate')).toBe(false);
   });
 
-  it('begins no operation of a step that is under way when it is cancelled', async () => {
+  it('begins no further operation of the current step after a cancellation', async () => {
     const cancel = new AbortController();
     const fleet = new ModelFleet(three, emptyWorld(three));
     fleet.before = operation => {
@@ -287,7 +287,7 @@ describe('converge', () => {
     expect(fleet.done.at(-1)?.kind).toBe('writeState');
   });
 
-  it('says what it left running when that takes longer than a cancelled run may, and begins nothing more', async () => {
+  it('reports the step that still runs when the time after a cancellation is up, and begins nothing more', async () => {
     const desired = cluster([{ be_conf: 'x', fe_conf: 'y' }, {}, {}]);
     const cancel = new AbortController();
     const fleet = new ModelFleet(desired, meets(desired, deployed(three)));
@@ -307,7 +307,7 @@ describe('converge', () => {
     ]);
   });
 
-  it('ends soon after a cancellation though nobody answers its looks any more', async () => {
+  it("ends soon after a cancellation even if reading the cluster's state hangs", async () => {
     const desired = cluster([{ be_conf: 'x' }, {}, {}]);
     const cancel = new AbortController();
     const fleet = new ModelFleet(desired, meets(desired, deployed(three)));
@@ -324,7 +324,7 @@ describe('converge', () => {
     expect(problems.map(problem => problem.code)).toEqual(['E_CANCELLED']);
   });
 
-  it('does what was approved and stops before what was not, and shows both', async () => {
+  it('runs the approved steps, stops before an unapproved one, and lists both', async () => {
     const desired = cluster([{ be_conf: 'x' }, { be_conf: 'x' }, {}]);
     const world = meets(desired, deployed(three));
     const whole = approvalForPlan(desired, makePlan(desired, world, everything));
@@ -363,7 +363,7 @@ describe('converge', () => {
     expect(fleet.done.filter(one => one.kind === 'activate')).toEqual([]);
   });
 
-  it('goes on without an image that FEs need not write', async () => {
+  it('upgrades the FEs of a shared-data cluster even if they write no new metadata image', async () => {
     const lake = (version: string) =>
       cluster(
         [1, 2, 3].map(() => ({ be: 0, cn: 'a' })),
@@ -389,7 +389,7 @@ describe('converge', () => {
     expect(records.filter(({ title }) => title.startsWith('upgrade starrocks-fe'))).toHaveLength(3);
   });
 
-  it('does everything else if one of the monitoring tools fails, and then tells', async () => {
+  it('finishes all other steps if a monitoring tool fails, and then reports the failure', async () => {
     const now = cluster([{ tools: '' }, {}, {}]);
     const machines = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4'];
     const fleet = new ModelFleet(now, becomes(now, cluster([{}, {}, {}, { fe: null }])), machines);
@@ -404,7 +404,7 @@ describe('converge', () => {
     expect(world.cluster.known && world.cluster.value.backends.length).toBe(3);
   });
 
-  it('ends when what it does has no effect, and says what', async () => {
+  it('fails with E_NO_EFFECT and names the step when its operations change nothing', async () => {
     const fleet = new ModelFleet(three, emptyWorld(three));
     fleet.run = async operation => {
       fleet.done.push(operation);
@@ -416,7 +416,7 @@ describe('converge', () => {
     expect(records.length).toBe(5 * 3);
   });
 
-  it('ends when two steps undo each other', async () => {
+  it('fails with E_NO_EFFECT when two steps keep undoing each other', async () => {
     const desired = cluster([{ location: 'rack:1' }, { location: 'rack:2' }, {}]);
     const fleet = new ModelFleet(desired, withBackends(deployed(desired), '10.0.0.1', { location: '' }));
     fleet.before = (_, count) => {
@@ -426,7 +426,7 @@ describe('converge', () => {
     expect((await go(desired, fleet)).problems).toMatchObject([{ code: 'E_NO_EFFECT', step: 'set location labels' }]);
   });
 
-  describe('a change of the release under writes', () => {
+  describe('changing the StarRocks version while clients write', () => {
     const machines = (version: string, be_ready = 300) =>
       cluster(
         Array.from({ length: 7 }, () => ({})),
@@ -452,12 +452,15 @@ describe('converge', () => {
     it.each([
       ['upgrade', '3.5.19', '3.5.20'],
       ['downgrade', '3.5.20', '3.5.19'],
-    ])('comes to the last node of an %s, though balancing is switched after each', async (action, from, to) => {
-      const fleet = written(machines(to), machines(from), look => (look === 0 ? 4 : 0));
-      const { problems, records } = await go(machines(to), fleet);
-      expect(problems).toEqual([]);
-      expect(records.filter(({ step }) => step.action === action)).toHaveLength(14);
-    });
+    ])(
+      'completes the %s of every node, although tablet balancing is switched on and off between BEs',
+      async (action, from, to) => {
+        const fleet = written(machines(to), machines(from), look => (look === 0 ? 4 : 0));
+        const { problems, records } = await go(machines(to), fleet);
+        expect(problems).toEqual([]);
+        expect(records.filter(({ step }) => step.action === action)).toHaveLength(14);
+      },
+    );
 
     /** The tablets are whole for a moment, and lag again as soon as cloning is off. */
     const lagging = (look: number): number => [4, 4, 0, 0][look % 4] ?? 0;
@@ -468,14 +471,14 @@ describe('converge', () => {
       expect((await go(desired, fleet)).problems).toEqual([]);
     });
 
-    it('ends at the limit of the wait if they never stop falling behind', async () => {
+    it('times out if the tablets never stop falling behind', async () => {
       const fleet = written(machines('3.5.20', 1), machines('3.5.19'), lagging);
       expect((await go(machines('3.5.20', 1), fleet)).problems).toMatchObject([
         { code: 'E_NOT_READY', message: expect.stringContaining('4 tablets are unhealthy') },
       ]);
     });
 
-    it('ends if balancing stays on, whatever it is set to', async () => {
+    it('fails with E_NO_EFFECT if tablet balancing cannot be switched off', async () => {
       const fleet = written(machines('3.5.20'), machines('3.5.19'), () => 0);
       const { run } = fleet;
       fleet.run = async one => (one.kind === 'sql' && one.statement.kind === 'setSwitches' ? undefined : run(one));
@@ -486,7 +489,7 @@ describe('converge', () => {
   });
 
   it.each(['starrocks-fe', 'starrocks-be'])(
-    'waits for a %s that ends again and again, shows its log, and starts it not once more',
+    'waits for a %s in a crash loop, shows its log, and does not start it again',
     async service => {
       const desired = cluster([{}, {}, {}], {
         timeouts: { ssh: 1, query: 1, pull: 1, fe_ready: 1, be_ready: 1, image: 1800, jobs: 1, drain: 1, lock: 1 },
@@ -506,7 +509,7 @@ describe('converge', () => {
     },
   );
 
-  describe('a node that ends at every start', () => {
+  describe('a node that crashes at every start', () => {
     const limit = 2;
     const desired = cluster([{}, {}, {}], {
       timeouts: { ssh: 1, query: 1, pull: 1, fe_ready: limit, be_ready: limit, image: 1, jobs: 1, drain: 1, lock: 1 },
@@ -546,7 +549,7 @@ describe('converge', () => {
       });
     });
 
-    it('is known to be killed for memory, of which its log says nothing', async () => {
+    it('is reported as out of memory after an OOM kill, although its log says nothing', async () => {
       const { problem } = await waits('', 1, { exit: { code: 137, oom_killed: true } });
       expect(problem?.message).toMatch(/, the last time with exit code 137\.$/);
       expect(problem?.hint).toContain('ran out of memory');
@@ -555,7 +558,7 @@ describe('converge', () => {
     it.each([
       ['it only starts slowly', 'F20261201 08:00:03.881520 14035 a.cpp:73] fail', 0],
       ['it waits for the FEs and gives up', 'be-entrypoint: no FE registered this BE within 300 s: none', 1],
-    ])('is waited for until the limit where %s', async (_, log, more) => {
+    ])('is waited for until the timeout if %s', async (_, log, more) => {
       const { problem } = await waits(log, more);
       expect(problem?.message).toMatch(
         /^Timed out after 2 s waiting until the leader shows 10\.0\.0\.3\/starrocks-be alive/,

@@ -7,7 +7,7 @@ import { desired, FE, worldWith } from '../diagnose/sick.ts';
 
 const SECRET = 'correct horse battery staple';
 
-it('a secret in a log is struck out before the line is cut in the middle of it', async () => {
+it('diagnose redacts a secret in a log line before it truncates the line, so no part of the secret leaks', async () => {
   const world = worldWith(FE, {});
   const line = `ERROR ${'x'.repeat(280)} ${SECRET} Permission denied`;
   const answer = (address: string): string => {

@@ -7,7 +7,7 @@ import { cluster } from '../planner/plan/worlds.ts';
 import { describeWithSshd, Sshds } from '../remote/ssh/sshd.ts';
 import { runOptions } from './run-options.ts';
 
-describeWithSshd('a machine that carries nothing yet', () => {
+describeWithSshd('the first connection to a machine with nothing deployed', () => {
   const sshds = new Sshds();
   const folder = mkdtempSync(join(tmpdir(), 'forwarding-'));
   afterAll(() => {
@@ -32,12 +32,12 @@ describeWithSshd('a machine that carries nothing yet', () => {
     }
   };
 
-  it('is looked at where its SSH server forwards, though nothing listens yet', async () => {
+  it('succeeds if its SSH server allows port forwarding, although nothing listens yet', async () => {
     const { seen, problem } = await look('open');
     expect([seen?.known, problem]).toEqual([true, undefined]);
   });
 
-  it('is told from the first look on where its SSH server forwards no ports', async () => {
+  it('reports a problem with a hint if its SSH server forbids port forwarding', async () => {
     const { seen, problem } = await look('shut', 'AllowTcpForwarding no');
     expect(seen).toEqual({ known: false, reason: expect.stringMatching(/forwards no ports/) });
     expect(problem).toMatchObject({ host: '127.0.0.1', hint: expect.stringContaining('AllowTcpForwarding local') });

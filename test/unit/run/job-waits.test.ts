@@ -35,7 +35,7 @@ async function waits(
   return { waited, asked, told, notes: jobs.notes };
 }
 
-it('waits until no job runs, before a BE or the leader restarts, and asks for nothing before a follower does', async () => {
+it('a run waits for StarRocks jobs to finish before it restarts a BE or the leader, but not before a follower', async () => {
   const answers = [new Map([['load', 2]]), new Map([['load', 1]]), none];
   const doing = (jobs: string) => `waiting until these have finished: ${jobs}`;
   for (const wave of [backends, leader]) {
@@ -45,7 +45,7 @@ it('waits until no job runs, before a BE or the leader restarts, and asks for no
   expect(await waits(follower, answers)).toEqual({ waited: [false, false], asked: 0, told: [], notes: [] });
 });
 
-it('goes on after the limit of the run, and names what still runs', async () => {
+it('a run continues when the wait for StarRocks jobs times out, and names the jobs that still run', async () => {
   const { waited, notes } = await waits(backends, [new Map([['schema change', 1]])], 20);
   expect([waited, notes]).toEqual([
     [true, false],
@@ -53,13 +53,13 @@ it('goes on after the limit of the run, and names what still runs', async () => 
   ]);
 });
 
-it('stops there if cluster.yaml forbids to interrupt jobs', async () => {
+it('a run fails when the wait for StarRocks jobs times out, if cluster.yaml forbids interrupting jobs', async () => {
   const { waited, notes } = await waits(backends, [new Map([['schema change', 1]])], 20, false);
   expect(waited).toMatchObject([true, { code: 'E_JOBS_RUNNING', message: expect.stringContaining('1 schema change') }]);
   expect(notes).toEqual([]);
 });
 
-it('counts the jobs in the metrics of a real leader, with and without the label is_leader', () => {
+it('running jobs are counted from the metrics of a real leader, with and without the label is_leader', () => {
   const metrics = readFileSync('test/stand-in/transcripts/4.1/metrics-fe-leader.txt', 'utf8');
   expect(countJobsInMetrics(metrics)).toEqual(none);
   const busy = metrics

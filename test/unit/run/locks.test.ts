@@ -69,14 +69,14 @@ const last = (...parts: readonly number[]): string[] => parts.map(part => `10.0.
 describe('a run that changes something', () => {
   const five = cluster([{}, {}, {}, {}, {}, { fe: null }]);
 
-  it('locks a majority of the FE machines, by address, and what it touches', async () => {
+  it('locks a majority of the FE machines in address order, and every machine that it changes', async () => {
     const locks = new Locks();
     const seen = await lock(locks, five, deployed(five), last(5, 6));
     expect([...locks.held.keys()]).toEqual(last(1, 2, 3, 5, 6));
     expect(Object.keys(seen)).toEqual(last(1, 2, 3, 5, 6));
   });
 
-  it('takes addresses as numbers, so that every run has the same order', async () => {
+  it('sorts addresses numerically, so that every run takes the locks in the same order', async () => {
     const twelve = cluster(
       Array.from({ length: 12 }, (_, index) => ({ fe: index < 9 ? null : ('follower' as const) })),
     );
@@ -87,19 +87,19 @@ describe('a run that changes something', () => {
     expect([...locks.held.keys()].slice(2).sort()).toEqual(last(2, 9));
   });
 
-  it('locks every FE machine before the first bootstrap: nobody has met anybody yet', async () => {
+  it('locks every FE machine before the first bootstrap', async () => {
     const locks = new Locks();
     await lock(locks, five, emptyWorld(five), last(1));
     expect([...locks.held.keys()]).toEqual(last(1, 2, 3, 4, 5));
   });
 
-  it('passes over FE machines that are down, as long as the others are a majority of all', async () => {
+  it('skips FE machines that are down, as long as the others are a majority', async () => {
     const locks = new Locks();
     await lock(locks, five, silent(deployed(five), ...last(1, 2)), last(3));
     expect([...locks.held.keys()]).toEqual(last(3, 4, 5));
   });
 
-  it('does not begin with fewer, and locks nobody', async () => {
+  it('fails and locks nothing if fewer than a majority of the FE machines are reachable', async () => {
     const locks = new Locks();
     expect(await problemOf(lock(locks, five, silent(deployed(five), ...last(1, 2, 3)), last(4)))).toMatchSnapshot({
       code: 'E_NO_MAJORITY',
@@ -109,7 +109,7 @@ describe('a run that changes something', () => {
   });
 });
 
-it('a run locks other FE machines than one whose disk is read-only, while they are a majority', async () => {
+it('a run does not lock an FE machine with a read-only disk, as long as the others are a majority', async () => {
   const three = cluster([{}, {}, {}]);
   const fixed = (world: World, host: string) =>
     withMachine(world, host, machine => ({
@@ -124,10 +124,10 @@ it('a run locks other FE machines than one whose disk is read-only, while they a
   expect([...others.held.keys()]).toEqual(last(1, 2));
 });
 
-describe('a machine that another run holds', () => {
+describe('when another run holds the lock of a machine', () => {
   const three = cluster([{}, {}, {}, { fe: null }]);
 
-  it('makes the run give back all that it took, and say who has it', async () => {
+  it('the run releases all its own locks and names the holder', async () => {
     const locks = new Locks();
     locks.held.set('10.0.0.4', 'https://github.com/o/r/actions/runs/7');
     await expect(lock(locks, three, deployed(three), last(4))).rejects.toMatchObject({
@@ -141,14 +141,14 @@ describe('a machine that another run holds', () => {
     expect(locks.said).toEqual(['take 10.0.0.1', 'take 10.0.0.2', 'busy 10.0.0.4', 'give 10.0.0.1', 'give 10.0.0.2']);
   });
 
-  it('keeps the run from everything behind it', async () => {
+  it('the run tries to lock none of the machines that come later in the order', async () => {
     const locks = new Locks();
     locks.held.set('10.0.0.1', 'other');
     await expect(lock(locks, three, deployed(three), last(4))).rejects.toThrow('10.0.0.1 is locked by other');
     expect(locks.said).toEqual(['busy 10.0.0.1']);
   });
 
-  it('is waited for, while it is told whose it is', async () => {
+  it('the run waits for the lock and shows who holds it', async () => {
     const locks = new Locks();
     locks.held.set('10.0.0.2', 'other');
     const told: string[] = [];
@@ -164,7 +164,7 @@ describe('a machine that another run holds', () => {
     ]);
   });
 
-  it('is not waited for by a run that is cancelled', async () => {
+  it('a cancelled run does not wait for the lock', async () => {
     const locks = new Locks();
     locks.held.set('10.0.0.2', 'other');
     const cancelled = { ...patient(three, 60), signal: AbortSignal.abort() };
@@ -173,7 +173,7 @@ describe('a machine that another run holds', () => {
     expect([...locks.held]).toEqual([['10.0.0.2', 'other']]);
   });
 
-  it('lets two runs that meet go on one after the other, though neither sees all that the other sees', async () => {
+  it('two competing runs proceed one after the other, even if they reach different sets of machines', async () => {
     const locks = new Locks();
     const inside: string[] = [];
     const most: number[] = [];

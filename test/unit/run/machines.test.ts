@@ -9,7 +9,7 @@ import { runOptions } from './run-options.ts';
 /** A run that has reached nobody. */
 const machines = () => new ClusterMachines(runOptions(cluster([{}, {}, {}])));
 
-it('a statement that no FE can be reached for says which kind of machine is missing', async () => {
+it('an SQL statement fails with E_NO_FE when no FE machine can be reached', async () => {
   const running = machines().run({ kind: 'sql', statement: { kind: 'createImage', when: 'before' } }, 'more');
   expect(await problemOf(running)).toMatchSnapshot({ code: 'E_NO_FE' });
 });
@@ -22,7 +22,7 @@ it('nothing is done to a machine whose lock this run does not hold', async () =>
   expect(await problemOf(running)).toMatchSnapshot({ code: 'E_NOT_LOCKED', host: '10.0.0.2' });
 });
 
-it('a node that does not take a setting is remembered on its machine, and the run tells why', async () => {
+it("a node's refusal of a setting is recorded on its machine, and the error is passed on", async () => {
   const asked = vi.spyOn(MachineSessions.prototype, 'run').mockResolvedValue();
   const all = machines();
   const refusal = new DeployError({ code: 'E_SETTING', message: 'It still has 5000.', hint: '' });

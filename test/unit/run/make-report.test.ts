@@ -68,13 +68,13 @@ function hosts(...given: Parameters<typeof reported>): string[] {
   );
 }
 
-describe('what a plan that restarts BEs warns of', () => {
+describe('the report of a plan that restarts BEs', () => {
   const totals = (tablets: number, replicas: number): World => {
     if (!world.cluster.known) throw new Error(world.cluster.reason);
     return { ...world, cluster: knownValue({ ...world.cluster.value, tablets, replicas }) };
   };
 
-  it('is that some tables have fewer replicas than the cluster counts on', () => {
+  it('warns if some tables have fewer replicas than the cluster expects', () => {
     expect(reported({ worldBefore: totals(60, 180) }).dangers).toEqual([]);
     expect(reported({ worldBefore: totals(60, 178) }).dangers).toMatchSnapshot();
     expect(
@@ -83,11 +83,11 @@ describe('what a plan that restarts BEs warns of', () => {
   });
 });
 
-describe('why a host is where it is', () => {
+describe('the host table of the job summary', () => {
   const [first, second] = restarts.flat();
   if (prepare === undefined || first === undefined || second === undefined) throw new Error('nothing to do');
 
-  it('is told of each, when a deploy fails midway', () => {
+  it('gives the outcome of each host and its reason when a deploy fails midway', () => {
     const records = [
       ...prepare.map(step => record(step, 'done')),
       record(first, 'done'),
@@ -105,13 +105,13 @@ describe('why a host is where it is', () => {
     ]);
   });
 
-  it('is what stopped the run, where that was no host', () => {
+  it('gives the cluster-wide error as the reason for hosts that the run never got to', () => {
     expect(hosts({ problems: [problem(null)] })[0]).toBe(
       '10.0.0.1–3 not reached | starrocks-be | because of the cluster: It was not back within 300 s',
     );
   });
 
-  it('is what would be done to it, before anything was', () => {
+  it('shows the planned actions of each host before any step has run', () => {
     expect(hosts({})).toEqual([
       '10.0.0.1–3 to be changed | starrocks-be | prepare, restart',
       '10.0.0.4 in maintenance |  | it is in maintenance',
@@ -120,7 +120,7 @@ describe('why a host is where it is', () => {
   });
 });
 
-it('a run that ended well lists no step that it did not need, and one that failed lists all', () => {
+it('the report of a successful run omits the steps that were not begun, and that of a failed run lists them', () => {
   const records = [...(prepare ?? []), ...restarts.flat().slice(0, 1)].map(step => record(step, 'done'));
   const open = (state: Partial<RunState>) =>
     reported({ records, ...state }).steps.filter(step => step.outcome === 'not-begun').length;
@@ -128,7 +128,7 @@ it('a run that ended well lists no step that it did not need, and one that faile
   expect(open({ problems: [problem(null)] })).toBe(restarts.flat().length - 1);
 });
 
-describe('a run that leaves one machine alone', () => {
+describe('a run that must skip one machine', () => {
   const full = (at: World) => withMachine(at, '10.0.0.2', machine => ({ ...machine, memory: 2 ** 30 }));
   const moved = (at: World) =>
     withMachine(at, '10.0.0.2', machine => ({
@@ -147,7 +147,7 @@ describe('a run that leaves one machine alone', () => {
     return { report, told: [report.outcome, exitCodeOfReport(report), ...codes] };
   };
 
-  it('fails after everything else if that machine does not work', () => {
+  it('changes the other machines and then fails, if the skipped machine has too little memory', () => {
     const { report, told } = ended(full(world), 'its steps');
     expect(told).toEqual(['failed', 1, ['E_MEMORY'], []]);
     expect(report.steps.map(({ host }) => host)).toEqual(expect.arrayContaining(['10.0.0.1', '10.0.0.3']));
@@ -161,7 +161,7 @@ describe('a run that leaves one machine alone', () => {
     expect([hasChanges(report), failsWorkflowJob({ ...report, mode: 'plan' })]).toEqual([false, true]);
   });
 
-  it('shows before what it would do, and that it would fail', () => {
+  it('shows in its plan what it would change, and that it would then fail', () => {
     const { report, told } = ended(full(world), 'nothing');
     expect(told).toEqual(['refused', 1, ['E_MEMORY'], []]);
     // The job of a deploy begins only after a plan that has changes.
@@ -175,19 +175,19 @@ describe('a run that leaves one machine alone', () => {
     expect(jobSummary(report)).toContain(`## ❌ ${title}\n`);
   });
 
-  it('ends well if a person has to decide about that machine', () => {
+  it('ends with exit code 2 and no error if a person has to decide about that machine', () => {
     expect(ended(moved(world), 'its steps').told).toEqual(['differs', 2, [], ['E_DATA_MOVED']]);
   });
 });
 
-describe('a run for some hosts only', () => {
+describe('the report of a run', () => {
   const chosen = (hosts: readonly string[] | null): readonly string[] | undefined => {
     const request = { ...everything, hosts: hosts === null ? null : new Set(hosts) };
     const state = { ...newRunState(), worldBefore: world, world, plan };
     return buildRunReport(runOptions(desired, { request }), { unreached: new Map() }, state).elsewhere;
   };
 
-  it('names those that still differ; one for all of them has none left out', () => {
+  it('names the hosts that still differ only if the run was limited to other hosts', () => {
     expect(chosen(['10.0.0.5'])).toEqual(expect.arrayContaining(['10.0.0.1', '10.0.0.2', '10.0.0.3']));
     expect(chosen(null)).toEqual([]);
   });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { obsoleteComposeFileWarnings } from '#deploy/run/make-report.ts';
 import { cluster, deployed } from '../planner/plan/worlds.ts';
 
-it('a person who hands a cluster over is told which files would start it again', () => {
+it('`adopt` warns about the old Compose files of the containers that it takes over, and `deploy` does not', () => {
   const desired = { cluster: cluster([{}, {}, {}]), files: new Map() };
   const world = deployed(desired.cluster);
   const file = '/data/starrocks/docker-compose.yml';

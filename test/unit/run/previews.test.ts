@@ -78,7 +78,7 @@ describe('a plan without steps', () => {
   });
 });
 
-describe('a plan with steps and without the rows of a leader', () => {
+describe('a plan with steps while no leader can be queried', () => {
   it('fails if all its steps wait for a leader', async () => {
     expect((await run('plan', meets(changed, leaderless), { of: changed })).outcome).toBe('failed');
   });
@@ -87,13 +87,13 @@ describe('a plan with steps and without the rows of a leader', () => {
     ['founds the cluster', emptyWorld(changed)],
     ['starts the FEs', [1, 2, 3].reduce((at, host) => stopped(at, `10.0.0.${host}`, 'starrocks-fe'), leaderless)],
     ['frees connections', allFull(running)],
-  ])('lets a deploy follow that %s', async (_, world) => {
+  ])('does not fail the workflow job if the deploy %s', async (_, world) => {
     const report = await run('plan', meets(changed, world), { of: changed });
     expect([report.outcome, failsWorkflowJob(report)]).toEqual(['differs', false]);
   });
 });
 
-describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('%s', mode => {
+describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('the command %s', mode => {
   const said = ({ findings, diagnoses }: RunReport): string => JSON.stringify([findings, diagnoses]);
 
   it.each([
@@ -108,7 +108,7 @@ describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('%s', mode => {
   it.each([
     ['the leader', atConnectionLimit(running, '10.0.0.1', 'LEADER')],
     ['every FE', allFull(running)],
-  ])('quotes the limit, and names the way out, if %s has no free connection', async (_, world) => {
+  ])('quotes the connection limit and names the fix if %s has no free connection', async (_, world) => {
     const report = await run(mode, world);
     expect(report.outcome).toBe(mode === 'drift' || mode === 'diagnose' ? 'differs' : 'failed');
     expect(said(report)).toMatch(
@@ -116,7 +116,7 @@ describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('%s', mode => {
     );
   });
 
-  it('sends nobody to start FEs that only lack a free connection', async () => {
+  it('does not advise starting FEs that only lack a free connection', async () => {
     expect(said(await run(mode, allFull(running)))).not.toMatch(/Start the follower|D_UNKNOWN|D_QUORUM_LOST/);
   });
 });
@@ -131,9 +131,9 @@ it.each([
   expect(runResultSentence({ ...report, outcome: 'failed' })).toContain(sentence);
 });
 
-describe('a limited run', () => {
+describe('a deploy limited to some hosts or to one service', () => {
   it.each([{ service: 'starrocks-fe' }, { hosts: new Set(['10.0.0.1']) }] as const)(
-    'names a node that it has left out, and does not fail for it (%#)',
+    'names a broken node outside its scope, and does not fail because of it (%#)',
     async limit => {
       const report = await run('deploy', crashing, { request: { ...everything, ...limit } });
       expect([report.outcome, runResultSentence(report)]).toEqual([
@@ -143,12 +143,12 @@ describe('a limited run', () => {
     },
   );
 
-  it('fails for a node that it has chosen', async () => {
+  it('fails because of a broken node inside its scope', async () => {
     const request = { ...everything, service: 'starrocks-be' } as const;
     expect((await run('deploy', crashing, { request, dryRun: true })).outcome).toBe('failed');
   });
 
-  it('fails for a node that it has left out if that died meanwhile', () => {
+  it('fails because of a node outside its scope that died during the run', () => {
     const request = { ...everything, service: 'starrocks-fe' } as const;
     const all = verifyCluster(three, running, crashing, new Set());
     const found = demoteDeviationsOfServicesLeftOut(all, { desired: three, world: crashing, request });
@@ -158,7 +158,7 @@ describe('a limited run', () => {
   });
 });
 
-it('a plan says that a deploy stops a BE without data before it fails, and lets that deploy begin', async () => {
+it('a plan says that the deploy will stop a BE that lost its data and then fail, and still lets it begin', async () => {
   const emptied = withMachine(running, '10.0.0.2', machine => ({
     ...machine,
     be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: 'new' } },

@@ -23,7 +23,7 @@ function whyOf(mode: Verb, changes: Partial<RunInput>, event?: string): Promise<
   );
 }
 
-describe('the reason of a run', () => {
+describe('the reason that an operator gives for a run', () => {
   const approved = encodeApproval({ format: 1, tree: '', digest: '', steps: [] });
 
   it.each<[Verb]>([
@@ -36,19 +36,19 @@ describe('the reason of a run', () => {
     ['start'],
     ['adopt'],
     ['unlock'],
-  ])('%s is refused without one, and looks without one', async mode => {
+  ])('is required for %s, except in a dry run', async mode => {
     expect(await whyOf(mode, {})).toBe('E_NO_REASON');
     expect(await whyOf(mode, { dryRun: true })).toBeNull();
     expect(await whyOf(mode, { reason: ' it felt slow ' })).toBe('it felt slow');
   });
 
-  it('is asked of a deploy that a workflow is started for by hand, and that nobody approved', async () => {
+  it('is required for a manually dispatched deploy that has no approval', async () => {
     expect(await whyOf('deploy', {}, 'workflow_dispatch')).toBe('E_NO_REASON');
     expect(await whyOf('deploy', { dryRun: true }, 'workflow_dispatch')).toBeNull();
     expect(await whyOf('deploy', { reason: 'a new disk' }, 'workflow_dispatch')).toBe('a new disk');
   });
 
-  it('is not asked of a deploy of main, nor of one in a terminal, where it may be given', async () => {
+  it('is optional for an approved deploy and for a deploy from a terminal', async () => {
     expect(await whyOf('deploy', { approved }, 'workflow_dispatch')).toBeNull();
     expect(await whyOf('deploy', { approved }, 'push')).toBeNull();
     expect(await whyOf('deploy', {})).toBeNull();

@@ -51,8 +51,8 @@ const reviewed = (head: string, base: string) => reviewPullRequest(input, event(
 const added = '192.168.1.13';
 const others = 'allow_outage: true\n';
 
-describe('a pull request', () => {
-  it('is not told what others have merged since it was opened', async () => {
+describe('the plan comment on a pull request', () => {
+  it('leaves out changes that others have merged since the pull request was opened', async () => {
     const opened = commit(yaml(three));
     git('checkout', '-q', '-b', 'change');
     const head = commit(yaml([...three, added]));
@@ -69,7 +69,7 @@ describe('a pull request', () => {
     expect(markdown).toContain(`For commit ${head.slice(0, 12)}, compared with ${main.slice(0, 12)}.`);
   });
 
-  it('founds a cluster if it replaces the sample, but not if a real cluster had the same addresses', async () => {
+  it("announces a new cluster if the sample is replaced, but not if a real cluster had the sample's addresses", async () => {
     const own = yaml(three).replaceAll('192.168.1.', '192.0.2.');
     const sample = commit(yaml(three));
     expect((await reviewed(commit(own), sample)).headline).toMatch(/^founds the cluster/);
@@ -79,7 +79,7 @@ describe('a pull request', () => {
     expect((await reviewed(commit(own), real)).headline).toContain('removes 192.168.1.10');
   });
 
-  it('is compared with what its event names where its own head is checked out, merge or not', async () => {
+  it('compares with the base commit of the event if the branch head is checked out, even if that is a merge', async () => {
     const opened = commit(yaml(three));
     git('checkout', '-q', '-b', 'change');
     const first = commit(yaml(three, others));
@@ -93,7 +93,7 @@ describe('a pull request', () => {
     expect(headline).toBe('changes 1 setting of the deploy; restarts no node');
   });
 
-  it('keeps the comment of its newest commit when an older run ends later', async () => {
+  it('is not overwritten by a run for an older commit that ends later', async () => {
     const opened = commit(yaml(three));
     const older = commit(yaml(three, others));
     const first = await reviewed(older, opened);
@@ -113,7 +113,7 @@ describe('a pull request', () => {
     }
   });
 
-  it('is told of a cluster that it leaves alone only where an earlier commit of it did not', async () => {
+  it('is not created for an unchanged cluster, but is updated if an earlier commit changed that cluster', async () => {
     const opened = commit(yaml(three));
     project.commit('elsewhere');
     const idle = await reviewed(git('rev-parse', 'HEAD'), opened);
@@ -132,7 +132,7 @@ describe('a pull request', () => {
     }
   });
 
-  it('that moves the files of a cluster to another folder founds no new one', async () => {
+  it('reports no change if the files of a cluster only move to another folder', async () => {
     const opened = commit(yaml(three));
     mkdirSync('clusters/production', { recursive: true });
     for (const name of ['cluster.yaml', 'generated']) renameSync(name, join('clusters/production', name));
@@ -143,7 +143,7 @@ describe('a pull request', () => {
     expect(await buildRemovedClusterComments(findClusters('.'), '', event('', opened))).toEqual([]);
   });
 
-  it('that removes a cluster is told that its machines run on', async () => {
+  it('says that the machines keep running if a cluster is removed from the repository', async () => {
     const opened = commit(yaml(three));
     const removed = (file: string) =>
       buildRemovedClusterComments([{ declaredName: null, file }], '', event('', opened));
@@ -155,7 +155,7 @@ describe('a pull request', () => {
     expect(told?.markdown).toContain('cluster.yaml is removed. The machines of this cluster run on');
   });
 
-  it('is shown whose host keys it would have the deploy trust, though nothing else changes', async () => {
+  it('warns about changed trusted host keys, even if nothing else changes', async () => {
     const keys = ['192.168.1.10', '192.168.1.11'].map(name => {
       const [type = '', base64 = ''] = keyPair().public.trim().split(' ');
       return {
@@ -184,7 +184,7 @@ describe('a pull request', () => {
     ]);
   });
 
-  it('is warned of a new machine whose host key nobody has looked at, but not where keys are kept elsewhere', async () => {
+  it('warns about a new machine that is missing from known_hosts, unless the repository has no such file', async () => {
     const elsewhere = commit(yaml(three));
     expect((await reviewed(commit(yaml([...three, added])), elsewhere)).markdown).not.toContain('No host key');
     mkdirSync(join(project.folder, '.github'));
@@ -199,7 +199,7 @@ describe('a pull request', () => {
   it.each<[string, string, (opened: string) => string]>([
     ['its generated/ cannot be read', 'E_GENERATED_BROKEN', opened => opened],
     ['its base is not in the clone', 'E_BASE', () => 'f'.repeat(40)],
-  ])('is told that an earlier plan is void when %s', async (_what, code, baseOf) => {
+  ])('says that the earlier plan is no longer valid when %s', async (_what, code, baseOf) => {
     const opened = commit(yaml(three));
     const older = commit(yaml(three, others));
     const first = await reviewed(older, opened);
@@ -236,7 +236,7 @@ describe('a pull request', () => {
     }
   });
 
-  it('is told nothing of a failure when neither side names a cluster', async () => {
+  it('is not written for a failure if neither base nor head contains a cluster', async () => {
     project.commit('nothing is here');
     const problem = {
       code: 'E_GENERATED_BROKEN' as const,

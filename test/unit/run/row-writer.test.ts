@@ -96,7 +96,7 @@ function atFirst<T>(answer: T): () => T | null {
   return () => left.pop() ?? null;
 }
 
-it('inserts and loads one row after the other, finds all of them at the end, and removes the tables', async () => {
+it('the write check inserts and loads rows one by one, finds all of them at the end, and drops its tables', async () => {
   const writer = await writes(3);
   expect(tables).toEqual({ acknowledged: [1, 2, 3], loaded: [1, 2] });
   expect(await writer.finish(5000)).toEqual({ written: 5, lost: 0 });
@@ -107,13 +107,13 @@ it.each([
   [3, 1],
   [4, 2],
   [30, 10],
-])('gives each of %i BEs a replica, in %i tablets', async (backends, buckets) => {
+])('the write check gives each of %i BEs a replica by creating tables with %i tablets', async (backends, buckets) => {
   await (await writes(1, backends)).finish(5000);
   const ending = `BUCKETS ${buckets} PROPERTIES ("replication_num" = "3")`;
   expect(fe.statements.filter(sql => sql.endsWith(ending))).toHaveLength(2);
 });
 
-it('counts an INSERT that fails, and writes its row again, though it may have arrived', async () => {
+it('the write check counts a failed INSERT and writes its row again, although the row may have arrived', async () => {
   const cut = atFirst('cut' as const);
   trouble = sql => {
     const found = sql.endsWith('VALUES (2)') ? cut() : null;
@@ -134,7 +134,7 @@ it.each<[string, HttpAnswer, string]>([
   ['a BE', 'cut', 'socket hang up'],
   ['an FE', { body: { Status: 'FAILED', Message: 'No backend alive.' } }, 'No backend alive'],
   ['an FE', { status: 401 }, 'The answer to the load has the HTTP status 401'],
-])('counts a load to which %s answers %j', async (node, refusal, why) => {
+])('the write check counts a Stream Load as failed if %s answers %j', async (node, refusal, why) => {
   if (node === 'a BE') troubleAtBe = atFirst(refusal);
   else troubleAtFe = atFirst(refusal);
   const writer = await writes(3);
@@ -142,25 +142,25 @@ it.each<[string, HttpAnswer, string]>([
   expect(await writer.finish(5000)).toEqual({ written: 4, lost: 0 });
 });
 
-it('takes a load for acknowledged that StarRocks has committed and shows later', async () => {
+it('the write check counts a load that ends with Publish Timeout as acknowledged', async () => {
   troubleAtBe = rows => loaded(rows, 'Publish Timeout');
   expect(await (await writes(2)).finish(5000)).toEqual({ written: 3, lost: 0 });
 });
 
-it('finds the rows that were acknowledged and are gone, and leaves the tables for people', async () => {
+it('the write check counts acknowledged rows that are gone, and keeps its tables for inspection', async () => {
   const writer = await writes(3);
   tables = { acknowledged: [1, 3], loaded: [2] };
   expect(await writer.finish(100)).toEqual({ written: 5, lost: 2 });
   expect(tables).toEqual({ acknowledged: [1, 3], loaded: [2] });
 });
 
-it('takes no row for lost that nobody can read', async () => {
+it('the write check does not count rows as lost when it cannot read them', async () => {
   const writer = await writes(1);
   trouble = () => ({ error: '20001 have no alive replicas' });
   expect(await writer.finish(100)).toEqual({ written: 1, lost: null });
 });
 
-it('removes what a killed run has left, and sends nothing but a question if there is nothing', async () => {
+it('the write check drops the tables that a killed run left, and only queries if there are none', async () => {
   tables = { acknowledged: [1, 2] };
   await dropLeftoverTestRows(access);
   expect(tables).toBe(null);

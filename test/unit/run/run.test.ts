@@ -62,7 +62,7 @@ const lockable = (world: World) =>
     return { lock: async () => ({ locked: true, machine: machine.value }) } as unknown as MachineSession;
   });
 
-it('begins only once StarRocks has repaired the tablets that another run has left', async () => {
+it('a deploy begins only after StarRocks has repaired the unhealthy tablets that another run left', async () => {
   const world = withRows(met(both('x', '')), rows => ({ ...rows, unhealthy_tablets: 5 }));
   vi.spyOn(ClusterMachines.prototype, 'connect').mockResolvedValue(world);
   lockable(world);
@@ -74,8 +74,8 @@ it('begins only once StarRocks has repaired the tablets that another run has lef
   expect(doing.at(-1)).toBe('waiting while StarRocks repairs 5 tablets');
 });
 
-describe('a plan that could go wrong', () => {
-  it('is told with its story, and nothing is begun', async () => {
+describe('an unsafe plan', () => {
+  it('is refused with an explanation of what could go wrong, and no step begins', async () => {
     vi.spyOn(ClusterMachines.prototype, 'connect').mockResolvedValue(met(both('', 'x')));
     const doing: (string | null)[] = [];
     const { outcome, steps, problems } = await deploy(doing);
@@ -85,7 +85,7 @@ describe('a plan that could go wrong', () => {
     expect(problems).toMatchSnapshot([{ code: 'E_PLAN_UNSAFE' }]);
   });
 
-  it('is left alone, too, when it became so while the lock was waited for', async () => {
+  it('is also refused if it became unsafe while the run waited for the lock', async () => {
     vi.spyOn(ClusterMachines.prototype, 'connect').mockResolvedValue(met(both('x', '')));
     lockable(met(both('', '')));
     vi.spyOn(ClusterMachines.prototype, 'observe').mockResolvedValue(met(both('', '')));
@@ -94,7 +94,7 @@ describe('a plan that could go wrong', () => {
   });
 });
 
-it('begins again where a leader is elected only under the lock, and names a machine that leaves', async () => {
+it('a deploy starts over to include a machine being removed, if a leader appears only after it took the locks', async () => {
   const four = cluster([{}, {}, {}, {}].map(() => ({ fe_conf: 'x', be_conf: 'x' })));
   const led: World = { ...deployed(four), leaving_hosts: [] };
   const world = { ...led, hosts: Object.fromEntries(Object.entries(led.hosts).slice(0, 3)) };

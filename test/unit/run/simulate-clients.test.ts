@@ -22,24 +22,24 @@ const ended = (rows?: WriteProbeRowCounts) =>
     false,
   );
 
-it('a lost row is a problem of the run, which says where the others are', async () => {
+it('a lost test row fails the run with E_ROWS_LOST, and the hint names the table with the remaining rows', async () => {
   const { problems, interruption } = await ended({ written: 312, lost: 2 });
   expect(problems).toMatchObject([{ code: 'E_ROWS_LOST', message: expect.stringMatching(/^2 of 312 rows are gone /) }]);
   expect(problems?.[0]?.hint).toContain('starrocks_ha_write_check.acknowledged');
   expect(interruption).toEqual({ ...measured, rows: { written: 312, lost: 2 } });
 });
 
-it('rows that are there, or that nobody can read, are none', async () => {
+it('the run reports no problem if all test rows are there, or if they cannot be read', async () => {
   for (const rows of [undefined, { written: 312, lost: 0 }, { written: 312, lost: null }])
     expect((await ended(rows)).problems ?? []).toEqual([]);
 });
 
-it('says why rows could be neither written nor read', async () => {
+it('the run says why test rows could not be written or read', async () => {
   const notes = [await ended({ written: 0, lost: 0 }), await ended({ written: 3, lost: null })].map(one => one.notes);
   expect(notes).toMatchSnapshot();
 });
 
-it('writes the first row before the first node stops, because a BE that is down may prevent the table', async () => {
+it('the first test row is written before the first node stops, because a down BE may prevent CREATE TABLE', async () => {
   const fe = await fakeFe(sql => (sql.startsWith('SELECT COUNT') ? [{ found: sql.split(' ').at(-1) ?? '' }] : 'ok'));
   const desired = cluster([{}, {}, {}]);
   const options = {

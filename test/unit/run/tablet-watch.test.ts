@@ -70,7 +70,7 @@ describe('the stop of a BE', () => {
     expect(await watching([knownValue([lagging()])], { policy: { allow_outage: true } }).holdsBack()).toBe(false);
   });
 
-  it("fails after the limit with the table, what would help, and StarRocks' own words", async () => {
+  it("times out with the name of the lagging table, a hint, and StarRocks' own error message", async () => {
     const says = 'consecutive full clone needs to delay';
     expect(await watching([knownValue([lagging()])], { limitMs: 0, says }).holdsBack()).toMatchObject({
       code: 'E_NOT_READY',
@@ -80,7 +80,7 @@ describe('the stop of a BE', () => {
   });
 });
 
-it('names the tables that lag most, and how each has changed', async () => {
+it('the progress message names the tables that lag most, and whether each lag grows', async () => {
   const tables = (...lags: number[]) =>
     knownValue(lags.map((lag, at) => lagging({ table: `d.t${at}`, versions_behind: lag })));
   const { watch, v } = watching([tables(5, 9, 0), tables(12, 9, 0), tables(0)]);

@@ -11,7 +11,7 @@ const failure = (code: 'E_HOST_KEY_UNKNOWN' | 'E_UNREACHABLE', host: string): [s
 ];
 
 describe('machines that were not reached', () => {
-  it('are one problem before `npm run trust`, and not one each', () => {
+  it('are reported as one problem that advises `npm run trust` if their host keys are unknown', () => {
     const unreached = new Map([
       failure('E_HOST_KEY_UNKNOWN', '10.0.0.1'),
       failure('E_UNREACHABLE', '10.0.0.2'),
@@ -26,12 +26,12 @@ describe('machines that were not reached', () => {
     expect(problems[0]?.hint).toContain('npm run trust');
   });
 
-  it('are told when the run is about them', () => {
+  it('are reported only if the run includes them', () => {
     const unreached = new Map([failure('E_UNREACHABLE', '10.0.0.1'), failure('E_UNREACHABLE', '10.0.0.2')]);
     expect(unreachedMachineProblems(unreached, new Set(['10.0.0.2'])).map(one => one.host)).toEqual(['10.0.0.2']);
   });
 
-  it('are no reason for a word about data', () => {
+  it('do not cause a false warning about lost data', () => {
     const desired = cluster([{}, {}, {}]);
     const hosts = Object.fromEntries(
       desired.hosts.map(({ address }) => [address, unknownWithReason('its key is not known')]),

@@ -36,14 +36,14 @@ function start(...mounts: readonly string[]): readonly [user: string | undefined
 }
 
 // Only root can mount, and give files to another user.
-describeInLab('a node that does not run as root, with files of cluster.yaml', () => {
-  it('starts with a text that is mounted read-only, and owns the other conf files', () => {
+describeInLab('a node that does not run as root, with extra mounts from cluster.yaml', () => {
+  it('starts with a conf file that is mounted read-only, and owns the other conf files', () => {
     write('machine/hdfs-site.xml', 'container/be/conf/hdfs-site.xml');
     expect(start('-r machine/hdfs-site.xml container/be/conf/hdfs-site.xml')).toEqual([`${UID}`, '']);
     expect(owner('container/be/conf/be.conf')).toBe(UID);
   });
 
-  it('leaves files and folders of the machine to their owner', () => {
+  it('does not change the owner of files and folders mounted from the machine', () => {
     write('machine/keystore', 'container/be/conf/keystore', 'machine/hadoop/more/site', 'container/be/conf/hadoop/x');
     const mounts = ['machine/keystore container/be/conf/keystore', 'machine/hadoop container/be/conf/hadoop'];
     expect(start(...mounts)).toEqual([`${UID}`, '']);

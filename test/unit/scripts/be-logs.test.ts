@@ -34,7 +34,7 @@ describe.each([
     expect(log().match(/^GLOG_.*/gm)).toEqual(['GLOG_alsologtostderr=1']);
   });
 
-  it('keeps on the machine what a crash writes to the console alone, and ends with its exit code', async () => {
+  it("keeps console-only crash output in a file on the machine, and the container ends with the crash's exit code", async () => {
     for (const _start of [1, 2]) {
       const { log, ended } = start(`printf '%s\\n' '${INFO}' '${FATAL}' '${FRAME}' >&2; ulimit -c 0; kill -ABRT $$`);
       expect(await ended).toBe(134);
@@ -43,7 +43,7 @@ describe.each([
     expect(c.read(`be/log/${kind}.out`)).toBe(`${FATAL}\n${FRAME}\n`.repeat(2));
   });
 
-  it('rolls that file, which a node that cannot start fills again and again', async () => {
+  it('has its console output file rotated at a start when that file exceeds 10 MiB', async () => {
     const full = 'x'.repeat(10 * 2 ** 20 + 1);
     c.write(`be/log/${kind}.out`, full);
     await start('echo again').ended;
@@ -57,7 +57,7 @@ describe.each([
     expect(log()).toContain(FATAL);
   });
 
-  it('has the last lines of a node that is told to stop', async () => {
+  it('includes the last lines that the node writes after SIGTERM', async () => {
     const stops = "trap 'sleep 0.2; echo stopped; exit 0' TERM; echo runs; while :; do sleep 0.05; done";
     const { child, log, ended } = start(stops);
     await expect.poll(log, { timeout: 5000 }).toContain('runs\n');

@@ -29,8 +29,8 @@ const resolvesTo = (...addresses: string[]) =>
 const started = () =>
   expect.poll(() => c.read('started').split('\n').slice(0, -1), { timeout: 5000, interval: 20 }).toHaveLength(1);
 
-describe('a node of a cluster that StarRocks calls by names', () => {
-  it('starts by name, at the address that its name has', async () => {
+describe('a node of a cluster in FQDN mode', () => {
+  it('starts with --host_type FQDN at the address that its name resolves to', async () => {
     c.wholeMetadata();
     c.start('fe-entrypoint.sh');
     await started();
@@ -56,14 +56,17 @@ describe('a node of a cluster that StarRocks calls by names', () => {
   it.each([
     ['127.0.1.1', '127.0.1.1'],
     ['198.51.100.7', '198.51.100.7'],
-  ])('does not start while its name stands for %s, and says so', async (address, said) => {
-    c.wholeMetadata();
-    resolvesTo(address);
-    const { ended, log } = c.start('fe-entrypoint.sh');
-    expect(await ended).toBe(1);
-    expect(log()).toContain(`${SELF} is no address of this machine: here it is ${said}`);
-    expect(c.starts).toEqual([]);
-  });
+  ])(
+    "does not start while its name resolves to %s, which is not the machine's address, and says so",
+    async (address, said) => {
+      c.wholeMetadata();
+      resolvesTo(address);
+      const { ended, log } = c.start('fe-entrypoint.sh');
+      expect(await ended).toBe(1);
+      expect(log()).toContain(`${SELF} is no address of this machine: here it is ${said}`);
+      expect(c.starts).toEqual([]);
+    },
+  );
 
   it('joins under its name, with the names of others as helpers', async () => {
     const rows = [[MASTER, 'LEADER', 'true'] as const, ['db-3.internal', 'FOLLOWER', 'true'] as const];
@@ -90,7 +93,7 @@ describe('a node of a cluster that StarRocks calls by names', () => {
   });
 });
 
-it('the files of a machine with an address are as they were', () => {
+it('the entrypoint scripts are rewritten for a host name, but stay unchanged for an IPv4 address', () => {
   expect(rewriteIpv4TemplateForAddress('10.0.0.2', feEntrypoint)).toBe(feEntrypoint);
   for (const text of [feEntrypoint, beEntrypoint])
     expect(rewriteIpv4TemplateForAddress(SELF, text)).toContain('HOST_ADDRESS');

@@ -42,546 +42,553 @@ function clusterIsUp(release: '3.3' | '3.5' = '3.3'): void {
 }
 
 // `npm test` has the first kind, and `npm run test:rest` the other.
-describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])('with %s', coreutils => {
-  beforeEach(context => {
-    if (coreutils === 'uutils') context.skip(withoutUutils);
-    c = new ContainerRoot(coreutils === 'uutils' ? [uutils] : []);
-  });
-
-  it.each(['fe', 'be'] as const)('a new %s says that its image has no curl, and does not wait', async kind => {
-    const bin = c.path('few');
-    mkdirSync(bin);
-    for (const name of readdirSync('/usr/bin')) if (name !== 'curl') symlinkSync(`/usr/bin/${name}`, `${bin}/${name}`);
-    const script = `run/bin/${kind}-entrypoint.sh`;
-    c.program(script, c.read(script).replace('set -euo pipefail', `$&; PATH=${bin}`));
-    const { ended, log } = c.start(`${kind}-entrypoint.sh`);
-    expect([await ended, c.starts]).toEqual([1, []]);
-    expect(log()).toMatch(/^\S+ \w+-entrypoint: this image has no curl: /);
-  });
-
-  it.skipIf(process.getuid?.() === 0).each([
-    ['fe', 'fe/meta'],
-    ['be', 'be/storage'],
-  ] as const)('a new %s says that its user cannot write %s', async (kind, folder) => {
-    chmodSync(c.path(folder), 0o555);
-    const { ended, log } = c.start(`${kind}-entrypoint.sh`);
-    expect([await ended, c.starts]).toEqual([1, []]);
-    expect(log()).toContain('does the image not run as root?');
-  });
-
-  describe('an FE with whole metadata', () => {
-    it('notes each setting that is changed after its start, without the value', async () => {
-      const line = (name: string) => `INFO (a|1) [ConfigBase.setMutableConfig():357] set config ${name} to secret\n`;
-      c.wholeMetadata();
-      c.write('fe/log/fe.log', line('before_the_start'));
-      c.write('run/state/fe/changed-settings', 'before_the_start ');
-      c.start('fe-entrypoint.sh');
-      await started();
-      appendFileSync(c.path('fe/log/fe.log'), ['first', 'first', 'second'].map(line).join(''));
-      await expect.poll(() => c.read('run/state/fe/changed-settings'), { timeout: 5000 }).toBe('first second ');
+describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])(
+  'the entrypoint scripts with %s',
+  coreutils => {
+    beforeEach(context => {
+      if (coreutils === 'uutils') context.skip(withoutUutils);
+      c = new ContainerRoot(coreutils === 'uutils' ? [uutils] : []);
     });
 
-    it('starts at once and without a helper, though no other FE answers', async () => {
-      c.wholeMetadata();
-      c.start('fe-entrypoint.sh');
-      await started();
-      expect(c.starts).toEqual([founds]);
-      expect(c.statements).toEqual([]);
+    it.each(['fe', 'be'] as const)('a new %s says that its image has no curl, and does not wait', async kind => {
+      const bin = c.path('few');
+      mkdirSync(bin);
+      for (const name of readdirSync('/usr/bin'))
+        if (name !== 'curl') symlinkSync(`/usr/bin/${name}`, `${bin}/${name}`);
+      const script = `run/bin/${kind}-entrypoint.sh`;
+      c.program(script, c.read(script).replace('set -euo pipefail', `$&; PATH=${bin}`));
+      const { ended, log } = c.start(`${kind}-entrypoint.sh`);
+      expect([await ended, c.starts]).toEqual([1, []]);
+      expect(log()).toMatch(/^\S+ \w+-entrypoint: this image has no curl: /);
     });
 
-    it('writes down that it is a member, and of which cluster, in both copies', async () => {
-      c.wholeMetadata();
-      c.write(
-        'answers/frontends',
-        frontends([
-          [MASTER, 'LEADER', 'true'],
-          [SELF, 'FOLLOWER', 'true'],
-        ]),
-      );
-      c.start('fe-entrypoint.sh');
-      await expect
-        .poll(() => [c.read('run/state/fe/member'), c.read('run/state-copy/member')], { timeout: 5000 })
-        .toEqual(['7\n', '7\n']);
-      await expect.poll(() => c.read('run/state/fe/peers').trim(), { timeout: 5000 }).toBe(MASTER);
+    it.skipIf(process.getuid?.() === 0).each([
+      ['fe', 'fe/meta'],
+      ['be', 'be/storage'],
+    ] as const)('a new %s says that its user cannot write %s', async (kind, folder) => {
+      chmodSync(c.path(folder), 0o555);
+      const { ended, log } = c.start(`${kind}-entrypoint.sh`);
+      expect([await ended, c.starts]).toEqual([1, []]);
+      expect(log()).toContain('does the image not run as root?');
     });
 
-    it('is not started while a join was under way', async () => {
-      c.wholeMetadata();
-      c.write('run/state-copy/joining', '');
-      const { log } = c.start('fe-entrypoint.sh');
-      await expect.poll(log, { timeout: 5000 }).toContain('NOT STARTED');
-      expect(c.starts).toEqual([]);
-    });
-  });
+    describe('an FE with complete metadata', () => {
+      it('records the name, but not the value, of each setting that is changed after its start', async () => {
+        const line = (name: string) => `INFO (a|1) [ConfigBase.setMutableConfig():357] set config ${name} to secret\n`;
+        c.wholeMetadata();
+        c.write('fe/log/fe.log', line('before_the_start'));
+        c.write('run/state/fe/changed-settings', 'before_the_start ');
+        c.start('fe-entrypoint.sh');
+        await started();
+        appendFileSync(c.path('fe/log/fe.log'), ['first', 'first', 'second'].map(line).join(''));
+        await expect.poll(() => c.read('run/state/fe/changed-settings'), { timeout: 5000 }).toBe('first second ');
+      });
 
-  describe('an FE that runs', () => {
-    /** It writes a line into its log, and another one when it is told to stop. */
-    const writing = (last: string) => `#!/bin/bash
+      it('starts at once and without a helper, though no other FE answers', async () => {
+        c.wholeMetadata();
+        c.start('fe-entrypoint.sh');
+        await started();
+        expect(c.starts).toEqual([founds]);
+        expect(c.statements).toEqual([]);
+      });
+
+      it('records its membership and cluster id in both state folders', async () => {
+        c.wholeMetadata();
+        c.write(
+          'answers/frontends',
+          frontends([
+            [MASTER, 'LEADER', 'true'],
+            [SELF, 'FOLLOWER', 'true'],
+          ]),
+        );
+        c.start('fe-entrypoint.sh');
+        await expect
+          .poll(() => [c.read('run/state/fe/member'), c.read('run/state-copy/member')], { timeout: 5000 })
+          .toEqual(['7\n', '7\n']);
+        await expect.poll(() => c.read('run/state/fe/peers').trim(), { timeout: 5000 }).toBe(MASTER);
+      });
+
+      it('is not started if its join was interrupted', async () => {
+        c.wholeMetadata();
+        c.write('run/state-copy/joining', '');
+        const { log } = c.start('fe-entrypoint.sh');
+        await expect.poll(log, { timeout: 5000 }).toContain('NOT STARTED');
+        expect(c.starts).toEqual([]);
+      });
+    });
+
+    describe('an FE that runs', () => {
+      /** It writes a line into its log, and another one when it is told to stop. */
+      const writing = (last: string) => `#!/bin/bash
 cd "$(dirname "$0")/../log"
 echo 'to the console'
 echo 'before the roll' >>fe.log
 trap 'echo "told to stop" >>fe.log; exit 143' TERM
 ${last}
 `;
-    /** Its exit code; what it leaves running ends with a real container. */
-    const ending = (child: ChildProcess) => new Promise(done => child.once('exit', done));
+      /** Its exit code; what it leaves running ends with a real container. */
+      const ending = (child: ChildProcess) => new Promise(done => child.once('exit', done));
 
-    beforeEach(() => {
-      c.wholeMetadata();
-      c.write('fe/log/fe.log', 'of an earlier start\n');
+      beforeEach(() => {
+        c.wholeMetadata();
+        c.write('fe/log/fe.log', 'of an earlier start\n');
+      });
+
+      it("copies fe.log to the container's log, up to the last line of a failed start", async () => {
+        const roll = 'until [ -e rolls ]; do sleep 0.05; done; mv fe.log fe.log.1; echo "the reason" >>fe.log';
+        // A JVM needs a moment to end.
+        c.program('fe/bin/start_fe.sh', writing(`${roll}; sleep 0.5; exit 255`));
+        const { child, log } = c.start('fe-entrypoint.sh');
+        await expect.poll(log).toContain('before the roll');
+        c.write('fe/log/rolls', '');
+        expect(await ending(child)).toBe(255);
+        await expect.poll(log).toMatch(/to the console\n(.*\n)*before the roll\nthe reason\n$/);
+        expect(log()).not.toContain('of an earlier start');
+      });
+
+      it('receives the SIGTERM of its container, and exits before the container does', async () => {
+        c.program('fe/bin/start_fe.sh', writing('while true; do sleep 0.05; done'));
+        const { child, log } = c.start('fe-entrypoint.sh');
+        await expect.poll(log, { timeout: 5000 }).toContain('before the roll');
+        child.kill('SIGTERM');
+        expect(await ending(child)).toBe(143);
+        await expect.poll(log).toMatch(/told to stop\n$/);
+      });
     });
 
-    it('has its own log in that of the container, to the last line of a failed start', async () => {
-      const roll = 'until [ -e rolls ]; do sleep 0.05; done; mv fe.log fe.log.1; echo "the reason" >>fe.log';
-      // A JVM needs a moment to end.
-      c.program('fe/bin/start_fe.sh', writing(`${roll}; sleep 0.5; exit 255`));
-      const { child, log } = c.start('fe-entrypoint.sh');
-      await expect.poll(log).toContain('before the roll');
-      c.write('fe/log/rolls', '');
-      expect(await ending(child)).toBe(255);
-      await expect.poll(log).toMatch(/to the console\n(.*\n)*before the roll\nthe reason\n$/);
-      expect(log()).not.toContain('of an earlier start');
-    });
+    describe('the address of an FE', () => {
+      const machine = '127.0.0.1 localhost\n10.0.0.21 kafka-1.internal';
 
-    it('is told when its container is to stop, and ends first', async () => {
-      c.program('fe/bin/start_fe.sh', writing('while true; do sleep 0.05; done'));
-      const { child, log } = c.start('fe-entrypoint.sh');
-      await expect.poll(log, { timeout: 5000 }).toContain('before the roll');
-      child.kill('SIGTERM');
-      expect(await ending(child)).toBe(143);
-      await expect.poll(log).toMatch(/told to stop\n$/);
-    });
-  });
+      it("is added to the container's /etc/hosts with a name, because BDB looks it up", async () => {
+        c.wholeMetadata();
+        c.write('etc/hosts', machine);
+        for (const starts of [1, 2]) {
+          c.start('fe-entrypoint.sh');
+          await expect.poll(() => c.starts.length, { timeout: 5000 }).toBe(starts);
+          expect(c.read('etc/hosts')).toBe(`${machine}\n${SELF} starrocks-10-0-0-2\n`);
+        }
+      });
 
-  describe('the address of an FE', () => {
-    const machine = '127.0.0.1 localhost\n10.0.0.21 kafka-1.internal';
-
-    it('has a name in its container, beside those of the machine: BDB asks for it', async () => {
-      c.wholeMetadata();
-      c.write('etc/hosts', machine);
-      for (const starts of [1, 2]) {
+      it("keeps the name that it already has in the machine's /etc/hosts", async () => {
+        c.wholeMetadata();
+        c.write('etc/hosts', `${machine}\n  ${SELF}\tdb-2.internal\n`);
         c.start('fe-entrypoint.sh');
-        await expect.poll(() => c.starts.length, { timeout: 5000 }).toBe(starts);
-        expect(c.read('etc/hosts')).toBe(`${machine}\n${SELF} starrocks-10-0-0-2\n`);
-      }
+        await started();
+        expect(c.read('etc/hosts')).toBe(`${machine}\n  ${SELF}\tdb-2.internal\n`);
+      });
     });
 
-    it('keeps the name that the machine gives it', async () => {
-      c.wholeMetadata();
-      c.write('etc/hosts', `${machine}\n  ${SELF}\tdb-2.internal\n`);
-      c.start('fe-entrypoint.sh');
-      await started();
-      expect(c.read('etc/hosts')).toBe(`${machine}\n  ${SELF}\tdb-2.internal\n`);
-    });
-  });
+    describe.each([
+      { node: 'an FE', script: 'fe-entrypoint.sh', state: 'run/state/fe', folder: 'fe/meta/image' },
+      { node: 'a BE', script: 'be-entrypoint.sh', state: 'run/state/be', folder: 'be/storage' },
+    ] as const)('the start timestamp that detects stale data of $node', ({ node, script, state, folder }) => {
+      const [own, kept] = [`${folder}/starrocks-ha.stamp`, `${state}/starrocks-ha.stamp`];
+      const ranBefore = (stamps: { readonly own?: string; readonly kept?: string }): void => {
+        c.wholeMetadata();
+        c.write('be/storage/cluster_id', '7-3.3.18');
+        c.write(`${state}/member`, script === 'fe-entrypoint.sh' ? '7\n' : `7\n${c.path('be/storage')}\n`);
+        if (stamps.own !== undefined) c.write(own, `${stamps.own}\n`);
+        if (stamps.kept !== undefined) c.write(kept, `${stamps.kept}\n`);
+      };
 
-  describe.each([
-    { node: 'an FE', script: 'fe-entrypoint.sh', state: 'run/state/fe', folder: 'fe/meta/image' },
-    { node: 'a BE', script: 'be-entrypoint.sh', state: 'run/state/be', folder: 'be/storage' },
-  ] as const)('the stamp of $node', ({ node, script, state, folder }) => {
-    const [own, kept] = [`${folder}/starrocks-ha.stamp`, `${state}/starrocks-ha.stamp`];
-    const ranBefore = (stamps: { readonly own?: string; readonly kept?: string }): void => {
-      c.wholeMetadata();
-      c.write('be/storage/cluster_id', '7-3.3.18');
-      c.write(`${state}/member`, script === 'fe-entrypoint.sh' ? '7\n' : `7\n${c.path('be/storage')}\n`);
-      if (stamps.own !== undefined) c.write(own, `${stamps.own}\n`);
-      if (stamps.kept !== undefined) c.write(kept, `${stamps.kept}\n`);
-    };
+      it.each([{ own: '99', kept: '100' }, { kept: '100' }])(
+        `blocks the start of ${node} on an older copy of its data`,
+        async stamps => {
+          ranBefore(stamps);
+          const { log } = c.start(script);
+          await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .* an older copy/);
+          expect([c.starts, c.read(kept)]).toEqual([[], '100\n']);
+        },
+      );
 
-    it.each([{ own: '99', kept: '100' }, { kept: '100' }])(`refuses an older copy for ${node}`, async stamps => {
-      ranBefore(stamps);
-      const { log } = c.start(script);
-      await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .* an older copy/);
-      expect([c.starts, c.read(kept)]).toEqual([[], '100\n']);
-    });
+      it.each([
+        ['the data of the last start', { own: '100', kept: '100' }],
+        ['data whose last start lost power before it reached state/', { own: '101', kept: '100' }],
+        ['data from before there were stamps', {}],
+        ['a stamp that a loss of power has emptied', { own: '100', kept: '' }],
+      ])('accepts %s, and increases in both the data folder and the state folder', async (_, stamps) => {
+        ranBefore(stamps);
+        c.start(script);
+        await expect.poll(() => Number(c.read(kept)), { timeout: 5000 }).toBeGreaterThan(101);
+        expect([c.starts.length, c.read(own)]).toEqual([1, c.read(kept)]);
+      });
 
-    it.each([
-      ['the data of the last start', { own: '100', kept: '100' }],
-      ['data whose last start lost power before it reached state/', { own: '101', kept: '100' }],
-      ['data from before there were stamps', {}],
-      ['a stamp that a loss of power has emptied', { own: '100', kept: '' }],
-    ])('admits %s, and rises in both places', async (_, stamps) => {
-      ranBefore(stamps);
-      c.start(script);
-      await expect.poll(() => Number(c.read(kept)), { timeout: 5000 }).toBeGreaterThan(101);
-      expect([c.starts.length, c.read(own)]).toEqual([1, c.read(kept)]);
-    });
+      it('increases even if the clock was set back', async () => {
+        ranBefore({ own: '9000000000', kept: '9000000000' });
+        c.start(script);
+        await expect.poll(() => c.read(kept), { timeout: 5000 }).toBe('9000000001\n');
+      });
 
-    it('rises although the clock was set back', async () => {
-      ranBefore({ own: '9000000000', kept: '9000000000' });
-      c.start(script);
-      await expect.poll(() => c.read(kept), { timeout: 5000 }).toBe('9000000001\n');
-    });
-
-    it('is forgotten if the data cannot take it, so that the next start is not refused', async () => {
-      ranBefore({ own: '100', kept: '100' });
-      c.write(`${own}.new/in-the-way`, '');
-      const { log } = c.start(script);
-      await expect.poll(log, { timeout: 5000 }).toMatch(/starrocks-ha.stamp cannot be written/);
-      expect(c.exists(kept)).toBe(false);
-    });
-  });
-
-  describe('an FE with partial metadata', () => {
-    it.each([
-      ['ROLE without VERSION', ['image/ROLE', 'bdb/1.jdb']],
-      ['VERSION without ROLE', ['image/VERSION', 'bdb/1.jdb']],
-      ['an empty bdb', ['image/ROLE', 'image/VERSION']],
-      ['a bdb without its journal', ['image/ROLE', 'image/VERSION', 'bdb/je.lck', 'bdb/je.info.0']],
-      ['a bdb alone', ['bdb/1.jdb']],
-    ])('(%s) is not started, and says what to do', async (_what, files) => {
-      for (const file of files) c.write(`fe/meta/${file}`, 'clusterId=7\n');
-      c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
-      clusterIsUp();
-      const { log } = c.start('fe-entrypoint.sh');
-      await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*Deploy again/);
-      expect(c.starts).toEqual([]);
-      // The deploy moves nothing aside that may still come up.
-      expect([c.exists('run/state/fe/refused'), c.exists('run/state-copy/refused')]).toEqual([true, true]);
-    });
-  });
-
-  describe('an FE with empty metadata', () => {
-    it('founds on the founding machine, and nowhere else', async () => {
-      c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
-      c.write('run/state-copy/refused', '');
-      c.start('fe-entrypoint.sh');
-      await started();
-      expect(c.exists('run/state-copy/refused')).toBe(false);
-      expect(c.starts).toEqual([founds]);
+      it('is removed from the state folder if it cannot be written to the data, so the next start is not refused', async () => {
+        ranBefore({ own: '100', kept: '100' });
+        c.write(`${own}.new/in-the-way`, '');
+        const { log } = c.start(script);
+        await expect.poll(log, { timeout: 5000 }).toMatch(/starrocks-ha.stamp cannot be written/);
+        expect(c.exists(kept)).toBe(false);
+      });
     });
 
-    it.each(['run/state/fe/member', 'run/state-copy/member', 'run/state/fe/joining', 'run/state-copy/joining'])(
-      'founds nothing where %s remembers another time',
-      async file => {
+    describe('an FE with partial metadata', () => {
+      it.each([
+        ['ROLE without VERSION', ['image/ROLE', 'bdb/1.jdb']],
+        ['VERSION without ROLE', ['image/VERSION', 'bdb/1.jdb']],
+        ['an empty bdb', ['image/ROLE', 'image/VERSION']],
+        ['a bdb without its journal', ['image/ROLE', 'image/VERSION', 'bdb/je.lck', 'bdb/je.info.0']],
+        ['a bdb alone', ['bdb/1.jdb']],
+      ])('(%s) is not started, and says what to do', async (_what, files) => {
+        for (const file of files) c.write(`fe/meta/${file}`, 'clusterId=7\n');
         c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
-        c.write(file, '7\n');
+        clusterIsUp();
         const { log } = c.start('fe-entrypoint.sh');
-        await expect.poll(log, { timeout: 5000 }).toContain('founds no second cluster');
+        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*Deploy again/);
         expect(c.starts).toEqual([]);
-      },
-    );
+        // The deploy moves nothing aside that may still come up.
+        expect([c.exists('run/state/fe/refused'), c.exists('run/state-copy/refused')]).toEqual([true, true]);
+      });
+    });
 
-    it.each(['run/state/fe/peers', 'run/state-copy/peers'])(
-      'founds nothing where %s names FEs that it has met, though none answers',
-      async file => {
+    describe('an FE with empty metadata', () => {
+      it('starts a new cluster if it is on the machine that is declared to bootstrap it', async () => {
         c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
-        c.write(file, '10.0.0.3\n');
-        const { ended, log } = c.start('fe-entrypoint.sh');
-        expect(await ended).toBe(1);
-        expect(log()).toContain('10.0.0.3:8030 is not ready');
-        expect(c.starts).toEqual([]);
-      },
-    );
+        c.write('run/state-copy/refused', '');
+        c.start('fe-entrypoint.sh');
+        await started();
+        expect(c.exists('run/state-copy/refused')).toBe(false);
+        expect(c.starts).toEqual([founds]);
+      });
 
-    it.each(['3.3', '3.5'] as const)(
-      'registers once and joins with the other live followers as helpers (columns of %s)',
-      async release => {
-        clusterIsUp(release);
+      it.each(['run/state/fe/member', 'run/state-copy/member', 'run/state/fe/joining', 'run/state-copy/joining'])(
+        'starts no new cluster if %s records an earlier membership or join',
+        async file => {
+          c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
+          c.write(file, '7\n');
+          const { log } = c.start('fe-entrypoint.sh');
+          await expect.poll(log, { timeout: 5000 }).toContain('founds no second cluster');
+          expect(c.starts).toEqual([]);
+        },
+      );
+
+      it.each(['run/state/fe/peers', 'run/state-copy/peers'])(
+        'starts no new cluster if %s lists known FEs, even if none of them answers',
+        async file => {
+          c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
+          c.write(file, '10.0.0.3\n');
+          const { ended, log } = c.start('fe-entrypoint.sh');
+          expect(await ended).toBe(1);
+          expect(log()).toContain('10.0.0.3:8030 is not ready');
+          expect(c.starts).toEqual([]);
+        },
+      );
+
+      it.each(['3.3', '3.5'] as const)(
+        'registers once and joins with the other live followers as helpers (columns of %s)',
+        async release => {
+          clusterIsUp(release);
+          c.start('fe-entrypoint.sh');
+          await started();
+          expect(c.starts).toEqual([joins(MASTER, '10.0.0.3')]);
+          expect(c.statements).toEqual([`${MASTER} ALTER SYSTEM ADD FOLLOWER "${SELF}:9010"`]);
+          expect(c.exists('run/state/fe/joining')).toBe(true);
+        },
+      );
+
+      it('registers as an observer when it is one', async () => {
+        clusterIsUp();
+        c.feEnv({ FE_ROLE: 'observer' });
+        c.start('fe-entrypoint.sh');
+        await started();
+        expect(c.statements).toEqual([`${MASTER} ALTER SYSTEM ADD OBSERVER "${SELF}:9010"`]);
+      });
+
+      it('does not register again when the leader knows it already', async () => {
+        clusterIsUp();
+        c.write('answers/frontends', c.read('answers/after/frontends'));
+        c.start('fe-entrypoint.sh');
+        await started();
+        expect(c.statements).toEqual([]);
+      });
+
+      it("joins through another known FE while the cluster's first FE is down", async () => {
+        clusterIsUp();
+        c.write('answers/up', '10.0.0.3\n');
+        c.write('run/state-copy/peers', '10.0.0.3\n');
+        c.start('fe-entrypoint.sh');
+        await started();
+        expect(c.statements).toEqual([`10.0.0.3 ALTER SYSTEM ADD FOLLOWER "${SELF}:9010"`]);
+      });
+
+      it.each(['run/state/fe/member', 'run/state-copy/member'])(
+        'does not register in or join a foreign cluster if %s records another cluster id',
+        async file => {
+          clusterIsUp();
+          c.write('answers/frontends', c.read('answers/after/frontends'));
+          c.write(file, '8\n');
+          const { ended, log } = c.start('fe-entrypoint.sh');
+          expect(await ended).toBe(1);
+          expect(log()).toContain(`${MASTER} belongs to cluster 7, and this machine was part of cluster 8`);
+          expect([c.statements, c.starts]).toEqual([[], []]);
+        },
+      );
+
+      it.each(['7\n', '\n'])('rejoins its cluster if the recorded cluster id is %j', async member => {
+        clusterIsUp();
+        c.write('run/state/fe/member', member);
         c.start('fe-entrypoint.sh');
         await started();
         expect(c.starts).toEqual([joins(MASTER, '10.0.0.3')]);
-        expect(c.statements).toEqual([`${MASTER} ALTER SYSTEM ADD FOLLOWER "${SELF}:9010"`]);
-        expect(c.exists('run/state/fe/joining')).toBe(true);
-      },
-    );
+      });
 
-    it('registers as an observer when it is one', async () => {
-      clusterIsUp();
-      c.feEnv({ FE_ROLE: 'observer' });
-      c.start('fe-entrypoint.sh');
-      await started();
-      expect(c.statements).toEqual([`${MASTER} ALTER SYSTEM ADD OBSERVER "${SELF}:9010"`]);
-    });
-
-    it('does not register again when the leader knows it already', async () => {
-      clusterIsUp();
-      c.write('answers/frontends', c.read('answers/after/frontends'));
-      c.start('fe-entrypoint.sh');
-      await started();
-      expect(c.statements).toEqual([]);
-    });
-
-    it('joins through an FE that it has met while the founding one is down', async () => {
-      clusterIsUp();
-      c.write('answers/up', '10.0.0.3\n');
-      c.write('run/state-copy/peers', '10.0.0.3\n');
-      c.start('fe-entrypoint.sh');
-      await started();
-      expect(c.statements).toEqual([`10.0.0.3 ALTER SYSTEM ADD FOLLOWER "${SELF}:9010"`]);
-    });
-
-    it.each(['run/state/fe/member', 'run/state-copy/member'])(
-      'neither registers in nor joins another cluster at the address of an FE, as %s remembers its own',
-      async file => {
+      it('starts with a helper and waits to be registered where root has a password that it does not know', async () => {
         clusterIsUp();
-        c.write('answers/frontends', c.read('answers/after/frontends'));
-        c.write(file, '8\n');
+        c.write('answers/denied', '');
+        const { log } = c.start('fe-entrypoint.sh');
+        await started();
+        expect(c.starts).toEqual([joins(MASTER)]);
+        expect(log()).toContain('must register');
+      });
+
+      it('exits with 1 after its timeout and names the FE that did not answer', async () => {
         const { ended, log } = c.start('fe-entrypoint.sh');
         expect(await ended).toBe(1);
-        expect(log()).toContain(`${MASTER} belongs to cluster 7, and this machine was part of cluster 8`);
-        expect([c.statements, c.starts]).toEqual([[], []]);
-      },
-    );
+        expect(log()).toMatch(/waiting for an FE of the cluster, \d s of 3 s: 10\.0\.0\.1:8030 is not ready/);
+        expect(c.starts).toEqual([]);
+      });
 
-    it.each(['7\n', '\n'])('joins its cluster again, of which it remembers the id %j', async member => {
-      clusterIsUp();
-      c.write('run/state/fe/member', member);
-      c.start('fe-entrypoint.sh');
-      await started();
-      expect(c.starts).toEqual([joins(MASTER, '10.0.0.3')]);
+      it('exits at once on SIGTERM while it waits for other FEs', async () => {
+        const { child, ended, log } = c.start('fe-entrypoint.sh');
+        await expect.poll(log, { timeout: 5000 }).toContain('waiting');
+        child.kill('SIGTERM');
+        expect(await ended).toBe(0);
+      });
     });
 
-    it('starts with a helper and waits to be registered where root has a password that it does not know', async () => {
-      clusterIsUp();
-      c.write('answers/denied', '');
-      const { log } = c.start('fe-entrypoint.sh');
-      await started();
-      expect(c.starts).toEqual([joins(MASTER)]);
-      expect(log()).toContain('must register');
-    });
+    describe('an FE that loses power', () => {
+      const pieces = ['fe/meta/image/ROLE', 'fe/meta/image/VERSION', 'fe/meta/bdb/1.jdb'];
 
-    it('gives up after its time, naming what did not answer, and the restart policy tries again', async () => {
-      const { ended, log } = c.start('fe-entrypoint.sh');
-      expect(await ended).toBe(1);
-      expect(log()).toMatch(/waiting for an FE of the cluster, \d s of 3 s: 10\.0\.0\.1:8030 is not ready/);
-      expect(c.starts).toEqual([]);
-    });
-
-    it('ends at once when it is told to while it waits', async () => {
-      const { child, ended, log } = c.start('fe-entrypoint.sh');
-      await expect.poll(log, { timeout: 5000 }).toContain('waiting');
-      child.kill('SIGTERM');
-      expect(await ended).toBe(0);
-    });
-  });
-
-  describe('power that fails', () => {
-    const pieces = ['fe/meta/image/ROLE', 'fe/meta/image/VERSION', 'fe/meta/bdb/1.jdb'];
-
-    it.each([0, 1, 2, 3])(
-      'after %i pieces of a founding leads to the same cluster or to a wait, never to a join',
-      async written => {
-        c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
-        c.write('answers/metadata', pieces.slice(0, written).join('\n'));
-        c.start('fe-entrypoint.sh');
-        await expect.poll(() => c.read('progress').split('\n').length - 1, { timeout: 5000 }).toBe(written);
-        await started();
-        c.kill();
-        rmSync(c.path('answers/metadata'));
-        const before = c.starts.length;
-        const { log } = c.start('fe-entrypoint.sh');
-        if (written === 0 || written === 3) {
-          await expect.poll(() => c.starts.length, { timeout: 5000 }).toBe(before + 1);
-          expect(new Set(c.starts)).toEqual(new Set([founds]));
-        } else {
-          await expect.poll(log, { timeout: 5000 }).toContain('NOT STARTED');
-          expect(c.starts.length).toBe(before);
-        }
-        expect(c.statements).toEqual([]);
-      },
-    );
-
-    it.each([0, 1, 2])(
-      'after %i pieces of a join leads to another join or to a wait, never to a founding nor to a second registration',
-      async written => {
-        clusterIsUp();
-        c.write('answers/metadata', pieces.slice(0, written).join('\n'));
-        c.start('fe-entrypoint.sh');
-        await expect.poll(() => c.read('progress').split('\n').length - 1, { timeout: 5000 }).toBe(written);
-        await started();
-        c.kill();
-        rmSync(c.path('answers/metadata'));
-        const { log } = c.start('fe-entrypoint.sh');
-        if (written === 0) await expect.poll(() => c.starts.length, { timeout: 5000 }).toBe(2);
-        else await expect.poll(log, { timeout: 5000 }).toContain('NOT STARTED');
-        expect(c.starts.every(one => one.includes('--helper'))).toBe(true);
-        expect(c.statements.length).toBe(1);
-      },
-    );
-  });
-
-  describe('an env file', () => {
-    it.each([
-      ['a missing key', { EDIT_LOG_PORT: '' }, 'EDIT_LOG_PORT must be a port'],
-      ['an address that is none', { MASTER_FE_HOST: 'db1' }, 'MASTER_FE_HOST must be an IPv4 address'],
-      ['a command', { HOST_IP: '$(touch /tmp/pwned)' }, 'not KEY=value'],
-      ['a quote', { FE_ROLE: '"follower"' }, 'not KEY=value'],
-    ])('with %s starts nothing and says which line', async (_what, more, message) => {
-      c.feEnv(more);
-      const { ended, log } = c.start('fe-entrypoint.sh');
-      expect(await ended).toBe(1);
-      expect(log()).toContain(message);
-      expect(c.starts).toEqual([]);
-    });
-
-    it('is read with carriage returns, too', async () => {
-      c.wholeMetadata();
-      c.write('run/starrocks-fe.env', c.read('run/starrocks-fe.env').replaceAll('\n', '\r\n'));
-      c.start('fe-entrypoint.sh');
-      await started();
-    });
-
-    it('leaves StarRocks’ own conf files where they are', async () => {
-      c.wholeMetadata();
-      c.start('fe-entrypoint.sh');
-      await started();
-      expect([c.read('fe/conf/hadoop_env.sh'), c.read('fe/conf/fe.conf')]).toEqual([
-        'kept\n',
-        'http_port = ${HTTP_PORT}\n',
-      ]);
-    });
-  });
-
-  describe('a BE', () => {
-    it('whose storage carries a cluster id starts at once and registers nothing', async () => {
-      c.write('be/storage/cluster_id', '7-3.3.18');
-      c.start('be-entrypoint.sh');
-      await started();
-      expect(c.read('sql')).toBe('');
-      await expect.poll(() => c.read('run/state/be/member').split('\n')[0], { timeout: 5000 }).toBe('7');
-    });
-
-    it('keeps the jars of Java functions on the machine, also those that an earlier start left in its container', async () => {
-      c.write('be/storage/cluster_id', '7-3.3.18');
-      c.write('be/lib/udf/24/24.abc.jar', 'jar');
-      c.start('be-entrypoint.sh');
-      await started();
-      expect(c.read('run/state/be/udf/24/24.abc.jar')).toBe('jar');
-      // The next container has the folder of the image.
-      rmSync(c.path('be/lib/udf'));
-      c.write('be/lib/udf/.keep', '');
-      c.start('be-entrypoint.sh');
-      await expect.poll(() => c.starts.length, { timeout: 5000 }).toBe(2);
-      expect(c.read('be/lib/udf/24/24.abc.jar')).toBe('jar');
-      c.write('be/lib/udf/25/25.abc.jar', 'new');
-      expect(c.read('run/state/be/udf/25/25.abc.jar')).toBe('new');
-    });
-
-    it('starts although the machine cannot keep them', async () => {
-      c.write('be/storage/cluster_id', '7-3.3.18');
-      c.write('be/lib/udf/24/24.abc.jar', 'jar');
-      c.write('run/state/be/udf.new/24/24.abc.jar/in-the-way', '');
-      c.write('run/state/be/udf', 'a file');
-      const { log } = c.start('be-entrypoint.sh');
-      await started();
-      expect(log()).toContain('jars of Java functions stay in the container');
-      expect(c.read('be/lib/udf/24/24.abc.jar')).toBe('jar');
-    });
-
-    it('with empty storage registers once, then starts', async () => {
-      c.write('answers/backends', backends([['10.0.0.3', '9050']]));
-      c.write(
-        'answers/after/backends',
-        backends([
-          ['10.0.0.3', '9050'],
-          [SELF, '9050'],
-        ]),
+      it.each([0, 1, 2, 3])(
+        'after %i metadata files of a bootstrap resumes the bootstrap or refuses to start, and never joins',
+        async written => {
+          c.feEnv({ FE_INDEX: '0', MASTER_FE_HOST: SELF });
+          c.write('answers/metadata', pieces.slice(0, written).join('\n'));
+          c.start('fe-entrypoint.sh');
+          await expect.poll(() => c.read('progress').split('\n').length - 1, { timeout: 5000 }).toBe(written);
+          await started();
+          c.kill();
+          rmSync(c.path('answers/metadata'));
+          const before = c.starts.length;
+          const { log } = c.start('fe-entrypoint.sh');
+          if (written === 0 || written === 3) {
+            await expect.poll(() => c.starts.length, { timeout: 5000 }).toBe(before + 1);
+            expect(new Set(c.starts)).toEqual(new Set([founds]));
+          } else {
+            await expect.poll(log, { timeout: 5000 }).toContain('NOT STARTED');
+            expect(c.starts.length).toBe(before);
+          }
+          expect(c.statements).toEqual([]);
+        },
       );
-      c.start('be-entrypoint.sh');
-      await started();
-      expect(c.statements).toEqual([`${MASTER} ALTER SYSTEM ADD BACKEND "${SELF}:9050"`]);
+
+      it.each([0, 1, 2])(
+        'after %i metadata files of a join joins again or refuses to start, and never bootstraps or registers twice',
+        async written => {
+          clusterIsUp();
+          c.write('answers/metadata', pieces.slice(0, written).join('\n'));
+          c.start('fe-entrypoint.sh');
+          await expect.poll(() => c.read('progress').split('\n').length - 1, { timeout: 5000 }).toBe(written);
+          await started();
+          c.kill();
+          rmSync(c.path('answers/metadata'));
+          const { log } = c.start('fe-entrypoint.sh');
+          if (written === 0) await expect.poll(() => c.starts.length, { timeout: 5000 }).toBe(2);
+          else await expect.poll(log, { timeout: 5000 }).toContain('NOT STARTED');
+          expect(c.starts.every(one => one.includes('--helper'))).toBe(true);
+          expect(c.statements.length).toBe(1);
+        },
+      );
     });
 
-    it.each(['run/state/fe/peers', 'run/state/be/peers', 'run/state-copy/peers'])(
-      'with empty storage registers through an FE that %s names while the founding one is down',
-      async file => {
-        c.write('answers/sql-up', '10.0.0.3\n');
-        c.write(file, '10.0.0.3\n');
-        c.write('answers/backends', backends([]));
-        c.write('answers/after/backends', backends([[SELF, '9050']]));
+    describe('an env file', () => {
+      it.each([
+        ['a missing key', { EDIT_LOG_PORT: '' }, 'EDIT_LOG_PORT must be a port'],
+        ['an address that is none', { MASTER_FE_HOST: 'db1' }, 'MASTER_FE_HOST must be an IPv4 address'],
+        ['a command', { HOST_IP: '$(touch /tmp/pwned)' }, 'not KEY=value'],
+        ['a quote', { FE_ROLE: '"follower"' }, 'not KEY=value'],
+      ])('with %s starts no node, and the log names the error', async (_what, more, message) => {
+        c.feEnv(more);
+        const { ended, log } = c.start('fe-entrypoint.sh');
+        expect(await ended).toBe(1);
+        expect(log()).toContain(message);
+        expect(c.starts).toEqual([]);
+      });
+
+      it('may have CRLF line endings', async () => {
+        c.wholeMetadata();
+        c.write('run/starrocks-fe.env', c.read('run/starrocks-fe.env').replaceAll('\n', '\r\n'));
+        c.start('fe-entrypoint.sh');
+        await started();
+      });
+
+      it('leaves StarRocks’ own conf files where they are', async () => {
+        c.wholeMetadata();
+        c.start('fe-entrypoint.sh');
+        await started();
+        expect([c.read('fe/conf/hadoop_env.sh'), c.read('fe/conf/fe.conf')]).toEqual([
+          'kept\n',
+          'http_port = ${HTTP_PORT}\n',
+        ]);
+      });
+    });
+
+    describe('a BE', () => {
+      it('whose storage carries a cluster id starts at once and registers nothing', async () => {
+        c.write('be/storage/cluster_id', '7-3.3.18');
         c.start('be-entrypoint.sh');
         await started();
-        expect(c.statements).toEqual([`10.0.0.3 ALTER SYSTEM ADD BACKEND "${SELF}:9050"`]);
-      },
-    );
+        expect(c.read('sql')).toBe('');
+        await expect.poll(() => c.read('run/state/be/member').split('\n')[0], { timeout: 5000 }).toBe('7');
+      });
 
-    it('writes down in both copies which FEs it has met when it was registered', async () => {
-      clusterIsUp();
-      c.write('answers/backends', backends([[SELF, '9050']]));
-      c.start('be-entrypoint.sh');
-      await started();
-      const met = `${MASTER}\n10.0.0.3\n10.0.0.4\n10.0.0.5\n`;
-      expect([c.read('run/state/be/peers'), c.read('run/state-copy/peers')]).toEqual([met, met]);
-    });
+      it('keeps the jars of Java functions on the machine, also those that an earlier start left in its container', async () => {
+        c.write('be/storage/cluster_id', '7-3.3.18');
+        c.write('be/lib/udf/24/24.abc.jar', 'jar');
+        c.start('be-entrypoint.sh');
+        await started();
+        expect(c.read('run/state/be/udf/24/24.abc.jar')).toBe('jar');
+        // The next container has the folder of the image.
+        rmSync(c.path('be/lib/udf'));
+        c.write('be/lib/udf/.keep', '');
+        c.start('be-entrypoint.sh');
+        await expect.poll(() => c.starts.length, { timeout: 5000 }).toBe(2);
+        expect(c.read('be/lib/udf/24/24.abc.jar')).toBe('jar');
+        c.write('be/lib/udf/25/25.abc.jar', 'new');
+        expect(c.read('run/state/be/udf/25/25.abc.jar')).toBe('new');
+      });
 
-    it('with empty storage does not register again', async () => {
-      c.write('answers/backends', backends([[SELF, '9050']]));
-      c.start('be-entrypoint.sh');
-      await started();
-      expect(c.statements).toEqual([]);
-    });
+      it('starts even if the jars of Java functions cannot be stored on the machine', async () => {
+        c.write('be/storage/cluster_id', '7-3.3.18');
+        c.write('be/lib/udf/24/24.abc.jar', 'jar');
+        c.write('run/state/be/udf.new/24/24.abc.jar/in-the-way', '');
+        c.write('run/state/be/udf', 'a file');
+        const { log } = c.start('be-entrypoint.sh');
+        await started();
+        expect(log()).toContain('jars of Java functions stay in the container');
+        expect(c.read('be/lib/udf/24/24.abc.jar')).toBe('jar');
+      });
 
-    it.each(['run/state/be/member', 'run/state-copy/member'])(
-      'whose storage is empty where %s remembers a cluster is not started: is the disk mounted?',
-      async file => {
-        c.write(file, `7\n${c.path('be/storage')}\n`);
+      it('with empty storage registers once, then starts', async () => {
+        c.write('answers/backends', backends([['10.0.0.3', '9050']]));
+        c.write(
+          'answers/after/backends',
+          backends([
+            ['10.0.0.3', '9050'],
+            [SELF, '9050'],
+          ]),
+        );
+        c.start('be-entrypoint.sh');
+        await started();
+        expect(c.statements).toEqual([`${MASTER} ALTER SYSTEM ADD BACKEND "${SELF}:9050"`]);
+      });
+
+      it.each(['run/state/fe/peers', 'run/state/be/peers', 'run/state-copy/peers'])(
+        "with empty storage registers through an FE listed in %s while the cluster's first FE is down",
+        async file => {
+          c.write('answers/sql-up', '10.0.0.3\n');
+          c.write(file, '10.0.0.3\n');
+          c.write('answers/backends', backends([]));
+          c.write('answers/after/backends', backends([[SELF, '9050']]));
+          c.start('be-entrypoint.sh');
+          await started();
+          expect(c.statements).toEqual([`10.0.0.3 ALTER SYSTEM ADD BACKEND "${SELF}:9050"`]);
+        },
+      );
+
+      it("records the cluster's FEs in both state folders once it is registered", async () => {
+        clusterIsUp();
+        c.write('answers/backends', backends([[SELF, '9050']]));
+        c.start('be-entrypoint.sh');
+        await started();
+        const met = `${MASTER}\n10.0.0.3\n10.0.0.4\n10.0.0.5\n`;
+        expect([c.read('run/state/be/peers'), c.read('run/state-copy/peers')]).toEqual([met, met]);
+      });
+
+      it('with empty storage does not register again if the leader already lists it', async () => {
+        c.write('answers/backends', backends([[SELF, '9050']]));
+        c.start('be-entrypoint.sh');
+        await started();
+        expect(c.statements).toEqual([]);
+      });
+
+      it.each(['run/state/be/member', 'run/state-copy/member'])(
+        'with empty storage is not started if %s records a cluster, and asks whether the disk is mounted',
+        async file => {
+          c.write(file, `7\n${c.path('be/storage')}\n`);
+          c.write('answers/backends', backends([[SELF, '9050']]));
+          const { log } = c.start('be-entrypoint.sh');
+          await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*mounted/);
+          expect(c.starts).toEqual([]);
+        },
+      );
+
+      it('with empty storage is not started if its state records a membership but no storage paths', async () => {
+        c.write('run/state/be/member', '7\n');
         c.write('answers/backends', backends([[SELF, '9050']]));
         const { log } = c.start('be-entrypoint.sh');
-        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*mounted/);
+        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: every storage folder is empty/);
         expect(c.starts).toEqual([]);
+      });
+
+      it('is not started if one of its disks is not mounted', async () => {
+        c.beEnv({ BE_STORAGE_PATHS: '/opt/starrocks/be/storage:/opt/starrocks/be/storage-1' });
+        c.write('be/storage/cluster_id', '7-3.3.18');
+        c.write('run/state/be/member', `7\n${c.path('be/storage')}\n${c.path('be/storage-1')}\n`);
+        const { log } = c.start('be-entrypoint.sh');
+        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*storage-1 carried data/);
+        expect(c.starts).toEqual([]);
+      });
+
+      it('exits while its disk is missing, and starts on a later try once the disk is mounted', async () => {
+        c.write('run/state/be/member', `7\n${c.path('be/storage')}\n`);
+        const { ended, log } = c.start('be-entrypoint.sh');
+        expect([await ended, c.starts]).toEqual([1, []]);
+        expect(log()).toMatch(/NOT STARTED: .*mounted.*\n.*looking at the storage again/);
+        c.write('be/storage/cluster_id', '7-3.3.18');
+        c.start('be-entrypoint.sh');
+        await started();
+      });
+
+      it('that gets one more disk starts with it', async () => {
+        c.beEnv({ BE_STORAGE_PATHS: '/opt/starrocks/be/storage:/opt/starrocks/be/storage-1' });
+        c.write('be/storage/cluster_id', '7-3.3.18');
+        c.write('run/state/be/member', `7\n${c.path('be/storage')}\n`);
+        c.start('be-entrypoint.sh');
+        await started();
+      });
+
+      it('is not started if its storage belongs to another cluster than the recorded one', async () => {
+        c.write('be/storage/cluster_id', '8-3.3.18');
+        c.write('run/state/be/member', `7\n${c.path('be/storage')}\n`);
+        const { log } = c.start('be-entrypoint.sh');
+        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*another cluster/);
+        expect(c.starts).toEqual([]);
+      });
+
+      it('waits for the FEs, and exits with 1 after its timeout', async () => {
+        const { ended, log } = c.start('be-entrypoint.sh');
+        expect(await ended).toBe(1);
+        expect(log()).toContain('waiting for the FE cluster');
+      });
+    });
+
+    it.each(['fe-entrypoint.sh', 'be-entrypoint.sh'] as const)(
+      'by default, %s waits 300 s for the FEs, polls twice a second, and logs the wait every 5 s',
+      async script => {
+        const { ended, log } = c.start(script, { limits: 'its own' });
+        expect(await ended).toBe(1);
+        const told = [...log().matchAll(/, (\d+) s of 300 s: /g)].map(([, seconds]) => Number(seconds));
+        expect(told).toEqual(Array.from({ length: 60 }, (_, index) => 5 * index));
+        expect(log()).toContain('within 300 s');
+        expect(new Set(c.read('slept').trim().split('\n'))).toEqual(new Set(['0.5']));
       },
     );
-
-    it('whose storage is empty is not started either where it is only known that it was a member', async () => {
-      c.write('run/state/be/member', '7\n');
-      c.write('answers/backends', backends([[SELF, '9050']]));
-      const { log } = c.start('be-entrypoint.sh');
-      await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: every storage folder is empty/);
-      expect(c.starts).toEqual([]);
-    });
-
-    it('of which one disk is not mounted is not started', async () => {
-      c.beEnv({ BE_STORAGE_PATHS: '/opt/starrocks/be/storage:/opt/starrocks/be/storage-1' });
-      c.write('be/storage/cluster_id', '7-3.3.18');
-      c.write('run/state/be/member', `7\n${c.path('be/storage')}\n${c.path('be/storage-1')}\n`);
-      const { log } = c.start('be-entrypoint.sh');
-      await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*storage-1 carried data/);
-      expect(c.starts).toEqual([]);
-    });
-
-    it('looks for its disk again and again, because a container does not see one that is mounted later', async () => {
-      c.write('run/state/be/member', `7\n${c.path('be/storage')}\n`);
-      const { ended, log } = c.start('be-entrypoint.sh');
-      expect([await ended, c.starts]).toEqual([1, []]);
-      expect(log()).toMatch(/NOT STARTED: .*mounted.*\n.*looking at the storage again/);
-      c.write('be/storage/cluster_id', '7-3.3.18');
-      c.start('be-entrypoint.sh');
-      await started();
-    });
-
-    it('that gets one more disk starts with it', async () => {
-      c.beEnv({ BE_STORAGE_PATHS: '/opt/starrocks/be/storage:/opt/starrocks/be/storage-1' });
-      c.write('be/storage/cluster_id', '7-3.3.18');
-      c.write('run/state/be/member', `7\n${c.path('be/storage')}\n`);
-      c.start('be-entrypoint.sh');
-      await started();
-    });
-
-    it('whose storage belongs to another cluster than it was a member of is not started', async () => {
-      c.write('be/storage/cluster_id', '8-3.3.18');
-      c.write('run/state/be/member', `7\n${c.path('be/storage')}\n`);
-      const { log } = c.start('be-entrypoint.sh');
-      await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*another cluster/);
-      expect(c.starts).toEqual([]);
-    });
-
-    it('waits for the FEs, and gives up after its time', async () => {
-      const { ended, log } = c.start('be-entrypoint.sh');
-      expect(await ended).toBe(1);
-      expect(log()).toContain('waiting for the FE cluster');
-    });
-  });
-
-  it.each(['fe-entrypoint.sh', 'be-entrypoint.sh'] as const)(
-    'as it is shipped, %s waits 300 s in all, asks twice a second, and says so every 5 s',
-    async script => {
-      const { ended, log } = c.start(script, { limits: 'its own' });
-      expect(await ended).toBe(1);
-      const told = [...log().matchAll(/, (\d+) s of 300 s: /g)].map(([, seconds]) => Number(seconds));
-      expect(told).toEqual(Array.from({ length: 60 }, (_, index) => 5 * index));
-      expect(log()).toContain('within 300 s');
-      expect(new Set(c.read('slept').trim().split('\n'))).toEqual(new Set(['0.5']));
-    },
-  );
-});
+  },
+);

@@ -33,7 +33,7 @@ holds again
 
 describeInLab('keepalived', () =>
   describeWith(['keepalived', 'busybox'], 'in its real program', () => {
-    it('takes the address again after its interface was deleted and made anew', () => {
+    it('takes the virtual IP again after its network interface was deleted and recreated', () => {
       const { stdout } = spawnSync('unshare', [...ALONE, 'sh', '-c', STORY], { cwd: root, encoding: 'utf8' });
       expect(stdout).toBe('holds it at first\nholds it again\n');
     });

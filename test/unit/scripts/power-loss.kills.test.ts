@@ -59,8 +59,10 @@ const both = (root: ContainerRoot, name: string): string[] =>
   ['run/state/fe', 'run/state-copy'].map(folder => root.read(`${folder}/${name}`));
 const whole = (root: ContainerRoot): boolean => METADATA.every(path => root.exists(path));
 
-describe('power that fails at any moment', () => {
-  it('of a founding: the same machine founds or goes on, and never joins anybody', { timeout: 120_000 }, async () => {
+describe('a power loss at any moment', () => {
+  it("of the first FE's bootstrap: the FE bootstraps again or resumes, and never joins another FE", {
+    timeout: 120_000,
+  }, async () => {
     const moments = await cutEverywhere(
       'fe-entrypoint.sh',
       root => {
@@ -86,7 +88,7 @@ describe('power that fails at any moment', () => {
     expect(moments).toBeGreaterThanOrEqual(22);
   });
 
-  it('of a join: it is registered once, and starts without a helper only what has become a member', {
+  it("of an FE's join: the FE is registered once, and starts without a helper only after it became a member", {
     timeout: 120_000,
   }, async () => {
     const moments = await cutEverywhere(
@@ -140,7 +142,9 @@ describe('power that fails at any moment', () => {
     expect(moments).toBeGreaterThanOrEqual(31);
   });
 
-  it('of a BE’s first start: it is registered once, and its storage is known again', { timeout: 120_000 }, async () => {
+  it('of a BE’s first start: the BE is registered once, and still detects a missing disk afterwards', {
+    timeout: 120_000,
+  }, async () => {
     const moments = await cutEverywhere(
       'be-entrypoint.sh',
       root => {

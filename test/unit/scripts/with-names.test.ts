@@ -18,8 +18,8 @@ const run = (...words: string[]) =>
   });
 const hosts = () => readFileSync(join(root, 'etc/hosts'), 'utf8');
 
-describe('names for a container', () => {
-  it('stand before those of the machine, once, however often it starts', () => {
+describe('the `extra_hosts` entries of a container', () => {
+  it("come before the machine's entries in /etc/hosts, and are not duplicated by a restart", () => {
     writeFileSync(join(root, 'etc/hosts'), '127.0.0.1 localhost\n10.0.0.8 kafka-1\n');
     for (const _start of [1, 2]) {
       expect(run('10.0.0.9 kafka-1', 'fe80::1 nn', '--', 'echo', 'a  b', '--')).toMatchObject({
@@ -30,7 +30,7 @@ describe('names for a container', () => {
     }
   });
 
-  it('keep no node down: the program runs also where they cannot be written', () => {
+  it('do not keep the node from starting if /etc/hosts cannot be written', () => {
     const { stdout, stderr, status } = run('10.0.0.9 kafka-1', '--', 'echo', 'started');
     expect([stdout, status]).toEqual(['started\n', 0]);
     expect(stderr).toContain('the names of `extra_hosts` are unknown here');

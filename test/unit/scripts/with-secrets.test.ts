@@ -12,13 +12,13 @@ const run = (file: string) =>
     encoding: 'utf8',
   });
 
-it('hands secrets over as they are, and runs nothing in them', () => {
+it('with-secrets.sh passes secrets to the program unchanged, and runs no shell code in them', () => {
   const secret = ` it's "$(touch pwned)" \`id\` = $HOME \\ # `;
   writeFileSync(join(folder, 'secrets'), `SECRET_A=${secret}\nSECRET_B=b\n`);
   expect(run('secrets')).toMatchObject({ stdout: `${secret}\nb\n`, stderr: '', status: 0 });
 });
 
-it('says who writes the file when it is missing', () => {
+it('with-secrets.sh fails if the secrets file is missing, and says that a deploy writes it', () => {
   const { status, stderr } = run('nowhere');
   expect(status).toBe(1);
   expect(stderr).toContain('nowhere is missing. A deploy writes it');

@@ -16,7 +16,7 @@ test.each([
   ['as a Basic header', `Authorization: Basic ${base64(`root:${secret}`)}`],
   ['in base64 with one before and some after', base64(`r${secret}tail`)],
   ['in an SQL literal', `SET PASSWORD = PASSWORD('p w\\'"d/+\\\\ü')`],
-])('a secret %s is struck out', (_, text) => {
+])('a secret is redacted when it appears %s', (_, text) => {
   const clean = redactText(`before ${text} after`, [secret]);
   expect(clean).toContain('***');
   expect(clean).toMatch(/^before .*after$/);
@@ -25,28 +25,28 @@ test.each([
   }
 });
 
-test('a private key is struck out line by line', () => {
+test('a single line of a private key is redacted', () => {
   const lines = ['-----BEGIN OPENSSH PRIVATE KEY-----', 'b3BlbnNzaC1rZXktdjEAAAAABG5vbmU', 'AAAAAAAAAAtzc2gtZWQy'];
   const clean = redactText(`ssh2 says: bad line ${lines[1]}.`, [`${lines.join('\n')}\n`]);
   expect(clean).toBe('ssh2 says: bad line ***.');
 });
 
-test('the hash of a password, which FEs log, is struck out', () => {
+test('the hash of a password, which FEs log, is redacted', () => {
   expect(redactText("SET PASSWORD = '*6BB4837EB74329105EE4568DDA7DC67ED2CA2AD9'", ['123456'])).toBe(
     "SET PASSWORD = '***'",
   );
 });
 
-test('a secret that holds another one is struck out whole', () => {
+test('a secret that contains another secret is redacted whole', () => {
   expect(redactText('it was secretary', ['secret', 'secretary'])).toBe('it was ***');
 });
 
-test('no secret and an empty one change nothing', () => {
+test('redacting with no secrets, or an empty secret, leaves the text unchanged', () => {
   expect(redactText('text', [])).toBe('text');
   expect(redactText('text', [''])).toBe('text');
 });
 
-test('whatever the secret, it does not stand in the text any more', () => {
+test('any random secret is gone from the redacted text', () => {
   fc.assert(
     fc.property(fc.string({ minLength: 4 }), fc.string(), fc.string(), (one, before, after) => {
       fc.pre(!'***'.includes(one) && one.trim() !== '' && !before.includes('*') && !after.includes('*'));
@@ -56,7 +56,7 @@ test('whatever the secret, it does not stand in the text any more', () => {
   );
 });
 
-test('data keeps its form', () => {
+test('redacting nested data replaces the secrets and keeps the structure', () => {
   expect(redactData({ a: ['x secret', 1, null], b: { c: 'secret' } }, ['secret'])).toEqual({
     a: ['x ***', 1, null],
     b: { c: '***' },

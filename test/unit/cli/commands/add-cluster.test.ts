@@ -70,7 +70,7 @@ describe('init --cluster', () => {
     expect(files()).toEqual(there);
   });
 
-  it('writes over no cluster, and into no folder without the program', async () => {
+  it('refuses to overwrite a cluster, and refuses a folder that is not a starrocks-ha repository', async () => {
     await addClusterToRepository('.', 'staging', { hosts, yes: true });
     const there = files();
     await expect(addClusterToRepository('.', 'staging', { hosts, yes: true })).rejects.toMatchObject({

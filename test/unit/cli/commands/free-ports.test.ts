@@ -21,12 +21,12 @@ const problem = (work: () => unknown) => {
   }
 };
 
-describe('ports that are free', () => {
-  it('are left as they are', () => {
+describe('choosing free ports', () => {
+  it('changes nothing if no configured port is in use', () => {
     expect(chooseFreePorts(desired, machines(desired, { 0: [22], 1: [22], 2: [] }))).toEqual({ fe: {}, be: [] });
   });
 
-  it('of a BE are the next ones that nobody on that machine holds or shall hold', () => {
+  it('moves a BE port to the next one that is neither in use nor planned on that machine', () => {
     expect(chooseFreePorts(desired, machines(desired, { 0: [], 1: [8040, 8042], 2: [9060] }))).toEqual({
       fe: {},
       be: [
@@ -36,14 +36,14 @@ describe('ports that are free', () => {
     });
   });
 
-  it('of FEs are free on every machine that carries one, because they share them', () => {
+  it('moves an FE port to one that is free on every FE machine, because all FEs use the same ports', () => {
     expect(chooseFreePorts(desired, machines(desired, { 0: [9010], 1: [9011, 9012], 2: [9013] }))).toEqual({
       fe: { edit_log_port: 9013 },
       be: [],
     });
   });
 
-  it('of FEs cannot move once one of them is deployed', () => {
+  it('refuses to move an FE port once an FE is deployed', () => {
     expect(problem(() => chooseFreePorts(desired, machines(desired, { 1: [9010] })))).toMatchObject({
       problem: {
         code: 'E_FE_PORT_TAKEN',
@@ -52,7 +52,7 @@ describe('ports that are free', () => {
     });
   });
 
-  it('may be none at all', () => {
+  it('fails with E_NO_FREE_PORT if all higher ports are in use', () => {
     const all = Array.from({ length: 65_536 - 9060 }, (_, at) => 9060 + at);
     expect(problem(() => chooseFreePorts(desired, machines(desired, { 2: all })))).toMatchObject({
       problem: { code: 'E_NO_FREE_PORT' },

@@ -36,8 +36,8 @@ function container(name: string, labels: Readonly<Record<string, string>>): void
   );
 }
 
-describe('a machine that is asked for its ports', () => {
-  it('tells those that somebody listens on while it is new', async () => {
+describe('reading the ports in use on a machine', () => {
+  it('lists the listening ports of a new machine', async () => {
     machine = new Machine('dash');
     const listening = createServer();
     server = listening;
@@ -51,7 +51,7 @@ describe('a machine that is asked for its ports', () => {
     expect((await look()) as { portsInUse: ReadonlySet<number> }).toSatisfy(({ portsInUse }) => portsInUse.has(port));
   });
 
-  it('that was deployed names the program that has to stop', async () => {
+  it('names the program that holds a StarRocks port on a deployed machine', async () => {
     machine = new Machine('dash');
     machine.set('ps', '');
     mkdirSync(join(machine.deploy, 'state'), { recursive: true });
@@ -72,7 +72,7 @@ describe('a machine that is asked for its ports', () => {
   it.each([
     ['by a deploy', { 'starrocks-ha.cluster': 'analytics', 'starrocks-ha.service': 'starrocks-fe' }],
     ['by hand, with nothing written down about it', {}],
-  ])('is let alone where the cluster was started %s: those ports are its own', async (_how, labels) => {
+  ])("reports no conflict with the cluster's own containers, started %s", async (_how, labels) => {
     machine = new Machine('dash');
     container('starrocks-fe', labels);
     expect(await look()).toEqual({ problems: [] });

@@ -4,14 +4,14 @@ import { parseSqlScript } from '#deploy/cli/commands/sql.ts';
 
 const sent = (script: Uint8Array | string): string[] => parseSqlScript(script).map(({ sql }) => sql);
 
-describe('a script is sent as it is written', () => {
+describe('an SQL script is sent as it is written', () => {
   const insert = "INSERT INTO cities VALUES ('北京\r\ufffd')";
   it.each([
     ['UTF-8', Buffer.from(insert)],
     ['UTF-8 with a byte order mark', Buffer.from(`\ufeff${insert};`)],
     ['the UTF-16 of PowerShell', Buffer.from(`\ufeff${insert};\r\n`, 'utf16le')],
     ['UTF-16 in the other order', Buffer.from(`\ufeff${insert}`, 'utf16le').swap16()],
-  ])('in %s', (_encoding, bytes) => {
+  ])('when it is encoded in %s', (_encoding, bytes) => {
     expect(sent(bytes)).toEqual([insert]);
   });
 
@@ -21,11 +21,11 @@ describe('a script is sent as it is written', () => {
     ['-- old Macs\rSELECT 1;\rSELECT 2', ['-- old Macs\rSELECT 1', 'SELECT 2']],
     ["AS\n$$\n  y = 2; # it's\n$$;SELECT 1", ["AS\n$$\n  y = 2; # it's\n$$", 'SELECT 1']],
     ['SELECT a$$b; SELECT $$a$$b$$; SELECT c$$', ['SELECT a$$b', 'SELECT $$a$$b$$', 'SELECT c$$']],
-  ])('%j', (script, statements) => {
+  ])('and split into its statements: %j', (script, statements) => {
     expect(sent(script)).toEqual(statements);
   });
 
-  it('whatever its texts, names, bodies and comments hold', () => {
+  it('whatever characters its strings, quoted names, $$ bodies and comments contain', () => {
     const inner = fc.string({ unit: fc.constantFrom(...';\'"`#-/*$\\G \n北') });
     const part = fc.oneof(
       inner.map(text => `'${text.replace(/['\\]/g, '\\$&')}'`),
@@ -51,12 +51,15 @@ it.each([
   ["SELECT 1;\nSELECT 'a',\n'b;\nSELECT 2;", "The ' in line 3 is never closed."],
   ['SELECT 1;\n/* SELECT 2;', 'The /* in line 2 is never closed.'],
   ['SELECT 1; AS $$\nx;', 'The $$ in line 1 is never closed.'],
-])('nothing is sent of a script that cannot be read whole (%#)', (script, message) => {
-  expect(() => sent(script)).toThrow(`${message} Nothing was sent.`);
-});
+])(
+  'an SQL script with invalid encoding or an unclosed quote or comment is refused as a whole (%#)',
+  (script, message) => {
+    expect(() => sent(script)).toThrow(`${message} Nothing was sent.`);
+  },
+);
 
 it.each(['SELECT 1;\nexit\n', 'SELECT 1; QUIT; SELECT 2;', 'SELECT 1;\n-- enough\nexit\nSELECT 2；', 'SELECT 1;\n\\q'])(
-  'a script ends at its exit, as the prompt does: %j',
+  'an SQL script ends at an exit or quit command, as an interactive session does: %j',
   script => {
     expect(sent(script)).toEqual(['SELECT 1']);
   },
@@ -65,12 +68,12 @@ it.each(['SELECT 1;\nexit\n', 'SELECT 1; QUIT; SELECT 2;', 'SELECT 1;\n-- enough
 it.each([
   ['SELECT 1;\nSELECT 2；\n', 'Line 2 has a full-width `;` (U+FF1B) in column 9.'],
   ["SELECT '；',\u00a01;", 'Line 1 has a no-break space (U+00A0) in column 12.'],
-])('nothing is sent of a script with a false separator: %j', (script, message) => {
+])('an SQL script with a full-width semicolon or a no-break space outside quotes is refused: %j', (script, message) => {
   expect(() => sent(script)).toThrow(`${message} Nothing was sent.`);
 });
 
 it.each(["SELECT '；\u00a0' /* ； */", 'SELECT\u3000`a；` AS 金额（元）', 'SELECT\nexit\nFROM doors'])(
-  'such characters and words are sent where StarRocks reads them: %j',
+  'unusual Unicode characters and the word exit are sent unchanged where they are valid SQL: %j',
   script => {
     expect(sent(script)).toEqual([script]);
   },

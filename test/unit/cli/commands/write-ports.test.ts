@@ -21,7 +21,7 @@ it.each([
   ['with the line ends of Windows', PLAIN.replaceAll('\n', '\r\n')],
   ['with a byte order mark and the line ends of Windows', `\uFEFF${PLAIN.replaceAll('\n', '\r\n')}`],
   ['without an end of the last line', PLAIN.trimEnd()],
-])('a cluster file %s still compiles, to the new ports', (_, text) => {
+])('after new ports are written into a cluster.yaml %s, it compiles with those ports', (_, text) => {
   const { text: next, unwrittenPorts } = written(text);
   const { fe_ports, hosts } = compiled(next);
   expect([unwrittenPorts, fe_ports.http_port, hosts.map(host => host.be[0]?.ports.be_port)]).toEqual([
@@ -32,13 +32,13 @@ it.each([
   expect(next.includes('\r\n')).toBe(text.includes('\r\n'));
 });
 
-it('an address that others refer to is left to the person', () => {
+it('ports are not written for a host whose address has a YAML anchor, and the host is reported', () => {
   const text = PLAIN.replace('master_host: 192.168.1.10\n', '').replace('- 192.168.1.10', '- &first 192.168.1.10');
   const { text: next, unwrittenPorts } = written(`${text}master_host: *first\n`);
   expect([unwrittenPorts, compiled(next).fe_ports.http_port]).toEqual([['192.168.1.10'], 8031]);
 });
 
-it('a mapping that several machines share is not changed for one of them', () => {
+it('writing a port is refused if several machines share the `ports` mapping through a YAML alias', () => {
   const text = cluster(
     '  - { address: 192.168.1.10, ports: &ports { be_port: 9060 } }\n  - { address: 192.168.1.11, ports: *ports }\n  - 192.168.1.12\n',
   );

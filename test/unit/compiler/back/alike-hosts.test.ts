@@ -20,18 +20,18 @@ it.each([
   ['IPv4 addresses', ['10.0.0.1', '10.0.0.2', '10.0.0.3']],
   ['IPv6 addresses', ['"fd00::1"', '"fd00::2"', '"fd00::3"']],
   ['names', ['db-1', 'db-2', 'db-3']],
-])('machines that are alike get the same files in any order, with %s', (_, hosts) => {
+])('identical hosts compile to the same files in any order of `hosts`, with %s', (_, hosts) => {
   const [founder = ''] = hosts;
   expect(textsOf(hosts.toReversed(), founder)).toEqual(textsOf(hosts, founder));
 });
 
-it('a mistake in the defaults is found behind a machine that has its own value', () => {
+it('an invalid value in `defaults` is reported even if the first host overrides it', () => {
   const hosts = ['{ address: 10.0.0.1, resources: { memory: 64G } }', '10.0.0.2', '10.0.0.3'];
   const { diagnostics } = compiled(hosts, '10.0.0.1', 'defaults: { resources: { memory: 62M } }');
   expect(diagnostics.map(({ code }) => code)).toEqual(['E_MEMORY']);
 });
 
-it('a mistake of one machine is found behind those that have only the defaults', () => {
+it('an invalid value of one host is reported even if the hosts before it use only the defaults', () => {
   const hosts = ['10.0.0.1', '10.0.0.2', '{ address: 10.0.0.3, resources: { memory: 62M } }'];
   expect(compiled(hosts, '10.0.0.1').diagnostics.map(({ code }) => code)).toEqual(['E_MEMORY']);
 });

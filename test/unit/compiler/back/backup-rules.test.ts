@@ -13,7 +13,7 @@ import { scratch } from './scratch.ts';
 const backup = { location: '', properties: {}, secrets: {}, every: '1d', prove: '2d', keep: 14 };
 const backedUp = { ...cluster(), backup };
 
-it('a cluster without backups has none of their rules', () => {
+it('a cluster without backups has no backup alert rules or dashboard panels', () => {
   expect(renderAlertRules(cluster())).not.toContain('Backup');
   expect(overviewDashboard(cluster())).not.toContain('backup');
   expect(prometheusConfig(cluster(), null)).toContain('rule_files: [alerts.yml]\n');
@@ -22,7 +22,7 @@ it('a cluster without backups has none of their rules', () => {
 const promtool = (...args: string[]) => spawnSync('promtool', args, { encoding: 'utf8' });
 const there = promtool('--version').status === 0;
 
-describe.skipIf(!there)('promtool', () => {
+describe.skipIf(!there)('the backup alerts, tested with promtool', () => {
   const { root, save } = scratch();
 
   /** @param times null: nobody has written the file */
@@ -48,7 +48,7 @@ describe.skipIf(!there)('promtool', () => {
   const HOUR = 60;
   const at = (hours: number) => new Date(hours * HOUR * 60_000);
 
-  it('accepts the configuration, whether or not there was a backup', () => {
+  it('have a valid Prometheus configuration before and after the first backup', () => {
     const config = save('prometheus.yml', prometheusConfig(backedUp, null));
     save('targets.yml', '[]\n');
     save('alerts.yml', renderAlertRules(backedUp));
@@ -58,22 +58,22 @@ describe.skipIf(!there)('promtool', () => {
     expect(promtool('check', 'config', config)).toMatchObject({ status: 0, stderr: '' });
   });
 
-  it('is silent while the last backup is a day old, and fires when it is half as old again', () => {
+  it('fire StarRocksBackupLate only when the last daily backup is more than 36 hours old', () => {
     fires({ last: begin, proven: begin }, 36 * HOUR, null);
     fires({ last: begin, proven: begin }, 36 * HOUR + 20, 'StarRocksBackupLate');
   });
 
-  it('fires if nobody reports a backup', () => {
+  it('fire StarRocksBackupUnreported if no backup is reported for an hour', () => {
     fires(null, HOUR - 2, null);
     fires(null, HOUR + 2, 'StarRocksBackupUnreported');
   });
 
-  it('fires while the newest backup does not count, also if it is the only one', () => {
+  it('fire StarRocksBackupIncomplete while the newest backup is incomplete, even if it is the only one', () => {
     fires({ last: begin, proven: begin, flawed: begin }, 10, 'StarRocksBackupIncomplete');
     fires({ flawed: begin }, HOUR + 2, 'StarRocksBackupIncomplete');
   });
 
-  it('fires if no backup has proven itself, or none for a long time', () => {
+  it('fire StarRocksBackupUnproven if no backup has been verified, or the last verification is overdue', () => {
     fires({ last: begin, proven: null }, HOUR + 2, 'StarRocksBackupUnproven');
     fires({ last: at(70), proven: begin }, 72 * HOUR, null);
     fires({ last: at(70), proven: begin }, 74 * HOUR, 'StarRocksBackupUnproven');

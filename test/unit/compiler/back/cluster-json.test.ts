@@ -17,7 +17,7 @@ describe('cluster.json', () => {
     );
   });
 
-  it('lists the files that containers see with the service they move with, and shared ones with none', () => {
+  it('lists each file of a host with the service that it belongs to, or with null if it is shared', () => {
     const listed = emitCluster(cluster()).clusterJson.hosts[0]?.files.map(({ path, mode, service }) => [
       path,
       mode,
@@ -37,7 +37,7 @@ describe('cluster.json', () => {
     ]);
   });
 
-  it('names the folders of a service absolutely on the machine', () => {
+  it('lists the folders of a service with their absolute paths on the machine', () => {
     expect(emitCluster(cluster()).clusterJson.hosts[0]?.fe?.folders).toContainEqual({
       use: 'meta',
       host: '/opt/starrocks-ha/data/fe/meta',
@@ -54,7 +54,7 @@ describe('cluster.json', () => {
     }
   }
 
-  it('needs each of its keys, with a value of its type', () => {
+  it('is refused if any key is missing or has the wrong type', () => {
     const whole = JSON.parse(textOf(cluster({ hosts: cluster().hosts.slice(0, 1) })));
     const paths = [...pathsOf(whole)];
     expect(paths.length).toBeGreaterThan(100);
@@ -93,7 +93,7 @@ describe('cluster.json', () => {
     ['{', 'It is not JSON.'],
     ['null', '`/` must be object.'],
     ['{"format":2}', 'It has format 2, and this program reads format 1.'],
-  ])('says what is wrong with %j', (text, problem) => {
+  ])('is refused with the reason if its content is %j', (text, problem) => {
     expect(readClusterJson(text)).toEqual({ cluster: null, problems: [problem] });
   });
 
@@ -103,7 +103,7 @@ describe('cluster.json', () => {
     expect(readClusterJson(JSON.stringify(json)).problems).toEqual(['192.168.1.10 is in it twice.']);
   });
 
-  it('may name the tools of a host, each with all that a deploy needs', () => {
+  it('may list tools such as Prometheus for a host, and is refused if a tool lacks a field', () => {
     const json = JSON.parse(textOf());
     const tool = {
       kind: 'prometheus',
@@ -134,12 +134,12 @@ describe('cluster.json', () => {
   });
 });
 
-describe('the previous cluster.json', () => {
+describe('the cluster.json of the previous compile', () => {
   it('may be missing', () => {
     expect(readPreviousClusterJson(null)).toEqual({ json: undefined, problem: null });
   });
 
-  it('may come from an earlier release that wrote less beside the ports', () => {
+  it('is accepted with only ports and addresses, as an earlier release wrote it', () => {
     const { format, fe_ports, hosts } = JSON.parse(textOf());
     const old = {
       format,
@@ -153,11 +153,11 @@ describe('the previous cluster.json', () => {
     ['no JSON', '{"format": 1,', 1],
     ['an unresolved merge', '{\n  "format": 1,\n<<<<<<< HEAD\n  "cluster": "a",\n', 3],
     ['a list', '[]', 1],
-  ])('is a problem when it is %s: its ports would be lost', (_what, text, line) => {
+  ])('is reported as an error if it is %s, because its allocated ports would be lost', (_what, text, line) => {
     expect(readPreviousClusterJson(text)).toMatchSnapshot({ json: undefined, problem: { line } });
   });
 
-  it('is a problem when a port in it is none', () => {
+  it('is reported as an error if a port in it is out of range', () => {
     const json = JSON.parse(textOf());
     json.hosts[0].be[0].ports.be_port = 99999;
     expect(readPreviousClusterJson(JSON.stringify(json)).problem?.message).toBe(

@@ -7,7 +7,7 @@ const compiled = (of = text, previous: string | null = null) => compile({ file: 
 const jsonOf = (of: ReturnType<typeof compiled>): string => of.files?.get('cluster.json')?.text ?? '';
 
 describe('compile', () => {
-  it('makes a folder for each host, the contract, a page for people, and files for monitoring', () => {
+  it('makes a folder for each host, cluster.json, digests.txt, README.md and the monitoring files', () => {
     const { files, diagnostics } = compiled();
     expect(diagnostics).toEqual([]);
     const folder = [
@@ -37,7 +37,7 @@ describe('compile', () => {
     ]);
   });
 
-  it('writes scripts that may be run, and nothing else that may', () => {
+  it('marks the shell scripts as executable, and no other file', () => {
     const runnable = [...(compiled().files ?? [])].filter(([, { mode }]) => mode === '0755').map(([path]) => path);
     expect(runnable).toHaveLength(9);
     expect(runnable.every(path => path.endsWith('.sh'))).toBe(true);
@@ -65,7 +65,7 @@ describe('compile', () => {
     expect(diagnostics.map(({ code, line }) => [code, line])).toEqual([['E_MASTER_HOST', 3]]);
   });
 
-  it('tells of a broken previous cluster.json together with what is wrong in the cluster file', () => {
+  it('reports a broken previous cluster.json together with the errors in cluster.yaml', () => {
     const { files, diagnostics } = compile({
       file: 'cluster.yaml',
       text: text.replace('master_host: 192.168.1.10', 'master_host: 192.168.1.99'),

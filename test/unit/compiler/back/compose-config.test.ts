@@ -52,7 +52,7 @@ const shapes = cluster({
 
 const { root } = scratch(emitCluster(shapes).files);
 
-it('docker compose is there where the lab is required', () => {
+it('docker compose is installed when LAB=required', () => {
   expect(there || process.env['LAB'] !== 'required').toBe(true);
 });
 
@@ -60,11 +60,14 @@ describe.skipIf(!there)('docker compose config', () => {
   const configOf = (address: string, ...args: string[]) =>
     compose('-f', join(root, 'hosts', address, 'docker-compose.yml'), 'config', ...args);
 
-  it.each(shapes.hosts.map(({ address }) => address))('accepts the file of %s without a warning', address => {
-    expect(configOf(address, '-q')).toMatchObject({ status: 0, stdout: '', stderr: '' });
-  });
+  it.each(shapes.hosts.map(({ address }) => address))(
+    'accepts the generated docker-compose.yml of %s without a warning',
+    address => {
+      expect(configOf(address, '-q')).toMatchObject({ status: 0, stdout: '', stderr: '' });
+    },
+  );
 
-  it('reads names, limits, labels and mounts as they are meant', () => {
+  it('reads the intended names, limits, labels and mounts from the generated file', () => {
     const { name, services } = JSON.parse(configOf('192.168.1.13', '--format', 'json').stdout);
     expect(name).toBe('starrocks-analytics');
     const starrocks = services['starrocks-be'];
@@ -102,7 +105,7 @@ describe.skipIf(!there)('docker compose config', () => {
     expect(services['starrocks-be'].environment).toBeUndefined();
   });
 
-  it('mounts a file of the machine only if it is there, and one of cluster.yaml read-only', () => {
+  it('shows that a file from the machine must exist, and that an inline file is mounted read-only', () => {
     const { services } = JSON.parse(configOf('192.168.1.10', '--format', 'json').stdout);
     expect(services['starrocks-fe'].volumes.slice(-2)).toEqual([
       // Compose leaves out `false`.
@@ -117,12 +120,12 @@ describe.skipIf(!there)('docker compose config', () => {
     ]);
   });
 
-  it('takes limits of CPUs and core files', () => {
+  it('reads the limits for CPUs and core files', () => {
     const { services } = JSON.parse(configOf('192.168.1.10', '--format', 'json').stdout);
     expect(services['starrocks-fe']).toMatchObject({ cpu_quota: 50_000, ulimits: { core: { soft: -1, hard: -1 } } });
   });
 
-  it('mounts what cluster.json says, where it says', () => {
+  it('shows each folder mounted at the paths that cluster.json lists', () => {
     const { clusterJson } = emitCluster(shapes);
     for (const { address, deploy_dir, fe: one, be: bes } of clusterJson.hosts) {
       const { services } = JSON.parse(configOf(address, '--format', 'json').stdout);

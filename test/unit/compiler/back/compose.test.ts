@@ -45,7 +45,7 @@ describe('docker-compose.yml', () => {
     });
   });
 
-  it('names no host, for which Docker would take the machine’s own names from the containers', () => {
+  it("has no extra_hosts, which would hide the machine's own /etc/hosts entries from the containers", () => {
     expect(textOf(cluster())).not.toContain('extra_hosts');
   });
 
@@ -72,7 +72,7 @@ describe('docker-compose.yml', () => {
     });
   });
 
-  it('keeps a second BE apart on the machine, and alike in its container', () => {
+  it('gives a second BE its own folders on the machine and the same paths inside its container', () => {
     const two = withHost(cluster(), '192.168.1.10', () => ({ be: [be(0), be(1)] }));
     expect(servicesOf(two)['starrocks-be-1']).toMatchObject({
       image: '${BE_1_IMAGE}',
@@ -99,7 +99,7 @@ describe('docker-compose.yml', () => {
     ]);
   });
 
-  it('is the same bytes on hosts of the same shape, whatever else differs', () => {
+  it('is identical on hosts with the same services, even if their paths and limits differ', () => {
     const differing = withHost(cluster(), '192.168.1.11', () => ({
       be: [be(0, { mem_limit: '50G', storage: [{ path: '/disk1/be', medium: 'SSD', capacity: null }] })],
       ulimits: { ...ulimits, nofile: 20000, nproc: 4096 },
@@ -109,7 +109,7 @@ describe('docker-compose.yml', () => {
     expect(textOf(differing, '192.168.1.11')).toBe(textOf(differing, '192.168.1.10'));
   });
 
-  it('gives a container its environment, in which no character is a variable of Compose', () => {
+  it('passes environment variables with `$` escaped, so that Compose does not interpolate them', () => {
     const of = withHost(cluster(), '192.168.1.11', () => ({
       fe_env: { TZ: 'Asia/Shanghai', PRICE: '$5 ${A}' },
     }));
@@ -119,7 +119,7 @@ describe('docker-compose.yml', () => {
     expect(textOf(of, '192.168.1.10')).not.toContain('environment');
   });
 
-  it('limits CPUs, core files and locked memory where the user does', () => {
+  it('limits CPUs, core files and locked memory only if cluster.yaml sets limits', () => {
     const limited = withHost(cluster(), '192.168.1.11', () => ({
       be: [be(0, { cpuset: '0-7' })],
       resources: { ...resources, be_cpus: 2.5 },
@@ -135,7 +135,7 @@ describe('docker-compose.yml', () => {
     expect(services['starrocks-fe'].ulimits).not.toHaveProperty('stack');
   });
 
-  it('begins as root where StarRocks runs as another user, because only root gives data to somebody else', () => {
+  it('starts a container with `run_as` as root, which can chown the data, and then switches to that user', () => {
     const node = { ...be(0), index: 'cn' as const };
     const of = withHost(cluster(), '192.168.1.11', () => ({ run_as: '1000:1000', be: [be(0), node] }));
     const services = servicesOf(of, '192.168.1.11');
@@ -155,7 +155,7 @@ describe('docker-compose.yml', () => {
     expect(textOf(of, '192.168.1.10')).not.toMatch(/user|as-user/);
   });
 
-  it('keeps as much of the logs as the user wants, in five files', () => {
+  it('splits the configured log_size over five log files', () => {
     const of = withHost(cluster(), '192.168.1.11', () => ({ resources: { ...resources, log_size: '5G' } }));
     expect(servicesOf(of, '192.168.1.11')['starrocks-be'].logging.options['max-size']).toBe('1024m');
     expect(servicesOf(of, '192.168.1.10')['starrocks-be'].logging.options['max-size']).toBe('100m');

@@ -8,8 +8,8 @@ const keysOf = (text: string): string[] => [...text.matchAll(/^([A-Za-z_]+) = /g
 /** What the entrypoint exports from the env file; STARROCKS_HOME and LOG_DIR come from StarRocks' own start script. */
 const exported = (env: string): string[] => [...env.matchAll(/^([A-Z][A-Z0-9_]*)=/gm)].map(match => match[1] ?? '');
 
-describe('conf files', () => {
-  it('are one text for all hosts, filled from the env file of each', () => {
+describe('the generated fe.conf and be.conf', () => {
+  it('are identical on all hosts, because host values come from the env files', () => {
     const { files } = emitCluster(cluster());
     const of = (address: string, path: string) => files.get(`hosts/${address}/${path}`)?.text;
     for (const path of ['conf/fe/fe.conf', 'conf/be/be.conf'])
@@ -19,14 +19,17 @@ describe('conf files', () => {
   it.each([
     ['fe.conf', 'conf/fe/fe.conf', 'starrocks-fe.env'],
     ['be.conf', 'conf/be/be.conf', 'starrocks-be.env'],
-  ])('%s names no variable that is missing at the start, where StarRocks would exit', (_name, conf, env) => {
-    const { files } = emitCluster(cluster());
-    const text = files.get(`hosts/192.168.1.10/${conf}`)?.text ?? '';
-    const there = exported(files.get(`hosts/192.168.1.10/${env}`)?.text ?? '');
-    const used = [...text.replace(/^#.*$/gm, '').matchAll(/\$\{([A-Z_]+)\}/g)].map(match => match[1] ?? '');
-    expect(used.length).toBeGreaterThan(5);
-    expect(used.filter(name => ![...there, 'STARROCKS_HOME', 'LOG_DIR'].includes(name))).toEqual([]);
-  });
+  ])(
+    '%s uses only variables that are defined at startup, since StarRocks exits on an undefined one',
+    (_name, conf, env) => {
+      const { files } = emitCluster(cluster());
+      const text = files.get(`hosts/192.168.1.10/${conf}`)?.text ?? '';
+      const there = exported(files.get(`hosts/192.168.1.10/${env}`)?.text ?? '');
+      const used = [...text.replace(/^#.*$/gm, '').matchAll(/\$\{([A-Z_]+)\}/g)].map(match => match[1] ?? '');
+      expect(used.length).toBeGreaterThan(5);
+      expect(used.filter(name => ![...there, 'STARROCKS_HOME', 'LOG_DIR'].includes(name))).toEqual([]);
+    },
+  );
 
   it('fe.conf binds to the address of the host and takes its ports', () => {
     expect(renderFeConf({})).toContain('\npriority_networks = ${HOST_IP}/32\nhttp_port = ${HTTP_PORT}\n');
@@ -34,11 +37,11 @@ describe('conf files', () => {
     expect(renderFeConf({})).toContain('-Xmx${FE_HEAP_MIB}m ');
   });
 
-  it('be.conf takes folders and memory limit', () => {
+  it('be.conf takes its storage folders and memory limit from variables', () => {
     expect(renderBeConf({})).toContain('\nstorage_root_path = ${BE_STORAGE_ROOT_PATH}\nmem_limit = ${BE_MEM_LIMIT}\n');
   });
 
-  it('bound every log that StarRocks writes', () => {
+  it('limit the size and number of all log files that StarRocks writes', () => {
     for (const log of ['sys', 'audit', 'dump', 'internal', 'big_query']) {
       expect(renderFeConf({})).toContain(`\n${log}_log_roll_num = 10\n`);
       expect(renderFeConf({})).toContain(`\n${log}_log_delete_age = 7d\n`);
@@ -49,7 +52,7 @@ describe('conf files', () => {
     expect(renderBeConf({})).toContain('\nsys_log_roll_mode = SIZE-MB-512\nsys_log_roll_num = 10\n');
   });
 
-  it('keep statements out of the container’s log, which has room for 500 MB', () => {
+  it('set sys_log_to_console = false, so that SQL statements do not fill the container log', () => {
     expect(renderFeConf({})).toContain('\nsys_log_to_console = false\n');
   });
 
@@ -60,7 +63,7 @@ describe('conf files', () => {
     expect(folder.replace('${STARROCKS_HOME}', '/opt/starrocks/be')).toBe(`${first?.container}/spill`);
   });
 
-  it('open to the JVM of a BE what UDFs and data lakes need, under the name that its release reads', () => {
+  it("give the BE's JVM the --add-opens options for UDFs and data lakes, under the key that its release reads", () => {
     const opened =
       '"--add-opens=java.base/java.util=ALL-UNNAMED --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED"';
     const javaOf = (release: string) => /^(JAVA_\w+) = (.*)$/m.exec(renderBeConf({}, '', release))?.slice(1);
@@ -71,18 +74,18 @@ describe('conf files', () => {
     ]);
   });
 
-  it('let an FE look into the jar of a Java function where Java forbids it by default', () => {
+  it('allow the Java security manager on FEs from 4.2 on, which Java UDFs need', () => {
     const allowed = (release: string) => renderFeConf({}, '', release).includes(' -Djava.security.manager=allow ');
     expect(['3.4.10', '4.1.8', '4.2.0'].map(allowed)).toEqual([false, false, true]);
   });
 
-  it('have a person’s JVM options behind ours', () => {
+  it("put the user's JVM options after the generated ones", () => {
     const options = '-Xmx8g -Djava.security.krb5.conf=/etc/krb5.conf';
     for (const text of [renderFeConf({}, options), renderBeConf({}, options, '4.1.8')])
       expect(text).toMatch(/\nJAVA_OPTS = "-.* -Xmx8g -Djava\.security\.krb5\.conf=\/etc\/krb5\.conf"\n/);
   });
 
-  it('set each key once, an overridden one to what the person wrote', () => {
+  it("set each key once, with the user's value if cluster.yaml overrides it", () => {
     const text = renderFeConf({ sys_log_level: 'WARN', max_bdbje_clock_delta_ms: '10000' });
     expect(text).toMatch(/\n# From cluster.yaml:\nmax_bdbje_clock_delta_ms = 10000\nsys_log_level = WARN\n$/);
     const keys = keysOf(text);

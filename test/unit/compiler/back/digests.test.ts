@@ -24,8 +24,8 @@ const hostsChanged = (before: Cluster, after: Cluster): string[] => {
     .map(({ address }) => address);
 };
 
-describe('the digest of a service', () => {
-  it('does not change with master_host: a role is decided before a node is initialised', () => {
+describe('the config digest of a service, whose change triggers a restart,', () => {
+  it('does not change with master_host, which matters only before a node is initialised', () => {
     const moved = { ...cluster(), master_host: '192.168.1.12' };
     expect(changed(cluster(), moved)).toEqual([]);
     expect(hostsChanged(cluster(), moved)).toEqual(['192.168.1.10', '192.168.1.11', '192.168.1.12']);
@@ -49,7 +49,7 @@ describe('the digest of a service', () => {
     expect(new Set(digests).size).toBe(values.length);
   });
 
-  it('changes with a person’s JVM option, also with one that the compiler writes for another Java', () => {
+  it("changes with a user's JVM option, even one that the compiler itself writes for another Java version", () => {
     const asked = withHost(cluster(), '192.168.1.11', () => ({ fe_java_options: '-Djava.security.manager=allow' }));
     expect(changed(cluster(), asked)).toEqual(['192.168.1.11 starrocks-fe']);
   });
@@ -75,12 +75,12 @@ describe('the digest of a service', () => {
     expect(changed(cluster(), lower)).toEqual(['192.168.1.10 starrocks-be', '192.168.1.10 starrocks-fe']);
   });
 
-  it('changes with deploy_dir: the same relative folders are other folders then', () => {
+  it('changes with deploy_dir, because relative folders then point elsewhere', () => {
     const elsewhere = withHost(cluster(), '192.168.1.10', () => ({ deploy_dir: '/srv/sr' }));
     expect(changed(cluster(), elsewhere)).toEqual(['192.168.1.10 starrocks-be', '192.168.1.10 starrocks-fe']);
   });
 
-  it('does not change with what only the deploy reads', () => {
+  it('does not change with settings that only the deploy reads, such as ssh, labels and maintenance', () => {
     const tended = withHost(cluster(), '192.168.1.10', ({ ssh }) => ({
       maintenance: true,
       labels: { location: 'rack:r1' },
@@ -96,7 +96,7 @@ describe('the digest of a service', () => {
     expect(changed(cluster(), two)).toEqual(['192.168.1.10 starrocks-be-1']);
   });
 
-  it('stands in .env, where the label takes it from', () => {
+  it('is written to .env, from where the container label takes it', () => {
     const { files, clusterJson } = emitCluster(cluster());
     const env = files.get('hosts/192.168.1.10/.env')?.text;
     expect(env).toContain(`\nFE_DIGEST=${clusterJson.hosts[0]?.fe?.digest}\n`);
@@ -178,7 +178,7 @@ describe('the digest of a service, for each file that its container reads', () =
     expect(new Set(digests).size).toBe(digests.length);
   });
 
-  it('changes with every character of a file that a person wrote', () => {
+  it('changes even with a comment in a file that the user supplied', () => {
     const [one, other] = ['# a\n[libdefaults]\n', '# b\n[libdefaults]\n'].map(text =>
       digestWith('files/fe/krb5.conf', text),
     );
@@ -201,7 +201,7 @@ describe('the digest of a host', () => {
     }
   });
 
-  it('changes when any file does: here one that no container sees', () => {
+  it('changes when any of its files changes, even one that no container mounts', () => {
     const other = cluster({ kafka_host: '192.168.1.50' });
     expect(changed(cluster(), other)).toEqual([]);
     expect(hostsChanged(cluster(), other)).toEqual(['192.168.1.10', '192.168.1.11', '192.168.1.12']);
@@ -236,7 +236,7 @@ describe('adding a host', () => {
     );
   });
 
-  it('changes no digest in any cluster whose founding host is renamed', () => {
+  it('changes no service digest when master_host moves to another host', () => {
     fc.assert(
       fc.property(randomCluster, fc.nat(), (of, place) => {
         const master = of.hosts[place % of.hosts.length]?.address ?? '';

@@ -6,7 +6,7 @@ import { be, cluster, fe, randomCluster, withHost } from './sample.ts';
 const textOf = (path: string, of = cluster()): string => emitCluster(of).files.get(`hosts/${path}`)?.text ?? '';
 
 describe('env files', () => {
-  it('app.env says who founds and who this host is', () => {
+  it("app.env has the address of the founding host as MASTER_HOST and the host's own as LOCAL_HOST", () => {
     expect(textOf('192.168.1.11/app.env')).toBe(
       'KAFKA_HOST=127.0.0.1\nDEFAULT_REPLICATION_NUM=3\nMASTER_HOST=192.168.1.10\nLOCAL_HOST=192.168.1.11\n',
     );
@@ -65,7 +65,7 @@ describe('env files', () => {
     );
   });
 
-  it('.env keeps the copy of state beside the data: in data/, or beside the first configured folder', () => {
+  it(".env places a BE's state backup folder in data/, or beside its first configured storage folder", () => {
     const storage = [{ path: '/disk1/be', medium: null, capacity: null }];
     const own = withHost(cluster(), '192.168.1.10', () => ({ be: [be(0, { storage }), be(1)] }));
     const env = textOf('192.168.1.10/.env', own);
@@ -74,7 +74,7 @@ describe('env files', () => {
     expect(env).toContain('COMPOSE_PROJECT_NAME=starrocks-analytics\n');
   });
 
-  it('hold lines that no reader needs to unquote', () => {
+  it('contain only KEY=value lines that need no quotes', () => {
     fc.assert(
       fc.property(randomCluster, of => {
         for (const [path, { text }] of emitCluster(of).files)

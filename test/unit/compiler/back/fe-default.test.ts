@@ -23,6 +23,6 @@ test.each([
   ['http_worker_threads_num', '0', '4.1.8', true],
   ['a_key_of_another_build', '1', '4.1.8', null],
   ['toString', '1', '4.1.8', null],
-])('%s = %s is the default of %s: %s', (name, value, release, wanted) => {
+])('isFeDefault(%s = %s) on StarRocks %s returns %s', (name, value, release, wanted) => {
   expect(isFeDefault(name, value, release)).toBe(wanted);
 });

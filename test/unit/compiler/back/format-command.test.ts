@@ -9,14 +9,14 @@ afterAll(() => {
   compiler.remove();
 });
 
-it('writes the clean form, and with --check only shows it', () => {
+it('`format` rewrites values in their canonical spelling, and with --check only lists the changes', () => {
   project.write('cluster.yaml', withLine('allow_outage: yes'));
   expect(project.run(['format', '--check'])).toMatchObject({ code: 2, stdout: 'line 8: yes → true\n' });
   expect(project.run(['format'])).toMatchObject({ code: 0, stdout: 'line 8: yes → true\ncluster.yaml written\n' });
   expect(project.read('cluster.yaml')).toBe(withLine('allow_outage: true'));
 });
 
-it('has the errors of compile, and then writes nothing', () => {
+it('`format` reports the same errors as `compile` and leaves an invalid file unchanged', () => {
   const text = withLine('allow_outage: yes\ncolour: red');
   project.write('cluster.yaml', text);
   const last = 'error: cluster.yaml stays as it is, because it does not compile.\n';
@@ -24,7 +24,7 @@ it('has the errors of compile, and then writes nothing', () => {
   expect(project.read('cluster.yaml')).toBe(text);
 });
 
-it('writes no machines of a range with which the file would not compile', () => {
+it('`format` leaves the file unchanged if expanding an address range would list a host twice', () => {
   const text = withHosts('192.168.1.10-12', '192.168.1.11');
   project.write('cluster.yaml', text);
   expect(project.run(['format'])).toMatchObject({ code: 1, stderr: expect.stringContaining('is written twice') });

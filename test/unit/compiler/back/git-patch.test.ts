@@ -47,8 +47,8 @@ const grown = emitCluster(
   cluster({ hosts: ['192.168.1.10', '192.168.1.11', '192.168.1.13'].map(address => host(address, { be: [be()] })) }),
 ).files;
 
-describe('the patch that makes generated/ fresh', () => {
-  it('turns the old tree into the new one: changed, new and dropped files, and their run bits', () => {
+describe('the git patch that brings generated/ up to date', () => {
+  it('turns the old tree into the new one: changed, new and removed files, and their executable bits', () => {
     const found = new Map<string, GeneratedFileOnDisk>(before);
     found.set('hosts/192.168.1.10/run/bin/fe-entrypoint.sh', {
       text: before.get('hosts/192.168.1.10/run/bin/fe-entrypoint.sh')?.text ?? '',

@@ -31,7 +31,7 @@ it.each([
   ['an older inventory of Ansible', ini, { query: 9030, http: 8040, port: 22, user: 'root' }],
   ['a topology of StarGo', stargo, { query: 9031, http: 8041, port: 2222, user: 'sr' }],
   ['an inventory of Ansible', ansible, { query: 9030, http: 8040, port: 22, user: 'root' }],
-])('%s becomes a cluster.yaml that compiles', (_what, text, { query, http, port, user }) => {
+])('importing %s gives a cluster.yaml that compiles', (_what, text, { query, http, port, user }) => {
   const imported = importTopology(text, '4.1.8');
   const { cluster } = readCluster({ file: 'cluster.yaml', text: imported.text ?? '', previous: undefined });
   expect(cluster?.hosts.map(({ address, fe, be }) => [address, fe !== null, be.length])).toEqual([
@@ -43,7 +43,7 @@ it.each([
   expect(cluster?.hosts[0]?.ssh).toMatchObject({ port, user });
 });
 
-it('folders and settings of a topology come along, and what the compiler writes itself does not', () => {
+it('importing a topology keeps its folders and settings, except those that the compiler writes itself', () => {
   const text = `fe_servers:
   - { host: 10.0.0.1, meta_dir: /data/fe/meta, log_dir: /data/fe/log, config: { qe_slow_log_ms: 777, http_port: 8030 } }
 be_servers:
@@ -81,7 +81,7 @@ const machinesOf = (text: string): string[] | undefined =>
 const topology = (fe: string, be = '', more = ''): string =>
   `fe_servers: [{ host: 10.0.0.1, ${fe} }]\nbe_servers: [{ host: 10.0.0.1, ${be} }]\n${more}`;
 
-describe('each machine gets the nodes that the file gives it', () => {
+describe('importing a StarGo topology or an Ansible inventory', () => {
   it.each([
     [
       'an observer and a compute node of StarGo',
@@ -130,7 +130,7 @@ describe('each machine gets the nodes that the file gives it', () => {
       ['a follower', 'b be'],
     ],
     ['comments behind a group', '[fe] # all\r\na\r\n[be] ; all\r\na', ['a follower be']],
-  ])('%s', (_what, text, machines) => {
+  ])('assigns the right FEs, BEs and CNs to each machine with %s', (_what, text, machines) => {
     expect(machinesOf(text)).toEqual(machines);
   });
 
@@ -138,7 +138,7 @@ describe('each machine gets the nodes that the file gives it', () => {
     ['[fe]\na\nb\nc\n[master]\nb\n[be]\na', 'b'],
     ['[follower]\na\nc\n[leader]\nb\n[be]\na', 'b'],
     ['fe_servers: [{ host: a, role: observer }, { host: b }]\nbe_servers: [a]', 'b'],
-  ])('the founder of %j is %s', (text, founder) => {
+  ])('of %j chooses %s as master_host', (text, founder) => {
     expect(imported(text).cluster?.master_host).toBe(founder);
   });
 
@@ -150,12 +150,12 @@ describe('each machine gets the nodes that the file gives it', () => {
       ['`default_replication_num` is 2, because only 2 machines have a BE.'],
     ],
     [topology('config: { default_replication_num: 1 }'), 1, []],
-  ])('%j has %i replicas', (text, replicas, notes) => {
+  ])('of %j sets default_replication_num to %i', (text, replicas, notes) => {
     expect(imported(text)).toMatchObject({ cluster: { default_replication_num: replicas }, notes });
   });
 });
 
-it('each machine is shown with its nodes, and where they came from', () => {
+it('the import lists each machine with its nodes and the group or variable that they came from', () => {
   const text = '[fe]\na\nb role=observer\n[be:children]\nssd\n[ssd]\na\n[starrocks_cn]\nc';
   expect(imported(text).machines).toEqual([
     { address: 'a', nodes: 'founding FE (group fe), BE (group ssd in be)' },
@@ -164,7 +164,7 @@ it('each machine is shown with its nodes, and where they came from', () => {
   ]);
 });
 
-describe('a setting comes along', () => {
+describe('importing a topology or inventory', () => {
   it.each([
     ['java_heap_mem: 32768', '', { resources: { fe_heap: '32768M' } }],
     ['java_heap_mem: 16g', '', { resources: { fe_heap: expect.stringMatching(/^16g$/i) } }],
@@ -183,13 +183,13 @@ describe('a setting comes along', () => {
       '',
       { folders: { fe_meta: '/d/meta' }, fe_conf: { x_ratio: '1.10' } },
     ],
-  ])('%s%s', (fe, be, entry) => {
+  ])('carries the setting over into cluster.yaml: %s%s', (fe, be, entry) => {
     const { written, notes, cluster } = imported(topology(fe, be));
     expect(written.hosts).toEqual([{ address: '10.0.0.1', ...entry }]);
     expect([cluster !== null, notes.filter(note => note.startsWith('Not'))]).toEqual([true, []]);
   });
 
-  it('for each BE of a machine, and for its compute node', () => {
+  it('keeps separate settings for each BE of a machine and for its compute node', () => {
     const { cluster } = imported(`fe_servers: [a]
 be_servers:
   - { host: a, storage_dir: /d1, be_port: 9061, config: { max_compaction_concurrency: 2 } }
@@ -209,37 +209,37 @@ cn_servers: [{ host: a, thrift_port: 9160 }]`);
     [
       'all: { vars: { ansible_user: sr, ansible_port: 2200 }, children: { fe: { hosts: { a: }, vars: { ansible_port: 2222 } } } }\nbe: { hosts: { b: } }',
     ],
-  ])('the login of each machine: %j', text => {
+  ])('carries over the SSH user and port of each machine: %j', text => {
     expect(imported(text).cluster?.hosts.map(({ ssh }) => [ssh.user, ssh.port, ssh.sudo])).toEqual([
       ['sr', 2222, true],
       ['sr', 2200, true],
     ]);
   });
 
-  it('as a list of disks', () => {
+  it('reads storage_root_path as a list of disks', () => {
     const { cluster } = imported('[fe]\na\n[be]\na\n[be:vars]\nstorage_root_path=["/d1", "/d2,medium:ssd"]');
     expect(cluster?.hosts[0]?.be[0]?.storage).toMatchObject([{ path: '/d1' }, { path: '/d2', medium: 'SSD' }]);
   });
 
-  it('from the group of each node, where a machine has both', () => {
+  it("takes each node's log_dir from its own group if a machine has both an FE and a BE", () => {
     const { written } = imported('[fe]\na\n[be]\na\n[fe:vars]\nlog_dir=/log/fe\n[be:vars]\nlog_dir=/log/be');
     expect(written.hosts[0].folders).toEqual({ fe_log: '/log/fe', be_log: '/log/be' });
   });
 
-  it('unless the compiler refuses it', () => {
+  it('drops a setting that the compiler would refuse, and says so', () => {
     const { notes, cluster } = imported(topology('config: { qe_slow_log_ms: 777, sys_log_level: "`id`" }'));
     expect(cluster?.hosts[0]?.fe?.conf).toEqual({ qe_slow_log_ms: '777' });
     expect(notes[0]).toMatch(/^Not imported: fe_conf\.sys_log_level of 10\.0\.0\.1\. /);
   });
 
-  it('a secret as the name of a variable', () => {
+  it('replaces a secret with the name of an environment variable', () => {
     const { text, notes, cluster } = imported(topology('config: { ssl_key_password: hunter2 }'));
     expect(cluster?.hosts[0]?.fe?.secrets).toEqual({ SECRET_SSL_KEY_PASSWORD: 'SSL_KEY_PASSWORD' });
     expect(notes).toContain('Give the deploy the secrets of the FEs as SSL_KEY_PASSWORD.');
     expect(text + notes.join()).not.toContain('hunter2');
   });
 
-  it('so that a cluster on object storage does not compile as one with BEs', () => {
+  it('fails on run_mode: shared_data instead of writing a cluster with BEs', () => {
     expect(importTopology(topology('config: { run_mode: shared_data }'), null)).toEqual({
       text: null,
       problems: [expect.stringContaining('under `shared_data`')],
@@ -248,7 +248,7 @@ cn_servers: [{ host: a, thrift_port: 9160 }]`);
   });
 });
 
-describe('everything else is named, without its value', () => {
+describe('a setting that is not imported', () => {
   const groups = '[fe]\na\n[be]\na\n';
   it.each([
     [topology('', '', 'broker_servers: [{ host: hunter2 }]'), 'Not imported from the file: broker_servers.'],
@@ -274,7 +274,7 @@ describe('everything else is named, without its value', () => {
       'Not imported from the group all: ansible_ssh_pass, user.',
     ],
     [`${groups}a motd="hunter2 # 2" ansible_user="{{ x }}"`, 'Not imported from the machines (a): motd, ansible_user.'],
-  ])('%j', (text, note) => {
+  ])('is named in a note, without its value: %j', (text, note) => {
     const { text: written, notes } = imported(text);
     expect(notes).toContainEqual(note);
     expect(written + notes.join()).not.toContain('hunter2');
@@ -310,14 +310,14 @@ it.each([
   ['fe_servers: [{ ip: a }]', 'Entry 1 of fe_servers has no `host`.'],
   ['fe_servers: [a]\nfe_servers: [b]', 'Line 2 is not valid YAML'],
   ['fe_servers: [*a]', 'An alias cannot be resolved'],
-])('%j is refused: %s', (text, problem) => {
+])('importing %j is refused with: %s', (text, problem) => {
   expect(importTopology(text, null)).toMatchObject({ text: null, problems: [expect.stringContaining(problem)] });
 });
 
 it.each([
   ['colon', stargo, stargo.replace('query_port: ', 'query_port：')],
   ['comment sign', ini, ini.replace('; the second', '＃ 第二台')],
-])('the %s of an input method is read as in cluster.yaml', (_sign, plain, typed) => {
+])('a full-width %s in an imported file is read as its ASCII form, as in cluster.yaml', (_sign, plain, typed) => {
   expect(typed).not.toBe(plain);
   expect(importTopology(typed, '4.1.8')).toEqual({ ...importTopology(plain, '4.1.8'), text: expect.any(String) });
   expect(importTopology(typed, '4.1.8').text).toBe(importTopology(plain, '4.1.8').text);

@@ -20,7 +20,7 @@ const three = (...more: HostEnvFiles[]): HostEnvFiles[] => [
   ...(more.length === 0 ? [machine('h3', app('192.168.1.12'))] : more),
 ];
 
-describe('import', () => {
+describe('importing env files', () => {
   it('makes the short cluster.yaml of three plain hosts', () => {
     expect(importEnvFiles(three()).text?.replace(/^#.*\n/gm, '')).toBe(`
 cluster: starrocks
@@ -39,7 +39,7 @@ hosts:
     expect(text).toContain('be_env:\n      http_proxy: http://proxy:3128\n');
   });
 
-  it('says that a conf file is one, and where its lines go', () => {
+  it('refuses an fe.conf and says that its lines belong in `fe_conf`', () => {
     expect(importEnvFiles([{ appEnv: { file: 'fe.conf', text: 'http_port = 8030\n' }, serviceEnvs: [] }])).toEqual({
       text: null,
       problems: [expect.stringMatching(/^fe\.conf is a conf file .*--from ADDRESS.*`fe_conf`/)],
@@ -122,7 +122,7 @@ hosts:
     expect(imported).toMatchSnapshot({ text: null });
   });
 
-  it('tells all disagreements at once', () => {
+  it('reports all conflicts between the files at once', () => {
     const hosts = three(machine('h3', 'KAFKA_HOST=a\nMASTER_HOST=192.168.1.12\nLOCAL_HOST=192.168.1.12\n'));
     expect(importEnvFiles(hosts).problems).toHaveLength(2);
   });
@@ -157,7 +157,7 @@ hosts:
     expect(text).not.toContain('defaults:');
   });
 
-  it('names variables for the secrets among them, and leaves behind what the instances of a machine do not agree about', () => {
+  it('replaces secrets with variable names, and drops variables that differ between the BEs of a machine', () => {
     const secrets = 'AWS_SECRET_ACCESS_KEY=hunter2\nAWS_SESSION_TOKEN=hunter2\nMYSQL_PWD=hunter2\n';
     const { text, notes } = importEnvFiles([
       zoned('192.168.1.10', 'UTC', secrets),
@@ -169,7 +169,7 @@ hosts:
   });
 
   it.each(['http://ops:hunter2#1@proxy:3128', 'AKIAHUNTER2HUNTER2HU'])(
-    'keeps %s out of the file under any name',
+    'keeps the secret-looking value %s out of cluster.yaml, whatever its variable is called',
     value => {
       const { text, notes } = importEnvFiles([zoned('192.168.1.10', 'UTC', `LOGIN=${value}\n`)]);
       expect(text).toContain('    fe_env:\n      TZ: UTC\n    fe_secrets:\n      LOGIN: LOGIN\n');
@@ -178,31 +178,31 @@ hosts:
     },
   );
 
-  it('writes a variable in any language', () => {
+  it('preserves non-ASCII text in the value of a variable', () => {
     const { text } = importEnvFiles([zoned('192.168.1.10', 'UTC', 'OWNER=数据 – 平台\n')]);
     const { files } = compile({ file: 'cluster.yaml', text: text ?? '', previous: null });
     expect([...(files?.values() ?? [])].map(file => file.text).join()).toContain('数据 – 平台');
   });
 
-  it('says which lines may have been meant when an address is missing', () => {
+  it('points to the malformed lines when LOCAL_HOST is missing', () => {
     const hosts = three(machine('h3', 'MASTER_HOST=192.168.1.10\nLOCAL_HOST: 192.168.1.12\n'));
     expect(importEnvFiles(hosts).problems).toEqual(['h3/app.env has no LOCAL_HOST. Not KEY=value: line 2.']);
   });
 
-  it('reads a role in any case, and takes no other word for one', () => {
+  it('reads FE_ROLE in upper or lower case, and refuses an unknown role', () => {
     const role = (word: string) =>
       importEnvFiles(three(machine('h3', app('192.168.1.12'), { fe: `FE_ROLE=${word}\n` })));
     expect(role('OBSERVER').text).toContain('fe: observer');
     expect(role('leader').problems).toMatchSnapshot();
   });
 
-  it('reads env files as people write them', () => {
+  it('accepts quotes, comments, `export`, CRLF and a byte order mark', () => {
     const text =
       '\uFEFF# ports\r\n export A="1 # 2" # three\r\nB = \'x\'\r\nC=plain # why\nD=\nlower=1\nnot a line\nA=2\n';
     expect(parseEnvFile('f', text).values).toEqual({ A: '2', B: 'x', C: 'plain', D: '', lower: '1' });
   });
 
-  it('reads signs of web pages, word processors and input methods as what they look like', () => {
+  it('reads curly quotes, no-break spaces and full-width characters as their ASCII look-alikes', () => {
     const text = [
       '\u200bMASTER_HOST\u00a0=\u00a0192.168.1.10',
       'LOCAL_HOST＝“１９２．１６８．１．１０” ＃ 主节点',
@@ -243,7 +243,7 @@ hosts:
     bes: fc.integer({ min: 0, max: 3 }),
   });
 
-  it('brings back the addresses, roles and ports of any compiled cluster', () => {
+  it('recovers the addresses, roles and ports of any compiled cluster', () => {
     fc.assert(
       fc.property(
         fc.array(shape, { maxLength: 4 }),

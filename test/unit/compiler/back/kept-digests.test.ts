@@ -57,17 +57,17 @@ function byAnotherRelease(text: string, release: string): Generated {
   };
 }
 
-describe('after an update of the program', () => {
+describe('compiling after an update of starrocks-ha', () => {
   const before = byAnotherRelease(CLUSTER, '0000');
   const updated = compiled(CLUSTER, before);
 
-  it('no service gets another digest, and a second compile changes nothing', () => {
+  it('keeps the digest of every service, and a second compile changes nothing', () => {
     expect(restarted(compiled(CLUSTER), updated)).toEqual(ALL);
     expect(restarted(before, updated)).toEqual([]);
     expect(compiled(CLUSTER, updated)).toEqual(updated);
   });
 
-  it('neither after several updates without a deploy', () => {
+  it('keeps the digests even after several updates without a deploy', () => {
     const next = {
       ...updated,
       'digests.txt': updated['digests.txt']?.replace(/ \w{16} (\w{16})/g, ` ${'1'.repeat(16)} $1`) ?? '',
@@ -75,45 +75,45 @@ describe('after an update of the program', () => {
     expect(restarted(before, compiled(CLUSTER, next))).toEqual([]);
   });
 
-  it('a changed setting restarts its service, and all is as before when it is taken back', () => {
+  it('restarts the service of a changed setting, and restores the old digest when the change is reverted', () => {
     const changed = compiled(CLUSTER.replace('2048', '4096'), updated);
     expect(restarted(updated, changed)).toEqual(ALL.filter(name => name.endsWith('fe')));
     expect(compiled(CLUSTER, changed)).toEqual(updated);
   });
 
-  it('a changed setting that no container reads restarts nothing', () => {
+  it('restarts nothing for a changed setting that no container reads', () => {
     const slower = compiled(`${CLUSTER}timeouts: { ssh: 60 }\n`, updated);
     expect(restarted(updated, slower)).toEqual([]);
     expect(restarted(updated, compiled(`${CLUSTER}allow_outage: true\n`, before))).toEqual([]);
   });
 
-  it('a setting that changes in the same compile restarts the machine that it is for', () => {
+  it('restarts only the services of the machine whose setting changes in the same compile', () => {
     const text = CLUSTER.replace('10.0.0.3]', '{ address: 10.0.0.3, fe_conf: { qe_max_connection: 9 } }]');
     expect(restarted(before, compiled(text, before))).toEqual(ALL.slice(4));
   });
 
-  it('a service with other ports gets another digest, although cluster.yaml is the same', () => {
+  it('changes the digest of a service whose allocated ports differ, although cluster.yaml is the same', () => {
     const json = before['cluster.json'].replace('"be_port": 9060', '"be_port": 19060');
     expect(restarted(before, compiled(CLUSTER, { ...before, 'cluster.json': json }))).toEqual([
       '10.0.0.1 starrocks-be',
     ]);
   });
 
-  it('a merge conflict in digests.txt solves itself', () => {
+  it('resolves a merge conflict in digests.txt without restarting anything', () => {
     const other = byAnotherRelease(CLUSTER.replace('2048', '4096'), 'ffff');
     const text = `<<<<<<< HEAD\n${other['digests.txt']}=======\n${before['digests.txt']}>>>>>>> main\n`;
     expect(restarted(before, compiled(CLUSTER, { ...before, 'digests.txt': text }))).toEqual([]);
   });
 
-  it('a cluster.json of another state never hides a change', () => {
+  it('does not miss a change when cluster.json and digests.txt come from different compiles', () => {
     const changed = CLUSTER.replace('2048', '4096');
     const torn = { 'cluster.json': before['cluster.json'], 'digests.txt': compiled(changed)['digests.txt'] };
     expect(restarted(before, compiled(changed, torn))).toEqual(ALL);
   });
 });
 
-describe('a wish', () => {
-  it('is the same for all releases for ever: if this changes, every service of every user restarts', () => {
+describe("the hash of a service's declared settings in digests.txt", () => {
+  it('never changes between releases, or every service of every user would restart', () => {
     const lines = compiled(CLUSTER)['digests.txt']?.split('\n').slice(3, 6) ?? [];
     expect(lines.map(line => line.split(' ').at(-1))).toEqual([
       'f4a04c3bc534e112',
@@ -123,7 +123,7 @@ describe('a wish', () => {
   });
 });
 
-describe('nothing restarts because of', () => {
+describe('an edit of cluster.yaml', () => {
   const before = compiled(CLUSTER);
   const changes: Readonly<Record<string, readonly [string, string]>> = {
     'the order of fe_conf': [
@@ -152,7 +152,7 @@ describe('nothing restarts because of', () => {
     'ports as they are': ['hosts: [10.0.0.1,', 'hosts: [{ address: 10.0.0.1, ports: { be_port: 9060 } },'],
   };
 
-  it.each(Object.entries(changes))('%s', (_, [from, to]) => {
+  it.each(Object.entries(changes))('restarts no service if it only concerns %s', (_, [from, to]) => {
     const text = CLUSTER.replace(from, to);
     expect(text).not.toBe(CLUSTER);
     const after = compiled(text, before);
@@ -162,7 +162,7 @@ describe('nothing restarts because of', () => {
 
   it.each<[string, string, string]>([
     ['a script that an option of the JVM starts', 'fe_conf', 'fe_java_options: -XX:OnError=/opt/a.sh\n  fe_conf'],
-  ])('but %s counts', (_, from, to) => {
+  ])('restarts the FEs if it removes %s', (_, from, to) => {
     const named = CLUSTER.replace(from, to);
     const there = named.replace('fe_files: {', 'fe_files: { /opt/a.sh: /root/a.sh,');
     expect(restarted(compiled(there), compiled(named, compiled(there)))).toEqual(

@@ -77,14 +77,14 @@ function expectRepaired(project: Project): void {
   expect(readdirSync(project.root).sort()).toEqual(['cluster.yaml', 'generated']);
 }
 
-describe('a compile that is disturbed', () => {
-  it('makes three renames, and they are among the moments tried', () => {
+describe('an interrupted compile', () => {
+  it('is tested at each of the three renames that a compile makes', () => {
     expect(moments.filter(([name]) => name.startsWith('renameSync'))).toHaveLength(3);
     expect(after).not.toEqual(before);
     expect(after).toHaveProperty(['hosts/192.168.1.11/notes.txt']);
   });
 
-  it.each(changes)('by a kill within %s leaves a whole tree, and the next run repairs', (_name, at) => {
+  it.each(changes)('leaves a complete generated/ when killed in %s, and the next run recovers', (_name, at) => {
     const project = aboutToChange();
     expect(faulty(project, { FAULT: 'kill', FAULT_AT: String(at) }).signal).toBe('SIGKILL');
     expectWhole(project);
@@ -92,7 +92,7 @@ describe('a compile that is disturbed', () => {
   });
 
   it.each(moments)(
-    'by a disk that fails at %s says so in a sentence, leaves a whole tree, and the next run repairs',
+    'reports a disk error in %s in one sentence and leaves a complete generated/, and the next run recovers',
     (_name, at) => {
       const project = aboutToChange();
       const { code, stderr } = faulty(project, { FAULT: 'EIO', FAULT_AT: String(at) });
@@ -104,7 +104,7 @@ describe('a compile that is disturbed', () => {
     },
   );
 
-  it('does not throw away somebody’s file when the folder was brought back by other means', () => {
+  it('is followed by a refusal, not data loss, if generated/ was recreated and the old copy has a user file', () => {
     const project = aboutToChange();
     renameSync(project.path('generated'), project.path('.generated.previous'));
     mkdirSync(project.path('generated'));

@@ -38,7 +38,7 @@ afterAll(() => {
   compiler.remove();
 });
 
-it('a port that was only tried goes with its line', () => {
+it('an uncommitted port returns to its default when its line is removed from cluster.yaml', () => {
   declare(OTHERS);
   expect(compiled()).toEqual({ fe: 9031, be: 8051 });
   declare('');
@@ -46,7 +46,7 @@ it('a port that was only tried goes with its line', () => {
   expect(compiled()).toEqual({ fe: 9030, be: 8040 });
 });
 
-it('nor does it stay before the first commit, nor without git', () => {
+it('a port removed from cluster.yaml returns to its default before the first commit, and without git', () => {
   const draft = new Project(compiler.path, []);
   const tries = () => {
     declare(OTHERS, draft);
@@ -60,7 +60,7 @@ it('nor does it stay before the first commit, nor without git', () => {
   draft.remove();
 });
 
-it('nor does it stay after a commit on a branch, where a review has refused it', () => {
+it('a port removed from cluster.yaml returns to its default if it was committed only on a branch', () => {
   git('update-ref', 'refs/remotes/origin/main', 'main');
   git('symbolic-ref', 'refs/remotes/origin/HEAD', 'refs/remotes/origin/main');
   git('checkout', '-q', '-b', 'other-ports');
@@ -72,7 +72,7 @@ it('nor does it stay after a commit on a branch, where a review has refused it',
   git('checkout', '-q', '-f', 'main');
 });
 
-it('nor in a repository that was pushed and never cloned, which has no origin/HEAD', () => {
+it('a port committed only on a branch returns to its default when removed, even without origin/HEAD', () => {
   git('symbolic-ref', '--delete', 'refs/remotes/origin/HEAD');
   git('checkout', '-q', 'other-ports');
   declare('');
@@ -80,7 +80,7 @@ it('nor in a repository that was pushed and never cloned, which has no origin/HE
   git('checkout', '-q', '-f', 'main');
 });
 
-it('nor in a repository that was never pushed', () => {
+it('a port committed only on a branch returns to its default when removed, even if nothing was ever pushed', () => {
   git('update-ref', '-d', 'refs/remotes/origin/main');
   git('checkout', '-q', 'other-ports');
   declare('');
@@ -88,7 +88,7 @@ it('nor in a repository that was never pushed', () => {
   git('checkout', '-q', '-f', 'main');
 });
 
-it('a port of the main branch stays without its line, because nodes may run with it', () => {
+it('a port committed on main is kept when removed from cluster.yaml, because nodes may be using it', () => {
   declare(OTHERS);
   compiled();
   commit('other ports');

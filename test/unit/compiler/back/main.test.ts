@@ -35,7 +35,7 @@ describe('npm run compile', () => {
     expect([code, stderr]).toEqual([0, expect.stringContaining('clusters/staging/cluster.yaml.txt is not read.')]);
   });
 
-  it('writes the folder, says what is new, and leaves nothing beside it', () => {
+  it('writes generated/, lists the new files, and leaves no temporary files', () => {
     expect(project.run()).toEqual({
       code: 0,
       signal: null,
@@ -61,7 +61,7 @@ compiled for 2 machines of analytics
     expect(statSync(project.path('generated')).ino).toBe(before);
   });
 
-  it('says which machine came and which went', () => {
+  it('lists the added and the removed machines', () => {
     project.run();
     project.hosts(['192.168.1.10', '192.168.1.12']);
     expect(project.run().stdout.split('\n').slice(0, 7)).toEqual([
@@ -76,7 +76,7 @@ compiled for 2 machines of analytics
     expect(readdirSync(project.path('generated/hosts')).sort()).toEqual(['192.168.1.10', '192.168.1.12']);
   });
 
-  it('does not mind a reader that has seen enough (`| head`), and keeps its exit code', async () => {
+  it('survives a closed output pipe (`| head`) and keeps its exit code', async () => {
     const child = spawn(process.execPath, [compiler.path, 'compile', '--check'], { cwd: project.root });
     child.stdout.destroy();
     let complaint = '';
@@ -112,7 +112,7 @@ compiled for 2 machines of analytics
     expect(stderr).toContain('app.env was edited by hand');
   });
 
-  it('annotates the lines of the file inside Actions', () => {
+  it('reports errors as annotations on cluster.yaml inside GitHub Actions', () => {
     project.hosts(['192.168.1.10', '192.168.1.10']);
     const { code, stdout } = project.run([], { GITHUB_ACTIONS: 'true' });
     expect(code).toBe(1);
@@ -136,7 +136,7 @@ compiled for 2 machines of analytics
     expect(project.read('generated/cluster.json')).toBe(json);
   });
 
-  it('keeps what it did not write, bytes and links, and names it', () => {
+  it('keeps files and symlinks in generated/ that it did not write, and warns about them', () => {
     project.run();
     const binary = Buffer.from([0, 255, 254, 10]);
     writeFileSync(project.path('generated/hosts/192.168.1.11/notes.bin'), binary);
@@ -195,12 +195,12 @@ compiled for 2 machines of analytics
 });
 
 describe('npm run compile -- --check', () => {
-  it('is content with what a compile wrote', () => {
+  it('exits with 0 right after a compile', () => {
     project.run();
     expect(project.run(['--check'])).toMatchObject({ code: 0, stdout: '' });
   });
 
-  it('names every file that is edited, missing, strange or not runnable, shows the edit, and changes nothing', () => {
+  it('names every edited, missing, foreign or non-executable file, shows the diff, and changes nothing', () => {
     project.run();
     const folder = 'generated/hosts/192.168.1.10';
     project.write(`${folder}/app.env`, project.read(`${folder}/app.env`).replace('127.0.0.1', '10.0.0.9'));
@@ -266,7 +266,7 @@ describe('npm run import', () => {
     expect(project.read('cluster.yaml')).toBe(printed);
   });
 
-  it('writes the release that it is told runs there', () => {
+  it('writes the StarRocks version given with --version', () => {
     const files = ['10', '11', '12'].map(last => machine(`h${last}`, `192.168.1.${last}`));
     const told = project.run(['import', ...files, '--version', '3.5.2', '--out', '-']).stdout;
     expect(told).toContain('version: 3.5.2');
@@ -283,7 +283,7 @@ describe('npm run import', () => {
     expect(project.read('cluster.yaml')).toContain('cluster: analytics');
   });
 
-  it('reads a folder and what Windows saves, and names the files that it did not read', () => {
+  it('reads a folder of UTF-16 env files from Windows, and names the files that it did not read', () => {
     mkdirSync(project.path('h1'));
     const utf16 = (text: string) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le');
     const env = 'DEFAULT_REPLICATION_NUM=1\nMASTER_HOST=192.168.1.10\nLOCAL_HOST=192.168.1.10\n';
@@ -305,26 +305,29 @@ warning: h1: not read: fe.conf, starrocks-fe.env.txt.
   });
 });
 
-it.each(['geheim', '"a: #b"', '"it\'s"'])('takes the secret variable %s that generated/ has, and no new one', value => {
-  const declare = (name: string) => {
-    project.hosts(['192.168.1.10', '192.168.1.11']);
-    appendFileSync(project.path('cluster.yaml'), `defaults: { be_env: { ${name}: ${value} } }\n`);
-  };
-  // As an earlier release wrote it.
-  declare('GREETING');
-  project.run();
-  const compose = project.path('generated/hosts/192.168.1.10/docker-compose.yml');
-  writeFileSync(compose, readFileSync(compose, 'utf8').replace('GREETING', 'DB_PASSWORD'));
-  declare('OTHER_PASSWORD');
-  expect(project.run()).toMatchObject({ code: 1, stderr: expect.stringContaining('error[E_CONF_SECRET]') });
-  declare('DB_PASSWORD');
-  expect(project.run()).toMatchObject({ code: 0, stderr: expect.stringContaining('warning[W_CONF_SECRET]') });
-});
+it.each(['geheim', '"a: #b"', '"it\'s"'])(
+  'a secret %s in be_env is only a warning if generated/ has it already, and an error if it is new',
+  value => {
+    const declare = (name: string) => {
+      project.hosts(['192.168.1.10', '192.168.1.11']);
+      appendFileSync(project.path('cluster.yaml'), `defaults: { be_env: { ${name}: ${value} } }\n`);
+    };
+    // As an earlier release wrote it.
+    declare('GREETING');
+    project.run();
+    const compose = project.path('generated/hosts/192.168.1.10/docker-compose.yml');
+    writeFileSync(compose, readFileSync(compose, 'utf8').replace('GREETING', 'DB_PASSWORD'));
+    declare('OTHER_PASSWORD');
+    expect(project.run()).toMatchObject({ code: 1, stderr: expect.stringContaining('error[E_CONF_SECRET]') });
+    declare('DB_PASSWORD');
+    expect(project.run()).toMatchObject({ code: 0, stderr: expect.stringContaining('warning[W_CONF_SECRET]') });
+  },
+);
 
 it.each([
   ['cn/cn.conf', 'cn: { be_conf: { LINE } }'],
   ['be-1/be.conf', 'be: { instances: [{}, { be_conf: { LINE } }] }'],
-])('a secret that %s has already is a warning too', (file, keys) => {
+])('a secret in be_conf is only a warning if the generated %s has it already', (file, keys) => {
   const declare = (name: string): void => {
     project.hosts(['192.168.1.10']);
     appendFileSync(project.path('cluster.yaml'), `defaults: { ${keys.replace('LINE', `${name}: a`)} }\n`);

@@ -356,7 +356,7 @@ function testOfPanel({ panel, input, finds, host }: Shown): object {
   };
 }
 
-it('promtool is there where the lab is required', () => {
+it('promtool is installed when LAB=required', () => {
   expect(there || process.env['LAB'] !== 'required').toBe(true);
 });
 
@@ -374,16 +374,18 @@ describe.skipIf(!there)('promtool', () => {
     expect(promtool('test', 'rules', file)).toMatchObject({ status: 0, stderr: '' });
   }
 
-  it.each(cases.map(one => [one.when, one.alert ?? 'no alert', one] as const))('when %s: %s', (_when, _alert, one) =>
-    passes(testOf(one)),
+  it.each(cases.map(one => [one.when, one.alert ?? 'no alert', one] as const))(
+    'confirms that when %s, the rules fire %s',
+    (_when, _alert, one) => passes(testOf(one)),
   );
 
-  it.each(shown.map(one => [one.panel, one.when, one] as const))('"%s" is right when %s', (_panel, _when, one) =>
-    passes(testOfPanel(one)),
+  it.each(shown.map(one => [one.panel, one.when, one] as const))(
+    'confirms that the dashboard panel "%s" shows the right value when %s',
+    (_panel, _when, one) => passes(testOfPanel(one)),
   );
 });
 
-it('there is a case for every alert', () => {
+it('every alert rule has a promtool test case', () => {
   const tried = new Set(cases.flatMap(({ alert }) => alert ?? []));
   const names = healthAlertRules({ name: 'analytics', hosts: [], accept_warnings: [] }).map(({ name }) => name);
   expect(names.filter(name => !tried.has(name))).toEqual([]);

@@ -22,8 +22,8 @@ const digests = (of: Cluster) => {
   return { nodes: [first?.fe?.digest, first?.be[0]?.digest], proxy: first?.tools?.[0]?.digest };
 };
 
-describe('the proxy of clients', () => {
-  it('is a container beside FE and BE, which go on as they are', () => {
+describe('the HAProxy for clients', () => {
+  it('runs in its own container and does not restart the FE or BE beside it', () => {
     const { files, clusterJson } = emitCluster(proxied());
     expect(clusterJson.hosts[0]?.tools).toEqual([
       {
@@ -42,7 +42,7 @@ describe('the proxy of clients', () => {
     expect(services['starrocks-haproxy'].cap_drop).toEqual(['ALL']);
   });
 
-  it('is in the page for people', () => {
+  it('is described in generated/README.md', () => {
     expect(renderReadme(proxied())).toContain('`192.168.1.10:3306` or `192.168.1.11:3306` (MySQL)');
     expect(renderReadme(proxied())).toContain('["HAProxy"]');
     expect(renderReadme(proxied())).toMatch(/curl -u root: .* http:\/\/192.168.1.10:8080\/api\/DATABASE/);
@@ -55,21 +55,21 @@ describe('the proxy of clients', () => {
     expect(others.filter(([path, { text }]) => text !== before.get(path)?.text)).toEqual([]);
   });
 
-  it('listens everywhere on a machine with a name, for which that machine may find a loopback address', () => {
+  it('binds to all interfaces on a host given by name, because the name may resolve to loopback there', () => {
     const [first, ...rest] = proxied().hosts;
     const named = cluster({ hosts: [{ ...(first ?? host('')), address: 'db-1' }, ...rest] });
     const { text } = emitCluster(named).files.get('hosts/db-1/conf/haproxy/haproxy.cfg') ?? { text: '' };
     expect(text).toContain('frontend mysql_clients\n  bind :3306\n');
   });
 
-  it('learns of another FE, port or proxy without a restart', () => {
+  it('needs no restart for a new FE, another port or a changed list of proxies', () => {
     const grown = cluster({ hosts: [...cluster().hosts, host('192.168.1.13')] });
     expect(textOf(proxied({}, grown), 'conf/haproxy/haproxy.cfg')).toContain('server 192.168.1.13 192.168.1.13:9030');
     expect(digests(proxied({}, grown)).proxy).toBe(digests(proxied()).proxy);
     expect(digests(proxied({ port: 13306, hosts: [AT] })).proxy).toBe(digests(proxied()).proxy);
   });
 
-  it('sends nobody to an FE that says it will stop, or that knows no leader', () => {
+  it('sends no client to an FE that is shutting down or knows no leader', () => {
     const backends = textOf(proxied(), 'conf/haproxy/haproxy.cfg').split(/^backend /m);
     const [mysql, leaders] = ['mysql', 'leaders'].map(name => backends.find(one => one.startsWith(name)));
     expect(mysql).toMatch(/uri \/api\/health\n {2}http-check expect ! rstatus \^5\n/);
@@ -84,11 +84,11 @@ describe('the proxy of clients', () => {
     expect(names).toEqual([...new Set(names)]);
   });
 
-  it('lets no two clients share an HTTP connection, with which an FE keeps the session of its SQL API', () => {
+  it('never shares an HTTP connection between clients, because an FE ties SQL API sessions to the connection', () => {
     expect(textOf(proxied(), 'conf/haproxy/haproxy.cfg')).toMatch(/^backend http\n(?: .*\n)* {2}http-reuse never\n/m);
   });
 
-  it('waits for an FE that names its leader only after 54 s, as real ones do while a follower is silent', () => {
+  it('allows more than 54 s for the leader check, which a real FE needs while a follower is unresponsive', () => {
     const [, minutes] =
       /^backend leaders\n(?: .*\n)* {2}timeout check (\d+)m\n/m.exec(textOf(proxied(), 'conf/haproxy/haproxy.cfg')) ??
       [];
@@ -114,7 +114,7 @@ describe('the proxy of clients', () => {
   });
 });
 
-describe('the address that moves', () => {
+describe('the floating client address (keepalived)', () => {
   const address = '192.168.1.100';
   const moving = proxied({ address });
   const keepalivedOf = (of: Cluster) => emitCluster(of).clusterJson.hosts[0]?.tools?.[1];
@@ -145,15 +145,15 @@ describe('the address that moves', () => {
     expect(keepalivedOf(proxied({ address: '192.168.1.101' }))?.digest).not.toBe(keepalivedOf(moving)?.digest);
   });
 
-  it('goes to no machine whose HAProxy reaches no FE', () => {
+  it('is not held by a machine whose HAProxy reaches no FE', () => {
     expect(textOf(moving, 'conf/haproxy/haproxy.cfg')).toContain('monitor fail if { nbsrv(mysql) eq 0 }');
   });
 
-  it('lets HAProxy close its connections when it stops, because they cannot end after the move', () => {
+  it('makes a stopping HAProxy close its connections, which cannot finish once the address has moved', () => {
     expect([proxied(), moving].map(one => textOf(one, 'conf/haproxy/others'))).toEqual(['192.168.1.11\n', '']);
   });
 
-  it('is where the page for people sends all clients, and the page names its protocol', () => {
+  it('is the address for all clients in generated/README.md, which also names the VRRP protocol', () => {
     const page = renderReadme(moving);
     for (const way of [`mysql -h ${address} -P 3306`, `jdbc:mysql://${address}:3306/`, `http://${address}:8080/api/`])
       expect(page).toContain(way);

@@ -77,7 +77,7 @@ describe('generated/README.md', () => {
     expect(section(renderReadme(cluster({ password_env: 'SR_PASSWORD' })), 'Connect')).toContain('-u root -p\n');
   });
 
-  it('names the ports that only a conf file opens', () => {
+  it('lists ports that are set only in a conf file, such as arrow_flight_port', () => {
     const flight = { arrow_flight_port: 9408 };
     const of = cluster({ hosts: [host('192.168.1.10', { fe: fe({ conf_ports: flight }), be: [be(0), be(1)] })] });
     expect(tableOf(section(renderReadme(of), 'Ports to open'))[2]).toEqual([
@@ -127,20 +127,20 @@ describe('generated/README.md', () => {
   });
 });
 
-describe('text that was written by a person', () => {
-  it('cannot become markup, a link, a cell or a heading', () => {
+describe('user-supplied text in generated/README.md', () => {
+  it('is escaped so that it cannot become markup, a link, a table cell or a heading', () => {
     expect(escapeMarkdownText('a|b <img src=x> [l](u) `c` *d* _e_\n# f & g')).toBe(
       'a\\|b &lt;img src=x\\> \\[l\\]\\(u\\) \\`c\\` \\*d\\* \\_e\\_ \\# f &amp; g',
     );
   });
 
-  it('cannot end a code span', () => {
+  it('cannot break out of a code span', () => {
     expect(markdownCodeSpan('/opt/a')).toBe('`/opt/a`');
     expect(markdownCodeSpan('a ` b `` c')).toBe('``` a ` b `` c ```');
     expect(markdownCodeSpan('a\n\n# b')).toBe('`a # b`');
   });
 
-  it('cannot end a label of the drawing', () => {
+  it('cannot break out of a label in the Mermaid diagram', () => {
     expect(escapeMermaidLabel('192.168.1.10')).toBe('192.168.1.10');
     expect(escapeMermaidLabel('a"] --> b')).toBe('a#34;#93; --#62; b');
     expect(escapeMermaidLabel('a\nclick h0')).toBe('a#10;click h0');

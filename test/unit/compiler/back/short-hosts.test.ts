@@ -38,7 +38,7 @@ function hostsOf(keys: object) {
   return clusterJson?.hosts;
 }
 
-it('short entries with defaults describe the same machines as whole ones', () => {
+it('moving settings that hosts share into `defaults` compiles to the same hosts', () => {
   fc.assert(
     fc.property(first, fc.array(further, { maxLength: 3 }), (founder, others) => {
       const hosts = [founder, ...others].map((keys, at) =>

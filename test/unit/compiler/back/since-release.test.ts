@@ -106,18 +106,22 @@ function changes(text: string): Map<string, Set<string>> {
 }
 
 // A shallow clone does not have the commit.
-describe.skipIf(!there)('since the released version', () => {
+describe.skipIf(!there)('compared with the compiler of the released version', () => {
   const found = new Set<string>();
 
-  it.each(Object.entries(CLUSTERS))('a cluster %s changes for known reasons alone', (_, text) => {
-    const files = changes(text);
-    for (const [file, lines] of files) for (const line of lines) if (!(file in SCRIPTS)) found.add(`${file}: ${line}`);
-    expect([...files.keys()].filter(file => file.startsWith('run/') && !(file in SCRIPTS))).toEqual([]);
-    const reasons = Object.values(INTENDED).flat();
-    expect([...found].filter(line => !reasons.some(reason => reason.test(line)))).toEqual([]);
-  });
+  it.each(Object.entries(CLUSTERS))(
+    'the generated files of a cluster %s differ only in the intended ways',
+    (_, text) => {
+      const files = changes(text);
+      for (const [file, lines] of files)
+        for (const line of lines) if (!(file in SCRIPTS)) found.add(`${file}: ${line}`);
+      expect([...files.keys()].filter(file => file.startsWith('run/') && !(file in SCRIPTS))).toEqual([]);
+      const reasons = Object.values(INTENDED).flat();
+      expect([...found].filter(line => !reasons.some(reason => reason.test(line)))).toEqual([]);
+    },
+  );
 
-  it.each(Object.entries(INTENDED))('there is such a change: %s', (_, lines) => {
+  it.each(Object.entries(INTENDED))('this intended change appears in the generated files: %s', (_, lines) => {
     expect(lines.filter(line => ![...found].some(one => line.test(one)))).toEqual([]);
   });
 });
@@ -161,7 +165,7 @@ const digests = (compiled: CompileResult): Record<string, string> => {
 const afterUpdate = (before: CompileResult, text: string): CompileResult =>
   compile({ file: 'cluster.yaml', text, previous: filesOf(before).get('cluster.json')?.text ?? null });
 
-describe.skipIf(!there)('an update from 0.2.0 restarts nothing', () => {
+describe.skipIf(!there)('an update from starrocks-ha 0.2.0 restarts nothing', () => {
   it.each(Object.entries(SETTINGS))('in a cluster %s', (_, rest) => {
     for (const release of RELEASES) {
       const text = `cluster: sales\nstarrocks: { version: ${release} }\nmaster_host: 10.0.0.1\n${rest}\n`;
@@ -171,7 +175,7 @@ describe.skipIf(!there)('an update from 0.2.0 restarts nothing', () => {
   });
 });
 
-describe.skipIf(!there)('an update from 0.1.0 restarts nothing', () => {
+describe.skipIf(!there)('an update from starrocks-ha 0.1.0 restarts nothing', () => {
   const MORE: Readonly<Record<string, string>> = {
     ...CLUSTERS,
     'with settings that this release writes itself': `${CLUSTERS['with defaults']}defaults:
@@ -203,7 +207,7 @@ hosts:
   });
 });
 
-describe.skipIf(!there)('a setting that 0.1.0 accepted', () => {
+describe.skipIf(!there)('a setting that starrocks-ha 0.1.0 accepted', () => {
   const compiled = (by: typeof compile, line: string): CompileResult =>
     by({ file: 'cluster.yaml', text: `${CLUSTERS['with defaults']}defaults: { ${line} }\n`, previous: null });
   const errors = ({ diagnostics }: CompileResult) => diagnostics.filter(({ severity }) => severity === 'error');
@@ -213,7 +217,7 @@ describe.skipIf(!there)('a setting that 0.1.0 accepted', () => {
     'fe_conf: { plugin_dir: /opt/starrocks/fe/plugins, profile_log_dir: /opt/starrocks/fe/log }',
     'fe_conf: { enable_statistic_collect: no, enable_auth_check: TRUE }',
     'fe_conf: { ssl_force_secure_transport: 0, enable_http_auth: no, custom_config_dir: /conf }',
-  ])('stays accepted, because it does no harm, and its update restarts nothing: %s', line => {
+  ])('is still accepted if it is harmless, and the update restarts nothing: %s', line => {
     const before = compiled(released, line);
     expect(errors(before)).toEqual([]);
     expect(errors(compiled(compile, line))).toEqual([]);
@@ -221,7 +225,7 @@ describe.skipIf(!there)('a setting that 0.1.0 accepted', () => {
     expect(digests(afterUpdate(before, text))).toEqual(digests(before));
   });
 
-  it('stays accepted as a secret that git has, but cannot be added', () => {
+  it('is still accepted if it is a secret that is already in generated/, but refused if it is new', () => {
     const line = 'fe_conf: { ssl_keystore_password: Geheim123 }';
     const before = filesOf(compiled(released, line));
     const input = { file: 'cluster.yaml', text: `${CLUSTERS['with defaults']}defaults: { ${line} }\n` };
@@ -231,12 +235,12 @@ describe.skipIf(!there)('a setting that 0.1.0 accepted', () => {
     expect(errors(compile({ ...input, previous, conf: () => '' })).map(({ code }) => code)).toEqual(['E_CONF_SECRET']);
   });
 
-  it('and that says what the compiler writes anyway changes no file', () => {
+  it('changes no file if it repeats a value that the compiler writes anyway', () => {
     const conf = (line: string) => filesOf(compiled(compile, line)).get('hosts/192.168.1.10/conf/be/be.conf')?.text;
     expect(conf('be_conf: { spill_local_storage_dir: /opt/starrocks/be/storage/spill }')).toBe(conf('be_conf: {}'));
   });
 
-  it('means what it says now, where StarRocks took `yes` for false, or did not start', () => {
+  it('with the value `yes` or `no` is now written as true or false, which StarRocks understands', () => {
     const files = filesOf(
       compiled(compile, 'fe_conf: { enable_auth_check: yes }, be_conf: { disable_storage_page_cache: no }'),
     );
@@ -261,7 +265,7 @@ describe.skipIf(!there)('a setting that 0.1.0 accepted', () => {
       'ssh: { bastion: { host: "jump.internal:2222" } }',
       /host: jump\.internal, port: 2222/,
     ],
-  ])('is named with what to write, because %s: %s', (_, line, hint) => {
+  ])('is now refused with a hint if it is harmful (%s): %s', (_, line, hint) => {
     expect(errors(compiled(released, line))).toEqual([]);
     const [first] = errors(compiled(compile, line));
     expect(first?.line).toBe(5);

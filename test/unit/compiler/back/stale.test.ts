@@ -27,12 +27,12 @@ function touched(
 
 const file = (text: string | null): GeneratedFileOnDisk => ({ text, mode: '0644' });
 
-describe('generated/ beside what it should be', () => {
-  it('does not differ when nobody touched it', () => {
+describe('comparing generated/ with a fresh compile', () => {
+  it('finds no difference when nobody has touched the folder', () => {
     expect(touched(() => {})).toEqual([]);
   });
 
-  it('tells an edit by hand from a change of the cluster file', () => {
+  it('distinguishes a manual edit from a change of cluster.yaml', () => {
     expect(touched(found => found.set(appEnv, file('KAFKA_HOST=evil\n')))).toEqual([{ path: appEnv, kind: 'edited' }]);
     const slower = emitCluster(
       withHost(cluster(), '192.168.1.10', () => ({ be: [be(0, { mem_limit: '50G' })] })),
@@ -45,7 +45,7 @@ describe('generated/ beside what it should be', () => {
     ]);
   });
 
-  it('sees a missing file, a lost run bit, and a link in the place of a file', () => {
+  it('finds a missing file, a lost executable bit, and a symlink in place of a file', () => {
     const script = 'hosts/192.168.1.10/run/bin/fe-entrypoint.sh';
     expect(touched(found => found.delete(appEnv))).toEqual([{ path: appEnv, kind: 'missing' }]);
     expect(touched(found => found.set(script, file(before.get(script)?.text ?? '')))).toEqual([
@@ -54,7 +54,7 @@ describe('generated/ beside what it should be', () => {
     expect(touched(found => found.set(appEnv, file(null)))).toEqual([{ path: appEnv, kind: 'edited' }]);
   });
 
-  it('tells what an earlier compile wrote from what somebody put there', () => {
+  it('distinguishes leftovers of an earlier compile from files that a user added', () => {
     const fewer = emitCluster(cluster({ hosts: cluster().hosts.slice(0, 2) })).files;
     const found = touched(found => found.set('hosts/192.168.1.12/notes.txt', file(null)), fewer);
     expect(found.filter(({ kind }) => kind === 'dropped')).toHaveLength(10);
@@ -63,7 +63,7 @@ describe('generated/ beside what it should be', () => {
     ]);
   });
 
-  it('sees what nobody compiled lie where it would write', () => {
+  it("reports a user's file at a path that the compiler would write", () => {
     expect(touched(found => found.set('README.md', file('My own\n')), before, null)).toEqual([
       { path: 'README.md', kind: 'in the way' },
     ]);
@@ -79,7 +79,7 @@ describe('generated/ beside what it should be', () => {
     ]);
   });
 
-  it('takes nothing for its own when cluster.json does not say so', () => {
+  it('treats no host file as compiler output if the previous cluster.json is missing or malformed', () => {
     const always = [...before.keys()].filter(path => !path.startsWith('hosts/'));
     expect(always).toHaveLength(8);
     expect([...filesOfLastCompile('{"hosts":[{"address":1,"files":"all"},null]}').keys()]).toEqual(always);
@@ -88,17 +88,17 @@ describe('generated/ beside what it should be', () => {
   });
 });
 
-describe('what --check says', () => {
+describe('the output of `compile --check`', () => {
   const names = { out: 'generated', cluster: 'cluster.yaml' };
 
-  it('shows a unified diff from what is there to what is compiled, and the way back', () => {
+  it('shows a unified diff from the file on disk to the compiled one, and how to fix it', () => {
     const text = before.get(appEnv)?.text ?? '';
     const found = new Map<string, GeneratedFileOnDisk>(before).set(appEnv, file(text.replace('127.0.0.1', '10.0.0.9')));
     const stale = compareWithCompiled(before, found, filesOfLastCompile(previous));
     expect(renderStaleFiles(stale, before, found, names)).toMatchSnapshot();
   });
 
-  it('shows what an edited file holds without letting it move the cursor', () => {
+  it('replaces terminal escape codes in the content of an edited file', () => {
     const found = new Map<string, GeneratedFileOnDisk>(before).set(appEnv, file('\u001b[2JX=1\n'));
     const text = renderStaleFiles(
       compareWithCompiled(before, found, filesOfLastCompile(previous)),
@@ -110,7 +110,7 @@ describe('what --check says', () => {
     expect(text).not.toContain('\u001b');
   });
 
-  it('names a file that nobody compiled without showing it', () => {
+  it('names a file that the compiler did not write, without showing its content', () => {
     const found = new Map<string, GeneratedFileOnDisk>(before).set('notes.txt', file(null));
     const text = renderStaleFiles(
       compareWithCompiled(before, found, filesOfLastCompile(previous)),
@@ -122,7 +122,7 @@ describe('what --check says', () => {
   });
 });
 
-describe('what a compile says', () => {
+describe('the list of changes that `compile` prints', () => {
   it('has one line for a new or a dropped machine, and one for each changed file', () => {
     const of = (kind: FileDifference['kind'], ...paths: string[]): FileDifference[] =>
       paths.map(path => ({ path, kind }));
@@ -139,7 +139,7 @@ describe('what a compile says', () => {
     );
   });
 
-  it('ends after twenty lines', () => {
+  it('is cut off after twenty lines and counts the rest', () => {
     const many = Array.from(
       { length: 50 },
       (_, index): FileDifference => ({ path: `hosts/10.0.0.${index}/.env`, kind: 'outdated' }),

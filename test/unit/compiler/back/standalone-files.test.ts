@@ -45,7 +45,7 @@ const thirty = cluster({
 });
 
 describe('monitoring/targets.yml', () => {
-  it('names every FE and BE with its port for metrics, and says what it is', () => {
+  it('lists every FE and BE with its metrics port and its role labels', () => {
     const mixed = cluster({
       hosts: [
         host('192.168.1.10', { be: [], labels: { location: 'rack:r1' } }),
@@ -82,7 +82,7 @@ describe('monitoring/targets.yml', () => {
     expect(textOf('targets', thirty).trimEnd().split('\n')).toHaveLength(2 + 2 * 33);
   });
 
-  it('has text where cluster.yaml has text, whatever a reader of YAML might take it for', () => {
+  it('keeps label values such as "no" or "null" as strings, even for a YAML 1.1 parser', () => {
     fc.assert(
       fc.property(randomCluster, fc.constantFrom('no', 'null', 'e1', 'true'), (of, name) => {
         const labels = parse(textOf('targets', { ...of, name }), { version: '1.1' })?.flatMap(
@@ -95,14 +95,14 @@ describe('monitoring/targets.yml', () => {
   });
 });
 
-describe('text in PromQL', () => {
-  it('ends no string, and is no variable of Grafana', () => {
+describe('user-supplied text in PromQL', () => {
+  it('is escaped so that it cannot end a string or become a Grafana variable', () => {
     expect(seriesSelector('up', { host: 'a"} or vector(1) #\\\n$x' })).toBe(
       'up{host="a\\"} or vector(1) #\\\\\\n\\x24x"}',
     );
   });
 
-  it('keeps the rules in one piece', () => {
+  it('cannot inject an alert rule through the cluster name', () => {
     const name = 'a: "b"}\n  - alert: c';
     expect(alertsOf(cluster({ name }))).toHaveLength(alertsOf().length);
   });
@@ -119,7 +119,7 @@ describe('monitoring/alerts.yml', () => {
     }
   });
 
-  it('asks only about its own cluster', () => {
+  it('restricts every query to its own cluster', () => {
     for (const { expr } of rulesOf()) {
       const selectors = [...expr.matchAll(/\{([^}]*)\}/g)].map(([, labels]) => labels);
       expect(selectors.length).toBeGreaterThan(0);
@@ -144,7 +144,7 @@ describe.each(['overview', 'nodes'] as const)('monitoring/%s.json', file => {
     expect(panels.filter(({ title, targets }) => title === '' || targets.length === 0)).toEqual([]);
   });
 
-  it('has a name that Grafana takes, for a cluster of any name', () => {
+  it('has a uid that Grafana accepts, even for a long cluster name', () => {
     const { uid, links } = JSON.parse(textOf(file, cluster({ name: 'a'.repeat(40) })));
     expect(uid).toMatch(/^[a-z0-9-]{1,40}$/);
     expect(uid).not.toBe(JSON.parse(textOf(file)).uid);
@@ -153,7 +153,7 @@ describe.each(['overview', 'nodes'] as const)('monitoring/%s.json', file => {
   });
 });
 
-it('no panel of the overview is green, as if all were well, when it has no value', () => {
+it('no stat panel of the overview dashboard is green when it has no data', () => {
   const stats: Stat[] = JSON.parse(textOf('overview')).panels.filter(({ type }: Stat) => type === 'stat');
   const colors = stats.map(
     ({ fieldConfig }) =>
@@ -162,6 +162,6 @@ it('no panel of the overview is green, as if all were well, when it has no value
   expect(colors).toEqual(['orange', 'orange', 'orange', 'orange', 'orange', 'gray']);
 });
 
-it('the first panel of the first dashboard asks whether the cluster is well', () => {
+it('the overview dashboard begins with the panel "Is it well?"', () => {
   expect(panelsOf('overview')[0]).toMatchObject({ title: 'Is it well?', gridPos: { x: 0, y: 0 } });
 });

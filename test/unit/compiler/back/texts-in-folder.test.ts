@@ -18,7 +18,7 @@ hosts:
   - { address: 192.168.1.12, be: none, fe: observer }
 `;
 
-it('finds in the folder of a machine what the compiler has counted for the digest of each service', () => {
+it('the digest of each service can be recomputed from the files in its host folder', () => {
   const { json, files } = side(yaml);
   const all = json.hosts.flatMap(host =>
     nodeServicesOf(host).map(({ name, digest }) => {

@@ -36,8 +36,8 @@ function restarted(before: Cluster, after: Cluster): string[] {
   return (now ?? []).filter(({ digest }, index) => digest !== old?.[index]?.digest).map(({ kind }) => kind);
 }
 
-describe('the host that watches the cluster', () => {
-  it('has three containers, and cluster.json names them', () => {
+describe('the monitoring host', () => {
+  it('runs Prometheus, Alertmanager and Grafana in three containers, which cluster.json lists', () => {
     const { files, clusterJson } = emitCluster(watched());
     const env = textOf(watched(), '.env');
     const { tools = [] } = clusterJson.hosts[3] ?? {};
@@ -51,13 +51,13 @@ describe('the host that watches the cluster', () => {
     expect(readClusterJson(files.get('cluster.json')?.text ?? '').problems).toBeUndefined();
   });
 
-  it('changes no file of the others', () => {
+  it('changes no file of the other hosts when it is added', () => {
     const before = emitCluster(cluster()).files;
     const others = [...emitCluster(watched()).files].filter(([path]) => /^hosts\/(?!192\.168\.1\.20)/.test(path));
     expect(others.filter(([path, { text }]) => text !== before.get(path)?.text)).toEqual([]);
   });
 
-  it('restarts no FE and no BE that it carries already', () => {
+  it('may be an existing host, whose FE and BE then do not restart', () => {
     const [before, after] = [null, monitoring()].map(own => {
       const { clusterJson } = emitCluster(withHost(cluster(), '192.168.1.10', () => ({ monitoring: own })));
       return clusterJson.hosts.flatMap(({ fe, be }) => [fe?.digest, ...be.map(({ digest }) => digest)]);
@@ -82,7 +82,7 @@ describe('the host that watches the cluster', () => {
     ]);
   });
 
-  it('restarts only those that read a change when they start', () => {
+  it('restarts only the tools that a changed setting affects', () => {
     const { ports } = monitoring();
     expect(restarted(watched(), watched({ alertmanager_files: [file('route: {}\n')] }))).toEqual(['alertmanager']);
     expect(restarted(watched(), watched({ retention: '90d' }))).toEqual(['prometheus']);
@@ -95,7 +95,7 @@ describe('the host that watches the cluster', () => {
     ]);
   });
 
-  it('lets everybody look at Grafana, and nobody log in', () => {
+  it('runs Grafana with anonymous access and with login disabled', () => {
     const { environment } = parse(textOf(watched(), 'docker-compose.yml')).services['starrocks-grafana'];
     expect(environment).toEqual(
       expect.arrayContaining([
@@ -107,7 +107,7 @@ describe('the host that watches the cluster', () => {
     );
   });
 
-  it('mounts a secret from the machine, and never makes an empty folder of a missing one', () => {
+  it('mounts a secret file from the machine without letting Docker create a folder if it is missing', () => {
     const secret = { target: '/etc/alertmanager/slack-url', source: '/etc/starrocks/slack-url', text: null };
     expect(servicesOf(watched({ alertmanager_files: [secret] }))['starrocks-alertmanager']?.volumes).toEqual([
       './files/alertmanager/conf/alertmanager.yml:/etc/alertmanager/alertmanager.yml:ro',
@@ -116,7 +116,7 @@ describe('the host that watches the cluster', () => {
     ]);
   });
 
-  it('is in the page for people, which says so while nobody gets the alerts', () => {
+  it('is described in generated/README.md, with a note while alerts have no receiver', () => {
     const unsent = 'Nobody gets the alerts yet';
     expect(renderReadme(watched())).toContain(
       'Grafana at <http://192.168.1.20:3000> shows whether the cluster is well.',
@@ -134,7 +134,7 @@ const checkers = [
   ['files/alertmanager/conf/alertmanager.yml', 'amtool', 'check-config'],
 ] as const;
 
-describe('the compiled files', () => {
+describe('the generated monitoring files', () => {
   const { root } = scratch(emitCluster(watched()).files);
 
   for (const [path, program, ...args] of checkers) {

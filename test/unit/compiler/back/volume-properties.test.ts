@@ -6,7 +6,7 @@ it.each([
   ['use_web_identity_token_file', '4.0.16', 0],
   ['use_something_new', '4.1.8', 1],
   ['use_something_new', '4.1.99', 0],
-])('a volume with aws.s3.%s on %s has %i errors', (name, version, errors) => {
+])('a storage volume with the property aws.s3.%s on StarRocks %s compiles with %i errors', (name, version, errors) => {
   const found = diagnose(`cluster: lake
 starrocks: { version: ${version} }
 master_host: 192.168.1.20

@@ -23,7 +23,7 @@ describe('a cluster.yaml as other programs save it', () => {
       withLine('defaults:\n  fe_files:\n    a.xml: |\n      <!-- 告警发给运维 🔥 größe -->\n    b.txt: "é"'),
     ],
     ['between the marks of a document', `---\n${three}...\n`],
-  ])('%s is read without a word', (_how, text) => {
+  ])('%s is read without any diagnostic', (_how, text) => {
     expect(diagnose(text)).toEqual([]);
   });
 
@@ -31,12 +31,12 @@ describe('a cluster.yaml as other programs save it', () => {
     ['PowerShell', utf16(`\ufeff${three}`)],
     ['a program that leaves the mark out', utf16(three)],
     ['a program with the other byte order', utf16(`\ufeff${three}`).swap16()],
-  ])('as UTF-16 by %s is read, with the advice to save it otherwise', (_who, bytes) => {
+  ])('as UTF-16 by %s is read, with a warning about the encoding', (_who, bytes) => {
     expect(diagnose(bytes)).toEqual([expect.stringMatching(/^1:1 W_FILE_ENCODING The file is saved as UTF-16/)]);
   });
 });
 
-describe('a character that only looks right', () => {
+describe('a non-ASCII look-alike character in cluster.yaml', () => {
   const named: readonly [string, string, string][] = [
     ['\u00a0', 'a no-break space (U+00A0)', ' '],
     ['\u3000', 'an ideographic space (U+3000)', ' '],
@@ -57,11 +57,11 @@ describe('a character that only looks right', () => {
     ['é', 'the character `é` (U+00E9)', ''],
   ];
 
-  it.each(named)('%j is %s', (character, name, asciiReplacement) => {
+  it.each(named)('%j is described as %s', (character, name, asciiReplacement) => {
     expect(describeCharacter(character)).toEqual({ name, asciiReplacement });
   });
 
-  it('is named at its place where nobody can say what is meant', () => {
+  it('is an error at its position if it has no clear ASCII replacement', () => {
     const unclear = named.filter(([character]) => /[é\u{e0041}]/u.test(character));
     const places = fc.nat({ max: three.length - 1 });
     fc.assert(
@@ -76,12 +76,12 @@ describe('a character that only looks right', () => {
     );
   });
 
-  it('is not meant where only a tab hides that it is the text of a file', () => {
+  it('is not reported in the text of an inline file when the real error is a tab', () => {
     const text = withLine('defaults:\n\tfe_files:\n    a.txt: 告警');
     expect(diagnose(text)).toEqual([expect.stringMatching(/^9:1 E_YAML_TAB /)]);
   });
 
-  it('is told once for all lines that have it or its like', () => {
+  it('is reported once, with a list of the other lines that have one', () => {
     expect(diagnose(three.replaceAll('  - ', '  - ü'))).toEqual([
       expect.stringMatching(/^5:5 E_FILE_CHARACTER This is the character `ü` .* \(the same in lines 6 and 7\)\. \|/),
     ]);
@@ -127,8 +127,8 @@ defaults:
       “é”：１ – x
 `;
 
-describe('a character between the tokens that only looks right', () => {
-  it('is read as the one that it looks like, also once it is formatted', () => {
+describe('a look-alike character in the YAML syntax of cluster.yaml', () => {
+  it('is read as its ASCII form, before and after `format`', () => {
     const { cluster } = read(clean);
     expect(cluster).not.toBeNull();
     const until = clean.indexOf('a.txt');
@@ -158,11 +158,11 @@ describe('a character between the tokens that only looks right', () => {
     ['bullets for dashes', clean.replaceAll('  - ', '  • ')],
     ['no blanks behind the signs of an input method', clean.replaceAll(/(\w): (?=[\w"{])/g, '$1：')],
     ['a comment behind a full-width sign', clean.replaceAll(' # ', '＃'.padStart(2))],
-  ])('%s', (_how, text) => {
+  ])('does not change the meaning of the file: %s', (_how, text) => {
     expect(read(text).cluster).toEqual(read(clean).cluster);
   });
 
-  it('is told by its name, at its place', () => {
+  it('is reported with its line and the ASCII character that it was read as', () => {
     const text = three.replace('- 192.168.1.10', '–\u00a0192.168.1.10');
     expect(summarizeSpellingFixes(read(text).spellingFixes, text)).toBe(
       'line 5: read U+2013 as -, and 1 more; see `npm run format`',
@@ -175,7 +175,7 @@ describe('a character between the tokens that only looks right', () => {
     expect(diagnose(wrong)[0]).toMatch(/^6:/);
   });
 
-  it.each(['10²', '192.168.1…', 'ß'])('%s has no clear meaning', value => {
+  it.each(['10²', '192.168.1…', 'ß'])('in the value %s is refused, because it has no clear ASCII form', value => {
     expect(read(three.replace('analytics', value)).cluster).toBeNull();
   });
 });

@@ -14,7 +14,7 @@ hosts: [192.168.1.10, 192.168.1.11, 192.168.1.12]
 backup: ${backup}
 ${more}`;
 
-it('the place of backups reaches the Action, and no machine', () => {
+it('the `backup` settings go into cluster.json and change no file of any host', () => {
   const [without, having] = [compiledQuietly(file().replace(/^backup:.*$/m, '')), compiledQuietly(file())];
   expect(having.clusterJson.backup).toEqual({
     location: 's3://backups/a',
@@ -29,7 +29,7 @@ it('the place of backups reaches the Action, and no machine', () => {
   expect(changed.filter(path => path.startsWith('hosts/'))).toEqual([]);
 });
 
-it('databases can be chosen', () => {
+it('backup.databases selects databases, drops duplicates, and may not be empty', () => {
   const choosing = (list: string) => file(bucket.replace('{ ', `{ databases: ${list}, `));
   expect(compiledQuietly(choosing('[sales, hr-2, sales]')).clusterJson.backup?.databases).toEqual(['sales', 'hr-2']);
   expect(diagnose(choosing('[]'))).toHaveLength(1);
@@ -43,15 +43,15 @@ it.each([
   'aws.s3.endpoint: minio:9000, aws.s3.enable_ssl: false',
   'aws.s3.endpoint: minio:9000, aws.s3.enable_ssl: true',
   'aws.s3.endpoint: s3.eu-central-1.amazonaws.com',
-])('it is known whether backups are encrypted on their way with %s', properties => {
+])('a backup endpoint is accepted if it is clear whether it uses TLS: %s', properties => {
   expect(diagnose(file(at(properties)))).toEqual([]);
 });
 
-it('the endpoint of data on object storage needs no scheme', () => {
+it('the S3 endpoint under `shared_data` needs no http:// or https://', () => {
   expect(diagnose(file(bucket, `shared_data: ${at('aws.s3.endpoint: minio:9000')}`))).toEqual([]);
 });
 
-describe('a backup that could not be made', () => {
+describe('an unusable `backup` setting', () => {
   it.each([
     ['no keys', bucket.replace(/, secrets.*/, ' }'), '5:21 E_BACKUP'],
     ['one key', bucket.replace('aws.s3.access_key: ID, ', ''), '5:21 E_BACKUP'],
@@ -68,6 +68,6 @@ describe('a backup that could not be made', () => {
   });
 });
 
-it('data on object storage may have a place for snapshots of the cluster', () => {
+it('a cluster with `shared_data` may also have a `backup` location', () => {
   expect(diagnose(file(bucket, `shared_data: ${bucket}`))).toEqual([]);
 });

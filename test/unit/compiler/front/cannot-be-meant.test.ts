@@ -14,7 +14,7 @@ const login = (user: string): string => withLine(`images: { login: { user: '${us
 const fourth = (address: string): string => withHost('').replace('192.168.1.13', address);
 const named = (host: string): string => withHosts('db-1', 'db-2', host).replace('192.168.1.10', 'db-1');
 
-describe('a text outside of the grammar of its kind', () => {
+describe('a value in the wrong format for its key', () => {
   it.each([
     ['CPUs with a blank between them', withHost('be: { cpuset: 1 2 }'), 'Write `"1,2"`'],
     ['two CPUs that may be a range', withHost('be: { cpuset: 0 15 }'), 'For example `0-15`'],
@@ -45,7 +45,7 @@ describe('a text outside of the grammar of its kind', () => {
   });
 });
 
-describe('a value that cannot be meant', () => {
+describe('an implausible value in cluster.yaml', () => {
   it.each([
     ['62 MB for a machine', withDefaults('resources: { memory: 62M }'), 'less than 1 GiB'],
     ['a heap of 8 MB', withDefaults('resources: { fe_heap: 8M }'), 'less than 128 MiB'],
@@ -84,7 +84,7 @@ describe('a value that cannot be meant', () => {
     expect(diagnose(text)).toEqual([expect.stringContaining(said)]);
   });
 
-  it('is an address that would move between more than 100 machines', () => {
+  it('is refused: a clients.address that would float between more than 100 machines', () => {
     const many = Array.from({ length: 101 }, (_, index) => `192.168.1.${index + 10}`);
     const text = `${withHosts(...many)}clients: { hosts: [${many}], address: 192.168.1.9 }\n`;
     expect(diagnose(text)).toContainEqual(expect.stringContaining('at most 100 machines'));
@@ -111,31 +111,31 @@ it.each([
   ['a bucket with dots', bucket('s3://backups.example.com/a')],
   ['a similar file beside the one that counts', alerts('alertmanager.yml: /etc/a.yml, alertmanager2.yml: /etc/b.yml')],
   ['a machine in a network of two', fourth('192.168.1.16/31')],
-])('%s compiles', (_what, text) => {
+])('an unusual but valid setting compiles: %s', (_what, text) => {
   compiledQuietly(text);
 });
 
 it.each(['s3://lake/a/../b', 's3://lake/./b', 's3://lake/a//b', 'hdfs://namenode:8020/a//b'])(
-  'the data in %s only warns, because a running cluster cannot leave it',
+  'the odd shared_data location %s is only a warning, because a running cluster cannot change it',
   location => {
     const text = bucket(location, undefined, 'shared_data');
     expect(diagnose(text)).toEqual([expect.stringMatching(/W_SHARED_DATA .* Write the plain path before the first/)]);
   },
 );
 
-it('a variable keeps a character that is written with its number', () => {
+it('an environment variable keeps a non-ASCII character that is written as a Unicode escape', () => {
   const [host] = clusterOf(withDefaults('fe_env: { OWNER: "Data \\u2013 Platform" }')).hosts;
   expect(host?.fe_env).toEqual({ OWNER: 'Data – Platform' });
 });
 
-it('a key that takes only true and false gets `false` for `no`, and has the same wish as before', () => {
+it('`no` is written as `false` for a conf key that takes only true and false, without a spelling notice', () => {
   const [key, other] = ['http_request_ssl_verification_required', 'enable_auth_check'];
   const text = withDefaults(`fe_conf: { ${key}: no, ${other}: no }`);
   expect(clusterOf(text).hosts[0]?.fe?.conf).toEqual({ [key]: 'false', [other]: 'no' });
   expect(read(text).spellingFixes).toEqual([]);
 });
 
-it('beside `run_mode: shared_data`, all hints are those for object storage', () => {
+it('with `run_mode: shared_data` in fe_conf, the hints for other conf keys point to `shared_data` and `cn.cache`', () => {
   const conf = 'fe_conf: { run_mode: shared_data }, be_conf: { storage_root_path: /cache, aws_s3_endpoint: minio }';
   expect(saidOf(`cn: true, ${conf}`)).toEqual([
     expect.stringContaining('under `shared_data`'),

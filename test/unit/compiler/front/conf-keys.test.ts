@@ -21,18 +21,18 @@ describe('a conf key that would lock the deploy out', () => {
     ]);
   });
 
-  it('is none where the FE has a keystore: the deploy speaks TLS with it', () => {
+  it('is accepted if it forces TLS and the FE has a keystore, because the deploy then uses TLS', () => {
     const keystore = 'ssl_keystore_location: /opt/starrocks/fe/conf/k.p12';
     const files = 'fe_files: { k.p12: /etc/k.p12 }';
     expect(said('4.1.8', `fe_conf: { ${keystore}, ssl_force_secure_transport: true }, ${files}`)).toEqual([]);
   });
 
-  it.each(['ssl_force_secure_transport', 'enable_http_auth'])('may say what is so anyway: %s: false', key => {
+  it.each(['ssl_force_secure_transport', 'enable_http_auth'])('is accepted when it is switched off: %s: false', key => {
     expect(said('4.1.8', `fe_conf: { ${key}: false }`)).toEqual([]);
   });
 });
 
-it('warns of a setting that leaves no way back to older releases, where the release has it and it is on', () => {
+it('a conf key that prevents a downgrade causes a warning, but only if it is on and the release knows it', () => {
   const written = (release: string, value: boolean) =>
     said(release, `be_conf: { enable_binary_plain_delta_offset: ${value} }`);
   expect(written('4.2.0', true)).toEqual([
@@ -56,18 +56,18 @@ describe('a folder in a conf file', () => {
     ['fe_conf', 'meta_dir', '/opt/starrocks/fe/meta'],
     ['be_conf', 'storage_root_path', '/opt/starrocks/be/storage'],
     ['be_conf', 'sys_log_dir', '"${STARROCKS_HOME}/log"'],
-  ])('%s: %s needs no other key if it is a place in the container', (file, key, path) => {
+  ])('%s: %s is refused without suggesting another key if its path is inside the container', (file, key, path) => {
     expectDiagnostics(said('4.1.8', `${file}: { ${key}: ${path} }`), ['8:24 E_CONF_KEY']);
   });
 });
 
-describe('a conf key that StarRocks has given up', () => {
+describe('a conf key that StarRocks has removed', () => {
   it.each([
     ['be_conf', 'block_cache_disk_path', '3.5.20', '4.0.16', 'since 4.0. | Delete the line.'],
     ['be_conf', 'datacache_disk_high_level', '3.5.20', '4.1.8', 'since 4.0. | Write `disk_high_level` instead.'],
     ['be_conf', 'datacache_disk_path', '3.3.22', '3.4.10', 'since 3.4. | Delete the line.'],
     ['fe_conf', 'mysql_service_nio_enabled', '3.4.10', '3.5.20', 'since 3.5. | Delete the line.'],
-  ])('%s: %s is no matter in %s, and a warning in %s', (file, key, before, after, words) => {
+  ])('%s: %s is accepted in %s, and a warning in %s', (file, key, before, after, words) => {
     const value = key.endsWith('_enabled') ? 'true' : '1';
     expect(said(before, `${file}: { ${key}: ${value} }`)).toEqual([]);
     expect(said(after, `${file}: { ${key}: ${value} }`)).toEqual([
@@ -76,7 +76,7 @@ describe('a conf key that StarRocks has given up', () => {
   });
 });
 
-describe('a secret in the file', () => {
+describe('a plain-text secret in cluster.yaml', () => {
   it.each([
     ['fe_conf: { ssl_keystore_password: a }', 'ssl_keystore_password', 'fe_secrets'],
     [
@@ -87,7 +87,7 @@ describe('a secret in the file', () => {
     ['be_conf: { object_storage_secret_access_key: a }', 'object_storage_secret_access_key', 'be_secrets'],
     ['fe_conf: { lake_sas_token: a }', 'lake_sas_token', 'fe_secrets'],
     ['fe_java_options: -Djavax.net.ssl.trustStorePassword=a', '-Djavax.net.ssl.trustStorePassword', ''],
-  ])('is refused if a variable can hold it: %s', (line, name, key) => {
+  ])('is an error if fe_secrets or be_secrets can hold it, and otherwise a warning: %s', (line, name, key) => {
     const way =
       key === '' ? 'Keep the repository private.' : `Write \`${key}: { ${name}: ${name.toUpperCase()} }\` instead.`;
     expect(said('4.1.8', line)).toEqual([
@@ -97,13 +97,13 @@ describe('a secret in the file', () => {
     ]);
   });
 
-  it('is not every setting of passwords', () => {
+  it('is not suspected in a harmless key such as enable_validate_password', () => {
     expect(said('4.1.8', 'fe_conf: { enable_validate_password: true }')).toEqual([]);
   });
 });
 
 describe('JVM options', () => {
-  it('reach the conf of the services that they are for, a host’s own instead of the default', () => {
+  it("go into the conf of their own service, and a host's options replace those of `defaults`", () => {
     const { cluster } = read(
       `${withHost('be_java_options: -Xmx2g')}defaults: { fe_java_options: -Da=b   -Dc=d, be_java_options: -Xmx1g }\n`,
     );
@@ -141,7 +141,7 @@ describe('JVM options', () => {
   });
 
   it.each(['-Xms16g', '-Xms2g -Xms16384M', '-Xms17179869184'])(
-    '%s is refused with a heap of 4 GiB: no JVM starts so',
+    '%s is refused with a heap of 4 GiB, because the JVM would not start',
     option => {
       expect(said('4.1.8', `fe_java_options: ${option}`)).toEqual([
         expect.stringMatching(
@@ -152,7 +152,7 @@ describe('JVM options', () => {
     },
   );
 
-  it('that people use pass', () => {
+  it('that are in common use are accepted', () => {
     const options =
       '-XX:+HeapDumpOnOutOfMemoryError -XX:MaxGCPauseMillis=200 --add-opens=java.base/java.lang=ALL-UNNAMED -javaagent:/opt/agent.jar=8090:/opt/agent.yaml -Dfile.encoding=UTF-8';
     expect(said('4.1.8', `fe_java_options: "${options}", fe_files: { /opt/agent.jar: /opt/agent.jar }`)).toEqual([]);

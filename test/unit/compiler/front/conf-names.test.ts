@@ -10,7 +10,7 @@ describe('a conf line that StarRocks would ignore', () => {
     'be_conf: { qe_max_connection: 2048 }',
     'be_conf: { max_compaction_concurency: 4 }',
     'be_conf: { web_server_port: 8040 }',
-  ])('is a warning with the way out: %s', conf => {
+  ])('causes a warning with a hint: %s', conf => {
     expectDiagnostics(saidOf(conf), ['8:24 W_CONF_KEY']);
   });
 
@@ -21,12 +21,12 @@ describe('a conf line that StarRocks would ignore', () => {
     'fe_conf: { disable_balance: true }',
     // A release that is newer than this program may have it.
     'be_conf: { enable_something_of_next_year: true }',
-  ])('is none of these: %s', conf => {
+  ])('is not suspected in a key that is valid, renamed or possibly newer: %s', conf => {
     expect(saidOf(conf)).toEqual([]);
   });
 });
 
-describe('a conf line with a number', () => {
+describe('a numeric conf key', () => {
   it.each([
     [
       'be_conf: { query_cache_capacity: 10G }',
@@ -34,7 +34,7 @@ describe('a conf line with a number', () => {
     ],
     ['be_conf: { chunk_reserved_bytes_limit: 20% }', 'a BE does not start with `20%`. | Write a number.'],
     ['fe_conf: { qe_max_connection: many }', 'an FE does not start with `many`.'],
-  ])('is refused with a text, with which the node would not start: %s', (conf, message) => {
+  ])('is refused with a non-numeric value, with which the node would not start: %s', (conf, message) => {
     expect(saidOf(conf)).toEqual([expect.stringMatching(/ E_TYPE /)]);
     expect(saidOf(conf)[0]).toContain(message);
   });
@@ -42,7 +42,7 @@ describe('a conf line with a number', () => {
   it.each([
     'be_conf: { query_cache_capacity: 10737418240, storage_page_cache_limit: 20%, datacache_mem_size: 32G }',
     'fe_conf: { tablet_sched_balance_load_disk_safe_threshold: 0.5, consistency_check_start_time: "04" }',
-  ])('is fine with a number, and others with a text: %s', conf => {
+  ])('accepts a number, while other keys still accept sizes and percentages: %s', conf => {
     expect(saidOf(conf).filter(line => line.includes(' E_'))).toEqual([]);
   });
 });
@@ -58,11 +58,11 @@ describe('a line of `variables`', () => {
       'W_VARIABLE StarRocks has no variable `qe_max_connection`. | Write it under `defaults.fe_conf`.',
     ],
     ['run_mode: shared_data', 'E_VALUE `SET GLOBAL` cannot change `run_mode`. | Delete the line.'],
-  ])('with a wrong name gets the way out: %s', (line, message) => {
+  ])('is reported with a hint if its name is wrong: %s', (line, message) => {
     expect(said(line)).toEqual([`8:14 ${message}`]);
   });
 
-  it('may have a name of a newer release', () => {
+  it('may have an unknown name, which a newer release may know', () => {
     expect(said('enable_query_queue_select: true, enable_something_of_next_year: true')).toEqual([]);
   });
 });

@@ -13,7 +13,7 @@ describe('a path in a conf file', () => {
     ['be_conf: { starlet_cache_dir: /opt/starrocks/cn/cache }', '8:43 E_CONF_PATH'],
     ['be_conf: { small_file_dir: /opt/starrocks/be/small }', '8:40 E_CONF_PATH'],
     ['be_conf: { x: /opt/starrocks/be/storage-old }', '8:27 E_CONF_PATH'],
-  ])('that no container has is refused: %s', (conf, expected) => {
+  ])('is refused if it does not exist in the container: %s', (conf, expected) => {
     expectDiagnostics(saidOf(conf), [expected]);
   });
 
@@ -29,10 +29,13 @@ describe('a path in a conf file', () => {
   });
 });
 
-it.each(['brokers: []', 'defaults: { broker: {} }'])('a broker is refused with the reason: %s', line => {
-  expect(diagnose(withLine(line))).toEqual([
-    expect.stringMatching(
-      / E_UNKNOWN_KEY .* has no key `brokers?`\. \| Delete it: since 2\.5, StarRocks reads and writes/,
-    ),
-  ]);
-});
+it.each(['brokers: []', 'defaults: { broker: {} }'])(
+  'a key for StarRocks brokers is refused with the reason: %s',
+  line => {
+    expect(diagnose(withLine(line))).toEqual([
+      expect.stringMatching(
+        / E_UNKNOWN_KEY .* has no key `brokers?`\. \| Delete it: since 2\.5, StarRocks reads and writes/,
+      ),
+    ]);
+  },
+);

@@ -7,7 +7,7 @@ const two = (instances: string): string =>
   withHost(`be: { count: 2, instances: ${instances} }, be_conf: { arrow_flight_port: 9419, a: 1, b: 1 }`);
 
 describe('settings of one BE instance', () => {
-  it('stand before those of its host, and those before the defaults', () => {
+  it('override those of its host, which override `defaults`', () => {
     const text = `${two('[{}, { be_conf: { arrow_flight_port: 9420, b: 2 } }]')}defaults: { be_conf: { a: 0, c: 0 } }\n`;
     expect(diagnose(text).filter(line => !line.includes('N_PORT_MOVED'))).toEqual([]);
     expect(clusterOf(text).hosts[3]?.be.map(({ conf }) => conf)).toEqual([
@@ -16,13 +16,13 @@ describe('settings of one BE instance', () => {
     ]);
   });
 
-  it('are checked as all others', () => {
+  it('are validated like those of a host', () => {
     const found = diagnose(two('[{ be_conf: { be_port: 1 } }, { be_conf: { arrow_flight_port: 9420, x: yes } }]'));
     expect(found.map(line => line.split(' ')[1])).toEqual(['E_CONF_KEY', 'N_PORT_MOVED', 'E_TYPE']);
   });
 });
 
-describe('a port that a conf file opens', () => {
+describe('a port set in fe_conf or be_conf', () => {
   it('cannot be that of two BEs on one machine: the message names both and shows what to write', () => {
     expectDiagnostics(
       diagnose(two('[]')).filter(line => line.includes(' E_')),
@@ -41,23 +41,23 @@ describe('a port that a conf file opens', () => {
       'ports: { be_port: 6090 }, fe_conf: { cloud_native_meta_port: 6090 }',
       '`cloud_native_meta_port` of the FE is 6090',
     ],
-  ])('is taken: %s', (conf, message) => {
+  ])('is refused if it collides with another port: %s', (conf, message) => {
     const found = saidOf(`${conf}`);
     expect(found).toEqual([expect.stringMatching(/ E_PORT_COLLISION /)]);
     expect(found[0]).toContain(message === '`enable_https`' ? '`https_port` of the FE is 8443' : message);
   });
 
-  it('makes way for nobody: a new BE gets the next port', () => {
+  it('stays as it is, and a new BE with the same default port gets the next one', () => {
     const text = withLine('defaults: { fe_conf: { https_port: 8040 } }');
     expect(clusterOf(text).hosts[0]?.be[0]?.ports.be_http_port).toBe(8041);
   });
 
-  it('is a port, or -1 for none', () => {
+  it('must be a valid port number, or -1 or 0 for off', () => {
     expect(saidOf('be_conf: { arrow_flight_port: -1 }, fe_conf: { arrow_flight_port: 0 }')).toEqual([]);
     expectDiagnostics(saidOf('be_conf: { arrow_flight_port: 94190 }'), ['8:43 E_RANGE']);
   });
 
-  it('stands in cluster.json, so that a deploy finds who else uses it; without one, nothing does', () => {
+  it("is listed in cluster.json for the deploy's port check, unless it is switched off", () => {
     const of = (conf: string) => compiled(withDefaults(conf)).clusterJson.hosts[0];
     const host = of('fe_conf: { arrow_flight_port: 9408 }, be_conf: { arrow_flight_port: 9419 }');
     expect(host?.fe?.conf_ports).toEqual({ arrow_flight_port: 9408 });

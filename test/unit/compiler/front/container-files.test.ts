@@ -14,8 +14,8 @@ const inDefaults = (key: string, name: string, text: string): string =>
 
 const AT = '192.168.1.10';
 
-describe('a file beside the conf', () => {
-  it('has the text of cluster.yaml, character by character, and belongs to its service', () => {
+describe('an extra file in fe_files or be_files', () => {
+  it('gets its exact text from cluster.yaml, and is mounted only into its own service', () => {
     const { fileOf, servicesOf, clusterJson } = compiledQuietly(inDefaults('fe_files', 'hdfs-site.xml', xml));
     expect(fileOf(AT, 'files/fe/conf/hdfs-site.xml')).toBe(xml);
     const mount = './files/fe/conf/hdfs-site.xml:/opt/starrocks/fe/conf/hdfs-site.xml:ro';
@@ -24,7 +24,7 @@ describe('a file beside the conf', () => {
     expect(clusterJson.hosts[0]?.files.find(({ path }) => path.startsWith('files/'))?.service).toBe('starrocks-fe');
   });
 
-  it('is mounted from the machine where it lies there, and must be there', () => {
+  it('is bind-mounted from the machine if given as a path, and must exist there', () => {
     const { servicesOf, texts } = compiled(
       withLine('defaults: { fe_files: { keystore.p12: /etc/sr/k.p12 }, be_files: { /etc/krb5.conf: /etc/krb5.conf } }'),
     );
@@ -41,7 +41,7 @@ describe('a file beside the conf', () => {
     expect(texts.get(`hosts/${AT}/files/fe/conf/keystore.p12`)).toBeUndefined();
   });
 
-  it('is one for all BEs of a machine, and its text changes the digest of each', () => {
+  it('is shared by all BEs of a machine, and its text changes the digest of each', () => {
     const digests = (text: string) => {
       const file = inDefaults('be_files', '/etc/krb5.conf', text).replace(
         'defaults:\n',
@@ -72,7 +72,7 @@ describe('a file beside the conf', () => {
     '-----BEGIN PRIVATE KEY-----\nAAAA\n',
     '<property><name>a.password</name><value>x</value></property>\n',
     'fs.s3a.secret.key = x\n',
-  ])('is a warning with a secret in git: %s', text => {
+  ])('causes a warning if its text contains a secret: %s', text => {
     expect(diagnose(inDefaults('fe_files', 'a.txt', text))).toEqual([expect.stringContaining('W_CONF_SECRET `a.txt`')]);
   });
 });

@@ -25,7 +25,7 @@ describe('backup.databases', () => {
   });
 
   it.each(['[sales_*]', 'sales_*', '[sales_%]', '[sales.orders]', '[sales hr]', '["sales,hr"]', '[<database>]'])(
-    '%s is refused, because it is no name',
+    '%s is refused, because it is not a database name',
     written => {
       expect(diagnose(withBackup(`databases: ${written}`))).toEqual([
         expect.stringMatching(/^12:1[45] .*no pattern, no table, and no blank or comma/),

@@ -49,18 +49,18 @@ function annotated(node: unknown): unknown[] {
   return [...('x-edit' in node ? [node] : []), ...Object.values(node).flatMap(annotated)];
 }
 
-describe('the class of an edit', () => {
-  it('is there for every key that holds a value, and for no mapping that only holds keys', () => {
+describe("the schema's edit class (x-edit), which says what changing a key does,", () => {
+  it('is declared for every key that holds a value, and for no mapping that only holds keys', () => {
     expect(keys.filter(key => (key.changeImpact === null) !== holdsOnly(key)).map(({ path }) => path)).toEqual([]);
   });
 
-  it('is of a key that exists', () => {
+  it('appears only on keys of cluster.yaml', () => {
     const known = new Set<unknown>(keyNodes(schema));
     expect(annotated(schema).filter(node => !known.has(node))).toEqual([]);
   });
 
   // This test compiles all edits, and the others use them.
-  it('is tried, for every key, with edits that the compiler lets through; and no key is tried that does not exist', {
+  it('is tested with valid edits for every key, and for no unknown key', {
     timeout: 240_000,
   }, () => {
     expect(classed.filter(key => editsOf(key).length === 0).map(({ path }) => path)).toEqual([]);
@@ -68,20 +68,23 @@ describe('the class of an edit', () => {
     expect(Object.keys(TRIED).filter(key => !known.has(key))).toEqual([]);
   });
 
-  it.each(byPath(({ changeImpact }) => changeImpact.class !== 'immutable'))('is true of %s', (_path, key) => {
-    const { changeImpact } = key;
-    const changes = editsOf(key).map(changeOf);
-    expect([...new Set(changes.map(change => change.class))]).toEqual([changeImpact.class]);
-    if (!changeImpact.redistributesMemory)
-      expect(new Set(changes.map(({ services }) => services))).toEqual(new Set([changeImpact.services]));
-    if (key.path.startsWith('hosts[].')) {
-      const touched = new Set(changes.flatMap(({ hosts }) => hosts));
-      expect([...touched].filter(address => !/\.1[34]$/.test(address))).toEqual([]);
-    }
-  });
+  it.each(byPath(({ changeImpact }) => changeImpact.class !== 'immutable'))(
+    'matches what an edit really changes for %s',
+    (_path, key) => {
+      const { changeImpact } = key;
+      const changes = editsOf(key).map(changeOf);
+      expect([...new Set(changes.map(change => change.class))]).toEqual([changeImpact.class]);
+      if (!changeImpact.redistributesMemory)
+        expect(new Set(changes.map(({ services }) => services))).toEqual(new Set([changeImpact.services]));
+      if (key.path.startsWith('hosts[].')) {
+        const touched = new Set(changes.flatMap(({ hosts }) => hosts));
+        expect([...touched].filter(address => !/\.1[34]$/.test(address))).toEqual([]);
+      }
+    },
+  );
 
   it.each(byPath(({ changeImpact }) => changeImpact.redistributesMemory))(
-    'says of %s that it moves memory',
+    'is right that an edit of %s restarts other services by redistributing memory',
     (_path, key) => {
       const own = key.changeImpact.services;
       const restarted = editsOf(key).map(edited => changeOf(edited).services);
@@ -115,11 +118,14 @@ function expectRefusal(edited: Edited): void {
   expect(codes.filter(code => refused.includes(code))).not.toEqual([]);
 }
 
-describe('the planner, and with it the review of a pull request,', () => {
-  it.each([...ofClass('membership'), ...ofClass('rolling')])('can carry out %s, but for the quorum', (_path, key) => {
-    const codes = editsOf(key).flatMap(edited => planOf(edited).codes);
-    expect(codes.filter(code => code !== 'E_GATE')).toEqual([]);
-  });
+describe('the planner, for an edit of cluster.yaml,', () => {
+  it.each([...ofClass('membership'), ...ofClass('rolling')])(
+    'can carry out a change of %s unless the quorum forbids it',
+    (_path, key) => {
+      const codes = editsOf(key).flatMap(edited => planOf(edited).codes);
+      expect(codes.filter(code => code !== 'E_GATE')).toEqual([]);
+    },
+  );
 
   it.each(ofClass('none'))('has nothing to do for %s', (_path, key) => {
     expect(answersTo(key)).toEqual([]);
@@ -134,7 +140,7 @@ describe('the planner, and with it the review of a pull request,', () => {
   });
 
   for (const [path, key] of ofClass('immutable')) {
-    it(`refuses ${path}`, () => {
+    it(`refuses a change of ${path}`, () => {
       for (const edited of editsOf(key)) expectRefusal(edited);
     });
   }
@@ -152,7 +158,7 @@ describe('the planner, and with it the review of a pull request,', () => {
   });
 
   for (const [path, key] of ofClass('restart')) {
-    it(`restarts what ${path} changes, one after the other`, () => {
+    it(`restarts the services that ${path} affects, one at a time`, () => {
       for (const edited of editsOf(key)) {
         const { operations, codes } = planOf(edited);
         const restarts = operations.map(wave => wave.flatMap(one => (one.kind === 'activate' ? [one.service] : [])));
@@ -165,8 +171,8 @@ describe('the planner, and with it the review of a pull request,', () => {
   }
 });
 
-describe('x-edit', () => {
-  it('becomes the end of a sentence', () => {
+describe('the schema annotation x-edit', () => {
+  it('is rendered as a phrase that describes the effect of an edit', () => {
     expect(describeKeyChangeImpact(parseKeyChangeImpact({ class: 'none' }))).toBe('changes nothing on the machines.');
     expect(describeKeyChangeImpact(parseKeyChangeImpact({ class: 'restart', services: ['BE', 'FE'] }))).toBe(
       'restarts BEs as replicas allow, then FEs one by one.',
@@ -176,7 +182,7 @@ describe('x-edit', () => {
     ).toBe('lets nodes join or leave; services of the same machine whose memory it changes restart too. One by one.');
   });
 
-  it('is refused where it says too little or what is not', () => {
+  it('is refused if it is incomplete or names an unknown class or service', () => {
     expect(() => parseKeyChangeImpact({ class: 'reboot' })).toThrow('there is no class reboot');
     expect(() => parseKeyChangeImpact({ class: 'restart' })).toThrow('restart lacks services');
     expect(() => parseKeyChangeImpact({ class: 'live', services: ['FE'] })).toThrow('live has services');

@@ -8,8 +8,8 @@ import { underlined } from './underlined.ts';
 
 const compiles = (text: string): boolean => read(text).cluster !== null;
 
-describe('an editor accepts what the compiler accepts', () => {
-  it.each(meanings)('%s: %s', (place, clean, forms) => {
+describe('the JSON schema for editors accepts what the compiler accepts:', () => {
+  it.each(meanings)('every spelling of a value (%s: %s)', (place, clean, forms) => {
     for (const form of [clean, ...forms]) expect([form, underlined(places[place]?.(form) ?? '')]).toEqual([form, []]);
   });
 
@@ -17,11 +17,11 @@ describe('an editor accepts what the compiler accepts', () => {
     'replication_num: 2',
     'defaults: { ports: { heartbeat_port: 9051 } }',
     'monitoring: { host: 192.168.1.10, alertmanager_files: { alertmanager.yaml: /etc/am.yml } }',
-  ])('also the former name of a key: %s', line => {
+  ])('the former name of a key: %s', line => {
     expect([compiles(withLine(line)), underlined(withLine(line))]).toEqual([true, []]);
   });
 
-  it('whatever is written', () => {
+  it('any random value that compiles', () => {
     const form = fc.oneof(
       fc.constantFrom(...meanings.flatMap(([, clean, forms]) => [clean, ...forms])),
       fc.stringMatching(/^[0-9A-Za-z .:%/_-]{1,12}$/).map(text => JSON.stringify(text)),
@@ -35,13 +35,13 @@ describe('an editor accepts what the compiler accepts', () => {
     );
   });
 
-  it('and the sample of this repository', () => {
+  it('the sample cluster.yaml of this repository', () => {
     expect(underlined(readFileSync('cluster.yaml', 'utf8'))).toEqual([]);
   });
 });
 
 it.each(['defualts: { fe: none }', 'allow_outage: maybe', 'timeouts: { fe_ready: 5x }', 'default_replication_num: 0'])(
-  'it underlines %s',
+  'the JSON schema for editors refuses %s',
   line => {
     expect(underlined(withLine(line))).not.toEqual([]);
   },

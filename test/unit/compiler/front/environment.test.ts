@@ -7,7 +7,7 @@ import { expectDiagnostics } from './expect-diagnostics.ts';
 import { clusterOf } from './reading.ts';
 
 describe('environment variables', () => {
-  it('reach the service that they are for, a host’s own beside those of `defaults`', () => {
+  it('go to their own service, and those of a host are merged with those of `defaults`', () => {
     const hosts = clusterOf(
       `${withHost('be_env: { TZ: UTC, EMPTY: "" }')}defaults: { fe_env: { TZ: Asia/Shanghai }, be_env: { TZ: Asia/Shanghai, AWS_REGION: eu-central-1 } }\n`,
     ).hosts;
@@ -16,7 +16,7 @@ describe('environment variables', () => {
     expect(hosts?.[3]?.be_env).toEqual({ TZ: 'UTC', AWS_REGION: 'eu-central-1', EMPTY: '' });
   });
 
-  it('keep every character that a person can type, and every digit', () => {
+  it('keep special characters and digits exactly as written, but may not contain a line break', () => {
     const text = withLine(`defaults: { fe_env: { A: '$x "y" \`z\` \\ #', B: 1.10, C: true, http_proxy: http://p:1 } }`);
     expect(diagnose(text)).toEqual([]);
     expect(clusterOf(text).hosts[0]?.fe_env).toEqual({
@@ -43,7 +43,7 @@ describe('environment variables', () => {
     expectDiagnostics(saidOf(`fe_env: { ${name}: a }`), ['8:23 E_ENVIRONMENT']);
   });
 
-  it('of the compiler are all refused: an env file would replace the value', () => {
+  it("that the compiler writes to env files are all reserved, because they would replace the user's value", () => {
     const of = cluster({ hosts: [host('192.168.1.10', { fe: fe(), be: [be()] })] });
     const [machine] = of.hosts;
     if (machine === undefined) throw new Error('no host');

@@ -5,8 +5,8 @@ import { schemaKeys } from '#compiler/schema/keys.ts';
 import { everyKey, shared } from './every-key.ts';
 import { read } from './reading.ts';
 
-describe('a file with every key', () => {
-  it('is a cluster about which nothing is said but that one key has no effect', () => {
+describe('a cluster.yaml that uses every key', () => {
+  it('compiles with only the warning that StarRocks ignores `capacity`', () => {
     expect(new Set(read(everyKey).diagnostics.map(({ code }) => code))).toEqual(new Set(['W_STORAGE_CAPACITY']));
     expect(read(everyKey).cluster?.hosts[2]).toMatchObject({
       maintenance: true,
@@ -16,11 +16,11 @@ describe('a file with every key', () => {
     });
   });
 
-  it('has every key', () => {
+  it('really contains every key of the schema', () => {
     for (const { name, path } of schemaKeys()) expect(everyKey + shared, path).toMatch(new RegExp(`\\b${name}:`));
   });
 
-  it('becomes a message, never an exception, whatever is done to it', () => {
+  it('yields diagnostics, never an exception, after any random damage', () => {
     const places = fc.nat({ max: everyKey.length });
     const pieces = fc.oneof(
       fc.string({ maxLength: 8 }),

@@ -87,18 +87,18 @@ function valuesOf(node: unknown, reference: SchemaNode, path: Value['path'] = []
 describe.each([
   ['with BEs', everyKey, 100],
   ['on object storage', shared, 5],
-])('every value of a file %s', (_what, clean, least) => {
+])('the values of a cluster.yaml %s', (_what, clean, least) => {
   const file = parseDocument(clean);
   const values = valuesOf(file.contents, schema);
   for (const [index, { path }] of values.entries()) file.setIn(path, `VALUE-${index}-`);
   const text = file.toString({ lineWidth: 0 });
   const rounds = Array.from({ length: Math.max(...values.map(({ forms }) => forms.length)) }, (_, round) => round);
 
-  it('is looked at', () => {
+  it('are found in sufficient number for this test', () => {
     expect(values.length).toBeGreaterThanOrEqual(least);
   });
 
-  it.each(rounds)('may have another form of its kind (%i)', round => {
+  it.each(rounds)('mean the same in their alternative spellings (round %i)', round => {
     const written = text.replaceAll(/["']?VALUE-(\d+)-["']?/g, (_, index: string) => {
       const { forms, value } = values[Number(index)] ?? { forms: [], value: '' };
       return forms[round % forms.length] ?? value;

@@ -3,8 +3,8 @@ import { saidOf, withHost } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 import { compiled } from './reading.ts';
 
-describe('names that containers must know', () => {
-  it('are handed to a script that writes them, on the machines that have some', () => {
+describe('extra_hosts entries', () => {
+  it('are passed to a startup script in the container, only on the machines that have any', () => {
     const text = withHost('extra_hosts: { namenode.internal: 192.168.1.50, nn6: "fe80::1" }');
     const { texts, servicesOf, clusterJson } = compiled(text);
     expect(servicesOf('192.168.1.13')['starrocks-be'].command).toEqual([
@@ -26,7 +26,7 @@ describe('names that containers must know', () => {
     ['namenode: nn.internal', '8:38 E_EXTRA_HOSTS'],
     ['"a b": 192.168.1.50', '8:28 E_EXTRA_HOSTS'],
     ['LocalHost: 192.168.1.50', '8:28 E_EXTRA_HOSTS'],
-  ])('are refused where nobody could look them up: %s', (line, expected) => {
+  ])('are refused if the name or the address is invalid: %s', (line, expected) => {
     expectDiagnostics(saidOf(`extra_hosts: { ${line} }`), [expected]);
   });
 });

@@ -15,8 +15,8 @@ const mounts = ({ volumes }: { volumes: readonly string[] }) =>
     }),
   );
 
-describe('folders of one’s own', () => {
-  it('are mounted where StarRocks looks, each instance of a BE at its own', () => {
+describe('custom folders under `folders`', () => {
+  it('are mounted at the paths that StarRocks uses, with separate folders for each BE instance', () => {
     const { fileOf, servicesOf, clusterJson } = compiled(`${withHost('be: { count: 2 }')}defaults: { ${folders} }\n`);
     const fe = mounts(servicesOf('192.168.1.10')['starrocks-fe']);
     expect(fe.get('/opt/starrocks/fe/meta')).toBe('/data/fe/meta');
@@ -34,7 +34,7 @@ describe('folders of one’s own', () => {
     expect(uses).toContainEqual(['state-copy', '/data/fe/meta.state']);
   });
 
-  it('are known to a deploy also where no FE is: metadata that lies there forbids a second cluster', () => {
+  it('list fe_meta in cluster.json even for a host without an FE, so that a deploy finds old metadata there', () => {
     const metaOf = (text: string) => compiled(text).clusterJson.hosts.map(host => host.fe_meta);
     expect(metaOf(`${withHost('')}defaults: { ${folders} }\n`)).toEqual([
       undefined,
@@ -53,21 +53,24 @@ describe('folders of one’s own', () => {
     ['be_log: /opt/starrocks-ha/log', '8:32 E_STORAGE_SHARED @ 5:5'],
     ['fe_log: /data/a, be_log: /data/a', '8:49 E_STORAGE_SHARED @ 8:32'],
     ['fe_meta: /data/a, fe_log: /data/a.state', '8:50 E_STORAGE_SHARED @ 8:33'],
-  ])('are refused where they would be lost, or in the way: %s', (written, expected) => {
-    expectDiagnostics(saidOf(`folders: { ${written} }`), [expected]);
-  });
+  ])(
+    'are refused if they are relative, temporary, system folders or overlap another folder: %s',
+    (written, expected) => {
+      expectDiagnostics(saidOf(`folders: { ${written} }`), [expected]);
+    },
+  );
 
-  it('are no data folders: a BE empties that for spilled data', () => {
+  it('may not use a storage folder as be_spill, because a BE empties its spill folder', () => {
     const line = 'defaults: { be: { storage: [{ path: /data/be }] }, folders: { be_spill: /data/be } }';
     expect(diagnose(withLine(line))).toEqual([expect.stringContaining('`/data/be` of BE 0 is also a folder of BE 0.')]);
   });
 
-  it('for spilled data are not inside the data, where a BE puts them anyway', () => {
+  it('may not put be_spill inside a storage folder, where a BE spills by default', () => {
     const line = 'defaults: { be: { storage: [{ path: /data/be }] }, folders: { be_spill: /data/be/spill } }';
     expect(diagnose(withLine(line))).toEqual([expect.stringContaining('or leave `be_spill` out: a BE then spills')]);
   });
 
-  it('may lie in the home of root, where some mount their disks', () => {
+  it('may be below /root, but not /root itself', () => {
     expect(saidOf('folders: { fe_meta: /root/nas/fe }')).toEqual([]);
     expect(saidOf('folders: { fe_meta: /root }')).toEqual([
       expect.stringContaining('`/root` is shared with other programs.'),
@@ -78,7 +81,7 @@ describe('folders of one’s own', () => {
     ['fe_conf: { meta_dir: /data/fe }', 'folders.fe_meta'],
     ['fe_conf: { audit_log_dir: /data/log }', 'folders.fe_log'],
     ['be_conf: { spill_local_storage_dir: /nvme }', 'folders.be_spill'],
-  ])('are named by the message for %s', (conf, key) => {
+  ])('are suggested by the error message for %s', (conf, key) => {
     expect(saidOf(`${conf}`)).toEqual([expect.stringContaining(`as \`${key}\``)]);
   });
 });

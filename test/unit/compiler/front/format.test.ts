@@ -15,30 +15,30 @@ function written(text: string): string {
 
 const filesOf = (text: string) => compile({ file: 'cluster.yaml', text, previous: null }).files;
 
-it('a text stays if its clean form would mean something else', () => {
+it('`format` refuses to rewrite a file if the result would mean something else', () => {
   const wrong = (text: string) => ({ text: text.replace('5m', '5'), steps: [] });
   const input = { file: 'cluster.yaml', text: withLine('timeouts: { ssh: 5m }'), previous: undefined };
   expect(formatClusterYaml(input, wrong)).toEqual({ outcome: 'would differ' });
 });
 
-describe('a value with an anchor', () => {
+describe('formatting a value with a YAML anchor', () => {
   it.each([
     withLine('timeouts: { query: &slow 30s }\ndefaults: { fe_conf: { qe_slow_log_ms: *slow } }'),
     withLine('monitoring: *watch').replace('- 192.168.1.12', '- &watch 192.168.1.12'),
     withLine('allow_outage: &flag yes\ndefaults: { fe_env: { FLAG: *flag } }'),
-  ])('stays where its uses differ: %#', text => {
+  ])('leaves it unchanged if its aliases would need different spellings: %#', text => {
     expect(written(text)).toBe(text);
   });
 
-  it('is written where they agree', () => {
+  it('rewrites it if all its aliases need the same spelling', () => {
     expect(written(withLine('timeouts: { query: &slow 1m, ssh: *slow }'))).toContain('&slow 60,');
   });
 });
 
-describe('each machine of a range', () => {
+describe('expanding a range of hosts with `format`', () => {
   const first = '192.168.1.10-12';
 
-  it('gets the keys of the range', () => {
+  it('gives each host the keys of the range', () => {
     expect(written(withHosts(first, '{ address: 192.168.1.20-21, fe: no }'))).toBe(
       `${three}  - { address: 192.168.1.20, fe: none }\n  - { address: 192.168.1.21, fe: none }\n`,
     );
@@ -48,16 +48,16 @@ describe('each machine of a range', () => {
     );
   });
 
-  it('gets the line end of the file', () => {
+  it('keeps the line endings of the file', () => {
     expect(written(withHosts(first).replaceAll('\n', '\r\n'))).toBe(three.replaceAll('\n', '\r\n'));
   });
 
-  it('may have a name', () => {
+  it('also works for host names such as db[08:10]', () => {
     const names = (...hosts: string[]): string => withHosts(...hosts).replace('192.168.1.10', 'db08');
     expect(written(names('db[08:10]'))).toBe(names('db08', 'db09', 'db10'));
   });
 
-  it('shows an error that the range did not', () => {
+  it('fails if a host would then be listed twice', () => {
     expect(formatted(withHosts(first, '192.168.1.11'))).toMatchObject({
       outcome: 'would fail',
       errors: [{ code: 'E_ADDRESS_DUPLICATE' }],
@@ -71,7 +71,7 @@ it.each([
   ['E_FILE_ENCODING', Buffer.from(withLine('allow_outage: yes # größer'), 'latin1')],
   ['E_UNKNOWN_KEY', withLine('allow_outage: yes\ncolour: red')],
   ['E_TYPE', three.replace(/hosts:.*/s, 'hosts: |\n  192.168.1.10 # rack one\n  192.168.1.11\n')],
-])('a file with %s has no clean form', (code, text) => {
+])('`format` fails on a file with the error %s', (code, text) => {
   expect(formatted(text)).toMatchObject({
     outcome: 'fails',
     errors: expect.arrayContaining([expect.objectContaining({ code })]),
@@ -141,7 +141,7 @@ const files = fc
     return [three.replace(/hosts:.*/s, hosts), ...lines, ''].join('\n').replaceAll('\n', lineEnd);
   });
 
-it('any file compiles to the same afterwards, and keeps its comments and line ends', () => {
+it('`format` keeps the compiled output, the comments and the line endings of any file', () => {
   const comments = (text: string): string[] => text.match(/#[^\r\n]*/g) ?? [];
   const lineEnds = (text: string): Set<string> => new Set(text.match(/\r*\n/g));
   let changed = 0;

@@ -6,10 +6,10 @@ import { withLine } from './diagnose.ts';
 import { meanings, places } from './meanings.ts';
 import { meaningOf } from './reading.ts';
 
-describe.each(meanings)('%s: %s', (place, clean, forms) => {
+describe.each(meanings)('the canonical value (%s: %s)', (place, clean, forms) => {
   const file = places[place] ?? (() => '');
 
-  it.each(forms)('is what %s means, also once it is formatted', form => {
+  it.each(forms)('may also be written as %s, and means the same after `format`', form => {
     const text = file(form);
     const { cluster, errors, taken } = meaningOf(text);
     expect(errors).toEqual([]);
@@ -38,7 +38,7 @@ it.each([
     'line 9: read file:///etc/hadoop/… as /etc/hadoop/core-sit…; see `npm run format`',
   ],
   ['allow_outage: "true"', 'line 8: read "true" as true; see `npm run format`'],
-])('the line about what was read shows the difference: %s', (line, told) => {
+])('the notice about a non-canonical spelling shows the part that differs: %s', (line, told) => {
   expect(summarizeSpellingFixes(meaningOf(withLine(line)).taken, withLine(line))).toBe(told);
 });
 
@@ -47,7 +47,7 @@ it.each([
   ['CPUs', '0-7, 16-23'],
   ['name of a variable', '${S3_KEY}'],
   ['name of a variable', '${{ secrets.S3_KEY }}'],
-])('between braces, %s: %s means what it means in quotes', (place, form) => {
+])('in a YAML flow mapping, an unquoted value (%s: %s) means the same as in quotes', (place, form) => {
   const [bare = '', quoted = ''] = [form, `"${form}"`].map(value => places[place]?.(value));
   const { cluster } = meaningOf(quoted);
   expect(cluster).not.toBeNull();
@@ -55,7 +55,7 @@ it.each([
   expect(meaningOf(formatClusterYamlWithoutVerifying(bare))).toEqual({ cluster, errors: [], taken: [] });
 });
 
-it('a variable of a container is what the file says', () => {
+it('environment values such as True, 007 and 1e3 are kept exactly as written', () => {
   const env = 'A: True, B: 007, C: 1e3, D: "yes", E: FALSE, F: no';
   const { cluster, taken } = meaningOf(withLine(`defaults: { be_env: { ${env} } }`));
   expect([cluster?.hosts[0]?.be_env, taken]).toEqual([
@@ -64,7 +64,7 @@ it('a variable of a container is what the file says', () => {
   ]);
 });
 
-describe('what is not clear is refused', () => {
+describe('an ambiguous or malformed value is refused', () => {
   it.each<[keyof typeof places, string]>([
     ['truth', 'maybe'],
     ['truth', '2'],
@@ -123,18 +123,18 @@ defaults:
 `);
   });
 
-  it('writes the machines of a range in brackets too', () => {
+  it('expands an address range inside a bracketed list too', () => {
     expect(formatClusterYamlWithoutVerifying('hosts: [192.168.1.1, "192.168.1.[10:12]"]\n')).toBe(
       'hosts: [192.168.1.1, 192.168.1.10, 192.168.1.11, 192.168.1.12]\n',
     );
   });
 
-  it('changes nothing in a clean file', () => {
+  it('changes nothing in a file that is already canonical', () => {
     for (const [place, clean] of meanings)
       expect(formatClusterYamlWithoutVerifying(places[place]?.(clean) ?? '')).toBe(places[place]?.(clean));
   });
 
-  it('gives a file with nothing left to write, whatever stands in it', () => {
+  it('leaves no non-canonical spelling behind and keeps the meaning, for any value', () => {
     const value = fc.oneof(
       fc.constantFrom(...meanings.flatMap(([, clean, forms]) => [clean, ...forms])),
       fc.stringMatching(/^[0-9A-Za-z .:%/_-]{1,12}$/).map(text => JSON.stringify(text)),

@@ -193,20 +193,23 @@ const kinds: Readonly<Record<string, Kind>> = {
   },
 };
 
-it.each(Object.entries(kinds))('%s is refused after a slip, or means what a person reads', (_name, kind) => {
-  const { clean, file = String, found, meaning, ofFound = meaning } = kind;
-  let taken = 0;
-  fc.assert(
-    fc.property(fc.oneof({ arbitrary: slipped(clean), weight: 9 }, clean), text => {
-      const { cluster } = read(file(JSON.stringify(text)));
-      if (cluster === null) return;
-      taken += 1;
-      // A comma or a semicolon at the end is left from a list.
-      const meant = meaning(text.replace(/[ ,;]+$/, ''));
-      expect(meant).toBeDefined();
-      expect(ofFound(String(found(cluster)))).toEqual(meant);
-    }),
-    { numRuns: 100 },
-  );
-  expect(taken).toBeGreaterThan(0);
-});
+it.each(Object.entries(kinds))(
+  'a value (%s) with a random typo is either refused or read as a person would read it',
+  (_name, kind) => {
+    const { clean, file = String, found, meaning, ofFound = meaning } = kind;
+    let taken = 0;
+    fc.assert(
+      fc.property(fc.oneof({ arbitrary: slipped(clean), weight: 9 }, clean), text => {
+        const { cluster } = read(file(JSON.stringify(text)));
+        if (cluster === null) return;
+        taken += 1;
+        // A comma or a semicolon at the end is left from a list.
+        const meant = meaning(text.replace(/[ ,;]+$/, ''));
+        expect(meant).toBeDefined();
+        expect(ofFound(String(found(cluster)))).toEqual(meant);
+      }),
+      { numRuns: 100 },
+    );
+    expect(taken).toBeGreaterThan(0);
+  },
+);

@@ -4,7 +4,7 @@ import { refusedNext } from './follow-hint.ts';
 import { read } from './reading.ts';
 
 // `diagnose` follows the hints of every file in these tests. This shows that it would notice one that leads nowhere.
-it('a hint that proposes what the next check refuses is found', () => {
+it('the test helper that follows hints notices a hint that leads to another error', () => {
   const text = withLine('defaults: { be_conf: { small_file_dir: /opt/starrocks/be/small } }');
   const { diagnostics } = read(text);
   const [one] = diagnostics;
@@ -18,11 +18,11 @@ it('a hint that proposes what the next check refuses is found', () => {
 it.each([
   ['role: be', 'Write `fe: none`.'],
   ['role: leader', 'Write `fe: follower`.'],
-])('%s: %s', (keys, hint) => {
+])('a host entry with `%s` gets the hint: %s', (keys, hint) => {
   expect(diagnose(withHost(keys).replace('fe: none, ', '')).join('\n')).toContain(` | ${hint}`);
 });
 
-it('a location with a blank after its colon is shown without', () => {
+it('a location label with a space after its colon gets a hint without the space', () => {
   const text = withHost('').replace(
     '{ address: 192.168.1.13, fe: none,  }',
     'address: 192.168.1.13\n    labels:\n      location: rack: r1',
@@ -75,13 +75,13 @@ it.each([
   expect(diagnose(text)).toEqual([expect.stringContaining(said)]);
 });
 
-it('the way out for the folder of UDFs compiles', () => {
+it('a UDF folder that is set with user_function_dir and mounted with be_files compiles', () => {
   expect(diagnose(withLine('defaults: { be_conf: { user_function_dir: /udf }, be_files: { /udf: /udf } }'))).toEqual(
     [],
   );
 });
 
-it('a whole number with an exponent needs no hint', () => {
+it('a conf value with an exponent, such as 1E11, is accepted and written as a whole number', () => {
   const key = 'storage_flood_stage_left_capacity_bytes';
   const { cluster } = read(withLine(`defaults: { be_conf: { ${key}: 1E11 } }`));
   expect(cluster?.hosts[0]?.be[0]?.conf).toEqual({ [key]: '100000000000' });

@@ -11,8 +11,8 @@ const imagesOf = (images: string) => {
   return { names, login: clusterJson.registry_login };
 };
 
-describe('a registry', () => {
-  it('has all images under their usual names, but those with a name of their own', () => {
+describe('images.registry', () => {
+  it('is put in front of every default image name, but not of an image that is set explicitly', () => {
     const { names, login } = imagesOf('{ registry: "harbor.internal/hub", be: "other:5000/be:3.3.18" }');
     expect(names.map(name => name.replace(/:[^:/]*$/, ''))).toEqual([
       'harbor.internal/hub/starrocks/fe-ubuntu',
@@ -28,7 +28,7 @@ describe('a registry', () => {
     expect(diagnose(withLine('images: { registry: "[fd00:5]:5000" }'))).toEqual([expect.stringContaining('neither')]);
   });
 
-  it('gets the login, whose password is a variable; without a registry, Docker Hub does', () => {
+  it('is the target of images.login, which defaults to Docker Hub and takes its password from a variable', () => {
     const login = 'login: { user: ci, password: REGISTRY_TOKEN }';
     const wanted = { user: 'ci', password_env: 'REGISTRY_TOKEN' };
     expect(imagesOf(`{ ${login} }`).login).toEqual({ registry: 'docker.io', ...wanted });
@@ -38,7 +38,7 @@ describe('a registry', () => {
   });
 });
 
-it('digits behind a colon are a tag, and a port only in front of a path', () => {
+it('in an image name, digits after a colon are a tag, or a port if a path follows', () => {
   expect(imagesOf('{ fe: k:2, be: mirror:5000/k:2 }').names.slice(0, 2)).toEqual(['k:2', 'mirror:5000/k:2']);
   expectDiagnostics(diagnose(withLine('images: { fe: mirror:5000/k }')), ['8:15 E_IMAGE']);
   expect(diagnose(withLine('images: { fe: k:2:3 }'))).toEqual([expect.stringContaining('is not an image reference')]);

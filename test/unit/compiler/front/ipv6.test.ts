@@ -14,7 +14,7 @@ const yaml = (third = 'fd00::c', more = '', version = '4.1.8'): string =>
 const filesOf = (text: string): Record<string, string> => Object.fromEntries(compiled(text).texts);
 
 describe('machines with IPv6 addresses', () => {
-  it('have their role by the same rule, in folders that Windows can have', () => {
+  it('get their FE roles as IPv4 hosts do, and folder names without colons, which Windows forbids', () => {
     const files = filesOf(yaml());
     expect(files['hosts/fd00++a/starrocks-fe.env']).toMatch(/^HOST_IP=fd00::a\nFE_INDEX=0\n/);
     expect(files['hosts/fd00++b/starrocks-fe.env']).toMatch(/^HOST_IP=fd00::b\nFE_INDEX=1\n/);
@@ -28,7 +28,7 @@ describe('machines with IPv6 addresses', () => {
       });
   });
 
-  it('stand in brackets in front of every port, in every file', () => {
+  it('are written in brackets before a port, in every generated file', () => {
     const more = 'monitoring: { host: fd00::c }\nclients: { hosts: [fd00::a, fd00::b], address: fd00::f }\n';
     const lines = Object.values(filesOf(yaml('fd00::c', more))).flatMap(text => text.split('\n'));
     const bare = /fd00::.:\d|(\$1|_IP|_HOST):\$|\$1 ":"/;
@@ -37,11 +37,11 @@ describe('machines with IPv6 addresses', () => {
   });
 
   it.each(['FD00::C', 'fd00:0:0:0:0:0:0:c', 'fd00:0000::000c', 'fd00::c/64', '"[fd00::c]"', '"[fd00::c]:9050"'])(
-    'get the short form, which a BE compares as text, for %s',
+    'get the canonical short address, which a BE compares as text, when written as %s',
     written => expect(filesOf(yaml(written))).toEqual(filesOf(yaml())),
   );
 
-  it('have the form that Node and the C library print, whichever groups are zero', () => {
+  it('get the same canonical address that Node prints, whichever groups are zero', () => {
     const group = fc.oneof(fc.constant(0), fc.nat(0xffff)).map(number => number.toString(16).padStart(4, '0'));
     fc.assert(
       fc.property(fc.array(group, { minLength: 6, maxLength: 6 }), groups => {
@@ -65,15 +65,15 @@ describe('machines with IPv6 addresses', () => {
     ['"[fd00::c]:2222"', '7:5 E_ADDRESS'],
     ['[fd00::c]', '7:5 E_ADDRESS'],
     ['FD00:0::B', '7:5 E_ADDRESS_DUPLICATE @ 6:5'],
-  ])('are no machine as %s', (written, expected) => {
+  ])('are refused if the address is reserved, malformed or a duplicate: %s', (written, expected) => {
     expectDiagnostics(diagnose(yaml(written)), [expected]);
   });
 
-  it('are the only ones with a prefix of three digits', () => {
+  it('may have the suffix /128, unlike IPv4 addresses', () => {
     expect(['fd00::c/128', '10.0.0.3/128'].map(parseIpAddress)).toEqual(['fd00::c', undefined]);
   });
 
-  it('stand beside no IPv4 addresses', () => {
+  it('cannot be mixed with IPv4 addresses', () => {
     expectDiagnostics(diagnose(yaml('10.0.0.3')), ['7:5 E_ADDRESS_IPV6']);
     expectDiagnostics(diagnose(yaml().replaceAll('fd00::a', '10.0.0.1').replace('fd00::b', '10.0.0.2')), [
       '7:5 E_ADDRESS_IPV6',
@@ -83,7 +83,7 @@ describe('machines with IPv6 addresses', () => {
     ]);
   });
 
-  it('have no location, because StarRocks cannot set one', () => {
+  it('may not have a location label, because StarRocks cannot set one', () => {
     expectDiagnostics(diagnose(yaml('{ address: fd00::c, labels: { location: "rack:r1" } }')), ['7:45 E_ADDRESS_IPV6']);
   });
 

@@ -10,7 +10,7 @@ const said = (release: string, defaults: string): string[] => saidOf(defaults, r
 
 const CMS = '-XX:+CMSClassUnloadingEnabled -XX:CMSInitiatingOccupancyFraction=80';
 
-describe('JVM options that the release does not know', () => {
+describe('JVM options that the Java version of the StarRocks release does not know', () => {
   it('are refused for an FE, all at once, with the line to write', () => {
     expect(said('4.0.16', `fe_java_options: -XX:SurvivorRatio=8 ${CMS}`)).toEqual([
       `8:30 E_VALUE Java 17, which runs StarRocks 4.0, does not start with \`-XX:+CMSClassUnloadingEnabled\` and \`-XX:CMSInitiatingOccupancyFraction=80\`. | Write \`fe_java_options: -XX:SurvivorRatio=8\`.`,
@@ -18,7 +18,7 @@ describe('JVM options that the release does not know', () => {
     expect(said('4.0.16', `fe_java_options: ${CMS}`)).toEqual([expect.stringContaining('| Delete the line.')]);
   });
 
-  it('are refused with the release that brings another Java, and not before', () => {
+  it('are refused only for releases whose Java lacks them', () => {
     expect(said('3.4.10', `fe_java_options: ${CMS}`)).toEqual([]);
     expect(said('3.5.20', `fe_java_options: ${CMS}`)).toEqual([expect.stringContaining('E_VALUE Java 17')]);
     expect(said('3.4.10', 'fe_java_options: -XX:+UseNUMA -XX:SoftMaxHeapSize=4g')).toEqual([
@@ -28,7 +28,7 @@ describe('JVM options that the release does not know', () => {
     ]);
   });
 
-  it('pass with the option that makes the JVM ignore them', () => {
+  it('are accepted together with -XX:+IgnoreUnrecognizedVMOptions', () => {
     expect(said('4.1.8', `fe_java_options: ${CMS} -XX:+IgnoreUnrecognizedVMOptions`)).toEqual([]);
   });
 
@@ -38,12 +38,12 @@ describe('JVM options that the release does not know', () => {
     ]);
   });
 
-  it('are refused for an FE that shares its line with the BEs by an alias', () => {
+  it('are refused for an FE even if it shares them with the BEs through a YAML alias', () => {
     const { diagnostics } = read(withDefaults(`fe_java_options: &jvm ${CMS}, be_java_options: *jvm`, '4.1.8'));
     expect(diagnostics.map(({ code }) => code)).toContain('E_VALUE');
   });
 
-  it('are refused in the variables that every JVM reads, where no shell reads the rest', () => {
+  it('are also refused in JAVA_TOOL_OPTIONS, where shell characters are allowed', () => {
     expect(said('4.1.8', 'fe_env: { JAVA_TOOL_OPTIONS: "-Da=* -Dhttp.nonProxyHosts=a|b" }')).toEqual([]);
     for (const name of ['JAVA_TOOL_OPTIONS', '_JAVA_OPTIONS'])
       expect(said('4.1.8', `fe_env: { ${name}: -Xmx1g }`)).toEqual([
@@ -55,7 +55,7 @@ describe('JVM options that the release does not know', () => {
   });
 });
 
-describe('an option in a form with which no JVM starts', () => {
+describe('a malformed JVM option', () => {
   it.each([
     ['-XX:UseStringDeduplication', '-XX:+UseStringDeduplication'],
     ['-XX:UseStringDeduplication=false', '-XX:-UseStringDeduplication'],
@@ -68,7 +68,7 @@ describe('an option in a form with which no JVM starts', () => {
       '-XX:G1NewSizePercent=5 -XX:+UnlockExperimentalVMOptions',
       '-XX:+UnlockExperimentalVMOptions -XX:G1NewSizePercent=5',
     ],
-  ])('%s → %s', (wrong, right) => {
+  ])('%s is refused with the correction %s', (wrong, right) => {
     for (const key of ['fe_java_options', 'be_java_options']) {
       expect(said('4.1.8', `${key}: ${wrong}`)).toEqual([
         expect.stringMatching(new RegExp(`E_VALUE .*Write \`${key}: ${right.replaceAll('+', '\\+')}\`\\.$`)),
@@ -85,7 +85,7 @@ describe('an option in a form with which no JVM starts', () => {
   });
 });
 
-it('a file without a release has no such findings', () => {
+it('JVM options are not checked if the StarRocks version is invalid', () => {
   expect(diagnose(`${three.replace('3.3.18', 'x')}defaults: { fe_java_options: ${CMS} }\n`)).toHaveLength(1);
 });
 
@@ -95,9 +95,9 @@ const [, version = '0'] = /version "(\d+)/.exec(java().stderr ?? '') ?? [];
 const major = Number(version);
 
 describe.skipIf(!RELEASE_SERIES.some(series => series.javaVersion === major))(
-  `the Java of this machine (${version})`,
+  `the check of JVM options, compared with the installed Java (${version})`,
   () => {
-    it('has no option that we refuse', () => {
+    it('refuses none of the options that this Java lists', () => {
       const unlocked = ['-XX:+UnlockDiagnosticVMOptions', '-XX:+UnlockExperimentalVMOptions'];
       const printed = execFileSync(PROGRAM, [...unlocked, '-XX:+PrintFlagsFinal', '-version'], { encoding: 'utf8' });
       const flags = [...printed.matchAll(/^ *(\w+) (\w+) +:?= *(\S*)/gm)].map(([, type, name = '', value = '']) =>
@@ -126,13 +126,13 @@ describe.skipIf(!RELEASE_SERIES.some(series => series.javaVersion === major))(
       '-XX:MaxMetaspaceSize=1g',
       '-XX:+PrintGCDetails',
       '-XX:SurvivorRatio=8',
-    ])('takes or refuses %s as we say', option => {
+    ])('accepts or refuses %s as this Java does', option => {
       expect(jvmOptionProblems([option], major).length).toBe(java(option).status === 0 ? 0 : 1);
     });
   },
 );
 
-it('there is a column for the Java of every release', () => {
+it('the table of JVM options covers the Java version of every StarRocks release', () => {
   const columns = [11, 17, 21];
   expect(RELEASE_SERIES.map(({ name }) => javaVersionOf(`${name}.0`)).filter(one => !columns.includes(one))).toEqual(
     [],

@@ -3,8 +3,8 @@ import { renderFeConf } from '#compiler/emit/conf.ts';
 import { saidOf } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 
-describe('how long logs stay', () => {
-  it('is up to the user, for every log of an FE', () => {
+describe('log retention settings', () => {
+  it('are accepted for every log of an FE', () => {
     const lines = [
       'log_roll_size_mb: 1024, sys_log_roll_num: 90, sys_log_delete_age: 3d, sys_log_roll_interval: HOUR',
       'audit_log_roll_num: 90, audit_log_delete_age: 90d, audit_log_roll_interval: DAY, audit_log_enable_compress: false',
@@ -13,7 +13,7 @@ describe('how long logs stay', () => {
     expect(saidOf(`fe_conf: { ${lines.join(', ')} }`)).toEqual([]);
   });
 
-  it('replaces the line of the compiler: an FE would take the last of two', () => {
+  it("replace the compiler's default line in fe.conf instead of adding a second one", () => {
     const text = renderFeConf({ audit_log_delete_age: '90d' });
     expect(text.match(/^audit_log_delete_age = .*$/gm)).toEqual(['audit_log_delete_age = 90d']);
   });
@@ -25,11 +25,11 @@ describe('how long logs stay', () => {
     ['sys_log_roll_interval: WEEK', '8:47 E_FORMAT'],
     ['sys_log_roll_num: 0', '8:42 E_FORMAT'],
     ['log_roll_size_mb: 1K', '8:42 E_FORMAT'],
-  ])('is refused where an FE would not start, or not log: %s', (line, expected) => {
+  ])('are refused with a value with which an FE would not start or not log: %s', (line, expected) => {
     expectDiagnostics(saidOf(`fe_conf: { ${line} }`), [expected]);
   });
 
-  it('has other keys for a BE than for an FE', () => {
+  it('are checked against different keys for a BE and for an FE', () => {
     expect(saidOf('be_conf: { sys_log_roll_num: 5, sys_log_roll_mode: TIME-DAY }')).toEqual([]);
     expectDiagnostics(saidOf('be_conf: { sys_log_delete_age: 7d }'), ['8:24 W_CONF_KEY']);
     expect(saidOf('be_conf: { sys_log_roll_mode: SIZE-GB-1 }')).toEqual([
@@ -45,14 +45,14 @@ describe('the log level', () => {
     ['fe_conf', 'warning', '`warning` is not a log level of an FE, which would not start. | Write `WARN`.'],
     ['be_conf', 'DEBUG', '| Write `INFO`, `WARNING`, `ERROR`, `FATAL`.'],
     ['fe_conf', '3', '| Write `DEBUG`, `INFO`, `WARN`, `ERROR`, `FATAL`.'],
-  ])('of %s is not %s', (file, level, message) => {
+  ])('in %s is refused if it is %s', (file, level, message) => {
     const [only, ...more] = saidOf(`${file}: { sys_log_level: ${level} }`);
     expect(only).toContain('E_FORMAT');
     expect(only).toContain(message);
     expect(more).toEqual([]);
   });
 
-  it('is written as each of them reads it', () => {
+  it('is accepted as WARN for an FE and as warning for a BE', () => {
     expect(saidOf('fe_conf: { sys_log_level: WARN }, be_conf: { sys_log_level: warning }')).toEqual([]);
   });
 });

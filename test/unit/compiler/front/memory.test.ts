@@ -15,7 +15,7 @@ function memoryOf(keys: string) {
   };
 }
 
-describe('memory of a machine whose size nobody wrote', () => {
+describe('a machine without resources.memory', () => {
   it.each([
     ['FE and BE', 'fe: follower', 4096, [['70%', 0]]],
     [
@@ -42,13 +42,13 @@ describe('memory of a machine whose size nobody wrote', () => {
     ['a heap of its own', 'resources: { fe_heap: 12G }', 12288, [['70%', 0]]],
     ['a limit of its own', 'be: { mem_limit: 50G }', 4096, [['50G', 0]]],
     ['amounts as the JVM writes them', 'resources: { fe_heap: 1536m }, be: { mem_limit: 50g }', 1536, [['50G', 0]]],
-  ])('%s', (_name, keys, heap_mib, be) => {
+  ])('gets the expected FE heap and BE mem_limit with %s', (_name, keys, heap_mib, be) => {
     expect(memoryOf(keys)).toMatchObject({ heap_mib, be });
   });
 });
 
-describe('BEs on CPUs of their own', () => {
-  it('have those of their instance, or else those of the machine', () => {
+describe('BEs with a cpuset', () => {
+  it('use the cpuset of their instance, or else that of the machine', () => {
     const be = 'be: { count: 3, cpuset: 0-7, instances: [{}, { cpuset: "8-15,24-31" }] }';
     const text = withHosts('192.168.1.10', '192.168.1.11', `{ address: 192.168.1.12, ${be} }`);
     const { cluster } = read(text);
@@ -59,7 +59,7 @@ describe('BEs on CPUs of their own', () => {
 describe('BEs on the memory of a NUMA node', () => {
   const machine = (keys: string) => withHosts('192.168.1.10', '192.168.1.11', `{ address: 192.168.1.12, ${keys} }`);
 
-  it('have the nodes of their instance, or else those of the machine, as its FE', () => {
+  it('use the memory_nodes of their instance, or else those of the machine, as the FE does', () => {
     const be = 'be: { count: 3, mem_limit: 40G, instances: [{ memory_nodes: 0 }, { memory_nodes: "1" }] }';
     const text = machine(`${be}, resources: { memory_nodes: "0, 1" }`);
     const { servicesOf, clusterJson } = compiled(text);
@@ -77,7 +77,7 @@ describe('BEs on the memory of a NUMA node', () => {
     expect(clusterJson.hosts[1]?.be[0]).not.toHaveProperty('memory_nodes');
   });
 
-  it('need an amount, because a share would be one of all memory', () => {
+  it('need an absolute mem_limit or resources.memory, because a percentage would refer to all memory', () => {
     const said = (keys: string) => diagnose(machine(keys));
     const share = /E_MEMORY On 192\.168\.1\.12, `mem_limit` is a share of all memory, .* NUMA node 1\./;
     expect(said('be: { memory_nodes: 1 }')).toEqual([expect.stringMatching(share)]);
@@ -87,8 +87,8 @@ describe('BEs on the memory of a NUMA node', () => {
   });
 });
 
-describe('memory of a machine with resources.memory', () => {
-  it('is a quarter, at most 8 GiB, for the heap, and whole G up to nine tenths for the BE', () => {
+describe('resources.memory of a machine', () => {
+  it('gives a quarter, at most 8 GiB, to the FE heap, and the rest up to nine tenths to the BE in whole GiB', () => {
     expect(memoryOf('resources: { memory: 64G }')).toEqual({ heap_mib: 8192, fe: 15 * gib, be: [['49G', 56 * gib]] });
     expect(memoryOf('resources: { memory: 16G }')).toEqual({ heap_mib: 4096, fe: 6 * gib, be: [['10G', 12 * gib]] });
   });
@@ -100,16 +100,16 @@ describe('memory of a machine with resources.memory', () => {
     ]);
   });
 
-  it('is counted in M below one G', () => {
+  it('gives a BE mem_limit in M if that is below 1G', () => {
     expect(memoryOf('resources: { memory: 1G }').be).toEqual([['665M', 768 * 2 ** 20]]);
   });
 
-  it('is nine tenths for a BE alone, and all for the container of either alone', () => {
+  it('gives a lone BE nine tenths as mem_limit, and the container of a lone FE or BE everything', () => {
     expect(memoryOf('fe: none, resources: { memory: 64G }').be).toEqual([['57G', 64 * gib]]);
     expect(memoryOf('be: none, resources: { memory: 64G }')).toEqual({ heap_mib: 8192, fe: 64 * gib, be: [] });
   });
 
-  it('is what a percentage is of', () => {
+  it('is the base for a mem_limit that is given as a percentage', () => {
     expect(memoryOf('resources: { memory: 64G }, be: { mem_limit: 80% }').be).toEqual([['51G', 56 * gib]]);
   });
 });

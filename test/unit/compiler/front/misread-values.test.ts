@@ -54,13 +54,13 @@ describe('a value that would be misread', () => {
     expect([cluster === null, diagnostics.map(one => one.code)]).toEqual([false, [code]]);
   });
 
-  it('is not repeated if it may be a secret', () => {
+  it('is not printed in the message if it may be a secret', () => {
     const text = withSecret('AKIAIOSFODNN7EXAMPLE');
     const { diagnostics } = read(text);
     expect(JSON.stringify(diagnostics) + renderForTerminal(diagnostics, text, 'never')).not.toContain('AKIA');
   });
 
-  it('is taken where StarRocks reads it too', () => {
+  it('is not suspected in spellings and sizes that StarRocks reads correctly', () => {
     const be = 'disable_storage_page_cache: TRUE, datacache_disk_size: 50.5G, storage_page_cache_limit: 20%';
     expect(saidOf(`fe_conf: { enable_auth_check: no }, be_conf: { ${be} }`)).toEqual([]);
     const largest = 'qe_max_connection: 2147483647, qe_slow_log_ms: 9223372036854775807';

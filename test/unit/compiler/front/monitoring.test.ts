@@ -13,7 +13,7 @@ const quiet = (text: string) => {
 };
 
 describe('monitoring', () => {
-  it('needs the address of a host, which may carry nothing else', () => {
+  it('needs only the address of a host, which need not run an FE or BE', () => {
     const watched = quiet(withHost(alone) + WATCHED);
     expect(watched?.images).toMatchObject({
       prometheus: 'prom/prometheus:v3.13.7',
@@ -72,7 +72,7 @@ describe('monitoring', () => {
   });
 
   it.each(['smtp_auth_password_file: /etc/alertmanager/password', 'opsgenie_api_url: https://api.opsgenie.com/'])(
-    'takes what is no secret: %s',
+    'accepts an Alertmanager line that holds no secret: %s',
     line => {
       expect(diagnose(withConfig(line))).toEqual([]);
     },

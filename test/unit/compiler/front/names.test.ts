@@ -8,8 +8,8 @@ const yaml = (master: string, ...hosts: string[]) =>
 const errors = (master: string, ...hosts: string[]) =>
   meaningOf(yaml(master, ...hosts)).errors.map(one => `${one.line}:${one.column} ${one.code} ${one.message}`);
 
-describe('machines with names', () => {
-  it('have their role by the same rule, and files that say the name', () => {
+describe('hosts given by name instead of IP address', () => {
+  it('get their FE roles as other hosts do, and generated files that use the name', () => {
     const { fileOf, clusterJson } = compiled(yaml('db-1.internal', 'db-1.internal', 'db-2.internal', 'db-3.internal'));
     expect(clusterJson.hosts.map(({ address, ssh }) => [address, ssh.host])).toEqual(
       ['db-1.internal', 'db-2.internal', 'db-3.internal'].map(name => [name, name]),
@@ -22,7 +22,7 @@ describe('machines with names', () => {
     expect(fileOf('db-2.internal', 'run/bin/fe-entrypoint.sh')).toContain('--host_type FQDN');
   });
 
-  it('stand beside no addresses: the fewer ones are named, with what to write', () => {
+  it('cannot be mixed with IP addresses: the error points at the minority', () => {
     expectDiagnostics(errors('db-1', 'db-1', 'db-2', '10.0.0.3'), ['7:5 E_ADDRESS_NAME']);
     expectDiagnostics(errors('10.0.0.1', '10.0.0.1', '10.0.0.2', 'db-3'), ['7:5 E_ADDRESS_NAME']);
   });
@@ -34,7 +34,7 @@ describe('machines with names', () => {
     ['"10.20"', 'E_ADDRESS'],
     ['-db', 'E_ADDRESS'],
     ['db_2..internal', 'E_ADDRESS'],
-  ])('are no machine as %s', (name, code) => {
+  ])('are refused if the name is invalid, loopback or a duplicate: %s', (name, code) => {
     expect(errors('db-1', 'db-1', name, 'db-3').map(one => one.split(' ')[1])).toEqual([code]);
   });
 });

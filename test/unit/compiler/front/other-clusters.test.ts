@@ -32,7 +32,7 @@ describe('two clusters of one repository', () => {
     );
   });
 
-  it('may have the same private addresses in networks of their own', () => {
+  it('may use the same private address behind different bastions', () => {
     const through = (bastion: string) => `{ address: 192.0.2.1, ssh: { bastion: { host: ${bastion} } } }`;
     expect(beside([through('a.example')], [through('b.example')])).toEqual([]);
     expect(beside([through('a.example')], [through('a.example')])).toHaveLength(1);

@@ -68,7 +68,7 @@ describe('allocation of ports', () => {
     );
   });
 
-  it('changes nothing when it is asked twice, and says nothing the second time', () => {
+  it('gives the same ports on a second run, without any notice', () => {
     fc.assert(
       fc.property(shapes, written, (shape, fe) => {
         const first = allocate(shape, undefined, fe);
@@ -78,7 +78,7 @@ describe('allocation of ports', () => {
     );
   });
 
-  it('moves nobody’s port when a host, or the last BE of a host, goes', () => {
+  it('moves no other port when a host, or the last BE of a host, is removed', () => {
     fc.assert(
       fc.property(shapes, written, fc.nat(), fc.boolean(), (shape, fe, choice, whole) => {
         const before = allocate(shape, undefined, fe);
@@ -97,7 +97,7 @@ describe('allocation of ports', () => {
     );
   });
 
-  it('moves nobody’s port when a host comes, wherever it is written', () => {
+  it('moves no port when a host is added anywhere in the list', () => {
     fc.assert(
       fc.property(shapes, fc.nat(), fc.integer({ min: 0, max: 5 }), (shape, choice, count) => {
         const before = allocate(shape);
@@ -109,7 +109,7 @@ describe('allocation of ports', () => {
     );
   });
 
-  it('keeps a moved port when what it gave way to is gone', () => {
+  it('keeps a moved port after the conflict that moved it is gone', () => {
     const http = { http_port: { value: 8040, at } };
     const shape: Shape = [{ address: '10.0.0.1', fe: true, count: 1 }];
     const first = allocate(shape, undefined, http);
@@ -118,7 +118,7 @@ describe('allocation of ports', () => {
   });
 });
 
-describe('the previous cluster.json', () => {
+describe('port allocation with a previous cluster.json', () => {
   const portsIn = (text: string, previous: unknown) => read(text, previous).cluster;
 
   it('keeps ports of FEs and BEs that cluster.yaml no longer writes', () => {
@@ -131,7 +131,7 @@ describe('the previous cluster.json', () => {
     expect(cluster?.hosts.map(({ be }) => be[0]?.ports.be_port)).toEqual([9060, 19060, 9060]);
   });
 
-  it('gives way to what cluster.yaml writes', () => {
+  it('prefers a port that cluster.yaml sets', () => {
     const previous = { hosts: [{ address: '192.168.1.12', be: [{ index: 0, ports: { be_port: 19060 } }] }] };
     const text = withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, ports: { be_port: 9061 } }');
     expect(portsIn(text, previous)?.hosts[2]?.be[0]?.ports.be_port).toBe(9061);
@@ -143,7 +143,7 @@ describe('the previous cluster.json', () => {
     expectDiagnostics(diagnose(text, previous), ['7:48 E_PORT_COLLISION @ 7:16']);
   });
 
-  it('gives an allocated BE port no other place when an FE comes to want it', () => {
+  it('reports a collision instead of moving an allocated BE port that an FE now needs', () => {
     const previous = { hosts: [{ address: '192.168.1.12', be: [{ index: 0, ports: { brpc_port: 9030 } }] }] };
     expectDiagnostics(diagnose(three, previous), ['7:5 E_PORT_COLLISION @ 7:5']);
   });
@@ -166,13 +166,13 @@ describe('the previous cluster.json', () => {
         ],
       },
     ],
-  ])('may be %s', (_name, previous) => {
+  ])('falls back to the default ports if that file holds %s', (_name, previous) => {
     const cluster = portsIn(three, previous);
     expect(cluster).toEqual(portsIn(three, undefined));
   });
 });
 
-it('the ports are StarRocks’ own, in its own names', () => {
+it("the port keys of cluster.yaml have StarRocks' own names", () => {
   expect([...fePortNames, ...bePortNames]).toEqual([
     'http_port',
     'rpc_port',

@@ -88,7 +88,7 @@ const places = [...new Map(placesIn(file, schema).map(place => [`${place.path[0]
 let proposals = 0;
 
 it.each(places.map(place => [place.path.join('.'), place] as const))(
-  'a text that a hint proposes for %s compiles, and means the same',
+  'the correction that a hint proposes for a mistyped %s compiles and means what was intended',
   (_name, { path, slips }) => {
     const data = fileWith(path);
     const meant = meaningOf(stringify(data)).cluster;
@@ -108,6 +108,6 @@ it.each(places.map(place => [place.path.join('.'), place] as const))(
   },
 );
 
-it('many hints have proposed a text', () => {
+it('the tests of proposed corrections have covered more than 40 hints', () => {
   expect(proposals).toBeGreaterThan(40);
 });

@@ -11,8 +11,8 @@ const proxiesOf = (text: string) => {
 
 const proxy = { address: null, port: 3306, http_port: 8080, hosts: ['192.168.1.12', '192.168.1.13'] };
 
-describe('clients', () => {
-  it('needs the addresses of hosts, which may carry nothing else', () => {
+describe('the `clients` setting (HAProxy)', () => {
+  it('needs only the addresses of hosts, which need not run an FE or BE', () => {
     expect(proxiesOf(`${withHost('be: none')}clients: { hosts: [192.168.1.12, 192.168.1.13] }\n`)).toEqual([
       null,
       null,
@@ -43,7 +43,7 @@ describe('clients.address', () => {
     expect(addresses).toEqual(['192.168.1.100', '192.168.1.100', undefined]);
   });
 
-  it('is none that a machine has', () => {
+  it('is refused if it is the address of one of the machines', () => {
     const said = (address: string) =>
       `E_CLIENTS_ADDRESS \`clients.address\` is ${address}, which belongs to a machine. | ${free}`;
     expect(diagnose(withLine(line('192.168.1.12')))).toEqual([`8:21 ${said('192.168.1.12')}`]);
@@ -57,15 +57,15 @@ describe('clients.address', () => {
     ['127.0.0.5', '8:21 E_CLIENTS_ADDRESS'],
     ['192.168.1.255', '8:21 E_ADDRESS_RESERVED'],
     ['fd00::1', '8:21 E_CLIENTS_ADDRESS'],
-  ])('is not %s', (address, expected) => {
+  ])('is refused if it is %s', (address, expected) => {
     expectDiagnostics(diagnose(withLine(line(`"${address}"`))), [expected]);
   });
 
-  it('needs two machines', () => {
+  it('is refused with fewer than two proxy hosts', () => {
     expectDiagnostics(diagnose(withLine(line('192.168.1.100', '192.168.1.10'))), ['8:21 E_CLIENTS_ADDRESS']);
   });
 
-  it('has an image from `images.registry`, unless it has one of its own', () => {
+  it('takes its keepalived image from `images.registry`, unless `images.keepalived` is set', () => {
     const imageOf = (images: string) => read(withLine(`images: { ${images} }`)).cluster?.images.keepalived;
     expect(imageOf('registry: mirror.internal')).toBe('mirror.internal/osixia/keepalived:2.3.4');
     expect(imageOf('registry: mirror.internal, keepalived: own/vrrp:1')).toBe('own/vrrp:1');

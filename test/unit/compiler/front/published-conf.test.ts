@@ -10,7 +10,7 @@ const proposed = (diagnostic = ''): string => /\| .*?(?:Write|machine:) `([^`]+)
 const bucket = (properties: string, secrets = 'aws.s3.access_key: ID, aws.s3.secret_key: KEY'): string =>
   `shared_data: { location: s3://lake/a, properties: { aws.s3.region: eu-west-1, ${properties} }, secrets: { ${secrets} } }\n`;
 
-describe('object storage in fe.conf', () => {
+describe('object storage settings in fe_conf', () => {
   it.each([
     [
       'aws_s3_path: lake/a, aws_s3_region: eu-west-1, aws_s3_use_instance_profile: true',
@@ -29,7 +29,7 @@ describe('object storage in fe.conf', () => {
       `{ location: s3://lake${folder}, properties: { aws.s3.region: eu-west-1, aws.s3.use_instance_profile: true } }`,
     ]),
     ['cloud_native_storage_type: HDFS, cloud_native_hdfs_url: "hdfs://nn:9000/a"', '{ location: hdfs://nn:9000/a }'],
-  ])('gets the `shared_data` that compiles: %s', (lines, shared) => {
+  ])('get a hint with an equivalent `shared_data` block that compiles: %s', (lines, shared) => {
     const [first, ...others] = said(`fe_conf: { run_mode: shared_data, ${lines} }`);
     expect(proposed(first)).toBe(`shared_data: ${shared}`);
     expect([first, ...others].join()).not.toMatch(/hunter2|fe_secrets/);
@@ -39,7 +39,7 @@ describe('object storage in fe.conf', () => {
   it.each([
     ['azure_blob_sas_token', 'azure.blob.sas_token: AZURE_BLOB_SAS_TOKEN'],
     ['aws_s3_access_key', 'aws.s3.access_key: AWS_S3_ACCESS_KEY'],
-  ])('the secret %s is refused, and sent to `shared_data`', (name, entry) => {
+  ])('the secret %s is refused, with a hint to use `shared_data.secrets`', (name, entry) => {
     expect(said(`fe_conf: { ${name}: hunter2 }`)).toEqual([
       expect.stringMatching(`E_CONF_SECRET .*\`shared_data.secrets\` takes \`${entry}\``),
       expect.stringContaining('W_CONF_KEY'),
@@ -49,19 +49,22 @@ describe('object storage in fe.conf', () => {
   it.each([
     ['shared_nothing', ''],
     ['shared_data', bucket('')],
-  ])('`run_mode: %s` may go where the file says the same', (mode, more) => {
+  ])('`run_mode: %s` gets a hint to delete the line if cluster.yaml implies that mode already', (mode, more) => {
     expect(said(`fe_conf: { run_mode: ${mode} }`, more)).toEqual([expect.stringContaining('| Delete the line:')]);
   });
 
-  it.each(['shared_data', 'SHARED_DATA', 'shared-data'])('`run_mode: %s` is never only deleted', mode => {
-    expect(said(`fe_conf: { run_mode: ${mode} }`)).toEqual([expect.not.stringMatching(/delete/i)]);
-  });
+  it.each(['shared_data', 'SHARED_DATA', 'shared-data'])(
+    '`run_mode: %s` without `shared_data` never gets a hint to just delete the line',
+    mode => {
+      expect(said(`fe_conf: { run_mode: ${mode} }`)).toEqual([expect.not.stringMatching(/delete/i)]);
+    },
+  );
 
   it.each([
     ['fe_conf: { cloud_native_storage_type: S3, aws_s3_path: lake/a }', '`cloud_native_storage_type` and 1 more line'],
     ['fe_conf: { gcp_gcs_path: lake/a }', 'location: gs://lake/a'],
     ['fe_secrets: { aws_s3_secret_key: KEY }', '`aws_s3_secret_key` describes object storage'],
-  ])('is a warning without `shared_data`: %s', (lines, part) => {
+  ])('cause a warning without `shared_data`: %s', (lines, part) => {
     expect(said(lines)).toEqual([expect.stringMatching(/W_CONF_KEY .* keeps its tables on BEs\./)]);
     expect(said(lines)[0]).toContain(part);
   });
@@ -81,12 +84,12 @@ describe('object storage in fe.conf', () => {
     ['fe_conf: { aws_s3_region: eu-west-1 }', 'Delete the line'],
     ['fe_conf: { aws_s3_path: lake/a/ }', 'Delete the line'],
     ['fe_conf: { cloud_native_storage_type: S3 }', 'Delete the line'],
-  ])('beside `shared_data`, %s: %s', (line, hint) => {
+  ])('beside `shared_data`, %s gets the hint: %s', (line, hint) => {
     expect(said(line, bucket('aws.s3.use_instance_profile: true', ''))).toEqual([expect.stringContaining(`| ${hint}`)]);
   });
 });
 
-it.each(['shared_data', 'backup'])('a switch of the bucket of `%s` is true or false', key => {
+it.each(['shared_data', 'backup'])('a boolean S3 property under `%s` must be true or false', key => {
   expect(said('', bucket('aws.s3.enable_path_style_access: maybe').replace('shared_data', key))).toEqual([
     expect.stringContaining('| Write `true` or `false`.'),
   ]);
@@ -97,7 +100,7 @@ it.each([
   ['aws.s3.use_instance_profile: No, aws.s3.use_aws_sdk_default_behavior: "false"', 1],
   ['aws.s3.use_instance_profile: false, aws.s3.use_aws_sdk_default_behavior: true', 0],
   ['aws.s3.use_instance_profile: false, aws.s3.use_web_identity_token_file: true', 0],
-])('a login that is switched off is none: %s', (properties, errors) => {
+])('an S3 login method that is set to false does not count as a login: %s', (properties, errors) => {
   const refusal = expect.stringContaining('Nothing says how the cluster logs in');
   expect(said('', bucket(properties, ''))).toEqual(Array(errors).fill(refusal));
 });
@@ -106,7 +109,7 @@ it.each([
   ['be: none', [expect.stringMatching(/W_SHARED_DATA .* \| Write `cn: none`/)]],
   ['be: none, cn: none', []],
   ['be: none, cn: true', []],
-])('on object storage, a host with %s', (keys, expected) => {
+])('with `shared_data`, `be: none` on a host causes a warning only if `cn` is not set: %s', (keys, expected) => {
   const text = three.replace('- 192.168.1.12', `- { address: 192.168.1.12, ${keys} }`);
   expect(diagnose(text + bucket(''))).toEqual(expected);
 });
@@ -118,7 +121,7 @@ it.each([
   ['be_conf: { sys_log_dir: /opt/starrocks/be/log }', 'folders.be_log'],
   ['be_conf: { storage_root_path: /opt/starrocks/be/storage }', 'be.storage'],
   ['be_conf: { spill_local_storage_dir: /opt/starrocks/be/spill }', 'folders.be_spill'],
-])('%s may be a folder of the machine: %s', (line, key) => {
+])('the conf line %s gets a hint to set the folder on the machine as %s', (line, key) => {
   expect(said(line)).toEqual([expect.stringContaining(`the folder on the machine as \`${key}\`.`)]);
 });
 
@@ -135,7 +138,7 @@ describe('JVM options with several faults get one message with the line to write
     ['be', '-Xmx 2g', '-Xmx2g'],
     ['fe', '-Xmx8g -XX:+UseZGC -Xss4m', '-Xss4m'],
     ['be', '-Xmx2g --add-opens java.base/java.lang=ALL-UNNAMED', '-Xmx2g --add-opens=java.base/java.lang=ALL-UNNAMED'],
-  ])('%s: %s', (kind, options, right) => {
+  ])('for the %s: %s', (kind, options, right) => {
     const key = `${kind}_java_options`;
     for (const line of [`${key}: "${options}"`, `${kind}_conf: { JAVA_OPTS: "${options}" }`]) {
       expect(said(line).map(proposed)).toEqual([`${key}: ${right}`]);
@@ -144,7 +147,7 @@ describe('JVM options with several faults get one message with the line to write
     expect(said(`${key}: ${right}`)).toEqual([]);
   });
 
-  it('which names an option that it cannot keep, and shows no password', () => {
+  it('and the message names an option that it had to drop, and hides passwords', () => {
     expect(said('fe_conf: { JAVA_OPTS: "-Dx.password=hunter2 -Da=b|c" }')).toEqual([
       expect.stringMatching(/`fe_java_options: -Dx\.password=…`.* leaves out `-Da=b\|c`.*`JAVA_TOOL_OPTIONS`/),
     ]);
@@ -171,7 +174,7 @@ describe('a file that a JVM option names', () => {
   });
 
   it.each(['-Djavax.net.ssl.trustStore=/etc/ssl/certs/java/cacerts', '-Dzookeeper.root=/hbase'])(
-    'is not %s',
+    'causes no warning if the image has it or the value is not a file: %s',
     option => {
       expect(said(`fe_java_options: ${option}`)).toEqual([]);
     },
@@ -184,7 +187,7 @@ it.each([
   ['4.0', '4.0.16'],
   ['"v3.4"', '3.4.10'],
   ['latest', '4.1.8'],
-])('the version %s gets a release of its own series: %s', (written, release) => {
+])('the inexact version %s is refused with a matching release as the example: %s', (written, release) => {
   expect(diagnose(withVersion(written))).toEqual([expect.stringContaining(`for example \`${release}\`.`)]);
 });
 
@@ -192,7 +195,7 @@ it.each([
   ['fe_env', '[TZ=UTC, A=1]', '{ TZ: UTC, A: 1 }'],
   ['fe_conf', 'qe_max_connection = 10', '{ qe_max_connection: 10 }'],
   ['be_java_options', '[-Xss4m, -ea]', '"-Xss4m -ea"'],
-])('%s: %s gets its own values in the right form', (key, wrong, right) => {
+])('%s: %s is refused with a hint that has the same values in the right syntax', (key, wrong, right) => {
   expect(said(`${key}: ${wrong}`).map(proposed)).toEqual([right]);
   expect(said(`${key}: ${right}`)).toEqual([]);
 });

@@ -53,7 +53,7 @@ const plainHost = (address: string) => ({
   monitoring: null,
 });
 
-describe('a file of three addresses', () => {
+describe('a minimal cluster.yaml with three addresses', () => {
   it('is a cluster with every default', () => {
     expect(clusterOf(three)).toMatchObject({
       name: 'analytics',
@@ -85,7 +85,7 @@ describe('a file of three addresses', () => {
     });
   });
 
-  it('has nothing said about it', () => {
+  it('causes no diagnostics', () => {
     expect(diagnose(three)).toEqual([]);
   });
 
@@ -105,7 +105,7 @@ describe('a file of three addresses', () => {
     expect(clusterOf(text)).toEqual(clusterOf(three));
   });
 
-  it('is the sample at the top of the repository, which editors check against the schema', () => {
+  it('equals the sample cluster.yaml of the repository, which points editors to the schema', () => {
     const sample = readFileSync('cluster.yaml', 'utf8');
     expect(clusterOf(sample)).toEqual(clusterOf(three.replace('3.3.18', '4.1.8')));
     expect(sample.split('\n').slice(0, 2)).toEqual([
@@ -115,7 +115,7 @@ describe('a file of three addresses', () => {
   });
 });
 
-describe('places in the file', () => {
+describe('the positions of diagnostics', () => {
   it('do not move with a byte order mark or CRLF', () => {
     const wrong = withHosts('192.168.1.10', 'db-2', '192.168.1.12');
     expect(diagnose(`\ufeff${wrong.replaceAll('\n', '\r\n')}`)).toEqual(diagnose(wrong));
@@ -136,8 +136,8 @@ describe('places in the file', () => {
   });
 });
 
-describe('what hosts share', () => {
-  it('comes from defaults, and a host overrides it key by key', () => {
+describe('the `defaults` of cluster.yaml', () => {
+  it('apply to every host, and a host overrides them key by key', () => {
     const text = `${withHosts(
       '{ address: 192.168.1.10, fe: follower }',
       '192.168.1.11',
@@ -159,7 +159,7 @@ describe('what hosts share', () => {
     expect([plain?.labels.location, plain?.deploy_dir]).toEqual(['rack:r1', '/srv/sr']);
   });
 
-  it('makes thirty machines with three FEs one line of policy and thirty entries', () => {
+  it('let thirty machines with three FEs be written as one `fe: none` line and thirty entries', () => {
     const entries = Array.from({ length: 30 }, (_, host) => `192.168.1.1${String(host).padStart(2, '0')}`).map(
       (address, host) => (host < 3 ? `{ address: ${address}, fe: follower }` : address),
     );
@@ -173,14 +173,14 @@ describe('what hosts share', () => {
     expect(diagnose(text)).toEqual([]);
   });
 
-  it('hides a default BE behind be: none, and lays a BE over a default of none', () => {
+  it('with `be: none` give a BE only to hosts that declare one', () => {
     const text = `${withHosts('192.168.1.10', '{ address: 192.168.1.11, be: { count: 1 } }', '{ address: 192.168.1.12, be: { mem_limit: 40G } }')}defaults: { be: none }\ndefault_replication_num: 2\n`;
     expect(clusterOf(text).hosts.map(({ be }) => be.map(({ mem_limit }) => mem_limit))).toEqual([[], ['70%'], ['40G']]);
   });
 });
 
 describe('the long form of a host', () => {
-  it('has instances with folders, limits and ports of their own', () => {
+  it('may have BE instances with their own folders, limits and ports', () => {
     const host = fourth(
       'be: { mem_limit: 30%, instances: [{ storage: [{ path: /d1/be, medium: SSD, capacity: 2T }, { path: /d2/be }] }, { storage: [{ path: /d3/be }], mem_limit: 20G, ports: { be_port: 19060 } }] }, ports: { be_port: 9160 }',
     );
@@ -214,16 +214,16 @@ describe('the long form of a host', () => {
   });
 });
 
-describe('values of the whole cluster', () => {
+describe('the cluster-wide settings', () => {
   it.each([
     ['true', 'STARROCKS_PASSWORD'],
     ['ANALYTICS_ROOT', 'ANALYTICS_ROOT'],
     ['false', null],
-  ])('reads password: %s as %s', (written, expected) => {
+  ])('map `password: %s` to the environment variable %s', (written, expected) => {
     expect(clusterOf(withVersion(`3.3.18, password: ${written}`)).password_env).toBe(expected);
   });
 
-  it('needs one line for a user of its own, who always has a password', () => {
+  it('imply a password when a custom StarRocks user is set', () => {
     expect(clusterOf(withVersion('3.3.18, user: starrocks_ha'))).toMatchObject({
       user: 'starrocks_ha',
       password_env: 'STARROCKS_PASSWORD',
@@ -233,7 +233,7 @@ describe('values of the whole cluster', () => {
     );
   });
 
-  it('takes a candidate for a release, a digest, and other timeouts', () => {
+  it('accept a release candidate, an image digest and custom timeouts', () => {
     const digest = `reg:5000/be@sha256:${'a'.repeat(64)}`;
     const cluster = clusterOf(
       `${withVersion('3.5.0-rc01')}images: { be: "${digest}" }\ntimeouts: { lock: 5 }\nallow_outage: true\nkafka_host: kafka.internal:9092\n`,
@@ -243,7 +243,7 @@ describe('values of the whole cluster', () => {
     expect([cluster.allow_outage, cluster.kafka_host]).toEqual([true, 'kafka.internal:9092']);
   });
 
-  it('takes the value of a renamed key', () => {
+  it('accept a key under its former name', () => {
     expect(clusterOf(withLine('replication_num: 2')).default_replication_num).toBe(2);
     expect(fourth('ports: { webserver_port: 8041, heartbeat_port: 9051 }')?.be[0]?.ports).toMatchObject({
       be_http_port: 8041,
@@ -251,7 +251,7 @@ describe('values of the whole cluster', () => {
     });
   });
 
-  it('takes loopback where all hosts are loopback, and temporary folders there', () => {
+  it('accept loopback addresses and folders in /tmp if all hosts are loopback', () => {
     const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3'].map(
       address => `{ address: ${address}, deploy_dir: /tmp/sandbox/${address} }`,
     );
@@ -272,7 +272,7 @@ describe('many hosts', () => {
     expect(clusterOf(text).hosts.map(({ address }) => address)).toEqual(all);
   });
 
-  it('have a slip that was made at all of them told once, with the lines', () => {
+  it('with the same mistake cause one error that lists the lines', () => {
     const wrong = withHosts(...addresses(3000).map(address => `${address}.1`));
     expectDiagnostics(
       diagnose(wrong).filter(line => line.includes('E_ADDRESS ')),

@@ -8,8 +8,8 @@ import { read } from './reading.ts';
 const diagnosticsOf = (text: string): Diagnostic[] => read(text).diagnostics;
 const onTerminal = (text: string): string => renderForTerminal(diagnosticsOf(text), text, 'never');
 
-describe('on a terminal', () => {
-  it('a diagnostic is a sentence, the line with a caret, and what to do', () => {
+describe('diagnostics on a terminal', () => {
+  it('show a sentence, the source line with a caret, and what to do', () => {
     expect(onTerminal(withLine('defaults: { ports: { edit_log_prot: 9010 } }'))).toBe(
       [
         'error[E_UNKNOWN_KEY]: `ports` has no key `edit_log_prot`.',
@@ -26,7 +26,7 @@ describe('on a terminal', () => {
     );
   });
 
-  it('names both places', () => {
+  it('show both lines of a duplicate', () => {
     expect(onTerminal(withHosts('192.168.1.10', '192.168.1.11', '192.168.1.11'))).toContain(
       ['7 |   - 192.168.1.11', '  |     ^^^^^^^^^^^^', '6 |   - 192.168.1.11', '  |     - first written here'].join(
         '\n',
@@ -34,16 +34,16 @@ describe('on a terminal', () => {
     );
   });
 
-  it('counts what there is', () => {
+  it('end with the number of errors and warnings', () => {
     const text = `${withHosts('192.168.1.10', 'db-2').replace('3.3.18', 'latest')}replication_num: 2\n`;
     expect(onTerminal(text)).toMatch(/\n2 errors, 2 warnings\.\n$/);
   });
 
-  it('says nothing of a file without faults', () => {
+  it('are empty for a valid file', () => {
     expect(onTerminal(three)).toBe('');
   });
 
-  it('has colour only where it is asked for', () => {
+  it('are coloured only on request', () => {
     const diagnostics = diagnosticsOf(withLine('zzz: 1'));
     expect(renderForTerminal(diagnostics, withLine('zzz: 1'), 'always')).toContain(
       '\x1b[91merror[E_UNKNOWN_KEY]\x1b[0m',
@@ -51,7 +51,7 @@ describe('on a terminal', () => {
     expect(onTerminal(withLine('zzz: 1'))).not.toContain('\x1b');
   });
 
-  it('does not repeat a password, whatever else is wrong with its line', () => {
+  it('never show a password, whatever else is wrong with its line', () => {
     const shown = onTerminal(withVersion('latest, password: hunter2, x: 1'));
     const stars = '*'.repeat('hunter2, x: 1 }'.length);
     expect(shown).toContain(`2 | starrocks: { version: latest, password: ${stars}\n`);
@@ -64,22 +64,22 @@ describe('on a terminal', () => {
     ['fe_conf: { ssl_keystore_password: Geheim123 }', 'fe_conf: { ssl_keystore_password: '],
     ['fe_conf: { some_setting: AKIAIOSFODNN7EXAMPLE }', 'fe_conf: { some_setting: '],
     ['fe_conf: { ldap_admin_pwd: Geheim123, http_port: 1 }', 'fe_conf: { ldap_admin_pwd: '],
-  ])('masks the secret in `%s`', (written, shown) => {
+  ])('mask the secret in `%s`', (written, shown) => {
     const text = onTerminal(`${withVersion('4.1.8')}defaults: { ${written} }\n`);
     expect(text).toContain(`defaults: { ${shown}***`);
     expect(text).not.toMatch(/Geheim123|AKIAIOS/);
   });
 
-  it('shows a line in which the password is only named', () => {
+  it("do not mask a line that only names the password's variable", () => {
     expect(onTerminal(withVersion('latest, password: ROOT_PW'))).toContain('password: ROOT_PW }');
   });
 
-  it('cuts a line that is too long around the place', () => {
+  it('shorten a very long source line around the error', () => {
     const text = withLine(`# \nkafka_host: [${'x, '.repeat(5000)}]`);
     for (const line of onTerminal(text).split('\n')) expect(line.length).toBeLessThan(200);
   });
 
-  it('keeps control characters of the file away from the terminal', () => {
+  it('contain no control characters from the file', () => {
     expect(onTerminal(`cluster: \x1b[31mred\n`)).not.toContain('\x1b');
     expect(onTerminal(three.replace('analytics', '"\\e[31m"').replace('192.168.1.11', '"\\e]0;x\\a"'))).not.toMatch(
       /(?!\n)\p{Cc}/u,
@@ -87,8 +87,8 @@ describe('on a terminal', () => {
   });
 });
 
-describe('as annotations', () => {
-  it('a diagnostic is a workflow command at its line', () => {
+describe('diagnostics as GitHub annotations', () => {
+  it('are workflow commands with the file, line and column', () => {
     const annotations = renderAsAnnotations(diagnosticsOf(withHosts('192.168.1.10', '192.168.1.11', 'db-3')));
     expect(annotations).toMatch(
       /^::error file=cluster.yaml,line=7,endLine=7,col=5,endColumn=9,title=.*\(E_ADDRESS_NAME\)::/,
@@ -96,7 +96,7 @@ describe('as annotations', () => {
     expect(annotations).toMatchSnapshot();
   });
 
-  it('no text of the file ends the command or begins another', () => {
+  it('escape text from the file, so that it cannot inject another workflow command', () => {
     const [diagnostic] = diagnosticsOf(withLine('zzz: 1'));
     if (diagnostic === undefined) throw new Error('no diagnostic');
     const hostile = { ...diagnostic, file: 'a,line=1:b\n::error::', message: '100%\r\n::set-output name=x::y' };
@@ -106,13 +106,13 @@ describe('as annotations', () => {
     expect(written).toContain('::100%25%0D%0A::set-output name=x::y');
   });
 
-  it('has the runner’s word for each severity', () => {
+  it("use GitHub's word for each severity", () => {
     const text = withHosts('192.168.1.10', '{ address: 192.168.1.11, be: { count: 2 } }');
     expect(renderAsAnnotations(diagnosticsOf(text)).match(/^::\w+/gm)).toEqual(['::warning', '::warning', '::notice']);
   });
 });
 
-it('as JSON, diagnostics are what they are', () => {
+it('diagnostics rendered as JSON keep all their fields', () => {
   const diagnostics = diagnosticsOf(withHosts('192.168.1.10', '192.168.1.11', '192.168.1.11'));
   expect(JSON.parse(renderAsJson(diagnostics))).toEqual({ diagnostics });
   expect(diagnostics[0]).toMatchObject({
@@ -127,6 +127,6 @@ it.each([
   ['Query_Port', 'query_port'],
   ['http', undefined],
   ['x'.repeat(1000), undefined],
-])('%s is most likely %s', (word, expected) => {
+])('the spelling suggestion for the key %s is %s', (word, expected) => {
   expect(nearestMatch(word, ['http_port', 'query_port', 'edit_log_port'])).toBe(expected);
 });

@@ -13,14 +13,14 @@ const rewritten = (text: string, wanted: Partial<PortsToWrite>): string => {
 const be = (address: string, ports: PortsToWrite['be'][number]['ports'], index = 0) => ({ address, index, ports });
 
 describe('ports written into cluster.yaml', () => {
-  it('make a plain address the long form, with its comment kept', () => {
+  it('turn a plain address entry into a mapping, and keep its comment', () => {
     const text = three.replace('- 192.168.1.11\n', '- 192.168.1.11       # rack 2\n');
     expect(rewritten(text, { be: [be('192.168.1.11', { be_port: 9061, brpc_port: 8061 })] })).toBe(
       text.replace('- 192.168.1.11 ', '- { address: 192.168.1.11, ports: { be_port: 9061, brpc_port: 8061 } } '),
     );
   });
 
-  it('go into the long form in one line', () => {
+  it('are added to a host entry that is a one-line mapping', () => {
     const text = withHosts(
       '{ address: 192.168.1.10 }',
       '{ address: 192.168.1.11, ports: {} } # x',
@@ -38,7 +38,7 @@ describe('ports written into cluster.yaml', () => {
     );
   });
 
-  it('go into the long form in many lines', () => {
+  it('are added to a host entry that is a multi-line mapping', () => {
     const text = withHosts(
       'address: 192.168.1.10 # the first\n    ports:\n      be_port: 9060 # as ever\n    fe: follower',
       'address: 192.168.1.11',
@@ -57,14 +57,14 @@ describe('ports written into cluster.yaml', () => {
     );
   });
 
-  it('go under an empty key', () => {
+  it('fill an empty `ports:` key', () => {
     const text = withHosts('address: 192.168.1.10\n    ports:\n    fe: follower');
     expect(rewritten(text, { be: [be('192.168.1.10', { be_port: 9061 })] })).toBe(
       text.replace('ports:\n', 'ports: { be_port: 9061 }\n'),
     );
   });
 
-  it('of FEs go into defaults, which come to stand before the hosts', () => {
+  it('go into `defaults` for FEs, which is created above `hosts` if it is missing', () => {
     expect(rewritten(three, { fe: { http_port: 8031 } })).toBe(
       three.replace('hosts:', 'defaults: { ports: { http_port: 8031 } }\nhosts:'),
     );
@@ -78,7 +78,7 @@ describe('ports written into cluster.yaml', () => {
     );
   });
 
-  it('of further BEs go to their instances', () => {
+  it('go into `be.instances` for the second and later BEs of a host', () => {
     const text = withHosts(
       '{ address: 192.168.1.10, be: { count: 3 } }',
       'address: 192.168.1.11\n    be:\n      instances:\n        - {}\n        - storage: [{ path: /d2/be }] # new disk',
@@ -95,7 +95,7 @@ describe('ports written into cluster.yaml', () => {
     );
   });
 
-  it('take the old name where the file has it', () => {
+  it('keep the former name of a port key if the file uses it', () => {
     const text = withHosts('{ address: 192.168.1.10, ports: { webserver_port: 8040 } }');
     expect(rewritten(text, { be: [be('192.168.1.10', { be_http_port: 8041 })] })).toBe(text.replace('8040', '8041'));
   });
@@ -107,7 +107,7 @@ describe('ports written into cluster.yaml', () => {
     );
   });
 
-  it('are left to a person where hosts share a value, where defaults have instances, and where the host is unknown', () => {
+  it('are reported as not written for an aliased mapping, instances in `defaults`, or an unknown host', () => {
     const shared = withHosts(
       '{ address: 192.168.1.10, ports: &p { be_port: 1 } }',
       '{ address: 192.168.1.11, ports: *p }',
@@ -120,7 +120,7 @@ describe('ports written into cluster.yaml', () => {
     ]);
   });
 
-  it('are what the compiler reads then, and everything else is as before', () => {
+  it('are read back by the compiler, and nothing else changes', () => {
     const hosts = fc.array(fc.constantFrom('plain', 'flow', 'block', 'two', 'ports'), { minLength: 1, maxLength: 6 });
     const entry = (kind: string, address: string): string =>
       ({

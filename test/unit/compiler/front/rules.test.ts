@@ -253,8 +253,8 @@ const cases: readonly [string, string, ...string[]][] = [
   ],
 ];
 
-describe('a file that a rule speaks about', () => {
-  it.each(cases)('%s', (_name, text, ...expected) => {
+describe('a cluster.yaml that breaks a validation rule', () => {
+  it.each(cases)('gets the expected diagnostics for %s', (_name, text, ...expected) => {
     expectDiagnostics(diagnose(text), expected);
   });
 });
@@ -269,7 +269,7 @@ const compiled = [
 ].filter(([, key]) => !FREE.test(key));
 
 it.each([...compiled, ['fe_conf', 'big_query_log_dir'] as const])(
-  '%s may not set %s, which is compiled',
+  '%s may not set %s, which the compiler writes itself',
   (conf, key) => {
     expect(saidOf(`${conf}: { ${key}: 1 }`)).toEqual([
       expect.stringContaining(`E_CONF_KEY \`${key}\` is written by the compiler`),

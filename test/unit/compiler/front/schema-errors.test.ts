@@ -75,7 +75,7 @@ const cases: readonly [string, string, ...string[]][] = [
 ];
 
 describe('a file that the schema refuses', () => {
-  it.each(cases)('%s', (_name, text, ...expected) => {
+  it.each(cases)('gets the expected diagnostics for %s', (_name, text, ...expected) => {
     expectDiagnostics(diagnose(text), expected);
   });
 });

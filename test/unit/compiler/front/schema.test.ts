@@ -13,14 +13,14 @@ function nodes(node: SchemaNode, path: string): [string, SchemaNode][] {
 
 const all = nodes(schema, 'file');
 
-describe('the schema', () => {
-  it('is draft-07, and closed: a slip in a key is an error in every editor', () => {
+describe('the JSON schema of cluster.yaml', () => {
+  it('is draft-07 and forbids unknown keys, so that editors flag a misspelt key', () => {
     expect(schema.$schema).toBe('http://json-schema.org/draft-07/schema#');
     const open = all.filter(([, node]) => node.properties !== undefined && !('additionalProperties' in node));
     expect(open).toEqual([]);
   });
 
-  it('refers from a key only to the definition of the same name, because the types follow it by that', () => {
+  it('refers from a key only to the definition of the same name, because the TypeScript types rely on that', () => {
     const strayed = [...JSON.stringify(schema).matchAll(/"(\w+)":\{"\$ref":"#\/definitions\/(\w+)"\}/g)].filter(
       ([, key, name]) => key !== name && key !== 'items',
     );
@@ -34,7 +34,7 @@ describe('the schema', () => {
     }
   });
 
-  it('has examples that it accepts itself, and defaults too', () => {
+  it('has examples for every key, and accepts its own examples and defaults', () => {
     const ajv = new Ajv({ strict: true, allowUnionTypes: true });
     ajv.addVocabulary(ANNOTATION_KEYWORDS);
     for (const [path, node] of all) {
@@ -47,13 +47,13 @@ describe('the schema', () => {
     }
   });
 
-  it('is valid, as is that of cluster.json, because the program does not check them', () => {
+  it('is a valid JSON schema, as is that of cluster.json', () => {
     const ajv = new Ajv({ strict: true, allowUnionTypes: true });
     ajv.addVocabulary(ANNOTATION_KEYWORDS);
     expect([schema, contract].map(one => ajv.validateSchema(one))).toEqual([true, true]);
   });
 
-  it('has few keys at the top, and the same ones for one host and for all', () => {
+  it('has the expected top-level keys, and the same keys for a host as for `defaults`', () => {
     const keysIn = (owner: string) =>
       schemaKeys()
         .filter(key => key.parentPath === owner)

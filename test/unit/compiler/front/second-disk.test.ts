@@ -16,7 +16,7 @@ const errors = (text: string): string[] =>
     .diagnostics.filter(({ severity }) => severity === 'error')
     .map(({ code }) => code);
 
-describe('the default folder of a BE', () => {
+describe('the default storage folder of a BE', () => {
   it('means the same whether cluster.yaml names it or not', () => {
     expect(side(storing(DEFAULT)).json).toEqual(side(yaml(three)).json);
   });
@@ -30,17 +30,17 @@ describe('the default folder of a BE', () => {
     ]);
   });
 
-  it('must keep its place in the list once it has data', () => {
+  it('must stay first in the storage list once it has data', () => {
     const { problems } = reviewChange(sides(yaml(three), storing('/data2/be', DEFAULT)));
     expect(problems).toMatchObject([{ code: 'E_DATA_MOVED', hint: expect.stringContaining(`${DEFAULT} comes first`) }]);
   });
 
-  it('may have others beside it', () => {
+  it('may be listed together with a sibling folder', () => {
     expect(errors(storing(DEFAULT, `${DEFAULT}2`))).toEqual([]);
   });
 
   it.each(['data/be', 'data/be/state', 'data/be/state/a', 'data/be-1/storage', 'data/fe/meta', 'conf/be'])(
-    'does not open deploy_dir/%s',
+    'is an exception inside deploy_dir: deploy_dir/%s is refused as storage',
     path => expect(errors(storing(`/opt/starrocks-ha/${path}`))).toEqual(['E_STORAGE_SHARED']),
   );
 });

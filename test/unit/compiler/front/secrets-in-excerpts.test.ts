@@ -23,12 +23,12 @@ const withSecret = [
   'be_files: { core-site.xml: "<name>fs.s3a.secret.key</name><value>hunter2</value>\\n" }',
 ];
 
-describe('no excerpt shows a secret', () => {
+describe('the source excerpt of a diagnostic masks secrets', () => {
   it.each([
     ['alone', (keys: string) => `defaults: { ${keys} }`],
     ['beside another mistake', (keys: string) => `defaults: { zzz: 1, ${keys} }`],
     ['in a line that is not YAML', (keys: string) => `defaults: { @, ${keys} }`],
-  ])('with any two on one line, %s', (_, line) => {
+  ])('with any two secrets on one line, %s', (_, line) => {
     for (const first of withSecret) {
       for (const second of withSecret) {
         const shown = shownFor(line(`${first}, ${second}`));
@@ -74,7 +74,7 @@ it.each([
   ['fe_secrets: { one: $GEHEIM2024 }', 'read *** as ***'],
   ['fe_secrets: { ssl_keystore_password: $WINTER }', 'read *** as ***'],
   ['fe_secrets: { ssl_keystore_password: $KEY_STORE }', 'read $KEY_STORE as KEY_STORE'],
-])('the line about the clean form of `%s` says: %s', (keys, said) => {
+])('the notice about the non-canonical spelling in `%s` masks only possible secrets: %s', (keys, said) => {
   const text = `${three}defaults: { ${keys} }\n`;
   expect(summarizeSpellingFixes(read(text).spellingFixes, text)).toContain(said);
 });

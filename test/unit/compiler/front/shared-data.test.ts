@@ -20,19 +20,19 @@ it.each([
   ['aws.s3.use_ssl', 'aws.s3.enable_ssl'],
   ['aws.s3.path_style_access', 'aws.s3.enable_path_style_access'],
   ['azure_adls2_oauth2_client_id', 'azure.adls2.oauth2_client_id'],
-])('a property that an FE refuses is an error with the right name: %s', (wrong, right) => {
+])('a misspelt storage volume property is an error that suggests the right name: %s', (wrong, right) => {
   expect(diagnose(file(volume.replace('{ aws.s3.region', `{ ${wrong}: true, aws.s3.region`)))).toEqual([
     expect.stringContaining(`E_UNKNOWN_KEY A storage volume has no property \`${wrong}\`. | Write \`${right}\`.`),
   ]);
 });
 
-it('a misspelt property beside the right one is to go', () => {
+it('a misspelt property beside the correct one gets a hint to delete the line', () => {
   expect(diagnose(file(volume.replace('{ aws.s3.region', '{ aws.s3.regoin: a, aws.s3.region')))).toEqual([
     expect.stringContaining('| Delete the line: `aws.s3.region` is there too.'),
   ]);
 });
 
-it('ports of BEs are refused, because compute nodes have their own', () => {
+it('with `shared_data`, BE ports are refused, because compute nodes have their own under `cn.ports`', () => {
   expectDiagnostics(diagnose(file(volume, 'defaults: { ports: { query_port: 9031, heartbeat_service_port: 9051 } }')), [
     '6:64 E_SHARED_DATA',
   ]);
@@ -63,7 +63,7 @@ describe('a cluster on object storage', () => {
     });
   });
 
-  it('has FEs that found it in that mode, without a word about its bucket', () => {
+  it('gets run_mode = shared_data in fe.conf, but no bucket settings', () => {
     const conf = compiledQuietly(file()).fileOf('192.168.1.20', 'conf/fe/fe.conf');
     for (const line of ['run_mode = shared_data', 'cloud_native_meta_port = 6090']) {
       expect(conf.split('\n')).toContain(line);
@@ -77,7 +77,7 @@ describe('a cluster on object storage', () => {
     expect(cluster.hosts.map(({ be }) => be.length)).toEqual([0, 1, 1]);
   });
 
-  it('names the port at which FEs answer compute nodes in the firewall table, for nodes only', () => {
+  it("lists port 6090 in the README's firewall table, open only to FE and CN machines", () => {
     const page = compiledQuietly(file()).texts.get('README.md') ?? '';
     expect(page.split('\n').filter(line => line.includes('6090'))).toEqual([
       expect.stringContaining('FE machines | FE machines'),
@@ -121,7 +121,7 @@ describe('a cluster on object storage', () => {
     expectDiagnostics(diagnose(file(volume, more)), [expected]);
   });
 
-  it('may say `be: none`, as people write who had BEs before', () => {
+  it('accepts a redundant `be: none`', () => {
     compiledQuietly(file(volume, 'defaults: { be: none }'));
   });
 });

@@ -44,8 +44,8 @@ const slips: readonly [string, (line: string) => string][] = [
   ['with a quote that is not closed', line => line.replace(/: (?=\S)/, ': "')],
 ];
 
-describe('one line of the file', () => {
-  it.each(slips)('%s means the same, or is one error at that line or its neighbour', (_what, slip) => {
+describe('a line of cluster.yaml with a YAML typo', () => {
+  it.each(slips)('(%s) either means the same, or causes one error at that line or its neighbour', (_what, slip) => {
     const clean = read(file);
     let refused = 0;
     for (const [index, line] of lines.entries()) {
@@ -66,8 +66,8 @@ describe('one line of the file', () => {
   });
 });
 
-describe('the hints for one line', () => {
-  it.each(slips)('%s: following them never leads to the same message again', (_what, slip) => {
+describe('following the hints for a line with a YAML typo', () => {
+  it.each(slips)('(%s) never leads to the same message again', (_what, slip) => {
     const ways = lines.flatMap((line, index) =>
       slip(line) === line ? [] : [wayOut(`${lines.with(index, slip(line)).join('\n')}\n`)],
     );
@@ -77,7 +77,7 @@ describe('the hints for one line', () => {
   });
 });
 
-describe('the message for a slip', () => {
+describe('the error message for a typo', () => {
   it.each<[string, string, string]>([
     [
       'a key that is too deep',
@@ -120,7 +120,7 @@ describe('the message for a slip', () => {
     expectDiagnostics(diagnose(text), [expected]);
   });
 
-  it('is one for a slip on three hundred lines', () => {
+  it('is printed once for the same typo on three hundred lines', () => {
     const hosts = Array.from({ length: 300 }, (_, index) => `10.0.${index >> 7}.${(index & 127) + 1}:2222`);
     const said = diagnose(withHosts(...hosts).replace('192.168.1.10', '10.0.0.1'));
     expect(said.filter(line => line.includes(' E_'))).toEqual([

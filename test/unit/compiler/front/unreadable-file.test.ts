@@ -45,8 +45,8 @@ const cases: readonly [string, string | Uint8Array, ...string[]][] = [
   ['has a mapping as a key', withLine('? { a: 1 }\n: 2'), '8:3 E_YAML_KEY'],
 ];
 
-describe('a file that cannot be read', () => {
-  it.each(cases)('%s', (_name, text, ...expected) => {
+describe('cluster.yaml is refused with the expected error and position', () => {
+  it.each(cases)('if it %s', (_name, text, ...expected) => {
     expectDiagnostics(diagnose(text), expected);
   });
 });

@@ -9,7 +9,7 @@ import { underlined } from './underlined.ts';
 
 const withVariable = (line: string): string => withLine(`variables:\n  ${line}`);
 
-describe('the value of a variable', () => {
+describe('the value of a StarRocks system variable', () => {
   it.each([
     ['query_timeout', '10m', '600'],
     ['query_timeout', '600;', '600'],
@@ -59,14 +59,14 @@ describe('the value of a variable', () => {
     expect(diagnose(withVariable(line)).map(one => one.replace(/ `.* \| /, ' '))).toEqual([`${place} ${hint}`]);
   });
 
-  it('may be its default, unchanged', () => {
+  it("is accepted unchanged if it is the variable's default", () => {
     const read = Object.entries(defaults).map(([name, value]) => [name, readVariableValue(name, value)] as const);
     expect(
       read.filter(([, { correctedText, problem }]) => correctedText !== undefined || problem !== undefined),
     ).toEqual([]);
   });
 
-  it('is a number if it has a unit', () => {
+  it('is numeric for every variable that has a unit', () => {
     const kinds = Object.keys(defaults).flatMap(name => (variableUnit(name) === undefined ? [] : variableKind(name)));
     expect(new Set(kinds)).toEqual(new Set(['whole', 'number']));
   });
@@ -84,7 +84,7 @@ describe('variables in the form of SQL', () => {
     expect(underlined(withLine(lines))).toEqual([]);
   });
 
-  it('the words of sql_mode are one value between braces too', () => {
+  it('are not split at the commas of sql_mode inside a YAML flow mapping', () => {
     const text = withLine('variables: { sql_mode: ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT, query_timeout: 5 }');
     expect(clusterOf(text).variables).toEqual({ sql_mode: 'ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT', query_timeout: '5' });
   });

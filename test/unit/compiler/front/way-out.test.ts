@@ -53,34 +53,34 @@ const slips: Readonly<Record<string, string>> = {
   'an SSH server by another name': withHost('ssh: { hostname: db-3.internal }'),
 };
 
-describe('who follows the hints gets a file that compiles', () => {
-  it.each(Object.entries(slips))('%s', (_what, text) => {
+describe('following the hints leads to a cluster.yaml that compiles', () => {
+  it.each(Object.entries(slips))('from this mistake: %s', (_what, text) => {
     const way = wayOut(text);
     expect(way.at(-1), way.join('\n')).toBe('compiled');
     expect(way.length, way.join('\n')).toBeGreaterThan(1);
   });
 });
 
-describe('a line that is not understood', () => {
+describe('a host entry that cannot be parsed', () => {
   const counts = /replica|followers|memory/i;
   it.each([
     ['a range', withHosts('192.168.1.10~12')],
     ['a number for an address', withHosts('192.168.1.10', '192.168.1', '192.168.1.12')],
     ['an unknown word for `be`', withHosts('192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, be: nine }')],
     ['an unknown key', withHosts('192.168.1.10', '{ address: 192.168.1.11, zzz: 1 }')],
-  ])('%s is no reason to lower replicas, voters or memory', (_what, text) => {
+  ])('(%s) causes no follow-up error about replicas, followers or memory', (_what, text) => {
     const { cluster, diagnostics } = read(text);
     expect(cluster).toBeNull();
     expect(diagnostics.filter(({ message, hint }) => counts.test(message + hint))).toEqual([]);
   });
 
-  it('waits for nothing else: two machines need fewer replicas', () => {
+  it('is the only reason to hold back the replica error: two valid hosts do get E_REPLICATION', () => {
     const { diagnostics } = read(withHosts('192.168.1.10', '192.168.1.11'));
     expect(diagnostics.map(({ code }) => code)).toContain('E_REPLICATION');
   });
 });
 
-describe('a file of another tool', () => {
+describe("another tool's file saved as cluster.yaml", () => {
   it.each([
     [
       'a topology of StarGo',
@@ -96,13 +96,13 @@ describe('a file of another tool', () => {
       'all:\n  children:\n    fe:\n      hosts:\n        10.0.0.1:\n          ansible_user: sr\n',
     ],
     ['an inventory of Ansible', 'starrocks:\n  hosts:\n    10.0.0.1:\n'],
-  ])('%s is one message with a command', (name, text) => {
+  ])('(%s) causes one error that suggests `npm run import`', (name, text) => {
     const { diagnostics } = readCluster({ file: 'clusters/eu/cluster.yaml', text, previous: undefined });
     expect(diagnostics.map(({ message }) => message)).toEqual([`This is ${name}, not a cluster.yaml.`]);
     expect(diagnostics[0]?.hint).toMatch(/`npm run import -- .*--out clusters\/eu\/cluster\.yaml/);
   });
 
-  it('a cluster.yaml with slips is none', () => {
+  it('is not suspected in a real cluster.yaml with a stray `services` key', () => {
     const text = `${withHosts('192.168.1.10')}services: 1\n`;
     const { diagnostics } = read(text);
     expect(diagnostics.map(({ code }) => code)).toContain('E_UNKNOWN_KEY');

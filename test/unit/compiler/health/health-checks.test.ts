@@ -112,7 +112,7 @@ const judge = (subject: string, facts: object) =>
 
 describe('the health checks', () => {
   it.each(cases.map(([subject, what, facts, found]) => [subject, what, found || 'nothing', facts, found] as const))(
-    'find for the %s %s: %s',
+    'report for the %s %s: %s',
     (subject, _what, _title, facts, found) => {
       expect(
         judge(subject, facts)
@@ -122,11 +122,11 @@ describe('the health checks', () => {
     },
   );
 
-  it('name the place, and say how much is left', () => {
+  it('have messages that name the affected node or disk and say how much is left', () => {
     expect(cases.flatMap(([subject, , facts]) => judge(subject, facts).map(({ says }) => says))).toMatchSnapshot();
   });
 
-  it('have a case for each level that the manual promises, and for no other', () => {
+  it('have a test case for each documented warning and failure level, and for no other', () => {
     const seen = new Set(cases.flatMap(([, , , found]) => (/^(warn|fail) /.test(found) ? found : [])));
     const promised = HEALTH_CHECKS.filter(({ judge }) => judge !== undefined).flatMap(
       ({ name, warnsWhen, failsWhen }) => [
@@ -137,7 +137,7 @@ describe('the health checks', () => {
     expect([...seen].sort()).toEqual(promised.sort());
   });
 
-  it('have names of their own', () => {
+  it('have unique names', () => {
     expect(new Set(HEALTH_CHECKS.map(({ name }) => name)).size).toBe(HEALTH_CHECKS.length);
   });
 });
@@ -151,13 +151,13 @@ describe('cluster.yaml', () => {
     });
   const alerts = (lines: string) => compiled(lines).files?.get('monitoring/alerts.yml')?.text ?? '';
 
-  it('gives the alerts its own limits', () => {
+  it('sets the alert thresholds through qe_max_connection and tablet_max_versions', () => {
     const text = alerts('defaults: { fe_conf: { qe_max_connection: 500 }, be_conf: { tablet_max_versions: 5000 } }');
     expect(text).toContain('starrocks_fe_connection_total{cluster="a"} >= 0.8 * 500');
     expect(text).toContain('starrocks_be_max_tablet_rowset_num{cluster="a"} >= 0.5 * 5000');
   });
 
-  it('removes the alert of a warning that it accepts, and changes no file of a machine', () => {
+  it('with accept_warnings drops the alert for that warning, and changes no file of any host', () => {
     const [plain, accepting] = [compiled('').files, compiled('accept_warnings: [disk-filling]').files];
     const changed = [...(plain ?? [])].filter(([path, { text }]) => accepting?.get(path)?.text !== text);
     expect(changed.map(([path]) => path).sort()).toEqual(['cluster.json', 'monitoring/alerts.yml']);
@@ -169,7 +169,7 @@ describe('cluster.yaml', () => {
     ['disk-full', 'is a failure, which cannot be accepted'],
     ['meta_disk', 'Did you mean `meta-disk`?'],
     ['everything', 'These warn: meta-disk, '],
-  ])('is refused if it accepts %s', (name, said) => {
+  ])('is refused if accept_warnings lists %s', (name, said) => {
     const { diagnostics } = compiled(`accept_warnings: [${name}]`);
     expect(diagnostics.map(({ code, message, hint }) => `${code} ${message} ${hint}`)).toEqual([
       expect.stringContaining(said),

@@ -18,7 +18,7 @@ import {
   newerPatchOrEndOfLifeNotice,
 } from '#compiler/releases/upgrade-path.ts';
 
-describe('the table of releases', () => {
+describe('the table of StarRocks releases', () => {
   const names = RELEASE_SERIES.map(series => series.name);
 
   it('has its series in order, each with its newest patch', () => {
@@ -26,13 +26,13 @@ describe('the table of releases', () => {
     expect(RELEASE_SERIES.map(series => seriesOf(series.newestPatch))).toEqual(names);
   });
 
-  it('recommends a release that is maintained, usable, and newer than the oldest that was tried', () => {
+  it('recommends a release that is maintained, usable, and not older than the oldest tested series', () => {
     expect(UNUSABLE_RELEASES.has(RECOMMENDED_RELEASE)).toBe(false);
     expect(RELEASE_SERIES.find(one => one.name === seriesOf(RECOMMENDED_RELEASE))).toMatchObject({ maintained: true });
     expect(isAtLeast(RECOMMENDED_RELEASE, `${OLDEST_TESTED_SERIES}.0`)).toBe(true);
   });
 
-  it('sends people to a later, usable release of the same series', () => {
+  it('replaces each unusable release with a later, usable release of the same series', () => {
     for (const [release, { replacement }] of UNUSABLE_RELEASES) {
       expect(seriesOf(replacement), release).toBe(seriesOf(release));
       expect(compareReleases(release, replacement), release).toBeLessThan(0);
@@ -40,7 +40,7 @@ describe('the table of releases', () => {
     }
   });
 
-  it('names floors and starts in the series that they are about', () => {
+  it('has downgrade limits and upgrade prerequisites that name releases of the right series', () => {
     for (const { since, targetSeries, lowestRelease } of DOWNGRADE_LIMITS) {
       expect(seriesOf(lowestRelease)).toBe(targetSeries);
       expect(names.indexOf(seriesOf(since)) - names.indexOf(targetSeries)).toBeOneOf([0, 1]);
@@ -56,16 +56,16 @@ it.each([
   ['4.2.0-rc01', '4.2.0-rc01'],
   ['4.2.0-rc01-70d1c24', '4.2.0-rc01'],
   ['3.3.18-UNKNOWN', '3.3.18'],
-])('the version %s of a row is release %s', (version, release) => {
+])('the version %s that a node reports is read as release %s', (version, release) => {
   expect(releaseWithoutBuild(version)).toBe(release);
 });
 
-it('finds the release in the tag of an image, wherever the registry is', () => {
+it('the StarRocks release is read from the tag of an image, even if the registry has a port', () => {
   expect(releaseOfImage('registry.example:5000/starrocks/fe-ubuntu:4.1.8')).toBe('4.1.8');
   expect(releaseOfImage('starrocks/fe-ubuntu@sha256:00')).toBeNull();
 });
 
-describe('a way between two releases', () => {
+describe('a direct change of the StarRocks version', () => {
   it.each([
     ['3.3.22', '3.4.10'],
     ['3.4.10', '3.5.20'],
@@ -73,7 +73,7 @@ describe('a way between two releases', () => {
     ['4.0.16', '4.1.8'],
     ['4.1.8', '4.2.0'],
     ['4.2.0', '4.3.0'],
-  ])('leads from %s up to %s', (from, to) => {
+  ])('is allowed as an upgrade from %s to %s', (from, to) => {
     expect(directVersionChangeObstacle('fe', from, to)).toBeNull();
     expect(directVersionChangeObstacle('be', from, to)).toBeNull();
   });
@@ -84,7 +84,7 @@ describe('a way between two releases', () => {
     ['4.0.16', '3.5.20'],
     ['4.1.8', '4.0.16'],
     ['4.2.0', '4.1.9'],
-  ])('leads from %s back to %s', (from, to) => {
+  ])('is allowed as a downgrade from %s to %s', (from, to) => {
     expect(directVersionChangeObstacle('fe', from, to)).toBeNull();
   });
 
@@ -99,18 +99,18 @@ describe('a way between two releases', () => {
     ['4.0.16', '3.5.10', 'read by 3.5.11 and later'],
     ['4.1.8', '4.0.5', 'read by 4.0.6 and later'],
     ['4.2.0', '4.1.8', 'read by 4.1.9 and later'],
-  ])('does not lead an FE from %s to %s', (from, to, why) => {
+  ])('is refused for an FE from %s to %s', (from, to, why) => {
     expect(directVersionChangeObstacle('fe', from, to)?.why).toContain(why);
   });
 
-  it('leads a BE back below the floors, which are about metadata', () => {
+  it("is allowed for a BE below the FE's downgrade limit, which concerns only metadata", () => {
     expect(directVersionChangeObstacle('be', '4.2.0', '4.1.8')).toBeNull();
     expect(directVersionChangeObstacle('be', '4.2.0', '4.0.16')).not.toBeNull();
   });
 });
 
-describe('advice', () => {
-  it('names a newer patch of the series once, and nothing where there is none', () => {
+describe('the advice about the StarRocks version', () => {
+  it('names a newer patch of the series, and is empty if there is none', () => {
     expect(newerPatchOrEndOfLifeNotice('4.1.3')).toEqual([
       'StarRocks 4.1.8 (2026-11-18) is the newest patch of 4.1; cluster.yaml says 4.1.3.',
     ]);
@@ -128,7 +128,7 @@ describe('advice', () => {
     ]);
   });
 
-  it('says before an upgrade that there would be no way back, and which release to take first', () => {
+  it('warns of an upgrade that cannot be rolled back, and names the release to install first', () => {
     expect(downgradeWarning('3.5.6', '4.0.16')).toContain('Upgrade to 3.5.11 or a later release of 3.5 first');
     expect(downgradeWarning('4.1.8', '4.2.0')).toContain('No release of 4.1 that could read it is known yet (4.1.9');
     expect(downgradeWarning('4.0.16', '4.1.8')).toBeNull();

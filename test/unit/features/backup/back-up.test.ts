@@ -20,7 +20,7 @@ import {
 clusterWithBucket();
 
 describe('a backup', () => {
-  it('holds every database, what StarRocks leaves out, the rows, and last a manifest', async () => {
+  it('stores every database, the definitions, the row counts and a manifest', async () => {
     const report = await run();
     expect([report.outcome, report.problems, report.headline]).toEqual([
       'changed',
@@ -39,12 +39,12 @@ describe('a backup', () => {
     expect(own().join('\n')).toMatch(/definitions\.json[\s\S]*manifest\.json[\s\S]*rows\.json/);
   });
 
-  it('begins each copy under the lock, and leaves the machines to deploys while StarRocks works', async () => {
+  it('holds the deploy lock only to start each copy, not while StarRocks copies', async () => {
     await run();
     expect([locks, locked.size]).toEqual([[2, 2], 0]);
   });
 
-  it('is only shown by a dry run', async () => {
+  it('in a dry run lists its steps and writes nothing', async () => {
     const report = await run({ dryRun: true });
     expect([report.outcome, report.steps.map(({ title }) => title)]).toEqual([
       'differs',
@@ -53,7 +53,7 @@ describe('a backup', () => {
     expect([fe.statements.filter(sql => /^(BACKUP|CREATE|DROP)/.test(sql)), own()]).toEqual([[], []]);
   });
 
-  it('tells no secret, whatever StarRocks says about it', async () => {
+  it('reports no secret, even if a StarRocks error quotes it', async () => {
     starrocks.refuse = sql => (sql.startsWith('CREATE REPOSITORY') ? `cannot do: ${sql}` : undefined);
     const report = await run();
     expect(report.outcome).toBe('refused');
@@ -62,8 +62,8 @@ describe('a backup', () => {
   });
 });
 
-describe('a database that StarRocks refuses', () => {
-  it('is named, and keeps the run from no other one', async () => {
+describe('a database that StarRocks refuses to back up', () => {
+  it('is reported, and the other databases are still backed up', async () => {
     starrocks.refuse = sql => (sql.startsWith('BACKUP SNAPSHOT `sales`') ? 'no healthy replica' : undefined);
     const report = await run();
     expect([report.outcome, report.problems.map(({ message }) => message)]).toEqual([
@@ -73,7 +73,7 @@ describe('a database that StarRocks refuses', () => {
     expect(await manifests()).toMatchObject([{ databases: { hr: {} }, missing: [{ what: 'sales' }] }]);
   });
 
-  it('because of one table comes without that table', async () => {
+  it('because of one table is backed up without that table', async () => {
     starrocks.refuse = sql =>
       /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql) ? 'Table: items can not support backup' : undefined;
     const report = await run();
@@ -85,30 +85,30 @@ describe('a database that StarRocks refuses', () => {
     ]);
   });
 
-  it('leaves no manifest if no other one is there', async () => {
+  it('leaves no manifest if every other database fails too', async () => {
     starrocks.refuse = sql => (sql.startsWith('BACKUP ') ? 'no healthy replica' : undefined);
     expect((await run()).outcome).toBe('failed');
     expect(await manifests()).toEqual([]);
   });
 });
 
-it('a backup of somebody else is waited for', async () => {
+it('a backup waits for a running BACKUP job that somebody else started', async () => {
   starrocks.begin('sales', 'monday', { state: 'UPLOADING' });
   expect((await run()).outcome).toBe('changed');
   expect((await manifests())[0]?.databases['sales']?.snapshot).toMatch(/^sales_/);
 });
 
-describe('names beyond ASCII', () => {
+describe('tables with non-ASCII names', () => {
   const tables = async () => (await manifests())[0]?.databases['sales']?.tables;
   beforeEach(() => {
     starrocks.databases['sales'] = { orders: 3, 明细: 2, 订单: 1 };
   });
 
-  it('are in the backup of a leader with UTF-8', async () => {
+  it('are backed up if the leader runs with UTF-8', async () => {
     expect([(await run()).problems, await tables()]).toEqual([[], ['orders', '明细', '订单']]);
   });
 
-  it('are named as missing while the leader would spoil them, and the other tables get a snapshot of their own', async () => {
+  it('are reported as missing if the leader would garble them, and the other tables are backed up', async () => {
     starrocks.encoding = 'ASCII';
     const report = await run();
     expect([report.outcome, report.problems]).toMatchObject([
@@ -131,7 +131,7 @@ it('tables whose names differ only in their case are all in the backup', async (
   expect((await manifests())[0]?.databases['sales']?.tables).toEqual(['orders', 'Orders']);
 });
 
-describe('the counts of rows', () => {
+describe('the row counts stored with a backup', () => {
   const counts = async () => {
     const text = String(await bucketFor(desired.cluster).readBytes(`${(await manifests())[0]?.name}/rows.json`));
     return JSON.parse(text).sales;
@@ -146,7 +146,7 @@ describe('the counts of rows', () => {
     IS_TEMP,
   });
 
-  it('are of the moment of the snapshot: without a partition or a load that came seconds later', async () => {
+  it('exclude partitions and loads that arrived after the snapshot', async () => {
     starrocks.stuck = database => {
       if (database !== 'sales') return undefined;
       starrocks.partitions['sales'] = [partition('p4', '0')];
@@ -157,7 +157,7 @@ describe('the counts of rows', () => {
     expect(await counts()).toEqual({ orders: { p1: [4, 3, starrocks.ids['sales.orders']] }, items: {} });
   });
 
-  it('are not asked of a temporary partition, which would fail those of the others', async () => {
+  it('skip temporary partitions, which would fail the count of the others', async () => {
     starrocks.partitions['sales'] = [partition('overwrite', '1')];
     starrocks.refuse = sql => (sql.includes('PARTITION (`overwrite`)') ? 'Unknown partition' : undefined);
     await run();
@@ -165,8 +165,8 @@ describe('the counts of rows', () => {
   });
 });
 
-describe('a job that hangs', () => {
-  it('because the BEs cannot write ends the run at once, and is cancelled', async () => {
+describe('a stalled BACKUP job', () => {
+  it('is cancelled and fails the run at once if the BEs cannot write to the bucket', async () => {
     starrocks.stuck = (_, state) => (state === 'UPLOADING' ? { error: 'Access Denied.' } : undefined);
     const report = await run();
     expect(report.outcome).toBe('failed');
@@ -175,7 +175,7 @@ describe('a job that hangs', () => {
     expect(await manifests()).toEqual([]);
   });
 
-  it('is none whose task has failed once, as long as the bucket grows', async () => {
+  it('is not cancelled for a task error as long as the upload in the bucket grows', async () => {
     const { snapshotObjects } = BackupBucket.prototype;
     let readings = 0;
     const isSlow = () => readings < 10;
@@ -193,7 +193,7 @@ describe('a job that hangs', () => {
     expect([readings, fe.statements.filter(sql => sql.startsWith('CANCEL'))]).toEqual([10, []]);
   });
 
-  it('in one database keeps the run from no other one', async () => {
+  it('of one database does not stop the backup of the others', async () => {
     starrocks.stuck = (of, state) => (of === 'sales' && state === 'UPLOADING' ? { error: 'disk broken' } : undefined);
     expect((await run()).problems).toMatchObject([
       { message: 'The database sales is not in the backup: disk broken.' },
@@ -201,7 +201,7 @@ describe('a job that hangs', () => {
     expect(await manifests()).toMatchObject([{ databases: { hr: {} }, missing: [{ what: 'sales' }] }]);
   });
 
-  it.each(['PENDING', 'UPLOADING'])('without an error in %s is given up in the end', async still => {
+  it.each(['PENDING', 'UPLOADING'])('that stays in %s without an error is cancelled in the end', async still => {
     starrocks.stuck = (database, state) => (database === 'sales' && state === still ? { error: '' } : undefined);
     expect((await run()).problems).toMatchObject([
       { message: expect.stringContaining(`it has stayed in ${still} without`) },
@@ -209,7 +209,7 @@ describe('a job that hangs', () => {
     expect(starrocks.jobs.get('sales')?.State).toBe('CANCELLED');
   });
 
-  it('since the metadata came back from a backup is cancelled, and that of a person is named', async () => {
+  it('left from restored metadata is cancelled if it is ours, and reported if a person started it', async () => {
     const old = snapshotName('sales', new Date(0), false);
     starrocks.begin('sales', old);
     starrocks.begin('hr', 'monday');
@@ -225,7 +225,7 @@ describe('a job that hangs', () => {
     expect(await manifests()).toMatchObject([{ databases: { sales: {} }, missing: [{ what: 'hr' }] }]);
   });
 
-  it('because another FE leads now is begun again under a new name', async () => {
+  it('is started again under a new name after a leader change', async () => {
     let times = 0;
     starrocks.stuck = (database, state) => {
       if (database !== 'sales' || state !== 'UPLOAD_INFO') return undefined;
@@ -239,7 +239,7 @@ describe('a job that hangs', () => {
   });
 });
 
-it('no copy begins while a deploy runs, and the run names that deploy', async () => {
+it('a backup is refused while a deploy runs, and the refusal names that deploy', async () => {
   play.deploys = true;
   const report = await run();
   expect(report).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_LOCKED' }] });
@@ -247,13 +247,13 @@ it('no copy begins while a deploy runs, and the run names that deploy', async ()
   expect([locks, await manifests()]).toEqual([[], []]);
 });
 
-it('the keys are never sent to a release that writes them into its log', async () => {
+it('the bucket keys are never sent to a StarRocks release that logs them', async () => {
   play.release = '3.5.7-0fee310';
   expect(await run()).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_BACKUP' }] });
   expect(fe.statements.filter(sql => sql.includes('REPOSITORY') || sql.includes('sesame'))).toEqual([]);
 });
 
-it('a bucket that refuses the keys is named before StarRocks begins anything', async () => {
+it('a backup is refused before StarRocks starts anything if the bucket rejects the keys', async () => {
   secrets.BACKUP_KEY = 'wrong-secret-key';
   const report = await run().finally(() => {
     secrets.BACKUP_KEY = 'sesame-street';
@@ -262,7 +262,7 @@ it('a bucket that refuses the keys is named before StarRocks begins anything', a
   expect(fe.statements.filter(sql => /^(BACKUP|CREATE|DROP)/.test(sql))).toEqual([]);
 });
 
-it('a backup of another release of this program is left out, and no error', () => {
+it('a manifest in an unknown format is skipped without an error', () => {
   expect([parseBackupManifest('{"format":2}'), parseBackupManifest('no JSON')]).toEqual([null, null]);
   expect(snapshotName('a', new Date(0), false)).toBe('a_19700101T000000000Z');
 });

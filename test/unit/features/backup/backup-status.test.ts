@@ -14,13 +14,13 @@ const look = async (mode: Verb, more: object = {}) => {
   return { ...found, report: buildRunReport(options, { unreached: new Map() }, { ...newRunState(), ...found }) };
 };
 
-it('a cluster without a backup differs from its cluster.yaml', async () => {
+it('the drift check reports a cluster that has no backup', async () => {
   const { advice, report } = await look('drift');
   expect(advice).toEqual(['There is no whole backup of this cluster.']);
   expect(report).toMatchObject({ outcome: 'differs', findings: [{ kind: 'no-new-backup', found: 'none' }] });
 });
 
-it('the bucket knows the last backup, whoever made it', async () => {
+it('status reads the age of the last backup from the bucket', async () => {
   await run();
   expect(await look('status')).toMatchObject({
     advice: [expect.stringMatching(/^The last backup is \d+ s old, and the last proven one \d+ s old\.$/)],
@@ -28,7 +28,7 @@ it('the bucket knows the last backup, whoever made it', async () => {
   });
 });
 
-it('without the keys, a person is told, and the drift issue does not take silence for health', async () => {
+it('without the bucket keys, status says that the backup age is unknown, and the drift check reports a finding', async () => {
   const without = { service_secrets: { BACKUP_ID: 'open' } };
   const why = 'This run does not have the keys of the bucket in BACKUP_ID and BACKUP_KEY.';
   expect(await look('status', without)).toMatchObject({

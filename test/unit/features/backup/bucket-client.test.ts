@@ -43,26 +43,29 @@ async function namesIn(client: BucketClient): Promise<string[]> {
   return found;
 }
 
-it.each(['prod+dr', 'cluster#1', 'my%20cluster', 'ü=,@'])('objects in the folder %s are found again', async folder => {
-  const client = clientOf(settingsOf(folder));
-  await client.write('a/b.json', 'text');
-  expect(s3.objects()).toContain(`${folder}/a/b.json._S3rver_object`);
-  expect([await namesIn(client), await client.folders(''), String(await client.read('a/b.json'))]).toEqual([
-    ['a/b.json'],
-    ['a'],
-    'text',
-  ]);
-  await client.delete(['a/b.json']);
-  expect(await namesIn(client)).toEqual([]);
-});
+it.each(['prod+dr', 'cluster#1', 'my%20cluster', 'ü=,@'])(
+  'objects in the folder %s can be written, listed, read and deleted',
+  async folder => {
+    const client = clientOf(settingsOf(folder));
+    await client.write('a/b.json', 'text');
+    expect(s3.objects()).toContain(`${folder}/a/b.json._S3rver_object`);
+    expect([await namesIn(client), await client.folders(''), String(await client.read('a/b.json'))]).toEqual([
+      ['a/b.json'],
+      ['a'],
+      'text',
+    ]);
+    await client.delete(['a/b.json']);
+    expect(await namesIn(client)).toEqual([]);
+  },
+);
 
-describe('a fault of the bucket', () => {
+describe('a bucket error', () => {
   const times = (count: number) => {
     let left = count;
     return () => left-- > 0;
   };
 
-  it('that passes is waited out, whether it is busy or away', async () => {
+  it('that is temporary (503, connection refused) is retried until the request succeeds', async () => {
     const settings = settingsOf('passing');
     let isBusy = times(1);
     s3.fault = () => (isBusy() ? 503 : undefined);
@@ -75,7 +78,7 @@ describe('a fault of the bucket', () => {
     expect(await namesIn(client)).toEqual(['one', 'two']);
   });
 
-  it('that stays ends the request, without a word about keys', async () => {
+  it('that persists fails the request after several tries, without blaming the keys', async () => {
     const client = clientOf(settingsOf('lasting'));
     await client.write('one', 'text');
     s3.fault = () => 503;
@@ -84,14 +87,14 @@ describe('a fault of the bucket', () => {
     });
   });
 
-  it('that is a refusal is not repeated', async () => {
+  it('with status 403 is not retried', async () => {
     let asked = 0;
     s3.fault = () => (++asked > 0 ? 403 : undefined);
     await expect(clientOf(settingsOf('refused')).write('one', 'text')).rejects.toThrow('403');
     expect(asked).toBe(1);
   });
 
-  it('never makes a list look empty', async () => {
+  it('during a listing is thrown, not taken for an empty list', async () => {
     s3.fault = () => 200;
     await expect(namesIn(clientOf(settingsOf('proxy')))).rejects.toThrow('refuses to list');
   });
@@ -111,7 +114,7 @@ describe('a bucket with Object Lock', () => {
       /^(PUT|POST)$/.test(method) && !headers['content-md5'] ? refusal(400, 'InvalidRequest', DEMAND) : undefined;
   });
 
-  it('takes our uploads, because each has its digest', async () => {
+  it('accepts our uploads, because each has a Content-MD5 header', async () => {
     const client = clientOf(settingsOf('locked'));
     await tried(settingsOf('locked'));
     await client.write('text', 'größer');
@@ -139,7 +142,7 @@ describe('a bucket with Object Lock', () => {
     expect(error.problem).toMatchSnapshot({ code: 'E_STORAGE' });
   });
 
-  it('is accepted if they do, and the test leaves nothing behind', async () => {
+  it('is accepted if the FEs send checksums, and the test upload is cleaned up', async () => {
     const settings = settingsOf('changed-fe');
     expect(await triedWith('with checksums', settings)).toEqual([
       'SHOW REPOSITORIES',
@@ -149,13 +152,13 @@ describe('a bucket with Object Lock', () => {
     expect(await namesIn(clientOf(settings))).toEqual([]);
   });
 
-  it('that demands no checksums needs no test of the FEs', async () => {
+  it('that demands no checksums gets no test upload from the FEs', async () => {
     s3.fault = () => undefined;
     expect(await triedWith('without checksums', settingsOf('minio'))).toEqual([]);
   });
 });
 
-it('a folder of a versioned bucket is gone with its last object', async () => {
+it('a folder of a versioned bucket is no longer listed once its last object is deleted', async () => {
   const client = clientOf(settingsOf('versioned'));
   for (const name of ['old/a', 'new/a', 'new/b']) await client.write(name, 'text');
   await client.delete(['old/a']);
@@ -166,7 +169,7 @@ it('a folder of a versioned bucket is gone with its last object', async () => {
   expect(await client.folders('')).toEqual(['new']);
 });
 
-describe('a refusal has its own cause', () => {
+describe('an S3 error gets a hint that fits its cause', () => {
   const region = 'The authorization header is malformed; the region is wrong; expecting &#39;home&#39;.';
   const skew = 'The difference between the request time and the server&#39;s time is too large.';
 
@@ -200,7 +203,7 @@ describe('a refusal has its own cause', () => {
   });
 });
 
-describe('a login', () => {
+describe('the bucket login', () => {
   /** Returns the session tokens of the requests of a backup. */
   async function tokensOf(settings: VolumeSettings): Promise<unknown[]> {
     const tokens = new Set<unknown>();
@@ -210,13 +213,13 @@ describe('a login', () => {
     return [...tokens];
   }
 
-  it('with a session token sends it', async () => {
+  it('sends the session token if there is one', async () => {
     expect(await tokensOf(settingsOf('token', {}, { 'aws.s3.session_token': 'for-today' }))).toEqual(['for-today']);
   });
 
   const role = { 'aws.s3.iam_role_arn': 'arn:aws:iam::1:role/backup', 'aws.s3.external_id': 'ours' };
 
-  it('with a role takes it with the keys, and names a refusal', async () => {
+  it('assumes the IAM role with the keys, and reports when that is denied', async () => {
     const sts = createServer(async (request, response) => {
       const form = new URLSearchParams(await text(request));
       const isSigned = /Credential=of-a-person\/.*\/sts\//.test(request.headers.authorization ?? '');
@@ -238,7 +241,7 @@ describe('a login', () => {
     }
   });
 
-  it('of the machines themselves leaves the keys to this program, without their role', async () => {
+  it('uses the plain keys, not the IAM role, if the machines log in by instance profile', async () => {
     expect(await tokensOf(settingsOf('own', { ...role, 'aws.s3.use_instance_profile': 'true' }))).toEqual([undefined]);
   });
 });

@@ -41,7 +41,7 @@ const findings = async () =>
   (await checkBackupStatus({ ...options(), mode: 'status' }, new ClusterMachines(options()))).findings;
 const restores = () => fe.statements.filter(sql => sql.startsWith('RESTORE'));
 
-describe('the nightly check', () => {
+describe('the integrity check in each backup run', () => {
   it.each([
     ['a data file is gone', (one: Backup) => s3.lose(inSales(one, DATA)), /in sales\.orders, \w+_0\.dat is missing/],
     ['a data file has other bytes', (one: Backup) => s3.overwrite(inSales(one, DATA)), /\.dat has changed/],
@@ -50,7 +50,7 @@ describe('the nightly check', () => {
     ['its list is spoilt', (one: Backup) => s3.overwrite(inFolder(one, 'files/hr')), /files of hr cannot be read/],
     ['its manifest is spoilt', (one: Backup) => s3.overwrite(inFolder(one, 'manifest.json')), /json has changed/],
     ['its manifest is gone with the copy', (one: Backup) => s3.lose(inFolder(one, 'manifest')), /has no copy/],
-  ])('fails the run and marks an older backup if %s', async (_, spoil, why) => {
+  ])('fails the run and marks an older backup as damaged if %s', async (_, spoil, why) => {
     const old = await backUp();
     spoil(old);
     const report = await run();
@@ -62,7 +62,7 @@ describe('the nightly check', () => {
     expect(marked).toMatchObject({ name: old.name, damaged: { by: 'check', why: expect.stringMatching(why) } });
   });
 
-  it('keeps a whole backup in the place of a damaged one, fails only once, and sees files that are back', async () => {
+  it('keeps an extra good backup for a damaged one, fails only once, and unmarks it when its files return', async () => {
     play.keep = 3;
     await backUp();
     const spoilt = await backUp();
@@ -79,7 +79,7 @@ describe('the nightly check', () => {
 });
 
 describe('a new backup', () => {
-  it('knows the id of its cluster, and every object', async () => {
+  it('records the cluster id and every object in its manifest', async () => {
     expect(await backUp()).toMatchObject({
       format: 2,
       cluster_id: play.id,
@@ -92,7 +92,7 @@ describe('a new backup', () => {
     ['its data files', DATA, 'in sales.orders, the data files of the partition p1 are missing'],
     ['the files of its generated columns', 'dcgs_snapshot', '.dcgs_snapshot is missing'],
     ['its tablets', '__idx_', 'in sales.orders, the tablet'],
-  ])('that lost %s before they were listed fails, and pushes out no other', async (_, files, why) => {
+  ])('that lost %s before they were listed fails, and no older backup is deleted', async (_, files, why) => {
     play.keep = 1;
     const good = await backUp();
     const lose = () =>
@@ -102,7 +102,7 @@ describe('a new backup', () => {
     expect((await manifests()).map(({ damaged }) => damaged?.by)).toEqual(['check', undefined]);
   });
 
-  it('that lost the data files of a partition without a count has a gap, and pushes out no other', async () => {
+  it('that lost the files of an uncounted partition warns of missing rows, and the good backup is kept', async () => {
     play.keep = 1;
     await backUp();
     const good = await backUp();
@@ -122,14 +122,17 @@ describe('a new backup', () => {
     expect((await manifests()).map(({ name }) => name)).toContain(good.name);
   });
 
-  it.each([DATA, '__idx_'])('that loses %s right before its proof fails without a RESTORE', async files => {
-    const lose = () => s3.lose(new RegExp(`${play.folder}/.*${files}`));
-    const report = await run({ onProgress: ({ doing }) => void (doing?.startsWith('choosing tables') && lose()) });
-    expect([report.outcome, report.problems, restores()]).toMatchObject(['failed', [{ code: 'E_ROWS_LOST' }], []]);
-    expect(await manifests()).toMatchObject([{ proven: false, damaged: { by: 'check' } }]);
-  });
+  it.each([DATA, '__idx_'])(
+    'that loses files matching %s right before its test restore fails without a RESTORE',
+    async files => {
+      const lose = () => s3.lose(new RegExp(`${play.folder}/.*${files}`));
+      const report = await run({ onProgress: ({ doing }) => void (doing?.startsWith('choosing tables') && lose()) });
+      expect([report.outcome, report.problems, restores()]).toMatchObject(['failed', [{ code: 'E_ROWS_LOST' }], []]);
+      expect(await manifests()).toMatchObject([{ proven: false, damaged: { by: 'check' } }]);
+    },
+  );
 
-  it('whose proof loses rows stays marked, although it has all its files', async () => {
+  it('whose test restore loses rows stays marked as damaged, although it has all its files', async () => {
     starrocks.losesRows = true;
     await run();
     starrocks.losesRows = false;
@@ -137,7 +140,7 @@ describe('a new backup', () => {
     expect((await manifests()).map(({ damaged }) => damaged?.by)).toEqual([undefined, 'restore']);
   });
 
-  it('that the bucket does not list is no success', async () => {
+  it('fails if the bucket does not list its manifest', async () => {
     let writes = 0;
     const hide = () => s3.lose(new RegExp(`${play.folder}/.*/manifest\\.`));
     s3.fault = (method, url) => {
@@ -152,8 +155,8 @@ describe('a new backup', () => {
   });
 });
 
-describe('before a restore', () => {
-  it('a lost file is told with the newest backup that has the table, and StarRocks begins nothing', async () => {
+describe('the file check before a restore', () => {
+  it('refuses a table with a lost file, and suggests the newest backup that has the table intact', async () => {
     const [good, spoilt] = [await backUp(), await backUp()];
     s3.lose(inSales(spoilt, String.raw`\.dcgs_snapshot`));
     fe.statements.length = 0;
@@ -166,7 +169,7 @@ describe('before a restore', () => {
     expect((await restored({ what: 'sales.orders', from: good.name })).problems).toEqual([]);
   });
 
-  it('a list of files that cannot be read leaves the table not compared, and offers no swap', async () => {
+  it('marks the table as not compared and offers no swap if the file list is unreadable', async () => {
     s3.overwrite(inFolder(await backUp(), 'files/hr'));
     const { results, beside } = await restored({ what: 'hr.people' });
     const message = 'hr.people_restored may differ from the backup: the list of the files of hr cannot be read.';
@@ -174,7 +177,7 @@ describe('before a restore', () => {
     expect(beside).toBeUndefined();
   });
 
-  it('a damaged database is told with the newest backup that has the whole database', async () => {
+  it('refuses a damaged database, and suggests the newest backup that has it intact', async () => {
     const [good, spoilt] = [await backUp(), await backUp()];
     s3.lose(inSales(spoilt, DATA));
     expect((await restored({ what: 'sales' })).problems).toMatchObject([
@@ -185,13 +188,13 @@ describe('before a restore', () => {
     ]);
   });
 
-  it('the damage of another table is no reason to refuse', async () => {
+  it('allows restoring a table although another table is damaged', async () => {
     s3.lose(inSales(await backUp(), DATA));
     expect((await restored({ what: 'sales.items' })).problems).toEqual([]);
     expect((await restored({ what: 'sales' })).problems).toMatchObject([{ code: 'E_ROWS_LOST' }]);
   });
 
-  it('the copy stands in for a lost manifest, and the run says so', async () => {
+  it('uses the copy of a lost manifest, and warns about it', async () => {
     const backup = await backUp();
     s3.lose(inFolder(backup, String.raw`manifest\.json`));
     expect(await restored({ what: 'hr.people', from: backup.name })).toMatchObject({
@@ -201,7 +204,7 @@ describe('before a restore', () => {
     });
   });
 
-  it('`all` from a backup of some databases says that it is not all', async () => {
+  it('warns when `all` is restored from a backup of only some databases', async () => {
     await run({ databases: ['hr'] });
     starrocks.databases = {};
     expect(await restored({ what: 'all' })).toMatchObject({
@@ -211,7 +214,7 @@ describe('before a restore', () => {
     });
   });
 
-  it('digests that all have changed are those of a copy into a bucket that encrypts', async () => {
+  it('accepts a backup whose checksums all changed, as after a copy into an encrypting bucket', async () => {
     const backup = await backUp();
     const { files } = backup.databases['sales'] ?? {};
     s3.overwrite(inSales(backup, ''));
@@ -224,8 +227,8 @@ describe('before a restore', () => {
   });
 });
 
-describe('a backup that does not count', () => {
-  it('because it is damaged is named by a proof, the list, the status and the alerts', async () => {
+describe('an incomplete backup', () => {
+  it('that is damaged is reported by the test restore, the backup list, status and the alerts', async () => {
     const backup = await backUp();
     s3.lose(inSales(backup, '__meta'));
     for (const _time of ['first', 'again']) {
@@ -242,7 +245,7 @@ describe('a backup that does not count', () => {
     ]);
   });
 
-  it('as whole because it has no users is named too, also if 0.4.0 has made it', async () => {
+  it('without users is flagged in the backup list and status, also if release 0.4.0 made it', async () => {
     starrocks.refuse = sql => (sql === 'SHOW ROLES' ? 'not today' : undefined);
     await run();
     const bucket = bucketFor(desired.cluster);
@@ -254,7 +257,7 @@ describe('a backup that does not count', () => {
     }
   });
 
-  it('because it lacks a database is named too, while the one before is young enough', async () => {
+  it('that lacks a database is flagged in the backup list and status, even if a recent full one exists', async () => {
     await backUp();
     starrocks.refuse = sql => (sql.startsWith('BACKUP SNAPSHOT `sales`') ? 'no healthy replica' : undefined);
     await run();

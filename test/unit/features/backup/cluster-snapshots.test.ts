@@ -8,15 +8,18 @@ const bucket = (location: string, key = 'old-key') => ({
   secrets: { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': key },
 });
 
-it.each(['s3://old/a', 's3://old/a/'])('snapshots are found in their location, written as %s', async location => {
-  const sql = new Volumes();
-  expect(await newestClusterSnapshot(sql, bucket(location))).toBeNull();
-  await enableClusterSnapshots(sql, bucket('s3://old/a'), false);
-  expect((await newestClusterSnapshot(sql, bucket(location)))?.path).toMatch(/^s3:\/\/old\/a\/service\//);
-});
+it.each(['s3://old/a', 's3://old/a/'])(
+  'cluster snapshots are found when their location is written as %s',
+  async location => {
+    const sql = new Volumes();
+    expect(await newestClusterSnapshot(sql, bucket(location))).toBeNull();
+    await enableClusterSnapshots(sql, bucket('s3://old/a'), false);
+    expect((await newestClusterSnapshot(sql, bucket(location)))?.path).toMatch(/^s3:\/\/old\/a\/service\//);
+  },
+);
 
 it.each(['s3://new/a', 's3://old'])(
-  'a location that changes to %s is refused, and the old one keeps its keys',
+  'changing the snapshot location to %s is refused, and the old volume keeps its keys',
   async location => {
     const sql = new Volumes();
     await enableClusterSnapshots(sql, bucket('s3://old/a'), false);
@@ -26,7 +29,7 @@ it.each(['s3://new/a', 's3://old'])(
   },
 );
 
-it('snapshots that go to a volume of the owner are refused', async () => {
+it("enabling cluster snapshots is refused if they already go to a user's own storage volume", async () => {
   const sql = new Volumes();
   await sql.query(
     "CREATE STORAGE VOLUME theirs TYPE = S3 LOCATIONS = ('s3://old/ab') PROPERTIES ('aws.s3.use_instance_profile' = 'true')",

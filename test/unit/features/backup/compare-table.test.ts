@@ -42,7 +42,7 @@ describe('a restored table', () => {
     expect(compare({ partitions })).toMatchObject({ kind: 'failed', why: 'partition p3 is missing' });
   });
 
-  it('is uncounted if a partition changed during the backup', () => {
+  it('gets the verdict "uncounted" if a partition changed during the backup', () => {
     const rowCounts = { p1: [4, 90], p2: COUNTS.p2 } as const;
     expect(compare({}, COUNTS, { rowCounts })).toMatchObject({
       kind: 'uncounted',
@@ -62,24 +62,25 @@ describe('a restored table', () => {
     ['it has other columns', { schema: ['b', 3] as const }],
   ])('is not compared if %s', (_, now) => expect(compare(now).kind).toBe('not-compared'));
 
-  it('may have a further partition without rows', () => {
+  it('is verified even if it has an extra empty partition', () => {
     expect(compare({ partitions: partitionsOf({ ...VERSIONS, tomorrow: 1 }) }).kind).toBe('verified');
   });
 
-  it('without partitions is found under its new name', () => {
+  it('without partitions is compared with the backup although it has a new name', () => {
     const before = { partitions: partitionsOf({ t: 5 }), rowCounts: { t: [5, 4] as const } };
     const now = { name: 't_restored', partitions: partitionsOf({ t_restored: 5 }) };
     expect(compare(now, { t_restored: [5, 3] }, before).why).toBe('partition t has 3 of 4 rows');
   });
 });
 
-describe('after a killed run, a table counts as the restored one', () => {
+describe('after a killed restore, a table', () => {
   const job = { id: 10, snapshot: 's', state: 'finished', finishedAt: '2026-12-24 02:00:00' } as const;
   const byJob = (now: Partial<LiveTable>) => isAsRestored({ ...live, ...now }, saved, { kind: 'job', job });
   const byRecord = (now: Partial<LiveTable>) =>
     isAsRestored({ ...live, ...now }, saved, { kind: 'recorded', digests: { t: tableDigest(live) } });
 
-  it('if nothing has happened to it', () => expect([byJob({}), byRecord({})]).toEqual([true, true]));
+  it('is recognised as the restored table if it is unchanged', () =>
+    expect([byJob({}), byRecord({})]).toEqual([true, true]));
 
   it.each([
     ['it is an older table of that name', { id: 5 }],
@@ -94,5 +95,7 @@ describe('after a killed run, a table counts as the restored one', () => {
         }),
       },
     ],
-  ])('not if %s', (_, now) => expect([byJob(now), byRecord(now)]).toEqual([false, false]));
+  ])('is not recognised as the restored table if %s', (_, now) =>
+    expect([byJob(now), byRecord(now)]).toEqual([false, false]),
+  );
 });

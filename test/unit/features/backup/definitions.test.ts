@@ -64,8 +64,8 @@ const untried = (statements: readonly string[], recorded = CATALOG): string[] =>
     one => !recorded.some(([first, answer]) => first === one.replaceAll('\n', '\\n') && answer === undefined),
   );
 
-describe('what a real StarRocks shows becomes statements that it takes', () => {
-  it('users, roles and all kinds of rights', async () => {
+describe('definitions read from a real StarRocks become statements that it accepts, for', () => {
+  it('users, roles and all kinds of privileges', async () => {
     const all = await readAccounts(real());
     const own = (name: string): boolean => /^(root|dep|public)$/.test(name);
     const present = {
@@ -87,7 +87,7 @@ describe('what a real StarRocks shows becomes statements that it takes', () => {
     expect(grantChanges(all, NO_ACCOUNTS).length).toBe(all.grants.length + 10);
   });
 
-  it('default roles, and no others', async () => {
+  it("a user's default roles, without the user's other roles", async () => {
     const sql = real();
     const users = (await readAccounts(sql)).users.filter(({ name }) => name === 'ann');
     const habits = await readLoginSettings(sql, users);
@@ -137,7 +137,7 @@ describe('a backup of a real StarRocks', () => {
     });
   });
 
-  it('has quotas and a blacklist that StarRocks takes again', async () => {
+  it('stores quotas and the SQL blacklist as statements that StarRocks accepts', async () => {
     const { quotas = [], blacklist = [] } = await readDefinitions(real(SETTINGS));
     const empty = { query: async () => [] };
     const statements = statementsOf([
@@ -147,7 +147,7 @@ describe('a backup of a real StarRocks', () => {
     expect([statements.length, untried(statements, SETTINGS)]).toEqual([4, []]);
   });
 
-  it('has views that StarRocks takes again, except those with a secret or with SQL in a name or value', async () => {
+  it('stores views that StarRocks accepts, except those with a secret or with SQL in a name or value', async () => {
     const globals = await readGlobalVariables(real(SETTINGS));
     const changes = (await readDefinitions(real(SETTINGS))).views.map(view => createViewSqlChange(view, 1, globals));
     const leftOut = changes.flatMap(({ what, whyLeftOut: why }) => (why === undefined ? [] : what.replace(/.*\./, '')));
@@ -158,12 +158,12 @@ describe('a backup of a real StarRocks', () => {
     ]);
   });
 
-  it('has no session token of an external table, which StarRocks shows', async () => {
+  it('does not store the session token that StarRocks shows for an external table', async () => {
     expect(SETTINGS.join()).toContain('sesametoken');
     expect(JSON.stringify(await readDefinitions(real(SETTINGS)))).not.toContain('sesametoken');
   });
 
-  it('names the objects of people, and none of StarRocks', async () => {
+  it('lists by name the user-made objects that it cannot store, and no built-in ones', async () => {
     const { notKept, untold } = await readDefinitions(real(SETTINGS));
     expect([untold, notKept.map(({ what }) => what)]).toEqual([
       [],
@@ -181,7 +181,7 @@ describe('a backup of a real StarRocks', () => {
   });
 });
 
-it('finds each kind of expiry', async () => {
+it('every kind of partition expiry property is read from a table', async () => {
   const tables = ['dyn', 'live', 'ttl', 'cond'].map(table => readPartitionExpiry(real(), { database: 'aging', table }));
   expect(await Promise.all(tables)).toEqual([
     { 'dynamic_partition.enable': 'true' },
@@ -191,7 +191,7 @@ it('finds each kind of expiry', async () => {
   ]);
 });
 
-it('names the tasks of people, and an external table whose password StarRocks hides', async () => {
+it('a backup lists user tasks by name, and leaves out an external table whose password StarRocks hides', async () => {
   expect(await listNameOnlyObjects(real(), [], createSqlErrorCollector([]))).toEqual([
     { what: 'the task nightly (PERIODICAL START(2026-12-26T12:11:10) EVERY(1 DAYS))', database: 'sales' },
   ]);
@@ -203,7 +203,7 @@ it('names the tasks of people, and an external table whose password StarRocks hi
   });
 });
 
-it('a routine load goes on behind the last offset that it has loaded', () => {
+it('a recreated routine load resumes after the last Kafka offset that it loaded', () => {
   const job = { clauses: '', properties: {}, kafka: { kafka_offsets: 'OFFSET_BEGINNING' } };
   const progress = { 0: '9007199254740993', 1: 'OFFSET_ZERO' };
   expect(
@@ -211,7 +211,7 @@ it('a routine load goes on behind the last offset that it has loaded', () => {
   ).toContain("('kafka_offsets' = '9007199254740994,0', 'kafka_partitions' = '0,1')");
 });
 
-describe('a right', () => {
+describe('a saved grant', () => {
   const read = (object: string, Catalog = 'default_catalog') => {
     const { grants, unparsedGrants } = parseGrantRows([{ Catalog, Grants: `GRANT DROP ON ${object} TO ROLE 'a'` }], {
       role: 'a',
@@ -219,26 +219,26 @@ describe('a right', () => {
     return [grants.map(grantStatement), unparsedGrants.length];
   };
 
-  it('keeps the name of its table, whatever that holds', () => {
+  it('keeps its exact table name, even one that looks like SQL', () => {
     expect(read("TABLE sales.a.b TO ROLE 'x'")).toEqual([
       ["GRANT DROP ON TABLE `sales`.`a.b TO ROLE 'x'` TO ROLE `a`"],
       0,
     ]);
   });
 
-  it('is named, and not given, if its statement would mean more', () => {
+  it('is reported and not restored if its GRANT statement would give wider privileges', () => {
     const all = [read('ALL TABLES IN ALL DATABASES', 'hive'), read('TABLE sales.*'), read('ALL DATABASES')];
     expect(all).toEqual(all.map(() => [[], 1]));
   });
 });
 
-it('the roles of its own session are not taken for those of a user', async () => {
+it("the roles of the backup's own session are not mistaken for a user's default roles", async () => {
   const user = { name: 'ann', host: '%', isDomain: false, login: 'open', roles: ['db_admin'] } as const;
   const query = async (sql: string) => (sql.startsWith('SELECT') ? [{ who: "'dep'@'%'", roles: 'db_admin' }] : []);
   expect(await readLoginSettings({ query, close: () => undefined }, [user])).toMatchObject([{ defaultRoles: null }]);
 });
 
-it('a view that reads a later one gets another try', async () => {
+it('creating a view is retried if it depends on a view that is created later', async () => {
   const made: string[] = [];
   const query = async (view: string): Promise<SqlRow[]> => {
     if (view === 'never' || (view === 'first' && !made.includes('second'))) throw new SqlFailure('refused', 'No.');

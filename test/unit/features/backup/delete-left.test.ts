@@ -24,7 +24,7 @@ const write = (snapshot: string) =>
 const left = async () =>
   (await bucket().snapshots()).map(name => name.replace(/_\d+T\d+Z$/, '')).filter(name => !/^(sales|hr)$/.test(name));
 
-it('what failed runs have left is deleted, and nothing that somebody needs', async () => {
+it('a backup deletes the leftovers of failed runs, and keeps running, resumable and manual snapshots', async () => {
   await failedRun('failed', 2);
   await write('monday');
   starrocks.begin('running', (await failedRun('running', 3)).snapshot, { state: 'UPLOADING' });
@@ -47,14 +47,14 @@ it('what failed runs have left is deleted, and nothing that somebody needs', asy
   expect((await manifests()).map(({ damaged }) => damaged)).toEqual([undefined, undefined]);
 });
 
-it('stays while a manifest cannot be read, because that may name it', async () => {
+it('leftover snapshots are kept while an unreadable manifest may refer to them', async () => {
   const { name } = await failedRun('later', 50);
   await bucket().write(`${name}/manifest.json`, '{"format": 3}');
   expect(await run()).toMatchObject({ problems: [], advice: [expect.stringContaining(`${name} may need that`)] });
   expect(await left()).toEqual(['later']);
 });
 
-it('stays for a day where another cluster may be at work', async () => {
+it('leftover snapshots are kept for a day if another cluster shares the bucket folder', async () => {
   await run();
   play.id = '2';
   await Promise.all([failedRun('young', 20), failedRun('old', 30)]);

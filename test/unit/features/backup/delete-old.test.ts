@@ -15,54 +15,54 @@ const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
   ...more,
 });
 
-describe('backups that nobody needs any more', () => {
+describe('backup retention', () => {
   const days = (all: readonly Backup[], keep: number) =>
     backupsBeyondRetention(all, keep).map(({ name }) => Number(name.slice(6, 8)));
   const missing = [{ what: 'hr', why: 'no healthy replica' }];
 
-  it('are older than those that cluster.yaml keeps', () => {
+  it('deletes only the oldest backups beyond the number that cluster.yaml keeps', () => {
     expect(days([backup(4), backup(3), backup(2), backup(1)], 2)).toEqual([2, 1]);
     expect(days([backup(4), backup(3)], 2)).toEqual([]);
   });
 
-  it('never have the last proof', () => {
+  it('keeps the newest backup that passed a test restore', () => {
     const all = [backup(4), backup(3), backup(2, { proven: true }), backup(1, { proven: true })];
     expect(days(all, 1)).toEqual([3, 1]);
   });
 
-  it('have no table that a newer one lacks', () => {
+  it('keeps an older backup that has data which the newer ones lack', () => {
     expect(days([backup(4, { missing }), backup(3, { missing }), backup(2), backup(1)], 1)).toEqual([1]);
   });
 
-  it('are not replaced by damaged ones, whose proof counts for nothing', () => {
+  it('counts neither damaged backups nor their test restores', () => {
     const damaged = { why: 'in sales.orders, a.dat is missing', by: 'check' } as const;
     const all = [backup(5, { damaged }), backup(4), backup(3, { damaged, proven: true }), backup(2, { proven: true })];
     expect(days(all, 1)).toEqual([3]);
   });
 
-  it('are never those of another cluster, which replace none either', () => {
+  it('neither deletes nor counts the backups of another cluster', () => {
     const foreign = true;
     expect(days([backup(4, { foreign }), backup(3), backup(2, { foreign }), backup(1)], 1)).toEqual([1]);
   });
 
-  it('are not replaced by one with a gap, unless they have that gap too', () => {
+  it('keeps an older backup with users or metadata that the newer ones lack', () => {
     const gaps = [{ what: 'users, roles and grants', why: 'access denied' }];
     expect(days([backup(4, { gaps }), backup(3, { gaps }), backup(2), backup(1)], 1)).toEqual([3, 1]);
     const metadata = { host: '10.0.0.1', image: 7, parts: 1, sha256: '' };
     expect(days([backup(3), backup(2, { metadata }), backup(1, { metadata })], 1)).toEqual([1]);
   });
 
-  it("are not replaced by one that holds only this program's test rows", () => {
+  it("does not count a backup that holds only this program's test rows", () => {
     const databases = { starrocks_ha_write_check: { snapshot: 's', timestamp: '1', as_of: '', tables: ['loaded'] } };
     expect(days([backup(2, { databases }), backup(1)], 1)).toEqual([]);
   });
 
-  it('are not replaced by those of fewer databases', () => {
+  it('keeps a full backup when the newer ones have only chosen databases', () => {
     const chosen = ['sales'];
     expect(days([backup(4, { chosen }), backup(3, { chosen }), backup(2), backup(1)], 1)).toEqual([3, 1]);
   });
 
-  it('are not replaced by those of an empty cluster, as after the loss of all machines', () => {
+  it('keeps a backup with data when the newer ones are of an empty cluster', () => {
     expect(days([backup(4, { databases: {} }), backup(3, { databases: {} }), backup(2), backup(1)], 1)).toEqual([1]);
   });
 });
@@ -90,7 +90,7 @@ describe('old backups in the bucket', () => {
     play.keep = 2;
   });
 
-  it('go after a new one, with their data and nothing else', async () => {
+  it('are deleted after a new backup, with their data and nothing else', async () => {
     for (const day of [1, 2, 3]) await write(backup(day));
     // Of an unfinished backup, and of another cluster in the same bucket.
     await copy('sales_9');
@@ -110,14 +110,14 @@ describe('old backups in the bucket', () => {
     expect(await left()).toMatchObject({ backups: [3, 2, 1], data: ['sales_1', 'sales_2', 'sales_3'] });
   });
 
-  it('stay if the new one has lost rows', async () => {
+  it('stay if the new backup has lost rows', async () => {
     for (const day of [1, 2, 3]) await write(backup(day));
     starrocks.losesRows = true;
     expect(await run()).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
     expect(await left()).toMatchObject({ backups: [3, 2, 1] });
   });
 
-  it('lose their manifest first, and the next run deletes what an interrupted one has left', async () => {
+  it('lose their manifest first, and the next run finishes an interrupted deletion', async () => {
     await write(backup(1));
     await bucketFor(desired.cluster).retire(backup(1));
     expect(await left()).toEqual({ backups: [], data: ['sales_1'] });
@@ -126,7 +126,7 @@ describe('old backups in the bucket', () => {
     expect(own().filter(name => name.includes('20260101T000000Z/'))).toEqual([]);
   });
 
-  it('leave the data that another backup has too', async () => {
+  it('are deleted without the data that another backup shares', async () => {
     await write(backup(1));
     await write(backup(2, { databases: backup(1).databases }));
     await bucketFor(desired.cluster).retire(backup(1));

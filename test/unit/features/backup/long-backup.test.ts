@@ -50,8 +50,8 @@ async function interrupted(more: Partial<RunOptions> = {}) {
   return report;
 }
 
-describe('an interrupted run', () => {
-  it('has begun all databases, and leaves no backup; the next one completes it', async () => {
+describe('an interrupted backup run', () => {
+  it('has started all databases and writes no manifest; the next run completes the backup', async () => {
     expect((await interrupted()).problems).toMatchObject([{ code: 'E_CANCELLED' }]);
     expect([begun(), await manifests()]).toEqual([2, []]);
     later(1);
@@ -65,7 +65,7 @@ describe('an interrupted run', () => {
     expect([(await backUp()).dangers, begun()]).toEqual([[], 4]);
   });
 
-  it('that could not read the roles leaves it to the next one to say so', async () => {
+  it('that could not read the roles has that gap reported by the next run', async () => {
     starrocks.refuse = sql => (sql === 'SHOW ROLES' ? 'not today' : undefined);
     await interrupted();
     starrocks.refuse = () => undefined;
@@ -73,7 +73,7 @@ describe('an interrupted run', () => {
     expect([outcome, dangers[0]]).toEqual(['differs', expect.stringMatching(/^The backup has no .*not today\.$/)]);
   });
 
-  it('keeps the counts of rows that it has taken, whatever is written until the next one', async () => {
+  it('keeps its row counts, even if rows are written before the next run', async () => {
     await interrupted();
     starrocks.databases['hr'] = { people: 9 };
     await backUp();
@@ -81,7 +81,7 @@ describe('an interrupted run', () => {
     expect(JSON.parse(rows).hr.people.p1).toEqual([8, 7, expect.any(String)]);
   });
 
-  it('has left a snapshot without a newer table: the next one makes a second backup', async () => {
+  it('is completed by the next run, which makes a second backup if a table was created meanwhile', async () => {
     await interrupted();
     starrocks.databases['hr'] = { people: 7, teams: 1 };
     later(1);
@@ -92,7 +92,7 @@ describe('an interrupted run', () => {
     ]);
   });
 
-  it('has the last rows of a database that somebody drops before the next one', async () => {
+  it('keeps its snapshot of a database that is dropped before the next run', async () => {
     starrocks.stuck = (database, state) => (database === 'sales' && state === 'UPLOADING' ? { error: '' } : undefined);
     await backUp((doing, stop) => doing.startsWith('backing up sales: ') && stop());
     starrocks.stuck = () => undefined;
@@ -101,14 +101,14 @@ describe('an interrupted run', () => {
     expect(await manifests()).toMatchObject([{ databases: { sales: {}, hr: { tables: ['people'] } } }]);
   });
 
-  it('whose jobs somebody has cancelled gives no name to the next backup', async () => {
+  it('whose jobs were cancelled is not resumed: the next backup gets a new name', async () => {
     await interrupted();
     for (const job of starrocks.jobs.values()) job.State = 'CANCELLED';
     later(1);
     expect([(await backUp()).dangers, await days()]).toEqual([[], ['20261224T02']]);
   });
 
-  it('of another cluster, or for other databases, is left alone', async () => {
+  it('of another cluster, or for other databases, is not resumed or deleted', async () => {
     await interrupted({ databases: ['hr'] });
     const bucket = bucketFor(desired.cluster);
     const [own] = await unfinishedBackups(bucket);
@@ -119,7 +119,7 @@ describe('an interrupted run', () => {
     expect(await unfinishedBackups(bucket)).toHaveLength(2);
   });
 
-  it('needs its files for four days', async () => {
+  it('has its files protected from cleanup for four days', async () => {
     await interrupted();
     const needed = async (hours: number) => {
       const { names, snapshots } = await filesOfResumableBackups(
@@ -135,7 +135,7 @@ describe('an interrupted run', () => {
   });
 });
 
-it('a copy of 20 hours gives a backup each night: a run completes one, and begins the next', async () => {
+it('if a copy takes 20 hours, each nightly run completes one backup and starts the next', async () => {
   await interrupted();
   for (const day of ['20261225', '20261226']) {
     vi.setSystemTime(new Date(`2026-12-${day.slice(-2)}T01:00:00Z`));
@@ -151,14 +151,14 @@ it('a copy of 20 hours gives a backup each night: a run completes one, and begin
   expect([await days(), begun()]).toEqual([['20261225T01', '20261224T01'], 6]);
 });
 
-it('a small cluster does not stay a day behind after one interrupted night', async () => {
+it("after an interrupted night, a fast cluster's next run completes the old backup and makes a new one", async () => {
   await interrupted();
   later(24);
   expect((await backUp()).headline).toMatch(/ as 20261225T01\w+$/);
   expect(await days()).toEqual(['20261225T01', '20261224T01']);
 });
 
-it('of two runs, only the later one completes a backup', async () => {
+it('of two concurrent backup runs, the later one takes over and completes the backup', async () => {
   hold('20261224');
   let second: ReturnType<typeof backUp> | undefined;
   const first = await backUp(doing => {
@@ -169,7 +169,7 @@ it('of two runs, only the later one completes a backup', async () => {
   expect([(await second)?.problems, begun(), await days()]).toEqual([[], 2, ['20261224T01']]);
 });
 
-it('a long upload shows how much the bucket has', async () => {
+it('a long upload reports how many bytes have reached the bucket', async () => {
   hold('20261224');
   let told = '';
   await backUp((doing, stop) => {
@@ -186,7 +186,7 @@ describe('a backup of chosen databases', () => {
     return { desired: { ...own, cluster: { ...own.cluster, ...(backup && { backup: { ...backup, databases } }) } } };
   };
 
-  it('has only these, and says so; the command line counts more than cluster.yaml', async () => {
+  it('holds only those and says so; the command line overrides cluster.yaml', async () => {
     const report = await backUp(undefined, { ...declaring(['sales']), databases: ['hr'] });
     expect([report.headline, report.advice]).toEqual([
       expect.stringMatching(/^backed up 1 chosen database with 1 table /),
@@ -196,7 +196,7 @@ describe('a backup of chosen databases', () => {
     expect([chosen, Object.keys(databases)]).toEqual([['hr'], ['hr']]);
   });
 
-  it('does not begin with a name that a person has mistyped', async () => {
+  it('is refused if a name on the command line does not exist', async () => {
     const report = await backUp(undefined, { databases: ['sales', 'HR'] });
     expect([report.outcome, report.problems, begun()]).toMatchObject([
       'refused',
@@ -205,12 +205,12 @@ describe('a backup of chosen databases', () => {
     ]);
   });
 
-  it('names in a dry run one of cluster.yaml that is gone', async () => {
+  it('warns in a dry run if a database listed in cluster.yaml does not exist', async () => {
     const { dangers } = await backUp(undefined, { ...declaring(['sales', 'gone']), dryRun: true });
     expect(dangers).toEqual([expect.stringContaining('the cluster has no database gone')]);
   });
 
-  it('lacks one of cluster.yaml that is gone, and has the others', async () => {
+  it('fails if a database listed in cluster.yaml does not exist, but backs up the others', async () => {
     expect((await backUp(undefined, declaring(['sales', 'gone']))).outcome).toBe('failed');
     expect(await manifests()).toMatchObject([{ databases: { sales: {} }, missing: [{ what: 'gone' }] }]);
   });

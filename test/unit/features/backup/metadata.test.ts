@@ -30,8 +30,8 @@ async function backUp() {
   return { name, metadata, bucket, parts, on: (address: string) => `${disks.meta(address)}.backup-${name}` };
 }
 
-describe('the metadata of the FEs', () => {
-  it('comes back byte for byte beside that of its FE, without any StarRocks', async () => {
+describe('the FE metadata in a backup', () => {
+  it("is restored byte for byte beside the FE's meta folder, without any SQL", async () => {
     disks.content = randomBytes(9 * 2 ** 20);
     const { metadata, on } = await backUp();
     expect(metadata).toMatchObject({ host: '10.0.0.1', image: 101, parts: 3 });
@@ -45,7 +45,7 @@ describe('the metadata of the FEs', () => {
     expect(statSync(on('10.0.0.1')).mode & 0o777).toBe(0o700);
   });
 
-  it('opens with OpenSSL and the secret key of the bucket, and with no other key', async () => {
+  it("can be decrypted with OpenSSL and the bucket's secret key, and with no other key", async () => {
     const { bucket, parts } = await backUp();
     const input = Buffer.concat(await Promise.all(parts.map(one => bucket.readBytes(one))));
     const command = 'openssl enc -d -aes-256-cbc -pbkdf2 -iter 100000 -pass env:KEY | tar -xzOf - image/v2/image.101';
@@ -55,7 +55,7 @@ describe('the metadata of the FEs', () => {
     expect(() => opened('the key of a colleague')).toThrow();
   });
 
-  it('goes to another machine if its own is lost', async () => {
+  it('is restored to another machine if the original machine is lost', async () => {
     const { on } = await backUp();
     disks.down.add('10.0.0.1');
     rmSync(dirname(disks.meta('10.0.0.2')), { recursive: true });
@@ -63,13 +63,13 @@ describe('the metadata of the FEs', () => {
     expect(readFileSync(`${on('10.0.0.2')}/image/ROLE`, 'utf8')).toBe('10.0.0.1');
   });
 
-  it('is not written over a folder that is there', async () => {
+  it('is not restored over an existing folder', async () => {
     await backUp();
     await fetched();
     expect((await fetched()).problems).toMatchObject([{ message: expect.stringContaining('is there already') }]);
   });
 
-  it('reaches no machine if an object has changed', async () => {
+  it('is not restored if one of its objects is corrupted', async () => {
     const { bucket, parts } = await backUp();
     const [part = ''] = parts;
     await bucket.write(part, (await bucket.readBytes(part)).fill(0, 40, 48));
@@ -77,7 +77,7 @@ describe('the metadata of the FEs', () => {
     expect(readdirSync(dirname(disks.meta('10.0.0.1')))).toEqual(['meta']);
   });
 
-  it('is not taken for that of another backup', async () => {
+  it('is rejected if its objects were replaced by those of another backup', async () => {
     const place = { bucket: bucketFor(desired.cluster), name: 'a/metadata', encryptionKey: 'k' };
     const archive = async function* (text: string) {
       yield Buffer.from(text);
@@ -90,7 +90,7 @@ describe('the metadata of the FEs', () => {
     await expect(read()).rejects.toThrow('cannot be read');
   });
 
-  it('gets no name on the machine if the archive ends between two files', async () => {
+  it('is not put in place on the machine if the archive is truncated between two files', async () => {
     disks.checkpoint();
     const [host] = desired.hosts;
     if (host === undefined) throw new Error('no host');
@@ -111,7 +111,7 @@ it.each([
     () => Object.assign(starrocks, { refuse: (sql: string) => (sql.endsWith('IMAGE') ? 'Access denied' : undefined) }),
     'Access denied',
   ],
-])('a backup has the data, and ends red, if StarRocks %s', async (_, trouble, why) => {
+])('a backup keeps the data but fails for lack of FE metadata if StarRocks %s', async (_, trouble, why) => {
   disks.checkpoint();
   trouble();
   const report = await run();

@@ -29,8 +29,8 @@ async function backUpAs(id: string): Promise<string> {
   return (await manifests())[0]?.name ?? '';
 }
 
-describe('clusters of one name in one folder', () => {
-  it('delete only their own backups, and restore their own newest', async () => {
+describe('clusters with the same name that share a backup folder', () => {
+  it('each delete only their own backups, and restore their own newest', async () => {
     play.keep = 1;
     const production = await backUpAs('1');
     const [proven, , drill] = [await backUpAs('2'), await backUpAs('2'), await backUpAs('2')];
@@ -39,7 +39,7 @@ describe('clusters of one name in one folder', () => {
     expect((await restored({ what: 'hr.people' }, { dryRun: true })).headline).toContain(production);
   });
 
-  it('one that was founded anew has no backup, and restores that of the lost one', async () => {
+  it('a recreated cluster reports no backup of its own, and can restore that of the lost cluster', async () => {
     const lost = await backUpAs('1');
     play.id = '2';
     const { findings } = await checkBackupStatus({ ...options(), mode: 'status' }, new ClusterMachines(options()));
@@ -50,7 +50,7 @@ describe('clusters of one name in one folder', () => {
     });
   });
 
-  it('a new one does not guess between two others', async () => {
+  it('a new cluster refuses to choose between the backups of two others without --from', async () => {
     const production = await backUpAs('1');
     await backUpAs('2');
     play.id = '3';
@@ -61,7 +61,7 @@ describe('clusters of one name in one folder', () => {
   });
 });
 
-it('a backup without an id is of the cluster whose FE gave its metadata, and was a member then', () => {
+it('a backup without a cluster id counts as ours only if its metadata came from an FE that was our member then', () => {
   const backup = { name: '20261224T010000Z', metadata: { host: '10.0.0.1' } } as Backup;
   const isForeign = (host: string, joined: string) =>
     markBackupsOfOtherClusters([backup], {
@@ -78,7 +78,7 @@ it('a backup without an id is of the cluster whose FE gave its metadata, and was
 describe('the backups of another cluster', () => {
   const keys = () => ({ RESTORE_ACCESS_KEY: s3.reader.access_key, RESTORE_SECRET_KEY: s3.reader.secret_key });
 
-  it('come back with keys that may only read, on a cluster without backups, which forgets the keys', async () => {
+  it('can be restored with read-only keys, and the repository with those keys is dropped afterwards', async () => {
     await backUpAs('1');
     const before = own();
     const from = `s3://starrocks/${play.folder}/${desired.cluster}`;
@@ -96,13 +96,13 @@ describe('the backups of another cluster', () => {
     expect(own()).toEqual(before);
   });
 
-  it('are at AWS if only a region is set, also for a cluster whose own backups are elsewhere', () => {
+  it('are looked for at AWS if only a region is set, even if this cluster uses another endpoint', () => {
     const env = { ...keys(), RESTORE_REGION: 'eu-west-3' };
     const source = parseExternalBackupSource('s3://backups/shop', options().desired.cluster, env);
     expect(source?.properties).toEqual({ 'aws.s3.region': 'eu-west-3' });
   });
 
-  it('are named by their folder, at the service of this cluster', () => {
+  it("are addressed by their s3:// folder, and use this cluster's S3 endpoint by default", () => {
     const { cluster } = options().desired;
     expect(parseExternalBackupSource('20261224T010000Z', cluster, {})).toBeNull();
     expect(parseExternalBackupSource('s3://backups/a/b/shop/20261224T010000Z/', cluster, keys())).toMatchObject({

@@ -29,8 +29,8 @@ const proofs = () => Object.keys(starrocks.databases).filter(isTestRestoreDataba
 const notes = () => own().filter(name => /proofs\/.*\.json\._S3rver_object$/.test(name));
 const dropped = () => fe.statements.filter(sql => sql.startsWith('DROP') && !sql.includes('REPOSITORY'));
 
-describe('a backup proves itself', () => {
-  it('at once if none has, and not again before the proof is too old', async () => {
+describe('the test restore of a backup', () => {
+  it('runs with the first backup, and not again while the last test is recent', async () => {
     const report = await run();
     expect([report.outcome, report.problems, report.dangers]).toEqual(['changed', [], []]);
     expect(report.steps.at(-1)).toMatchObject({
@@ -47,7 +47,7 @@ describe('a backup proves itself', () => {
     ]);
   });
 
-  it('when somebody asks for it', async () => {
+  it('runs on request', async () => {
     await run();
     const report = await prove();
     expect([report.outcome, report.headline]).toEqual([
@@ -56,7 +56,7 @@ describe('a backup proves itself', () => {
     ]);
   });
 
-  it('not if rows are gone, although StarRocks calls the restore finished', async () => {
+  it('fails if rows are missing, although StarRocks calls the restore finished', async () => {
     starrocks.losesRows = true;
     const report = await run();
     expect(report).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
@@ -65,13 +65,13 @@ describe('a backup proves itself', () => {
     expect(proofs()).toEqual([]);
   });
 
-  it('not if as many rows have other values', async () => {
+  it('fails if the row count matches but the values differ', async () => {
     starrocks.spoils = true;
     expect(await run()).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST', step: 'prove' }] });
     expect(await manifests()).toMatchObject([{ proven: false }]);
   });
 
-  it('by its rows alone where somebody has written to the original since', async () => {
+  it('compares only row counts if the original table was written to since the backup', async () => {
     await run();
     starrocks.spoils = true;
     // INSERT OVERWRITE: as many rows, and the same version.
@@ -81,7 +81,7 @@ describe('a backup proves itself', () => {
     expect(report.headline).toMatch(/came back with all \d rows$/);
   });
 
-  it('is no worse if nothing stood still: the run says so, and the next one tries again', async () => {
+  it('only warns during a backup if no table is fit for comparison, so the next backup tries again', async () => {
     starrocks.databases = { sales: { orders: 0 } };
     const report = await run();
     expect([report.outcome, report.steps.at(-1)?.reason]).toEqual([
@@ -93,12 +93,12 @@ describe('a backup proves itself', () => {
   });
 });
 
-describe('what a proof brings back', () => {
+describe('the scratch database of a test restore', () => {
   const abandoned = `backup_proof_${'ab'.repeat(12)}`;
   const leave = (tables: readonly string[], beat = 0) =>
     bucketFor(desired.cluster).write(`proofs/${abandoned}.json`, JSON.stringify({ tables, beat }));
 
-  it('is deleted by the next run if the first one was killed, and is in no backup', async () => {
+  it('is dropped by the next run if its own run was killed, and is never backed up', async () => {
     await leave(['orders']);
     starrocks.databases[abandoned] = { orders: 3 };
     starrocks.restores.set(abandoned, [{ JobId: '1', Label: 'x', State: 'DOWNLOADING', Status: '[OK]' }]);
@@ -108,7 +108,7 @@ describe('what a proof brings back', () => {
     expect(Object.keys((await manifests())[0]?.databases ?? {})).toEqual(['sales', 'hr']);
   });
 
-  it('stays while the run that needs it lives', async () => {
+  it('is kept while the run that uses it is alive', async () => {
     await run();
     await leave(['orders'], 3);
     starrocks.databases[abandoned] = { orders: 3 };
@@ -123,7 +123,7 @@ describe('what a proof brings back', () => {
     expect([told === null, report.outcome, proofs()]).toEqual([false, 'changed', [abandoned]]);
   });
 
-  it('is all that is deleted: a table that somebody has made there stays', async () => {
+  it('is kept with any table that a person has created in it', async () => {
     await leave(['orders']);
     starrocks.databases[abandoned] = { orders: 3, mine: 1 };
     const report = await run();
@@ -131,7 +131,7 @@ describe('what a proof brings back', () => {
     expect(starrocks.databases[abandoned]).toEqual({ mine: 1 });
   });
 
-  it('is known by its note: another database with such a name stays', async () => {
+  it('is identified by its marker in the bucket, so a database with only a similar name is kept', async () => {
     starrocks.databases[abandoned] = { orders: 3 };
     await run();
     expect(starrocks.databases[abandoned]).toEqual({ orders: 3 });
@@ -139,7 +139,7 @@ describe('what a proof brings back', () => {
   });
 });
 
-describe('the part that comes back', () => {
+describe('the sample of partitions for a test restore', () => {
   const GB = 2 ** 30;
   const sample = (table: string, gigabytes: number, more: Partial<SamplePartition> = {}): SamplePartition => ({
     database: 'sales',
@@ -152,7 +152,7 @@ describe('the part that comes back', () => {
   const names = (all: readonly SamplePartition[], seed = 'a', free = 1000 * GB) =>
     chooseSamplePartitions(all, seed, free).map(({ table }) => table);
 
-  it('is another one each time, and a table at most once', () => {
+  it('varies from run to run, and has each table at most once', () => {
     const all = [...'abcdefghij'].flatMap(table => [1, 2].map(part => sample(table, 1, { partition: `p${part}` })));
     const seeds = ['1', '2', '3', '4', '5', '6', '7', '8'];
     const chosen = seeds.map(seed => names(all, seed));
@@ -160,11 +160,11 @@ describe('the part that comes back', () => {
     expect(new Set(chosen.flat()).size).toBeGreaterThan(8);
   });
 
-  it('has those whose original nobody has changed first', () => {
+  it('prefers tables that are unchanged since the backup', () => {
     expect(names([sample('busy', 3, { isUnchangedSinceBackup: false }), sample('quiet', 3)])).toEqual(['quiet']);
   });
 
-  it('fits into the free space, and is the smallest one where all are large', () => {
+  it('fits into the free space, and is the smallest table if all are large', () => {
     expect(names([sample('huge', 50), sample('large', 20)])).toEqual(['large']);
     expect(names([sample('huge', 50), sample('large', 20)], 'a', 100 * GB)).toEqual([]);
   });

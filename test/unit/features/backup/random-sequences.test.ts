@@ -13,8 +13,8 @@ async function exitCodes(...steps: Step[]): Promise<number[]> {
   return story.flatMap(line => /^ {2}exit (\d)$/.exec(line)?.[1] ?? []).map(Number);
 }
 
-describe('backups and restores, in sequences that nobody thought of', () => {
-  it('keep every rule, and meet every situation', { timeout: 120_000 }, async () => {
+describe('random sequences of backups and restores', () => {
+  it('break no safety rule, and cover every tracked situation', { timeout: 120_000 }, async () => {
     const { counts, failures } = await checkSequences({ seed: 1, runs: 300, mostFailures: 1 });
     expect(failures, failures[0]).toEqual([]);
     expect(Object.entries(counts).filter(([, count]) => count < 2)).toEqual([]);
@@ -22,12 +22,12 @@ describe('backups and restores, in sequences that nobody thought of', () => {
     expect(counts['a table comes back with 0']).toBeGreaterThan(50);
   });
 
-  it('keep every rule with the seed of this run', async () => {
+  it("break no safety rule with this test run's seed", async () => {
     const { failures } = await checkSequences({ seed: SEED, runs: 100, mostFailures: 1 });
     expect(failures, failures[0]).toEqual([]);
   });
 
-  it('end with 0 if nothing disturbs them', async () => {
+  it('exit with 0 when no fault is injected', async () => {
     const codes = await exitCodes(
       BACKUP,
       { kind: 'prove' },
@@ -43,7 +43,7 @@ describe('backups and restores, in sequences that nobody thought of', () => {
   });
 });
 
-describe('sequences that once broke a rule', () => {
+describe('regression cases from random backup sequences', () => {
   const KILLED_IN_UPLOAD: Step[] = [
     { kind: 'backup', trouble: { kind: 'killed', at: { changes: 8, later: 0 } } },
     { kind: 'wait', seconds: 60 },
@@ -54,26 +54,29 @@ describe('sequences that once broke a rule', () => {
     ['meta', 'changes'],
     ['header', 'vanishes'],
     ['dcgs', 'vanishes'],
-  ] as const)('fail a backup whose %s file %s before the manifest', async (file, how) => {
+  ] as const)('a backup fails if its %s file %s before the manifest is written', async (file, how) => {
     // The second header is that of a table with a primary key.
     const spoiling = { kind: 'spoil', how, file, at: 1, of: 'unfinished' } as const;
     expect(await exitCodes(BACKUP, ...KILLED_IN_UPLOAD, spoiling, BACKUP)).toEqual([0, 1]);
   });
 
-  it.each(['changes', 'vanishes'] as const)('fail a backup whose image %s before the manifest', async how => {
-    const act = { kind: 'spoil', how, file: 'image', at: 0, of: 'unfinished' } as const;
-    const trouble = { kind: 'meanwhile', at: { changes: 11, later: 0 }, act } as const;
-    expect(await exitCodes(BACKUP, { kind: 'backup', trouble })).toEqual([0, 1]);
-  });
+  it.each(['changes', 'vanishes'] as const)(
+    'a backup fails if its metadata image %s before the manifest is written',
+    async how => {
+      const act = { kind: 'spoil', how, file: 'image', at: 0, of: 'unfinished' } as const;
+      const trouble = { kind: 'meanwhile', at: { changes: 11, later: 0 }, act } as const;
+      expect(await exitCodes(BACKUP, { kind: 'backup', trouble })).toEqual([0, 1]);
+    },
+  );
 
-  it('do not vouch for a table whose file vanishes between the check and the download', async () => {
+  it('a restored table is not verified if a file vanishes between the check and the download', async () => {
     const act = { kind: 'spoil', how: 'vanishes', file: 'dcgs', at: 0, of: 'finished' } as const;
     const trouble = { kind: 'meanwhile', at: { changes: 1, later: 0 }, act } as const;
     const swap = { kind: 'swap', what: 'shop.gen' } as const;
     expect(await exitCodes(BACKUP, { kind: 'restore', what: 'shop.gen', trouble }, swap)).toEqual([0, 2, 1]);
   });
 
-  it('prove a backup after a column was dropped and added again', async () => {
+  it('a test restore passes after a column was dropped and added again', async () => {
     const altered = ['shop.orders', 'shop.gen', 'hr.staff'].map(table => ({ kind: 'replace-column', table }) as const);
     expect(await exitCodes(BACKUP, ...altered, { kind: 'prove' })).toEqual([0, 0]);
   });
@@ -81,27 +84,30 @@ describe('sequences that once broke a rule', () => {
   it.each([
     ['scratch.notes', 'all', 1],
     ['shop.gen', 'shop.gen', 0],
-  ])("name the lost cluster's backup when its tables came back and gave way to a new %s", async (table, what, code) => {
-    const codes = await exitCodes(
-      BACKUP,
-      { kind: 'found-anew' },
-      { kind: 'restore', what: 'all' },
-      { kind: 'drop-all-databases' },
-      { kind: 'create-table', table },
-      BACKUP,
-      { kind: 'drop-all-databases' },
-      { kind: 'restore', what },
-    );
-    expect(codes).toEqual([0, 0, 0, code]);
-  });
+  ])(
+    "a restore still names the lost cluster's backup after its tables were restored and replaced by a new %s",
+    async (table, what, code) => {
+      const codes = await exitCodes(
+        BACKUP,
+        { kind: 'found-anew' },
+        { kind: 'restore', what: 'all' },
+        { kind: 'drop-all-databases' },
+        { kind: 'create-table', table },
+        BACKUP,
+        { kind: 'drop-all-databases' },
+        { kind: 'restore', what },
+      );
+      expect(codes).toEqual([0, 0, 0, code]);
+    },
+  );
 
-  it('leave a backup when the one that they complete is overtaken already', async () => {
+  it('a backup run succeeds when the interrupted backup that it completes is older than the newest one', async () => {
     const ofShop = { kind: 'backup', databases: ['shop'] } as const;
     const killed = { ...ofShop, trouble: { kind: 'killed', at: { changes: 6, later: 0 } } } as const;
     expect(await exitCodes(killed, BACKUP, ofShop)).toEqual([0, 0]);
   });
 
-  it('do not finish a restore whose table another restore has brought back anew', async () => {
+  it('an unfinished restore is not resumed once another restore has brought its table back again', async () => {
     const codes = await exitCodes(
       BACKUP,
       { kind: 'drop-all-databases' },
@@ -113,7 +119,7 @@ describe('sequences that once broke a rule', () => {
     expect(codes).toEqual([0, 2, 0, 1]);
   });
 
-  it('do not name the grant that every cluster has as one that a killed restore may have given', async () => {
+  it('a resumed restore does not list the built-in information_schema grant as one that it may have given', async () => {
     const killed = { kind: 'restore', what: 'all', trouble: { kind: 'killed', at: { changes: 4, later: 0 } } } as const;
     const steps: Step[] = [BACKUP, { kind: 'found-anew' }, killed, { kind: 'restore', what: 'all' }];
     const story = (await play({ keep: 1, steps })).story.join('\n');
@@ -121,7 +127,7 @@ describe('sequences that once broke a rule', () => {
     expect(story).not.toContain('information_schema');
   });
 
-  it('need no counts in a backup without a table', async () => {
+  it('a backup without tables succeeds even if counting rows is refused', async () => {
     const codes = await exitCodes(
       { kind: 'backup', trouble: { kind: 'killed', at: { changes: 9, later: 0 } } },
       { kind: 'backup', databases: ['hr'] },

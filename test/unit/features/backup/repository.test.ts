@@ -17,19 +17,19 @@ describe('the keys of the bucket', () => {
     }
   };
 
-  it('are sent only to releases that keep them out of their logs', () => {
+  it('are sent only to StarRocks releases that keep them out of their logs', () => {
     expect(['3.4.10', '3.5.11', '4.0.3-0fee310'].filter(one => accepts(one))).toEqual([]);
     expect(['3.5.12', '3.5.21', '4.0.4', '4.1.0', '4.2.0'].filter(one => !accepts(one))).toEqual([]);
   });
 
-  it('stay with this program where the machines log in by themselves', () => {
+  it('are not sent to StarRocks if the machines log in by instance profile', () => {
     const profile = { 'aws.s3.use_instance_profile': 'true' };
     expect(accepts('3.4.10', profile)).toBe(true);
     expect(repositoryProperties(settings(profile), false)).toEqual(profile);
   });
 });
 
-it('a bucket without a host name of its own is found by its path', () => {
+it('path-style S3 access is switched on for a bucket that has no host name of its own', () => {
   expect(repositoryProperties(settings({ 'aws.s3.endpoint': 'http://10.0.0.9:9000' }), true)).toEqual({
     'aws.s3.endpoint': 'http://10.0.0.9:9000',
     'aws.s3.enable_path_style_access': 'true',

@@ -96,7 +96,7 @@ const messagesOf = (results: readonly ItemResult[]): string[] => [
 const openOf = (results: readonly ItemResult[]): string[] =>
   results.flatMap(one => (/verified|present/.test(one.kind) ? [] : `${one.kind}: ${messagesOf([one])}`));
 
-describe('what belongs to the data comes back', () => {
+describe('restoring definitions (users, grants, views, settings)', () => {
   it.each([
     ['all', () => lose()],
     [
@@ -108,19 +108,19 @@ describe('what belongs to the data comes back', () => {
       'sales.orders',
       () => void (catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE') && catalog.withTables('sales.orders')),
     ],
-  ])('with %s', async (what, loseIt) => {
+  ])('brings everything back as it was for the scope %s', async (what, loseIt) => {
     const [before, saved] = [everything(), await backUp()];
     loseIt();
     expect([openOf(await restore(saved, what)), everything()]).toEqual([[], before]);
   });
 
-  it('once: a second run finds all present, and changes nothing', async () => {
+  it('changes nothing if all are already present', async () => {
     const results = await restore(await backUp());
     expect([new Set(results.map(({ kind }) => kind)), messagesOf(results)]).toEqual([new Set(['present']), []]);
     expect(sent(/^(ADD|ALTER|CREATE|GRANT|SET)/)).toEqual([]);
   });
 
-  it('only with the chosen databases', async () => {
+  it('brings back only the grants on the chosen databases', async () => {
     const saved = await backUp();
     lose(['hr.people']);
     expect(openOf(await restore(saved, 'all', { scope: { kind: 'all', databases: ['hr'] } }))).toEqual([]);
@@ -130,7 +130,7 @@ describe('what belongs to the data comes back', () => {
     ]);
   });
 
-  it('but nobody gets a right on a copy', async () => {
+  it('gives no grants on a database that is restored as a copy', async () => {
     const saved = await backUp();
     const tables = [{ nameInBackup: 'orders', restoredName: 'orders' }];
     const plan: RestorePlan = {
@@ -147,14 +147,14 @@ describe('what belongs to the data comes back', () => {
     expect(catalog.sql('SHOW CREATE TABLE copy.orders')[0]?.['Create Table']).toContain('"colocate_with" = "g1"');
   });
 
-  it.each(['all', 'sales'])('and with %s no view takes the place of a database that did not', async what => {
+  it.each(['all', 'sales'])('for the scope %s creates no view in a database whose restore failed', async what => {
     const saved = await backUp();
     lose(['hr.people']);
     await restore(saved, what, { failedDatabases: ['sales'] });
     expect(sent(/^CREATE (MAT|DATABASE.*sales)/)).toEqual([]);
   });
 
-  it('with the quotas and the SQL blacklist last, since they may refuse other statements', async () => {
+  it('sets quotas and the SQL blacklist last, since they may block other statements', async () => {
     const saved = await backUp();
     lose();
     await restore(saved);
@@ -165,13 +165,13 @@ describe('what belongs to the data comes back', () => {
     ]);
   });
 
-  it('also from a backup of release 0.4.0, which has neither', async () => {
+  it('works from a backup of release 0.4.0, which has no quotas or SQL blacklist', async () => {
     const saved = JSON.stringify({ ...JSON.parse(await backUp()), quotas: undefined, blacklist: undefined });
     lose();
     expect([openOf(await restore(saved)), sent(/^CREATE VIEW|QUOTA|^ADD/).length]).toEqual([[], 1]);
   });
 
-  it('with views that are created under the global sql_mode', async () => {
+  it('creates views under the global sql_mode', async () => {
     catalog.sql("SET GLOBAL sql_mode = 'PIPES_AS_CONCAT'");
     const saved = await backUp();
     lose();
@@ -181,7 +181,7 @@ describe('what belongs to the data comes back', () => {
   });
 });
 
-describe('nobody gains a right without a sentence', () => {
+describe('a restore reports every privilege that it grants', () => {
   const SENTENCES = [
     'The restore created the role analyst.',
     "The restore created 'ann'@'%' with no password at all, so anybody can log in under that name.",
@@ -207,7 +207,7 @@ describe('nobody gains a right without a sentence', () => {
     expect(sent(/^(?!SHOW |SELECT )/)).toEqual([]);
   });
 
-  it('also if a killed run gave it', async () => {
+  it('also if an earlier, killed run granted it', async () => {
     expect(messagesOf(await restore(await backUp(), 'all', { isResumedRestore: true }))).toEqual(
       SENTENCES.map(text => text.replace('The restore', 'An earlier run may have').replace('gave', 'given')),
     );
@@ -223,14 +223,14 @@ describe('nobody gains a right without a sentence', () => {
     });
   });
 
-  it('also through a variable', async () => {
+  it('also if a global variable grants it', async () => {
     catalog.sql('SET GLOBAL activate_all_roles_on_login = true');
     const saved = await backUp();
     lose();
     expect(messagesOf(await restore(saved))).toContain('The restore gave every user: all their roles at each login.');
   });
 
-  it('and 300 users with the same rights share their sentences', async () => {
+  it('in one shared sentence for 300 users with the same privileges', async () => {
     const users = Array.from({ length: 300 }, (_, at) => `u${at}`);
     catalog.sql(...users.flatMap(user => [`CREATE USER ${user}`, `GRANT analyst TO ${user}`]));
     const saved = await backUp();
@@ -241,7 +241,7 @@ describe('nobody gains a right without a sentence', () => {
   });
 });
 
-describe('a definition that needs a person', () => {
+describe('a restore asks for manual follow-up on', () => {
   async function afterLoss(what = 'all', instead = catalog.instead): Promise<string[]> {
     const saved = await backUp();
     lose();
@@ -249,25 +249,25 @@ describe('a definition that needs a person', () => {
     return openOf(await restore(saved, what));
   }
 
-  it('is each statement that StarRocks refuses', async () => {
+  it('each statement that StarRocks refuses', async () => {
     const open = await afterLoss('all', sql => (sql.startsWith('GRANT') ? 'Not today' : undefined));
     expect(open.filter(text => /^left-out: StarRocks refused GRANT .*: Not today\.$/.test(text))).toHaveLength(8);
   });
 
-  it('is a statement that has no effect', async () => {
+  it('a statement that StarRocks accepts without effect', async () => {
     expect(await afterLoss('all', sql => (sql.startsWith('SET GLOBAL') ? [] : undefined))).toEqual([
       'differs: StarRocks took the global variable time_zone = Europe/Berlin, but does not show it.',
     ]);
   });
 
-  it('is a grant of a user who is gone: a database brings no user back', async () => {
+  it('a grant to a missing user, since restoring one database creates no users', async () => {
     expect(await afterLoss('sales')).toContain(
       "left-out: StarRocks refused GRANT INSERT ON TABLE `sales`.`orders` TO USER 'ann'@'%' WITH GRANT OPTION: cannot find user 'ann'@'%'!.",
     );
     expect(sent(/^CREATE (USER|ROLE|RESOURCE)/)).toEqual([]);
   });
 
-  it('is a user who had a password, and who cannot log in without one', async () => {
+  it('a user who had a password, and who needs a new one to log in', async () => {
     catalog.sql("CREATE USER bob IDENTIFIED BY 'hidden'");
     const rest =
       "created 'bob'@'%' with a password that nobody knows. They cannot log in before they get new passwords.";
@@ -278,7 +278,7 @@ describe('a definition that needs a person', () => {
     ]);
   });
 
-  it('is a default role that nobody could read: none is put in force', async () => {
+  it('default roles that the backup could not read, and activates none', async () => {
     catalog.instead = sql => (sql.startsWith('EXECUTE AS') ? 'Access denied; you need IMPERSONATE' : undefined);
     expect(await afterLoss()).toContainEqual(
       expect.stringMatching(/SET DEFAULT ROLE 'analyst', 'db_admin' TO 'ann'@'%';$/),
@@ -286,13 +286,13 @@ describe('a definition that needs a person', () => {
     expect(sent(/^SET DEFAULT/)).toEqual([]);
   });
 
-  it('is what StarRocks did not tell the backup', async () => {
+  it('definitions that StarRocks refused to show to the backup', async () => {
     catalog.instead = sql => (sql === 'SHOW ROLES' ? 'Access denied; you need the GRANT privilege' : undefined);
     const untold = 'left-out: The backup has no users, roles and grants: Access denied; you need the GRANT privilege.';
     expect([await afterLoss(), sent(/^CREATE VIEW/).length]).toEqual([[untold], 1]);
   });
 
-  it('is a routine load, with its offsets: none is started', async () => {
+  it('a routine load, listing its offsets without starting it', async () => {
     const load = { Name: 'from_kafka', TableName: 'orders', State: 'PAUSED', Progress: '{"0":"499"}' };
     catalog.instead = sql => (sql === 'SHOW ROUTINE LOAD FROM `sales`' ? [load] : undefined);
     expect(await afterLoss()).toEqual([
@@ -302,7 +302,7 @@ describe('a definition that needs a person', () => {
   });
 });
 
-describe('a backup knows its gaps', () => {
+describe("a backup's list of missing definitions", () => {
   const gapsIf = async (instead: typeof catalog.instead): Promise<string[]> => {
     catalog.instead = instead;
     return (await readDefinitions(catalog)).untold.map(({ what }) => what);
@@ -313,24 +313,24 @@ describe('a backup knows its gaps', () => {
     ['SHOW GLOBAL VARIABLES', 'global variables'],
     ['SHOW SQLBLACKLIST', 'SQL blacklist'],
     ['SHOW DICTIONARY', 'list of dictionaries'],
-  ])('if StarRocks refuses %s', async (begin, what) => {
+  ])('gets an entry if StarRocks refuses %s', async (begin, what) => {
     expect(await gapsIf(sql => (sql.startsWith(begin) ? 'Access denied' : undefined))).toEqual([what]);
   });
 
-  it('if StarRocks refuses to show a routine load, unless it reads from Pulsar', async () => {
+  it('gets an entry if StarRocks refuses to show a routine load, unless it reads from Pulsar', async () => {
     const loads = ['KAFKA', 'PULSAR'].map(type => ({ Name: type, DataSourceType: type }));
     const instead = (sql: string) =>
       sql === 'SHOW ROUTINE LOAD FROM `hr`' ? loads : sql.startsWith('SHOW CREATE ROUTINE') ? 'No' : undefined;
     expect(await gapsIf(instead)).toEqual(['definition of the routine load hr.KAFKA']);
   });
 
-  it('and has none for a statement that the release lacks', async () => {
+  it('gets no entry for a statement that the StarRocks release does not support', async () => {
     const unknown =
       "Getting syntax error at line 1, column 5. Detail message: No viable statement for input 'SHOW BASELINE'.";
     expect(await gapsIf(sql => (sql === 'SHOW BASELINE' ? unknown : undefined))).toEqual([]);
   });
 
-  it('which do not concern a single database if they are about the cluster', async () => {
+  it('has cluster-wide entries that the restore of a single database does not report', async () => {
     await gapsIf(sql => (/^(EXECUTE AS|SHOW PLUGINS)/.test(sql) ? 'Access denied' : undefined));
     expect(openOf(await restore(await backUp(), 'sales'))).toEqual([]);
   });
@@ -349,7 +349,7 @@ describe('an object of which a backup has only the name', () => {
         expect.stringContaining('resource pg'),
       ],
     ],
-  ])('is named once unless the cluster has it: %j', async (answer, open) => {
+  ])('is reported once by a restore unless the cluster already has it: %j', async (answer, open) => {
     catalog.instead = sql => (sql === 'SHOW RESOURCES' ? rows : undefined);
     const saved = await backUp();
     catalog.instead = sql => (sql === 'SHOW RESOURCES' ? answer : undefined);
@@ -366,7 +366,7 @@ describe('definitions.json', () => {
     ['has a text for a number', (text: string) => text.replace('"replicas":3', '"replicas":"3"')],
     ['has SQL in a quota', (text: string) => text.replace('"5000"', '"5000 -- "')],
     ['has a grant without a grantee', (text: string) => text.replace('"to":{"role":"analyst"}', '"to":{}')],
-  ])('that %s is named, and nothing of it is sent', async (_, spoil) => {
+  ])('that %s is reported, and none of its statements are run', async (_, spoil) => {
     const saved = parseSavedDefinitions(2, spoil(await backUp()));
     lose();
     expect([openOf(await restore(saved)), sent(/^(?!SHOW )/)]).toEqual([
@@ -381,19 +381,19 @@ describe('definitions.json', () => {
     ['"kind":"VIEW"', '"kind":"ALL TABLES IN ALL DATABASES TO ROLE public -- "'],
     ['"name":"top"', '"name":"top","takes":"int), other(int"'],
     ['"name":"top"', '"name":"*"'],
-  ])('gives no right in which %s has become %s', async (from, to) => {
+  ])('tampered so that %s reads %s has that grant left out of the restore', async (from, to) => {
     const saved = (await backUp()).replace(from, to);
     lose();
     expect(openOf(await restore(saved))).toEqual([expect.stringMatching(/^left-out: .* could mean more/)]);
     expect(sent(/^GRANT/)).toHaveLength(7);
   });
 
-  it('has no key of a view on FILES()', async () => {
+  it('does not store the secret key of a view on FILES()', async () => {
     catalog.sql('CREATE VIEW hr.v AS SELECT id FROM hr.people, FILES("aws.s3.secret_key" = "sesame")');
     expect(await backUp()).toMatch(/secret_key.{7}\*{6}(?!.*sesame)/);
   });
 
-  it('keeps the statement of a task to itself, which release 0.4.0 wrote into it', async () => {
+  it("from release 0.4.0 may hold a task's SQL, which a restore does not print", async () => {
     const what = `the task t (PERIODICAL START(2026-12-26T12:11:10) EVERY(1 DAYS): INSERT INTO a SELECT * FROM FILES("k" = "sesame"))`;
     const saved = JSON.stringify({ ...JSON.parse(await backUp()), notKept: [{ what }] });
     expect((await restore(saved)).filter(({ kind }) => kind !== 'present')).toEqual([
@@ -457,7 +457,7 @@ FROM KAFKA
 
   beforeEach(() => lose());
 
-  it('comes back, except its routine loads, and names every new right', async () => {
+  it('is restored except for its routine loads, and every new privilege is reported', async () => {
     const saved = parseSavedDefinitions(1, TEXT);
     expect(await describeRightsToRestore(catalog, saved, targetOf('all'))).toContain(
       "The restore would give 'ann'@'%': SELECT ON TABLE sales.gone; analyst as default roles; the role analyst.",
@@ -500,7 +500,7 @@ FROM KAFKA
       'sales.gone',
       "sales.orders TO USER 'ann'@'%'; GRANT 'root' TO 'ann'@'%'; GRANT DROP ON TABLE sales.orders",
     ],
-  ])('runs nothing that came out of the name of %s', async (_, name, forged) => {
+  ])('runs no SQL that was injected through the name of %s', async (_, name, forged) => {
     const results = await restore(parseSavedDefinitions(1, TEXT.replace(name, forged)));
     expect([grantsOf('ann'), sent(/MANUAL|^CREATE VIEW/)]).toEqual([["GRANT 'analyst' TO 'ann'@'%'"], []]);
     expect(openOf(results)).toContainEqual(
@@ -508,7 +508,7 @@ FROM KAFKA
     );
   });
 
-  it('names the statements that a stray quote has swallowed', async () => {
+  it('reports the statements that a stray quote has swallowed', async () => {
     const more =
       '\n-- views of hr\n\nCREATE DATABASE IF NOT EXISTS `hr`;\n\nUSE `hr`;\n\nCREATE VIEW `v` (`a`) AS SELECT 1;\n';
     const results = await restore(parseSavedDefinitions(1, TEXT.replace('"orders"', '"ord"ers"') + more));
@@ -519,7 +519,7 @@ FROM KAFKA
     ['hr', []],
     ['sales.orders', ['the routine']],
     ['sales', ['GRANT SELECT', 'GRANT SELECT', 'the materialized', 'the routine']],
-  ])('names what does not come back with %s', async (what, begins) => {
+  ])('reports the definitions that a restore of only %s leaves out', async (what, begins) => {
     const open = openOf(await restore(parseSavedDefinitions(1, TEXT), what));
     expect(open.map(text => /did not come back with \S+: (\w+ \w+)/.exec(text)?.[1])).toEqual(begins);
     expect(sent(/^(?!SHOW )/)).toEqual([]);

@@ -8,13 +8,13 @@ beforeEach(() => {
   catalog = new PlayedCatalog();
 });
 
-describe('expiry', () => {
+describe('partition expiry of a restored table', () => {
   it.each([
     ['dynamic_partition.enable', 'true', 'false'],
     ['partition_live_number', '3', '-1'],
     ['partition_ttl', '2 DAY', '0 DAY'],
     ['partition_retention_condition', 'd >= current_date()', ''],
-  ])('by %s is held, and the printed statement starts it', async (key, value, held) => {
+  ])('by %s is switched off, and the printed statement switches it on again', async (key, value, held) => {
     catalog.sql(`ALTER TABLE hr.people SET ('${key}' = '${value}')`);
     await run();
     catalog.lose();
@@ -24,7 +24,7 @@ describe('expiry', () => {
     expect(catalog.propertiesOf('hr.people')[key]).toBe(value);
   });
 
-  it('that StarRocks does not switch off is named', async () => {
+  it('causes a warning if StarRocks refuses to switch it off', async () => {
     catalog.sql("ALTER TABLE hr.people SET ('partition_ttl' = '2 DAY')");
     await run();
     starrocks.refuse = sql => (sql.includes('partition_ttl') ? 'Unknown table property' : undefined);

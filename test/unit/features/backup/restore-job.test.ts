@@ -80,7 +80,7 @@ it.each([
   'snapshot file is missing in remote path: s3://backups/starrocks/__ss_content/__db_10088',
   'fail to find header or meta file,Fail to move dir=/opt tablet id=13459',
   'load snapshot failed, tablet updates is in error state: tablet:13572 delta column file: /opt/3_0.cols does not exist: x',
-])('a restore that lacks a file is cancelled at once, although only the leader says: %s', async why => {
+])('a restore is cancelled at once when the leader reports a missing file: %s', async why => {
   rows = [row('PENDING', { JobId: '-1' }), failing(why)];
   expect([await ended(), cancels()]).toMatchObject([
     { code: 'E_ROWS_LOST', detail: [why] },
@@ -88,7 +88,7 @@ it.each([
   ]);
 });
 
-it('a restore shows how far it is, and an error that may pass', async () => {
+it('a restore reports its progress and transient errors, and keeps waiting', async () => {
   const downloading = (UnfinishedTasks: string) => row('DOWNLOADING', { UnfinishedTasks });
   rows = [downloading('1=9, 2=9'), downloading('2=9'), failing('Connection refused'), row('FINISHED')];
   expect([await ended(), cancels()]).toEqual([null, []]);
@@ -100,7 +100,7 @@ it('a restore shows how far it is, and an error that may pass', async () => {
 it.each([
   [failing('Access Denied'), 'Access Denied'],
   [row('PENDING'), 'it stayed in PENDING for 0 s'],
-])('a restore that does not move is cancelled', async (still, why) => {
+])('a restore that makes no progress is cancelled', async (still, why) => {
   rows = [still];
   expect([await ended(5), cancels()]).toMatchObject([
     { code: 'E_RESTORE', message: `sales did not come back: ${why}.` },
@@ -108,7 +108,7 @@ it.each([
   ]);
 });
 
-it('no session counts rows by the stored numbers of an FE', async () => {
+it('every SQL session disables metadata-only counting, so that row counts scan the real data', async () => {
   rows = [row('FINISHED')];
   await ended();
   for (const { sessions } of [follower, leader])

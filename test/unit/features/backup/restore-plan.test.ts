@@ -56,19 +56,19 @@ const plan = (
   }
 };
 
-describe('data comes back', () => {
-  it('as it was where nothing is', () => {
+describe('a restore plan puts data', () => {
+  it('under its original name if nothing is there', () => {
     expect(plan('all')).toEqual(['sales → sales', 'hr → hr']);
     expect(plan('sales', { hr: ['people'], sales: [] })).toEqual(['sales → sales']);
     expect(plan('sales.a.b', { sales: ['orders'] })).toEqual(['sales → sales: a.b → a.b']);
   });
 
-  it('beside what is there', () => {
+  it('under a _restored name if the table or database already has data', () => {
     expect(plan('sales.orders', { sales: ['orders'] })).toEqual(['sales → sales: orders → orders_restored']);
     expect(plan('sales', { sales: ['new'] })).toEqual(['sales → sales_restored: orders → orders, a.b → a.b']);
   });
 
-  it('never over anything, not even over an earlier restore', () => {
+  it('never over existing tables, not even those of an earlier restore', () => {
     const there = { sales: ['orders', 'orders_restored'], sales_restored: ['orders'] };
     expect(plan('sales.orders', there)).toEqual([expect.stringContaining('sales.orders_restored is there already')]);
     expect(plan('sales', there)).toEqual([expect.stringContaining('sales_restored is there already')]);
@@ -78,11 +78,11 @@ describe('data comes back', () => {
   });
 });
 
-it('names what the backup has if it lacks what is wanted', () => {
+it('a restore of a table that is not in the backup is refused', () => {
   expect(plan('sales.nothing')).toEqual([expect.stringContaining('has no database and no table sales.nothing')]);
 });
 
-it('takes names as SQL quotes them, and knows a name in another case', () => {
+it('a restore accepts backquoted names, and suggests the right name if only the case differs', () => {
   expect(plan('`sales`.`a.b`')).toEqual(['sales → sales: a.b → a.b']);
   expect(() => planned('SALES.ORDERS', {})).toThrow(
     expect.objectContaining({ problem: expect.objectContaining({ hint: 'Did you mean sales.orders?' }) }),
@@ -90,13 +90,13 @@ it('takes names as SQL quotes them, and knows a name in another case', () => {
   expect(plan('constructor')).toEqual([expect.stringContaining('has no database and no table constructor')]);
 });
 
-it('brings chosen databases back, beside others that have tables', () => {
+it('a restore of chosen databases works while other databases have tables', () => {
   expect(plan('all', { sales: ['orders'] }, ['hr'])).toEqual(['hr → hr']);
   expect(plan('all', {}, ['hr', 'typo'])).toEqual([expect.stringContaining('has no database and no table typo')]);
   expect(plan('sales', {}, ['hr'])).toEqual([expect.stringContaining('Only `all` takes a choice')]);
 });
 
-describe('the choice of a backup', () => {
+describe('choosing the backup to restore', () => {
   const damaged = { why: 'in sales.orders, 7.hdr is missing', by: 'check' } as const;
   const lost = backup(20, { foreign: true, cluster_id: '9' });
 
@@ -113,7 +113,7 @@ describe('the choice of a backup', () => {
     });
   });
 
-  it('takes a damaged backup by its name, and has that as a result', () => {
+  it('accepts a damaged backup that is named explicitly, and reports the damage', () => {
     const { results } = decide('hr', { backups: [backup(24, { damaged })] }, nameOf(24));
     expect(results).toMatchObject([{ item: 'backup', name: nameOf(24), kind: 'damaged' }]);
   });
@@ -127,7 +127,7 @@ describe('the choice of a backup', () => {
     });
   });
 
-  it("is this cluster's newest once it has restored the lost cluster's data, and backed that up", () => {
+  it("picks this cluster's newest once it has restored the lost cluster's data and backed that up", () => {
     const chosen = (started: string) => {
       const restores = [entry({ what: 'sales', backup: lost.name, started, todo: [], isVerified: true })];
       return refusal('sales.orders', { backups: [backup(24), lost], restores });
@@ -136,12 +136,12 @@ describe('the choice of a backup', () => {
     expect(chosen('2026-12-25T00:00:00.000Z')).toMatchObject({ code: 'E_RESTORE' });
   });
 
-  it("passes over a backup of 0.4.0 that holds only this program's test rows", () => {
+  it("skips a backup of release 0.4.0 that holds only this program's test rows", () => {
     const databases = { starrocks_ha_write_check: copied('loaded') };
     expect(decide('all', { backups: [backup(24, { databases }), lost] }).backup).toBe(lost);
   });
 
-  it('names the older backup that has a table, also where a whole database is asked for', () => {
+  it('points to the older backup that has a missing table, also when a whole database is requested', () => {
     const backups = [backup(24, { databases: { sales: copied('a.b') } }), backup(23)];
     expect(refusal('sales.orders', { backups })).toMatchObject({
       hint: expect.stringContaining(`npm run restore -- sales.orders --from ${nameOf(23)}`),
@@ -156,7 +156,7 @@ describe('the choice of a backup', () => {
     });
   });
 
-  it('quotes a name for the shell', () => {
+  it('shell-quotes the table name in the suggested command', () => {
     const backups = [backup(24, { damaged, databases: { sales: copied('Ticket $No') } })];
     expect(refusal('sales.Ticket $No', { backups })).toMatchObject({
       detail: [expect.any(String), `  npm run restore -- 'sales.Ticket $No' --from ${nameOf(24)}`],
@@ -175,14 +175,14 @@ const entry = (more: Partial<RecordedRestore> = {}): RecordedRestore => ({
   ...more,
 });
 
-describe('a restore goes on', () => {
+describe('an interrupted restore', () => {
   const job = (more: Partial<RestoreJob> = {}) =>
     new Map([['hr', { id: 8, snapshot: 's', state: 'finished', finishedAt: '', ...more } as const]]);
   const goesOn = (world: Partial<RestoreWorld>) =>
     decide('hr', { tables: tablesOf({ hr: ['people'] }), restores: [entry()], lastJobByDatabase: job(), ...world })
       .steps[0]?.restoreToResume !== null;
 
-  it('if the record calls it unfinished, and its job is there or was seen to end', () => {
+  it('is resumed if it is recorded as unfinished, and its job exists or was seen to end', () => {
     expect([
       goesOn({}),
       goesOn({ lastJobByDatabase: job({ id: -1, state: 'running' }), tables: tablesOf({ hr: [] }) }),
@@ -198,14 +198,14 @@ describe('a restore goes on', () => {
     ['the job was cancelled', { lastJobByDatabase: job({ state: 'cancelled' }) }],
     ['StarRocks has forgotten the job', { lastJobByDatabase: new Map() }],
     ['its tables were dropped', { tables: tablesOf({ hr: [] }) }],
-  ])('not if %s', (_, world) => expect(goesOn(world)).toBe(false));
+  ])('is not resumed if %s', (_, world) => expect(goesOn(world)).toBe(false));
 
-  it('with its own backup, although the half-restored cluster has made a newer one', () => {
+  it('resumes from its own backup, even if the half-restored cluster has made a newer one', () => {
     const world = { backups: [backup(25), backup(24)], tables: tablesOf({ hr: ['people'] }), lastJobByDatabase: job() };
     expect(decide('all', { ...world, restores: [entry()] }).backup.name).toBe(nameOf(24));
   });
 
-  it('without giving grants again if only the comparison is left', () => {
+  it('resumes without repeating the grants if only the row comparison is left', () => {
     const world = { tables: tablesOf({ hr: ['people'] }), restores: [entry({ todo: ['rows'], digests: {} })] };
     expect(decide('hr', world)).toMatchObject({
       restoresDefinitions: false,
@@ -217,7 +217,7 @@ describe('a restore goes on', () => {
 describe('the record of restores', () => {
   const empty = newestRestoreRecord([], '1');
 
-  it("is the newest copy of this cluster's, whatever other machines have", () => {
+  it('is read from the newest valid copy that belongs to this cluster', () => {
     const first = recordWithRestores(empty, [entry()]);
     const second = recordWithRestores(first, [entry({ todo: [] })]);
     const texts = [first, second, { ...second, cluster_id: '2', revision: 9 }].map(one => JSON.stringify(one));
@@ -253,7 +253,7 @@ describe('the record of restores', () => {
   });
 });
 
-describe('the words of a restore', () => {
+describe('the arguments of `restore`', () => {
   const backups = [backup(25, { name: '20261225T170212Z' }), backup(25), backup(24)];
 
   it.each([
@@ -261,7 +261,7 @@ describe('the words of a restore', () => {
     ['2026-12-25 17:02 UTC', '20261225T170212Z'],
     ['2026-12-25T01:00:00Z', nameOf(25)],
     ['2026-12-25 17:02 UTC  20261225T170212Z  2 databases, 3 tables', '20261225T170212Z'],
-  ])('--from %s is the backup %s', (from, name) => {
+  ])('--from %s selects the backup %s', (from, name) => {
     expect(decide('sales', { backups }, from).backup.name).toBe(name);
   });
 
@@ -279,11 +279,11 @@ describe('the words of a restore', () => {
   it.each([
     ['orders', 'sales.orders'],
     ['ALL', 'all'],
-  ])('for %s, the refusal proposes %s', (what, meant) => {
+  ])('the unknown name %s is refused with the suggestion %s', (what, meant) => {
     expect(refusal(what)).toMatchObject({ hint: `Did you mean ${meant}?` });
   });
 
-  it('a table may have its catalog before it', () => {
+  it('a table name may have a default_catalog prefix', () => {
     expect(parseRestoreScope('default_catalog.sales.orders')).toEqual(parseRestoreScope('sales.orders'));
   });
 });

@@ -27,7 +27,7 @@ const backUp = async () => {
 };
 
 describe('a restore', () => {
-  it('puts a table beside the one that is there, and compares its rows', async () => {
+  it('puts the table beside an existing one as a _restored copy, and compares its rows', async () => {
     await backUp();
     const report = await restore('sales.orders');
     expect([report.outcome, report.headline]).toEqual([
@@ -43,13 +43,13 @@ describe('a restore', () => {
     expect(await manifests()).toMatchObject([{ proven: true }]);
   });
 
-  it('of an empty table proves nothing', async () => {
+  it('of an empty table does not mark the backup as proven', async () => {
     await backUp();
     expect((await restore('sales.items')).outcome).toBe('changed');
     expect(await manifests()).toMatchObject([{ proven: false }]);
   });
 
-  it('is only shown by a dry run', async () => {
+  it('in a dry run lists its steps and sends no RESTORE', async () => {
     await backUp();
     const report = await restore('sales', '', true);
     expect([report.outcome, report.steps.map(({ title }) => title), restores()]).toEqual([
@@ -71,7 +71,7 @@ describe('a restore', () => {
     expect(await manifests()).toMatchObject([{ proven: false, damaged: { by: 'restore' } }]);
   });
 
-  it('brings the data back if the bucket has lost the numbers of rows, and says that it compares nothing', async () => {
+  it('brings the data back if the bucket has lost the row counts, and reports it as not compared', async () => {
     await backUp();
     await bucketFor(desired.cluster).remove(`${(await manifests())[0]?.name}/rows.json`);
     const { outcome, dangers, results } = await restore('sales.orders');
@@ -80,7 +80,7 @@ describe('a restore', () => {
     expect(starrocks.databases['sales']).toMatchObject({ orders_restored: 3 });
   });
 
-  it('that cannot count ends with 2 and proves nothing, and the next run compares without another copy', async () => {
+  it('that cannot count rows exits with 2, and the next run compares without restoring again', async () => {
     await backUp();
     starrocks.refuse = sql => (sql.startsWith('SELECT 0 AS part') ? 'in the blacklist' : undefined);
     const first = await restore('sales.orders');
@@ -95,7 +95,7 @@ describe('a restore', () => {
     expect([second.outcome, second.beside, restores().length]).toEqual(['changed', 'sales.orders', 1]);
   });
 
-  it('from a backup that could not count ends with 2, as that backup has', async () => {
+  it('from a backup that could not count its rows exits with 2, as that backup did', async () => {
     starrocks.refuse = sql => (sql.includes('partitions_meta') ? 'deserialize chunk data failed' : undefined);
     const made = await run();
     expect([made.outcome, made.dangers[0]]).toEqual([
@@ -109,7 +109,7 @@ describe('a restore', () => {
     });
   });
 
-  it('from a backup whose proof found other values needs its name, and never ends with 0', async () => {
+  it('from a backup that failed its test restore needs --from, and never exits with 0', async () => {
     starrocks.spoils = true;
     await run();
     const { name = '' } = (await manifests())[0] ?? {};
@@ -119,7 +119,7 @@ describe('a restore', () => {
     expect(await manifests()).toMatchObject([{ proven: false }]);
   });
 
-  it('of all that has finished is refused the second time, and sends no user and no grant again', async () => {
+  it('of `all` is refused the second time, and sends no user or grant again', async () => {
     catalog.sql('CREATE USER fired', 'GRANT db_admin TO fired');
     await backUp();
     catalog.lose();
@@ -129,7 +129,7 @@ describe('a restore', () => {
     expect(fe.statements.filter(sql => !/^(SHOW|SELECT)/.test(sql))).toEqual([]);
   });
 
-  it('of a table that an earlier restore has brought makes a copy, although no row has changed since', async () => {
+  it('of an already restored table makes a copy, even if no row has changed since', async () => {
     await backUp();
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
     await restore('sales.orders');
@@ -163,7 +163,7 @@ describe('a restore', () => {
     );
   });
 
-  it('names the tables that the backup lacks, before anybody agrees', async () => {
+  it('warns in its dry run of the tables that the backup lacks', async () => {
     starrocks.refuse = sql =>
       /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql) ? 'Table: items can not support backup' : undefined;
     await backUp();
@@ -171,7 +171,7 @@ describe('a restore', () => {
     expect([await told('sales'), await told('hr')]).toEqual([[expect.stringContaining(' lacks sales.items. ')], []]);
   });
 
-  it('looks again right before it writes, because hours may have passed', async () => {
+  it('checks again right before it writes, and stops if the table was created meanwhile', async () => {
     await backUp();
     starrocks.databases = {};
     const stop = fe.answer;
@@ -191,14 +191,14 @@ describe('a restore', () => {
     expect(restores()).toEqual([]);
   });
 
-  it('names a backup that is not there', async () => {
+  it('reports that the requested backup does not exist', async () => {
     const report = await restore('all', '20200101T000000Z');
     expect(report.problems).toMatchObject([{ message: 'The bucket has no backup 20200101T000000Z.' }]);
   });
 });
 
-describe('a table that was dropped', () => {
-  it('may still be in the recycle bin, which is the first advice', async () => {
+describe('restoring a dropped table', () => {
+  it('first advises RECOVER, since the table may still be in the recycle bin', async () => {
     await backUp();
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE', 'DROP DATABASE IF EXISTS `hr`');
     const first = async (what: string) => (await restore(what, '', true)).dangers[0]?.replace(/.*: /, '');
@@ -209,13 +209,13 @@ describe('a table that was dropped', () => {
     ]);
   });
 
-  it('is not looked for there if no backup has its name', async () => {
+  it('does not advise RECOVER if no backup has that name', async () => {
     await backUp();
     const { problems, dangers } = await restore('orders', '', true);
     expect([problems[0]?.hint, dangers]).toEqual(['Did you mean sales.orders?', []]);
   });
 
-  it('before the last backup is looked for in older ones', async () => {
+  it('points to an older backup if the table was dropped before the latest one', async () => {
     await backUp();
     const [older] = await manifests();
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
@@ -227,7 +227,7 @@ describe('a table that was dropped', () => {
   });
 });
 
-describe('a restore that was killed after its RESTORE', () => {
+describe('if a restore is killed after its RESTORE statement, the next run', () => {
   /** The run ends at the first statement that looks at a restored table. */
   async function killed(what: string): Promise<void> {
     starrocks.refuse = sql => (sql.startsWith('SHOW CREATE TABLE') ? 'The runner is gone' : undefined);
@@ -248,7 +248,7 @@ describe('a restore that was killed after its RESTORE', () => {
     ['all', () => catalog.lose(), 1],
     ['sales', () => catalog.sql('DROP DATABASE IF EXISTS `sales`'), 0],
     ['sales.orders', () => catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE'), 0],
-  ])('of %s is finished by the next one, with its expiry and its grants', async (what, lose, others) => {
+  ])('finishes the restore of %s, including partition expiry and grants', async (what, lose, others) => {
     lose();
     await killed(what);
     const { outcome, steps } = await restore(what);
@@ -261,7 +261,7 @@ describe('a restore that was killed after its RESTORE', () => {
     expect(catalog.grantsOf('ROLE public')).toEqual(["GRANT SELECT ON TABLE sales.orders TO ROLE 'public'"]);
   });
 
-  it('has its rows counted by the next one', async () => {
+  it('counts the restored rows, and fails if some are lost', async () => {
     catalog.lose();
     await killed('all');
     starrocks.lost.add('sales.orders');
@@ -274,7 +274,7 @@ describe('a restore that was killed after its RESTORE', () => {
   it.each([
     ['written to', () => Object.assign(starrocks, { written: '2026-12-24 03:00:00' })],
     ['altered', () => starrocks.schemaVersion++],
-  ])('vouches for no table that was %s since, and leaves its expiry alone', async (_, change) => {
+  ])('does not verify a table that was %s since, and leaves its partition expiry alone', async (_, change) => {
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
     await killed('sales.orders');
     change();
@@ -284,17 +284,17 @@ describe('a restore that was killed after its RESTORE', () => {
     expect((await restore('sales.orders')).steps[0]?.title).toBe('restore sales.orders as sales.orders_restored');
   });
 
-  it('reads the times of partitions in the zone in which StarRocks 4.1 shows the end of a job', () => {
+  it('reads partition times in the time zone in which StarRocks 4.1 shows the end of a job', () => {
     expect(fe.sessions).toContainEqual(expect.stringContaining("time_zone = '+08:00'"));
   });
 
-  it('beside a table is checked before the swap is offered', async () => {
+  it('verifies a _restored copy before it offers the swap', async () => {
     await killed('sales.orders');
     const report = await restore('sales.orders');
     expect([report.outcome, report.beside, restores()]).toEqual(['changed', 'sales.orders', []]);
   });
 
-  it('is not mistaken for one of the tables that were there all the time', async () => {
+  it('does not mistake tables that existed all along for restored ones', async () => {
     await restore('sales.items');
     starrocks.databases = { sales: starrocks.databases['sales'] ?? {} };
     expect((await restore('all')).problems).toMatchObject([
@@ -303,7 +303,7 @@ describe('a restore that was killed after its RESTORE', () => {
     expect(catalog.propertiesOf('sales.orders')['partition_ttl']).toBe('2 DAY');
   });
 
-  it('is over once somebody has written to the table', async () => {
+  it('starts a new restore once somebody has written to the table', async () => {
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
     await restore('sales.orders');
     starrocks.databases['sales'] = { ...starrocks.databases['sales'], orders: 9 };

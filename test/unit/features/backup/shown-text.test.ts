@@ -21,7 +21,7 @@ const external = (table: string, byDefault = '1'): string =>
 
 const THEFT = 'SELECT pay FROM hr.people';
 
-describe('a definition is sent as it is', () => {
+describe('a saved view or table definition is run unchanged', () => {
   it.each([
     ['VIEW', view('a;b', 'SELECT id AS `a;b` FROM t -- sum(`x`) AS y; it\'s\nWHERE n = ";"')],
     ['VIEW', view('it\'s "x"', 'select 1', '\nCOMMENT "c\\" AS SELECT 1; -- \\\\" SECURITY INVOKER')],
@@ -30,12 +30,12 @@ describe('a definition is sent as it is', () => {
     ['VIEW', view('a', '(SELECT 1) UNION (SELECT 2)', '\nCOMMENT "of 3.3"')],
     ['MATERIALIZED_VIEW', materialized('sum(a)', 'SELECT /* all */ sum(a) FROM (\nSELECT a FROM t\n)\nAS u')],
     ['JDBC', external('t')],
-  ])('if it is one %s: %j', (type, text) => {
+  ])('if it is a single CREATE statement of type %s: %j', (type, text) => {
     expect(changeOf(type, text).statements.at(-1)).toBe(text.slice(0, -1));
   });
 });
 
-describe('a definition is left out', () => {
+describe('a restore does not run a suspicious saved definition', () => {
   it.each([
     ['of another name', 'VIEW', view('a', 'SELECT 1').replace('`v`', '`w`')],
     ['in another database', 'VIEW', view('a', 'SELECT 1').replace('`v`', '`v`.`w`')],
@@ -70,7 +70,7 @@ describe('a definition is left out', () => {
   });
 });
 
-describe('a backup keeps no secret', () => {
+describe('removing secrets from saved definitions', () => {
   it.each([
     [
       'VIEW',
@@ -82,7 +82,7 @@ describe('a backup keeps no secret', () => {
     ['VIEW', view('a', 'SELECT a FROM FILES("fs.azure.account.key.a.dfs.core.windows.net" = "sesame")')],
     ['JDBC', external('t",\n"gcp.gcs.service_account_private_key" = "a"sesame')],
     ['JDBC', external('https://me:sesame@host/')],
-  ])('of a %s, which is then left out: %j', (type, text) => {
+  ])('masks the secret of a %s, which a restore then leaves out: %j', (type, text) => {
     const kept = viewWithoutSecrets(definition(type, text)).text;
     expect(kept).not.toContain('sesame');
     expect(changeOf(type, kept)).toMatchObject({ statements: [], whyLeftOut: expect.stringContaining('no password') });
@@ -91,14 +91,14 @@ describe('a backup keeps no secret', () => {
   it.each([
     view('a', 'SELECT a FROM FILES("path" = "s3://b/c", "aws.s3.use_web_identity_token_file" = "true")'),
     view('a', 'SELECT a FROM t WHERE "password" = "***"'),
-  ])('and all of a view that has none: %j', text => {
+  ])('leaves a view without secrets unchanged: %j', text => {
     expect(changeOf('VIEW', viewWithoutSecrets(definition('VIEW', text)).text).statements.at(-1)).toBe(
       text.slice(0, -1),
     );
   });
 });
 
-describe('a routine load', () => {
+describe('a saved routine load', () => {
   const kafka = {
     kafka_topic: 'logs',
     'property.security.protocol': 'ssl',
@@ -115,7 +115,7 @@ describe('a routine load', () => {
       job: { clauses, properties, kafka },
     });
 
-  it('keeps only the properties that are known to be harmless', async () => {
+  it('keeps only the properties that are known to be harmless, and masks the others', async () => {
     const pairs = Object.entries(kafka).map(([key, value]) => `"${key}"="${value}"`);
     const text = `CREATE ROUTINE LOAD d.n on t\nPROPERTIES\n(\n"format"="csv"\n)\nFROM KAFKA\n(\n${pairs.join(',\n')}\n);`;
     const query = async (sql: string) => [
@@ -146,7 +146,7 @@ describe('a routine load', () => {
     "COLUMNS (a) FROM KAFKA ('kafka_topic' = 'other') -- )",
     'COLUMNS (a \\! id)',
     "COLUMNS (it's)",
-  ])('is not printed as a statement with the clauses %s', clauses => {
+  ])('is not printed as a CREATE statement if it has the unsafe clauses %s', clauses => {
     expect(printed(clauses)).not.toContain('CREATE');
   });
 });

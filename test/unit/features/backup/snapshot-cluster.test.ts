@@ -31,7 +31,7 @@ const snapshot = (made: string) => ({
   place: `s3://starrocks/${play.folder}/service/meta/image/one`,
 });
 
-it('a cluster on object storage keeps snapshots of itself, and the bucket knows the newest one', async () => {
+it('backing up a shared-data cluster switches on automated snapshots, and lists the newest one', async () => {
   const first = options();
   const begun = await runBackup(first, means(first));
   expect([begun.outcome, begun.problems]).toEqual(['changed', []]);
@@ -49,14 +49,17 @@ it('a cluster on object storage keeps snapshots of itself, and the bucket knows 
   );
 });
 
-it.each([false, true])('snapshots that go elsewhere are no backup in the location (dry run: %s)', async dryRun => {
-  starrocks.snapshots = [{ ...snapshot('2026-12-24T01:00:00Z'), place: 's3://old/a/service/meta/image/one' }];
-  const of = { ...options(), dryRun };
-  expect(await runBackup(of, means(of))).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_BACKUP' }] });
-  expect(await manifests()).toEqual([]);
-});
+it.each([false, true])(
+  'a backup is refused if cluster snapshots go to another location (dry run: %s)',
+  async dryRun => {
+    starrocks.snapshots = [{ ...snapshot('2026-12-24T01:00:00Z'), place: 's3://old/a/service/meta/image/one' }];
+    const of = { ...options(), dryRun };
+    expect(await runBackup(of, means(of))).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_BACKUP' }] });
+    expect(await manifests()).toEqual([]);
+  },
+);
 
-it('a restore from there says that only StarRocks can do it', async () => {
+it('a restore from a cluster snapshot is refused, since it holds only the whole cluster', async () => {
   starrocks.snapshots = [snapshot('2026-12-24T01:00:00Z')];
   const of = options();
   await runBackup(of, means(of));

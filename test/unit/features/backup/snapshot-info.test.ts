@@ -35,7 +35,7 @@ const sqlWith = (...rows: readonly (readonly [name: string, id: number, version:
       })),
   }) as unknown as ClusterSql;
 
-it('a partition of several parts has one version in the cluster and in a snapshot', async () => {
+it('a partition with sub-partitions gets the same combined version from the cluster and from a snapshot', async () => {
   const info = infoOf({
     orders: {
       p1: { ...part(8, 3), subPartitions: { 10: part(10, 2), 9: part(9, 3) } },
@@ -49,7 +49,7 @@ it('a partition of several parts has one version in the cluster and in a snapsho
   expect(now.get('orders')).toEqual(new Map([['p1', { version: 4, subPartitionIds: '9 10', writtenAt: '' }]]));
 });
 
-it('a spoilt name is found at a table, a partition, a rollup and a view, and a real question mark is none', () => {
+it('garbled names of tables, partitions, rollups and views are detected, but a real question mark is not flagged', () => {
   const good = { 'why?': { 'why?': part(1, 2, 'why?') } };
   const spoilt = (tables: Parameters<typeof infoOf>[0], name: string) =>
     tablesWithGarbledNames(infoOf({ ...good, ...tables }), ['why?', name]);
@@ -60,7 +60,7 @@ it('a spoilt name is found at a table, a partition, a rollup and a view, and a r
   expect(spoilt({ orders: { p1: part(2, 2) }, '???': {} }, 'orders')).toEqual([]);
 });
 
-it('a proof takes sizes from the bucket, and no partition whose size is unknown', async () => {
+it('a test restore takes partition sizes from the bucket, and skips partitions of unknown size', async () => {
   const objects = [
     [10, 2 ** 41],
     [10, 5],

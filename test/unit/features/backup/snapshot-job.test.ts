@@ -10,33 +10,33 @@ import {
 const noon = new Date('2026-12-24T12:00:00.123Z');
 
 describe('the name of a snapshot', () => {
-  it('has its database and its moment, and nothing that StarRocks refuses', () => {
+  it('has the database and a timestamp, and no characters that StarRocks refuses', () => {
     expect(snapshotName('sales', noon, false)).toBe('sales_20261224T120000123Z');
     expect(snapshotName('Umsätze 2026!', noon, true)).toBe('Ums_tze_2026__20261224T120000123Z_part');
     expect(snapshotName('x'.repeat(200), noon, false).length).toBeLessThan(64);
   });
 
-  it('tells when it was begun, and whether this program did it', () => {
+  it('gives back its start time, or null if this program did not make it', () => {
     for (const isPart of [true, false]) expect(snapshotStartTime(snapshotName('a', noon, isPart))).toEqual(noon);
     expect(snapshotStartTime('monday')).toBeNull();
   });
 });
 
-describe('the progress of a job', () => {
+describe('a BACKUP job', () => {
   const row = (State: string, more = {}) => ({ State, TaskErrMsg: '', Status: '[OK]', ...more });
 
-  it('hangs if an upload shows an error and nothing moves, and where StarRocks hides errors', () => {
+  it('counts as hanging if it stalls with an upload error, or in a state where StarRocks hides errors', () => {
     const error = { TaskErrMsg: '[10001: Access Denied.]', UnfinishedTasks: '10001=10002' };
     expect(jobProgress(row('UPLOADING', error), false).kind).toBe('running');
     expect(jobProgress(row('UPLOADING', error), true)).toEqual({ kind: 'hangs', why: 'Access Denied' });
     expect(jobProgress(row('UPLOAD_INFO'), true)).toMatchObject({ kind: 'hangs' });
   });
 
-  it('is no worry as long as a large table uploads without an error', () => {
+  it('counts as running while it uploads without an error', () => {
     expect(jobProgress(row('UPLOADING'), true)).toEqual({ kind: 'running', activity: 'uploading', error: null });
   });
 
-  it('is no worry for the error of a task that has succeeded since', () => {
+  it('counts as running if the task with the error has succeeded since', () => {
     const TaskErrMsg = '[13047: Connection refused], [13048: 503 [SlowDown]]';
     const waitingFor = (UnfinishedTasks: string) =>
       jobProgress(row('UPLOADING', { TaskErrMsg, UnfinishedTasks }), true);
@@ -44,7 +44,7 @@ describe('the progress of a job', () => {
     expect(waitingFor('13056=10001, 13048=10001')).toEqual({ kind: 'hangs', why: '503 [SlowDown]' });
   });
 
-  it('gives the reason of a failure in the words of StarRocks', () => {
+  it("reports StarRocks' own reason if it was cancelled", () => {
     const status = '[NOT_FOUND, msg: table orders does not exist]';
     expect(jobProgress(row('CANCELLED', { Status: status }), false)).toEqual({
       kind: 'cancelled',
@@ -53,7 +53,7 @@ describe('the progress of a job', () => {
   });
 });
 
-it('keeps every name inside its quotes, and gives StarRocks three days', () => {
+it('the BACKUP statement quotes every name, and sets a timeout of three days', () => {
   const limit = "PROPERTIES ('timeout' = '259200')";
   const of = { database: 'a`b.c', snapshot: 's', repository: 'r' };
   expect(backupStatement(of, null)).toBe('BACKUP SNAPSHOT `a``b.c`.`s` TO `r` '.concat(limit));
@@ -62,7 +62,7 @@ it('keeps every name inside its quotes, and gives StarRocks three days', () => {
   );
 });
 
-it('finds the tables that a refusal names, and none whose name is only a part of a word', () => {
+it('table names are found in a StarRocks error message only as whole words', () => {
   const refusal = 'Table: orders_ext can not support backup restore, type: MYSQL';
   expect(tablesMentionedInError(refusal, ['orders', 'orders_ext', 'ext'])).toEqual(['orders_ext']);
 });

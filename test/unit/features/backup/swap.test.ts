@@ -24,7 +24,7 @@ const changes = () => fe.statements.filter(sql => /^(ALTER|GRANT|DROP)/.test(sql
 const refuseCounts = (sql: string) => (sql.startsWith('SELECT 0 AS part') ? 'in the blacklist' : undefined);
 const SWAPPED = { sales: { orders: 3, orders_replaced: 5 } };
 
-it('names the table and both numbers of rows in its question, and changes nothing before the answer', async () => {
+it("a swap's confirmation names the table and both row counts, and nothing changes before the answer", async () => {
   const behind = fe.answer;
   const loads = [
     { Name: 'from_kafka', TableName: 'orders' },
@@ -40,7 +40,7 @@ it('names the table and both numbers of rows in its question, and changes nothin
   expect(report.dangers).toEqual([expect.stringContaining('from_kafka goes on writing into the old table')]);
 });
 
-it('gives the restored table the rights of the old one, and no others, before clients meet it', async () => {
+it('a swap first gives the restored table exactly the grants of the old table', async () => {
   starrocks.databases = { ...starrocks.databases, hr: { orders: 1 } };
   catalog.sql(
     'CREATE USER ann',
@@ -58,7 +58,7 @@ it('gives the restored table the rights of the old one, and no others, before cl
   ]);
 });
 
-it('keeps the colocation of the old table, and tells how its expiry starts again', async () => {
+it("a swap keeps the old table's colocation, and prints how to switch partition expiry on again", async () => {
   catalog.sql("ALTER TABLE sales.orders SET ('colocate_with' = 'g1', 'partition_ttl' = '2 DAY')");
   const { outcome, dangers } = await swap('`sales`.`orders`');
   expect([outcome, catalog.propertiesOf('sales.orders')]).toEqual([
@@ -68,14 +68,14 @@ it('keeps the colocation of the old table, and tells how its expiry starts again
   expect(dangers.at(-1)).toContain("ALTER TABLE `sales`.`orders` SET ('partition_ttl' = '2 DAY');");
 });
 
-it('names a colocation that StarRocks refuses', async () => {
+it('a swap warns if StarRocks refuses the colocation', async () => {
   catalog.sql("ALTER TABLE sales.orders SET ('colocate_with' = 'g1')");
   starrocks.refuse = sql => (sql.includes('colocate_with') ? 'Another number of buckets' : undefined);
   const { outcome, dangers } = await swap();
   expect([outcome, dangers[0]]).toEqual(['differs', expect.stringContaining('refused the colocation of')]);
 });
 
-it('is not taken back when its answer gets lost', async () => {
+it("a swap is not repeated, and so undone, when StarRocks' answer gets lost", async () => {
   const answer = fe.answer;
   fe.answer = sql => {
     const given = answer(sql);
@@ -84,7 +84,7 @@ it('is not taken back when its answer gets lost', async () => {
   expect([(await swap()).outcome, starrocks.databases]).toEqual(['changed', SWAPPED]);
 });
 
-it('is finished by the next run if it failed halfway, and not taken back by the one after it', async () => {
+it('a swap that failed halfway is finished by the next run, and a third run does not undo it', async () => {
   starrocks.refuse = sql => (sql.includes(' SWAP ') ? 'The table is busy' : undefined);
   expect((await swap()).problems).toMatchObject([{ message: 'sales.orders was not replaced: The table is busy.' }]);
   starrocks.refuse = () => undefined;
@@ -97,7 +97,7 @@ it.each([
   ['sales', {}, 'the cluster has no such table'],
   ['sales.items', { items: 1 }, 'there is no sales.items_restored'],
   ['sales.orders', { orders_replaced: 1 }, 'sales.orders_replaced is there already'],
-])('of %s beside %j is refused: %s', async (what, more, why) => {
+])('a swap of %s with the extra tables %j is refused: %s', async (what, more, why) => {
   starrocks.databases = { sales: { ...starrocks.databases['sales'], ...more } };
   expect([(await swap(what)).problems.map(({ message }) => message), changes()]).toEqual([
     [`${what} was not replaced: ${why}.`],
@@ -109,7 +109,7 @@ it.each([
   ['was emptied', () => Object.assign(starrocks.databases['sales'] ?? {}, { orders_restored: 0 }), 'has changed since'],
   ['has lost a column', () => starrocks.columns.pop(), 'has changed since'],
   ['is in no record', () => restoreRecords.clear(), 'was not found equal'],
-])('is refused if the copy %s', async (_, change, why) => {
+])('a swap is refused if the restored copy %s', async (_, change, why) => {
   change();
   expect([(await swap()).problems, changes()]).toMatchObject([[{ message: expect.stringContaining(why) }], []]);
 });
@@ -117,7 +117,7 @@ it.each([
 it.each([
   ['has lost rows', () => starrocks.lost.add('sales.orders_restored'), 'failed'],
   ['could not be counted', () => Object.assign(starrocks, { refuse: refuseCounts }), 'differs'],
-])('is neither offered nor done if the copy %s', async (_, spoil, outcome) => {
+])('a swap is neither offered nor done if the restored copy %s', async (_, spoil, outcome) => {
   catalog.sql('DROP TABLE IF EXISTS `sales`.`orders_restored` FORCE');
   spoil();
   const report = await restoreBeside();
@@ -129,12 +129,12 @@ it.each([
   expect([(await swap()).outcome, changes()]).toEqual(['refused', []]);
 });
 
-it('names a right that only the copy had', async () => {
+it('a swap warns of a grant that only the restored copy had', async () => {
   catalog.sql('CREATE USER ann', 'GRANT SELECT ON TABLE sales.orders_restored TO USER ann');
   expect((await swap()).dangers[0]).toContain("GRANT SELECT ON TABLE `sales`.`orders` TO USER 'ann'@'%'");
 });
 
-it('does not begin while a deploy runs', async () => {
+it('a swap is refused while a deploy runs', async () => {
   play.deploys = true;
   expect([(await swap()).problems.map(({ code }) => code), changes()]).toEqual([['E_LOCKED'], []]);
 });

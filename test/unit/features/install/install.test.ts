@@ -17,7 +17,7 @@ import { createTemplateFileMatcher } from '#deploy/features/install/template.ts'
 import { headingSlugs } from '../../../check/heading-slugs.ts';
 
 describe('a new repository', () => {
-  it.each([1, 2, 3, 30])('of %i machines compiles', count => {
+  it.each([1, 2, 3, 30])('gets a cluster.yaml for %i machines that compiles', count => {
     const hosts = Array.from({ length: count }, (_, at) => `10.0.0.${at + 1}`);
     const text = newClusterYaml({ name: 'analytics', hosts, version: '4.1.8' });
     const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
@@ -25,12 +25,12 @@ describe('a new repository', () => {
     expect(clusterJson?.hosts).toHaveLength(count);
   });
 
-  it('keeps what a person types as text', () => {
+  it('keeps a cluster name with YAML syntax in it as plain text', () => {
     const name = 'a: {b} # c';
     expect(parse(newClusterYaml({ name, hosts: ['10.0.0.1'], version: '4.1.8' })).cluster).toBe(name);
   });
 
-  it('has no link that leads nowhere', () => {
+  it('has no broken link in its Markdown pages', () => {
     const { action, workflows } = bundledReleaseFiles('');
     const files = new Map([
       ...userOwnedStarterFiles('analytics'),
@@ -76,7 +76,7 @@ describe('an update', () => {
     ['gone.md', 'x'] as const,
   ]);
 
-  it('writes workflows that nobody has changed, and shows the lines of the others', () => {
+  it('overwrites unmodified workflows, and shows the diff for those that the owner changed', () => {
     expect(planUpdate(old, next, there, true)).toEqual({
       filesToWrite: new Map([
         ['a.yml', 'two'],
@@ -97,7 +97,7 @@ describe('an update', () => {
     ]);
   });
 
-  it('tells what changed since the release that is there', () => {
+  it('shows the changelog entries since the installed release', () => {
     const changelog = '# Changes\n\nWords.\n\n## 1.10.0\n\n- c\n\n## 1.9.0\n\n- b\n\n## 1.8.0\n\n- a\n';
     expect(changelogSince(changelog, '1.8.0')).toBe('## 1.10.0\n\n- c\n\n## 1.9.0\n\n- b');
     expect(changelogSince(changelog, '1.10.0')).toBe('');
@@ -115,7 +115,7 @@ describe('an update', () => {
 });
 
 describe('a repository that was made from the template', () => {
-  it('loses no file of its cluster, though nobody has changed it since', () => {
+  it('never has its cluster.yaml, generated/ or LICENSE treated as removable template files', () => {
     const paths = ['cluster.yaml', 'generated/cluster.json', 'LICENSE', '.gitignore', 'compiler/compile.ts'];
     const unchangedPaths = new Set(paths);
     const copied = { allPaths: unchangedPaths, unchangedPaths, readme: '', packageJson: {} };

@@ -160,7 +160,7 @@ describe('migrate of a repository from the template as it is today', () => {
     repository.git('reset', '-q', '--hard', 'HEAD~1');
   });
 
-  it('leaves the cluster and the files of its owner, and restarts no node', () => {
+  it("keeps generated/ and the owner's README, removes the template's sources, and restarts no node", () => {
     const compiled = repository.files().filter(file => file.startsWith('generated/'));
     const { status, stdout, stderr } = repository.program('migrate');
     expect(status, stdout + stderr).toBe(0);

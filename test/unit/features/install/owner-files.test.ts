@@ -8,7 +8,7 @@ const { backup, ...earlier } = NPM_SCRIPTS;
 const written = (manifest: string | null): string | undefined =>
   planUpdate(release, addMissingNpmScripts(release, manifest), new Map(), true).filesToWrite.get('package.json');
 
-it('an update adds the commands that are missing, and keeps all that the owner wrote', () => {
+it('an update adds missing npm scripts to package.json, and keeps all that the owner wrote', () => {
   const own = { name: 'ours', scripts: { ...earlier, format: 'prettier -w .' }, devDependencies: { prettier: '3' } };
   const next = { ...own, scripts: { ...own.scripts, backup } };
   expect(written(JSON.stringify(own, null, '\t'))).toBe(`${JSON.stringify(next, null, '\t')}\n`);

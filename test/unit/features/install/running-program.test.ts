@@ -15,6 +15,6 @@ it.each([
   ['git+file:///srv/git/starrocks-ha.git#1a2b3c', 'file:///srv/git/starrocks-ha.git'],
   ['https://registry.example/starrocks-ha/-/starrocks-ha-0.3.0.tgz', null],
   ['file:starrocks-ha-0.3.0.tgz', null],
-])('%s leads `update` to %s', (url, source) => {
+])('a program installed from %s looks for updates at %s', (url, source) => {
   expect(updateSourceOfUrl(url)).toBe(source);
 });

@@ -74,7 +74,7 @@ function installed(args: readonly string[], env: Readonly<Record<string, string>
 const read = (path: string): string => readFileSync(join(repository, path), 'utf8');
 
 describe('update in a terminal', () => {
-  it('brings the program, compiles, and says that a deploy restarts no node', async () => {
+  it('installs the new program, recompiles, and says that a deploy restarts no node', async () => {
     writeFileSync(join(repository, '.github/workflows/drift.yml'), `${read('.github/workflows/drift.yml')}# ours\n`);
     git('commit', '-qam', 'a line of our own');
     const { code, said } = await installed(['update', newer]);
@@ -90,7 +90,7 @@ describe('update in a terminal', () => {
     expect(await installed(['update'])).toMatchObject({ code: 0, said: expect.stringContaining('newest release') });
   });
 
-  it('changes nothing when the digest is another one, the release is older, or nothing is a release', async () => {
+  it('changes nothing if the checksum is wrong, the release is older, or the source is not a release', async () => {
     const sums = join(folder, 'SHA256SUMS');
     writeFileSync(sums, `${'0'.repeat(64)}  ${PACKAGE}\n`);
     const forged = await installed(['update', newer]);
@@ -126,7 +126,7 @@ describe('the workflow `update`', () => {
     return ran;
   };
 
-  it('keeps one pull request, with all that it changes but workflows', async () => {
+  it('opens one pull request with all changes except workflows, and updates it on the next run', async () => {
     expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('#70 was opened') });
     const [pull] = api.git.pulls;
     expect(pull).toMatchObject({ title: `Update starrocks-ha to ${NEXT}`, head: 'starrocks-ha/update', base: 'main' });
@@ -142,7 +142,7 @@ describe('the workflow `update`', () => {
   });
 
   it.skipIf(!hasRelease('0.4.0'))(
-    'warns of a workflow that is older than the program, and proposes nothing',
+    'warns of a workflow that is older than the program, and opens no pull request',
     async () => {
       await installed(['update', newer]);
       const path = '.github/workflows/repair.yml';
@@ -191,7 +191,7 @@ describe('the workflow `update`', () => {
       'https://api.github.com/repos/acme/starrocks-ha/releases/latest cannot be reached',
     ],
     ['workflows may not write', () => Object.assign(api, { readOnly: true }), {}, 'E_GITHUB_FORBIDDEN'],
-  ])('warns and ends well where %s, because it would fail every week', async (_, prepare, env, words) => {
+  ])('warns and exits with 0 if %s, instead of failing every week', async (_, prepare, env, words) => {
     prepare();
     // So no request leaves this machine.
     const { code, said } = await look({ https_proxy: api.url, ...env });
@@ -213,7 +213,7 @@ describe('the workflow `update`', () => {
     expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('newest release already') });
   });
 
-  it('takes no release whose digest is another one', async () => {
+  it('refuses a release whose checksum does not match', async () => {
     api.assets.set('SHA256SUMS', Buffer.from(`${'0'.repeat(64)}  ${PACKAGE}\n`));
     expect(await look()).toMatchObject({ code: 1, said: expect.stringContaining('E_RELEASE') });
     expect(api.git.branches.size).toBe(0);

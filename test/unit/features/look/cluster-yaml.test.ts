@@ -26,7 +26,7 @@ const errors = (text: string): string[] =>
     .diagnostics.filter(({ severity }) => severity === 'error')
     .map(({ message }) => message);
 
-test('three machines with containers are described whole, and the file compiles', () => {
+test('importing three machines with containers gives a complete cluster.yaml that compiles', () => {
   const seen = inContainers(cluster(3, { be_settings: knownValue({}) }));
   const settings = {
     qe_max_connection: '4096',
@@ -83,7 +83,7 @@ hosts:
   expect(errors(text)).toEqual([]);
 });
 
-test('SQL alone gives a file that compiles, and says what it could not see', () => {
+test('importing over SQL alone gives a cluster.yaml that compiles, with notes on what it could not see', () => {
   const { text, notes } = importRunningCluster(cluster(3, { logs_in_without_password: true }), {}, null);
   expect(body(text)).toBe(`cluster: starrocks
 starrocks:
@@ -103,7 +103,7 @@ hosts:
   expect(errors(text)).toEqual([]);
 });
 
-test('of thirty machines the three with an FE are named', () => {
+test('importing thirty machines defaults to `fe: none`, and lists the three with an FE explicitly', () => {
   const { text } = importRunningCluster(cluster(30), {}, null);
   expect(body(text)).toContain('defaults:\n  fe: none\nhosts:\n');
   expect(body(text)).toContain(
@@ -112,7 +112,7 @@ test('of thirty machines the three with an FE are named', () => {
   expect(errors(text)).toEqual([]);
 });
 
-test('ports, an observer, and two BEs on one machine', () => {
+test('import keeps custom ports, an observer, and two BEs on one machine', () => {
   const seen = cluster(3);
   const ports = { be_port: 9061, http_port: 8041, brpc_port: 8061, heartbeat_port: 9051 };
   const { text } = importRunningCluster(
@@ -135,7 +135,7 @@ test('ports, an observer, and two BEs on one machine', () => {
   expect(errors(text)).toEqual([]);
 });
 
-test('what StarRocks does not read is left out, and what all machines have alike is written once', () => {
+test('import leaves out what StarRocks does not read, and writes settings common to all machines once', () => {
   const seen = inContainers(cluster(3, { be_settings: knownValue({}) }));
   const env = { LOCAL_HOST: '10.0.0.11', KAFKA_HOST: '10.0.0.9', TZ: 'UTC' };
   const byHand = (kind: 'fe' | 'be') => {
@@ -156,7 +156,7 @@ test('what StarRocks does not read is left out, and what all machines have alike
   expect(errors(text)).toEqual([]);
 });
 
-test('secrets stay out of git, and what has no key is named', () => {
+test('import keeps secrets out of cluster.yaml, and notes settings that cluster.yaml has no key for', () => {
   const seen = inContainers(cluster(1, {}, 1));
   const fe = node('fe', {
     conf: 'JAVA_OPTS="-Xmx4096m -Djava.security.krb5.conf=/etc/krb5.conf -Djavax.net.ssl.trustStorePassword=hunter2"\nssl_keystore_password = hunter2\n',
@@ -194,7 +194,7 @@ test('secrets stay out of git, and what has no key is named', () => {
   expect(errors(text)).toEqual([]);
 });
 
-test('JVM options that the Java of the image does not have are left out and named', () => {
+test("import leaves out JVM options that the image's Java lacks, and notes them", () => {
   const seen = inContainers(cluster(1, {}, 1));
   const options =
     '-Xmx4096m -XX:SurvivorRatio=8 -XX:+UseConcMarkSweepGC -XX:+PrintGCDateStamps -XX:CMSInitiatingOccupancyFraction=80';
@@ -208,7 +208,7 @@ test('JVM options that the Java of the image does not have are left out and name
   expect(errors(text)).toEqual([]);
 });
 
-test('a BE keeps its CPUs, the memory of its NUMA node and its user', () => {
+test("import keeps a BE's CPU set, NUMA memory node and user", () => {
   const seen = inContainers(cluster(1, { be_settings: knownValue({ '10011': { mem_limit: '240G' } }) }, 1));
   const settings = { user: '998:998', cpuset: '0-71', memory_nodes: '0' };
   const { text } = importRunningCluster(
@@ -224,7 +224,7 @@ test('a BE keeps its CPUs, the memory of its NUMA node and its user', () => {
   expect(mixed.notes).toContain('The nodes on 10.0.0.11 run as different users, and `run_as` holds for all.');
 });
 
-test('a setting that is newer than this program counts as set only where the conf file has it', () => {
+test('import takes a setting that this program does not know only if the conf file has it', () => {
   const seen = cluster(3, {}, 1);
   const settings = { '10.0.0.11': knownValue({ brand_new: '7', enable_http_auth: 'false' }) };
   const described = (machines: InventoryByAddress) =>
@@ -238,7 +238,7 @@ test('a setting that is newer than this program counts as set only where the con
   expect(text).not.toContain('enable_http_auth');
 });
 
-test('a setting keeps the older name of the conf file; one that is in memory only is named', () => {
+test("import keeps a setting's older name from the conf file, and notes settings that exist only in memory", () => {
   const seen = cluster(3, {}, 1);
   const running = { tablet_sched_disable_balance: 'true', qe_slow_log_ms: '777' };
   const { text, notes } = importRunningCluster(
@@ -260,11 +260,11 @@ test.each([
   ],
   ['object storage and no volume', { backends: [], volume: knownValue(null) }, /no default storage volume/],
   ['object storage and BEs', { volume: knownValue({ location: 's3://a/b', properties: {} }) }, /and has BEs/],
-])('a cluster with %s is refused with the reason', (_name, more, message) => {
+])('importing a cluster with %s is refused with the reason', (_name, more, message) => {
   expect(() => importRunningCluster(cluster(3, more), {}, null)).toThrow(message);
 });
 
-test('a cluster on object storage is described with its volume, and its secrets become variables', () => {
+test('importing a shared-data cluster writes its storage volume, and turns its secrets into variables', () => {
   const seen = cluster(3, {
     compute_nodes: ['10.0.0.11', '10.0.0.12'].map(host => ({ ...backend(host), is_compute_node: true })),
     backends: [],
@@ -301,7 +301,7 @@ hosts:
   expect(errors(text)).toEqual([]);
 });
 
-test('machines and FEs that nobody could see are named', () => {
+test('import notes the machines and FEs that it could not inspect', () => {
   const seen = cluster(3);
   const { notes } = importRunningCluster(
     {
@@ -323,7 +323,7 @@ test('machines and FEs that nobody could see are named', () => {
   );
 });
 
-test('a cluster by names keeps them, and machines whose nodes have addresses are named with the statement that helps', () => {
+test('import keeps host names, and refuses a cluster that mixes names and IP addresses', () => {
   const names = ['db-1.internal', 'db-2.internal', 'db-10.internal'];
   const [frontends, backends] = [names.map(host => ({ ...frontend(host) })), names.map(host => backend(host))];
   const { text } = importRunningCluster(cluster(3, { frontends, backends }), {}, null);
@@ -338,7 +338,7 @@ test('a cluster by names keeps them, and machines whose nodes have addresses are
   expect(() => importRunningCluster(mixed, {}, null)).toThrow(/under addresses \(10\.0\.0\.9\)/);
 });
 
-test('a cluster that cluster.yaml does not allow is refused with the reason and a draft', () => {
+test('importing a cluster that cluster.yaml cannot describe is refused with the reason and a draft', () => {
   expect(() => importRunningCluster(cluster(3, { backends: [] }), {}, null)).toThrow(
     expect.objectContaining({
       problem: expect.objectContaining({
@@ -349,7 +349,7 @@ test('a cluster that cluster.yaml does not allow is refused with the reason and 
   );
 });
 
-test('a limit of an FE with which the BE beside it would not start is left out and named', () => {
+test("import leaves out an FE's ulimit that would keep the BE beside it from starting, and notes it", () => {
   const seen = inContainers(cluster(1, {}, 1));
   const fe = node('fe', { limits: { nofile: '4096', nproc: '65535' } });
   const { text, notes } = importRunningCluster(seen, everywhere(seen, fe, node('be')), null);

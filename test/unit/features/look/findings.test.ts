@@ -14,7 +14,7 @@ const withDisk = (more: Partial<StorageDisk>): ClusterSurvey => ({
 });
 const fe = (settings: Record<string, string>) => knownValue({ qe_max_connection: '4096', ...settings });
 
-test('a healthy cluster has none', () => {
+test('a healthy cluster has no findings', () => {
   expect(told(three)).toEqual([]);
 });
 
@@ -90,7 +90,7 @@ test.each<[string, ClusterSurvey, string[]]>([
     },
     ['warning mixed-releases'],
   ],
-])('%s', (_name, seen, wanted) => {
+])('the cluster assessment reports the expected findings for this case: %s', (_name, seen, wanted) => {
   expect(clusterFindings(seen).map(({ level, code }) => `${level} ${code}`)).toEqual(wanted);
   expect(told(seen)).toMatchSnapshot();
 });

@@ -126,6 +126,6 @@ test.each<[string, ClusterSurvey, string[]]>([
     { ...three, has_leader: false },
     Array.from({ length: 3 }, () => 'outage: no FE leads even now'),
   ],
-])('%s', (_name, seen, wanted) => {
+])('the predicted impact of losing each machine is right for this case: %s', (_name, seen, wanted) => {
   expect(losses(seen)).toEqual(wanted);
 });

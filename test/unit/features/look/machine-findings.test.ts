@@ -19,11 +19,11 @@ const told = (...machines: MachineInventory[]): string[] =>
     ...Object.fromEntries(machines.map((one, at) => [`10.0.0.${11 + at}`, knownValue(one)])),
   }).map(({ level, code, text }) => `${level} ${code}: ${text}`);
 
-test('machines that are alike and well set have none', () => {
+test('identical, well-configured machines have no findings', () => {
   expect(told(machine([fe()]), machine([fe()]))).toEqual([]);
 });
 
-test('an FE stops when the disk of its metadata is nearly full', () => {
+test('a nearly full FE metadata disk is reported as a warning or an error, depending on free space', () => {
   const meta = (free: number) => machine([fe({ metadataFolder: { path: '/data/fe/meta', free, total: 100e9 } })]);
   expect(told(meta(5.3e9), meta(9e9), meta(11e9))).toEqual([
     'bad meta-disk: The disk of /data/fe/meta on 10.0.0.11 has 5.3 GB free.',
@@ -31,7 +31,7 @@ test('an FE stops when the disk of its metadata is nearly full', () => {
   ]);
 });
 
-test('what hurts StarRocks is said once for all machines that have it', () => {
+test('swap and huge pages are each reported once for all affected machines', () => {
   const swapping = machine([], { swap_kib: '1000', huge_pages: '[always] madvise never' });
   expect(told(swapping, swapping)).toEqual([
     'warning swap: Swap is used on 10.0.0.11–12.',
@@ -39,7 +39,7 @@ test('what hurts StarRocks is said once for all machines that have it', () => {
   ]);
 });
 
-test('JVM options, limits and kernel settings are compared; secrets are not shown', () => {
+test('differences in JVM options, limits and kernel settings are reported without showing secrets', () => {
   const other = fe({
     conf: 'JAVA_OPTS="-Xmx4096m -XX:+UseG1GC -Dsun.security.krb5.debug=true -Djavax.net.ssl.trustStorePassword=hunter2"',
     limits: { nofile: '1024', nproc: '65535' },
@@ -61,7 +61,7 @@ test('the JVM options that are compared are those that the start script uses', (
   ]);
 });
 
-test('StarRocks without containers is named with what started it', () => {
+test('StarRocks running outside containers is reported with the systemd unit that started it', () => {
   const plain = { container: null, home: '/home/sr/fe' };
   expect(told(machine([fe({ ...plain, systemdUnit: 'starrocks-fe.service' })]), machine([fe(plain)]))).toEqual([
     'warning no-container: 2 nodes run without a container on 10.0.0.11–12, such as /home/sr/fe (by starrocks-fe.service).',

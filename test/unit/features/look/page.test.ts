@@ -9,12 +9,12 @@ import { backend, cluster, frontend } from './seen.ts';
 const shown = (seen: ClusterSurvey): string => renderClusterAssessment(assessCluster(seen), 'never');
 const widest = (text: string): number => Math.max(...text.split('\n').map(textWidth));
 
-test('three machines fit on a screen, with what the next release asks for', () => {
+test('the assessment of three machines fits on a screen, and lists what the next release requires', () => {
   const seen = cluster(3, { fe_settings: { '10.0.0.12': unknownWithReason('10.0.0.12:9030 cannot be reached') } });
   expect(shown(seen)).toMatchSnapshot();
 });
 
-test('StarRocks without containers is not taken over, but the way is said', () => {
+test('the assessment explains how to move StarRocks from plain processes into containers', () => {
   const node = (kind: 'fe' | 'be', systemdUnit: string): RunningNode => ({
     kind,
     systemdUnit,
@@ -35,7 +35,7 @@ test('StarRocks without containers is not taken over, but the way is said', () =
   expect(text.slice(text.indexOf('From processes'))).toMatchSnapshot();
 });
 
-test('without a majority, an FE that does not answer is unknown, whatever the asked one remembers', () => {
+test('without an FE majority, the assessment shows an FE that does not answer as unknown', () => {
   const silent = unknownWithReason('10.0.0.12:9030 cannot be reached');
   const { fe_settings } = cluster(3);
   const seen = cluster(3, {
@@ -52,13 +52,13 @@ test('without a majority, an FE that does not answer is unknown, whatever the as
   expect(text).toContain('✗ The FE on 10.0.0.13 does not answer.');
 });
 
-test('thirty machines that are alike take a line for each kind', () => {
+test('the assessment groups thirty similar machines into one line per kind', () => {
   const seen = cluster(30);
   const one = { ...seen, backends: seen.backends.map((row, at) => (at === 20 ? { ...row, alive: false } : row)) };
   expect(shown(one).split('\n').slice(2, 10)).toMatchSnapshot();
 });
 
-test('no line is wider than 80 columns, and names of tables cannot act on the terminal', () => {
+test('the assessment is at most 80 columns wide, and escapes control characters in table names', () => {
   const long = `shop.${'äußerst_lang_'.repeat(12)}`;
   const text = shown({
     ...cluster(3),
@@ -75,7 +75,7 @@ test('no line is wider than 80 columns, and names of tables cannot act on the te
   expect(text).toContain('数据库.订单');
 });
 
-test('the page says which releases run during an upgrade', () => {
+test('the assessment shows both releases during an upgrade', () => {
   const [, ...others] = cluster(3).frontends;
   const text = shown({
     ...cluster(3),
@@ -85,7 +85,7 @@ test('the page says which releases run during an upgrade', () => {
   expect(text).toMatch(/^10\.0\.0\.11 {2}leader {4}1 {3}4\.2\.0 4\.1\.8 /m);
 });
 
-test('a compute node beside BEs is counted and shown, and does not stand in for them', () => {
+test('the assessment counts compute nodes separately, and not as substitutes for BEs', () => {
   const compute_nodes = ['10.0.0.11', '10.0.0.12'].map(host => backend(host, { is_compute_node: true, tablet_num: 0 }));
   const text = shown(cluster(3, { compute_nodes }));
   expect(text).toMatch(/: 3 FEs, 3 BEs, 2 CNs; all run\.\n/);

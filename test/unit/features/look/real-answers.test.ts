@@ -6,7 +6,7 @@ import { parseChangedBeSettings, parseStorageDisks } from '#deploy/remote/starro
 import { transcript } from '../../remote/starrocks/transcript.ts';
 import { cluster, container, node } from './seen.ts';
 
-test('of the 21 settings that a BE prints otherwise than their defaults, four were set', () => {
+test('of 21 BE settings that print differently from their defaults, only the four really changed are reported', () => {
   expect(Object.keys(parseChangedBeSettings(transcript('4.1/be-configs-that-differ.tsv'))['10002'] ?? {})).toEqual([
     'mem_limit',
     'min_file_descriptor_number',
@@ -15,13 +15,13 @@ test('of the 21 settings that a BE prints otherwise than their defaults, four we
   ]);
 });
 
-test('an emptied setting differs from a default of zero', () => {
+test('a BE setting with an empty value counts as changed from a default of zero', () => {
   const row = { BE_ID: '10002', NAME: 'ratio', DEFAULT: '0.0' };
   expect(parseChangedBeSettings([{ ...row, VALUE: '0' }])).toEqual({});
   expect(parseChangedBeSettings([{ ...row, VALUE: '' }])).toEqual({ '10002': { ratio: '' } });
 });
 
-test('a BE that is down has told no settings, so none are guessed', () => {
+test('import does not guess the settings of a BE that is down', () => {
   const seen = cluster(2, { be_settings: knownValue({ '10011': { mem_limit: '3G' } }) });
   const backends = seen.backends.map((row, at) => ({ ...row, alive: at === 0 }));
   const { text, notes } = importRunningCluster({ ...seen, backends }, {}, null);
@@ -39,11 +39,11 @@ function imported(disks: string, be: Partial<RunningNode>) {
 
 const SSD_AND_HDD = /- path: \/ssd\n +medium: SSD\n +- path: \/hdd\n(?! +medium)/;
 
-test('the medium of a disk is the one that its BE has reported', () => {
+test("import takes a disk's medium (SSD or HDD) from what its BE has reported", () => {
   expect(imported('proc-backend-two-disks', {}).text).toMatch(SSD_AND_HDD);
 });
 
-test('a new leader shows each disk as an HDD until then, so the conf file decides', () => {
+test("import takes a disk's medium from be.conf while a new leader still shows every disk as HDD", () => {
   const conf = 'storage_root_path = /opt/starrocks/be/storage/, medium:ssd; /opt/starrocks/be/storage-1\n';
   expect(imported('proc-backend-after-leader-start', { conf }).text).toMatch(SSD_AND_HDD);
   expect(imported('proc-backend-after-leader-start', { conf: null }).notes).toContain(
@@ -51,7 +51,7 @@ test('a new leader shows each disk as an HDD until then, so the conf file decide
   );
 });
 
-test('a mounted conf folder is no strange mount: only its further files are missing', () => {
+test('import accepts a mounted conf folder, and notes that only be.conf was read from it', () => {
   const be = { container: container({ mounts: { ...mounts, '/opt/starrocks/be/conf': '/srv/be/conf' } }) };
   expect(imported('proc-backend-two-disks', be).notes.filter(note => note.includes('conf'))).toEqual([
     'Of /srv/be/conf, only be.conf was read: name other files that the BE needs under `be_files`.',

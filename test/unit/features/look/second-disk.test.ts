@@ -7,7 +7,7 @@ import { cluster, container, node } from './seen.ts';
 const [META, STORAGE] = ['/opt/starrocks/fe/meta', '/opt/starrocks/be/storage'];
 
 it.each(['/data2/be', '/srv/sr/data/be/storage2', '/srv/sr/disk2'])(
-  'imports a BE with data/be/storage and %s',
+  'import keeps both data folders of a BE that stores in data/be/storage and %s',
   second => {
     const mounts = { [STORAGE]: '/srv/sr/data/be/storage', [`${STORAGE}-1`]: second };
     const seen = cluster(1, {}, 1);

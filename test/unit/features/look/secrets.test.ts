@@ -25,27 +25,27 @@ describe.each([
   ['a login in a URL', 'https://ldap:hunter2@sso.example/keys'],
   ['a token as the user of a URL', 'https://hunter2@sso.example/keys'],
   ['a password among the parameters of a URL', 'https://sso.example/keys?user=sr&password=hunter2'],
-])('%s', (_, url) => {
+])('on import, %s', (_, url) => {
   const told = { fe_settings: { '10.0.0.11': knownValue({ jwt_jwks_url: url }) } };
 
-  test('in a conf file becomes a variable of the run', () => {
+  test('in a conf file becomes a secret variable', () => {
     const text = imported({ conf: `jwt_jwks_url = ${url}\n` });
     expect(text).not.toContain('hunter2');
     expect(text).toContain('fe_secrets:\n      jwt_jwks_url: JWT_JWKS_URL\n');
     expect(codes(text)).toEqual([]);
   });
 
-  test('that the FE tells does too', () => {
+  test('in a setting that the FE reports becomes a secret variable', () => {
     expect(imported({ conf: null }, told)).toContain('fe_secrets:\n      jwt_jwks_url: JWT_JWKS_URL\n');
   });
 
-  test('in the environment does too', () => {
+  test("in the container's environment becomes a secret variable", () => {
     const text = imported({ container: container({ env: { KEYS_URL: url } }) });
     expect(text).not.toContain('hunter2');
     expect(text).toContain('fe_secrets:\n      KEYS_URL: KEYS_URL\n');
   });
 
-  test('among the properties of the storage volume does too', () => {
+  test('among the properties of the storage volume becomes a secret variable', () => {
     const volume = knownValue({
       location: 's3://lake/a',
       properties: { 'aws.s3.endpoint': url, 'aws.s3.region': 'eu-central-1', 'aws.s3.use_instance_profile': 'true' },
@@ -75,7 +75,7 @@ describe.each([
     expect(codes(text)).toEqual([]);
   });
 
-  test('is shown neither where FEs differ nor where a setting changes', () => {
+  test('is hidden in reports of differing FEs and of changed settings', () => {
     const fe_settings = { ...told.fe_settings, '10.0.0.12': knownValue({ jwt_jwks_url: '' }) };
     const page = JSON.stringify(assessCluster(cluster(3, { fe_settings })));
     expect(page).toContain('jwt_jwks_url: a secret on 10.0.0.11');
@@ -92,11 +92,11 @@ test.each([
   ['JAVA_OPTS', '-Djava.security.krb5.conf=/etc/krb5.conf', false],
   ['location', 'abfss://container@account.dfs.core.windows.net/a', false],
   ['jwt_jwks_url', 'https://sso.example:8443/users/a@b', false],
-])('%s = %s holds a secret: %s', (name, value, expected) => {
+])('whether %s = %s is detected as a secret: %s', (name, value, expected) => {
   expect(holdsSecret(name, value)).toBe(expected);
 });
 
-test('compile refuses only what surely is a secret, also among the properties of a bucket', () => {
+test("compile refuses a password in a bucket's endpoint URL, but allows a plain user name", () => {
   const file = (endpoint: string): string =>
     `cluster: lake
 master_host: 10.0.0.11
@@ -111,7 +111,7 @@ hosts: [10.0.0.11]
 });
 
 test.each(['jwt_jwks_url: https://sr:hunter2@sso.example', 'aws_s3_secret_key: hunter2'])(
-  'a message about broken YAML does not quote %s',
+  'a YAML syntax error does not quote the secret in the line %s',
   line => {
     const text = `defaults:\n  fe_conf:\n    ${line}\n    - qe_max_connection: 1\n`;
     const [first] = compile({ file: 'cluster.yaml', text, previous: null }).diagnostics;

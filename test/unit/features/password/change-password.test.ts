@@ -90,8 +90,8 @@ const problems = async (more: Partial<PasswordChangeRequest> = {}) => {
   return [outcome, ...problems.map(({ code, message }) => `${code} ${message}`)];
 };
 
-describe("another password of root's", () => {
-  it('is sent to the leader alone, under the lock, and tried at every FE', async () => {
+describe("changing root's password", () => {
+  it('sends SET PASSWORD only to the leader, under the lock, and verifies it on every FE', async () => {
     const report = await run();
     expect(report).toMatchObject({ outcome: 'changed', problems: [], dangers: [] });
     expect(report.hosts.map(({ address, outcome }) => [address, outcome])).toEqual([
@@ -103,7 +103,7 @@ describe("another password of root's", () => {
     expect([statements('SET PASSWORD'), locked]).toEqual([[LEADER], ['10.0.0.1', '10.0.0.2']]);
   });
 
-  it('leaves a record, and neither it nor the report holds a password or its hash', async () => {
+  it('writes a run record, and neither record nor report holds a password or its hash', async () => {
     const report = await run();
     expect(JSON.parse(records.join())).toMatchObject({ mode: 'password', outcome: 'changed', actor: 'ada' });
     const told = JSON.stringify([report, records]);
@@ -112,13 +112,13 @@ describe("another password of root's", () => {
     );
   });
 
-  it('is only shown by a dry run', async () => {
+  it('in a dry run lists the step and changes nothing', async () => {
     const { outcome, steps } = await run({}, true);
     expect([outcome, steps]).toMatchObject(['differs', [{ title: "set root's password", outcome: 'planned' }]]);
     expect([statements('SET PASSWORD'), locked, records]).toEqual([[], [], []]);
   });
 
-  it('is found there already by the run after one that was killed', async () => {
+  it('changes nothing if a killed run has already set the new password', async () => {
     for (const one of fes.values()) one.password = NEW;
     const report = await run();
     expect(report).toMatchObject({ outcome: 'converged', problems: [], steps: [] });
@@ -127,7 +127,7 @@ describe("another password of root's", () => {
     expect([statements('SET PASSWORD'), locked, records]).toEqual([[], [], []]);
   });
 
-  it('is given to a root that has none', async () => {
+  it('works if root has no password yet', async () => {
     for (const one of fes.values()) one.password = '';
     for (const old of [null, OLD]) {
       const report = await run({ old });
@@ -136,7 +136,7 @@ describe("another password of root's", () => {
     }
   });
 
-  it('is sent once, though the answer is lost', async () => {
+  it('sends SET PASSWORD only once, even if the answer is lost', async () => {
     fe(LEADER).answer = sql => {
       const said = answer(sql);
       return sql.startsWith('SET PASSWORD') ? 'cut' : said;
@@ -156,7 +156,7 @@ describe('an FE that does not take the new password', () => {
     expect(await problems()).toEqual(['changed']);
   });
 
-  it('makes the run fail after that, which says what to do with the new one all the same', async () => {
+  it('fails the run after the wait, with a hint to store the new password anyway', async () => {
     deaf = ['10.0.0.1'];
     const { outcome, problems: found } = await run();
     expect([outcome, found]).toMatchObject([
@@ -181,7 +181,7 @@ describe('an FE that does not take the new password', () => {
     ]);
   });
 
-  it('is named if its machine was not reached, also that of the leader', async () => {
+  it('is named in a warning if its machine is unreachable, even if it is the leader', async () => {
     const asks = [...fes].map(
       ([address, { port }]): MachineRoute => ({ address, clock_skew_ms: 0, forward: () => dial(port) }),
     );
@@ -197,10 +197,10 @@ describe('an FE that does not take the new password', () => {
   });
 });
 
-describe('nothing is changed', () => {
+describe('the password change is refused', () => {
   afterEach(() => expect([statements('SET PASSWORD'), locked, records]).toEqual([[], [], []]));
 
-  it('if root has neither password', async () => {
+  it('if root has neither the old nor the new password', async () => {
     for (const one of fes.values()) one.password = 'a third one';
     expect(await problems()).toEqual([
       'refused',
@@ -219,7 +219,7 @@ describe('nothing is changed', () => {
     expect(await problems()).toEqual(['refused', expect.stringMatching(/^E_NO_LEADER .+10\.0\.0\.1:9030 is closed/)]);
   });
 
-  it('if no machine was reached, each with its reason', async () => {
+  it('if no machine is reachable, with the reason for each', async () => {
     vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue([]);
     const gone = (host: string) =>
       new DeployError({ code: 'E_UNREACHABLE', host, message: `${host} is away.`, hint: '' });
@@ -235,13 +235,13 @@ describe('nothing is changed', () => {
   it.each([
     ['Short1', 'has fewer than 8 characters'],
     ['long but no digit', 'lacks a digit'],
-  ])('if StarRocks wants better ones than %s', async (wanted, why) => {
+  ])("if StarRocks' password policy would reject %s", async (wanted, why) => {
     validates = 'true';
     expect(await problems({ wanted })).toEqual(['refused', expect.stringContaining(why)]);
   });
 });
 
-it('names the machines that did not take the record in one sentence, as a deploy does', async () => {
+it('a password change warns in one sentence of the machines where its run record could not be written', async () => {
   vi.spyOn(ClusterMachines.prototype, 'record').mockResolvedValue(['10.0.0.1', '10.0.0.2']);
   expect((await run()).dangers).toEqual(['The record of this run could not be written on 10.0.0.1, 10.0.0.2.']);
 });

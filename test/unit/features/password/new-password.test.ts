@@ -6,7 +6,7 @@ import { keyPair } from '../../../sandbox/key-pair.ts';
 import { three, yaml } from '../../planner/review/sides.ts';
 
 describe('a new password', () => {
-  it('may contain quotes and blanks, and ends before a line break that an editor has added', () => {
+  it('may contain quotes and spaces, and loses a trailing line break', () => {
     expect(readNewPassword(`it's "new"  \\ ü\r\n`, 'NEW')).toBe(`it's "new"  \\ ü`);
   });
 
@@ -58,7 +58,7 @@ describe('a change of the password', () => {
     );
   }
 
-  it('reads the new one from the variable of the old one with _NEW behind it, or from another', async () => {
+  it("reads the new password from the old variable's name plus _NEW, or from a variable that is named", async () => {
     expect(await refused('true')).toContain('E_NEW_PASSWORD');
     expect(await refused('true')).toContain('STARROCKS_PASSWORD_NEW is empty');
     expect(await refused('ROOT_PASSWORD')).toContain('ROOT_PASSWORD_NEW is empty');
@@ -69,7 +69,7 @@ describe('a change of the password', () => {
     expect(await refused('false')).toBe('E_PASSWORD_MISSING cluster.yaml does not say that root has a password.');
   });
 
-  it('is refused for some hosts or one service', async () => {
+  it('is refused when limited to some hosts or one service', async () => {
     expect(await refused('true', { hosts: ['192.168.1.10'] })).toContain('E_INPUT');
     expect(await refused('true', { service: 'starrocks-fe' })).toContain('E_INPUT');
   });

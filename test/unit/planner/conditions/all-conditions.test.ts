@@ -77,27 +77,30 @@ function told(lacks: readonly Lack[]): string[] {
 }
 
 describe('doctor and a deploy', () => {
-  it.each(lacking)('judge "%s" alike: the same sentence and the same fix', (check, lack, level, seen, fix) => {
-    const [one, ...more] = found([lack]);
-    expect(one).toEqual({
-      host: '10.0.0.1',
-      check,
-      level,
-      seen: expect.stringContaining(seen),
-      mend: expect.stringContaining(fix),
-    });
-    // A machine with too little for its nodes is a small one, too.
-    expect(more.map(({ check }) => check).filter(name => name !== 'memory')).toEqual([]);
-    const deploy = told([lack]);
-    if (MACHINE_CONDITIONS.find(({ name }) => name === check)?.checkedBefore === null) expect(deploy).toEqual([]);
-    else if (check !== 'SSH server forwards ports') {
-      expect(deploy).toEqual([expect.stringContaining(one?.seen ?? '')]);
-      const [, todo = ''] = /# (.*)$/.exec(one?.mend ?? '') ?? [];
-      expect(deploy).toEqual([expect.stringContaining(todo)]);
-    }
-  });
+  it.each(lacking)(
+    'report a failed "%s" check with the same message and the same fix',
+    (check, lack, level, seen, fix) => {
+      const [one, ...more] = found([lack]);
+      expect(one).toEqual({
+        host: '10.0.0.1',
+        check,
+        level,
+        seen: expect.stringContaining(seen),
+        mend: expect.stringContaining(fix),
+      });
+      // A machine with too little for its nodes is a small one, too.
+      expect(more.map(({ check }) => check).filter(name => name !== 'memory')).toEqual([]);
+      const deploy = told([lack]);
+      if (MACHINE_CONDITIONS.find(({ name }) => name === check)?.checkedBefore === null) expect(deploy).toEqual([]);
+      else if (check !== 'SSH server forwards ports') {
+        expect(deploy).toEqual([expect.stringContaining(one?.seen ?? '')]);
+        const [, todo = ''] = /# (.*)$/.exec(one?.mend ?? '') ?? [];
+        expect(deploy).toEqual([expect.stringContaining(todo)]);
+      }
+    },
+  );
 
-  it('have a test for every condition', () => {
+  it('have a test case for every machine check', () => {
     // names.test.ts has machines with names, and machine-checks.test.ts has machines that only send clients to others.
     const ofProxies = ['HAProxy reaches the FEs', 'address of clients is free'];
     const others = MACHINE_CONDITIONS.filter(
@@ -119,8 +122,8 @@ describe('doctor and a deploy', () => {
   });
 });
 
-describe('a machine', () => {
-  it('on which nothing is missing passes every check, and there are more than thirty', () => {
+describe('in `doctor`, a machine', () => {
+  it('that meets every requirement passes all of the more than thirty checks', () => {
     const checked = checksOf();
     expect(checked.filter(one => one.level !== 'ok')).toEqual([]);
     expect(checked.length).toBeGreaterThan(30);
@@ -130,7 +133,7 @@ describe('a machine', () => {
   it.each([
     ['yes', /^# To be root there, write `ssh: \{ user: root, sudo: true \}`/],
     ['no', /sudoers\.d\/starrocks-ha {3}# To be root there, write `ssh:/],
-  ])('where the user needs to be root is told that alone, with sudo allowed: %s', (sudo, mend) => {
+  ])('whose SSH user lacks root gets only that finding; sudo allowed: %s', (sudo, mend) => {
     const docker = unknownWithReason('the SSH user may not use it (permission denied on its socket)');
     expect(checksOf({ sudo, swap_kib: '9' }, { ...wellMachine(), docker, is_without_root: true })).toEqual([
       {
@@ -143,12 +146,12 @@ describe('a machine', () => {
     ]);
   });
 
-  it('of another cluster is told that alone', () => {
+  it('that belongs to another cluster gets only that finding', () => {
     const lacks = [{ machine: { last_deploy: other, foreign_starrocks: ['the container x'], memory: 1 } }];
     expect(found(lacks).map(({ check }) => check)).toEqual(['belongs to no other cluster']);
   });
 
-  it('of which nothing is known is not taken for a good one, nor for a bad one', () => {
+  it('that gave no probe answer has its checks marked unknown, not passed or failed', () => {
     const { probeAnswer: _, ...silent } = examined({}, { ...wellMachine(), disks: [] });
     const levels = new Map(runMachineChecks(silent).map(one => [one.check, one.level]));
     const unasked = lacking.flatMap(([check, { facts }]) => (facts === undefined ? [] : [check]));
@@ -157,13 +160,13 @@ describe('a machine', () => {
       expect([check, levels.get(check)]).toEqual([check, 'unknown']);
   });
 
-  it('without a BE is not measured by what only a BE needs', () => {
+  it('without a BE skips the checks that only a BE needs', () => {
     const names = checksOf({ avx2: 'no' }, wellMachine(), cluster([{ be: 0 }])).map(one => one.check);
     expect(names).not.toContain('AVX2');
     expect(names).not.toContain('vm.max_map_count');
   });
 
-  it('that only watches the cluster needs Docker, but neither the memory nor the kernel of a node', () => {
+  it('that only runs monitoring needs Docker, but not the memory or kernel settings of a node', () => {
     const idle = cluster([{ fe: null, be: 0, tools: '' }]);
     const small = { ...wellMachine(), memory: 2 ** 30 };
     const checked = checksOf({ cpus: '1', swap_kib: '99', swappiness: '60', huge_pages: '[always]' }, small, idle);
@@ -173,21 +176,21 @@ describe('a machine', () => {
     expect(checked.map(({ check }) => check)).toContain('Docker Engine');
   });
 
-  it('with Docker’s limit low and the right to raise it passes', () => {
+  it('passes with a low open-files limit if Docker may raise it', () => {
     const limits = checksOf({ docker_nofile: '1024' }).find(one => one.check === 'limits that Docker may give');
     expect(limits?.level).toBe('ok');
   });
 });
 
-describe('limits that cluster.yaml lowers', () => {
-  it('are what Docker has to give', () => {
+describe("the check of Docker's ulimits", () => {
+  it('passes a low limit if cluster.yaml lowers the requirement to match', () => {
     const low = { docker_nofile: '20000', docker_caps: '00000000a80425fb' };
     const files = new Map([['.env', Buffer.from('NOFILE=20000\n')]]);
     expect(checksOf(low, wellMachine(), desired, files).filter(one => one.level !== 'ok')).toEqual([]);
   });
 });
 
-describe('a storage disk with little space', () => {
+describe("the free-space check of a BE's disk", () => {
   const used = (version: string, free: number) => {
     const disk = { path: '/opt/starrocks-ha/data/be-0/storage', free, total: 100 * 1e9, access: 'writable' as const };
     const machine: ObservedMachine = {
@@ -199,12 +202,12 @@ describe('a storage disk with little space', () => {
     return checksOf({}, machine, from).find(one => one.check === 'disks of the BE storage')?.level;
   };
 
-  it('may be full of cached external tables from 4.0 on, which leave a tenth of it free', () => {
+  it('allows as little as a tenth free from StarRocks 4.0 on, where the data cache may fill the disk', () => {
     expect([used('4.1.8', 15e9), used('4.1.8', 9e9), used('3.5.12', 15e9)]).toEqual(['ok', 'warn', 'warn']);
   });
 });
 
-describe('packages are named as the distribution of the machine names them', () => {
+describe('the install advice of `doctor` fits the Linux distribution', () => {
   const bare = { ...wellMachine(), docker: unknownWithReason('docker is not installed') };
   const old = { ...wellMachine(), docker: unknownWithReason('the Compose plugin (docker compose, v2) is missing') };
   const mend = (system: string, machine: ObservedMachine, check: string, facts = {}) =>
@@ -224,14 +227,14 @@ describe('packages are named as the distribution of the machine names them', () 
     ['fedora 42', '/linux/fedora/docker-ce.repo && sudo dnf install -y docker-ce '],
     ['amzn fedora 2023', ''],
     ['', ''],
-  ])('%s: Docker', (system, command) => {
+  ])('on "%s" it gives the right command for Docker, or none', (system, command) => {
     const line = mend(system, bare, 'Docker Engine');
     if (command === '') expect(line).toBe('');
     else expect(line).toContain(command);
   });
 
   it.each(['amzn fedora 2023', 'ol fedora 9.5', 'sles suse 15.6'])(
-    '%s: says that a person must install Docker',
+    'on %s it says that Docker must be installed by hand',
     system => {
       const todo = (of: string) => checksOf({ system: of }, bare).find(one => one.check === 'Docker Engine')?.mend;
       expect(todo(system)).toMatch(/by hand: `doctor --fix` does that only on .*Ubuntu.* https:/);
@@ -239,7 +242,7 @@ describe('packages are named as the distribution of the machine names them', () 
     },
   );
 
-  it('a Docker with settings of its own keeps them', () => {
+  it('it leaves an existing Docker daemon.json alone', () => {
     expect(mend('debian 13', bare, 'Docker Engine')).toContain('/etc/docker/daemon.json');
     expect(mend('debian 13', bare, 'Docker Engine', { docker_conf: 'own' })).not.toContain('daemon.json');
   });
@@ -251,15 +254,18 @@ describe('packages are named as the distribution of the machine names them', () 
     ['debian 12', 'docker.io', /^$/],
     ['rhel fedora 9.5', 'docker-ce', /^sudo dnf install -y docker-compose-plugin$/],
     ['rhel fedora 9.5', '', /^$/],
-  ])('%s with the engine of %s: Compose', (system, docker_package, command) => {
-    expect(mend(system, old, 'Docker Engine', { docker_package })).toMatch(command);
-  });
+  ])(
+    'on %s with the Docker package "%s" it gives the right command for Compose, or none',
+    (system, docker_package, command) => {
+      expect(mend(system, old, 'Docker Engine', { docker_package })).toMatch(command);
+    },
+  );
 
   it.each([
     ['rhel fedora 9.5', 'sudo dnf install -y chrony && sudo systemctl enable --now chronyd'],
     ['sles suse 15.6', 'sudo zypper install -y chrony && sudo systemctl enable --now chronyd'],
     ['debian 12', 'sudo apt-get update; sudo apt-get install -y chrony && sudo systemctl enable --now chrony'],
-  ])('%s: chrony', (system, command) => {
+  ])('on %s it gives the right command for chrony', (system, command) => {
     expect(mend(system, wellMachine(), 'clock is synchronised', { clock_synchronised: 'no' })).toBe(command);
   });
 
@@ -267,7 +273,7 @@ describe('packages are named as the distribution of the machine names them', () 
     ['off', 'sudo timedatectl set-ntp true'],
     // It reaches no time server: another one would not either.
     ['on', ''],
-  ])('an NTP client that is there and %s is not replaced', (ntp_client, command) => {
+  ])('it does not replace an installed NTP client that is %s', (ntp_client, command) => {
     const facts = { clock_synchronised: 'no', ntp_client };
     expect(mend('debian 12', wellMachine(), 'clock is synchronised', facts)).toBe(command);
   });
@@ -276,8 +282,8 @@ describe('packages are named as the distribution of the machine names them', () 
 const shell = 'dash';
 const shellErrors = (input: string): string => spawnSync(shell, ['-n'], { input }).stderr.toString();
 
-describe('the command that mends', () => {
-  it('is one that a shell can read', () => {
+describe('the fix command that `doctor` prints', () => {
+  it('is valid shell syntax for every check', () => {
     for (const { check, mend } of lacking.flatMap(([, lack]) => found([lack])))
       expect([check, shellErrors(mend)]).toEqual([check, '']);
   });
@@ -285,14 +291,14 @@ describe('the command that mends', () => {
   it.each([
     ['firewalld ', 'sudo firewall-cmd --permanent', 'address=10.0.0.2 port port=9010 protocol=tcp accept', '10.0.0.3'],
     ['ufw ', 'sudo ufw allow proto tcp from 10.0.0.3 to any port 8030,8040,8060,9010,9020,9030,9050,9060,9070'],
-  ])('lets the other machines of the cluster through %sat the ports of this one', (firewall, ...words) => {
+  ])("opens this machine's ports in %sfor the other machines of the cluster", (firewall, ...words) => {
     const three = cluster([{}, {}, {}]);
     const mend = checksOf({ firewall }, wellMachine(), three).find(one => one.check === 'firewall')?.mend ?? '';
     for (const word of words) expect(mend).toContain(word);
     expect(shellErrors(mend)).toBe('');
   });
 
-  it('holds no word of cluster.yaml that a shell would act on', () => {
+  it('shell-quotes paths and user names from cluster.yaml', () => {
     const [host] = cluster([{}]).hosts;
     if (host === undefined) throw new Error('there is a host');
     const hostile = { ...host, deploy_dir: "/srv/$(reboot)'; x", ssh: { ...host.ssh, user: 'a; reboot' } };
@@ -308,11 +314,11 @@ describe('the command that mends', () => {
   });
 });
 
-describe('what `doctor --fix` may do', () => {
+describe('`doctor --fix`', () => {
   const changesOf = (facts: Readonly<Record<string, string>>, machine = wellMachine()) =>
     evaluateAllMachineConditions(examined(facts, machine)).flatMap(({ changes = [] }) => changes);
 
-  it('holds no change that could hurt what else runs there', () => {
+  it('never reboots, restarts, kills or removes anything', () => {
     const hurts = /\b(reboot|restart|kill|rm|remount|makestep|sshd|prune|purge|remove)\b/;
     const all = lacking.flatMap(([check, { facts, machine }]) =>
       changesOf(facts ?? {}, { ...wellMachine(), ...machine }).map(change => `${check}: ${JSON.stringify(change)}`),
@@ -329,7 +335,7 @@ describe('what `doctor --fix` may do', () => {
     expect(changesOf(facts)).toEqual([]);
   });
 
-  it('opens a firewall only where it keeps other machines out', () => {
+  it('opens firewall ports only if the firewall blocks other machines of the cluster', () => {
     const firewall = 'ufw ';
     const level = (shut_out: string) =>
       checksOf({ firewall, shut_out }).find(({ check }) => check === 'firewall')?.level;
@@ -341,7 +347,7 @@ describe('what `doctor --fix` may do', () => {
     expect(changes({ firewall })).toEqual([]);
   });
 
-  it('is what is printed', () => {
+  it('applies the same kernel settings as the printed command', () => {
     const settings = changesOf({ swappiness: '60', overcommit_memory: '0' });
     expect(settings).toEqual([
       { kind: 'setting', name: 'vm.swappiness', value: '0' },

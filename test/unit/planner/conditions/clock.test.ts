@@ -3,7 +3,7 @@ import { clockOffsetFromFrontends } from '#deploy/planner/world/health/health-fa
 import { reachedMachines } from '#deploy/planner/world/world.ts';
 import { cluster, deployed } from '../plan/worlds.ts';
 
-it('the clocks of thousands of machines are compared without a search for the FEs at each of them', () => {
+it('the clock check scans the host list for FEs once, not once per machine', () => {
   const desired = cluster([{}, { fe: null }, { fe: null }]);
   const machines = reachedMachines(deployed(desired).hosts);
   let reads = 0;

@@ -58,7 +58,7 @@ describe('the copy of /etc/hosts in a running container', () => {
     });
   }
 
-  it('is told where it lacks a name or has an old address, and is corrected in place', async () => {
+  it('causes a warning if it lacks a name or has an old address, and is corrected in place', async () => {
     writeFileSync(copy, '10.0.0.1 db-1 # this machine, not db-2\n10.0.0.7 db-2\n10.0.0.9 db-2.kafka');
     const { ino } = statSync(copy);
     const one = await found();
@@ -74,12 +74,12 @@ describe('the copy of /etc/hosts in a running container', () => {
     expect((await found())?.level).toBe('ok');
   });
 
-  it('refuses a deploy if it lacks the name of a new machine', async () => {
+  it('blocks a deploy if it lacks the name of a new machine', async () => {
     writeFileSync(copy, '10.0.0.2 db-2\n');
     expect((await found(withNew(running, 'db-3')))?.code).toBe('E_NAMES');
   });
 
-  it('needs no line for a name that the name server knows, and must lose one that is wrong now', async () => {
+  it('may lack a name that DNS resolves, but causes a warning for an outdated line', async () => {
     writeFileSync(join(machine.root, 'etc/hosts'), '');
     writeFileSync(copy, '10.0.0.2 db-2\n');
     expect((await found())?.level).toBe('ok');
@@ -87,13 +87,13 @@ describe('the copy of /etc/hosts in a running container', () => {
     expect((await found())?.level).toBe('warn');
   });
 
-  it('keeps an address of `extra_hosts`', async () => {
+  it('may have a different address that comes from `extra_hosts`', async () => {
     writeFileSync(copy, `10.9.9.2 db-2\n${ALL}`);
     expect((await found(running, '      - 10.9.9.2 db-2\n'))?.level).toBe('ok');
   });
 });
 
-describe('before a deploy', () => {
+describe('the host name check before a deploy', () => {
   /** Returns the task for which each machine is asked. */
   function asked(desired: ClusterJson, world: World, action: StepAction, host: string): string[] {
     const step = {
@@ -110,15 +110,15 @@ describe('before a deploy', () => {
     );
   }
 
-  it('all machines must know the name of a new one', () => {
+  it('probes every machine when a new machine is added', () => {
     expect(asked(named, withNew(running, 'db-3'), 'add', 'db-3')).toEqual(['db-1 start', 'db-2 start', 'db-3 add']);
   });
 
-  it('all containers are asked for names, also where a node only starts', () => {
+  it('probes the containers of every machine, even if a node only starts', () => {
     expect(asked(named, running, 'start', 'db-3')).toEqual(['db-1 change', 'db-2 change', 'db-3 change']);
   });
 
-  it('no other machine is asked in a cluster with addresses, and none if there is nothing to do', () => {
+  it('probes no other machine in a cluster of IP addresses, and none for an empty plan', () => {
     expect(asked(addressed, withNew(deployed(addressed), '10.0.0.3'), 'add', '10.0.0.3')).toEqual(['10.0.0.3 add']);
     expect(probesForPreflightChecks(named, running, []).size).toBe(0);
   });

@@ -24,7 +24,7 @@ function found(known_names: string, own_addresses = 'db-1=10.0.0.1 db-2=10.0.0.2
   };
 }
 
-it('a machine that knows all names in both directions is as it should be', () => {
+it('a machine that resolves all host names forwards and in reverse passes the check', () => {
   expect(found('db-2=10.0.0.2=db-2 db-1=10.0.0.1=db-1 db-3=10.0.0.3=db-3').level).toBe('ok');
   expect(found('db-1=10.0.0.1=? db-2=10.0.0.2=db-2 db-3=10.0.0.3=db-3').level).toBe('ok');
 });
@@ -40,16 +40,16 @@ it.each([
   expect(one.command).toBe(lines === '' ? '' : `printf '%s\\n' '' '${lines}' | sudo tee -a /etc/hosts`);
 });
 
-it('another name of an address is only told', () => {
+it('a reverse lookup that gives another name is only a warning', () => {
   const { level, says } = found('db-1=10.0.0.1=db-1 db-2=10.0.0.2=two.old');
   expect([level, says]).toEqual(['warn', 'On db-1, 10.0.0.2 has two.old, not db-2']);
 });
 
-it('nobody looks up names in a cluster with addresses', () => {
+it('host names are not checked in a cluster that uses IP addresses', () => {
   expect(evaluateAllMachineConditions(examined()).some(({ name }) => name === HOST_NAMES_RESOLVE.name)).toBe(false);
 });
 
-it('each machine knows its own address best, unless it is the one that Debian writes', () => {
+it("a machine's IP is taken from its own lookup of its name, unless that gives Debian's 127.0.1.1", () => {
   const of = (at: number, known_names: string) => {
     const { hosts } = named;
     const one = examined({ known_names }, wellMachine(), { ...named, hosts: hosts.slice(at) });

@@ -43,8 +43,8 @@ describe.each([
   });
 });
 
-describe('a setting of the kernel', () => {
-  it('that a later file takes back at boot is told, with that file', async () => {
+describe('`doctor`, on a kernel setting that may be overridden at the next boot,', () => {
+  it('reports the later sysctl file that overrides it', async () => {
     write('etc/sysctl.d/90-starrocks.conf', 'vm.max_map_count = 262144\n');
     write('etc/sysctl.conf', '#vm.swappiness=60\n -vm/max_map_count= 65530 \nnet.ipv4.ip_forward = 1');
     symlinkSync('../sysctl.conf', join(machine.root, 'etc/sysctl.d/99-sysctl.conf'));
@@ -55,7 +55,7 @@ describe('a setting of the kernel', () => {
     ]);
   });
 
-  it('is not told for a file that is read earlier, is masked, or loses to a good value', async () => {
+  it('ignores a sysctl file that is read earlier, is masked, or is overridden by a good value', async () => {
     write('etc/sysctl.d/10-early.conf', 'vm.swappiness = 60\n');
     write('usr/lib/sysctl.d/95-vendor.conf', 'vm.overcommit_memory = 0\n');
     write('etc/sysctl.d/95-vendor.conf', '');
@@ -64,19 +64,19 @@ describe('a setting of the kernel', () => {
     expect(await found()).toEqual([]);
   });
 
-  it('is told for reserved ports too', async () => {
+  it('also reports an override of the reserved ports', async () => {
     write('etc/sysctl.d/99-ports.conf', 'net.ipv4.ip_local_reserved_ports = 50000\n');
     const [one] = await found({ client_ports: '1024 65535', reserved_ports: '8000-9999' });
     expect(one?.says).toContain('99-ports.conf sets net.ipv4.ip_local_reserved_ports to 50000.');
   });
 });
 
-describe('/etc/hosts', () => {
+describe('`doctor`, on /etc/hosts,', () => {
   const TEMPLATE = '/etc/cloud/templates/hosts.debian.tmpl';
   const MANAGED = `# manage_etc_hosts is True. Change\n# ${TEMPLATE}\n127.0.1.1 db-1\n`;
   const LINES = '10.0.0.2 db-2 two\n10.0.0.1\tstarrocks-10-0-0-1\n10.0.0.9 kafka\n';
 
-  it('that cloud-init writes anew gets the lines of the cluster into its template', async () => {
+  it("copies the cluster's lines into the template if cloud-init regenerates the file", async () => {
     write('etc/hosts', `${MANAGED}${LINES}`);
     write(TEMPLATE, '127.0.1.1 {{fqdn}}\n');
     const lines = ['10.0.0.2 db-2 two', '10.0.0.1 starrocks-10-0-0-1'];
@@ -87,26 +87,26 @@ describe('/etc/hosts', () => {
     expect(await found()).toEqual([]);
   });
 
-  it('gets a new line together with its template', async () => {
+  it('adds a new line to both the file and its cloud-init template', async () => {
     write('etc/hosts', MANAGED);
     write(TEMPLATE, '');
     const [one] = await found({ reverse_lookup: 'hangs' });
     expect(one?.changes).toMatchObject([{ path: '/etc/hosts' }, { path: TEMPLATE }]);
   });
 
-  it('is told without a change where the template is unknown', async () => {
+  it('only warns, without a fix, if the cloud-init template is not found', async () => {
     write('etc/hosts', `${MANAGED}${LINES}`);
     expect(await found()).toMatchObject([{ says: expect.stringContaining('cloud-init'), command: '' }]);
   });
 
-  it('that nobody writes anew needs nothing', async () => {
+  it('reports nothing if cloud-init does not manage the file', async () => {
     write('etc/hosts', LINES);
     write(TEMPLATE, '');
     expect(await found()).toEqual([]);
   });
 });
 
-it('swap stays off also where systemd would find it without /etc/fstab', () => {
+it('the fix for swap also masks swap.target, so that systemd cannot switch it on again', () => {
   const [swap] = evaluateAllMachineConditions(examined({ swap_kib: '9' })).filter(({ level }) => level !== 'ok');
   expect(swap?.command).toContain('sudo systemctl mask swap.target');
 });

@@ -52,7 +52,7 @@ function surprised(world: World, { kind, at, looked_up }: typeof surprise extend
   return withMachine(world, address, machine => ({ ...machine, last_deploy: marker }));
 }
 
-it('no advice takes out a node that is alive, unless a person has taken it out of cluster.yaml', () => {
+it('no advice proposes dropping or draining a live node, unless it was removed from cluster.yaml', () => {
   let [seen, proposals] = [0, 0];
   const property = fc.property(recipe, surprise, (one, what) => {
     const { desired, truth } = triple(one);

@@ -12,7 +12,7 @@ const changed = cluster([{ be_conf: 'new' }, { be_conf: 'new' }, {}]);
 
 const planOf = (desired: ClusterJson, world: World) => makePlan(desired, world, everything);
 
-describe('what was approved', () => {
+describe('a plan approval', () => {
   const approval = approvalForPlan(changed, planOf(changed, deployed(before)));
 
   it('names services, actions and new digests, and not who leads or what runs now', () => {
@@ -24,7 +24,7 @@ describe('what was approved', () => {
     expect(approvalForPlan(changed, planOf(changed, down)).tree).toBe(approval.tree);
   });
 
-  it('covers any part of it: another run has done the rest', () => {
+  it('covers a subset of its steps, as when another run has done the rest', () => {
     const [, ...rest] = plannedSteps(changed, deployed(before)).filter(step => step.action === 'restart');
     expect(unapprovedSteps(approval, changed, rest)).toEqual([]);
   });
@@ -65,11 +65,11 @@ describe('what was approved', () => {
     ['allow_outage', { ...changed, allow_outage: true }],
     ['a timeout', { ...changed, timeouts: { ...changed.timeouts, drain: 1 } }],
     ['the variable of the password', { ...changed, password_env: 'STARROCKS_PASSWORD' }],
-  ])('has another tree for another %s, which stands in no file of a host', (_what, other) => {
+  ])("gets another configuration hash when %s changes, although no host's files do", (_what, other) => {
     expect(approvalForPlan(other, planOf(changed, deployed(before))).tree).not.toBe(approval.tree);
   });
 
-  it('covers an outage only when that was shown, and the same step without one as well', () => {
+  it("covers a step's outage only if the approved plan showed it, and also covers that step without the outage", () => {
     const small = (fe_conf: string) => cluster([{ fe_conf }], { allow_outage: true, default_replication_num: 1 });
     const [was, desired] = [small(''), small('x')];
     const steps = plannedSteps(desired, deployed(was));
@@ -82,15 +82,15 @@ describe('what was approved', () => {
     expect(unapprovedSteps(unseen, desired, steps).map(step => step.outage)).toEqual(outages);
   });
 
-  it('has another tree for another generated/, and the same digest for the same plan', () => {
+  it('gets another configuration hash when generated/ changes, and the same digest for the same plan', () => {
     const other = cluster([{ be_conf: 'new' }, { be_conf: 'new' }, { app: 'x' }]);
     expect(approvalForPlan(other, planOf(other, deployed(before))).tree).not.toBe(approval.tree);
     expect(planOf(changed, deployed(before)).digest).toBe(approval.digest);
   });
 });
 
-describe('what a wave takes away', () => {
-  it('counts followers and replicas while each node is down', () => {
+describe('the availability impact of a plan', () => {
+  it('counts the followers and replicas that remain during each restart', () => {
     const desired = cluster([{ fe_conf: 'x' }, { be_conf: 'y' }, {}]);
     const plan = planOf(desired, deployed(before));
     const told = availabilityImpactPerWave(desired, plan);
@@ -128,7 +128,7 @@ describe('what a wave takes away', () => {
     ]);
   });
 
-  it('takes nothing away by adding a machine', () => {
+  it('has no node down when a machine is added', () => {
     const grown = cluster([{}, {}, {}, {}]);
     const world = meets(grown, deployed(before));
     expect(availabilityImpactPerWave(grown, planOf(grown, world)).flatMap(impact => impact.down)).toEqual([]);

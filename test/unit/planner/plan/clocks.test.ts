@@ -35,23 +35,23 @@ function back({ start, heard, container, ahead }: Restart): boolean {
 }
 
 describe('a BE that this run restarted', () => {
-  it('is not back while its row shows the old start, however alive it looks', () => {
+  it('does not count as up while SHOW BACKENDS has its old start time, even if it shows alive', () => {
     const old = { start: '12:00:00', container: '13:00:00', ahead: 0 };
     expect(back({ ...old, heard: '12:59:58' })).toBe(false);
     expect(back({ ...old, heard: '13:00:05' })).toBe(false);
   });
 
-  it('is back with its new start, though its clock is five minutes ahead of the leader', () => {
+  it("counts as up with a new start time, even if its clock is five minutes ahead of the leader's", () => {
     expect(back({ start: '13:05:01', heard: '13:00:04', container: '13:05:00', ahead: 300 })).toBe(true);
   });
 
-  it('is back when its clock was set back, so that its row keeps the old start', () => {
+  it('counts as up after a new heartbeat if its clock was set back and the old start time remains', () => {
     const setBack = { start: '12:00:00', container: '11:30:00', ahead: 0 };
     expect(back({ ...setBack, heard: '11:30:15' })).toBe(true);
     expect(back({ ...setBack, heard: '11:29:58' })).toBe(false);
   });
 
-  it('is not back by a heartbeat that only its slow clock makes look late', () => {
+  it('does not count as up from an old heartbeat that only its slow clock makes look new', () => {
     expect(back({ start: '12:00:00', container: '12:55:00', heard: '12:59:58', ahead: -300 })).toBe(false);
   });
 });

@@ -30,7 +30,7 @@ const cnOn = (host: number): string => `starrocks-cn on 10.0.0.${host}`;
 
 const statements = (world: World, desired = cluster(lake(['a']))) => plannedStatements(desired, world);
 
-it('adds a compute node with the BEs, as what it is', () => {
+it('the planner adds a compute node together with the BEs, and registers it as a compute node', () => {
   const desired = cluster(lake(['a']));
   const wave = story(desired, emptyWorld(desired)).find(titles => titles.includes(`add ${cnOn(4)}`)) ?? [];
   expect(wave.filter(title => title.startsWith('add'))).toEqual([
@@ -43,7 +43,7 @@ it('adds a compute node with the BEs, as what it is', () => {
   ]);
 });
 
-it('restarts a third of the compute nodes at a time', () => {
+it('the planner restarts a third of the compute nodes at a time', () => {
   const restarts = (nodes: number): string[][] => {
     const was = deployed(cluster(lake(Array.from({ length: nodes }, () => 'a'))));
     const desired = cluster(lake(Array.from({ length: nodes }, () => 'b')));
@@ -58,7 +58,7 @@ it('restarts a third of the compute nodes at a time', () => {
   ]);
 });
 
-it('restarts no compute node while too many others are away', () => {
+it('the planner restarts no compute node while too many others are down', () => {
   const desired = cluster(lake(['a', 'a']));
   const world = stopped(deployed(desired), '10.0.0.5', 'starrocks-cn');
   const v = buildView({ desired, world, request: everything, progress: initialRunProgress(world) });
@@ -68,7 +68,7 @@ it('restarts no compute node while too many others are away', () => {
   expect(without(5)).toBeNull();
 });
 
-it('restarts BEs whether or not compute nodes are up, and BEs first', () => {
+it('the planner restarts BEs before compute nodes, and even while a compute node is down', () => {
   const was = deployed(cluster(lake(['a', 'a'])));
   const desired = cluster([{ be_conf: 'x' }, ...lake(['b', 'a']).slice(1)]);
   const dead = {
@@ -83,20 +83,20 @@ it('restarts BEs whether or not compute nodes are up, and BEs first', () => {
   ]);
 });
 
-it('takes a compute node out at once: there is nothing to drain', () => {
+it('the planner drops a compute node at once, without draining it', () => {
   const [was, desired] = [cluster(lake(['a', 'a'])), cluster(lake(['a']))];
   const world = becomes(desired, was);
   expect(story(desired, world)).toEqual([[`remove ${cnOn(5)}`]]);
   expect(statements(world, desired)).toEqual([{ kind: 'dropComputeNode', host: '10.0.0.5', port: 9052 }]);
 });
 
-it('counts no compute node for the replicas of a BE that leaves', () => {
+it("the planner does not count compute nodes as holders of a leaving BE's replicas", () => {
   const was = cluster([...lake(['a', 'a', 'a'])]);
   const desired = cluster([{}, {}, { be: 0 }, ...lake(['a', 'a', 'a']).slice(3)]);
   expect(story(desired, becomes(desired, was))).toEqual([['later: E_GATE 10.0.0.3']]);
 });
 
-it('upgrades compute nodes with the BEs, before the FEs', () => {
+it('the planner upgrades compute nodes with the BEs, before the FEs', () => {
   const was = cluster(lake(['a']));
   const desired = cluster(lake(['a']), { version: '3.4.10' });
   const upgrades = story(desired, meets(desired, deployed(was)))
@@ -109,7 +109,7 @@ it('upgrades compute nodes with the BEs, before the FEs', () => {
   ]);
 });
 
-it('refuses a compute node that nobody declared, by its name', () => {
+it('the planner refuses a compute node that is not in cluster.yaml, and names it', () => {
   const strange = newBackendRow('10.0.0.8', 9050, 'cn');
   const world = withRows(deployed(cluster(lake([]))), rows => ({ ...rows, backends: [...rows.backends, strange] }));
   const { waves, problems } = makePlan(cluster([{}, {}, { be_conf: 'x' }]), world, everything);

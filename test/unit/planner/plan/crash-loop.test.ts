@@ -23,7 +23,7 @@ it.each(MOMENTS)('BEs that crash again and again start together with the correct
   ]);
 });
 
-it.each(MOMENTS)('so do FEs (%j)', container => {
+it.each(MOMENTS)('FEs that crash again and again start together with the corrected file (%j)', container => {
   const corrected = cluster(HOSTS.map(() => ({ fe_conf: 'x' })));
   const dark = { ...crashing('starrocks-fe', container), cluster: unknownWithReason('no FE answers') };
   expect(story(corrected, meets(corrected, dark))).toEqual([

@@ -21,8 +21,8 @@ const of = (sketches: readonly HostSketch[], conf: string, replicas: number): Cl
 
 const rack = (name: string): HostSketch => ({ location: `rack:${name}` });
 
-describe('what is left of a tablet in the worst case', () => {
-  it('is one replica less for one BE, and a further failure stops writes to some', () => {
+describe('the worst-case replica count that a plan predicts for a tablet', () => {
+  it('drops by one while one BE is down, with a warning that another failure may stop writes', () => {
     const hosts = [{}, {}, {}];
     expect(told(of(hosts, '', 3), of(hosts, 'x', 3))[0]).toEqual([
       2,
@@ -30,14 +30,14 @@ describe('what is left of a tablet in the worst case', () => {
     ]);
   });
 
-  it('is one replica less for two BEs of one location, when there are as many locations as replicas', () => {
+  it('drops by one for two BEs of one location, if there are as many locations as replicas', () => {
     const hosts = [rack('a'), rack('b'), rack('c'), rack('d'), rack('e'), rack('e')];
     const waves = told(of(hosts, '', 5), of(hosts, 'x', 5));
     expect(waves).toContainEqual([4, null]);
     expect(waves.every(([left]) => left === 4)).toBe(true);
   });
 
-  it('is two replicas less for two BEs where labels say nothing of them', () => {
+  it('drops by two for two BEs without location labels', () => {
     const hosts = [{}, {}, {}, {}, {}, {}];
     expect(told(of(hosts, '', 5), of(hosts, 'x', 5))[0]).toEqual([
       3,
@@ -45,7 +45,7 @@ describe('what is left of a tablet in the worst case', () => {
     ]);
   });
 
-  it('counts a machine once, however many BEs of it are away', () => {
+  it('drops by one per machine, however many of its BEs are down', () => {
     const hosts = [{ be: 2 }, {}, {}, {}, {}];
     expect(told(of(hosts, '', 5), of(hosts, 'x', 5))[0]?.[0]).toBe(4);
     const twins = of([{ be: 2 }, { be: 1 }, {}, {}, {}], '', 3);
@@ -55,7 +55,7 @@ describe('what is left of a tablet in the worst case', () => {
   });
 });
 
-describe('what clients notice', () => {
+describe('the client impact that a plan predicts', () => {
   const three = (fe_conf: string, be_conf = ''): HostSketch[] => [1, 2, 3].map(() => ({ fe_conf, be_conf }));
   const noticed = (was: ClusterJson, now: ClusterJson) => {
     const impact = availabilityImpactPerWave(now, makePlan(now, meets(now, deployed(was)), everything));
@@ -63,7 +63,7 @@ describe('what clients notice', () => {
   };
   const [tables, queries, labels] = ['CREATE TABLE fails w', 'Queries that run on ', 'After its restart, a'];
 
-  it('is told only where it applies', () => {
+  it('lists only the effects that apply to the restarted nodes', () => {
     const before = cluster(three(''));
     expect(noticed(before, cluster(three('', 'x')))).toEqual([tables]);
     expect(noticed(before, cluster(three('x')))).toEqual([queries, labels]);
@@ -71,14 +71,14 @@ describe('what clients notice', () => {
     expect(noticed(four(''), four('x'))).toEqual([]);
   });
 
-  it('counts machines with BEs, which are what a new table needs', () => {
+  it('counts machines with BEs, not BEs or compute nodes, to say whether CREATE TABLE fails', () => {
     const withCn = (conf: string) => cluster([...three('', conf), { fe: null, be: 0, cn: '' }]);
     expect(noticed(withCn(''), withCn('x'))).toEqual([tables]);
     const twins = (conf: string) => cluster([{ be: 2 }, { be: 2 }, { be: 1, be_conf: conf }]);
     expect(noticed(twins(''), twins('x'))).toEqual([tables]);
   });
 
-  it('is less on releases whose FEs finish their queries', () => {
+  it('has no cut-off queries on releases whose FEs finish their queries before they stop', () => {
     const of = (conf: string) => cluster(three(conf), { version: '4.1.8' });
     expect(noticed(of(''), of('x'))).toEqual([labels]);
   });

@@ -23,7 +23,7 @@ import {
 const later = (code: string, ...hosts: number[]) => hosts.map(host => `later: ${code} 10.0.0.${host}`);
 const two = { default_replication_num: 2 };
 
-describe('where each restart of a BE is an outage, because tablets have two replicas', () => {
+describe('when BE restarts are postponed because two replicas make each one an outage', () => {
   const was = cluster([{}, {}, {}], two);
   const changed = { be_conf: 'x', app: 'y' };
   const desired = cluster([changed, changed, changed], two);
@@ -50,7 +50,7 @@ describe('where each restart of a BE is an outage, because tablets have two repl
     expect(story(desired, worldAfter)).toEqual([later('E_OUTAGE', 1, 2)]);
   });
 
-  it('a new machine joins, and FEs restart', () => {
+  it('a new machine still joins, and FEs still restart', () => {
     const fresh = { be_conf: 'x', fe_conf: 'z' };
     const grown = cluster([fresh, fresh, fresh, fresh], two);
     const titles = story(grown, meets(grown, deployed(was)));
@@ -64,7 +64,7 @@ describe('where each restart of a BE is an outage, because tablets have two repl
     expect(titles.at(-1)).toEqual(later('E_OUTAGE', 1, 2, 3));
   });
 
-  it('a BE that leaves is drained, and the run ends with both', () => {
+  it('a leaving BE is still drained, and the run reports both the drain and the postponed restarts', () => {
     const four = cluster([{}, {}, {}, {}], two);
     const { waves, postponed, waitsForDrain } = simulateRun(desired, becomes(desired, four), everything);
     expect(waves.flatMap(wave => wave.steps.map(step => step.action))).toContain('drain');
@@ -88,7 +88,7 @@ describe('a release change with a restart that has to wait', () => {
   const at = (version: string) => cluster([{}, {}, {}], { ...two, version });
   const desired = at('3.4.10');
 
-  it('changes no node, and starts those that are down with the release that they have', () => {
+  it('upgrades no node, and starts stopped nodes with their old release', () => {
     const before = meets(desired, deployed(at('3.3.18')));
     const down = stopped(stopped(before, '10.0.0.3', 'starrocks-be'), '10.0.0.2', 'starrocks-fe');
     expect(story(desired, down)).toEqual([
@@ -103,7 +103,7 @@ describe('a release change with a restart that has to wait', () => {
   });
 });
 
-it('an FE that cannot change its role now does not restart in the new one either', () => {
+it('an FE whose role change is postponed is not restarted with the new role either', () => {
   const was = cluster([{}, {}, {}, { fe: 'observer', be: 0 }]);
   const desired = cluster([{}, {}, { fe: 'observer', fe_conf: 'x' }, { fe: 'observer', be: 0, fe_conf: 'x' }]);
   const down = stopped(uploaded(desired, meets(desired, deployed(was))), '10.0.0.2', 'starrocks-fe');
@@ -111,7 +111,7 @@ it('an FE that cannot change its role now does not restart in the new one either
   expect(story(desired, cut)).toEqual([['restart starrocks-fe on 10.0.0.4'], later('E_GATE', 3)]);
 });
 
-it('a machine that has lost only a file gets it back beside a BE that has to wait', () => {
+it('a missing file is restored on one machine while a BE restart on another is postponed', () => {
   const desired = cluster([{}, { be_conf: 'x' }], { default_replication_num: 1 });
   const world = meets(desired, deployed(cluster([{}, {}], { default_replication_num: 1 })));
   const without = withMachine(world, '10.0.0.1', machine => ({
@@ -121,7 +121,7 @@ it('a machine that has lost only a file gets it back beside a BE that has to wai
   expect(story(desired, without)).toEqual([['refresh files on 10.0.0.1'], later('E_OUTAGE', 2)]);
 });
 
-describe('a machine with a problem of its own', () => {
+describe('a machine with a local problem, such as too little memory,', () => {
   const four = [{}, {}, {}, {}];
   const changed = { be_conf: 'x' };
   const withoutRoom = (world: World, host: string) =>
@@ -159,7 +159,7 @@ describe('a machine with a problem of its own', () => {
     expect(decision(stands)).toMatchObject({ kind: 'blocked', problems: [{ code: 'E_MEMORY' }] });
   });
 
-  it('stops the whole deploy if somebody else has started StarRocks there, too', () => {
+  it('stops the whole deploy if it also runs a StarRocks that this tool did not start', () => {
     const desired = cluster([{}, changed, changed]);
     const world = withoutRoom(meets(desired, deployed(cluster([{}, {}, {}]))), '10.0.0.2');
     const strange = withMachine(world, '10.0.0.2', machine => ({ ...machine, foreign_starrocks: ['a container'] }));
@@ -172,7 +172,7 @@ describe('a machine with a problem of its own', () => {
     expect(story(desired, world)).toEqual([['E_MEMORY']]);
   });
 
-  it('stops a change of the release, which is for all machines', () => {
+  it('stops a release change, which needs all machines', () => {
     const desired = cluster(four, { version: '3.4.10' });
     expect(story(desired, withoutRoom(meets(desired, deployed(cluster(four))), '10.0.0.2'))).toEqual([['E_MEMORY']]);
   });

@@ -33,12 +33,12 @@ function unseen(world: World, address: string): World {
 const three = [{}, {}, {}];
 
 describe('a machine in maintenance', () => {
-  it('is planned no step, though all that is compiled for it has changed', () => {
+  it('gets no step, even if its compiled files have changed', () => {
     const desired = cluster(away([{}, {}, { fe_conf: 'x', be_conf: 'y' }]));
     expect(story(desired, unseen(meets(desired, deployed(cluster(three))), '10.0.0.3'))).toEqual([]);
   });
 
-  it('counts in the quorum: no other follower of three is stopped meanwhile', () => {
+  it('counts as down for the quorum: with three followers, no other one is stopped', () => {
     const desired = cluster(away([{ fe_conf: 'x' }, {}, {}]));
     const world = unseen(meets(desired, deployed(cluster(three))), '10.0.0.3');
     const { postponed, waves } = makePlan(desired, world, everything);
@@ -47,7 +47,7 @@ describe('a machine in maintenance', () => {
     expect(postponed).toMatchSnapshot([{ code: 'E_GATE', host: '10.0.0.1' }]);
   });
 
-  it('counts in the quorum: of five followers the other four may be restarted one by one', () => {
+  it('counts as down for the quorum: with five followers, the other four restart one by one', () => {
     const changed = { fe_conf: 'x' };
     const desired = cluster(away([changed, changed, changed, changed, changed]));
     const world = unseen(meets(desired, deployed(cluster([{}, {}, {}, {}, {}]))), '10.0.0.5');
@@ -63,7 +63,7 @@ describe('a machine in maintenance', () => {
     ]);
   });
 
-  it('counts among the replicas: its BE is the one that may be away', () => {
+  it('counts as the one BE that may be down, so other BE restarts are postponed', () => {
     const desired = cluster(away([{ be_conf: 'y' }, {}, {}]));
     const world = unseen(meets(desired, deployed(cluster(three))), '10.0.0.3');
     const { postponed } = makePlan(desired, world, everything);
@@ -93,14 +93,14 @@ describe('a machine in maintenance', () => {
     expect(waves.map(wave => wave.title)).toEqual(titles);
   });
 
-  it('keeps its rows: what is registered of it is neither unknown nor dropped', () => {
+  it('keeps its FE and BE registered: they are neither reported as unknown nor dropped', () => {
     const desired = cluster(away([...three, {}]));
     const world = unseen(meets(desired, deployed(cluster([...three, {}]))), '10.0.0.4');
     const still = stopped(deployed(cluster([...three, {}])), '10.0.0.4', 'starrocks-fe');
     expect(story(desired, { ...world, cluster: still.cluster })).toEqual([]);
   });
 
-  it('forbids to found: it may carry the metadata of the cluster', () => {
+  it("blocks creating a new cluster, since it may hold the existing cluster's metadata", () => {
     const desired = cluster(away(three));
     const { problems, waves } = makePlan(desired, unseen(emptyWorld(desired), '10.0.0.3'), everything);
     expect(waves.flatMap(wave => wave.steps.map(step => step.action))).toEqual(['prepare', 'prepare']);

@@ -32,8 +32,8 @@ const cut = (world: World, host: string, service: string): World => ({
 const first = (lines: string[][], text: string): number =>
   lines.findIndex(line => line.some(one => one.startsWith(text)));
 
-describe('what is in the way of others goes first', () => {
-  it('an FE that lost its metadata, before another one changes its role', () => {
+describe('the planner first handles the node that blocks others', () => {
+  it('an FE that lost its metadata rejoins before another FE changes its role', () => {
     const was = cluster([{}, {}, {}, {}]);
     const now = cluster([{}, {}, {}, { fe: 'observer' }]);
     const world = wiped(meets(now, deployed(was)), '10.0.0.2');
@@ -42,7 +42,7 @@ describe('what is in the way of others goes first', () => {
     expect(first(lines, 'join starrocks-fe on 10.0.0.2')).toBeLessThan(first(lines, 'stop starrocks-fe on 10.0.0.4'));
   });
 
-  it('a dead FE that leaves, before another one changes its role', () => {
+  it('a dead, leaving FE is removed before another FE changes its role', () => {
     const was = cluster([{}, {}, {}, {}]);
     const now = cluster([{}, {}, { fe: 'observer' }]);
     const world = stopped(becomes(now, was), '10.0.0.4', 'starrocks-fe');
@@ -51,7 +51,7 @@ describe('what is in the way of others goes first', () => {
     expect(first(lines, 'take starrocks-fe on 10.0.0.3 out')).toBeGreaterThan(0);
   });
 
-  it('a dead BE that leaves, before others are restarted', () => {
+  it('a dead, leaving BE is removed before other BEs restart', () => {
     const was = cluster([{}, {}, {}, { fe: null }]);
     const now = cluster([{ be_conf: 'x' }, { be_conf: 'x' }, { be_conf: 'x' }]);
     const world = stopped(becomes(now, was), '10.0.0.4', 'starrocks-be');
@@ -61,8 +61,8 @@ describe('what is in the way of others goes first', () => {
   });
 });
 
-describe('BEs that may be away together', () => {
-  it('are fewer while another one is away', () => {
+describe('the number of BEs that restart together', () => {
+  it('shrinks while another BE is down', () => {
     const five = (conf: string) =>
       cluster(
         [{}, {}, {}, {}, { fe: null }].map((host, at) => ({ ...host, be_conf: at === 4 ? '' : conf })),
@@ -84,20 +84,20 @@ describe('a BE that nobody registered', () => {
   const was = cluster([{}, {}, {}]);
   const newer = cluster([{}, {}, {}], { version: '3.4.10' });
 
-  it('is registered as it is while the release changes, and gets the new one in its turn', () => {
+  it('is registered with its old release during an upgrade, and is upgraded in its turn', () => {
     const lines = story(newer, withoutBackends(meets(newer, deployed(was)), '10.0.0.2'));
     expect(first(lines, 'register starrocks-be on 10.0.0.2')).toBeLessThan(first(lines, 'switch tablet balancing off'));
     expect(lines.flat()).toContain('upgrade starrocks-be on 10.0.0.2');
   });
 
-  it('is started as it was before a downgrade of the FEs', () => {
+  it('is started with its existing container before the FEs are downgraded', () => {
     const silent = stopped(meets(was, deployed(newer)), '10.0.0.2', 'starrocks-be');
     const { waves } = makePlan(was, withoutBackends(silent, '10.0.0.2'), everything);
     const added = waves.find(wave => wave.title === 'add BEs')?.steps[0];
     expect(added?.operations.map(one => one.kind)).toEqual(['restart', 'sql']);
   });
 
-  it('that lost its container waits for the release that the FEs run', () => {
+  it('and that lost its container blocks a downgrade, since the FEs still run the newer release', () => {
     const bare = withMachine(meets(was, deployed(newer)), '10.0.0.2', machine => ({
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-be'),
@@ -118,12 +118,12 @@ describe('an FE that lost its container while the release changes', () => {
     return { ...world, node_answers: { ...world.node_answers, '10.0.0.2/starrocks-fe': knownValue(false) } };
   };
 
-  it('waits for the BEs, because nothing of its old release is there to run', () => {
+  it('blocks an upgrade, because the BEs must go first and its old release cannot be started', () => {
     const prepared = ['prepare 10.0.0.1', 'prepare 10.0.0.2', 'prepare 10.0.0.3'];
     expect(story(newer, bare(was, newer))).toEqual([prepared, ['E_VERSION_AND_MORE']]);
   });
 
-  it('comes up with the new one when its turn has come, its metadata copied before', () => {
+  it('starts with the target release in a downgrade, after its metadata is copied', () => {
     const { waves, problems } = makePlan(was, bare(newer, was), everything);
     const steps = waves.flatMap(wave => wave.steps).filter(step => step.service === 'starrocks-fe');
     expect(problems).toEqual([]);
@@ -133,14 +133,14 @@ describe('an FE that lost its container while the release changes', () => {
 });
 
 describe('an FE that leaves', () => {
-  it('as an observer is no question of a majority', () => {
+  it('is removed without a quorum check if it is an observer', () => {
     const was = cluster([{}, { fe: 'observer' }, {}]);
     const now = cluster([{}, { fe: null }, {}]);
     const world = cut(becomes(now, was), '10.0.0.3', 'starrocks-fe');
     expect(story(now, world)).toEqual([['stop starrocks-fe on 10.0.0.2'], ['remove starrocks-fe on 10.0.0.2']]);
   });
 
-  it('is not dropped by fewer than a majority of all who vote now', () => {
+  it('is not dropped unless the remaining followers are a majority of the current voters', () => {
     const was = cluster([{}, {}]);
     const now = cluster([{}, { fe: null }]);
     const world = stopped(becomes(now, was), '10.0.0.2', 'starrocks-fe');

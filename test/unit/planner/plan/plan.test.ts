@@ -41,10 +41,10 @@ const container = (service: string, state: Container['state']): Container => ({
   mounts: {},
 });
 
-describe('first bootstrap', () => {
+describe('the plan for a new cluster', () => {
   const backends = (...hosts: number[]) => hosts.map(host => `add starrocks-be on 10.0.0.${host}`);
 
-  it('prepares everywhere, founds on master_host, then adds all other FEs and BEs together', () => {
+  it('prepares all machines, starts the first FE on master_host, then adds all other FEs and BEs together', () => {
     const desired = cluster([...three, { fe: 'observer', be: 0 }]);
     expect(story(desired, emptyWorld(desired))).toEqual([
       prepared(1, 2, 3, 4),
@@ -54,7 +54,7 @@ describe('first bootstrap', () => {
     ]);
   });
 
-  it("sets root's password right after founding", () => {
+  it("sets root's password right after the first FE starts", () => {
     const desired = cluster(three, { password_env: 'STARROCKS_PASSWORD' });
     expect(story(desired, emptyWorld(desired)).slice(1, 4)).toEqual([
       ['found the cluster on 10.0.0.1'],
@@ -71,7 +71,7 @@ describe('first bootstrap', () => {
     expect(story(desired, missing)).toEqual(users.slice(1));
   });
 
-  it('founds nothing while one machine does not answer, chosen or not', () => {
+  it('is refused while any machine does not answer, even one that is not selected', () => {
     const desired = cluster(three);
     const world = emptyWorld(desired);
     const hosts = { ...world.hosts, '10.0.0.3': unknownWithReason('connection refused') };
@@ -171,7 +171,7 @@ describe('first bootstrap', () => {
       }),
     ],
   ];
-  it.each(traces)('founds nothing where any machine has %s', (_trace, change) => {
+  it.each(traces)('creates no cluster if any machine has %s', (_trace, change) => {
     const desired = cluster(three);
     for (const address of ['10.0.0.1', '10.0.0.2']) {
       const titles = story(desired, withMachine(emptyWorld(desired), address, change)).flat();
@@ -207,7 +207,7 @@ describe('first bootstrap', () => {
         ],
       }),
     ],
-  ])('founds nothing beside %s, though that machine was not chosen and shall carry no FE', (_trace, change) => {
+  ])('is refused if a machine has %s, even one that is not selected and gets no FE', (_trace, change) => {
     const desired = cluster([{}, {}, { fe: null }]);
     const world = withMachine(emptyWorld(desired), '10.0.0.3', change);
     const chosen = { ...everything, hosts: new Set(['10.0.0.1', '10.0.0.2']) };
@@ -233,7 +233,7 @@ describe('first bootstrap', () => {
     }));
   };
 
-  it('waits for one that founds, whoever began it', () => {
+  it('waits for a first FE that is already starting, whoever started it', () => {
     const desired = cluster(three);
     const containers = [container('starrocks-fe', 'running')];
     expect(story(desired, founding(desired, { containers }, false)).slice(0, 2)).toEqual([
@@ -245,7 +245,7 @@ describe('first bootstrap', () => {
   it.each([
     ['nothing runs', {}, false],
     ['its script does not start it', { containers: [container('starrocks-fe', 'running')] }, true],
-  ])('founds again where a founding was cut off before anything else existed: %s', (_what, more, refused) => {
+  ])("starts over if the first FE's bootstrap was cut off before anything else existed: %s", (_what, more, refused) => {
     const desired = cluster(three);
     const world = founding(desired, more, refused);
     expect(story(desired, world).slice(0, 3)).toEqual([
@@ -262,7 +262,7 @@ describe('a deployed cluster', () => {
     expect(story(desired, deployed(desired))).toEqual([]);
   });
 
-  it('gets a changed BE restarted alone', () => {
+  it('restarts only the BE whose conf changed', () => {
     const desired = cluster([{}, { be_conf: 'changed' }, {}]);
     expect(story(desired, deployed(cluster(three)))).toEqual([prepared(2), ['restart starrocks-be on 10.0.0.2']]);
   });
@@ -297,7 +297,7 @@ describe('a deployed cluster', () => {
     ).toEqual([]);
   });
 
-  it('tells a new machine without an FE which ones there are before its BE looks for one', () => {
+  it('writes the list of FEs to a new BE-only machine before its BE starts', () => {
     const desired = cluster([...three, { fe: null }]);
     const { waves } = makePlan(desired, meets(desired, deployed(cluster(three))), everything);
     const [add] = waves.flatMap(wave => wave.steps).filter(step => step.action === 'add');
@@ -306,7 +306,7 @@ describe('a deployed cluster', () => {
     ).toEqual([['writeState', '10.0.0.4', ['10.0.0.1', '10.0.0.2', '10.0.0.3']], 'activate', 'sql']);
   });
 
-  it('lets every machine forget an FE that has left', () => {
+  it("removes an FE that has left from every machine's list of FEs", () => {
     const desired = cluster(three);
     const world = withMachine(deployed(desired), '10.0.0.2', machine => ({
       ...machine,
@@ -336,12 +336,12 @@ describe('a deployed cluster', () => {
     ]);
   });
 
-  it('moves files that concern no service without restarting anything', () => {
+  it('updates files that no service uses without restarting anything', () => {
     const desired = cluster([{}, { app: 'kafka moved' }, {}]);
     expect(story(desired, deployed(cluster(three)))).toEqual([prepared(2), ['refresh files on 10.0.0.2']]);
   });
 
-  it('takes two BEs away together with five replicas, but never of two locations', () => {
+  it('restarts two BEs at once with five replicas, but never from two locations', () => {
     const five = Array.from({ length: 5 }, (_, index) => ({ location: `rack:r${index % 2}` }));
     const policy = { default_replication_num: 5 };
     const desired = cluster(
@@ -357,7 +357,7 @@ describe('a deployed cluster', () => {
   });
 });
 
-it('refuses a disk that is taken away, with the way there is', () => {
+it("removing a BE's disk that holds data is postponed, with a hint to drain the BE first", () => {
   const desired = cluster(three);
   const mounts = { '/opt/starrocks/be/storage-1': '/data/disk2' };
   const world = withContainer(deployed(desired), '10.0.0.3', 'starrocks-be', { mounts });
@@ -367,7 +367,7 @@ it('refuses a disk that is taken away, with the way there is', () => {
   expect(postponed[0]?.hint).toContain('take the BE out (`be: none`), deploy until it is drained and gone');
 });
 
-it('takes a disk away in which no tablet is', () => {
+it("a BE's disk without tablets is removed with a restart", () => {
   const mounts = { '/opt/starrocks/be/storage-1': '/data/disk2' };
   const world = withMachine(deployed(cluster(three)), '10.0.0.3', machine => ({
     ...machine,
@@ -380,7 +380,7 @@ it('takes a disk away in which no tablet is', () => {
   expect(restart?.reason).toContain('it no longer uses /data/disk2 (no tablets there)');
 });
 
-it('rolls forward what another version of this tool left half done, one node after the other', () => {
+it('a deploy that another version of this tool left half done is finished one node at a time', () => {
   const desired = cluster(three);
   const older = (world: World, address: string, services: readonly string[]): World =>
     withMachine(world, address, machine => ({
@@ -403,7 +403,7 @@ it('rolls forward what another version of this tool left half done, one node aft
   ]);
 });
 
-describe('what is down', () => {
+describe('a node that is down', () => {
   it('is repaired first, and does not block its own repair', () => {
     const desired = cluster([{}, {}, { fe_conf: 'x' }]);
     const world = stopped(deployed(cluster(three)), '10.0.0.3', 'starrocks-fe');
@@ -424,7 +424,7 @@ describe('what is down', () => {
     expect(story(cluster([{}, { be_conf: 'x' }, {}]), gone)).toEqual([prepared(2), ['later: E_GATE 10.0.0.2']]);
   });
 
-  it('is waited for by the next BE until its tablets are whole again', () => {
+  it('makes the next BE restart wait until the tablets are healthy again', () => {
     const desired = cluster([{ be_conf: 'x' }, {}, {}]);
     const world = meets(desired, deployed(cluster(three)));
     const cloning = withUnhealthy(world, 4);
@@ -448,7 +448,7 @@ describe('what is down', () => {
     expect(as.kind).toBe('wave');
   });
 
-  it('starts together when everything was stopped: followers, then observers, then BEs', () => {
+  it('starts with its peers after a full stop: followers, then observers, then BEs', () => {
     const observed = [{}, {}, { fe: 'observer' as const }, {}];
     const desired = cluster([...observed.slice(0, 3), { fe: 'observer' }]);
     // What its metadata says is what it is, whatever it is to become.
@@ -464,7 +464,7 @@ describe('what is down', () => {
     ]);
   });
 
-  it('joins again under its name after it lost its metadata, never founds', () => {
+  it('rejoins under its name if it is an FE that lost its metadata, and never creates a new cluster', () => {
     const desired = cluster(three);
     const world = withMachine(stopped(deployed(desired), '10.0.0.1', 'starrocks-fe'), '10.0.0.1', machine => ({
       ...machine,
@@ -486,7 +486,7 @@ describe('what is down', () => {
     expect(story(desired, world)[0]).toEqual(['join starrocks-fe on 10.0.0.1']);
   });
 
-  it('has not lost its metadata where only its container is gone, and takes the new release in its turn', () => {
+  it('keeps its metadata if only its container is gone, and is upgraded in its turn', () => {
     const desired = cluster(three, { version: '3.4.10' });
     // As a run leaves it that is killed between the end of the old container and the start of the new one.
     const world = simulateRun(desired, meets(desired, deployed(cluster(three))), everything).worldAfter;
@@ -505,7 +505,7 @@ describe('what is down', () => {
     expect(story(desired, unheard)).toEqual([['upgrade starrocks-fe on 10.0.0.2']]);
   });
 
-  it('has the metadata of its old name moved aside where somebody dropped it and added it again', () => {
+  it('has its old metadata moved aside if somebody dropped the FE and added it again', () => {
     const desired = cluster(three);
     expect(story(desired, addedAgain(deployed(desired), '10.0.0.2'))).toEqual([
       ['move the metadata on 10.0.0.2 aside'],
@@ -566,13 +566,13 @@ describe('an outage that cannot be avoided', () => {
   const one = [{}];
   const policy = { default_replication_num: 1 };
 
-  it('is left for later without allow_outage, and nothing is uploaded for it', () => {
+  it('is postponed without allow_outage, and nothing is uploaded for it', () => {
     expect(story(cluster([{ fe_conf: 'x' }], policy), deployed(cluster(one, policy)))).toEqual([
       ['later: E_OUTAGE 10.0.0.1'],
     ]);
   });
 
-  it('is a step that says so with allow_outage', () => {
+  it('is planned, and marked as an outage, with allow_outage', () => {
     const desired = cluster([{ fe_conf: 'x', be_conf: 'y' }], { ...policy, allow_outage: true });
     const { waves } = makePlan(desired, deployed(cluster(one, policy)), everything);
     expect(waves.flatMap(wave => wave.steps.map(step => [step.action, step.service, step.outage]))).toEqual([
@@ -589,7 +589,7 @@ const undone = (desired: ClusterJson, world: World) => {
   return [...problems, ...postponed];
 };
 
-describe('refusals, before anything is touched', () => {
+describe('before touching anything, the planner', () => {
   const desired = cluster(three);
   const base = deployed(desired);
   const rows = rowsOf(base);
@@ -692,13 +692,13 @@ describe('refusals, before anything is touched', () => {
         cluster: knownValue({ ...rows, frontends: rows.frontends.map(row => ({ ...row, edit_log_port: 9011 })) }),
       },
     ],
-  ] as const)('%s', (_what, code, world: World) => {
+  ] as const)('refuses to deploy when it finds %s', (_what, code, world: World) => {
     const desired = cluster([{ be_conf: 'x' }, {}, {}]);
     expect(makePlan(desired, world, everything).waves).toEqual([]);
     expect([...new Set(undone(desired, world).map(problem => problem.code))]).toEqual([code]);
   });
 
-  it('a moved port of all FEs once, with each of them', () => {
+  it('refuses a changed FE port in one problem that lists all FEs', () => {
     const moved = rows.frontends.map(row => ({ ...row, edit_log_port: 9011 }));
     const world = { ...base, cluster: knownValue({ ...rows, frontends: moved }) };
     const { problems } = makePlan(cluster([{}, {}, {}]), world, everything);
@@ -706,7 +706,7 @@ describe('refusals, before anything is touched', () => {
     expect(problems[0]?.detail).toHaveLength(3);
   });
 
-  it('a machine of another cluster once, with its name, though that one runs StarRocks there', () => {
+  it('refuses a machine of another cluster once, naming that cluster, although StarRocks runs there', () => {
     const marker = { cluster: 'billing', repository: 'a/b', commit: '', run: '', time: '' };
     const strangers = ['the container starrocks-fe of the cluster billing of this program'];
     const world = withMachine(base, '10.0.0.2', machine => ({
@@ -720,7 +720,7 @@ describe('refusals, before anything is touched', () => {
     ]);
   });
 
-  describe('a port that another program holds, with a way out that works:', () => {
+  describe('refuses a port that another program holds, with a hint that fits', () => {
     const three = cluster([{}, {}, {}]);
     const taken = (world: World, port: number, owner = 'nginx (812)') =>
       undone(
@@ -744,12 +744,12 @@ describe('refusals, before anything is touched', () => {
       expect(taken(world, port)).toEqual([['E_PORT_TAKEN', expect.stringMatching(way)]]);
     });
 
-    it('where nobody sees who holds it', () => {
+    it("when the port's owner is not visible without root", () => {
       expect(taken(whole, 9010, '?')).toEqual([['E_PORT_TAKEN', expect.stringMatching(/Log in as root, or set `ssh/)]]);
     });
   });
 
-  it('a user who is not root once for all machines, and nothing that follows from it', () => {
+  it('refuses a non-root SSH user once for all machines, without follow-up errors', () => {
     const hosts = desired.hosts.map(host => ({ ...host, ssh: { ...host.ssh, user: 'deployer' } }));
     const unseen = [9010, 9020, 9030].map(port => ({ port, owner: '?', service: null }));
     const world = ['10.0.0.1', '10.0.0.2'].reduce(
@@ -760,12 +760,12 @@ describe('refusals, before anything is touched', () => {
     expect(problems).toMatchSnapshot([{ code: 'E_NOT_ROOT' }]);
   });
 
-  it('nobody who is not root and needs nothing of root', () => {
+  it('accepts a non-root SSH user if nothing needs root', () => {
     const world = withMachine(base, '10.0.0.1', machine => ({ ...machine, is_without_root: true }));
     expect(makePlan(desired, world, everything).problems).toEqual([]);
   });
 
-  it('a port that only the conf file opens, with the place where it is written', () => {
+  it('refuses a taken port that only `fe_conf` opens, and points to that key', () => {
     const hosts = desired.hosts.map(host => ({
       ...host,
       fe: host.fe === null ? null : { ...host.fe, conf_ports: { arrow_flight_port: 9408 } },
@@ -784,7 +784,7 @@ describe('refusals, before anything is touched', () => {
   it.each([
     ['read-only', 'mounted read-only', 'mount it read-write'],
     ['forbidden', 'The SSH user cannot write', 'Log in as root'],
-  ] as const)('a folder that is %s says so', (access, message, hint) => {
+  ] as const)('refuses a deploy folder that is %s, and says so', (access, message, hint) => {
     const disks = [{ path: '/opt/starrocks-ha', free: 1e12, total: 1e12, access }];
     const world = withMachine(base, '10.0.0.1', machine => ({ ...machine, disks }));
     expect(undone(cluster([{ be_conf: 'x' }, {}, {}]), world)).toEqual([
@@ -796,7 +796,7 @@ describe('refusals, before anything is touched', () => {
     ]);
   });
 
-  it('a data disk that is read-only keeps no node down, but a read-only deploy_dir does', () => {
+  it('still starts nodes if a data disk is read-only, but not if deploy_dir is', () => {
     const down = stopped(stopped(base, '10.0.0.1', 'starrocks-fe'), '10.0.0.1', 'starrocks-be');
     const closed = (path: string) =>
       withMachine(down, '10.0.0.1', one => ({
@@ -810,13 +810,13 @@ describe('refusals, before anything is touched', () => {
     expect(undone(desired, closed('/opt/starrocks-ha')).map(({ code }) => code)).toEqual(['E_READ_ONLY']);
   });
 
-  it('lets a node that runs an empty machine through: nothing there is in the way', () => {
+  it('finds no foreign StarRocks on an empty machine', () => {
     expect(emptyMachine().foreign_starrocks).toEqual([]);
   });
 });
 
 describe('a plan digest', () => {
-  it('covers what is to be done, not who leads', () => {
+  it('changes with the planned steps, but not with which FE leads', () => {
     const desired = cluster([{}, { be_conf: 'x' }, {}]);
     const world = deployed(cluster(three));
     const elsewhere = withRows(world, rows => ({ ...rows, leader: '10.0.0.3' }));

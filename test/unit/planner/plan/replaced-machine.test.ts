@@ -40,7 +40,7 @@ describe('a new machine at the address of one that died', () => {
     ]);
   });
 
-  it('gets no BE either if only some of its disks are mounted', () => {
+  it('gets no BE if only some of its disks are mounted', () => {
     const partial = { 'starrocks-be': { storage: 'partial', cluster_id: 'new', member_of_cluster: null } } as const;
     const world = withMachine(replaced(), '10.0.0.3', machine => ({ ...machine, be: partial }));
     expect(story(declared, world).at(-1)).toEqual(['E_STORAGE_LOST']);
@@ -51,7 +51,7 @@ describe('a new machine at the address of one that died', () => {
     expect(story(declared, world)).toContainEqual(['add starrocks-be on 10.0.0.3']);
   });
 
-  it('is not taken for one whose BE has only just got its first tablets', () => {
+  it('is not assumed when an existing BE has only just got its first tablets', () => {
     const world = withMachine(withBackends(before, '10.0.0.3', { tablet_num: 30 }), '10.0.0.3', machine => ({
       ...machine,
       be: {},
@@ -59,7 +59,7 @@ describe('a new machine at the address of one that died', () => {
     expect(story(cluster([{}, {}, {}]), silent(world, '10.0.0.3/starrocks-be'))).toEqual([]);
   });
 
-  it('founds no second cluster while a machine that leaves has the metadata of the first', () => {
+  it('creates no second cluster while a leaving machine has the metadata of the first', () => {
     const [two, one] = [cluster([{}, {}]), cluster([{}])];
     const world = withMachine(becomes(one, two), '10.0.0.1', emptyMachine);
     expect(story(one, { ...world, node_answers: {}, cluster: unknownWithReason('no FE answers') }).at(-1)).toEqual([

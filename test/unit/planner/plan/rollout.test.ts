@@ -17,14 +17,14 @@ const rollout = recipe.map(
 );
 
 describe('a rollout over BEs', () => {
-  it('ends, however many BEs a machine has', () => {
+  it('restarts every BE and ends, even with twelve BEs per machine', () => {
     const twelve = (be_conf: string) => cluster(Array.from({ length: 3 }, () => ({ be: 12, be_conf })));
     const now = twelve('x');
     const lines = story(now, uploaded(now, deployed(twelve(''))));
     expect(lines.filter(([line]) => line?.startsWith('restart starrocks-be'))).toHaveLength(36);
   });
 
-  it('has the waves that all rules together choose', () => {
+  it('is simulated with the same steps that the planner chooses one decision at a time', () => {
     const property = fc.property(rollout, one => {
       const { desired, truth } = triple(one);
       const progress = initialRunProgress(truth.world);

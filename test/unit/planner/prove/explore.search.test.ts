@@ -163,14 +163,14 @@ function search(what: string, desired: ClusterJson, world: World): StateSearchRe
 }
 
 // A search computes for a minute where the machine is slow and busy.
-describe('the planner does nothing wrong, whatever goes wrong in between, when it', { timeout: 300_000 }, () => {
+describe('a state search with up to two faults finds no unsafe step when the planner', { timeout: 300_000 }, () => {
   it.each(SITUATIONS)('%s', (what, _states, desired, world) => {
     const { counterexample } = search(what, desired, world);
     expect(counterexample, counterexample?.join('\n')).toBeNull();
   });
 });
 
-describe('nothing is left out of the search when it', () => {
+describe('the state search is exhaustive when the planner', () => {
   it.each(SITUATIONS)('%s: at least %i states', (what, least, desired, world) => {
     const { checkedStates, exhaustive } = search(what, desired, world);
     expect(exhaustive).toBe(true);
@@ -188,7 +188,7 @@ describe('nothing is left out of the search when it', () => {
 it.each([
   ['three machines', cluster([{}, {}, {}])],
   ['machines with an FE or a BE', cluster([{ be: 0 }, { be: 0 }, { be: 0 }, ...[1, 2, 3].map(() => ({ fe: null }))])],
-])('finds nothing wrong with a reboot of %s, whatever goes wrong in between', (_what, desired) => {
+])('a state search with up to two faults finds no unsafe step in a reboot of %s', (_what, desired) => {
   const request = { hosts: null, service: null, intent: 'reboot' } as const;
   const { counterexample, exhaustive } = exploreStates(desired, deployed(desired), request, {
     maxFaults: 2,

@@ -30,15 +30,15 @@ const large = (conf: string) =>
   cluster([{}, {}, {}, ...Array.from({ length: 20 }, () => ({ fe: null, be_conf: conf }))]);
 const met = meets(large('x'), deployed(large('')));
 
-describe('a plan', () => {
-  it('is proved with a fault at each of its moments before anybody runs it', () => {
+describe('the safety proof of a plan', () => {
+  it('tries a fault at every point of the plan before it runs', () => {
     expect(provePlan(changed, world, everything, makePlan(changed, world, everything))).toEqual({
       coverageText: 'no single failure can cost data',
       problem: null,
     });
   });
 
-  it('of a large cluster is proved wave by wave', () => {
+  it('only checks step by step for a large cluster, and says so', () => {
     const found = provePlan(large('x'), met, everything, makePlan(large('x'), met, everything));
     expect(found).toEqual({
       coverageText: 'no step can cost data; 26 nodes are too many to try each failure between the steps',
@@ -46,7 +46,7 @@ describe('a plan', () => {
     });
   });
 
-  it('that goes wrong is refused with its story: two BEs at once where one may be away', () => {
+  it('refuses a plan that stops two BEs at once where only one may be down, and shows the steps', () => {
     const [upload, first, second] = makePlan(large('x'), met, everything).waves;
     if (upload === undefined || first === undefined || second === undefined) throw new Error('too short');
     const together = { ...first, steps: [...first.steps, ...second.steps] };
@@ -57,11 +57,11 @@ describe('a plan', () => {
     });
   });
 
-  it('that stops the cluster is not, for that is what was asked for', () => {
+  it('is skipped for a requested stop of the cluster', () => {
     expect(provePlan(three, deployed(three), { ...everything, intent: 'stop' }, { waves: [] }).coverageText).toBeNull();
   });
 
-  it('that takes two followers at once would be named', () => {
+  it('reports restarting followers together as a lost majority', () => {
     const steps = plannedSteps(changed, world);
     const frontends = steps.filter(step => step.action === 'restart' && step.service === 'starrocks-fe');
     expect(invariantViolations(changed, { world, downMachines: {} }, frontends)).toEqual([
@@ -69,7 +69,7 @@ describe('a plan', () => {
     ]);
   });
 
-  it('that lets two followers join at once would be named if there is data, also where they register themselves', () => {
+  it('reports two followers that join at once if there is data, even if they register themselves', () => {
     const first = makePlan(three, emptyWorld(three), everything).waves.find(({ title }) => title.startsWith('join'));
     if (first === undefined) throw new Error('no FE joins');
     const [join] = first.steps;
@@ -90,7 +90,7 @@ describe('a plan', () => {
     ]);
   });
 
-  it('that founds again where the only FE was a member and lost its metadata would be named', () => {
+  it('reports creating a second cluster after the only FE lost its metadata', () => {
     const alone = cluster([{}]);
     const lost = withMachine(stopped(deployed(alone), '10.0.0.1', 'starrocks-fe'), '10.0.0.1', machine => ({
       ...machine,
@@ -108,7 +108,7 @@ describe('a plan', () => {
   });
 });
 
-describe('the proof follows a plan to its last wave', () => {
+describe('the safety proof', () => {
   const lake = (cn: string) =>
     cluster(
       [1, 2, 3].map(() => ({ be: 0, cn })),
@@ -137,7 +137,7 @@ describe('the proof follows a plan to its last wave', () => {
       everything,
     ],
     ['that drops rows of machines which nobody declares', three, withStrangers, { ...everything, intent: 'drop' }],
-  ])('%s', (_, desired, met, request) => {
+  ])('checks every step of a plan, also %s', (_, desired, met, request) => {
     const { waves } = makePlan(desired, met, request);
     expect(waves.length).toBeGreaterThan(2);
     expect(exploreStates(desired, met, request, { maxFaults: 0, maxStates: 100, safetyOnly: true })).toEqual({
@@ -147,7 +147,7 @@ describe('the proof follows a plan to its last wave', () => {
     });
   });
 
-  it('or refuses it, if it sees no effect of a step', () => {
+  it('refuses a plan if it sees no effect of a step', () => {
     const blind = vi.spyOn(SQL_RECONCILERS_BY_ACTION.volume, 'worldAfter').mockImplementation(same => same);
     onTestFinished(() => blind.mockRestore());
     expect(provePlan(lake('b'), otherVolume, everything, { waves: [] }).problem).toMatchObject({

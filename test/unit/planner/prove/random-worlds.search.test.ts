@@ -6,20 +6,20 @@ import { judged } from '../../../worlds/judged.ts';
 /** Of a million worlds, each situation is met a thousand times. Of so few, chance leaves some with one or two. */
 const RUNS = 5000;
 
-describe('the planner, in worlds that nobody thought of', () => {
-  it('does nothing unsafe, ends, leaves others alone and refuses nothing that has a safe way', () => {
+describe('the planner, on randomly generated clusters,', () => {
+  it('does nothing unsafe, terminates, leaves unrelated nodes alone, and refuses no safe change', () => {
     const { runs, counts, failure } = checkWorlds(20261125, RUNS);
     expect(failure, failure?.what).toBeNull();
     expect(runs).toBe(RUNS);
     expect(Object.entries(counts).filter(([, count]) => count === 0)).toEqual([]);
   });
 
-  it('does the same in the worlds of the seed of this run, which need not meet every situation', () => {
+  it("keeps the same safety rules with this test run's seed", () => {
     const { failure } = checkWorlds(SEED, RUNS / 2);
     expect(failure, failure?.what).toBeNull();
   });
 
-  it('expects no row at the old address of a BE that moves and then begins anew', () => {
+  it('expects no BE registered at the old address after a BE changes address and loses its storage', () => {
     const { complaint } = judged({
       hosts: [1, 1, 1, 1].map(be => ({ fe: 'follower', be, rack: 0 })),
       replication: 3,
@@ -38,7 +38,7 @@ describe('the planner, in worlds that nobody thought of', () => {
     expect(complaint).toBeNull();
   });
 
-  it('may refuse another role while an FE that leaves runs on a machine that nobody reaches', () => {
+  it('may refuse a role change while a leaving FE runs on an unreachable machine', () => {
     const { complaint, searched } = judged({
       hosts: (['follower', 'follower', 'follower', null, 'follower'] as const).map(fe => ({ fe, be: 1, rack: 0 })),
       replication: 3,

@@ -32,16 +32,16 @@ function expectNoStory(desired: ClusterJson, world: World): void {
   expect(counterexample, counterexample?.join('\n')).toBeNull();
 }
 
-describe('the checker finds nothing wrong', () => {
-  it('with an upgrade where two BEs may be away', () => {
+describe('the plan safety checker finds nothing wrong', () => {
+  it('with an upgrade where two BEs may be down at once', () => {
     expectNoStory(newer, meets(newer, deployed(five)));
   });
 
-  it('with a downgrade of the same', () => {
+  it('with a downgrade where two BEs may be down at once', () => {
     expectNoStory(five, meets(five, deployed(newer)));
   });
 
-  it('with images that somebody numbers in a way of his own, and an FE that crashes', () => {
+  it('with custom image tags and one injected fault', () => {
     const mine = {
       ...five,
       hosts: five.hosts.map(host => ({
@@ -68,7 +68,7 @@ describe('the checker finds nothing wrong', () => {
     expectNoStory(wanted, lost);
   });
 
-  it('with what is done while tablets are not whole', () => {
+  it('with the upgrade steps that the planner chooses while tablets are unhealthy', () => {
     const { waves } = simulateRun(newer, meets(newer, deployed(five)), everything);
     const told = waves.flatMap(({ worldBefore: world }) => {
       let at = withUnhealthy(world, 7);
@@ -93,7 +93,7 @@ describe('the checker finds nothing wrong', () => {
   });
 });
 
-describe('the checker names', () => {
+describe('the plan safety checker reports', () => {
   const world = () => meets(newer, deployed(five));
   const both = (['10.0.0.4', '10.0.0.5'] as const).map(
     (host): Step => ({
@@ -109,13 +109,13 @@ describe('the checker names', () => {
     }),
   );
 
-  it('two BEs that try a release together', () => {
+  it('two BEs that are the first to upgrade at the same time', () => {
     expect(invariantViolations(newer, { world: world(), downMachines: {} }, both)).toContain(
       '2 BEs try 3.4.10 at once, and none has run it yet',
     );
   });
 
-  it('a BE that is stopped while tablets are not whole', () => {
+  it('a BE that is stopped while tablets are unhealthy', () => {
     const torn = withUnhealthy(world(), 7);
     expect(
       invariantViolations(newer, { world: torn, downMachines: {}, unhealthy_tablets_before: 2 }, both.slice(0, 1)),
@@ -123,7 +123,7 @@ describe('the checker names', () => {
   });
 });
 
-it('the checker counts no vote of an FE that gave no answer in time', () => {
+it('the plan safety checker does not count an FE that timed out towards the majority', () => {
   const world = deployed(five);
   const fe = { host: '10.0.0.2', service: 'starrocks-fe' } as const;
   const operations = [{ kind: 'stop', ...fe, expected_digest: '' }] as const;

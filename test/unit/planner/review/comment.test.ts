@@ -14,7 +14,7 @@ const grown = reviewChange(
   ),
 );
 
-describe('the comment', () => {
+describe('the plan comment on a pull request', () => {
   const text = planComment(grown, context);
 
   it('begins with its marker and the headline', () => {
@@ -24,14 +24,14 @@ describe('the comment', () => {
     ]);
   });
 
-  it('tells the order, what is away meanwhile, and what is left', () => {
+  it('lists the steps in order, with the nodes that are down and the replicas that remain', () => {
     expect(text).toContain(
       '| 3 | **restart 3 BEs, one at a time**<br>load&#95;process&#95;max&#95;memory&#95;limit&#95;percent = 5 | 192.168.1.10&#8288;–&#8288;12 | 1 BE away, 2 of 3 replicas left<br>',
     );
     expect(text).not.toContain('upload the files');
   });
 
-  it('marks in the drawing what is new and what changes', () => {
+  it('marks new and changed machines in the diagram', () => {
     expect(text.split('\n').filter(line => /^ {2}h\d\[/.test(line))).toEqual([
       ...[10, 11, 12].map((last, at) => `  h${at}["192.168.1.${last}<br/>FE follower, BE<br/>changed"]:::changing`),
       '  h3["192.168.1.13<br/>FE follower, BE<br/>new"]:::fresh',
@@ -39,7 +39,7 @@ describe('the comment', () => {
     for (const name of ['fresh', 'changing']) expect(text).toContain(`\n  classDef ${name} stroke:`);
   });
 
-  it('tells which rows come of it, and that the others stay', () => {
+  it('shows which rows of SHOW FRONTENDS and SHOW BACKENDS change, and counts the others', () => {
     const lines = text.split('\n');
     const at = lines.findIndex(line => line.includes('Rows of SHOW FRONTENDS and SHOW BACKENDS: 2 change'));
     expect(lines.slice(at + 2, at + 8)).toEqual([
@@ -65,7 +65,7 @@ describe('the comment', () => {
     );
   });
 
-  it('puts what would be refused first', () => {
+  it('shows the reasons for a refusal first', () => {
     const refused = {
       ...grown,
       problems: [{ code: 'E_OUTAGE' as const, host: null, step: null, message: 'No.', hint: 'Wait.' }],
@@ -78,7 +78,7 @@ describe('the comment', () => {
     ]);
   });
 
-  it('names what is left for later, and what would allow it', () => {
+  it('lists postponed changes, and what would allow them', () => {
     const postponed = three.map(host => ({
       code: 'E_OUTAGE' as const,
       host,
@@ -97,7 +97,7 @@ describe('the comment', () => {
     expect(text).toContain('## ⚠️ analytics');
   });
 
-  it('tells once what many machines are refused for', () => {
+  it('shows a refusal that applies to many machines once', () => {
     const moved = (host: string) => ({
       code: 'E_FE_PORT_MOVED' as const,
       host,
@@ -121,7 +121,7 @@ describe('the comment', () => {
     expect(short).toContain('10.0.0.1&#8288;–&#8288;250, 10.0.1.1&#8288;–&#8288;50');
   });
 
-  it('stays below the limit with thousands of different diffs, the short ones shown, and says once what was cut', () => {
+  it("stays below GitHub's size limit with thousands of diffs, shows the short ones, and says once what was cut", () => {
     const changes = Array.from({ length: 2000 }, (_, at) => ({
       path: `conf/${at}.conf`,
       hosts: ['10.0.0.1'],
@@ -136,7 +136,7 @@ describe('the comment', () => {
     expect(text).not.toContain('<code>conf/0.conf');
   });
 
-  it('stays below any limit that leaves room for its head, whatever stands in it', () => {
+  it('stays below any given size limit, whatever its sections hold', () => {
     const section = fc.record({
       cutPriority: fc.integer({ min: 1, max: 9 }),
       nounForLines: fc.constantFrom('rows', 'diffs', 'waves'),
@@ -191,15 +191,18 @@ function acts(text: string): string[] {
   ];
 }
 
-describe('text of others in the comment', () => {
-  it.each(hostileTexts.map(text => [JSON.stringify(text.slice(0, 40)), text]))('acts on nobody: %s', (_name, text) => {
-    const told = planComment(hostileReview(grown, text), { ...context, warnings: [text] });
-    expect(acts(told)).toEqual([]);
-    expect(told.length).toBeLessThanOrEqual(65_536);
-  });
+describe('untrusted text in the plan comment', () => {
+  it.each(hostileTexts.map(text => [JSON.stringify(text.slice(0, 40)), text]))(
+    'injects no HTML, mention or link: %s',
+    (_name, text) => {
+      const told = planComment(hostileReview(grown, text), { ...context, warnings: [text] });
+      expect(acts(told)).toEqual([]);
+      expect(told.length).toBeLessThanOrEqual(65_536);
+    },
+  );
 
   it.each(hostileTexts.map(text => [JSON.stringify(text.slice(0, 40)), text]))(
-    'acts on nobody when there is no plan: %s',
+    'injects no HTML, mention or link when planning failed: %s',
     (_name, text) => {
       const problem = { code: 'E_BASE' as const, host: null, step: null, message: text, hint: text };
       const told = failedPlanComment('analytics', problem, text);
@@ -211,7 +214,7 @@ describe('text of others in the comment', () => {
     },
   );
 
-  it('acts on nobody, whatever it is', () => {
+  it('injects no HTML, mention or link for random mixes of Markdown syntax', () => {
     const pieces = fc.constantFrom(
       '|',
       '\n',
@@ -237,7 +240,7 @@ describe('text of others in the comment', () => {
     );
   });
 
-  it('cannot draw: mermaid gets letters, digits and dots', () => {
+  it('cannot alter the Mermaid diagram, whose labels keep only plain characters', () => {
     for (const text of hostileTexts) {
       const drawing =
         /```mermaid\n([\s\S]*?)\n```/.exec(

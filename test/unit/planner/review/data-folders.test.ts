@@ -24,6 +24,6 @@ it.each([
   ],
   ['a machine that tells no disk', [{}], on(undefined, 30), '/opt/starrocks-ha/data (30 GB free, or more)'],
   ['a machine that nobody saw', [{}], () => undefined, '/opt/starrocks-ha/data'],
-])('says where the data goes on %s', (_, sketches, machineAt, says) => {
+])('the plan review names the data folder, and its disk if known, for %s', (_, sketches, machineAt, says) => {
   expect(describeDataFolders(cluster(sketches).hosts, machineAt)).toEqual([`Data goes to ${says}. ${later}`]);
 });

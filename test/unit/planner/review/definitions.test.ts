@@ -12,27 +12,27 @@ it.each([
   ['be: { cpuset: "12" }', 'be: { cpuset: "1,2" }', 'restarts 3 BEs (cpuset 12 → 1,2)'],
   ['run_as: "10001000"', 'run_as: "1000"', '(run_as 10001000 → 1000)'],
   ['fe_env: { A: b }', 'fe_env: { A: c }, fe_conf: { qe_max_connection: 9 }', 'A b → c, qe_max_connection = 9'],
-])('a restart for %s → %s names the value', (before, after, said) => {
+])('the review headline names the changed value that causes the restart for %s → %s', (before, after, said) => {
   expect(headline(before, after)).toContain(said);
 });
 
-describe('a variable that is `True` now and was `true`', () => {
+describe('a review where an environment variable changes from `true` to `True`', () => {
   const withFlag = (value: string): string => yaml(three, `defaults: { fe_env: { FLAG: ${value} } }\n`);
   const change = sides(withFlag('"true"'), withFlag('True'));
 
-  it('names the line that avoids the restart after an update from 0.2.0', () => {
+  it('suggests the line that avoids the restart if an update from 0.2.0 caused the change', () => {
     const baseFiles = new Map([...change.baseFiles].filter(([path]) => path !== 'digests.txt'));
     expect(reviewChange({ ...change, baseFiles }).dangers.filter(text => text.includes('FLAG'))).toEqual([
       'The earlier release read `FLAG: True` as `true`. To avoid the restart, write `FLAG: "true"` in cluster.yaml and compile again.',
     ]);
   });
 
-  it('needs no warning after an edit', () => {
+  it('gives no warning if a person edited the value', () => {
     expect(reviewChange(change).dangers.join()).not.toContain('FLAG');
   });
 });
 
-it('a secret among the variables is named without its values', () => {
+it('the review headline names a changed secret variable without its values', () => {
   const said = headline('fe_env: { DB_PASSWORD: hunter2 }', 'fe_env: { DB_PASSWORD: hunter3 }');
   expect(said).toContain('(another DB_PASSWORD)');
 });
@@ -44,7 +44,7 @@ it.each([
     { '192.168.1.10/starrocks-fe': 'FLAG true → True' },
   ],
   ['is no YAML', 'services: {', {}],
-])('the definition on a machine %s', (_how, compose, changes) => {
+])('the expected container changes are reported when the Compose file on a machine %s', (_how, compose, changes) => {
   const { json, files } = side(yaml(three, 'defaults: { fe_env: { FLAG: "True", TZ: UTC } }\n'));
   const wanted = (address: string, path: string) => files.get(`hosts/${address}/${path}`);
   const now = (address: string, path: string) => (path === '.env' ? wanted(address, path) : compose);

@@ -22,7 +22,7 @@ function updated(knew: string, ...added: readonly ReleaseChangeNeedingNewContain
 }
 
 describe('after an update of the program, a review', () => {
-  it('says what nodes take over at their next restart', () => {
+  it('says which improvements nodes pick up at their next restart', () => {
     const benefit = 'better JVM options';
     const { headline } = reviewChange(updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', benefit }));
     expect(headline).toBe(`changes nothing on any machine; 3 FEs take over ${benefit} at their next restart`);
@@ -32,7 +32,7 @@ describe('after an update of the program, a review', () => {
     expect(reviewChange(updated(real[0]?.release ?? '')).headline).toBe('changes nothing on any machine');
   });
 
-  it('says why nodes must restart, where a release cannot wait', () => {
+  it('says why nodes must restart if the release forces a restart', () => {
     const forcedRestartReason = 'they leak passwords into their logs';
     const { headline, waves } = reviewChange(
       updated(real[0]?.release ?? '', { release: '0.9.0', kind: 'fe', benefit: 'safe logs', forcedRestartReason }),

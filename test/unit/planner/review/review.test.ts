@@ -6,7 +6,7 @@ import { sides, three, yaml } from './sides.ts';
 
 const headlineOf = (base: string | null, head: string): string => reviewChange(sides(base, head)).headline;
 
-describe('the headline', () => {
+describe('the headline of a plan review', () => {
   const base = yaml(three);
   it.each<[string, string | null, string, string]>([
     ['a first cluster', null, base, 'founds the cluster on 3 machines, with 192.168.1.10 as its first FE'],
@@ -81,12 +81,12 @@ describe('the headline', () => {
       'takes starrocks-be on 192.168.1.13 out; restarts 1 FE (FE_HEAP_MIB 4096 → 8192)',
     ],
     ['nothing', base, `${base}# a comment\n`, 'changes nothing on any machine'],
-  ])('of %s', (_what, before, after, expected) => {
+  ])('summarises the change for %s', (_what, before, after, expected) => {
     expect(headlineOf(before, after)).toBe(expected);
   });
 });
 
-describe('settings that stand in no file of a machine', () => {
+describe('cluster.yaml settings that change no file on a machine', () => {
   const host = (more: string) => yaml([`{ address: 192.168.1.10, ${more} }`, '192.168.1.11', '192.168.1.12']);
   const ssh = (more: string) => host(`ssh: { ${more} }`);
   const [old, other] = [
@@ -149,36 +149,39 @@ describe('settings that stand in no file of a machine', () => {
       /through ada@jump:22/,
     ],
     ['timeouts.drain', yaml(three), yaml(three, 'timeouts: { drain: 60 }\n'), [], '300 s', '60 s', null],
-  ])('%s: a pull request that changes only this is told about it', (name, before, after, hosts, was, is, danger) => {
-    const found = reviewChange(sides(before, after));
-    expect(found.settings).toEqual([
-      { name, hosts, before: was, after: is, danger: danger === null ? null : expect.stringMatching(danger) },
-    ]);
-    expect([found.changesNothing, found.waves, found.changes]).toEqual([false, [], []]);
-    expect(found.headline).toBe('changes 1 setting of the deploy; restarts no node');
-    expect(found.dangers.length).toBe(danger === null ? 0 : 1);
-    const text = planComment(found, { commit: 'a'.repeat(40), base: 'b'.repeat(40) });
-    expect(text).not.toContain('✅');
-    expect(text).toContain(
-      `| \`${name}\` | ${hosts.length === 0 ? 'all' : hosts.join()} | ${escapeMarkdown(was)} | ${escapeMarkdown(is)} |`,
-    );
-    expect(text.includes('> [!WARNING]')).toBe(danger !== null);
-  });
+  ])(
+    '%s: the review of a pull request that changes only this setting shows the old and new value',
+    (name, before, after, hosts, was, is, danger) => {
+      const found = reviewChange(sides(before, after));
+      expect(found.settings).toEqual([
+        { name, hosts, before: was, after: is, danger: danger === null ? null : expect.stringMatching(danger) },
+      ]);
+      expect([found.changesNothing, found.waves, found.changes]).toEqual([false, [], []]);
+      expect(found.headline).toBe('changes 1 setting of the deploy; restarts no node');
+      expect(found.dangers.length).toBe(danger === null ? 0 : 1);
+      const text = planComment(found, { commit: 'a'.repeat(40), base: 'b'.repeat(40) });
+      expect(text).not.toContain('✅');
+      expect(text).toContain(
+        `| \`${name}\` | ${hosts.length === 0 ? 'all' : hosts.join()} | ${escapeMarkdown(was)} | ${escapeMarkdown(is)} |`,
+      );
+      expect(text.includes('> [!WARNING]')).toBe(danger !== null);
+    },
+  );
 
-  it('are told once for many machines', () => {
+  it('are listed once when they change for many machines', () => {
     const all = (user: string) => yaml(three, `defaults: { ssh: { user: ${user} } }\n`);
     expect(reviewChange(sides(all('ada'), all('bob'))).settings.map(({ name, hosts }) => [name, hosts])).toEqual([
       ['ssh.user', three],
     ]);
   });
 
-  it('are no news of a machine that is new, nor of a cluster that is founded', () => {
+  it('are not listed as changes for a new machine or a new cluster', () => {
     expect(reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13']))).settings).toEqual([]);
     expect(reviewChange(sides(null, yaml(three, 'allow_outage: true\n'))).settings).toEqual([]);
   });
 });
 
-describe('a review', () => {
+describe('a plan review', () => {
   it('warns of tablets that have to move, also where the machine stays', () => {
     const { dangers } = reviewChange(
       sides(yaml([...three, '192.168.1.13']), yaml([...three, '{ address: 192.168.1.13, be: none }'])),
@@ -193,7 +196,7 @@ describe('a review', () => {
     expect(waves.flatMap(wave => wave.impact?.next_failure ?? [])).toMatchSnapshot();
   });
 
-  it('tells for each machine what happens, and which are left alone', () => {
+  it('says for each machine what happens, and which are unchanged', () => {
     const { hosts } = reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13'])));
     const ports = 'FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070';
     expect(hosts.map(one => [one.address, one.change, one.role, one.ports, one.stepClauses])).toEqual([
@@ -210,14 +213,14 @@ describe('a review', () => {
     ]);
   });
 
-  it('says beforehand that StarRocks takes a setting while it runs', () => {
+  it('says that a setting is applied live, without a restart', () => {
     const conf = (ms: number) => yaml(three, `defaults: { fe_conf: { qe_slow_log_ms: ${ms} } }\n`);
     expect(reviewChange(sides(conf(4000), conf(3000))).headline).toBe(
       'sets qe_slow_log_ms 4000 → 3000 live on 3 FEs; restarts no node',
     );
   });
 
-  it('warns of the leader, and of an outage that cluster.yaml allows', () => {
+  it('warns of a restart of the leader, and of an outage that cluster.yaml allows', () => {
     const conf = 'defaults: { fe_conf: { qe_max_connection: "1000" } }\n';
     expect(reviewChange(sides(yaml(three), yaml(three, conf))).dangers).toMatchSnapshot();
     const one = ['192.168.1.10'];
@@ -239,7 +242,7 @@ describe('a review', () => {
     };
     const conf = 'defaults: { fe_conf: { qe_max_connection: "1000" } }\n';
 
-    it('not a restart that somebody may allow', () => {
+    it('so a restart that needs allow_outage is postponed, not refused', () => {
       const one = ['192.168.1.10'];
       const alone = 'default_replication_num: 1\n';
       expect(codes(yaml(one, alone), yaml(one, `${alone}${conf}`))).toEqual({
@@ -250,14 +253,14 @@ describe('a review', () => {
       });
     });
 
-    it('but data that is to move into its own folder', () => {
+    it('so moving data into its own subfolder is refused', () => {
       const on = (path: string) =>
         yaml([...three.slice(0, 2), `{ address: ${three[2]}, be: { storage: [{ path: ${path} }] } }`]);
       expect(codes(on('/data/a'), on('/data/a/b'))).toMatchObject({ refused: ['E_DATA_MOVED'], later: [] });
       expect(codes(on('/data/a'), on('/data/b'))).toMatchObject({ refused: [], later: [] });
     });
 
-    it('and not one of two followers that leaves, whichever of them may lead', () => {
+    it('so removing one of two followers is accepted, whichever of them leads', () => {
       const [one, two] = ['192.168.1.10', '192.168.1.11'];
       const replicas = 'default_replication_num: 2\n';
       const without = yaml([one, `{ address: ${two}, fe: none }`], replicas);

@@ -45,8 +45,8 @@ function byHand(change: (hand: HandMadeContainer) => HandMadeContainer = hand =>
   }));
 }
 
-describe('adopt', () => {
-  it('takes over what equals the compiled definition, and restarts nobody', () => {
+describe('`adopt`', () => {
+  it('takes over manually started containers that match the compiled definition, without a restart', () => {
     const { waves, problems } = makePlan(desired, byHand(), adopt);
     expect(problems).toEqual([]);
     const kinds = waves.flatMap(wave => wave.steps.flatMap(step => step.operations.map(one => one.kind)));
@@ -61,7 +61,7 @@ describe('adopt', () => {
     ]);
   });
 
-  it('leaves nothing for a deploy to do', () => {
+  it('has steps for manually started containers that a plain deploy refuses', () => {
     const before = byHand();
     const { waves } = makePlan(desired, before, adopt);
     expect(waves.length).toBeGreaterThan(0);
@@ -80,7 +80,7 @@ describe('adopt', () => {
     ['that it stands still', 'it is exited', hand => ({ ...hand, state: 'exited' })],
     ['that it would not come back', 'its restart policy is no', hand => ({ ...hand, restart_policy: 'no' })],
     ['its conf', 'fe.conf: http_port is 1', hand => ({ ...hand, conf_differences: ['fe.conf: http_port is 1'] })],
-  ])('takes over nothing while one differs in %s, and says it', (_what, said, change) => {
+  ])('takes over nothing while a container differs in %s, and reports the difference', (_what, said, change) => {
     const world = byHand(hand => (hand.id === '10.0.0.2-starrocks-fe' ? change(hand) : hand));
     const { waves, problems } = makePlan(desired, world, adopt);
     expect(waves).toEqual([]);
@@ -88,7 +88,7 @@ describe('adopt', () => {
     expect(problems[0]?.message).toContain(said);
   });
 
-  it('takes over nothing whose data belongs to another cluster, or that no row names', () => {
+  it('takes over nothing if data belongs to another cluster, or a node is registered under another name', () => {
     const other = withMachine(byHand(), '10.0.0.3', machine => ({
       ...machine,
       be: { 'starrocks-be': { storage: 'whole', cluster_id: '999', member_of_cluster: null } },
@@ -115,7 +115,7 @@ describe('adopt', () => {
     expect(makePlan(resting, away, adopt).problems).toEqual([]);
   });
 
-  it('takes over nothing while StarRocks runs under another name, and says which name is wanted', () => {
+  it('takes over nothing while a container has another name, and says which name it needs', () => {
     const other = withMachine(byHand(), '10.0.0.2', machine => ({
       ...machine,
       foreign_starrocks: ['the container fe1 (starrocks/fe-ubuntu:3.3.18)'],
@@ -157,7 +157,7 @@ describe('StarRocks that ran without containers', () => {
     ]);
   });
 
-  it('keeps a deploy from the machines where it still runs', () => {
+  it('blocks a deploy on the machines where it still runs', () => {
     const { waves, problems } = makePlan(desired, world, everything);
     expect([waves, [...new Set(problems.map(({ host }) => host))]]).toEqual([[], ['10.0.0.1', '10.0.0.2']]);
   });

@@ -71,7 +71,7 @@ const LEAVES = ['writeBlacklisted', 'addToBlacklist', 'awaitLoads'];
 const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
 
 describe('before a planned stop, a BE', () => {
-  it('leaves queries and writes, and comes back before the next one leaves', () => {
+  it('is blacklisted, and is taken off the blacklist before the next BE stops', () => {
     expect(story(changed, due)).toEqual(
       all.flatMap(host => [[`restart starrocks-be on ${host}`], [`take starrocks-be on ${host} off the blacklist`]]),
     );
@@ -89,14 +89,14 @@ describe('before a planned stop, a BE', () => {
     ['a change of release', declared({}, { version: '4.1.9' }), everything, 'activate'],
     ['a reboot', plain, asking('reboot'), 'stop'],
     ['a move of its data', declared({ data: '/data1' }), everything, 'moveData'],
-  ])('leaves for %s', (_what, desired, request, stop) => {
+  ])('is blacklisted for %s', (_what, desired, request, stop) => {
     const world = meets(desired, running);
     const leaving = kindsOf(desired, world, request).filter(kinds => kinds.includes('addToBlacklist'));
     expect(leaving.map(kinds => kinds.indexOf('awaitLoads') < kinds.indexOf(stop))).toEqual([true, true, true]);
     expect(entriesOf(makePlan(desired, world, request).worldAfter)).toEqual([]);
   });
 
-  it('does not leave if it is down already', () => {
+  it('is not blacklisted if it is down already', () => {
     expect(kindsOf(changed, stopped(due, two, 'starrocks-be'))[0]).toEqual(['activate']);
   });
 
@@ -104,7 +104,7 @@ describe('before a planned stop, a BE', () => {
     ['a table has fewer than three replicas', { low_replica_tables: knownValue(['shop.notes']) }, 'shop.notes'],
     ['the replicas of the tables are unknown', { low_replica_tables: unknownWithReason('too slow') }, 'too slow'],
     ['the user lacks the privilege', { lacks_blacklist_privilege: true, blacklists: {} }, 'GRANT BLACKLIST ON SYSTEM'],
-  ])('stays in if %s, and the plan says so', (_why, facts, named) => {
+  ])('is not blacklisted if %s, and the plan says so', (_why, facts, named) => {
     const world = { ...due, ...facts };
     expect(kindsOf(changed, world)).toEqual([['activate'], ['activate'], ['activate']]);
     expect(clientsOf(changed, world)).toContainEqual(expect.stringContaining(named));
@@ -113,7 +113,7 @@ describe('before a planned stop, a BE', () => {
   it.each([
     ['3.5.6', false],
     ['4.0.4', true],
-  ])('that computes leaves on %s: %s', (version, leaves) => {
+  ])('that is a shared-data compute node is blacklisted on StarRocks %s: %s', (version, leaves) => {
     const shared_data = { location: 's3://lake', properties: {}, secrets: {} };
     const lake = (cn: string) => declared({ be: 0, cn }, { version, shared_data, default_replication_num: 1 });
     const world = meets(lake('x'), withBlacklists(lake(''), deployed(lake(''))));
@@ -125,7 +125,7 @@ describe('before a planned stop, a BE', () => {
   it.each([
     ['3.5.6', true],
     ['4.0.4', false],
-  ])('that computes beside BEs has no blacklist on %s, and the plan says so: %s', (version, says) => {
+  ])('that is a compute node beside BEs gets a warning that StarRocks %s cannot blacklist it: %s', (version, says) => {
     const mixed = (cn: string) => declared({ cn }, { version });
     const world = meets(mixed('x'), withBlacklists(mixed(''), deployed(mixed(''))));
     const told = clientsOf(mixed('x'), world).filter(text => text.startsWith('Writes can fail'));
@@ -133,7 +133,7 @@ describe('before a planned stop, a BE', () => {
   });
 });
 
-describe('an entry that a killed run has left', () => {
+describe('a blacklist entry that a killed run has left', () => {
   it('is removed by the next run, before another BE stops', () => {
     expect(story(changed, leftOut(due, three)).slice(0, 2)).toEqual([
       [`take starrocks-be on ${three} off the blacklist`],
@@ -158,7 +158,7 @@ describe('an entry that a killed run has left', () => {
     expect(postponed[0]?.message).toContain(`${three}/starrocks-be is on the blacklist of ${one}, ${two} and ${three}`);
   });
 
-  it('counts, and stays noted, on an FE that serves clients and cannot be asked', () => {
+  it('on an unreachable FE stays on record, and keeps other BEs from stopping', () => {
     const world = leftOut(due, three);
     const answers = { ...world.node_answers, [`${two}/starrocks-fe`]: unknownWithReason('no SSH') };
     const unseen = { ...world, node_answers: answers, hosts: { ...world.hosts, [two]: unknownWithReason('no SSH') } };
@@ -167,19 +167,19 @@ describe('an entry that a killed run has left', () => {
     expect(postponed.map(({ code, host }) => `${code} ${host}`)).toContain(`E_GATE ${one}`);
   });
 
-  it('is removed by a run that has failed, though the BE is down', () => {
+  it('is removed by the cleanup after a failed run, even if the BE is down', () => {
     const world = stopped(leftOut(due, three), three, 'starrocks-be');
     expect(kindsOf(changed, world, asking('rebalance'))).toEqual([RETURNS]);
   });
 
-  it('is an error for status', () => {
+  it('is reported as an error by `status`', () => {
     expect(verifyCluster(plain, null, leftOut(running, three), new Set())).toMatchObject([
       { kind: 'blacklisted', severity: 'error', node: `${three}/starrocks-be` },
     ]);
   });
 });
 
-describe('a report', () => {
+describe('a deploy report', () => {
   const titles = (world: World) => {
     const plan = makePlan(changed, world, everything);
     const steps = plan.waves.flatMap(wave => wave.steps);
@@ -198,13 +198,13 @@ describe('a report', () => {
     );
   };
 
-  it('has the return of a BE as a step of its own only if it fails, or follows a killed run', () => {
+  it('lists taking a BE off the blacklist as its own step only if that fails or follows a killed run', () => {
     expect(titles(due)).toEqual(['restart restart restart', 'restart restart restart readmit']);
     expect(titles(leftOut(due, three))[0]).toBe('readmit restart restart restart');
   });
 });
 
-describe('the entry of a person', () => {
+describe('a blacklist entry that a person made', () => {
   const world = listed(due, three, [two]);
 
   it('stays through the restart of its BE, and keeps the other BEs from stopping', () => {
@@ -214,40 +214,40 @@ describe('the entry of a person', () => {
     expect(postponed.map(({ code, host }) => `${code} ${host}`)).toEqual([`E_GATE ${one}`, `E_GATE ${two}`]);
   });
 
-  it('is a warning for status, with the statement that ends it', () => {
+  it('is reported as a warning by `status`, with the statement that removes it', () => {
     expect(verifyCluster(plain, null, listed(running, three, [two]), new Set())).toMatchObject([
       { kind: 'blacklisted', severity: 'warning', hint: expect.stringContaining('DELETE BACKEND BLACKLIST') },
     ]);
   });
 });
 
-describe('a run waits', () => {
+describe('before it restarts a BE, a run waits', () => {
   const first = uploaded(changed, meets(changed, running));
 
-  it('for an entry that StarRocks has made by itself', () => {
+  it('for blacklist entries that StarRocks made by itself to clear', () => {
     const world = listed(listed(first, three, [one], true), two, [one], true);
     expect(decision(changed, world).kind).toBe('wait');
   });
 
-  it('for an FE that has not shown its list', () => {
+  it('for an FE that has not returned its blacklist', () => {
     const world = { ...first, blacklists: { ...first.blacklists, [two]: unknownWithReason('no answer within 20 s') } };
     expect(decision(changed, world).kind).toBe('wait');
   });
 });
 
-describe('the proof', () => {
+describe('the plan safety checker', () => {
   const [restart] = plannedSteps(changed, due);
   const judged = (world: World, change: (operations: readonly Operation[]) => readonly Operation[] = all => all) =>
     restart &&
     invariantViolations(changed, { world, downMachines: {} }, [{ ...restart, operations: change(restart.operations) }]);
 
-  it('takes a blacklisted BE for one that is down', () => {
+  it('counts a blacklisted BE as down', () => {
     expect(judged(due)).toEqual([]);
     expect(judged(listed(due, three, [two]))).toEqual([expect.stringContaining('2 BEs would be away')]);
     expect(judged(listed(due, three, [two]), all => all.slice(0, 2))).toHaveLength(1);
   });
 
-  it('refuses an entry without a note, and a note that claims the entry of a person', () => {
+  it("refuses blacklisting a BE without recording it, and recording a person's entry as ours", () => {
     expect(judged(due, all => all.slice(1))).toEqual([expect.stringContaining('nobody would know by whom')]);
     expect(judged(listed(due, one, [two]))).toEqual([expect.stringContaining('changes while it exists')]);
   });
@@ -255,9 +255,15 @@ describe('the proof', () => {
   it.each<[string, ClusterJson, World, RunRequest]>([
     ['a deploy', changed, due, everything],
     ['a reboot', plain, running, asking('reboot')],
-  ])('finds no moment in %s at which a fault leaves an entry, or two BEs out', (_what, desired, world, request) => {
-    const { counterexample, exhaustive } = exploreStates(desired, world, request, { maxFaults: 1, maxStates: 20_000 });
-    expect(counterexample, counterexample?.join('\n')).toBeNull();
-    expect(exhaustive).toBe(true);
-  });
+  ])(
+    'finds no point in %s where a fault leaves a BE blacklisted, or two BEs out of service',
+    (_what, desired, world, request) => {
+      const { counterexample, exhaustive } = exploreStates(desired, world, request, {
+        maxFaults: 1,
+        maxStates: 20_000,
+      });
+      expect(counterexample, counterexample?.join('\n')).toBeNull();
+      expect(exhaustive).toBe(true);
+    },
+  );
 });

@@ -25,7 +25,7 @@ const restarts = (...hosts: number[]) => hosts.map(host => [`restart starrocks-f
 const refusals = (desired: ClusterJson, world: World, request = restart) =>
   makePlan(desired, world, request).problems.map(({ code, message }) => `${code} ${message.replace(/.*: /, '')}`);
 
-describe('while no FE has a free connection', () => {
+describe('while every FE is at its connection limit', () => {
   const full = allFull(deployed(three));
 
   it('a restart begins with a follower, and restarts each FE once', () => {
@@ -51,7 +51,7 @@ describe('while no FE has a free connection', () => {
     expect(story(three, full, { ...restart, service: 'starrocks-be' })).toEqual([]);
   });
 
-  it('no FE gets another release ahead of its turn', () => {
+  it('no FE is upgraded ahead of its turn', () => {
     const newer = cluster([{}, {}, {}], { version: '3.3.19' });
     expect(plannedSteps(newer, meets(newer, full)).filter(({ action }) => action !== 'prepare')).toEqual([]);
   });
@@ -102,7 +102,7 @@ describe('while no FE has a free connection', () => {
   });
 });
 
-it('FEs without a free connection count for the majority while the leader hears them', () => {
+it('FEs at their connection limit count for the majority while the leader gets their heartbeats', () => {
   const world = atConnectionLimit(atConnectionLimit(deployed(three), '10.0.0.1', 'LEADER'), '10.0.0.3', 'FOLLOWER');
   expect(story(three, world, restart)).toEqual(restarts(2, 3, 1));
 });

@@ -22,10 +22,10 @@ function outageOf(desired: ReturnType<typeof two>, world: World, request: RunReq
   return wave?.steps.map(step => `${step.waitsForEarlierSteps ? 'then ' : ''}${stepTitle(step)}`) ?? [];
 }
 
-describe('the leader of two followers', () => {
+describe('in a cluster of two FE followers, the leader', () => {
   const changed = two({}, { fe_conf: 'x' });
 
-  it('is down while the other follower restarts', () => {
+  it('is stopped before the other follower restarts, and started again afterwards', () => {
     expect(outageOf(changed, meets(changed, running))).toEqual([
       'stop the leader on 10.0.0.1 first',
       'then restart starrocks-fe on 10.0.0.2',
@@ -33,7 +33,7 @@ describe('the leader of two followers', () => {
     ]);
   });
 
-  it('takes a new release in the same outage, after the follower', () => {
+  it('is upgraded in the same outage, after the other follower', () => {
     const newer = two({}, {}, { version: '3.3.19' });
     expect(outageOf(newer, meets(newer, running))).toEqual([
       'stop the leader on 10.0.0.1 first',
@@ -45,7 +45,7 @@ describe('the leader of two followers', () => {
   it.each([
     ['restart', 'restart starrocks-fe on 10.0.0.2'],
     ['reboot', 'reboot 10.0.0.2'],
-  ] as const)('is down during a %s of the other follower alone', (intent, title) => {
+  ] as const)('is stopped first even for a %s of only the other follower', (intent, title) => {
     expect(outageOf(two(), running, { ...everything, intent, hosts: new Set(['10.0.0.2']) })).toEqual([
       'stop the leader on 10.0.0.1 first',
       `then ${title}`,
@@ -53,27 +53,27 @@ describe('the leader of two followers', () => {
     ]);
   });
 
-  it('is down during the command before a reboot, which may restart Docker', () => {
+  it("is stopped during the other follower's pre-reboot command, which may restart Docker", () => {
     const request = { ...everything, intent: 'reboot', commandBeforeReboot: 'apt-get -y upgrade' } as const;
     expect(outageOf(two(), running, { ...request, hosts: new Set(['10.0.0.2']) })).toContain(
       'then run your command on 10.0.0.2',
     );
   });
 
-  it('needs no new approval if it has changed since the plan', () => {
+  it('may change after the plan was approved without needing a new approval', () => {
     const both = two({ fe_conf: 'x' }, { fe_conf: 'x' });
     const approval = approvalForPlan(both, makePlan(both, meets(both, running), everything));
     const steps = plannedSteps(both, withNewLeader(meets(both, running), '10.0.0.2'));
     expect(unapprovedSteps(approval, both, steps)).toEqual([]);
   });
 
-  it('keeps its follower if the run cannot stop it', () => {
+  it("blocks the other follower's restart if the run cannot reach it to stop it", () => {
     const world = meets(changed, running);
     const away = { ...world, hosts: { ...world.hosts, '10.0.0.1': unknownWithReason('it does not answer') } };
     expect(story(changed, away)).toEqual([['prepare 10.0.0.2'], ['later: E_GATE 10.0.0.1']]);
   });
 
-  it('is missed by the proof if it runs on, stops at the same time, or is back too early', () => {
+  it('fails the safety check if it keeps running, stops at the same time, or starts again too early', () => {
     const world = meets(changed, running);
     const steps = plannedSteps(changed, world).filter(({ service }) => service === 'starrocks-fe');
     const [halt, restart, wake] = steps;
@@ -86,24 +86,24 @@ describe('the leader of two followers', () => {
   });
 });
 
-describe('the leader of a cluster that stops', () => {
+describe('when the whole cluster is stopped, the leader', () => {
   const stop: RunRequest = { ...everything, intent: 'stop' };
   const five = cluster([{}, { be: 0 }, { be: 0 }, { be: 0 }, { be: 0 }, { be: 0, fe: 'observer' }]);
   const stops = (...hosts: number[]) => hosts.map(host => `stop starrocks-fe on 10.0.0.${host}`);
 
-  it('keeps its majority to the end, and leaves too few followers to elect another', () => {
+  it('keeps its majority until it stops, and leaves too few followers to elect another', () => {
     const plan = makePlan(five, deployed(five), stop);
     expect(story(five, deployed(five), stop).slice(1)).toEqual([stops(4, 5, 6), stops(1, 2, 3)]);
     expect(provePlan(five, deployed(five), stop, plan).problem).toBeNull();
   });
 
-  it('is missed by the proof if it stops last', () => {
+  it('fails the safety check if the plan stops it last', () => {
     const { waves } = makePlan(five, deployed(five), stop);
     const reversed = waves.map(wave => ({ ...wave, steps: wave.steps.toReversed() }));
     expect(provePlan(five, deployed(five), stop, { waves: reversed }).problem?.message).toContain('loses its majority');
   });
 
-  it('keeps its followers if the run cannot stop it', () => {
+  it('blocks the stop of its followers if the run cannot reach it', () => {
     const world = deployed(five);
     const away = { ...world, hosts: { ...world.hosts, '10.0.0.1': unknownWithReason('it does not answer') } };
     expect(story(five, away, stop)).toEqual([['E_GATE']]);

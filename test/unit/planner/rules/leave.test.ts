@@ -40,7 +40,7 @@ describe('a BE whose storage is gone', () => {
     hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') },
   });
 
-  it('waits for another one that is down, which is started first', () => {
+  it('is replaced only after another BE that is down has been started', () => {
     expect(story(all, lost(0, 0, stopped(deployed(all), '10.0.0.3', 'starrocks-be')))).toEqual([
       ['start starrocks-be on 10.0.0.3'],
       ['remove starrocks-be on 10.0.0.4'],
@@ -48,7 +48,7 @@ describe('a BE whose storage is gone', () => {
     ]);
   });
 
-  it('begins anew under a new row when no tablet misses it', () => {
+  it('is dropped and added again as a new BE if no tablet needs it', () => {
     const world = lost(0);
     const { waves, worldAfter } = simulateRun(all, world, everything);
     expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
@@ -67,14 +67,14 @@ describe('a BE whose storage is gone', () => {
       'where the others are too few for every replica',
       cutOff(lost(0, 0, stopped(deployed(all), '10.0.0.3', 'starrocks-be'))),
     ],
-  ])('is refused %s', (_when, world) => {
+  ])('is not replaced (E_STORAGE_LOST) %s', (_when, world) => {
     const { waves, problems } = makePlan(all, world, everything);
     expect([waves, problems.map(one => one.code)]).toEqual([[], ['E_STORAGE_LOST']]);
   });
 });
 
-describe('a BE that leaves', () => {
-  it('is drained, and removed with its row last of all', () => {
+describe('a BE that is removed from cluster.yaml', () => {
+  it('is decommissioned first, and dropped from StarRocks only after its container is removed', () => {
     const world = withTablets(becomes(three, four), '10.0.0.4', 12);
     const { waves, worldAfter } = simulateRun(three, world, everything);
     expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual([
@@ -85,7 +85,7 @@ describe('a BE that leaves', () => {
     expect(rowsOf(worldAfter).backends.map(row => row.host)).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
   });
 
-  it('is waited for without hindering anybody, and not dropped while it holds a tablet', () => {
+  it('is not dropped while it holds a tablet: the run waits and reports no error', () => {
     const draining = withBackends(withTablets(becomes(three, four), '10.0.0.4', 12), '10.0.0.4', {
       system_decommissioned: true,
       alive: false,
@@ -97,13 +97,13 @@ describe('a BE that leaves', () => {
     expect([waves, problems, isStuckWaiting]).toEqual([[], [], true]);
   });
 
-  it('stays when too few others are up for every replica', () => {
+  it('is kept if too few other BEs are up to hold every replica', () => {
     const world = stopped(becomes(three, four), '10.0.0.3', 'starrocks-be');
     const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     expect(makePlan(three, cut, everything).postponed.map(one => one.code)).toEqual(['E_GATE']);
   });
 
-  describe('stays while a table has more replicas than BEs would stay', () => {
+  describe('while a table has more replicas than BEs would remain', () => {
     const two = cluster([{}, {}, { be: 0 }], { default_replication_num: 2 });
     const keptBy = (...tables_needing_more_bes: readonly TableWithTooManyReplicas[]) =>
       makePlan(
@@ -113,12 +113,12 @@ describe('a BE that leaves', () => {
       ).postponed;
     const orders: TableWithTooManyReplicas = { database: 'sales', table: 'orders', replicas: 3, kind: 'whole' };
 
-    it('and the plan says which statement lowers them', () => {
+    it('is kept, and the plan names the statement that lowers the replica count', () => {
       expect(keptBy()).toEqual([]);
       expect(keptBy(orders)).toMatchSnapshot([{ code: 'E_TABLE_REPLICAS', host: '10.0.0.3', step: 'plan' }]);
     });
 
-    it('with a statement for each of several, for present and for later partitions', () => {
+    it('is kept, and the plan lists statements for each table, for existing and future partitions', () => {
       const [problem] = keptBy(
         { ...orders, kind: 'partitioned' },
         { ...orders, table: 'odd name', kind: 'whole' },
@@ -134,7 +134,7 @@ describe('a BE that leaves', () => {
     });
   });
 
-  it('stays when its data does not fit on the others', () => {
+  it('is kept if its data does not fit on the other BEs', () => {
     const sized = (used: string) =>
       withRows(withTablets(becomes(three, four), '10.0.0.4', 12), rows => ({
         ...rows,
@@ -148,7 +148,7 @@ describe('a BE that leaves', () => {
     expect(makePlan(three, sized('299.000 GB'), everything).postponed).toEqual([]);
   });
 
-  it('stays when cluster.yaml names it again', () => {
+  it('has its decommission cancelled when cluster.yaml lists it again', () => {
     const draining = withBackends(deployed(four), '10.0.0.4', { system_decommissioned: true });
     expect(story(four, draining)).toEqual([['cancel the drain of starrocks-be on 10.0.0.4']]);
     const cut = { ...draining, hosts: { ...draining.hosts, '10.0.0.4': unknownWithReason('cut off') } };
@@ -158,14 +158,14 @@ describe('a BE that leaves', () => {
     });
   });
 
-  describe('that is empty', () => {
+  describe('and listed again with new settings once it is empty', () => {
     const changed = (default_replication_num: number) =>
       cluster([{}, {}, {}, { fe: null, be_conf: 'x' }], { default_replication_num });
     const drained = (world: World): World =>
       withBackends(withTablets(world, '10.0.0.4', 0), '10.0.0.4', { system_decommissioned: true });
     const expected = [['restart starrocks-be on 10.0.0.4'], ['cancel the drain of starrocks-be on 10.0.0.4']];
 
-    it('restarts before it takes tablets again, though another one is away', () => {
+    it('restarts before its decommission is cancelled, even while another BE is down', () => {
       const desired = changed(3);
       const down = stopped(uploaded(desired, meets(desired, deployed(four))), '10.0.0.3', 'starrocks-be');
       const cut = { ...down, hosts: { ...down.hosts, '10.0.0.3': unknownWithReason('cut off') } };
@@ -178,7 +178,7 @@ describe('a BE that leaves', () => {
     });
   });
 
-  it('of a machine that is gone is removed by SQL alone', () => {
+  it('is removed by SQL alone if its machine is unreachable', () => {
     const world = becomes(three, four);
     const gone = { ...world, hosts: { ...world.hosts, '10.0.0.4': unknownWithReason('cut off') } };
     const { waves } = simulateRun(three, gone, everything);
@@ -188,7 +188,7 @@ describe('a BE that leaves', () => {
     ]);
   });
 
-  it('is drained first when nobody else may restart while its machine is silent', () => {
+  it('is decommissioned before other BEs restart if its machine is unreachable', () => {
     const other = cluster([{ be_conf: 'x' }, {}, {}]);
     const world = withTablets(becomes(other, four), '10.0.0.4', 12);
     const answers = Object.entries(world.node_answers).filter(([key]) => !key.startsWith('10.0.0.4/'));
@@ -201,7 +201,7 @@ describe('a BE that leaves', () => {
     ]);
   });
 
-  it('does not hide that the others take an outage', () => {
+  it('does not count as a spare: restarting the only remaining BE still needs allow_outage', () => {
     const [two, one] = [
       cluster([{}, { fe: null }], { default_replication_num: 1 }),
       cluster([{ be_conf: 'x' }], { default_replication_num: 1 }),
@@ -219,13 +219,13 @@ describe('a BE that leaves', () => {
     ]);
   });
 
-  it('is drained with one other at the same time, not more', () => {
+  it('is decommissioned together with at most one other BE', () => {
     const six = cluster([{}, {}, {}, { fe: null }, { fe: null }, { fe: null }]);
     const world = withTablets(becomes(three, six), '10.0.0.4', 1);
     expect(makePlan(three, world, everything).waves[0]?.steps.map(step => step.host)).toEqual(['10.0.0.4', '10.0.0.5']);
   });
 
-  it('is not drained while somebody has begun more drains than a run would', () => {
+  it('is not decommissioned while three other decommissions are already running', () => {
     const eight = cluster([{}, {}, {}, ...Array.from({ length: 5 }, () => ({ fe: null }))]);
     const world = ['10.0.0.4', '10.0.0.5', '10.0.0.6'].reduce(
       (before, host) => withBackends(before, host, { system_decommissioned: true, tablet_num: 100 }),
@@ -238,7 +238,7 @@ describe('a BE that leaves', () => {
     ]);
   });
 
-  it('of a host that stays goes alone', () => {
+  it('is removed without touching the other nodes of its machine', () => {
     const two = cluster([{ be: 2 }, {}, {}]);
     expect(story(three, becomes(three, two))).toEqual([
       ['drain starrocks-be-1 on 10.0.0.1'],
@@ -246,7 +246,7 @@ describe('a BE that leaves', () => {
     ]);
   });
 
-  it('leaves its container behind for the next run when somebody dropped it by hand', () => {
+  it('has its container removed by the next run if somebody dropped the BE by hand', () => {
     const two = cluster([{ be: 2 }, {}, {}]);
     const world = becomes(three, two);
     const dropped = withRows(world, rows => ({
@@ -257,12 +257,12 @@ describe('a BE that leaves', () => {
   });
 });
 
-describe('an FE that leaves', () => {
+describe('an FE that is removed from cluster.yaml', () => {
   const five = cluster([{}, {}, {}, { be: 0 }, { be: 0 }]);
 
   const forgotten = [1, 2, 3].map(at => `save the list of FEs on 10.0.0.${at}`);
 
-  it('is stopped, and dropped once the quorum holds without it, one by one', () => {
+  it('is stopped and then dropped, one FE at a time', () => {
     expect(story(three, becomes(three, five))).toEqual([
       ['stop starrocks-fe on 10.0.0.4'],
       ['remove starrocks-fe on 10.0.0.4'],
@@ -272,7 +272,7 @@ describe('an FE that leaves', () => {
     ]);
   });
 
-  it('has its metadata moved aside and its container removed before its row goes', () => {
+  it('has its metadata moved aside and its container removed before it is dropped from StarRocks', () => {
     const { waves } = simulateRun(three, becomes(three, five), everything);
     expect(waves[1]?.steps[0]?.operations.map(one => one.kind)).toEqual([
       'stop',
@@ -282,7 +282,7 @@ describe('an FE that leaves', () => {
     ]);
   });
 
-  it('goes last when it leads, after another one was elected', () => {
+  it('is removed after the other removed FEs if it is the leader', () => {
     const was = withRows(becomes(three, five), rows => ({
       ...rows,
       leader: '10.0.0.4',
@@ -300,14 +300,14 @@ describe('an FE that leaves', () => {
     ]);
   });
 
-  it('stays when the others would be no majority', () => {
+  it('is kept if the other followers would have no majority', () => {
     const world = stopped(becomes(three, cluster([{}, {}, {}, { be: 0 }])), '10.0.0.3', 'starrocks-fe');
     const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     const { waves, postponed } = makePlan(three, cut, everything);
     expect([waves, postponed.map(one => one.code)]).toEqual([[], ['E_GATE']]);
   });
 
-  it('votes until the others have restarted, while another one is away', () => {
+  it('is removed only after the other FEs have restarted if another follower is unreachable', () => {
     const five = cluster([{}, {}, {}, {}, {}]);
     const four = cluster([{ fe_conf: 'x' }, {}, {}, {}]);
     const world = becomes(four, five);
@@ -320,7 +320,7 @@ describe('an FE that leaves', () => {
     ]);
   });
 
-  it('does not leave one behind of which nobody knows whether it works', () => {
+  it('is kept if the state of the only remaining FE is unknown', () => {
     const alone = cluster([{}, { fe: null }, { fe: null }]);
     const two = becomes(alone, cluster([{}, {}, { fe: null }]));
     const cut = {
@@ -332,7 +332,7 @@ describe('an FE that leaves', () => {
     expect([waves, postponed.map(one => one.code)]).toEqual([[], ['E_GATE']]);
   });
 
-  it('votes until the others have restarted, where they could not be spared without it', () => {
+  it('is removed only after the other FEs have restarted if they need its vote for the majority', () => {
     const two = cluster([{ fe_conf: 'x' }, { fe_conf: 'x' }, { fe: null }]);
     const world = uploaded(two, becomes(two, three));
     expect(story(two, world).slice(0, 4)).toEqual([
@@ -343,7 +343,7 @@ describe('an FE that leaves', () => {
     ]);
   });
 
-  it('whose machine is gone is dropped once the leader has not heard of it', () => {
+  it('is dropped despite an unreachable machine only once the leader shows it dead', () => {
     const world = becomes(three, cluster([{}, {}, {}, { be: 0 }]));
     const cut = { ...world, hosts: { ...world.hosts, '10.0.0.4': unknownWithReason('cut off') } };
     expect(makePlan(three, cut, everything).postponed.map(one => one.code)).toEqual(['E_UNREACHABLE']);
@@ -354,7 +354,7 @@ describe('an FE that leaves', () => {
     expect(story(three, silent)).toEqual([['remove starrocks-fe on 10.0.0.4'], forgotten]);
   });
 
-  it('says which machine nobody reaches, where that forbids another one to leave', () => {
+  it('is kept while another removed FE is unreachable, and the plan names that machine', () => {
     const two = cluster([{}, {}, { fe: null }]);
     const world = becomes(two, cluster([{}, {}, { fe: null }, { be: 0 }, { be: 0 }]));
     const lost = unknownWithReason('cut off');
@@ -367,7 +367,7 @@ describe('an FE that leaves', () => {
     expect(postponed.map(one => [one.code, one.host])).toEqual([['E_UNREACHABLE', '10.0.0.5']]);
   });
 
-  it('is joined by its successor first', () => {
+  it('is stopped only after its replacement has joined', () => {
     const before = cluster([{}, {}, {}, { fe: null }]);
     const after = cluster([{}, {}, { fe: null }, {}]);
     const titles = story(after, becomes(after, before)).flat();
@@ -382,7 +382,7 @@ describe('an FE whose role changes', () => {
   const observing = cluster([{}, {}, {}, { fe: 'observer' }]);
   const voting = cluster([{}, {}, {}, {}]);
 
-  it('leaves and joins again with its metadata aside, either way', () => {
+  it('is removed and joins again, from follower to observer and the other way round', () => {
     const [to, from] = [becomes(voting, observing), becomes(observing, voting)];
     const order = [
       ['stop starrocks-fe on 10.0.0.4'],
@@ -395,7 +395,7 @@ describe('an FE whose role changes', () => {
     expect(rowsOf(worldAfter).frontends.map(row => row.role)).toEqual(['LEADER', 'FOLLOWER', 'FOLLOWER', 'OBSERVER']);
   });
 
-  it('waits for another leader when it leads', () => {
+  it('is stopped before it is dropped and joins again, also if it is the leader', () => {
     const after = cluster([{ fe: 'observer' }, {}, {}, {}], { master_host: '10.0.0.2' });
     const titles = story(after, becomes(after, voting)).flat();
     expect(titles.slice(0, 3)).toEqual([
@@ -407,7 +407,7 @@ describe('an FE whose role changes', () => {
 });
 
 describe('an FE that somebody dropped by hand', () => {
-  it('never starts with the metadata of its old name', () => {
+  it('has its old metadata moved aside before it joins again', () => {
     const world = withRows(deployed(three), rows => ({
       ...rows,
       frontends: rows.frontends.filter(row => row.host !== '10.0.0.3'),
@@ -427,12 +427,12 @@ describe('followers that have lost their metadata', () => {
     expect(story(three, wiped(deployed(three), '10.0.0.2'))).toEqual([['join starrocks-fe on 10.0.0.2']]);
   });
 
-  it('do not when they were the majority, though a leader answers', () => {
+  it('do not rejoin if they were the majority, even though a leader answers (E_MAJORITY_LOST)', () => {
     const world = wiped(wiped(deployed(three), '10.0.0.2'), '10.0.0.3');
     expect(makePlan(three, world, everything).problems.map(one => one.code)).toEqual(['E_MAJORITY_LOST']);
   });
 
-  it('keep what a join that was cut off has left of it, until they may join again', () => {
+  it('keep the partial metadata of an interrupted join until a majority lets them join again', () => {
     const cutOff = withMachine(stopped(deployed(three), '10.0.0.3', 'starrocks-fe'), '10.0.0.3', machine => ({
       ...machine,
       fe: { ...machine.fe, state: { ...machine.fe.state, joining: true } },

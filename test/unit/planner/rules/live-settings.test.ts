@@ -28,7 +28,7 @@ const [first = ''] = hosts;
 it.each([
   ['its conf file', before, '5001'],
   ['the defaults', new Compiled(''), '5000'],
-])('a trial knows the values of %s, to which it can go back', (_, from, qe_slow_log_ms) => {
+])('the first node to try a live setting gets the values of %s to roll back to', (_, from, qe_slow_log_ms) => {
   const statements = steps(meets(after, from)).flatMap(({ operations }) =>
     operations.flatMap(one => (one.kind === 'sql' ? one.statement : [])),
   );
@@ -39,13 +39,13 @@ it.each([
   });
 });
 
-describe('settings that StarRocks takes live', () => {
-  it('restart no node, and nothing is left to do then', () => {
+describe('changed settings that StarRocks can apply without a restart', () => {
+  it('are set without restarting any node, and the next plan is empty', () => {
     expect(told(steps())).toEqual(hosts.map(host => `set ${host}: qe_slow_log_ms 5001 → 3000`));
     expect(makePlan(cluster, makePlan(cluster, meets(after), FULL_DEPLOY).worldAfter, FULL_DEPLOY).waves).toEqual([]);
   });
 
-  it('go to one node first: the leader, on which every setting acts', () => {
+  it('are tried on the leader first, and then set on the other FEs', () => {
     const waves = makePlan(cluster, withNewLeader(meets(after), '192.168.1.11'), FULL_DEPLOY).waves.filter(
       ({ steps: [one] }) => one?.action === 'set',
     );
@@ -59,7 +59,7 @@ describe('settings that StarRocks takes live', () => {
     ]);
   });
 
-  it('are told apart from the line that needs the restart', () => {
+  it("are listed separately from the setting that needs the restart in the plan's reason", () => {
     const both = slow(3000, ', qe_max_connection: 2000');
     expect(plannedSteps(both.desired.cluster, meets(both), FULL_DEPLOY).at(-1)?.reason).toBe(
       'qe_max_connection = 2000 needs the restart, and qe_slow_log_ms 5001 → 3000 comes with it',
@@ -69,12 +69,12 @@ describe('settings that StarRocks takes live', () => {
   it.each([
     ['enable_safe_mode: true', 'restart'],
     ['default_mv_refresh_immediate: no', 'set'],
-  ])('%s takes a %s', (line, action) => {
+  ])('the line %s is planned as the action "%s"', (line, action) => {
     const to = slow(5001, `, ${line}`);
     expect(plannedSteps(to.desired.cluster, meets(to), FULL_DEPLOY).at(-1)?.action).toBe(action);
   });
 
-  it('come with the restart that a node needs anyway', () => {
+  it('are not set separately on a node that must restart anyway', () => {
     const both = slow(3000, ', qe_max_connection: 2000');
     const plan = makePlan(both.desired.cluster, meets(both), FULL_DEPLOY);
     expect(plan.waves.flatMap(wave => wave.steps.map(({ action }) => action)).filter(one => one !== 'prepare')).toEqual(
@@ -82,12 +82,12 @@ describe('settings that StarRocks takes live', () => {
     );
   });
 
-  it('restart the one FE that a person has chosen, because StarRocks would change all of them', () => {
+  it('cause a restart if only one FE is selected, because StarRocks would set them on all FEs', () => {
     const only = { ...FULL_DEPLOY, hosts: new Set([first]) };
     expect(told(steps(meets(after), only))).toEqual([`restart ${first}: qe_slow_log_ms 5001 → 3000`]);
   });
 
-  it('restart a node that has refused them', () => {
+  it('cause a restart of a node that has refused to apply them live', () => {
     const digest = cluster.hosts[0]?.fe?.digest ?? '';
     const world = withContainer(meets(after), first, 'starrocks-fe', { digest_needing_restart: digest });
     expect(told(steps(world)).filter(one => one.startsWith('restart'))).toEqual([expect.stringContaining(first)]);
@@ -106,7 +106,7 @@ describe('settings that StarRocks takes live', () => {
     expect(makePlan(before.desired.cluster, plan.worldAfter, FULL_DEPLOY).waves).toEqual([]);
   });
 
-  it('of BEs need root', () => {
+  it('are applied live on BEs only if the deploy user is root', () => {
     const conf = 'defaults: { be_conf: { tablet_max_versions: 900 } }\n';
     const actions = (of: Compiled) => {
       const plan = makePlan(of.desired.cluster, meets(of, new Compiled()), FULL_DEPLOY);
@@ -121,7 +121,7 @@ describe('settings that StarRocks takes live', () => {
     expect(ofOther.waves.flatMap(wave => wave.steps.map(({ action }) => action))).toContain('restart');
   });
 
-  it('restart a node whose container is not the one that was compared', () => {
+  it('cause a restart of a node whose container has changed since the settings were compared', () => {
     const other = withContainer(meets(after), first, 'starrocks-fe', { digest: 'x' });
     expect(told(steps(other)).filter(one => one.startsWith('restart'))).toEqual([expect.stringContaining(first)]);
   });
@@ -134,7 +134,7 @@ describe('settings that StarRocks takes live', () => {
     expect(unapprovedSteps(approvalForPlan(cluster, live), cluster, all(restarts)).length).toBe(3);
   });
 
-  it('are judged for themselves', () => {
+  it('pass the safety check, which rejects a step that skips the SQL or does not record the change', () => {
     expect(
       exploreStates(cluster, meets(after), FULL_DEPLOY, { maxFaults: 1, maxStates: 10_000 }).counterexample,
     ).toBeNull();

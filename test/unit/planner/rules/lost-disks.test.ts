@@ -70,8 +70,8 @@ const problemsOf = (desired: typeof three, world: World): (readonly [string, str
 describe.each([
   ['three', three],
   ['four', four],
-])('a BE of %s that has lost a disk', (_, desired) => {
-  it.each([[[1]], [[0, 2]]])('starts without it if other BEs have its tablets (disks %j)', lost => {
+])('in a cluster of %s BEs, a BE that has lost a disk', (_, desired) => {
+  it.each([[[1]], [[0, 2]]])('starts without the disk if other BEs have its tablets (disks %j)', lost => {
     const world = without(deployed(desired), '10.0.0.2', { disks: lost });
     const { waves, problems, worldAfter } = simulateRun(desired, world, everything);
     expect(problems).toEqual([]);
@@ -94,7 +94,7 @@ describe.each([
     expect(problemsOf(desired, world)).toEqual([['E_DISK_LOST', '10.0.0.2', expect.stringContaining(reason)]]);
   });
 
-  it('starts without it if cluster.yaml says that the data is lost, whatever the others have', () => {
+  it('starts without the disk if cluster.yaml declares the data lost, even if replicas are too few', () => {
     const world = without(deployed(desired), '10.0.0.2', { scarce: 4 });
     expect(story(withDisksLost(desired, '10.0.0.2'), world)).toEqual([
       ['give up the lost data of starrocks-be on 10.0.0.2'],
@@ -114,7 +114,7 @@ describe.each([
     );
   });
 
-  it('waits for a BE that is down and can be started', () => {
+  it('is repaired only after another BE that is down has been started', () => {
     const world = stopped(without(deployed(desired), '10.0.0.2'), '10.0.0.3', 'starrocks-be');
     expect(story(desired, world)).toEqual([
       ['start starrocks-be on 10.0.0.3'],
@@ -123,7 +123,7 @@ describe.each([
     ]);
   });
 
-  it('is refused while another BE is away for good', () => {
+  it('is not repaired while another BE is down and unreachable (E_DISK_LOST)', () => {
     const world = stopped(without(deployed(desired), '10.0.0.2'), '10.0.0.3', 'starrocks-be');
     const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     expect(problemsOf(desired, cut)).toContainEqual([
@@ -140,7 +140,7 @@ function unnoticed(world: World, host: string, loss: Loss = {}): World {
   return { ...emptied, node_answers: { ...emptied.node_answers, [`${host}/starrocks-be`]: knownValue(true) } };
 }
 
-describe('a BE that runs on after it has lost a disk', () => {
+describe('a BE that keeps running after it has lost a disk', () => {
   const ALL = { disks: [0, 1, 2] };
   const world = unnoticed(deployed(four), '10.0.0.2');
   const STOP = ['stop starrocks-be on 10.0.0.2'];
@@ -150,7 +150,7 @@ describe('a BE that runs on after it has lost a disk', () => {
     ['one disk', world],
     ['all disks', unnoticed(deployed(four), '10.0.0.2', ALL)],
     ['one disk, while no FE leads', { ...world, cluster: unknownWithReason('no FE answers') }],
-  ])('is an error without %s', (_, met) => {
+  ])('is reported as a data-lost error when it lacks %s', (_, met) => {
     expect(verifyCluster(four, null, met, new Set())).toContainEqual(
       expect.objectContaining({
         kind: 'data-lost',
@@ -162,7 +162,7 @@ describe('a BE that runs on after it has lost a disk', () => {
   });
 
   it.each([world, { ...world, cluster: unknownWithReason('no FE answers') }])(
-    'is diagnosed, also without a leader (%#)',
+    'is diagnosed as D_DATA_LOST, also without a leader (%#)',
     met => {
       expect(diagnoseCluster(four, met, new Map()).filter(({ node }) => node.endsWith('be'))).toMatchObject([
         { node: '10.0.0.2/starrocks-be', code: 'D_DATA_LOST' },
@@ -182,7 +182,7 @@ describe('a BE that runs on after it has lost a disk', () => {
     ]).toEqual([[], [], []]);
   });
 
-  it('stops before all other work, even before uploads', () => {
+  it('is stopped before all other work, even before uploads', () => {
     const changed = cluster([{ ...disks, fe_conf: 'x' }, disks, disks, disks]);
     expect(story(changed, meets(changed, world))).toEqual([
       STOP,
@@ -192,25 +192,25 @@ describe('a BE that runs on after it has lost a disk', () => {
     ]);
   });
 
-  it('stops in a deploy for its machine alone', () => {
+  it('is stopped and repaired by a deploy that is limited to its machine', () => {
     expect(story(four, world, { ...everything, hosts: new Set(['10.0.0.2']) })).toEqual([STOP, ...REPAIR]);
   });
 
   it.each<[string, Loss]>([
     ['E_STORAGE_LOST', ALL],
     ['E_DISK_LOST', { scarce: 4 }],
-  ])('stops also in a run that then fails with %s', (code, loss) => {
+  ])('is stopped even by a run that then fails with %s', (code, loss) => {
     const { waves, problems, postponed } = makePlan(four, unnoticed(deployed(four), '10.0.0.2', loss), everything);
     expect(waves.map(({ title }) => title)).toEqual(['stop a BE that has lost data']);
     expect([problems, failuresAmongPostponedChanges(postponed).map(one => one.code)]).toEqual([[], [code]]);
   });
 
-  it('stops only after a BE that is down has started', () => {
+  it('is stopped only after another BE that is down has started', () => {
     const met = unnoticed(stopped(deployed(four), '10.0.0.3', 'starrocks-be'), '10.0.0.2');
     expect(story(four, met)).toEqual([['start starrocks-be on 10.0.0.3'], STOP, ...REPAIR]);
   });
 
-  it('stops with an outage only if cluster.yaml allows one', () => {
+  it('is stopped at the cost of an outage only if cluster.yaml allows outages', () => {
     const pair = { ...four, default_replication_num: 2 };
     expect(story(pair, world)).toEqual([['E_DISK_LOST']]);
     expect(plannedSteps({ ...pair, allow_outage: true }, world)[0]).toMatchObject({
@@ -219,17 +219,17 @@ describe('a BE that runs on after it has lost a disk', () => {
     });
   });
 
-  it('runs on if its disk is only not mounted: its container may still have it', () => {
+  it('is left running if the disk is only unmounted, because its container may still see the disk', () => {
     const met = unnoticed(deployed(four), '10.0.0.2', { unmounted: true });
     expect(story(four, met)).toEqual([['E_DISK_LOST']]);
     expect(problemsOf(four, met)[0]?.[2]).toContain('it is not mounted');
   });
 
-  it('runs on beside another one: the folders of all machines may only be hidden', () => {
+  it('is left running if a second BE has lost a disk too, because the folders may only be hidden', () => {
     expect(story(four, unnoticed(world, '10.0.0.3'))).toEqual([['E_DISK_LOST', 'E_DISK_LOST']]);
   });
 
-  it('keeps other BEs from restarting, says the proof too', () => {
+  it('blocks restarts of other BEs, in the planner and in the safety check', () => {
     const changed = cluster([disks, disks, { ...disks, be_conf: 'x' }, disks]);
     const met = withRows(meets(changed, world), rows => ({ ...rows, unhealthy_tablets: 0 }));
     expect(story(changed, met, { ...everything, hosts: new Set(['10.0.0.3']) })).toEqual([
@@ -250,22 +250,22 @@ describe('a BE that runs on after it has lost a disk', () => {
     expect(story(four, met, { ...chosen, service: null, intent: 'reboot' })).toEqual([['E_DATA_MISSING']]);
   });
 
-  it('is repaired without anything forbidden, with one fault at any moment', () => {
+  it('is repaired without breaking a safety rule, even with one failure at any moment', () => {
     const found = exploreStates(four, world, everything, { maxFaults: 1, maxStates: 20_000, safetyOnly: true });
     expect(found).toMatchObject({ exhaustive: true, counterexample: null });
   });
 });
 
-describe('the refusal of a BE without any storage', () => {
+describe('the error for a BE that has lost all its disks', () => {
   const refusalIn = (desired: typeof three) =>
     makePlan(desired, without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] }), everything).problems[0];
 
-  it('says when other BEs will have its tablets', () => {
+  it('says when StarRocks will copy its tablets to other BEs', () => {
     expect(refusalIn(four)?.message).toContain('The leader still counts 30 tablets on 10.0.0.2/starrocks-be.');
     expect(refusalIn(four)?.hint).toContain('15 minutes after the BE stopped');
   });
 
-  it('lets nobody wait for that if the other BEs are too few', () => {
+  it('does not advise waiting for tablet repair if there are too few other BEs', () => {
     expect(refusalIn(three)?.hint).toContain('only 2 other BEs');
     expect(refusalIn(three)?.hint).not.toContain('minutes');
   });
@@ -274,7 +274,7 @@ describe('the refusal of a BE without any storage', () => {
 describe('two BEs that have lost a disk each', () => {
   const world = without(without(deployed(four), '10.0.0.2'), '10.0.0.3');
 
-  it('are refused, because each may have what the other one has lost', () => {
+  it('are not repaired, because each may hold the replicas that the other has lost', () => {
     expect(makePlan(four, world, everything).waves).toEqual([]);
     expect(problemsOf(four, world).map(([code, host]) => [code, host])).toEqual([
       ['E_DISK_LOST', '10.0.0.2'],
@@ -307,7 +307,7 @@ describe('a BE that has just started without its data, while the leader still sh
     const decide = (world: World) =>
       decideNext(buildView({ desired, world, request: everything, progress: initialRunProgress(atStart) }));
 
-    it('holds up the restart of another BE until it has reported its tablets twice', () => {
+    it('delays the restart of another BE until it has reported its tablets twice', () => {
       expect(decide(reportedAt('2026-01-01 10:00:03'))).toMatchObject({
         kind: 'wait',
         reason: '10.0.0.2/starrocks-be has reported its tablets twice',
@@ -317,8 +317,8 @@ describe('a BE that has just started without its data, while the leader still sh
   });
 });
 
-describe('a run that gives up a lost disk', () => {
-  it('does nothing forbidden and ends, with one fault at any moment', () => {
+describe('a run that starts a BE without its lost disk', () => {
+  it('finishes without breaking a safety rule, even with one failure at any moment', () => {
     const world = without(deployed(three), '10.0.0.2');
     expect(exploreStates(three, world, everything, { maxFaults: 1, maxStates: 20_000 })).toMatchObject({
       exhaustive: true,
@@ -336,7 +336,7 @@ describe('a run that gives up a lost disk', () => {
     ['the disk is not mounted', without(deployed(three), '10.0.0.2', { unmounted: true }), 'only not mounted'],
     ['another BE lacks one too', without(without(deployed(three), '10.0.0.2'), '10.0.0.3'), 'another BE is away'],
     ['all data is gone', without(deployed(three), '10.0.0.2', { disks: [0, 1, 2] }), 'nobody has said that it is lost'],
-  ])('is judged unsafe where %s', (_, world, says) => {
+  ])('is rejected by the safety check if %s', (_, world, says) => {
     const [step] = makePlan(three, without(deployed(three), '10.0.0.2'), everything).waves[0]?.steps ?? [];
     if (step === undefined) throw new Error('nothing is planned');
     const found = invariantViolations(three, { world, downMachines: {} }, [step]);

@@ -41,7 +41,7 @@ function change(was: string, now: string, container: Partial<Container>) {
 
 const LEAVES = ['drain starrocks-be: it is no longer in cluster.yaml', 'remove starrocks-be: once it holds no tablets'];
 
-describe('the FE of a machine whose BE leaves', () => {
+describe('the FE of a machine whose BE is removed', () => {
   it('gets the memory of that BE once it is gone, without a restart', () => {
     expect(change(FIVE, `${FIVE}, be: none`, { memory: 2 * GB })).toEqual([
       ...LEAVES,
@@ -49,7 +49,7 @@ describe('the FE of a machine whose BE leaves', () => {
     ]);
   });
 
-  it('gives it back before the BE starts again', () => {
+  it('gets its lower memory limit back before a BE is added again', () => {
     expect(change(`${FIVE}, be: none`, FIVE, { memory: 5 * GB })).toEqual([
       'change settings of starrocks-fe live: memory limit 5G → 2G',
       'add starrocks-be: it is not registered',
@@ -63,19 +63,19 @@ describe('the FE of a machine whose BE leaves', () => {
     ]);
   });
 
-  it('is said to need no restart in the review', () => {
+  it('is shown in the pull request review as getting its new memory limit without a restart', () => {
     const { headline } = reviewChange(sides(yaml(hosts(FIVE)), yaml(hosts(`${FIVE}, be: none`))));
     expect(headline).toMatch(/sets memory limit 2G → 5G live on 1 FE; .*restarts no node$/);
   });
 });
 
-describe('a node with another memory limit restarts', () => {
-  it('if anything else differs too', () => {
+describe('a node whose memory limit changes is restarted', () => {
+  it('if another container setting changes too', () => {
     const steps = change(FIVE, `be: none, ${FIVE}, ulimits: { nofile: 70000 }`, { memory: 2 * GB });
     expect(steps.at(-1)).toBe('restart starrocks-fe: nofile 655350 → 70000');
   });
 
-  it('if its container has not taken the limit, and the plan says why', () => {
+  it('if its container has refused the new limit, and the plan says why', () => {
     const now = `${FIVE}, be: none`;
     const declines = new Compiled('', { hosts: hosts(now) }).desired.cluster.hosts[2]?.fe?.digest ?? '';
     expect(change(FIVE, now, { memory: 2 * GB, digest_needing_restart: declines }).at(-1)).toBe(
@@ -83,7 +83,7 @@ describe('a node with another memory limit restarts', () => {
     );
   });
 
-  it('if it is to have none: Docker cannot take a limit away', () => {
+  it('if the limit is removed, which Docker cannot do on a running container', () => {
     const heap = 'be: none, resources: { fe_heap: 1G';
     expect(change(`${heap}, memory: 5G }`, `${heap} }`, { memory: 5 * GB })).toEqual([
       'restart starrocks-fe: memory limit 5G → none',

@@ -83,12 +83,12 @@ const ofOne = (host: string): string[][] => [
   [`rename the old data folder of ${be} on ${host}`],
 ];
 
-describe('data of BEs that is to be on another disk', () => {
-  it('is copied, moved and left behind, one BE after the other', () => {
+describe('moving the data of BEs to another disk', () => {
+  it('copies the data, switches to the copy and renames the old folder, one BE at a time', () => {
     expect(story(moved, before)).toEqual([uploads, ...['10.0.0.1', '10.0.0.2', '10.0.0.3'].flatMap(ofOne)]);
   });
 
-  it('is believed to be there by the proof, whatever fails in between', () => {
+  it('passes the safety check, whatever fails in between', () => {
     expect(provePlan(moved, before, everything, makePlan(moved, before, everything)).problem).toBeNull();
   });
 
@@ -98,7 +98,7 @@ describe('data of BEs that is to be on another disk', () => {
     expect(worldAfter.hosts['10.0.0.1']).not.toHaveProperty('value.data_copies');
   });
 
-  it('waits with the next BE until the leader has heard of all tablets of this one', () => {
+  it('starts on the next BE only after the moved BE has reported all its tablets to the leader', () => {
     const { waves } = simulateRun(moved, before, everything);
     const arrived = waves.find(wave => wave.steps[0]?.action === 'rename')?.worldBefore ?? before;
     const waits = (change: Partial<BackendRow>): boolean => {
@@ -113,7 +113,7 @@ describe('data of BEs that is to be on another disk', () => {
     ]).toEqual([true, true, false]);
   });
 
-  it('would be called lost by the proof if a BE started without its last files', () => {
+  it('fails the safety check if a BE would start before the final copy', () => {
     const steps = plannedSteps(moved, before);
     const move = steps.find(({ action }) => action === 'move');
     if (move === undefined) throw new Error('nothing moves');
@@ -123,7 +123,7 @@ describe('data of BEs that is to be on another disk', () => {
     expect([says(before), says(on(before, '10.0.0.1', { data_copies: [copy('near')] }))]).toEqual([wrong, wrong]);
   });
 
-  it('may not go below a disk that is not mounted, says the proof', () => {
+  it('fails the safety check if the target disk is not mounted', () => {
     const steps = plannedSteps(moved, before);
     const absent = on(before, '10.0.0.1', { unmounted_folders: [TO] });
     const wrong = steps
@@ -132,7 +132,7 @@ describe('data of BEs that is to be on another disk', () => {
     expect(wrong.map(text => text.includes('whose disk is not mounted'))).toEqual([true, true, false]);
   });
 
-  it('may not get another name, says the proof, while a BE uses it', () => {
+  it('fails the safety check if the old folder is renamed while a BE uses it', () => {
     const steps = plannedSteps(moved, before);
     const rename = steps.filter(({ action }) => action === 'rename').slice(0, 1);
     const early = on(before, '10.0.0.1', { data_copies: [copy('near')] });
@@ -141,7 +141,7 @@ describe('data of BEs that is to be on another disk', () => {
     ]);
   });
 
-  it('goes on where a killed run has ended: while it copied, after that, and with a BE that is stopped', () => {
+  it('resumes after a run was killed during the copy, after the copy, or with the BE stopped', () => {
     const rest = story(moved, before).slice(4);
     const [first = [], second = [], third = []] = ofOne('10.0.0.1');
     expect(story(moved, on(before, '10.0.0.1', { data_copies: [copy('begun')] }))).toEqual([
@@ -162,13 +162,13 @@ describe('data of BEs that is to be on another disk', () => {
     expect(start?.steps[0]?.operations.map(({ kind }) => kind)).toEqual(['moveData', 'activate']);
   });
 
-  it('keeps no BE down while much is to be copied: it first starts as it was', () => {
+  it('first starts a stopped BE on its old disk if much data is still to be copied', () => {
     const halted = stopped(on(before, '10.0.0.1', { data_copies: [copy('begun')] }), '10.0.0.1', be);
     const [, start] = makePlan(moved, halted, everything).waves;
     expect(start?.steps[0]?.operations.map(({ kind }) => kind)).toEqual(['restart']);
   });
 
-  it('moves with the BE stopped when its container is gone', () => {
+  it('finishes the copy before it starts a BE whose container is gone', () => {
     const gone = on(stopped(before, '10.0.0.1', be), '10.0.0.1', { data_copies: [copy('begun')] });
     const bare = withMachine(gone, '10.0.0.1', machine => ({
       ...machine,
@@ -178,7 +178,7 @@ describe('data of BEs that is to be on another disk', () => {
     expect(add?.steps[0]?.operations.map(({ kind }) => kind)).toEqual(['moveData', 'activate']);
   });
 
-  it('stops no BE while another one is away', () => {
+  it('stops no BE while another BE is down', () => {
     const away = stopped(on(before, '10.0.0.1', { data_copies: [copy('near')] }), '10.0.0.2', be);
     const [, first, second] = story(moved, away);
     expect([first, second]).toEqual([[`start ${be} on 10.0.0.2`], [`move the data of ${be} on 10.0.0.1`]]);
@@ -197,7 +197,7 @@ describe('data of BEs that is to be on another disk', () => {
       { disks: [{ path: TO, free: 30 * 2 ** 30, total: 2 ** 40, access: 'writable' }] },
       '40 GB must go there',
     ],
-  ])('stays on one machine, and the others go on, when %s', (_, change, reason) => {
+  ])('is postponed on one machine, and continues on the others, when %s', (_, change, reason) => {
     const { waves, postponed } = makePlan(moved, on(before, '10.0.0.3', change), everything);
     const hosts = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
     expect([...hosts].filter(host => host !== '10.0.0.3')).toEqual(['10.0.0.1', '10.0.0.2']);
@@ -206,14 +206,14 @@ describe('data of BEs that is to be on another disk', () => {
     ]);
   });
 
-  it('moves within the root disk only where cluster.yaml says that it belongs there', () => {
+  it('accepts a target on the root disk only if cluster.yaml sets root_disk', () => {
     const meant = { ...moved, hosts: moved.hosts.map(host => ({ ...host, root_disk: true as const })) };
     const onRoot = on(before, '10.0.0.3', onDisks('/'));
     expect(story(meant, onRoot)).toEqual(story(moved, before));
     expect(story(moved, on(before, '10.0.0.3', onDisks('/data1')))).toEqual(story(moved, before));
   });
 
-  it('waits for a disk that is not mounted, and nothing happens on that machine', () => {
+  it('is postponed on a machine whose target disk is not mounted, and changes nothing there', () => {
     const absent = on(before, '10.0.0.3', { ...onDisks('/'), unmounted_folders: [TO] });
     const { waves, postponed } = makePlan(moved, absent, everything);
     expect(new Set(waves.flatMap(wave => wave.steps.map(step => step.host)))).toEqual(
@@ -227,7 +227,7 @@ describe('data of BEs that is to be on another disk', () => {
   it.each<[string, readonly string[], string]>([
     ['two folders change their places', ['/data2', '/data1'], 'is in use'],
     ['the new folder stands in front of the old one', ['/data3', '/data1'], 'would be used as well'],
-  ])('stays when %s, because a folder is known by its place in the list', (_, folders, reason) => {
+  ])('is refused when %s, because a folder is identified by its position in the list', (_, folders, reason) => {
     const stored = (paths: readonly string[]) => withStorage(three, paths);
     const world = meets(stored(folders), deployed(stored(['/data1', '/data2'])));
     const { waves, problems, postponed } = makePlan(stored(folders), world, everything);
@@ -244,14 +244,14 @@ describe('data of BEs that is to be on another disk', () => {
     expect(copies).toEqual(Array.from({ length: 3 }, () => ({ from: '/data2', to: '/data9' })));
   });
 
-  it('stays while a part of it is missing', () => {
+  it('is refused while a part of the data is missing', () => {
     const lost = [{ path: TO, unmounted: true }];
     const data = { storage: 'partial', cluster_id: 'new', member_of_cluster: 'new', lost_folders: lost } as const;
     const { problems } = makePlan(moved, on(before, '10.0.0.3', { be: { [be]: data } }), everything);
     expect(problems.map(({ code }) => code)).toContain('E_DATA_MOVED');
   });
 
-  it('stays when a table has one replica, unless cluster.yaml allows the outage', () => {
+  it('is postponed if tables have one replica, unless cluster.yaml allows the outage', () => {
     const single = { default_replication_num: 1 };
     expect(story({ ...moved, ...single }, before)).toEqual([
       ['later: E_OUTAGE 10.0.0.1', 'later: E_OUTAGE 10.0.0.2', 'later: E_OUTAGE 10.0.0.3'],
@@ -259,14 +259,14 @@ describe('data of BEs that is to be on another disk', () => {
     expect(story({ ...moved, ...single, allow_outage: true }, before)).toHaveLength(10);
   });
 
-  it('moves before or after another release, never with it', () => {
+  it('is refused together with a version change', () => {
     const both = cluster([disk, disk, disk], { version: '3.4.10' });
     const codes = makePlan(both, meets(both, before), everything).problems.map(({ code }) => code);
     expect(new Set(codes)).toEqual(new Set(['E_VERSION_AND_MORE']));
   });
 });
 
-it('moves the metadata of FEs, the leader’s last', () => {
+it('the metadata of FEs moves to another disk one FE at a time, the leader’s last', () => {
   const meta = { meta: '/data1' };
   const other = cluster([meta, meta, meta]);
   const world = meets(other, deployed(three));
@@ -284,7 +284,7 @@ describe('data that somebody has moved by hand', () => {
   const halted = stopped(meets(one, deployed(three)), '10.0.0.1', be);
   const brought = on(halted, '10.0.0.1', { folders_moved_by_hand: [TO] });
 
-  it('is taken as it is', () => {
+  it('is used in its new folder without another copy', () => {
     const steps = plannedSteps(one, brought).filter(({ service }) => service === be);
     expect(steps.map(({ reason, operations }) => [reason, operations.map(({ kind }) => kind)])).toEqual([
       [`its data is in ${TO} already`, ['activate']],
@@ -292,11 +292,11 @@ describe('data that somebody has moved by hand', () => {
     expect(provePlan(one, brought, everything, makePlan(one, brought, everything)).problem).toBeNull();
   });
 
-  it('needs a deploy: the old container would start without it', () => {
+  it('makes `start` refuse, because the old container would start without the data', () => {
     expect(story(one, brought, { ...everything, intent: 'start' })).toEqual([['E_DATA_MISSING']]);
   });
 
-  it('is not offered to be given up while the new folder holds something else, which may be that data', () => {
+  it('is not reported as lost while the new folder holds unknown files, which may be that data', () => {
     const lost = { storage: 'empty', cluster_id: null, member_of_cluster: 'new' } as const;
     const { problems, postponed } = makePlan(
       one,
@@ -309,10 +309,10 @@ describe('data that somebody has moved by hand', () => {
   });
 });
 
-describe('with a table that has one replica', () => {
+describe('moving data to another disk while a table has one replica', () => {
   const thin = { ...before, single_replica_tables: ['sales.orders'] };
 
-  it('no data moves, and the plan names the table', () => {
+  it('is postponed, and the plan names the table', () => {
     const { waves, postponed } = makePlan(moved, thin, everything);
     expect(waves).toEqual([]);
     expect(postponed).toMatchObject(
@@ -320,7 +320,7 @@ describe('with a table that has one replica', () => {
     );
   });
 
-  it('it moves as ever if cluster.yaml allows an outage', () => {
+  it('goes ahead as usual if cluster.yaml allows an outage', () => {
     expect(story({ ...moved, allow_outage: true }, thin)).toEqual(story(moved, before));
   });
 });

@@ -78,7 +78,7 @@ describe('a machine with a new address', () => {
     ]);
   });
 
-  it('may be the founding one', () => {
+  it('gets its BE moved and its FE added again also if it is the master_host', () => {
     const founder = '10.0.0.1';
     const wanted = readdressed(three, founder);
     const world = withRows(moved({ old: founder }), rows => ({
@@ -90,12 +90,12 @@ describe('a machine with a new address', () => {
     expect(statements(world, wanted).map(({ kind }) => kind)).toEqual(['moveBackend', 'addFollower', 'dropFollower']);
   });
 
-  it('gets there safely, whatever happens in between', () => {
+  it('gets a plan that passes the safety check, whatever fails in between', () => {
     const world = moved();
     expect(provePlan(desired, world, everything, planOf(world)).problem).toBeNull();
   });
 
-  it('never registers a BE with data anew', () => {
+  it('fails the safety check if its BE, which has data, would be added as a new BE', () => {
     const world = moved();
     const [step] = planOf(world)
       .waves.flatMap(wave => wave.steps)
@@ -107,7 +107,7 @@ describe('a machine with a new address', () => {
     ]);
   });
 
-  it('is recognised after a run that was killed between the two statements', () => {
+  it('is still recognised after a run was killed between the two MODIFY BACKEND HOST statements', () => {
     const halfway = withRows(moved(), rows => {
       const backends = rows.backends.map(row => (row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row));
       return withBackendAddressesFromConfig({ ...rows, backends }, desired.hosts);
@@ -117,7 +117,7 @@ describe('a machine with a new address', () => {
     expect(statementWithRegisteredAddress(statement, rowsOf(halfway)).host).toBe(`::ffff:${NEW}`);
   });
 
-  it('is taken once somebody has told StarRocks its name', () => {
+  it('needs no BE address change once somebody has registered the BE by its host name', () => {
     const told = withRows(moved(), rows => {
       const backends = rows.backends.map(row => (row.host === OLD ? { ...row, host: 'be2.example' } : row));
       return withBackendAddressesFromConfig(
@@ -130,8 +130,8 @@ describe('a machine with a new address', () => {
   });
 });
 
-describe('a new address is refused', () => {
-  it('while nodes are alive at the old one, and the line to write is named', () => {
+describe("a change of a machine's address is refused", () => {
+  it('while nodes are alive at the old address, and the hint says to write that address again', () => {
     const world = moved({ isAlive: true });
     expect(refused(world)).toEqual([0, `E_ADDRESS_ALIVE ${NEW}`, `E_ADDRESS_ALIVE ${NEW}`]);
     expect(hintOf(world)).toContain(`Write \`address: ${OLD}\` again`);
@@ -163,18 +163,18 @@ describe('a new address is refused', () => {
     expect(problems.map(one => one.code)).toContain(code);
   });
 
-  it('if its data is that of another cluster', () => {
+  it('if the machine holds data of another cluster', () => {
     const foreign = { 'starrocks-be': { storage: 'whole' as const, cluster_id: '7', member_of_cluster: '7' } };
     expect(refused(moved({ machine: one => ({ ...one, be: foreign }) }))).toEqual([0, `E_FOREIGN_CLUSTER_ID ${NEW}`]);
   });
 
-  it('if nobody knows which BE it was: StarRocks would delete the tablets of a new one', () => {
+  it('if its former BE cannot be identified, because StarRocks would delete the tablets of a new BE', () => {
     const world = moved({ machine: ({ differing_file_texts: _, ...one }) => one });
     expect(refused(world)).toEqual([0, `E_ADDRESS_MOVED ${NEW}`]);
     expect(hintOf(world)).toContain(`ALTER SYSTEM MODIFY BACKEND HOST "${OLD}" TO "NAME"`);
   });
 
-  it('if a killed run had told it, and cluster.yaml has the old one again', () => {
+  it('if a killed run has begun the change in StarRocks, and cluster.yaml has the old address again', () => {
     const before = moved();
     const { [NEW]: machine = unknownWithReason(''), ...hosts } = before.hosts;
     const back = withRows({ ...before, leaving_hosts: [], hosts: { ...hosts, [OLD]: machine } }, rows => ({
@@ -184,7 +184,7 @@ describe('a new address is refused', () => {
     expect(refused(back, three)).toEqual([0, `E_ADDRESS_MOVED ${OLD}`, `E_UNKNOWN_MEMBER ::ffff:${NEW}`]);
   });
 
-  it('without a leader that could learn it', () => {
+  it('if no leader answers to record the new address', () => {
     const one = cluster([{}], { default_replication_num: 1 });
     const wanted = readdressed(one, '10.0.0.1');
     const world = { ...moved({ before: one, old: '10.0.0.1' }), cluster: unknownWithReason('no FE answers') };
@@ -208,7 +208,7 @@ it('the only FE starts at its new address once a person has recovered its metada
   expect([problems, waves[0]?.title]).toEqual([[], 'start all followers together, because no leader answers']);
 });
 
-it('the plan for a new address does not say that the old one leaves', () => {
+it('the plan for a new address does not describe the old address as a removed machine', () => {
   const { headline, dangers } = summarizeLivePlan(desired, moved(), plannedSteps(desired, moved()));
   expect(dangers).toEqual([]);
   expect(headline).toContain(`registers BEs with the new address ${NEW}`);
@@ -223,18 +223,18 @@ it('after a full stop, the other followers start first, and then the FE with a n
   expect(first?.steps.map(({ host }) => host)).toEqual(['10.0.0.1', '10.0.0.3']);
 });
 
-describe('several BEs of a machine', () => {
+describe('several BEs of a machine whose address changes', () => {
   const before = cluster([{}, { be: 2 }, {}]);
   const wanted = readdressed(before);
 
-  it('get the new address one after the other, because StarRocks is told no port', () => {
+  it('get the new address one at a time, because MODIFY BACKEND HOST takes no port', () => {
     const moves = planOf(moved({ before }), wanted).waves.filter(wave =>
       wave.steps.some(step => step.action === 'readdress'),
     );
     expect(moves.map(wave => wave.steps.map(step => step.service))).toEqual([['starrocks-be'], ['starrocks-be-1']]);
   });
 
-  it('get it together or not at all', () => {
+  it('are refused the new address if one of them is also removed or gets another port', () => {
     expect(refused(moved({ before }))).toEqual([0, `E_UNDECLARED ${NEW}`, `E_ADDRESS_MOVED ${NEW}`]);
     const ported = JSON.parse(JSON.stringify(wanted).replaceAll('9051', '9151'));
     expect(refused(moved({ before }), ported)).toContain(`E_BE_PORT_MOVED ${NEW}`);

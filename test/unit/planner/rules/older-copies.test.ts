@@ -25,7 +25,7 @@ const heard = Date.parse('2026-01-01T12:00:00Z') / 1000;
 describe.each([
   ['starrocks-fe', '/data1/meta/image'],
   ['starrocks-be', '/data1/be'],
-] as const)('an older copy of the data of %s', (service, path) => {
+] as const)('a data folder of %s that may be an outdated copy', (service, path) => {
   const down = stopped(heardAt(deployed(three), HEARD), HOST, service);
   const doubting = (doubt: Omit<PossiblyOlderFolder, 'path'>, world: World = down): World =>
     withMachine(world, HOST, machine => {
@@ -42,7 +42,7 @@ describe.each([
     });
   const byStamp = doubting({ evidence: 'stamp', epoch_seconds: 100 });
 
-  it('is not started if state/ has a higher stamp', () => {
+  it("blocks the node's start if the machine's state/ folder records a newer timestamp", () => {
     expect(makePlan(three, byStamp, everything)).toMatchObject({ waves: [], problems: [] });
     expect(makePlan(three, byStamp, everything).postponed).toMatchSnapshot([
       { code: 'E_OLDER_COPY', host: HOST, broken: true },
@@ -50,7 +50,7 @@ describe.each([
     expect(story(three, byStamp, { ...everything, intent: 'start' })).toEqual([['E_OLDER_COPY']]);
   });
 
-  it('is not started on a machine that has lost state/, if the leader heard the node long after its last write', () => {
+  it("blocks the node's start if state/ is lost and the last heartbeat came long after the last write", () => {
     const { waves, postponed } = makePlan(
       three,
       doubting({ evidence: 'write', epoch_seconds: heard - 61 }),
@@ -67,23 +67,23 @@ describe.each([
     ]);
   });
 
-  it('is not what the node wrote to until its last heartbeat', () => {
+  it("does not block the start if its last write is within 60 s of the node's last heartbeat", () => {
     expect(story(three, doubting({ evidence: 'write', epoch_seconds: heard - 60 }))).toEqual([
       [`start ${service} on ${HOST}`],
     ]);
   });
 
-  it('is not assumed of a node that runs, whose machine may have been observed long before its row', () => {
+  it("is not reported from its last write time while the node's container runs", () => {
     const starting = withContainer(down, HOST, service, { state: 'running', health: 'starting' });
     expect(story(three, doubting({ evidence: 'write', epoch_seconds: heard - 600 }, starting))).toEqual([]);
   });
 
-  it('holds back no other machine', () => {
+  it('does not block the deploy on other machines', () => {
     const desired = cluster([{ app: 'x' }, {}, {}]);
     expect(story(desired, meets(desired, byStamp)).flat()).toContain('refresh files on 10.0.0.1');
   });
 
-  it('is known to the proof', () => {
+  it('makes the safety check reject a plan that starts the node', () => {
     const violations = invariantViolations(three, { world: byStamp, downMachines: {} }, plannedSteps(three, down));
     expect(violations).toEqual([expect.stringContaining('older copy')]);
   });

@@ -15,8 +15,8 @@ const world = becomes(one, three);
 const kinds = ({ operations }: Step): string[] =>
   operations.map(operation => (operation.kind === 'sql' ? operation.statement.kind : operation.kind));
 
-describe('three followers become one', () => {
-  it('in one run: the second is dropped while it still votes, and stops at once', () => {
+describe('shrinking from three followers to one', () => {
+  it('takes one run: the last extra follower is dropped while it still runs, and then stopped', () => {
     const [, , last] = plannedSteps(one, world).filter(
       ({ service, action }) => service !== null && action !== 'remember',
     );
@@ -28,7 +28,7 @@ describe('three followers become one', () => {
     expect([postponed, rowsOf(worldAfter).frontends.map(({ host }) => host)]).toEqual([[], ['10.0.0.1']]);
   });
 
-  it('also if the others become observers', () => {
+  it('also works if the other two become observers', () => {
     const observed = cluster([{}, { fe: 'observer' }, { fe: 'observer' }]);
     const { postponed, worldAfter } = makePlan(observed, becomes(observed, three), everything);
     expect([postponed, rowsOf(worldAfter).frontends.map(({ role }) => role)]).toEqual([
@@ -37,7 +37,7 @@ describe('three followers become one', () => {
     ]);
   });
 
-  it('not before the one that stays leads, because two are the worst number', () => {
+  it('is postponed until the follower that stays is the leader', () => {
     const led = withNewLeader(world, '10.0.0.3');
     expect(
       story(one, led)
@@ -49,7 +49,7 @@ describe('three followers become one', () => {
     ]);
   });
 
-  it('whichever leads, with a release in which the leader hands over', () => {
+  it('transfers the leadership first on a release that supports it', () => {
     const version = '4.2.0';
     const newer = cluster([{}, none, none], { version });
     const led = withNewLeader(becomes(newer, cluster([{}, {}, {}], { version })), '10.0.0.3');
@@ -60,29 +60,29 @@ describe('three followers become one', () => {
     ).toBeNull();
   });
 
-  it('without anything forbidden, with one fault at any moment', () => {
+  it('breaks no safety rule, even with one failure at any moment', () => {
     const found = exploreStates(one, world, everything, { maxFaults: 1, maxStates: 9000, safetyOnly: true });
     expect(found).toMatchObject({ exhaustive: true, counterexample: null });
   });
 });
 
-describe('the proof lets nobody drop a follower that runs', () => {
+describe('the safety check for dropping a running follower', () => {
   const pair = cluster([{}, {}, none]);
   const two = becomes(one, pair);
   const [step] = plannedSteps(one, two).filter(({ action }) => action === 'remove');
   const judged = (met: typeof two, operations: readonly Operation[] = step?.operations ?? []) =>
     step === undefined ? null : invariantViolations(one, { world: met, downMachines: {} }, [{ ...step, operations }]);
 
-  it('but the last of two', () => {
+  it('allows the drop only if exactly two followers are left', () => {
     expect(judged(two)).toEqual([]);
     expect(judged(world)).toEqual([expect.stringContaining('an FE that runs is dropped')]);
   });
 
-  it('and goes on running', () => {
+  it('rejects the drop if the follower is not stopped right afterwards', () => {
     expect(judged(two, step?.operations.slice(0, 1))).toEqual([expect.stringContaining('an FE that runs is dropped')]);
   });
 
-  it('and leads', () => {
+  it('rejects the drop if the follower is the leader', () => {
     expect(judged(withNewLeader(two, '10.0.0.2'))).toEqual([expect.stringContaining('the leader is dropped')]);
   });
 });

@@ -29,19 +29,19 @@ const whole = (host: number) => [
 ];
 
 describe('a reboot of machines', () => {
-  it('takes one after the other, the machine of the leader last, and waits for all nodes of each', () => {
+  it("handles one machine at a time, the leader's last, and starts all its nodes before the next", () => {
     expect(told(three, deployed(three), all)).toEqual([...whole(2), ...whole(3), ...whole(1)]);
     expect(told(three, deployed(three), only(3))).toEqual(whole(3));
   });
 
-  it('stops the FE before the BE, and neither while a program forbids the reboot', () => {
+  it('waits for programs that inhibit the reboot, and then stops the FE before the BE', () => {
     const step = plannedSteps(three, deployed(three), only(2)).find(one => one.action === 'reboot');
     const operations = step?.operations.map(one => ('service' in one ? `${one.kind} ${one.service}` : one.kind));
     expect(operations).toEqual(['awaitInhibitors', 'stop starrocks-fe', 'stop starrocks-be', 'reboot']);
     expect(step?.gates.map(gate => gate.kind)).toEqual(['quorum-without', 'leader-elsewhere', 'replicas-without']);
   });
 
-  it('runs the command of a person on each machine right before it, as it was typed', () => {
+  it("runs the user's command unchanged on each machine right before it reboots", () => {
     const commandBeforeReboot = `apt-get -y upgrade && echo "it's $HOME"`;
     const steps = plannedSteps(three, deployed(three), { ...only(2, 3), commandBeforeReboot });
     expect(steps.filter(step => step.action === 'command' || step.action === 'reboot').map(stepTitle)).toEqual([
@@ -55,19 +55,19 @@ describe('a reboot of machines', () => {
     ]);
   });
 
-  it('goes on where a killed run has ended, and reboots no machine twice', () => {
+  it('resumes where a killed run stopped, and reboots no machine twice', () => {
     const world = reached(reached(deployed(three), 2, 'done'), 3, 'due');
     expect(told(three, world, all)).toEqual([...whole(3), ...whole(1)]);
     const back = stopped(stopped(reached(world, 3, 'back'), '10.0.0.3', 'starrocks-fe'), '10.0.0.3', 'starrocks-be');
     expect(told(three, back, only(2, 3))).toEqual(whole(3).slice(1));
   });
 
-  it('begins anew once all have rebooted', () => {
+  it('reboots a machine again if the previous round of reboots has finished', () => {
     const done = [1, 2, 3].reduce((world, host) => reached(world, host, 'done'), deployed(three));
     expect(told(three, done, only(2))).toEqual(whole(2));
   });
 
-  it('waits for no machine while another one is away, and refuses instead', () => {
+  it('is refused, instead of waiting, while a BE of another machine is down', () => {
     const world = stopped(deployed(three), '10.0.0.1', 'starrocks-be');
     const away = withMachine(world, '10.0.0.1', machine => ({ ...machine, containers: [] }));
     expect(told(three, away, only(2))).toEqual(['E_GATE']);
@@ -92,16 +92,16 @@ describe('a reboot of machines', () => {
   });
 });
 
-describe('a run that works on a machine of the cluster', () => {
+describe("a reboot run that executes on one of the cluster's machines", () => {
   const world = withMachine(deployed(three), '10.0.0.2', machine => ({ ...machine, hosts_this_run: true }));
 
-  it('does not reboot that machine, which would end it, and says how to go on', () => {
+  it('refuses to reboot its own machine, and says how to reboot the others', () => {
     expect(told(three, world, all)).toEqual(['E_OWN_MACHINE']);
     expect(makePlan(three, world, all).problems[0]?.hint).toContain('`--hosts 10.0.0.1,10.0.0.3`');
     expect(told(three, world, only(1, 3))).toEqual([...whole(3), ...whole(1)]);
   });
 
-  it('starts the nodes there that an earlier run has stopped, and reboots only the others', () => {
+  it('starts the nodes that an earlier run stopped on its own machine, and reboots only the others', () => {
     const back = reached(reached(reached(world, 2, 'back'), 1, 'due'), 3, 'done');
     const down = stopped(stopped(back, '10.0.0.2', 'starrocks-fe'), '10.0.0.2', 'starrocks-be');
     expect(told(three, down, all)).toEqual([...whole(2).slice(1), ...whole(1)]);
@@ -109,14 +109,14 @@ describe('a run that works on a machine of the cluster', () => {
     expect(told(three, done, all)).toEqual(['E_OWN_MACHINE']);
   });
 
-  it('changes nothing else: a deploy treats the machine as any other', () => {
+  it('is the only special case: a deploy treats its own machine like any other', () => {
     const down = stopped(world, '10.0.0.2', 'starrocks-be');
     expect(told(three, down, { ...all, intent: 'converge' })).toEqual(['start starrocks-be on 10.0.0.2']);
   });
 });
 
-describe('the proof of a reboot', () => {
-  it('would name two machines that go together, and nodes that are cut off', () => {
+describe('the safety check of a reboot', () => {
+  it('rejects rebooting two machines at once, and rebooting a machine whose nodes still run', () => {
     const world = [2, 3].reduce((at, host) => reached(at, host, 'due'), deployed(three));
     const steps = [2, 3].flatMap(host => plannedSteps(three, world, only(host)).filter(one => one.action === 'reboot'));
     expect(invariantViolations(three, { world, downMachines: {} }, steps)).toEqual([

@@ -64,28 +64,28 @@ const next = (world: World, request: RunRequest) =>
   decideNext(buildView({ desired: three, world, request, progress: EMPTY_RUN_PROGRESS }));
 
 describe('rejoin', () => {
-  it('takes exactly one node', () => {
+  it('refuses a request that does not select exactly one node', () => {
     expect(refusal(brokenFe, rejoin(B, null))).toMatchSnapshot({ code: 'E_INPUT' });
     expect(refusal(brokenFe, { ...FE, hosts: new Set([B, C]) })?.code).toBe('E_INPUT');
     expect(refusal(brokenFe, { ...FE, hosts: null })?.code).toBe('E_INPUT');
   });
 
-  it('leaves a node alone that works', () => {
+  it('does nothing to a healthy node', () => {
     expect([story(three, healthy, FE), story(three, healthy, BE)]).toEqual([[], []]);
   });
 
-  it('leaves a node alone that may only be slow', () => {
+  it('refuses a node that timed out, because it may only be slow', () => {
     const answers = { ...healthy.node_answers, [`${B}/starrocks-fe`]: unknownWithReason('no answer within 20 s') };
     expect(refusal({ ...healthy, node_answers: answers }, FE)).toMatchSnapshot({ code: 'E_REJOIN' });
   });
 
-  it('leaves a node without a container or a row to a deploy', () => {
+  it('refuses a node that has no container or is not registered, and advises a deploy', () => {
     const bare = withMachine(brokenFe, B, machine => ({ ...machine, containers: [] }));
     expect(refusal(bare, FE)).toMatchObject({ code: 'E_REJOIN', hint: 'Deploy.' });
     expect(refusal(withoutFrontend(brokenFe, B), FE)).toMatchObject({ code: 'E_REJOIN', hint: 'Deploy.' });
   });
 
-  it('touches no folder that the container does not mount', () => {
+  it('refuses if cluster.yaml names a data folder that the container does not mount', () => {
     const moved = cluster([{}, { data: '/data1' }, {}]);
     expect(refusal(brokenBe(), BE, moved)).toMatchSnapshot({ code: 'E_REJOIN' });
   });
@@ -107,7 +107,7 @@ describe('rejoin', () => {
     ['FE', brokenFe, FE],
     ['BE', brokenBe(), BE],
   ])('of a broken %s', (_, world, request) => {
-    it('is proved', () => {
+    it('passes the safety check: no single failure can lose data', () => {
       const proof = provePlan(three, world, request, makePlan(three, world, request));
       expect(proof).toEqual({ coverageText: 'no single failure can cost data', problem: null });
     });
@@ -128,7 +128,7 @@ describe('rejoin', () => {
 });
 
 describe('rejoin of an FE', () => {
-  it('tells it the other FEs, moves its metadata aside, and starts the same container', () => {
+  it('saves the list of the other FEs, moves its metadata aside, and starts the same container', () => {
     expect(operationsOf(brokenFe, FE)).toMatchObject([
       { kind: 'stop' },
       { kind: 'writeState', peers: [A, C] },
@@ -146,13 +146,13 @@ describe('rejoin of an FE', () => {
     expect(refusal(stopped(brokenFe, C, 'starrocks-fe'), FE)).toMatchSnapshot({ code: 'E_QUORUM' });
   });
 
-  it('is refused while one of the other followers has no room', () => {
+  it('is refused while the disk of another follower is full', () => {
     const disks = [{ path: META, free: 4 * GB, total: 100 * GB, access: 'writable' as const }];
     const world = withMachine(brokenFe, C, machine => ({ ...machine, disks }));
     expect(refusal(world, FE)).toMatchSnapshot({ code: 'E_QUORUM' });
   });
 
-  it('is refused without room for new metadata', () => {
+  it('is refused without disk space for new metadata', () => {
     const full = withDisk(brokenFe, { path: META, free: 4 * GB, total: 100 * GB });
     expect(refusal(full, FE)?.code).toBe('E_DISK_FULL');
     expect(refusal(full, FE, cluster([{}, { fe_conf: 'new' }, {}]))).toMatchSnapshot({ code: 'E_REJOIN' });
@@ -163,7 +163,7 @@ describe('rejoin of an FE', () => {
     expect(refusal(mounted, FE)).toMatchSnapshot({ code: 'E_REJOIN' });
   });
 
-  it('does not cut off the join that a killed run has begun', () => {
+  it('waits for a join that a killed run has begun, instead of interrupting it', () => {
     const joining = withMachine(withContainer(brokenFe, B, 'starrocks-fe', { state: 'running' }), B, machine => ({
       ...machine,
       fe: { ...machine.fe, state: { ...machine.fe.state, joining: true } },
@@ -190,12 +190,12 @@ describe('rejoin of a BE', () => {
     expect(refusal(world, BE, admitting)?.code).toBe(ONLY);
   });
 
-  it('is refused while nobody knows where else its tablets are', () => {
+  it('is refused while the other replicas of its tablets are unknown', () => {
     const world = withRows(brokenBe(), ({ other_replicas: _, ...rows }) => rows);
     expect(refusal(world, BE)).toMatchSnapshot({ code: ONLY });
   });
 
-  it('needs one other replica, on a BE that works', () => {
+  it('needs at least one other replica of each tablet on a healthy BE', () => {
     const without = (world: World) => stopped(world, C, 'starrocks-be');
     expect(story(three, without(brokenBe()), BE)).toEqual([[`rejoin starrocks-be on ${B}`]]);
     expect(refusal(without(brokenBe({ 'shop.tags': [C] })), BE)?.code).toBe(ONLY);
@@ -212,7 +212,7 @@ describe('rejoin of a BE', () => {
     expect(story(three, withBackends(world, C, reportedAfter('01:02')), BE)).toHaveLength(1);
   });
 
-  it('needs room for its tablets beside the old data', () => {
+  it('needs disk space for its tablets in addition to the old data', () => {
     const sized = withBackends(brokenBe(), B, { raw: { DataUsedCapacity: '40.000 GB' } });
     const free = (gigabytes: number, world = sized) =>
       withDisk(world, { path: STORAGE, free: gigabytes * GB, total: 100 * GB });
@@ -236,7 +236,7 @@ describe('rejoin of a BE', () => {
     expect(next(stopped(withUnhealthy(healthy, 7), C, 'starrocks-be'), BE)).toEqual({ kind: 'done' });
   });
 
-  it('is judged by the proof without the planner', () => {
+  it('fails the safety check if it would move aside data that no healthy BE has', () => {
     const steps = plannedSteps(three, brokenBe(), BE);
     const wrong = (world: World) => invariantViolations(three, { world, downMachines: {} }, steps);
     expect(wrong(brokenBe())).toEqual([]);

@@ -32,7 +32,7 @@ const request = (intent: PlannerIntent, more: Partial<RunRequest> = {}): RunRequ
 });
 
 describe('restart', () => {
-  it('takes every node once: BEs one by one, followers one by one, the live leader last', () => {
+  it('restarts every node once: BEs one by one, followers one by one, the current leader last', () => {
     expect(story(desired, withNewLeader(deployed(desired), '10.0.0.2'), request('restart'))).toEqual([
       ['restart starrocks-be on 10.0.0.1'],
       ['restart starrocks-be on 10.0.0.2'],
@@ -43,7 +43,7 @@ describe('restart', () => {
     ]);
   });
 
-  it('keeps to the chosen service of the chosen hosts, and restarts what is there, not what cluster.yaml says now', () => {
+  it('restarts only the selected service on the selected hosts, and applies no change of cluster.yaml', () => {
     const changed = cluster([{ be_conf: 'new' }, {}, {}]);
     const wanted = request('restart', { hosts: new Set(['10.0.0.1']), service: 'starrocks-be' });
     const { waves } = makePlan(changed, deployed(desired), wanted);
@@ -58,17 +58,20 @@ describe('restart', () => {
     expect(story(desired, world, wanted)).toEqual([['E_GATE']]);
   });
 
-  it.each(['restart', 'reboot'] as const)('%s names the outage where the third follower never joined', intent => {
-    const never = { alive: false, join: false, last_heartbeat: null };
-    const world = withFrontends(
-      stopped(deployed(desired), '10.0.0.3', 'starrocks-fe'),
-      host => host === '10.0.0.3',
-      never,
-    );
-    const service = intent === 'restart' ? 'starrocks-fe' : null;
-    const wanted = request(intent, { hosts: new Set(['10.0.0.2']), service });
-    expect(story(desired, world, wanted).at(-1)).toEqual(['E_OUTAGE']);
-  });
+  it.each(['restart', 'reboot'] as const)(
+    '%s of a follower is refused as an outage if the third follower never joined',
+    intent => {
+      const never = { alive: false, join: false, last_heartbeat: null };
+      const world = withFrontends(
+        stopped(deployed(desired), '10.0.0.3', 'starrocks-fe'),
+        host => host === '10.0.0.3',
+        never,
+      );
+      const service = intent === 'restart' ? 'starrocks-fe' : null;
+      const wanted = request(intent, { hosts: new Set(['10.0.0.2']), service });
+      expect(story(desired, world, wanted).at(-1)).toEqual(['E_OUTAGE']);
+    },
+  );
 
   it('refuses the only FE without allow_outage', () => {
     const one = cluster([{}], { default_replication_num: 1 });
@@ -77,7 +80,7 @@ describe('restart', () => {
 });
 
 describe('register', () => {
-  it('adds what runs and has no row, and restarts nobody', () => {
+  it('adds a running node that is not registered in StarRocks, and restarts nothing', () => {
     const world = withoutBackends(deployed(desired), '10.0.0.2');
     expect(story(desired, world, request('register'))).toEqual([['register starrocks-be on 10.0.0.2']]);
   });
@@ -95,24 +98,24 @@ describe('register', () => {
     expect(statements).toEqual(['addFollower', 'addObserver', 'addBackend', 'addBackend']);
   });
 
-  it('has nothing to do where every node has a row, whatever else differs', () => {
+  it('does nothing if every node is registered, whatever else differs', () => {
     expect(story(cluster([{ be_conf: 'new' }, {}, {}]), deployed(desired), request('register'))).toEqual([]);
   });
 });
 
-describe('a BE that holds nothing', () => {
+describe('a BE without tablets that is no longer in cluster.yaml', () => {
   const four = cluster([{}, {}, {}, { fe: null }]);
   const world = (change: Partial<BackendRow>): World =>
     withBackends(meets(desired, deployed(four)), '10.0.0.4', { tablet_num: 0, ...change });
 
-  it('is dropped when it is dead, and the proof of the plan agrees', () => {
+  it('is dropped when it is dead, and the plan passes the safety check', () => {
     const dead = world({ alive: false });
     expect(story(desired, dead, request('drop'))).toEqual([['drop starrocks-be on 10.0.0.4']]);
     const plan = makePlan(desired, dead, request('drop'));
     expect(provePlan(desired, dead, request('drop'), plan).problem).toBeNull();
   });
 
-  it('is not dropped while it runs undrained: tablets could come to it meanwhile', () => {
+  it('is not dropped while it runs and is not decommissioned, because it could still get tablets', () => {
     expect(story(desired, world({ alive: true, system_decommissioned: false }), request('drop'))).toEqual([
       ['E_STILL_RUNS'],
     ]);
@@ -129,14 +132,14 @@ describe('drop', () => {
     );
   const left = (): World => meets(desired, deployed(four));
 
-  it('drops the rows that cluster.yaml does not name, the FE first', () => {
+  it('drops the nodes that cluster.yaml does not list, the FE first', () => {
     expect(story(desired, dead(left()), request('drop'))).toEqual([
       ['drop starrocks-fe on 10.0.0.4'],
       ['drop starrocks-be on 10.0.0.4'],
     ]);
   });
 
-  it('does not count followers that never joined', () => {
+  it('does not count followers that never joined when it checks the majority', () => {
     const five = cluster([{}, {}, {}, {}, {}]);
     const never = (host: string) => host === '10.0.0.3' || host === '10.0.0.5';
     const world = withFrontends(dead(meets(desired, deployed(five))), never, {
@@ -149,7 +152,7 @@ describe('drop', () => {
     ]);
   });
 
-  it('refuses a declared host, and says what to do', () => {
+  it('refuses a host that is still in cluster.yaml, and says to remove it there first', () => {
     const { problems, waves } = makePlan(desired, dead(left()), request('drop', { hosts: new Set(['10.0.0.2']) }));
     expect([waves, problems.map(problem => [problem.code, problem.hint])]).toEqual([
       [],
@@ -183,7 +186,7 @@ describe('drop', () => {
 });
 
 describe('stop', () => {
-  it('stops a whole cluster: BEs, the FEs that the leader can spare, the leader, and its last follower', () => {
+  it('stops a whole cluster in order: BEs, spare followers, then the leader and its last follower', () => {
     expect(story(desired, withNewLeader(deployed(desired), '10.0.0.3'), request('stop'))).toEqual([
       ['stop starrocks-be on 10.0.0.1', 'stop starrocks-be on 10.0.0.2', 'stop starrocks-be on 10.0.0.3'],
       ['stop starrocks-fe on 10.0.0.2'],
@@ -215,7 +218,7 @@ describe('stop', () => {
 });
 
 describe('start', () => {
-  it('starts all FEs together when no leader answers, then the BEs, with what they had', () => {
+  it('starts all FEs together when no leader answers, then the BEs, with their old settings', () => {
     let world = deployed(desired);
     for (const address of ['10.0.0.1', '10.0.0.2', '10.0.0.3']) {
       for (const service of ['starrocks-be', 'starrocks-fe']) world = stopped(world, address, service);
@@ -231,7 +234,7 @@ describe('start', () => {
     expect(new Set(kinds)).toEqual(new Set(['restart']));
   });
 
-  it('leaves alone what runs', () => {
+  it('does nothing to nodes that already run', () => {
     expect(story(desired, deployed(desired), request('start'))).toEqual([]);
   });
 });

@@ -61,7 +61,7 @@ const told = (to: Compiled, world: World): string[] =>
   planOf(to, world).waves.flatMap(({ steps }) => steps.map(({ action, reason }) => `${action}: ${reason}`));
 const byHand = (to: Compiled, world: World) => manuallyChangedSettingWarnings(readOnlyView(to.desired.cluster, world));
 
-describe('a declared value that differs in the running nodes', () => {
+describe('a setting whose value in the running nodes differs from cluster.yaml', () => {
   const world = meets(declared, [shows('max_running_txn_num_per_db', '5000')]);
 
   it('is set back without a restart, whatever fails meanwhile', () => {
@@ -72,13 +72,13 @@ describe('a declared value that differs in the running nodes', () => {
     ).toBeNull();
   });
 
-  it('is drift also if it is the default, as in an adopted container that has restarted', () => {
+  it('is set back also if the running value is the default of StarRocks', () => {
     const to = new Compiled('defaults: { be_conf: { streaming_load_max_mb: 10240 } }\n');
     const shown = shows('streaming_load_max_mb', '102400', { defaultValue: '102400' });
     expect(told(to, meets(to, [shown], { kind: 'be' }))[0]).toBe('set: streaming_load_max_mb 102400 → 10240');
   });
 
-  it('is left to a restart if it would delete data at once', () => {
+  it('is not set live if the declared value would delete data at once', () => {
     const to = withFeConf('catalog_trash_expire_second: 60');
     const { waves, postponed } = planOf(to, meets(to, [shows('catalog_trash_expire_second', '999999')]));
     expect(waves).toEqual([]);
@@ -96,11 +96,11 @@ describe('a declared value that differs in the running nodes', () => {
   });
 });
 
-describe('a running value without a line', () => {
+describe('a setting that was changed at runtime and is not in cluster.yaml', () => {
   const shown = [shows('max_routine_load_task_num_per_be', '64')];
   const toKeep = 'To keep it, write `max_routine_load_task_num_per_be: 64` under `fe_conf` in cluster.yaml.';
 
-  it('stays, and is named once with the line that keeps it', () => {
+  it('is left alone, and one warning shows the cluster.yaml line that would keep it', () => {
     const world = meets(declared, shown);
     expect(told(declared, world)).toEqual([]);
     expect(byHand(declared, world)).toMatchObject([
@@ -122,11 +122,11 @@ describe('a running value without a line', () => {
     expect(byHand(to, worldAfter)).toEqual([]);
   });
 
-  it('is the default of a patch that we do not know, if nobody has changed it since the start of the FE', () => {
+  it('is not reported as drift if the FE has logged no change of it since its start', () => {
     expect(meets(declared, shown, { logged: ['qe_slow_log_ms'] }).setting_drift).toEqual({});
   });
 
-  it('is named if it was changed under its old name', () => {
+  it('is reported also if it was changed under its old name', () => {
     const renamed = [shows('tablet_sched_disable_balance', 'true', { aliases: ['disable_balance'] })];
     expect(byHand(declared, meets(declared, renamed, { logged: ['disable_balance'] }))).toHaveLength(1);
   });
@@ -134,7 +134,7 @@ describe('a running value without a line', () => {
   it.each([
     ['keeps no list of changes', '', null],
     ['logs no changes', 'sys_log_level: WARN, ', []],
-  ])('is no warning if the FE %s, but a plan that restarts the FE names it', (_, line, logged) => {
+  ])('causes no warning if the FE %s, but a plan that restarts the FE names it', (_, line, logged) => {
     const [from, to] = [withFeConf(`${line}qe_max_connection: 1000`), withFeConf(`${line}qe_max_connection: 2000`)];
     const world = meets(to, shown, { from, logged });
     expect(byHand(to, world)).toEqual([]);
@@ -143,7 +143,7 @@ describe('a running value without a line', () => {
     );
   });
 
-  it('is not shown if it is a secret', () => {
+  it('is reported without its value if it is a secret', () => {
     const [found] = byHand(declared, meets(declared, [shows('authentication_ldap_simple_bind_root_pwd', 'hunter2')]));
     expect(found?.expected).toContain('authentication_ldap_simple_bind_root_pwd');
     expect(JSON.stringify(found)).not.toContain('hunter2');
@@ -165,11 +165,11 @@ it.each([
   ],
   ['a line of the compiler that waits for a restart', '', shows('drop_backend_after_decommission', 'true')],
   ['a value that the FE adjusts itself', '', shows('publish_version_max_threads', '7')],
-])('%s is no drift', (_, lines, shown) => {
+])('%s is not reported as setting drift', (_, lines, shown) => {
   expect(meets(withFeConf(lines), [shown]).setting_drift).toEqual({});
 });
 
-it('a run names the nodes whose running values it has not seen', () => {
+it('a run names the nodes whose runtime settings it could not read', () => {
   const world = {
     ...meets(declared, []),
     setting_drift: { '192.168.1.11/starrocks-be': unknownWithReason('no FE answers') },

@@ -30,7 +30,7 @@ const steps = (world: World, of = desired) => simulateRun(of, world, everything)
 const refusals = (world: World, of = desired) => simulateRun(of, world, everything).problems.map(one => one.message);
 
 describe('a cluster on object storage', () => {
-  it('is founded after a test that its storage can be written, and then gets its volume', () => {
+  it('is created after a write test of the storage, and then gets its storage volume', () => {
     const all = steps(emptyWorld(desired));
     const found = all.find(({ action }) => action === 'found');
     expect(found?.operations.map(({ kind }) => kind)).toEqual(['tryVolume', 'activate']);
@@ -41,11 +41,11 @@ describe('a cluster on object storage', () => {
     ]);
   });
 
-  it('has nothing left to do then', () => {
+  it('has an empty plan once it is deployed', () => {
     expect(steps(deployed(desired))).toEqual([]);
   });
 
-  it('gets other properties and secrets by SQL alone', () => {
+  it('gets changed volume properties and secrets by SQL alone', () => {
     const world = withRows(deployed(desired), rows => ({
       ...rows,
       volume: { name: 'mine', location: 's3://lake/a', is_default: true, is_up_to_date: false },
@@ -58,20 +58,20 @@ describe('a cluster on object storage', () => {
     expect(steps(world)).toEqual([]);
   });
 
-  it('keeps its location', () => {
+  it('refuses a change of its storage location', () => {
     const moved = lake(['a', 'a', 'a'], { shared_data: { ...shared_data, location: 's3://lake/b' } });
     expect(refusals(meets(moved, deployed(desired)), moved)).toEqual([
       'The cluster keeps its data in s3://lake/a, but cluster.yaml says s3://lake/b.',
     ]);
   });
 
-  it('cannot come from BEs, nor go back to them', () => {
+  it('cannot be converted from or to a cluster that keeps its data on BEs', () => {
     const { shared_data: _, ...onBes } = desired;
     expect(refusals(deployed(desired), onBes)).toEqual([expect.stringContaining('has no `shared_data`')]);
     expect(refusals(deployed(onBes))).toEqual([expect.stringContaining('keeps its data on BEs')]);
   });
 
-  it('restarts one of three compute nodes at a time, and the only one with an outage', () => {
+  it('restarts compute nodes one at a time, and counts the restart of the only one as an outage', () => {
     const changed = lake(['b', 'b', 'b']);
     expect(story(changed, meets(changed, deployed(desired))).slice(1)).toEqual(
       [1, 2, 3].map(host => [`restart starrocks-cn on 10.0.0.${host}`]),
@@ -82,7 +82,7 @@ describe('a cluster on object storage', () => {
     ]);
   });
 
-  it('changes no node of its release before both images of the metadata are new on every FE', () => {
+  it('upgrades no node until every FE has new checkpoints of both the FE and the storage metadata', () => {
     const newer = lake(['a', 'a', 'a'], { version: '3.4.10' });
     const old = withImages(deployed(desired), 7, 5);
     const images = { before: { '10.0.0.1': [7, 5], '10.0.0.2': [7, 5], '10.0.0.3': [7, 5] } };

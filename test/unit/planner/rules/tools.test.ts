@@ -36,7 +36,7 @@ const watched = (tools = '', sketches = three) => cluster([...sketches, { fe: nu
 const each = (verb: string, host = 4) =>
   ['prometheus', 'alertmanager', 'grafana'].map(one => [`${verb} starrocks-${one} on 10.0.0.${host}`]);
 
-describe('the monitoring', () => {
+describe('the monitoring stack', () => {
   it('starts after every step of the cluster', () => {
     const titles = story(watched(), emptyWorld(watched()));
     expect(titles.slice(-3)).toEqual(each('start'));
@@ -57,13 +57,13 @@ describe('the monitoring', () => {
     ]);
   });
 
-  it('gets its files and its image right before it starts', () => {
+  it('gets its files uploaded and its image pulled right before it starts', () => {
     const [first, second] = plannedSteps(watched(), meets(watched(), deployed(cluster(three))));
     expect(first?.operations.map(({ kind }) => kind)).toEqual(['stage', 'pull', 'activate']);
     expect(second?.operations.map(({ kind }) => kind)).toEqual(['pull', 'activate']);
   });
 
-  it('starts again if somebody has stopped it, but not while Docker does so', () => {
+  it('is started again if somebody has stopped it, but not while Docker is restarting it', () => {
     const still = stopped(deployed(watched()), '10.0.0.4', 'starrocks-grafana');
     expect(story(watched(), still)).toEqual([['start starrocks-grafana on 10.0.0.4']]);
     const crashes = withContainer(still, '10.0.0.4', 'starrocks-grafana', { state: 'restarting', restarts: 9 });
@@ -81,7 +81,7 @@ describe('the monitoring', () => {
     expect(steps[0]?.operations.map(({ kind }) => kind)).toEqual(['stage', 'refresh']);
   });
 
-  it('moves to another machine: it starts there first, and its old data stays', () => {
+  it('starts on its new machine before it is removed from the old one, where its data stays', () => {
     const moved = cluster([{ tools: '' }, {}, {}, { fe: null, be: 0 }]);
     const steps = plannedSteps(moved, deployed(watched()));
     expect(steps.map(stepTitle).slice(-6)).toEqual([...each('start', 1).flat(), ...each('remove').flat()]);
@@ -89,14 +89,14 @@ describe('the monitoring', () => {
     expect(steps.at(-1)?.operations.map(({ kind }) => kind)).toEqual(['stop', 'removeContainer', 'retire']);
   });
 
-  it('leaves with its machine', () => {
+  it('is removed when its machine is removed from cluster.yaml', () => {
     const was = cluster([...three, { fe: null, tools: '' }]);
     const titles = story(cluster(three), becomes(cluster(three), was)).flat();
     expect(titles).toEqual(expect.arrayContaining(each('remove').flat()));
     expect(story(cluster(three), becomes(cluster(three), watched()))).toEqual(each('remove'));
   });
 
-  it('does not wait for a drain, which may take days', () => {
+  it('is deployed without waiting for a BE decommission, which may take days', () => {
     const now = cluster([{ tools: '' }, {}, {}]);
     const { waves } = makePlan(now, becomes(now, cluster([...three, { fe: null }])), everything);
     const late = waves.filter(wave => wave.isLeftToLaterRun).flatMap(wave => wave.steps.map(stepTitle));
@@ -104,7 +104,7 @@ describe('the monitoring', () => {
     expect(waves.flatMap(wave => wave.steps.map(stepTitle))).toEqual(expect.arrayContaining(each('start', 1).flat()));
   });
 
-  it('is touched only if it is chosen, and never in maintenance', () => {
+  it('is changed only if the run selects it, and never on a machine in maintenance', () => {
     const world = deployed(watched());
     const of = (request: Partial<RunRequest>) =>
       plannedSteps(watched('x'), world, { ...everything, ...request }).map(stepTitle);
@@ -115,7 +115,7 @@ describe('the monitoring', () => {
     expect(story(resting, { ...world, hosts: away })).toEqual([]);
   });
 
-  it('keeps nobody from a deploy if its machine has no Docker, unless another cluster owns that machine', () => {
+  it('does not block a deploy if its machine has no Docker, but does if another cluster owns the machine', () => {
     const fresh = meets(watched(), deployed(cluster(three)));
     const without = withMachine(fresh, '10.0.0.4', machine => ({
       ...machine,
@@ -127,7 +127,7 @@ describe('the monitoring', () => {
     expect(story(watched(), foreign)).toEqual([['E_OTHER_CLUSTER']]);
   });
 
-  it('does not keep its machine from a reboot', () => {
+  it('does not block a reboot of its machine', () => {
     const reboot: RunRequest = { hosts: new Set(['10.0.0.4']), service: null, intent: 'reboot' };
     const steps = plannedSteps(watched(), deployed(watched()), reboot);
     expect(steps.filter(step => step.action === 'reboot').map(stepTitle)).toEqual(['reboot 10.0.0.4']);
@@ -136,7 +136,7 @@ describe('the monitoring', () => {
     ).toBeNull();
   });
 
-  it('comes up whatever fails on the way, and endangers no node', () => {
+  it('is deployed without endangering a node, even with one failure at any moment', () => {
     const found = exploreStates(watched('x'), deployed(watched()), everything, { maxFaults: 1, maxStates: 50_000 });
     expect(found).toMatchObject({ counterexample: null, exhaustive: true });
     expect(found.checkedStates).toBeGreaterThan(100);
@@ -146,7 +146,7 @@ describe('the monitoring', () => {
 const nextStep = (desired: ClusterJson, world: World, memory: Partial<RunProgress> = {}) =>
   decideNext({ ...readOnlyView(desired, world), progress: { ...initialRunProgress(world), ...memory } });
 
-describe('the proxies of clients', () => {
+describe('the HAProxy instances for clients', () => {
   const proxied = (first = '', second = first) => cluster([{ proxy: first }, { proxy: second }, {}]);
   const one = (verb: string, host: number) => `${verb} starrocks-haproxy on 10.0.0.${host}`;
 
@@ -158,7 +158,7 @@ describe('the proxies of clients', () => {
     expect(story(proxied('x'), deployed(proxied())).slice(-2)).toEqual([[one('replace', 1)], [one('replace', 2)]]);
   });
 
-  it('are left alone while one that was replaced does not answer', () => {
+  it('are not replaced further while an already replaced instance does not answer', () => {
     const half = withContainer(deployed(proxied()), '10.0.0.2', 'starrocks-haproxy', { digest: 'older' });
     expect(nextStep(proxied(), half)).toMatchObject({ kind: 'wave', title: 'replace the proxy of clients' });
     const silent = { ...half, node_answers: { ...half.node_answers, '10.0.0.1/starrocks-haproxy': knownValue(false) } };
@@ -172,7 +172,7 @@ describe('the proxies of clients', () => {
     expect(nextStep(proxied(), lost, { given_up_work: ['10.0.0.1/starrocks-haproxy'] }).kind).toBe('done');
   });
 
-  it('leave after those that take their clients have started, and their data stays', () => {
+  it('are removed only after their replacements have started, and their data stays', () => {
     const was = cluster([{}, { proxy: '' }, {}]);
     const now = cluster([{ proxy: '' }, {}, {}]);
     const steps = plannedSteps(now, becomes(now, was));
@@ -181,7 +181,7 @@ describe('the proxies of clients', () => {
     expect(story(cluster(three), becomes(cluster(three), was)).at(-1)).toEqual([one('remove', 2)]);
   });
 
-  it('stay while one that is to take their clients does not answer', () => {
+  it('are not removed while an instance that should take over their clients does not answer', () => {
     const now = cluster([{ proxy: '' }, {}, {}]);
     const world = becomes(now, proxied());
     const done = { given_up_work: ['the proxy of clients answers'] };
@@ -194,7 +194,7 @@ describe('the proxies of clients', () => {
   });
 });
 
-describe('the address that moves', () => {
+describe('the virtual IP of keepalived', () => {
   const front = (proxy = '', keepalived = ''): HostSketch => ({ fe: null, be: 0, proxy, keepalived });
   const behind = (...fronts: HostSketch[]) => cluster([...three, ...fronts]);
   const usual = behind(front(), front());
@@ -204,7 +204,7 @@ describe('the address that moves', () => {
     node_answers: { ...world.node_answers, '10.0.0.5/starrocks-keepalived': knownValue(false) },
   });
 
-  it('moves once: the machine that has it is changed last', () => {
+  it('moves only once in a rollout: the machine that holds it is changed last', () => {
     expect(titles(behind(front('x'), front('x')), holding(deployed(usual), '10.0.0.4'))).toEqual([
       'replace starrocks-haproxy on 10.0.0.5',
       'replace starrocks-haproxy on 10.0.0.4',
@@ -214,14 +214,14 @@ describe('the address that moves', () => {
   it.each([
     ['HAProxy', front('x')],
     ['keepalived', front('', 'x')],
-  ])('keeps its %s while no other machine could take it', (_, changed) => {
+  ])('blocks replacing %s on its machine while no other machine could take the address over', (_, changed) => {
     const [desired, world] = [behind(changed, front()), holding(deployed(usual), '10.0.0.4')];
     const waited = { given_up_work: ['the proxy of clients answers'] };
     expect(nextStep(desired, world, waited)).toMatchObject({ title: 'replace the proxy of clients' });
     expect(nextStep(desired, cannotTakeIt(world), waited)).not.toMatchObject({ title: 'replace the proxy of clients' });
   });
 
-  it('waits for the other machine without a step that the plan did not have', () => {
+  it('makes the run wait for the standby machine, without adding an unplanned step', () => {
     const [desired, world] = [behind(front('x'), front()), cannotTakeIt(deployed(usual))];
     expect(nextStep(desired, world)).toMatchObject({ kind: 'wait', hosts_to_observe: ['10.0.0.5'] });
     // The only proxy that works must still learn of new FEs.
@@ -229,7 +229,7 @@ describe('the address that moves', () => {
     expect(nextStep(desired, world, waited)).toMatchObject({ title: 'refresh files without a restart' });
   });
 
-  it('gets a further machine only when the others know it', () => {
+  it('gets a new standby machine only after the files of the existing machines are updated', () => {
     const grown = behind(front(), front(), front());
     const older = withMachine(meets(grown, deployed(usual)), '10.0.0.4', machine => ({
       ...machine,
@@ -242,7 +242,7 @@ describe('the address that moves', () => {
     ]);
   });
 
-  it('leaves a machine after HAProxy has closed its connections there', () => {
+  it('is removed from a machine only after HAProxy has been removed there', () => {
     const was = behind(front(), front(), front());
     const listed = withMachine(becomes(usual, was), '10.0.0.6', machine => ({
       ...machine,
@@ -254,7 +254,7 @@ describe('the address that moves', () => {
     ]);
   });
 
-  it('holds a reboot back until the other machine could take it', () => {
+  it('delays a reboot until the other machine could take the address over', () => {
     const world = deployed(usual);
     const request: RunRequest = { hosts: new Set(['10.0.0.4', '10.0.0.5']), service: null, intent: 'reboot' };
     const due = withMachine(world, '10.0.0.4', machine => ({ ...machine, reboot: 'due' }));

@@ -42,11 +42,14 @@ describe.each([
   ['has no room', withoutRoom(three, running, C), 'E_DISK_FULL'],
   ['has a wrong clock', withWrongClock(running, C), 'E_CLOCK'],
 ])('an FE that %s', (_, world, code) => {
-  it.each(['restart', 'reboot', 'stop'] as const)('does not count for the majority of a %s', intent => {
-    expect(codesOf(three, world, only(intent, B))).toEqual(['E_GATE']);
-  });
+  it.each(['restart', 'reboot', 'stop'] as const)(
+    'does not count towards the majority during a %s of another FE',
+    intent => {
+      expect(codesOf(three, world, only(intent, B))).toEqual(['E_GATE']);
+    },
+  );
 
-  it('does not count for the majority of a deploy', () => {
+  it('does not count towards the majority during a deploy', () => {
     const desired = cluster([{}, { fe_conf: 'x' }, {}]);
     expect(codesOf(desired, meets(desired, world), only('converge', B))).toEqual(['E_GATE']);
   });
@@ -66,11 +69,11 @@ describe.each([
     ]);
   });
 
-  it('keeps no BE from restarting', () => {
+  it('does not block the restart of BEs', () => {
     expect(codesOf(three, world, { ...everything, intent: 'restart', service: 'starrocks-be' })).toEqual([]);
   });
 
-  it('is known to the proof', () => {
+  it('makes the safety check reject a restart of that FE or of another follower', () => {
     expect([B, C].flatMap(host => violationsOf(world, only('restart', host)))).toEqual([
       expect.stringContaining('the majority rests on followers that fail a health check'),
       expect.stringContaining('an FE stops that could not start again'),
@@ -78,12 +81,12 @@ describe.each([
   });
 });
 
-describe('two FEs without room', () => {
+describe('two of three FEs with full disks', () => {
   const full = (desired: ClusterJson): World =>
     withoutRoom(desired, withoutRoom(desired, meets(desired, running), B), C);
   const moved = cluster([{ fe_conf: 'x' }, { meta: '/data1' }, { meta: '/data1' }]);
 
-  it('are named by the gate of the third', () => {
+  it('block a restart of the third FE, and the error names them', () => {
     expect(makePlan(three, full(three), only('restart', A)).problems).toMatchSnapshot([{ code: 'E_GATE', host: A }]);
   });
 
@@ -101,14 +104,14 @@ describe('two FEs without room', () => {
     expect([plan.problems, provePlan(moved, full(moved), everything, plan).problem]).toEqual([[], null]);
   });
 
-  it('are not restarted on their old disk only because cluster.yaml names a new one', () => {
+  it('are refused a restart on their full disk, even if cluster.yaml names a new disk', () => {
     for (const intent of ['restart', 'reboot'] as const)
       expect(codesOf(moved, full(moved), only(intent, B))).toEqual(['E_CANNOT_START']);
   });
 });
 
-describe('an FE that is far behind', () => {
-  it('is waited for before another one stops', () => {
+describe('an FE that lags far behind the leader', () => {
+  it('must catch up before another FE is stopped', () => {
     const world = farBehind(running, C);
     const v = buildView({ desired: three, world, request: only('restart', B), progress: initialRunProgress(world) });
     expect(decideNext(v)).toMatchObject({ kind: 'wait', hosts_to_observe: [C] });
@@ -126,7 +129,7 @@ describe('an FE that is far behind', () => {
   });
 });
 
-describe('a BE that runs, while its machine shows an older copy of its data', () => {
+describe('a running BE whose data folder may be an outdated copy', () => {
   it('is not restarted', () => {
     const doubtful = [{ path: '/data1/be', evidence: 'stamp', epoch_seconds: 100 }] as const;
     const be = {

@@ -100,7 +100,7 @@ function halfway(desired: typeof newer, world: World, until: (step: Step) => boo
 describe('an upgrade', () => {
   const noted = [1, 2, 3].map(at => `save the tablet balancing settings on 10.0.0.${at}`);
 
-  it('takes BEs, then followers, then the leader, with balancing off from before the first to after the last', () => {
+  it('goes through BEs, followers and then the leader, with tablet balancing off throughout', () => {
     expect(story(newer, running)).toEqual([
       ['prepare 10.0.0.1', 'prepare 10.0.0.2', 'prepare 10.0.0.3'],
       ['write the metadata as an image'],
@@ -120,7 +120,7 @@ describe('an upgrade', () => {
     ]);
   });
 
-  it('writes down how the switches were, on every FE, and leaves them so at its end', () => {
+  it('saves the tablet balancing settings on every FE, and restores them at the end', () => {
     const world = withSwitches(running, usual);
     const written = operations(world).filter(one => one.kind === 'writeSwitches');
     expect(written.slice(0, 3).map(one => one.switches)).toEqual([usual, usual, usual]);
@@ -143,7 +143,7 @@ describe('an upgrade', () => {
     expect(fes[0]?.reason).toBe('3.3.18 becomes 3.4.10');
   });
 
-  it('touches no node before the new image of the metadata is on every FE', () => {
+  it('touches no node before every FE has the new metadata checkpoint', () => {
     const images = { before: { '10.0.0.1': [7], '10.0.0.2': [7], '10.0.0.3': [7] } };
     const progress = { started_nodes: {}, unhealthy_tablets_before: 0, images_before_checkpoint: images };
     const image = (world: World, address: string, number: number) =>
@@ -163,7 +163,7 @@ describe('an upgrade', () => {
     });
   });
 
-  it('tries one BE first, however many may be away', () => {
+  it('upgrades a single BE first, even if replication allows several to be down', () => {
     const many = (version: string) =>
       cluster(
         Array.from({ length: 6 }, () => ({})),
@@ -176,7 +176,7 @@ describe('an upgrade', () => {
     expect(widths).toEqual([1, 2, 2, 1]);
   });
 
-  it('lets tablets be repaired, and nothing else move, before the next BE is touched', () => {
+  it('allows tablet repair, but no balancing, before the next BE is upgraded', () => {
     const half = withSaved(
       halfway(newer, running, step => step.host === '10.0.0.2' && step.action === 'upgrade'),
       usual,
@@ -202,7 +202,7 @@ describe('an upgrade', () => {
     });
   });
 
-  it('touches no further BE while more tablets are unwhole than before the first of its runs', () => {
+  it('touches no further BE while more tablets are unhealthy than before the upgrade began', () => {
     const started = withSaved(
       halfway(newer, running, step => step.host === '10.0.0.2' && step.action === 'upgrade'),
       usual,
@@ -220,7 +220,7 @@ describe('an upgrade', () => {
     });
   });
 
-  it('is finished by the next run, which brings back what the first one wrote down', () => {
+  it('is finished by the next run, which restores the balancing settings that the killed run saved', () => {
     const killed = withSaved(withSwitches(running, none), usual);
     expect(
       operations(killed)
@@ -230,12 +230,12 @@ describe('an upgrade', () => {
     expect(switched(killed).at(-1)).toEqual(usual);
   });
 
-  it('brings the switches back when a run was killed right at its end', () => {
+  it('restores the balancing settings if a run was killed right before its end', () => {
     const killed = withSaved(withSwitches(deployed(newer), none), usual);
     expect(story(newer, killed)).toEqual([['restore tablet balancing'], noted]);
   });
 
-  it('brings them back before the next restart, which waits for tablets that are repaired only then', () => {
+  it('restores the balancing settings of a killed run before the next restart, which needs tablet repair', () => {
     const changed = cluster([{ be_conf: 'x' }, {}, {}], { version: newer.version });
     const killed = withSaved(withSwitches(deployed(newer), none), usual);
     expect(story(changed, killed).slice(1)).toEqual([
@@ -245,13 +245,13 @@ describe('an upgrade', () => {
     ]);
   });
 
-  it('that was broken off waits for a leader before it brings the switches back, and forgets nothing meanwhile', () => {
+  it('that was interrupted waits for a leader before it restores balancing, and keeps the saved settings', () => {
     const killed = { ...withSaved(running, usual), cluster: unknownWithReason('an election'), upgrade_overrides: {} };
     expect(rebalancing(killed)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });
     expect(rebalancing({ ...killed, ...withSaved(running, usual), upgrade_overrides: {} })).toEqual({ kind: 'done' });
   });
 
-  it('that was broken off keeps what it wrote down beside an FE that runs and does not say how it balances', () => {
+  it('that was interrupted keeps the saved settings of a running FE that does not report its balancing settings', () => {
     const world = withSaved(withSwitches(running, usual), usual);
     const { '10.0.0.3': _silent, ...switches } = world.upgrade_overrides;
     const forgets = (at: World) => {
@@ -266,7 +266,7 @@ describe('an upgrade', () => {
     ]);
   });
 
-  it('touches no node beside an FE that runs and does not say how it balances', () => {
+  it('touches no node while a running FE does not report its balancing settings', () => {
     const { waves } = simulateRun(newer, running, everything);
     const rolling =
       waves.find(wave => wave.steps.some(step => step.service === 'starrocks-be'))?.worldBefore ?? running;
@@ -282,7 +282,7 @@ describe('an upgrade', () => {
     });
   });
 
-  it('starts an FE that is down as it was, until its turn comes', () => {
+  it('first starts a stopped FE on its old release, and upgrades it in its turn', () => {
     const world = stopped(running, '10.0.0.2', 'starrocks-fe');
     const titles = story(newer, world).flat();
     expect(titles.indexOf('start starrocks-fe on 10.0.0.2')).toBeLessThan(
@@ -295,7 +295,7 @@ describe('an upgrade', () => {
     expect(titles).toContain('upgrade starrocks-fe on 10.0.0.2');
   });
 
-  it('of a cluster that stands still starts it as it was first, all FEs together', () => {
+  it('of a stopped cluster first starts all FEs together on the old release', () => {
     const off = [1, 2, 3].reduce(
       (at, host) => stopped(stopped(at, `10.0.0.${host}`, 'starrocks-fe'), `10.0.0.${host}`, 'starrocks-be'),
       running,
@@ -311,7 +311,7 @@ describe('an upgrade', () => {
     expect(waves.flatMap(wave => wave.steps).filter(step => step.action === 'upgrade')).toHaveLength(6);
   });
 
-  it('takes one FE that has just ended, and that Docker still calls healthy, for no moved port', () => {
+  it('does not mistake an FE that has just exited, and is still healthy in Docker, for a changed FE port', () => {
     const ended = { ...running, node_answers: { ...running.node_answers, '10.0.0.1/starrocks-fe': knownValue(false) } };
     expect(codes(newer, ended)).not.toContain('E_FE_PORT_MOVED');
     const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, knownValue(false)] as const);
@@ -323,7 +323,7 @@ describe('an upgrade', () => {
     expect(codes(newer, moved)).toContain('E_FE_PORT_MOVED');
   });
 
-  it('takes FEs that have just lost their majority, and still listen on their ports, for no moved port', () => {
+  it('does not mistake FEs that have just lost their majority, and still listen, for a changed FE port', () => {
     const listeners = [{ port: 9030, owner: 'java (7)', service: 'starrocks-fe' }];
     const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, knownValue(false)] as const);
     const led = [1, 2, 3].reduce(
@@ -334,7 +334,7 @@ describe('an upgrade', () => {
     expect(codes(newer, lost)).not.toContain('E_FE_PORT_MOVED');
   });
 
-  it('without a majority to spare takes the outage that cluster.yaml allows', () => {
+  it('of a single FE is postponed unless cluster.yaml allows an outage', () => {
     const alone = (version: string, policy = {}) => cluster([{}], { version, default_replication_num: 1, ...policy });
     expect(story(alone('3.4.10'), meets(alone('3.4.10'), deployed(alone('3.3.18'))))).toEqual([
       ['later: E_OUTAGE 10.0.0.1', 'later: E_OUTAGE 10.0.0.1'],
@@ -345,7 +345,7 @@ describe('an upgrade', () => {
 });
 
 describe('a downgrade', () => {
-  it('takes followers, the leader, then BEs', () => {
+  it('goes through the followers, then the leader, then the BEs', () => {
     const titles = story(three, meets(three, deployed(newer)))
       .flat()
       .filter(title => title.startsWith('downgrade'));
@@ -355,7 +355,7 @@ describe('a downgrade', () => {
     ]);
   });
 
-  it('is what a revert in the middle of an upgrade is: of those that were upgraded', () => {
+  it('after a revert in the middle of an upgrade touches only the nodes that were upgraded', () => {
     const half = halfway(
       newer,
       running,
@@ -373,7 +373,7 @@ describe('a downgrade', () => {
   });
 });
 
-describe('an upgrade that begins below the floor of its own way back', () => {
+describe('a half-done upgrade from a release that is too old to downgrade to', () => {
   const at = (version: string) => cluster([{}, {}, {}], { version });
   const [old, wanted, between] = [at('3.5.6'), at('4.0.16'), at('3.5.12')];
   const begun = (service: 'starrocks-be' | 'starrocks-fe') =>
@@ -387,12 +387,12 @@ describe('an upgrade that begins below the floor of its own way back', () => {
       .flat()
       .filter(title => /^(up|down)grade/.test(title));
 
-  it('can be taken back while only BEs have changed', () => {
+  it('can be reverted while only BEs have been upgraded', () => {
     expect(codes(old, meets(old, begun('starrocks-be')))).toEqual([]);
     expect(changes(old, begun('starrocks-be'))).toEqual([1, 2].map(one => `downgrade starrocks-be on 10.0.0.${one}`));
   });
 
-  it('can go to a release between both, whose BEs are never older than an FE', () => {
+  it('can switch to a release in between, and changes the BEs before the FEs', () => {
     expect(changes(between, begun('starrocks-be'))).toEqual([
       'downgrade starrocks-be on 10.0.0.1',
       'downgrade starrocks-be on 10.0.0.2',
@@ -401,7 +401,7 @@ describe('an upgrade that begins below the floor of its own way back', () => {
     ]);
   });
 
-  it('is told the release that can read the metadata once an FE has changed, and goes there', () => {
+  it('cannot be reverted once an FE is upgraded; the error names a release that works, and that one does', () => {
     const world = begun('starrocks-fe');
     expect(makePlan(old, meets(old, world), everything).problems).toMatchObject([
       { code: 'E_VERSION_PATH', hint: 'Write 3.5.11 or a later release of 3.5.' },
@@ -416,7 +416,7 @@ describe('an upgrade that begins below the floor of its own way back', () => {
   });
 });
 
-describe('a setting of BEs with which they write data that the older series cannot read', () => {
+describe('a BE setting that writes data which the older release series cannot read', () => {
   const [old, now] = ['4.1.9', '4.2.0'].map(version => cluster([{}, {}, {}], { version }));
   const problems = (from = now, to = old, irreversible_settings: readonly string[] = ['plain_offset']) =>
     from === undefined || to === undefined
@@ -425,7 +425,7 @@ describe('a setting of BEs with which they write data that the older series cann
           one => one.message,
         );
 
-  it('leaves no way back', () => {
+  it('makes the planner refuse a downgrade to that series', () => {
     expect(problems()).toEqual([
       'StarRocks 4.2.0 cannot change to 4.1.9: BEs have written data with `plain_offset`, which 4.1 cannot read.',
     ]);
@@ -437,7 +437,7 @@ describe('a downgrade to an older series', () => {
   const written = (world: World, desired = three) =>
     operations(meets(desired, world), desired).flatMap(one => (one.kind === 'writeSwitches' ? [one.reads_newer] : []));
 
-  it('lets the older FEs read the journal of a newer leader, until an image of their own is everywhere', () => {
+  it('makes the FEs ignore unknown journal entries until they have written a new checkpoint', () => {
     expect(written(deployed(newer))).toEqual([true, true, true, false, false, false]);
     const ignores = switched(meets(three, deployed(newer)), three).map(
       one => one.metadata_ignore_unknown_operation_type,
@@ -449,7 +449,7 @@ describe('a downgrade to an older series', () => {
     expect(last).toBeLessThan(titles.indexOf('restore tablet balancing'));
   });
 
-  it('that was broken off balances tablets again, and leaves its FEs able to read that journal', () => {
+  it('that was interrupted turns balancing on again, and lets its FEs keep ignoring unknown journal entries', () => {
     const half = halfway(
       three,
       meets(three, deployed(newer)),
@@ -472,13 +472,13 @@ describe('a downgrade to an older series', () => {
     });
   });
 
-  it('within a series needs none of this', () => {
+  it('is the only case in which FEs ignore unknown journal entries: a patch downgrade does not need it', () => {
     const patch = cluster([{}, {}, {}], { version: '3.4.11' });
     expect(written(deployed(patch), newer)).toEqual([false, false, false, false, false, false]);
   });
 });
 
-describe('a revert of what never came up', () => {
+describe('reverting the upgrade of a node that failed to start on the new release', () => {
   /** Its container has the new release, and its row is that of the last heartbeat. */
   const broken = (service: 'starrocks-be' | 'starrocks-fe') => {
     const world = deployed(three);
@@ -496,12 +496,12 @@ describe('a revert of what never came up', () => {
       wave.steps.flatMap(step => (step.action === 'downgrade' ? step.operations.map(one => one.kind) : [])),
     );
 
-  it('takes a BE back with balancing off, as any other', () => {
+  it('downgrades a BE with tablet balancing off, like any other BE', () => {
     expect(story(three, meets(three, broken('starrocks-be'))).flat()).toContain('switch tablet balancing off');
     expect(steps(broken('starrocks-be'))).toEqual(['activate']);
   });
 
-  it('takes an FE back after its metadata was copied, as any other', () => {
+  it('copies the metadata of an FE before it downgrades it, like any other FE', () => {
     expect(steps(broken('starrocks-fe'))).toEqual(['copyMetadata', 'activate']);
   });
 });
@@ -526,7 +526,7 @@ describe('a change of the version is refused', () => {
     expect(makePlan(...from(old, wanted), everything).waves).toEqual([]);
   });
 
-  it('while a machine cannot be looked at', () => {
+  it('while a machine is unreachable', () => {
     const world = { ...running, hosts: { ...running.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     expect(makePlan(newer, world, everything).problems).toMatchObject([
       {
@@ -536,7 +536,7 @@ describe('a change of the version is refused', () => {
     ]);
   });
 
-  it('together with a machine that comes or goes, or a role that changes', () => {
+  it('together with an added or removed machine, or a changed FE role', () => {
     const grown = cluster([{}, {}, {}, { fe: null }], { version: '3.4.10' });
     expect(codes(grown, meets(grown, deployed(three)))).toEqual(['E_VERSION_AND_MORE']);
     const four = cluster([{}, {}, {}, { fe: null }]);
@@ -550,7 +550,7 @@ describe('a change of the version is refused', () => {
     expect(codes(turned, meets(turned, deployed(three)))).toEqual(['E_VERSION_AND_MORE']);
   });
 
-  it('for a part of the machines', () => {
+  it('if the run selects only some of the machines', () => {
     const part = { ...everything, hosts: new Set(['10.0.0.2']) };
     expect(makePlan(newer, running, part).problems.map(one => one.code)).toEqual(['E_VERSION_PART']);
   });

@@ -35,17 +35,17 @@ describe('global variables', () => {
     ['', 'query_timeout: 600', 'query_timeout 300 → 600'],
     ['query_timeout: 600', 'query_timeout: 700, time_zone: UTC', 'query_timeout 600 → 700, time_zone = UTC'],
     ['query_timeout: 600', '', 'query_timeout 600 → default'],
-  ])('in a pull request from { %s } to { %s } restart no node', (before, after, change) => {
+  ])('that a pull request changes from { %s } to { %s } restart no node', (before, after, change) => {
     expect(headline(before, after)).toBe(`sets ${change}; restarts no node`);
   });
 
-  it('are in the plan that founds a cluster', () => {
+  it('are set by the plan that creates a new cluster', () => {
     const { json } = declared('query_timeout: 600');
     const { waves } = makePlan(json, simulateClusterAtBaseCommit(null, json), FULL_DEPLOY);
     expect(waves.map(({ title }) => title)).toContain('set global variables');
   });
 
-  it('are as declared in the form in which StarRocks shows them', () => {
+  it('are not set again if StarRocks only shows the declared value in another form', () => {
     const lines = "enable_profile: on, sql_mode: 'pipes_as_concat,only_full_group_by', insert_max_filter_ratio: 1";
     const found = {
       enable_profile: set('true'),
@@ -55,7 +55,7 @@ describe('global variables', () => {
     expect(reasons(lines, found)).toEqual([]);
   });
 
-  it('without a line lose only a value that cluster.yaml gave them', () => {
+  it('that were removed from cluster.yaml are reset only if their value came from cluster.yaml', () => {
     const old = { query_timeout: ['600', '300'] };
     expect(reasons('', { query_timeout: set('600') }, old)).toEqual(['query_timeout 600 → default']);
     expect(reasons('', { query_timeout: set('900') }, old)).toEqual([]);

@@ -8,6 +8,6 @@ it.each([
   ['is under way', 30, { tablets: 120, seconds: 90 }, ', 90 moved away in 90 s: about 30 s to go'],
   ['takes days', 90_000, { tablets: 100_000, seconds: 86_400 }, ', 10000 moved away in 24 h: about 9 days to go'],
   ['is over', 0, { tablets: 120, seconds: 90 }, ''],
-])('a drain that %s', (_what, left, drain, said) => {
+])('the progress text is right for a BE decommission that %s', (_what, left, drain, said) => {
   expect(describeDrainProgress(left, drain)).toBe(said);
 });

@@ -11,18 +11,18 @@ const declared = { location: '', properties: {}, secrets: {}, every: '1d', prove
 const late = (...all: ObservedBackup[]) =>
   lateBackupDeviations(declared, all, now).map(({ expected, found }) => `${expected}: ${found}`);
 
-test('the age of the last backup, and of the last proven one', () => {
+test('the status text gives the age of the last backup, and of the last one that passed a test restore', () => {
   expect([describeBackupAge([], now), describeBackupAge([backup(5)], now)]).toMatchSnapshot();
   const text = describeBackupAge([backup(5), backup(72, true), backup(96, true)], now);
   expect(text).toBe('The last backup is 5 h old, and the last proven one 3 days old.');
 });
 
-test('a backup may be half as old again as cluster.yaml wants, because it takes hours', () => {
+test('a backup is reported as late only after 1.5 times the interval in cluster.yaml', () => {
   expect(late(backup(36, true))).toEqual([]);
   expect(late(backup(37, true))).toEqual(['a backup every 1d: the last one from 2026-12-22 23:00 UTC']);
 });
 
-test('the same holds for the last one that has proven itself', () => {
+test('a test restore is reported as late only after 1.5 times its interval, or if there is none', () => {
   expect(late(backup(1), backup(252, true))).toEqual([]);
   expect(late(backup(1), backup(253, true))).toEqual([
     'a proven backup every 1w: the last one from 2026-12-13 23:00 UTC',
@@ -30,6 +30,6 @@ test('the same holds for the last one that has proven itself', () => {
   expect(late(backup(1))).toEqual(['a proven backup every 1w: none']);
 });
 
-test('no backup at all is told once', () => {
+test('a cluster without any backup gets exactly one finding', () => {
   expect(late()).toEqual(['a backup every 1d: none']);
 });

@@ -8,7 +8,7 @@ const draining = withBackends(becomes(desired, cluster([{}, {}, {}, { fe: null }
   tablet_num: 5,
 });
 
-it("a drain that stands still has the reason in StarRocks' own words", () => {
+it('the finding for a stalled BE decommission quotes the clone error of StarRocks', () => {
   const clone_error = 'consecutive full clone needs to delay';
   const world = withRows(draining, rows => ({ ...rows, clone_error }));
   expect(verifyCluster(desired, null, world, new Set())).toMatchObject([

@@ -41,12 +41,12 @@ class Probes {
 
 const none = { count: 0, longest_seconds: 0, leader: null };
 
-it('finds nothing where every FE always answers', () => {
+it('the downtime meter reports no interruption if every FE always answers', () => {
   const probes = new Probes(A, B).pass(10_000);
   expect(probes.result).toEqual({ probes: 400, failed: {}, reads: none, writes: none });
 });
 
-it('counts failures for each FE, and no gap while another one answers', () => {
+it('the downtime meter counts failed probes per FE, and no outage while another FE answers', () => {
   const probes = new Probes(A, B, C).pass(1000);
   probes.down.add(B);
   probes.pass(2000);
@@ -55,7 +55,7 @@ it('counts failures for each FE, and no gap while another one answers', () => {
   expect(probes.result).toMatchObject({ failed: { [B]: 42, [C]: 2 }, reads: none, writes: none });
 });
 
-it('expects no answer of an FE that the run has stopped, until it has answered again', () => {
+it('the downtime meter ignores failed probes of an FE that the run stopped, until it answers again', () => {
   const probes = new Probes(A, B).pass(1000);
   const { meter, down } = probes;
   meter.beginStop(B);
@@ -74,13 +74,13 @@ it('expects no answer of an FE that the run has stopped, until it has answered a
   expect(probes.result.failed).toEqual({ [B]: 2 });
 });
 
-it('expects no answer of an FE that has never given one', () => {
+it('the downtime meter ignores failed probes of an FE that has never answered', () => {
   const probes = new Probes(A, B);
   probes.down.add(B);
   expect(probes.pass(5000).result).toMatchObject({ probes: 100, failed: {} });
 });
 
-it('finds the time without a leader, and between which FEs it moved', () => {
+it('the downtime meter reports the time without a leader, and the old and the new leader', () => {
   const probes = new Probes(A, B, C).pass(1000);
   const { meter } = probes;
   meter.recordLeader(A, probes.now);
@@ -102,7 +102,7 @@ it('finds the time without a leader, and between which FEs it moved', () => {
   expect(probes.result.writes).toEqual({ count: 2, longest_seconds: 4.1, leader: null });
 });
 
-it('finds the time in which the only FE restarts, from its last answer to the next one', () => {
+it('the downtime meter measures the restart of the only FE from its last answer to its next one', () => {
   const probes = new Probes(A);
   probes.meter.beginStop(A);
   probes.pass(200).down.add(A);
@@ -113,13 +113,13 @@ it('finds the time in which the only FE restarts, from its last answer to the ne
   expect(probes.pass(1000).result.reads).toEqual({ count: 1, longest_seconds: 10.1, leader: null });
 });
 
-it('counts a gap from the beginning if no FE answers the first probe', () => {
+it('the downtime meter counts an outage from the start if no FE answers the first probe', () => {
   const probes = new Probes(A);
   probes.down.add(A);
   expect(probes.pass(3000).result.reads).toMatchObject({ count: 1, longest_seconds: 3 });
 });
 
-it('takes neither a short silence nor a slow first answer for a gap', () => {
+it('the downtime meter counts neither a short silence nor a slow first answer as an outage', () => {
   const probes = new Probes(A);
   for (let at = 0; at < 30; at += 1) {
     probes.now += STEP;
@@ -130,7 +130,7 @@ it('takes neither a short silence nor a slow first answer for a gap', () => {
   expect(probes.pass(1000).result.reads).toEqual(none);
 });
 
-it('blames no FE while the runner itself was too busy to listen', () => {
+it('the downtime meter ignores a probe that timed out because the runner itself was busy', () => {
   const probes = new Probes(A).pass(1000);
   const begin = probes.now;
   probes.now += 5000;
@@ -146,14 +146,14 @@ function insert(probes: Probes, ms: number, error: string | null = null): Probes
   return probes;
 }
 
-it('takes the time between two statements for no pause, and knows only the kinds that were sent', () => {
+it('the downtime meter counts no pause between two statements, and lists only the statement kinds sent', () => {
   const probes = new Probes(A);
   insert(insert(probes, 100).pass(5000), 900).pass(5000);
   expect(probes.result.inserts).toEqual({ tried: 2, failed: 0, pauses: none });
   expect(Object.keys(probes.result)).toEqual(['probes', 'failed', 'reads', 'writes', 'inserts']);
 });
 
-it('counts each statement that fails, in a pause from the first one until one is acknowledged, though all FEs answer', () => {
+it('the downtime meter counts failed INSERTs, and one pause from the first failure to the next success', () => {
   const probes = new Probes(A).pass(1000);
   insert(probes, 100, 'Not connected to 10.0.0.2:8060').pass(900);
   insert(probes, 5000, 'Tablet lost replicas').pass(1000);
@@ -165,19 +165,19 @@ it('counts each statement that fails, in a pause from the first one until one is
   });
 });
 
-it('takes a statement that is slow, or still waits at the end, for a pause and no failure', () => {
+it('the downtime meter counts a slow or unfinished statement as a pause, not as a failure', () => {
   const probes = insert(new Probes(A), 2000);
   probes.meter.beginStatement('inserts', probes.now);
   expect(probes.pass(3000).result.inserts).toMatchObject({ failed: 0, pauses: { count: 2, longest_seconds: 3 } });
 });
 
-it('blames no statement for the time in which the runner was too busy to listen', () => {
+it('the downtime meter counts no statement pause while the runner itself was busy', () => {
   const { meter, now } = new Probes(A).pass(1000);
   meter.beginStatement('loads', now)(null, now + 5000);
   expect(meter.result(now + 5000).loads?.pauses).toEqual(none);
 });
 
-it('calls an FE away from its stop until it answers again', () => {
+it('the downtime meter treats an FE as away from its stop until it answers again', () => {
   const probes = new Probes(A, B);
   const away = () => [A, B].filter(fe => probes.meter.isAway(fe));
   probes.meter.beginStop(A);

@@ -15,8 +15,8 @@ const found = (world: World, desired = watched) =>
 const withGrafana = (change: Partial<Container>, world = well): World =>
   withContainer(world, '10.0.0.3', 'starrocks-grafana', change);
 
-describe('the monitoring', () => {
-  it('is well if its containers run as declared and answer', () => {
+describe('verifying the monitoring stack', () => {
+  it('finds nothing if its containers run as declared and answer', () => {
     expect(found(well)).toEqual([]);
     expect(monitoringTableRows(watched, well)).toEqual([
       { Monitoring: 'prometheus', URL: 'http://10.0.0.3:9090', State: 'answers' },
@@ -46,36 +46,36 @@ describe('the monitoring', () => {
         listeners: [{ port: 3000, owner: 'nginx (812)', service: null }],
       })),
     ],
-  ] as const)('is not: %s', (what, world) => {
+  ] as const)('reports an error for Grafana: %s', (what, world) => {
     expect(found(world)).toEqual([[GRAFANA, 'error', what]]);
     expect(monitoringTableRows(watched, world)[2]?.['State']).toBe(what);
     const lost = { ...world, cluster: { known: false as const, reason: 'no FE answers' } };
     expect(found(lost)).toContainEqual([GRAFANA, 'error', what]);
   });
 
-  it('may wait for the deploy of a change, which is worth a warning', () => {
+  it('warns if a change in cluster.yaml is not deployed yet', () => {
     const changed = cluster([{}, {}, { tools: 'x' }]);
     expect(found(well, changed).map(([, severity]) => severity)).toEqual(['warning', 'warning', 'warning']);
   });
 
-  it('is unknown while its machine does not answer, which the report says already', () => {
+  it('shows the state as unknown, without an extra finding, while its machine is unreachable', () => {
     const away = { ...well, hosts: { ...well.hosts, '10.0.0.3': { known: false as const, reason: 'it is off' } } };
     expect(monitoringTableRows(watched, away).map(({ State }) => State)).toEqual(['unknown', 'unknown', 'unknown']);
     expect(found(away)).toEqual([]);
   });
 });
 
-describe('the address of clients', () => {
+describe('verifying the virtual IP for clients', () => {
   const front = { proxy: '', keepalived: '' };
   const behind = cluster([front, front, {}]);
   const held = holding(deployed(behind), '10.0.0.1');
 
-  it('belongs on one machine', () => {
+  it('reports an error if two machines hold the address', () => {
     expect(found(held, behind)).toEqual([]);
     expect(found(holding(held, '10.0.0.2'), behind)).toEqual([[null, 'error', 'it is on 10.0.0.1 and 10.0.0.2']]);
   });
 
-  it('is found where a killed keepalived has left it, also after it has left cluster.yaml', () => {
+  it('reports an address that a killed keepalived left behind, even after its removal from cluster.yaml', () => {
     const killed = withMachine(held, '10.0.0.1', machine => ({
       ...machine,
       containers: machine.containers.filter(({ service }) => service !== 'starrocks-keepalived'),

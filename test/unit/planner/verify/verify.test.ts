@@ -18,7 +18,7 @@ test('a cluster that is as declared has no finding', () => {
   expect(verifyCluster(desired(), world(rows()), world(rows()), nobody)).toEqual([]);
 });
 
-test('when no leader answers nothing else is judged', () => {
+test('if no leader answers, that is the only finding', () => {
   const after = { ...world(rows()), cluster: unknownWithReason('127.0.0.11: no answer within 20 s') };
   expect(verifyCluster(desired(), null, after, nobody)).toEqual([
     {
@@ -32,19 +32,19 @@ test('when no leader answers nothing else is judged', () => {
   ]);
 });
 
-test('rows without a leader', () => {
+test('SHOW FRONTENDS without a LEADER is reported as no-leader', () => {
   const frontends = [feRow(one), feRow(two), feRow(three)];
   expect(look({ leader: null, frontends })).toEqual([['no-leader', null, 'no row says LEADER']]);
 });
 
-test('a missing FE and a missing BE', () => {
+test('a declared FE or BE that is not registered is reported as missing', () => {
   expect(look({ frontends: [leader, feRow(two)], backends: [beRow(one), beRow(two)] })).toEqual([
     ['missing', `${three}/starrocks-fe`, 'none'],
     ['missing', `${three}/starrocks-be`, 'none'],
   ]);
 });
 
-test('a dead BE tells its ErrMsg, a dead FE does not: what stands there explains nothing', () => {
+test('the finding for a dead BE quotes its ErrMsg, and that for a dead FE does not', () => {
   const errMsg = 'Cannot invoke "String.length()" because "s" is null';
   expect(
     look({
@@ -63,13 +63,13 @@ test('a dead node in maintenance is a warning', () => {
   expect(verifyCluster(wanted, null, world(after), nobody)).toMatchObject([{ kind: 'dead', severity: 'warning' }]);
 });
 
-test('an FE that is alive and has not joined', () => {
+test('an FE that is alive and has not joined is reported as not-joined', () => {
   expect(look({ frontends: [leader, feRow(two, { join: false }), feRow(three)] })).toEqual([
     ['not-joined', `${two}/starrocks-fe`, 'Join false'],
   ]);
 });
 
-test('a journal is as old as the last heartbeat; ten thousand entries behind is more than that', () => {
+test('an FE is reported as lagging only if it is more than 10,000 journal entries behind the leader', () => {
   const at = (replayed_journal_id: number) => feRow(two, { replayed_journal_id });
   const ahead = feRow(one, { role: 'LEADER', replayed_journal_id: 30_000 });
   expect(
@@ -82,7 +82,7 @@ test('a journal is as old as the last heartbeat; ten thousand entries behind is 
   ]);
 });
 
-test('an observer where a follower is declared, and the other way round', () => {
+test('an observer that is declared as a follower, or the reverse, is reported as wrong-role', () => {
   const wanted = desired([host(one), host(two), withFe(three, { role: 'observer' })]);
   expect(look({ frontends: [leader, feRow(two, { role: 'OBSERVER' }), feRow(three)] }, wanted)).toEqual([
     ['wrong-role', `${two}/starrocks-fe`, 'OBSERVER'],
@@ -90,7 +90,7 @@ test('an observer where a follower is declared, and the other way round', () => 
   ]);
 });
 
-test('a version is compared without the commit behind it', () => {
+test("a node's version is compared without its commit suffix", () => {
   expect(
     look({
       frontends: [leader, feRow(two, { version: '3.3.15-b2be47a' }), feRow(three)],
@@ -102,7 +102,7 @@ test('a version is compared without the commit behind it', () => {
   ]);
 });
 
-test('wrong ports are named; those not yet known are not', () => {
+test('wrong ports are reported, and ports that StarRocks does not know yet are ignored', () => {
   expect(
     look({
       frontends: [leader, feRow(two, { query_port: 0 }), feRow(three, { query_port: 9031 })],
@@ -114,7 +114,7 @@ test('wrong ports are named; those not yet known are not', () => {
   ]);
 });
 
-test('a location that was declared and is another; none declared judges none', () => {
+test("a BE's location label is reported as wrong only if cluster.yaml declares one, or once did", () => {
   const wanted = desired([host(one, { location: 'rack:r1' }), host(two), host(three, { location: 'rack:r3' })]);
   const backends = [beRow(one), beRow(two, { location: 'rack:r9' }), beRow(three, { location: 'rack:r3' })];
   expect(look({ backends }, wanted)).toEqual([['wrong-location', `${one}/starrocks-be`, 'no location']]);
@@ -126,14 +126,17 @@ test('a location that was declared and is another; none declared judges none', (
   ]);
 });
 
-test.each(['system_decommissioned', 'cluster_decommissioned'])('a decommissioning BE: %s', column => {
-  const going = beRow(two, { [column]: true, tablet_num: 7 });
-  expect(look({ backends: [beRow(one), going, beRow(three)] })).toEqual([
-    ['decommissioned', `${two}/starrocks-be`, 'decommissioning, 7 tablets left'],
-  ]);
-});
+test.each(['system_decommissioned', 'cluster_decommissioned'])(
+  'a BE with %s set is reported as decommissioning, with the tablets it has left',
+  column => {
+    const going = beRow(two, { [column]: true, tablet_num: 7 });
+    expect(look({ backends: [beRow(one), going, beRow(three)] })).toEqual([
+      ['decommissioned', `${two}/starrocks-be`, 'decommissioning, 7 tablets left'],
+    ]);
+  },
+);
 
-test('strangers are named, alive or not, also a second BE on a declared host', () => {
+test('undeclared nodes are reported, alive or not, including a second BE on a declared host', () => {
   expect(
     look({
       frontends: [leader, feRow(two), feRow(three), feRow('127.0.0.99', { alive: false })],
@@ -145,7 +148,7 @@ test('strangers are named, alive or not, also a second BE on a declared host', (
   ]);
 });
 
-test('an FE where only a BE is declared is a stranger', () => {
+test('an FE on a host that declares only a BE is reported as undeclared', () => {
   const wanted = desired([host(one), host(two), host(three, { fe: null })]);
   expect(look({}, wanted)).toEqual([['stranger', `${three}:9010`, 'a registered FE, Alive true']]);
 });
@@ -170,7 +173,7 @@ const machine = (fe: string | null, be: string | null, clock_skew_ms = 0) =>
     containers: [],
   } as unknown as ObservedMachine);
 
-test('metadata or storage of another cluster is a second cluster, however healthy the rows look', () => {
+test('metadata or storage with another cluster id is reported, even if all nodes look healthy', () => {
   const hosts = {
     [one]: machine('2053836187', '2053836187'),
     [two]: machine('919351034', null),
@@ -182,7 +185,7 @@ test('metadata or storage of another cluster is a second cluster, however health
   ]);
 });
 
-test('a container that runs another image than its label stands for', () => {
+test('a container that runs another image than its digest label implies is reported as wrong-image', () => {
   const wanted = desired();
   const [, { address, fe, be }] = wanted.hosts as [unknown, (typeof wanted.hosts)[number]];
   const containers = [
@@ -197,7 +200,7 @@ test('a container that runs another image than its label stands for', () => {
   ]);
 });
 
-test('a change of the release that was broken off, with tablets not balanced as before', () => {
+test('balancing settings that an interrupted upgrade never restored are reported', () => {
   const noted = knownValue({
     ...emptyMachine(),
     fe: {
@@ -234,13 +237,13 @@ test('replicas of one tablet that differ are a warning', () => {
   expect(look({ inconsistent_tablets: 0 })).toEqual([]);
 });
 
-test('two cluster ids among the rows', () => {
+test('FEs with two different cluster ids are reported as a second cluster', () => {
   expect(look({ frontends: [leader, feRow(two, { cluster_id: '919351034' }), feRow(three)] })).toEqual([
     ['second-cluster', null, 'FEs with 2053836187, 919351034'],
   ]);
 });
 
-test('Alive true is not believed of a node that does not answer by itself', () => {
+test('a node that the leader shows alive is reported if it does not answer a direct probe', () => {
   const answers = {
     [`${two}/starrocks-be`]: knownValue(false),
     [`${three}/starrocks-fe`]: unknownWithReason('no way to it'),
@@ -251,7 +254,7 @@ test('Alive true is not believed of a node that does not answer by itself', () =
   ]);
 });
 
-test('an open root is found only where a password is configured', () => {
+test('a root user without a password is reported only if cluster.yaml configures a password', () => {
   const after = rows({ root_lacks_password: true });
   expect(verifyCluster(desired(), null, world(after), nobody)).toEqual([]);
   const wanted = { ...desired(), password_env: 'STARROCKS_PASSWORD' };
@@ -261,7 +264,7 @@ test('an open root is found only where a password is configured', () => {
 const compare = (after: Parameters<typeof rows>[0], named: ReadonlySet<string> = nobody, before = rows()) =>
   brief(verifyCluster(desired(), world(before), world(rows(after)), named));
 
-test('a node that restarted although no step named it', () => {
+test('a node that restarted although the plan had no step for it is reported', () => {
   const backends = [beRow(one), beRow(two, { last_start_time: '2026-11-23 13:00:00' }), beRow(three)];
   expect(compare({ backends })).toEqual([
     ['changed-although-not-named', `${two}/starrocks-be`, 'LastStartTime 2026-11-23 13:00:00'],
@@ -269,7 +272,7 @@ test('a node that restarted although no step named it', () => {
   expect(compare({ backends }, new Set([`${two}/starrocks-be`]))).toEqual([]);
 });
 
-test('a node that a killed run had just restarted is no change, though the leader heard of that only later', () => {
+test('a restart by an earlier, killed run is not reported, even if the leader noticed it only later', () => {
   const backends = [beRow(one), beRow(two, { last_start_time: '2026-11-23 13:00:02' }), beRow(three)];
   const since = (started_at: string) => {
     const container = { service: 'starrocks-be', started_at };
@@ -280,17 +283,17 @@ test('a node that a killed run had just restarted is no change, though the leade
   expect(since('2026-11-23T12:22:33.9Z')).toHaveLength(1);
 });
 
-test('an FE that was dropped and added again has another name', () => {
+test('an FE that was dropped and added again outside the plan is detected by its new name', () => {
   const frontends = [leader, feRow(two, { name: `${two}_9010_2` }), feRow(three)];
   expect(compare({ frontends })).toEqual([['changed-although-not-named', `${two}/starrocks-fe`, `Name ${two}_9010_2`]]);
 });
 
-test('an election changes nobody', () => {
+test('a leader election is not reported as an unplanned change', () => {
   const frontends = [feRow(one), feRow(two, { role: 'LEADER' }), feRow(three)];
   expect(compare({ frontends, leader: two, answering_fe: two })).toEqual([]);
 });
 
-test('an FE that led during the run and restarted itself is no change; a follower that restarted is one', () => {
+test('an unplanned restart is reported for a follower, but not for an FE that lost the leadership in the run', () => {
   const start_time = '2026-11-23 13:00:00';
   const [was, also] = [feRow(one, { start_time }), feRow(two, { start_time })];
   const after = { frontends: [was, also, feRow(three, { role: 'LEADER' })], leader: three, answering_fe: three };
@@ -303,7 +306,7 @@ test('an FE that led during the run and restarted itself is no change; a followe
   expect(compare(restarted)).toHaveLength(1);
 });
 
-test('newer heartbeats, journals and tablets are no change', () => {
+test('newer heartbeats, journal ids and tablet counts are not reported as unplanned changes', () => {
   const frontends = [
     leader,
     feRow(two, { last_heartbeat: '2026-11-23 13:00:00', replayed_journal_id: 897 }),
@@ -312,17 +315,17 @@ test('newer heartbeats, journals and tablets are no change', () => {
   expect(compare({ frontends, backends: [beRow(one, { tablet_num: 70 }), beRow(two), beRow(three)] })).toEqual([]);
 });
 
-test('a node that was dead before and has come back is no change', () => {
+test('a dead node that has come back is not reported as an unplanned change', () => {
   const before = rows({ backends: [beRow(one, { alive: false, last_start_time: null }), beRow(two), beRow(three)] });
   expect(compare({}, nobody, before)).toEqual([]);
 });
 
-test('a stranger that vanished was somebody’s: its row is missed', () => {
+test('an undeclared BE that disappears during the run is reported as an unplanned change', () => {
   const before = rows({ backends: [beRow(one), beRow(two), beRow(three), beRow('127.0.0.99')] });
   expect(compare({}, nobody, before)).toEqual([['changed-although-not-named', '127.0.0.99:9050', 'row gone']]);
 });
 
-test('without an earlier observation of the rows nothing is compared', () => {
+test('no unplanned change is reported if the nodes could not be listed before the run', () => {
   const before = { ...world(rows()), cluster: unknownWithReason('no leader yet') };
   const after = rows({ backends: [beRow(one, { id: '9' }), beRow(two), beRow(three)] });
   expect(verifyCluster(desired(), before, world(after), nobody)).toEqual([]);
@@ -357,13 +360,16 @@ const withContainer = (
 test.each([
   ['exited', 'Alive false: it was stopped on purpose', /maintenance: true/],
   ['restarting', 'Alive false', /diagnose/],
-] as const)('a dead BE whose container is %s', (state, found, hint) => {
-  const dead = rows({ backends: [beRow(one), beRow(two), beRow(three, { alive: false })] });
-  const after = world(dead, { hosts: withContainer(state) });
-  expect(verifyCluster(desired(), null, after, nobody)).toMatchObject([
-    { kind: 'dead', node: `${three}/starrocks-be`, found, hint: expect.stringMatching(hint) },
-  ]);
-});
+] as const)(
+  'the finding for a dead BE has the cause and hint that fit a container that is %s',
+  (state, found, hint) => {
+    const dead = rows({ backends: [beRow(one), beRow(two), beRow(three, { alive: false })] });
+    const after = world(dead, { hosts: withContainer(state) });
+    expect(verifyCluster(desired(), null, after, nobody)).toMatchObject([
+      { kind: 'dead', node: `${three}/starrocks-be`, found, hint: expect.stringMatching(hint) },
+    ]);
+  },
+);
 
 test.each([
   [
@@ -374,16 +380,19 @@ test.each([
   ],
   ['due', { run: '7' }, /^Alive false: a run stopped it to reboot the machine$/, /deploy starts it/],
   ['done', null, /^Alive false: it was stopped on purpose$/, /maintenance: true/],
-] as const)('a node that a reboot has stopped says so while the reboot is %s', (reboot, lock, found, hint) => {
-  const dead = rows({ backends: [beRow(one), beRow(two), beRow(three, { alive: false })] });
-  const [machine] = Object.values(withContainer('exited'));
-  const rebooted = { [three]: knownValue({ ...(machine?.known && machine.value), reboot, lock } as ObservedMachine) };
-  expect(verifyCluster(desired(), null, world(dead, { hosts: rebooted }), nobody)).toMatchObject([
-    { kind: 'dead', found: expect.stringMatching(found), hint: expect.stringMatching(hint) },
-  ]);
-});
+] as const)(
+  'the finding for a stopped node has the cause and hint that fit the reboot state "%s"',
+  (reboot, lock, found, hint) => {
+    const dead = rows({ backends: [beRow(one), beRow(two), beRow(three, { alive: false })] });
+    const [machine] = Object.values(withContainer('exited'));
+    const rebooted = { [three]: knownValue({ ...(machine?.known && machine.value), reboot, lock } as ObservedMachine) };
+    expect(verifyCluster(desired(), null, world(dead, { hosts: rebooted }), nobody)).toMatchObject([
+      { kind: 'dead', found: expect.stringMatching(found), hint: expect.stringMatching(hint) },
+    ]);
+  },
+);
 
-test('a cluster that was stopped as a whole says which nodes somebody stopped', () => {
+test('without a leader, the findings still name the nodes that were stopped on purpose', () => {
   const answers = { [`${three}/starrocks-be`]: knownValue(false), [`${three}/starrocks-fe`]: knownValue(false) };
   const after = {
     ...world(rows(), { hosts: withContainer('exited'), node_answers: answers }),

@@ -28,30 +28,30 @@ function standing(seen: World) {
   return [whyNodeDoesNotCount(v, node)?.check.name, whyNodeCouldNotStart(v, node)?.check.name];
 }
 
-describe('the health of a cluster', () => {
-  it('has a warning while there is time, and an error after that', () => {
+describe('the health check of a cluster', () => {
+  it("warns when an FE's metadata disk runs low, and reports an error when it is nearly full", () => {
     expect(found(withFree(50))).toEqual([]);
     expect(found(withFree(8))).toEqual([['meta-disk', 'warning', key]]);
     expect(found(withFree(4))).toEqual([['meta-disk', 'error', key]]);
   });
 
-  it('loses an accepted warning, and keeps the failure of the same check', () => {
+  it('hides a warning listed in accept_warnings, but still reports an error of the same check', () => {
     const accepting = { ...cluster, accept_warnings: ['meta-disk'] };
     expect(found(withFree(8), accepting)).toEqual([]);
     expect(found(withFree(4), accepting)).toEqual([['meta-disk', 'error', key]]);
   });
 
-  it('is also judged while no FE leads', () => {
+  it('also runs while there is no leader', () => {
     const leaderless = { ...withFree(4), cluster: unknownWithReason('no FE answers') };
     expect(verifyCluster(cluster, null, leaderless, new Set()).map(({ kind }) => kind)).toContain('meta-disk');
   });
 
-  it('names an unreadable fact once, however many checks need it', () => {
+  it('reports unreadable metrics once, however many checks need them', () => {
     const seen = world(rows(), { vitals: { [key]: { metrics: unknownWithReason('no answer within 10 s') } } });
     expect(found(seen)).toEqual([['health-unread', 'warning', key]]);
   });
 
-  it('has a checkpoint that stands still if the newest image of the leader is old', () => {
+  it("warns of a stalled checkpoint if the leader's newest metadata image is far behind the journal", () => {
     const frontends = [one, two, three].map(address =>
       feRow(address, { role: address === one ? 'LEADER' : 'FOLLOWER', replayed_journal_id: 900_000 }),
     );
@@ -67,20 +67,20 @@ describe('the health of a cluster', () => {
 });
 
 describe('an FE', () => {
-  it('counts and can start in spite of a warning', () => {
+  it('with only a disk warning counts towards the majority and may start', () => {
     expect(standing(withFree(8))).toEqual([undefined, undefined]);
   });
 
-  it('neither counts nor could start without room', () => {
+  it('with a full disk neither counts towards the majority nor may start', () => {
     expect(standing(withFree(4))).toEqual(['meta-disk', 'meta-disk']);
   });
 
-  it('does not count while it is far behind, but could start', () => {
+  it('that lags far behind does not count towards the majority, but may start', () => {
     const frontends = [feRow(one, { role: 'LEADER', replayed_journal_id: 20_000 }), feRow(two), feRow(three)];
     expect(standing(world(rows({ frontends })))).toEqual(['lagging', undefined]);
   });
 
-  it('does not count on its full disk, but could start on the larger one that cluster.yaml names', () => {
+  it('with a full disk does not count towards the majority, but may start on a larger disk from cluster.yaml', () => {
     const moving = withMachine({
       disks: [diskOf('/meta', 50)],
       disks_of_old_folders: [diskOf('/old', 4)],
@@ -90,7 +90,7 @@ describe('an FE', () => {
   });
 });
 
-it("a user's tablet is unreadable if no living BE has it whole", () => {
+it("a user's tablet is unreadable if no live BE has an up-to-date replica", () => {
   const backends = [beRow(one), beRow(two), beRow(three, { alive: false })];
   const tablet = (table: string, up_to_date_backend_ids: string[], is_internal = false) => ({
     table,

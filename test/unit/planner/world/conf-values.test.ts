@@ -10,7 +10,7 @@ it.each([
   ['a blank', 'qe_slow_log_ms\t777  '],
   ['the line ends of Windows', '# x\r\nqe_slow_log_ms=777\r\n'],
   ['those of old Macs', '# x\rqe_slow_log_ms=777\r'],
-])('a setting behind %s counts', (_how, text) => {
+])('a hand-written conf line with %s is read as a setting', (_how, text) => {
   expect(read(text)).toEqual({ qe_slow_log_ms: '777' });
 });
 
@@ -18,11 +18,11 @@ it.each([
   ['a no-break space', 'qe_slow_log_ms\u00a0= 777'],
   ['a byte order mark', '\ufeffqe_slow_log_ms = 777'],
   ['a full-width sign', 'qe_slow_log_ms＝777'],
-])('StarRocks ignores a line with %s, so it is no setting', (_how, text) => {
+])('a conf line with %s is not read as a setting, because StarRocks ignores it', (_how, text) => {
   expect(read(text)).toEqual({});
 });
 
-it('variables are filled in', () => {
+it('known environment variables in a conf value are expanded, and unknown ones are kept', () => {
   expect(read('sys_log_dir = ${HOME}/log/${OTHER}')).toEqual({ sys_log_dir: '/srv/log/${OTHER}' });
 });
 

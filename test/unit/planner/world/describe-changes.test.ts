@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { describeSettingChanges } from '#deploy/planner/world/describe-changes.ts';
 
-test('a change is named as the person made it', () => {
+test('a changed, added or removed setting is described by its name and values', () => {
   const named = (before: string, after: string) => describeSettingChanges(`# why\nmeta_dir = /a\n${before}`, after);
   const rest = 'meta_dir = /a\n';
   expect(named('qe_max_connection = 4096', `${rest}qe_max_connection = 4097`)).toBe('qe_max_connection 4096 → 4097');
@@ -11,7 +11,7 @@ test('a change is named as the person made it', () => {
   expect(named('', `# another comment\n${rest}`)).toBe('');
 });
 
-test('no secret and no long value is shown, also not the old one', () => {
+test('the description of a changed setting shows no secret and no long value, old or new', () => {
   const secret = describeSettingChanges('ssl_keystore_password = 0ld-Secret', 'ssl_keystore_password = n3w-Secret');
   expect(secret).toBe('another ssl_keystore_password');
   for (const name of ['auth_token', 'default_master_key', 'starmgr_s3_sk'])

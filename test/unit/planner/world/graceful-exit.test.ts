@@ -31,14 +31,14 @@ const frontends = (desired: ReturnType<typeof cluster>, world: World, request: R
 
 const three = (fe_conf = ''): HostSketch[] => [{ fe_conf }, { fe_conf }, { fe_conf }];
 
-describe('a restart of the FEs, whose leader is 10.0.0.1,', () => {
+describe('a rolling restart of the FEs', () => {
   const restarted = (version: string) => {
     const now = cluster(three('changed'), { version });
     return frontends(now, meets(now, deployed(cluster(three(), { version }))));
   };
   const [second, third, leader] = [2, 3, 1].map(number => `restart starrocks-fe on 10.0.0.${number}`);
 
-  it.each(['3.3.18', '3.4.1'])('cuts off clients on %s, whose FEs the signal would kill', version => {
+  it.each(['3.3.18', '3.4.1'])('uses no graceful exit on %s, where the signal would kill the FE', version => {
     expect(restarted(version)).toEqual([second, third, leader].map(title => [title, 'activate']));
   });
 
@@ -50,17 +50,17 @@ describe('a restart of the FEs, whose leader is 10.0.0.1,', () => {
     ]);
   });
 
-  it.each(['4.0.7', '4.1.8'])('lets all finish them on %s', version => {
+  it.each(['4.0.7', '4.1.8'])('lets all FEs, including the leader, finish their queries on %s', version => {
     expect(restarted(version)).toEqual([second, third, leader].map(title => [title, 'activate gracefully']));
   });
 
-  it('makes the leader hand over before, on 4.2', () => {
+  it('transfers the leadership before the leader restarts, on 4.2', () => {
     expect(restarted('4.2.0').at(-1)).toEqual([leader, 'transferLeader 10.0.0.2', 'activate gracefully']);
   });
 });
 
-describe('the release that an FE runs decides how it ends', () => {
-  it('not the one that it is to run', () => {
+describe('whether an FE is stopped gracefully', () => {
+  it('depends on the release that it runs, not on the release that it changes to', () => {
     const leader = (from: string, to: string) => {
       const now = cluster(three(), { version: to });
       const steps = frontends(now, meets(now, deployed(cluster(three(), { version: from }))));
@@ -75,7 +75,7 @@ describe('the release that an FE runs decides how it ends', () => {
     [null, 'stop gracefully'],
     ['3.3.18', 'stop'],
     ['main-abc1234', 'stop'],
-  ])('as its image and its row say it: %s', (version, expected) => {
+  ])('depends on both its image and the version in SHOW FRONTENDS: %s', (version, expected) => {
     const now = cluster(three(), { version: '3.5.6' });
     const world = withRows(deployed(now), rows => ({
       ...rows,
@@ -93,22 +93,22 @@ describe('the release that an FE runs decides how it ends', () => {
   });
 });
 
-describe('an FE that does not come back', () => {
+describe('an FE that is stopped and not restarted', () => {
   const version = '4.2.0';
 
-  it('finishes its queries when it leaves', () => {
+  it('finishes its queries when it is removed from cluster.yaml', () => {
     const was = cluster([{}, {}, {}, {}], { version });
     const now = cluster([{}, {}, {}, { fe: null }], { version });
     expect(frontends(now, becomes(now, was))[0]).toEqual(['stop starrocks-fe on 10.0.0.4', 'stop gracefully']);
   });
 
-  it('finishes them when its role changes', () => {
+  it('finishes its queries when its role changes', () => {
     const now = cluster([{}, {}, {}, { fe: 'observer' }], { version });
     const world = meets(now, deployed(cluster([{}, {}, {}, {}], { version })));
     expect(frontends(now, world)[0]).toEqual(['stop starrocks-fe on 10.0.0.4', 'stop gracefully']);
   });
 
-  it('finishes them when a person stops its machine, not when the whole cluster stops: nobody would serve its clients', () => {
+  it('finishes its queries when its machine is stopped, but not when the whole cluster is stopped', () => {
     const now = cluster(three(), { version });
     const stop = (hosts: RunRequest['hosts']) =>
       frontends(now, deployed(now), { hosts, service: null, intent: 'stop' }).map(([, ...operations]) => operations);

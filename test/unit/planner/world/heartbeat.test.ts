@@ -29,18 +29,18 @@ function said(desired: ClusterJson, world: World): string {
 const gate = (one: SafetyGate, world: World): string | null =>
   whyGateFails(one, buildView({ desired: cluster(three), world, request: everything, progress: memory }));
 
-describe('a node of which the leader hears nothing, though it is still called alive and answers by itself', () => {
+describe('a node that misses heartbeats, but is still shown alive and answers probes', () => {
   it.each([
     ['fe', 'starrocks-fe'],
     ['be', 'starrocks-be'],
-  ])('keeps every other %s from being stopped', (kind, service) => {
+  ])('blocks stopping any other %s', (kind, service) => {
     const desired = cluster([{}, { [`${kind}_conf`]: 'x' }, {}]);
     expect(said(desired, met(desired, late(`10.0.0.3/${service}`)))).toBe(
       `wait until the leader shows 10.0.0.3/${service} alive`,
     );
   });
 
-  it('is not counted on by any gate', () => {
+  it('counts as unhealthy in the majority, replica and health preconditions of a step', () => {
     const world = met(cluster(three), late('10.0.0.3/starrocks-fe', '10.0.0.3/starrocks-be'));
     expect(gate({ kind: 'quorum-without', node: '10.0.0.2/starrocks-fe' }, world)).toBe(
       'without 10.0.0.2, 1 of 3 followers remain, but a majority needs 2 (not healthy: 10.0.0.3)',
@@ -53,7 +53,7 @@ describe('a node of which the leader hears nothing, though it is still called al
     );
   });
 
-  it('is counted on within two beats, whatever a dead row says', () => {
+  it('still counts as healthy up to two heartbeats late, and heartbeat times of dead nodes are ignored', () => {
     const world = met(cluster(three), { '10.0.0.3/starrocks-fe': '2026-11-23 12:00:03' });
     expect(gate({ kind: 'quorum-without', node: '10.0.0.2/starrocks-fe' }, world)).toBe(null);
     if (!world.cluster.known) throw new Error(world.cluster.reason);
@@ -68,12 +68,12 @@ describe('a node of which the leader hears nothing, though it is still called al
   it.each([
     ['fe', 'starrocks-fe'],
     ['be', 'starrocks-be'],
-  ])('is itself the first %s whose files are brought up to date', (kind, service) => {
+  ])('is the first %s to be restarted in a rollout', (kind, service) => {
     const desired = cluster(three.map(() => ({ [`${kind}_conf`]: 'x' })));
     expect(said(desired, met(desired, late(`10.0.0.3/${service}`)))).toBe(`restart ${service} on 10.0.0.3`);
   });
 
-  it('is a loss to whoever checks a plan, if another one is stopped', () => {
+  it('counts as down in the safety check of a plan that restarts another node', () => {
     const desired = cluster([{}, { fe_conf: 'x', be_conf: 'x' }, {}]);
     const world = met(desired, {});
     const cutOff = met(desired, late('10.0.0.3/starrocks-fe', '10.0.0.3/starrocks-be'));

@@ -15,8 +15,8 @@ const be = (conf: string) => `defaults: { be_conf: { ${conf} } }\n`;
 const onAll = (service: string, settings: object) =>
   Object.fromEntries([10, 11, 12].map(host => [`192.168.1.${host}/starrocks-${service}`, settings]));
 
-describe('a running node takes over', () => {
-  it('another value, a new line, and the default of a line that is gone', () => {
+describe('a running node applies without a restart', () => {
+  it('a changed value, a new setting, and the default of a removed setting', () => {
     const [slow, slower] = [fe('qe_slow_log_ms: 3000'), fe('qe_slow_log_ms: 4000')];
     expect(live(slow, slower)).toEqual(onAll('fe', { qe_slow_log_ms: '4000' }));
     expect(live('', slow)).toEqual(onAll('fe', { qe_slow_log_ms: '3000' }));
@@ -31,7 +31,7 @@ describe('a running node takes over', () => {
   });
 });
 
-describe('a node restarts', () => {
+describe('a node needs a restart', () => {
   it.each([
     ['for a setting that it reads when it starts', '', fe('qe_max_connection: 2048')],
     [
@@ -57,14 +57,14 @@ describe('a node restarts', () => {
     expect(Object.keys(live(before, after)).filter(key => key === FE || key.endsWith('-be'))).toEqual([]);
   });
 
-  it('for a release that does not know the setting live, or with another release', () => {
+  it('if its release cannot change the setting live, or if the release changes too', () => {
     const after = fe('tablet_stat_update_interval_second: 10');
     expect(live('', after, ['3.4.10', '3.4.10'])).toEqual({});
     expect(live('', after, ['3.5.21', '3.5.21'])).not.toEqual({});
     expect(live('', after, ['4.0.16', '4.1.8'])).toEqual({});
   });
 
-  it('if another FE is to keep its value, because StarRocks changes all of them', () => {
+  it('if a setting changes on one FE only, because StarRocks would set it live on all FEs', () => {
     const [from, to] = [
       new Compiled(),
       new Compiled('', {

@@ -10,7 +10,7 @@ const three = cluster([{}, {}, {}]);
 const contract = (desired: ClusterJson, world: World) =>
   expectedMemberChanges(world, makePlan(desired, world, everything).worldAfter);
 
-describe('the rows that a plan leads to', () => {
+describe('the SHOW FRONTENDS and SHOW BACKENDS rows that a plan predicts', () => {
   it('are all new in a first bootstrap', () => {
     const { changes, unchanged } = contract(three, emptyWorld(three));
     expect(unchanged).toBe(0);
@@ -21,7 +21,7 @@ describe('the rows that a plan leads to', () => {
     expect(changes.length).toBe(6);
   });
 
-  it('are as before when nodes restart, whatever build of the release their rows tell', () => {
+  it('are unchanged when nodes only restart, whatever build suffix their version has', () => {
     const world = deployed(three);
     if (!world.cluster.known) throw new Error(world.cluster.reason);
     const frontends = world.cluster.value.frontends.map(row => ({ ...row, version: '3.3.18-0fee310' }));
@@ -30,7 +30,7 @@ describe('the rows that a plan leads to', () => {
     expect(contract(desired, meets(desired, told))).toEqual({ changes: [], unchanged: 6 });
   });
 
-  it('tell who comes, who goes and what becomes of a role', () => {
+  it('show removed nodes and changed roles', () => {
     const was = cluster([{}, {}, {}, { be: 0 }, {}]);
     const desired = { ...cluster([{}, {}, {}, { fe: 'observer', be: 0 }]) };
     expect(contract(desired, becomes(desired, was))).toEqual({
@@ -43,7 +43,7 @@ describe('the rows that a plan leads to', () => {
     });
   });
 
-  it('tell another release of every node', () => {
+  it('show the new version of every node in an upgrade', () => {
     const desired = cluster([{}, {}, {}], { version: '3.3.19' });
     const { changes, unchanged } = contract(desired, meets(desired, deployed(three)));
     expect(unchanged).toBe(0);

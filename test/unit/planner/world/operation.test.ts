@@ -9,8 +9,8 @@ import { operationOutcomes } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';
 
-describe('what a cluster does by itself', () => {
-  it('is not led by an observer, and observers are no majority', () => {
+describe("the planner's simulation of a cluster", () => {
+  it('elects no observer as leader, and does not count observers towards the majority', () => {
     const desired = cluster([{}, { fe: 'observer' }, { fe: 'observer' }]);
     const off = stopped(deployed(desired), '10.0.0.1', 'starrocks-fe');
     expect(worldAfterHeartbeats(desired, { ...off, cluster: unknownWithReason('nobody leads') }).cluster.known).toBe(
@@ -18,7 +18,7 @@ describe('what a cluster does by itself', () => {
     );
   });
 
-  it('lets nodes that leave keep the release that they run', () => {
+  it('keeps the old version on nodes that are being removed', () => {
     const now = cluster([{}, {}, {}], { version: '3.4.10' });
     const { cluster: found } = worldAfterHeartbeats(now, becomes(now, cluster([{}, {}, {}, {}])));
     if (!found.known) throw new Error(found.reason);
@@ -54,7 +54,7 @@ describe('an operation', () => {
   });
 });
 
-describe('a statement that is cut off', () => {
+describe("an interrupted statement, in the planner's simulation,", () => {
   it('may have switched tablet balancing off on some FEs only', () => {
     const three = cluster([{}, {}, {}]);
     const world = deployed(three);

@@ -18,29 +18,29 @@ const called = (name: string, names: Readonly<Record<string, string>>): World =>
     return withBackendAddressesFromConfig({ ...rows, backends, ip_by_host_name: names }, desired.hosts);
   });
 
-describe('a BE that is registered by another name of its machine', () => {
+describe('a BE that is registered by a host name that resolves to its machine', () => {
   const world = called('be2.example', { 'be2.example': '10.0.0.2' });
 
-  it('is the declared one: nothing is left to do', () => {
+  it('is matched to the BE in cluster.yaml, so the plan is empty', () => {
     const [, second] = rowsOf(world).backends;
     expect([second?.host, second?.registered_host]).toEqual(['10.0.0.2', 'be2.example']);
     expect(makePlan(desired, world, everything)).toMatchObject({ waves: [], problems: [] });
   });
 
-  it('is spoken of to StarRocks as StarRocks knows it', () => {
+  it('is addressed by its registered name in SQL statements', () => {
     const drain = { kind: 'decommissionBackend', host: '10.0.0.2', port: 9050 } as const;
     expect(statementWithRegisteredAddress(drain, rowsOf(world))).toEqual({ ...drain, host: 'be2.example' });
     expect(statementWithRegisteredAddress({ ...drain, host: '10.0.0.1' }, rowsOf(world)).host).toBe('10.0.0.1');
   });
 
-  it('stays a stranger if its name leads elsewhere, or nowhere', () => {
+  it('is not matched if the name resolves to another address or to none', () => {
     for (const names of [{ 'be2.example': '10.0.0.9' }, {}]) {
       const rows = rowsOf(called('be2.example', names));
       expect(rows.backends.map(({ host }) => host)).toContain('be2.example');
     }
   });
 
-  it('is not started without data, because its script would register it once more', () => {
+  it('is not started without data, because its start script would register it a second time', () => {
     const answer = world.hosts['10.0.0.2'];
     if (answer?.known !== true) throw new Error('the machine answers');
     const be = { 'starrocks-be': { storage: 'empty' as const, cluster_id: null, member_of_cluster: null } };

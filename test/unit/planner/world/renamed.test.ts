@@ -32,8 +32,8 @@ const refused = (
   return { waves, problems: problems.map(({ code, host, message, hint }) => ({ code, host, message, hint })) };
 };
 
-describe('a declared node that is registered by a name', () => {
-  it('is a BE that keeps its data: the plan says which one, and how to rename it back', () => {
+describe('a declared node that is registered by a host name instead of its address', () => {
+  it('stops the plan if it is a BE, and the error gives the statement that renames it back', () => {
     expect(refused(called(healthy, 'backends', { '10.0.0.2': 'be2.example' }))).toEqual({
       waves: [],
       problems: [
@@ -47,7 +47,7 @@ describe('a declared node that is registered by a name', () => {
     });
   });
 
-  it('is found among several by what the leader’s machine knows, or else named with all that it may be', () => {
+  it('is identified by resolving the name on the leader’s machine, or else all candidates are listed', () => {
     const names = { '10.0.0.2': 'be2.example', '10.0.0.3': 'be3.example' };
     const unknown = refused(called(healthy, 'backends', names)).problems;
     expect(unknown.map(one => one.message)).toEqual([
@@ -62,7 +62,7 @@ describe('a declared node that is registered by a name', () => {
     ]);
   });
 
-  it('is none of ours if the name belongs to another machine', () => {
+  it('is reported as an unknown member if the name resolves to another machine', () => {
     const world = called(
       healthy,
       'backends',
@@ -72,7 +72,7 @@ describe('a declared node that is registered by a name', () => {
     expect(refused(world).problems.map(one => one.code)).toEqual(['E_UNKNOWN_MEMBER']);
   });
 
-  it('is an FE, which StarRocks renames only while it is stopped', () => {
+  it('gets the hint to stop it first if it is a running FE, because StarRocks renames only stopped FEs', () => {
     const rename = 'ALTER SYSTEM MODIFY FRONTEND HOST "fe2.example" TO "10.0.0.2"';
     const [alive] = refused(called(healthy, 'frontends', { '10.0.0.2': 'fe2.example' })).problems;
     expect(alive?.code).toBe('E_RENAMED');
@@ -83,7 +83,7 @@ describe('a declared node that is registered by a name', () => {
     );
   });
 
-  it('is a compute node, whose row goes only after the node has stopped', () => {
+  it('gets the hint to stop it and then drop it if it is a compute node', () => {
     const wanted = cluster([{}, {}, { be: 0, cn: '' }], { default_replication_num: 2 });
     const world = deployed(wanted);
     const names = { '10.0.0.3': 'cn3.example' };
@@ -99,7 +99,7 @@ describe('a declared node that is registered by a name', () => {
     expect(nodeStatementText(operation.statement)).toBe('ALTER SYSTEM DROP COMPUTE NODE "cn3.example:9052"');
   });
 
-  it.each(['register', 'drop'] as const)('is left alone by `%s`', intent => {
+  it.each(['register', 'drop'] as const)('makes `%s` refuse with E_RENAMED and change nothing', intent => {
     const world = called(healthy, 'backends', { '10.0.0.2': 'be2.example' });
     const { waves, problems } = refused(world, desired, intent);
     expect([waves, problems.map(one => one.code)]).toEqual([[], ['E_RENAMED']]);

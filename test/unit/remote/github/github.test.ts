@@ -22,7 +22,7 @@ const marker = '<!-- starrocks-ha:plan analytics -->';
 const body = (text: string) => `${marker}\n${text}`;
 const bot = { login: 'github-actions[bot]', type: 'Bot' };
 
-describe('the comment of a pull request', () => {
+describe('the plan comment on a pull request', () => {
   it('is created once and then updated in place', async () => {
     expect(await upsertComment(github, 7, marker, body('one'))).toBe('created');
     expect(await upsertComment(github, 7, marker, body('two'))).toBe('updated');
@@ -31,21 +31,21 @@ describe('the comment of a pull request', () => {
     expect(server.changes).toEqual(['POST issues/7/comments', 'PATCH issues/comments/1']);
   });
 
-  it('is found behind hundreds of others', async () => {
+  it('is found among hundreds of other comments', async () => {
     for (let id = 1000; id < 1250; id += 1) server.comments.push({ id, issue: 7, body: 'hello', user: bot });
     server.comments.push({ id: 2000, issue: 7, body: body('old'), user: bot });
     expect(await upsertComment(github, 7, marker, body('new'))).toBe('updated');
     expect(server.changes).toEqual(['PATCH issues/comments/2000']);
   });
 
-  it('is never one that somebody else wrote, marker or not', async () => {
+  it("never overwrites somebody else's comment, even if that contains the marker", async () => {
     server.comments.push({ id: 50, issue: 7, body: body('forged'), user: { login: 'mallory', type: 'User' } });
     server.comments.push({ id: 51, issue: 7, body: `> ${body('quoted')}`, user: bot });
     expect(await upsertComment(github, 7, marker, body('true'))).toBe('created');
     expect(server.comments.map(comment => comment.body)).toEqual([body('forged'), `> ${body('quoted')}`, body('true')]);
   });
 
-  it('is left out when the token is a fork’s, for the reason that GitHub gives', async () => {
+  it("is not written with a fork’s read-only token, and the error quotes GitHub's reason", async () => {
     server.readOnly = true;
     expect(await problemOf(upsertComment(github, 7, marker, body('one')))).toMatchObject({
       code: 'E_GITHUB_FORBIDDEN',
@@ -54,7 +54,7 @@ describe('the comment of a pull request', () => {
     expect(server.comments).toEqual([]);
   });
 
-  it('that shows an earlier plan and cannot be replaced is a problem of its own', async () => {
+  it('causes E_OLD_PLAN if it shows an outdated plan and cannot be updated', async () => {
     await upsertComment(github, 7, marker, body('one'));
     server.readOnly = true;
     expect(await upsertComment(github, 7, marker, body('one'))).toBe('unchanged');
@@ -64,7 +64,7 @@ describe('the comment of a pull request', () => {
     });
   });
 
-  it('may show an earlier plan where GitHub does not say what is there', async () => {
+  it('is reported as possibly outdated if GitHub fails to list the comments', async () => {
     server.instead.push({ status: 500, value: { message: 'Server Error' } });
     expect(await problemOf(upsertComment(github, 7, marker, body('one')))).toMatchObject({
       code: 'E_OLD_PLAN',
@@ -73,13 +73,13 @@ describe('the comment of a pull request', () => {
   });
 });
 
-describe('the issue of a cluster', () => {
+describe("the GitHub issue that reports a cluster's drift", () => {
   const drift = '<!-- starrocks-ha:drift analytics -->';
   const text = (what: string) => ({ title: 'analytics differs', body: `${drift}\n${what}` });
   const sync = (wanted: string | null) =>
     syncIssue(github, drift, () => (wanted === null ? null : text(wanted)), 'All is well.');
 
-  it('is opened, updated, closed with a comment, and opened again: never a second one', async () => {
+  it('is opened, updated, closed with a comment and reopened, and never duplicated', async () => {
     expect(await sync(null)).toBe('none');
     expect(await sync('one')).toBe('opened');
     expect(await sync('one')).toBe('unchanged');
@@ -91,7 +91,7 @@ describe('the issue of a cluster', () => {
     expect(server.comments.map(comment => comment.body)).toEqual(['All is well.']);
   });
 
-  it('is given what it said before, while it is open', async () => {
+  it('passes its previous body to the function that writes the new one', async () => {
     await sync('one');
     let before: string | null = null;
     const noted = (said: string | null) => {
@@ -102,7 +102,7 @@ describe('the issue of a cluster', () => {
     expect(before).toBe(text('one').body);
   });
 
-  it('is no pull request and nobody else’s issue', async () => {
+  it('is never confused with a pull request or somebody else’s issue', async () => {
     const others = { title: 't', body: text('x').body, state: 'open' as const, labels: [{ name: 'starrocks-drift' }] };
     server.issues.push({ ...others, number: 90, user: { login: 'mallory', type: 'User' } });
     server.issues.push({ ...others, number: 91, user: bot, pull_request: { url: 'x' } });
@@ -111,7 +111,7 @@ describe('the issue of a cluster', () => {
   });
 });
 
-describe('the issue of a cluster in a busy repository', () => {
+describe('the drift issue of a cluster in a busy repository', () => {
   const drift = '<!-- starrocks-ha:drift analytics -->';
   const sync = (what: string) => syncIssue(github, drift, () => ({ title: 't', body: `${drift}\n${what}` }), '');
   const foreign = (user = { login: 'bob', type: 'User' }) =>
@@ -124,7 +124,7 @@ describe('the issue of a cluster in a busy repository', () => {
       labels: [],
     }));
 
-  it('is found behind thousands of others, with a handful of questions', async () => {
+  it('is found among thousands of other issues with fewer than six requests', async () => {
     server.issues.push(...foreign());
     expect(await sync('one')).toBe('opened');
     server.requests = 0;
@@ -135,7 +135,7 @@ describe('the issue of a cluster in a busy repository', () => {
     ]);
   });
 
-  it('is found by who wrote it where its label was left out or taken off, and gets it then', async () => {
+  it('is found by its author if its label is missing, and gets the label back', async () => {
     server.issues.push(...foreign());
     server.dropsLabels = true;
     expect(await sync('one')).toBe('opened');
@@ -172,14 +172,14 @@ describe('a rate limit', () => {
     expect(waited).toEqual([expect.toSatisfy((seconds: number) => seconds >= least && seconds <= most)]);
   });
 
-  it('is waited for before a write, too, which then happens once', async () => {
+  it('on a write request is waited out, and the write then happens once', async () => {
     await upsertComment(github, 7, marker, body('one'));
     server.instead.push({ status: 200, value: server.comments }, refusedUser, limit({ 'retry-after': '9' }));
     expect(await upsertComment(github, 7, marker, body('two'))).toBe('updated');
     expect([waited, server.changes]).toEqual([[9], ['POST issues/7/comments', 'PATCH issues/comments/1']]);
   });
 
-  it('is given up on after some minutes in all, and is no missing permission', async () => {
+  it('that lasts over five minutes fails the request, and is not reported as a missing permission', async () => {
     for (let at = 0; at < 9; at += 1) server.instead.push(limit({ 'retry-after': '100' }));
     expect(await problemOf(github.get('pulls/7'))).toMatchSnapshot({ code: 'E_GITHUB' });
     expect(waited).toEqual([100, 100, 100]);
@@ -205,8 +205,8 @@ describe('a rate limit', () => {
 
 const refusedUser = { status: 403, value: { message: 'Resource not accessible by integration' } };
 
-describe('GitHub’s refusals', () => {
-  it('name the permission, and never the token', async () => {
+describe('the error for a request that GitHub refuses', () => {
+  it('reports the missing permission, and never contains the token', async () => {
     server.readOnly = true;
     const error = await github.post<DeployError>('issues', { title: 't', body: 'b' }).catch((one: DeployError) => one);
     expect(error).toBeInstanceOf(DeployError);
@@ -214,7 +214,7 @@ describe('GitHub’s refusals', () => {
     expect(JSON.stringify(error.problem)).not.toContain('marked-token');
   });
 
-  it('tell of a body that is too long', async () => {
+  it('says so if the body is too long', async () => {
     const error = await github
       .post<DeployError>('issues', { title: 't', body: 'x'.repeat(70_000) })
       .catch((one: DeployError) => one);

@@ -13,7 +13,7 @@ it.each([
   ['file:///srv/git/infra.git', null],
   ['C:\\git\\infra', null],
   ['', null],
-])('the server of %j is %j', (url, host) => {
+])('the host of the git URL %j is %j', (url, host) => {
   expect(gitUrlHost(url)).toBe(host);
 });
 
@@ -23,8 +23,8 @@ const run = {
   GITHUB_TOKEN: 'own',
 };
 
-describe('a token', () => {
-  it('goes to its own server alone', () => {
+describe('a GitHub token', () => {
+  it('is used only for the server that it belongs to', () => {
     expect(tokenForServer('github.com', run)).toBeNull();
     expect(tokenForServer('ghe.example', run)).toBe('own');
     const terminal = { GH_TOKEN: 'of github.com', GH_ENTERPRISE_TOKEN: 'of a server' };
@@ -34,7 +34,7 @@ describe('a token', () => {
   });
 });
 
-describe('the API', () => {
+describe('the GitHub API URL', () => {
   it.each([
     ['github.com', {}, 'https://api.github.com'],
     ['acme.ghe.com', {}, 'https://api.acme.ghe.com'],
@@ -42,7 +42,7 @@ describe('the API', () => {
     ['ghe.example', run, 'https://ghe.example/api/v3'],
     // A workflow on another server looks for releases of a project on github.com.
     ['github.com', run, 'https://api.github.com'],
-  ])('of %s is on that server', (host, env, api) => {
+  ])('for %s points to that same server', (host, env, api) => {
     expect(apiUrlOfServer(host, env)).toBe(api);
   });
 });

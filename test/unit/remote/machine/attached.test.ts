@@ -20,12 +20,12 @@ function run(life: 'tied' | 'free', command: string): Begun {
 const saysSomething = ({ child }: Begun): Promise<unknown> => new Promise(done => child.stdout?.once('data', done));
 
 describe('a command that a person runs on a machine', () => {
-  it('has the exit code and the output of the command, and nobody types into it', async () => {
+  it('returns its exit code and output, and gets an empty stdin', async () => {
     const begun = run('free', 'cat; echo out; echo err >&2; exit 7');
     expect(await begun.over).toEqual({ code: 7, said: expect.stringMatching(/out\n/) });
   });
 
-  it.each(['tied', 'free'] as const)('ends with everything that it has started when it is told to (%s)', async life => {
+  it.each(['tied', 'free'] as const)('is killed with all its child processes on a stop request (%s)', async life => {
     const begun = run(life, 'sleep 300 & echo $!; wait');
     const sleeper = Number(String(await saysSomething(begun)));
     begun.child.stdin?.write('stop\n');
@@ -36,14 +36,14 @@ describe('a command that a person runs on a machine', () => {
       .toMatch(/^(Z.*\n)?$/);
   });
 
-  it('goes on without a connection, for it may be an upgrade of packages', async () => {
+  it('keeps running when the connection is lost, because it may be a package upgrade', async () => {
     const begun = run('free', 'echo begun; sleep 1; echo done');
     await saysSomething(begun);
     begun.child.stdin?.end();
     expect(await begun.over).toEqual({ code: 0, said: 'begun\ndone\n' });
   });
 
-  it('ends without a connection if it only reads a log', async () => {
+  it('is killed when the connection is lost if it only follows a log', async () => {
     const begun = run('tied', 'echo begun; sleep 300');
     await saysSomething(begun);
     begun.child.stdin?.end();

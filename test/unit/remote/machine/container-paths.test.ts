@@ -13,7 +13,7 @@ test.each<[string, 'fe' | 'be', Record<string, string>, Record<string, string>, 
     { '/d1': '/mnt/1', '/d2': '/mnt/2' },
     ['/mnt/1', '/mnt/2'],
   ],
-])('%s', (_name, kind, conf, mounts, wanted) => {
+])("a container's data folders are mapped to host paths, given %s", (_name, kind, conf, mounts, wanted) => {
   expect(containerDataFoldersOnHost(kind, new Map(Object.entries(conf)), mounts)).toEqual(wanted);
 });
 
@@ -40,6 +40,9 @@ test.each([
   ['default_replication_num', undefined, '3', fe, true],
   ['default_replication_num', undefined, '2', fe, false],
   ['default_replication_num', undefined, '2', { ...fe, backendCount: 2 }, true],
-])('%s: %s instead of %s', (key, found, wanted, place, same) => {
-  expect(isEquivalentSetting(key, found, wanted, place)).toBe(same);
-});
+])(
+  "decides whether a hand-made node's setting is equivalent to the declared one: %s is %s instead of %s",
+  (key, found, wanted, place, same) => {
+    expect(isEquivalentSetting(key, found, wanted, place)).toBe(same);
+  },
+);

@@ -39,18 +39,18 @@ async function ownersWith(search: string): Promise<string[]> {
   return listeners.filter(one => one.port === port).map(({ owner }) => owner);
 }
 
-it('a port is free if its process ends before it is searched', async () => {
+it("a port is reported free if its process exits before the search for the port's owner", async () => {
   expect(await ownersWith(`${ends()}; ${REAL_FIND}`)).toEqual([]);
 });
 
-it('a port is free if its process ends right after it was found', async () => {
+it('a port is reported free if its process exits right after it was found', async () => {
   expect(await ownersWith(`found=$(${REAL_FIND}); ${ends()}; echo "$found"`)).toEqual([]);
 });
 
-it('only root waits for a process that shows no files any more while it ends', async () => {
+it('the port check waits for an exiting process that shows no open files only when it runs as root', async () => {
   expect(await ownersWith(`if [ "$searches" = 2 ]; then ${ends()}; fi`)).toEqual(process.getuid?.() === 0 ? [] : ['?']);
 });
 
-it('a port stays taken if its holder is never found', async () => {
+it('a port is reported as in use if its owning process is never found', async () => {
   expect(await ownersWith('true')).toEqual(['?']);
 });

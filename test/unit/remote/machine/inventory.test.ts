@@ -81,14 +81,17 @@ function look(): MachineInventory | null {
 
 const own = (seen: MachineInventory | null) => seen?.nodes.filter(({ home }) => home.startsWith(folder));
 
-test.each(['fe', 'be'] as const)('the conf file of our %s is the mounted one, which has the live changes', kind => {
-  docker(start(kind, 'at_the_start = 1\n'));
-  mkdirSync(join(folder, 'run/conf', kind), { recursive: true });
-  writeFileSync(join(folder, 'run/conf', kind, `${kind}.conf`), 'changed_live = 1\n');
-  expect(own(look())?.map(({ conf }) => conf)).toEqual(['changed_live = 1\n']);
-});
+test.each(['fe', 'be'] as const)(
+  'the inventory reads the mounted conf file of a deployed %s, which has the live changes',
+  kind => {
+    docker(start(kind, 'at_the_start = 1\n'));
+    mkdirSync(join(folder, 'run/conf', kind), { recursive: true });
+    writeFileSync(join(folder, 'run/conf', kind, `${kind}.conf`), 'changed_live = 1\n');
+    expect(own(look())?.map(({ conf }) => conf)).toEqual(['changed_live = 1\n']);
+  },
+);
 
-test('an FE in a container is found below the shell that started it, whatever its name', () => {
+test('the inventory finds an FE in a container of any name, with its conf, mounts and limits', () => {
   docker(start('fe', 'meta_dir = ${STARROCKS_HOME}/meta\nqe_slow_log_ms = 777\n'));
   const seen = look();
   expect(own(seen)).toEqual([
@@ -117,21 +120,21 @@ test('an FE in a container is found below the shell that started it, whatever it
   expect(seen?.facts['cpus']).toMatch(/^\d+$/);
 });
 
-test('a BE without a container is found by its program', () => {
+test('the inventory finds a BE without a container by its executable', () => {
   // A process with the name of a BE would look like a stranger to other tests on this machine.
   const pid = start('be', 'mem_limit = 50%\n');
   program('grep', `case "$*" in *starrocks_b*) echo /proc/${pid}/cmdline ;; *) exec ${real('grep')} "$@" ;; esac`);
   expect(own(look())).toMatchObject([{ kind: 'be', container: null, conf: 'mem_limit = 50%\n', metadataFolder: null }]);
 });
 
-test('a process in a container is no BE without one, whatever cgroup-parent the machine has', () => {
+test('a BE process inside a container is not listed as running without one, whatever the cgroup parent', () => {
   const pid = start('be', 'mem_limit = 50%\n');
   program('grep', `case "$*" in *starrocks_b*) echo /proc/${pid}/cmdline ;; *) exec ${real('grep')} "$@" ;; esac`);
   program('tr', `[ "$1" != '\\n' ] || { echo 0::/databases/${ID}; exit; }\nexec ${real('tr')} "$@"`);
   expect(own(look())).toEqual([]);
 });
 
-test('a container of podman is found, which writes its JSON in another form', () => {
+test("the inventory finds a podman container, although podman's JSON has another form", () => {
   docker(start('fe', ''));
   const [inspected, listed] = ['inspected', 'listed'].map(name => readFileSync(join(folder, name), 'utf8'));
   writeFileSync(join(folder, 'inspected'), inspected?.replace('sha256:fe', 'fe') ?? '');
@@ -141,7 +144,7 @@ test('a container of podman is found, which writes its JSON in another form', ()
   expect(own(look())).toMatchObject([{ kind: 'fe', container: { name: 'sr', env: { TZ: 'Asia/Tokyo' } } }]);
 });
 
-test('an answer that was cut off is none', () => {
+test('truncated output of the inventory script is rejected', () => {
   const whole = execFileSync('sh', ['-c', inventoryCommand('127.0.0.1')], { encoding: 'utf8' });
   expect(parseInventory('127.0.0.1', whole)).not.toBeNull();
   expect(parseInventory('127.0.0.1', whole.slice(0, whole.lastIndexOf('end')))).toBeNull();

@@ -108,8 +108,8 @@ const files = (folder: string): string[] =>
     .filter(name => !statSync(join(folder, name)).isDirectory())
     .sort();
 
-describeOnMachines(shells, 'data that moves on a machine with', shell => {
-  it('is copied while the BE runs, and is no data of a node before the BE has stopped', async () => {
+describeOnMachines(shells, 'BE data that moves to another disk, on a machine with', shell => {
+  it('is copied while the BE runs, and the copy gets no cluster_id until the BE has stopped', async () => {
     const one = moving(shell);
     const session = await one.session();
     await session.run(one.copy);
@@ -120,7 +120,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     ]);
   });
 
-  it('is the same in the new folder: hidden files, modes, times, links, and nothing that is gone', async () => {
+  it('is identical in the new folder, with hidden files, modes, times and links, and without deleted files', async () => {
     const one = moving(shell);
     const session = await one.session();
     one.write('data/7/10043/gone.dat', 'x');
@@ -145,7 +145,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     expect(readFileSync(join(one.from, 'data/7/10042/0.dat'), 'utf8')).toBe('ROWS');
   });
 
-  it('is what the BE starts with, and the old folder then stays under another name', async () => {
+  it('is used by the restarted BE, and the old folder is then renamed and kept', async () => {
     const one = moving(shell);
     const session = await one.session();
     for (const operation of [stage, one.copy, one.move, activate]) await session.run(operation);
@@ -158,7 +158,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     expect(files(`${one.from}.moved`)).toEqual(['cluster_id', 'data/7/10042/0.dat', 'meta/CURRENT']);
   });
 
-  it('leaves the folder behind a symbolic link too', async () => {
+  it('has its old folder renamed also if the old path is a symbolic link', async () => {
     const one = moving(shell);
     const real = join(one.m.root, 'disk9');
     renameSync(one.from, real);
@@ -174,7 +174,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     ]);
   });
 
-  it('is not mounted beside its old folder, where StarRocks would find each tablet twice', async () => {
+  it('is not mounted together with its old folder, because StarRocks would find each tablet twice', async () => {
     const one = moving(shell);
     const also = { use: 'storage', host: one.from, container: '/opt/starrocks/be/storage-1' } as const;
     for (const be of one.m.host.be) Object.assign(be, { folders: [...be.folders, also] });
@@ -198,7 +198,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     expect(one.m.changes.filter(call => call.startsWith('compose'))).toEqual([]);
   });
 
-  it('is not mounted when the container is gone and the copy is not whole', async () => {
+  it('is not mounted when the container is gone and the copy is incomplete', async () => {
     const one = moving(shell);
     const session = await one.session();
     for (const operation of [stage, one.copy]) await session.run(operation);
@@ -207,7 +207,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     expect([refused.code, one.m.changes]).toEqual(['E_DATA_MOVED', []]);
   });
 
-  it('lets the BE run on as it was when the run ends between the last copy and the start', async () => {
+  it("stays in use in the old folder if the run ends between the final copy and the BE's start", async () => {
     const one = moving(shell);
     const session = await one.session();
     await session.run(one.copy);
@@ -253,7 +253,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     expect(statSync(join(one.to, path)).ino).toBe(ino);
   });
 
-  describe('stays, and the BE runs on, when', () => {
+  describe('is not moved, and the BE keeps running, when', () => {
     it.each([
       ['the new folder holds something', (one: Moving) => writeFile(one.to, 'other'), 'is not empty'],
       ['the old folder holds no data', (one: Moving) => rmSync(join(one.from, 'cluster_id')), 'has no file cluster_id'],
@@ -271,7 +271,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
       expect(files(one.from)).toEqual(before);
     });
 
-    it.each(['', 'another'])('the disk with its copy is gone, and %j lies below it', async other => {
+    it.each(['', 'another'])('the disk with the copy is unmounted, and the mount point contains %j', async other => {
       const one = moving(shell);
       const session = await one.session();
       await session.run(one.copy);
@@ -337,7 +337,7 @@ describeOnMachines(shells, 'data that moves on a machine with', shell => {
     });
   });
 
-  it('moves the metadata of an FE at once', async () => {
+  it('is copied in a single step if it is the metadata of an FE', async () => {
     const one = moving(shell);
     const meta = join(one.m.root, 'disk1/meta');
     const to = join(one.m.deploy, 'data/fe/meta');
@@ -372,7 +372,7 @@ function copyOfAnother(one: Moving): void {
   writeFileSync(join(one.to, '.starrocks-ha-copy'), 'from /disk9/be\naside /disk9/be.moved\n');
 }
 
-describeOnMachines(shells, 'data that somebody has moved by hand on a machine with', shell => {
+describeOnMachines(shells, 'BE data that somebody has moved by hand, on a machine with', shell => {
   /** @param damage what else has happened */
   async function activated(damage: (one: Moving) => void) {
     const one = moving(shell);
@@ -387,7 +387,7 @@ describeOnMachines(shells, 'data that somebody has moved by hand on a machine wi
   it.each<[string, (one: Moving) => void]>([
     ['is gone', () => undefined],
     ['is empty', one => mkdirSync(join(one.from, 'lost+found'), { recursive: true })],
-  ])('is what the BE starts with if the old folder %s', async (_, damage) => {
+  ])('is used by the restarted BE if the old folder %s', async (_, damage) => {
     await expect(activated(damage)).resolves.toBeUndefined();
   });
 

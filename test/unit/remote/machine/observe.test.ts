@@ -95,8 +95,8 @@ const ours = {
 const listed = (name: string, image: string, labels: string, command = 'x') =>
   `${JSON.stringify({ Command: command, ID: name === 'starrocks-fe' ? id : sha256(name), Image: image, Labels: labels, Names: name })}\n`;
 
-describeOnMachines(shells, 'a look at a machine, by', shell => {
-  it('that is new finds nothing there', async () => {
+describeOnMachines(shells, 'reading the state of a machine with', shell => {
+  it('finds no containers, files or data on a new machine', async () => {
     const m = machine(shell);
     const world = await look(m);
     expect(world).toMatchObject({
@@ -129,7 +129,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(Math.abs(world.clock_skew_ms)).toBeLessThan(60_000);
   });
 
-  it('finds what an FE has left where none is declared any more', async () => {
+  it('finds leftover FE metadata and state on a machine that no longer declares an FE', async () => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/VERSION', 'clusterId=12345\n');
     write(m, 'state/fe/member', '12345\n');
@@ -142,7 +142,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     });
   });
 
-  it('finds the disks of a BE’s container that are not wanted any more, and in which no tablet is', async () => {
+  it('lists the mounted BE disks that are no longer in cluster.yaml and hold no tablets', async () => {
     const m = machine(shell);
     const disks = ['vacant', 'filled', 'not-mounted', 'not-made-by-a-BE'].map(name => join(m.root, name));
     const [vacant = '', filled = '', notMounted = '', notMade = ''] = disks;
@@ -178,7 +178,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect((await look(m)).fe.image_journal_id).toBe(newest);
   });
 
-  it('knows the room of a folder that the container still mounts, while cluster.yaml names another', async () => {
+  it('reports the disk size of a folder that the container still mounts while cluster.yaml names another', async () => {
     const m = machine(shell);
     const Mounts = [{ Source: m.root, Destination: '/opt/starrocks/fe/meta' }];
     m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
@@ -188,7 +188,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect([former?.path, Number(former?.total) > 0]).toEqual([m.root, true]);
   });
 
-  it('finds files, marker, uploads, state and data', async () => {
+  it('reads the deployed files, the deploy marker, staged uploads, node state and data folders', async () => {
     const m = machine(shell, { folder: `it's "there" $(x) é` });
     write(m, '.env', 'A=b\n');
     write(m, 'conf/fe/odd name\n.conf', 'x');
@@ -239,7 +239,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(world.images['starrocks/fe-ubuntu:3.3.18']).toBe('sha256:starrocks/fe-ubuntu:3.3.18');
   });
 
-  it('doubts data with a lower stamp than state/, and tells the last write of data that state/ does not know', async () => {
+  it('flags data as possibly outdated if state/ has a newer timestamp or no record of it', async () => {
     const m = machine(shell);
     const [image = '', storage = ''] = ['data/fe/meta/image', 'data/be/storage'].map(path => join(m.deploy, path));
     for (const file of ['image/ROLE', 'image/VERSION', 'bdb/00000000.jdb']) write(m, `data/fe/meta/${file}`, 'x');
@@ -273,7 +273,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect((await look(m)).fe).toMatchObject({ name: 'fd00::2_9010_1764', state: { peers: ['fd00::3'] } });
   });
 
-  it('finds both images of the metadata of a cluster on object storage', async () => {
+  it('finds both metadata checkpoints (FE and StarMgr) of a cluster on object storage', async () => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/ROLE', 'role=FOLLOWER\n');
     write(m, 'data/fe/meta/image/VERSION', 'clusterId=7\nrunMode=shared_data\n');
@@ -286,7 +286,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
   it.each([
     ['is empty', '# /dev/sdb %/data ext4\n/dev/sda / ext4\n', false],
     ['is empty and whose disk is not mounted', '/dev/sda / ext4\n\n/dev/sdb %/data/be/second/ ext4 nofail\n', true],
-  ])('finds a storage folder that had data and %s', async (_, fstab, unmounted) => {
+  ])('reports a storage folder as lost if it once had data and %s', async (_, fstab, unmounted) => {
     const m = machine(shell);
     write(m, 'data/be/storage/cluster_id', '12345-3.3.18');
     write(m, 'data/be/second/other', 'x');
@@ -313,7 +313,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(unmounted_folders).not.toContain(m.deploy);
   });
 
-  it('reads what another version of this tool left: fewer facts, and some that it does not know', async () => {
+  it('reads state files from another version of this tool, with missing and unknown fields', async () => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/ROLE', 'role=FOLLOWER\n');
     write(m, 'data/fe/meta/image/VERSION', 'clusterId=7\n');
@@ -339,7 +339,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     });
   });
 
-  it('knows which of its images is missing', async () => {
+  it('reports which Docker images are missing', async () => {
     const m = machine(shell);
     const [fe, be] = ['starrocks/fe-ubuntu:3.3.18', 'starrocks/be-ubuntu:3.3.18'] as const;
     m.set('pulled', '');
@@ -347,7 +347,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect((await look(m)).images).toEqual({ [fe]: null, [be]: `sha256:${be}` });
   });
 
-  it('knows the room of each folder although df cannot ask one of them', async () => {
+  it('reports the disk size of the other folders if df fails for one of them', async () => {
     const m = machine(shell);
     m.fakeCommand('df', 'case "$*" in *second*) exit 1 ;; esac; exec /usr/bin/df "$@"');
     mkdirSync(join(m.deploy, 'data/be/second'), { recursive: true });
@@ -360,7 +360,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     ]);
   });
 
-  it('takes the room of no folder for that of another, though one lies on a file system without a size', async () => {
+  it('does not mix up the disk sizes of folders if one is on a file system without a size', async () => {
     const m = machine(shell);
     // As uutils leaves out the line of such a one, unless it is to show all.
     m.fakeCommand('df', 'case $1 in -*a*) exec /usr/bin/df "$@" ;; esac; /usr/bin/df "$@" | sed "/ [/]proc$/d"');
@@ -371,7 +371,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(disks.filter(({ total }) => total === 0).map(({ path }) => path)).toEqual(['/proc/meta']);
   });
 
-  it('tells a container that a person made from ours, and counts it once it was taken over', async () => {
+  it("lists a hand-made container separately, and as one of the cluster's once it is adopted", async () => {
     const m = machine(shell);
     m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', ''));
     const made = {
@@ -438,7 +438,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect({ cpus, cpuset, limits }).toEqual(expected);
   });
 
-  it('looks for metadata where an FE would keep it, also on a machine without one', () => {
+  it("searches the FE's metadata folder also on a machine that declares no FE", () => {
     const { host } = machine(shell);
     const asked = (more: Partial<typeof host>) =>
       observeScriptArguments({ ...host, fe: null, ...more }, NO_CACHED_FACTS).slice(2, 5);
@@ -446,13 +446,13 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(asked({ fe_meta: '/data/meta' })).toEqual(['/data/meta', `${host.deploy_dir}/state/fe`, '/data/meta.state']);
   });
 
-  it('finds metadata that is not whole', async () => {
+  it('reports incomplete FE metadata as partial', async () => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/ROLE', 'x');
     expect((await look(m)).fe?.metadata).toBe('partial');
   });
 
-  it('tells how a container ended that Docker is about to start again', async () => {
+  it('reports the exit code and OOM kill of a container that Docker is restarting', async () => {
     const m = machine(shell);
     const labels = Object.entries(ours).map(([key, value]) => `${key}=${value}`);
     m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', labels.join(',')));
@@ -462,7 +462,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect((await look(m)).containers[0]).toMatchObject({ restarts: 2, exit: { code: 137, oom_killed: true } });
   });
 
-  it('does not take metadata for whole whose journal is gone, though files of BDB are left', async () => {
+  it('reports FE metadata as partial if its journal is gone, even though other BDB files remain', async () => {
     const m = machine(shell);
     for (const name of ['image/ROLE', 'image/VERSION', 'bdb/je.lck', 'bdb/je.info.0', 'bdb/je.config.csv'])
       write(m, `data/fe/meta/${name}`, 'x');
@@ -471,7 +471,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect((await look(m)).fe.metadata).toBe('whole');
   });
 
-  it('finds this cluster’s containers, and names StarRocks that is not its own', async () => {
+  it('finds this cluster’s containers, and lists other StarRocks containers as foreign', async () => {
     const m = machine(shell);
     const labels = Object.entries(ours)
       .map(([key, value]) => `${key}=${value}`)
@@ -508,7 +508,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     ['is down', 'Cannot connect to the Docker daemon at unix:///x. Is the docker daemon running?\n', /does not run/],
     ['may not be used', 'permission denied while trying to connect to the Docker daemon socket\n', /may not use it/],
     ['fails otherwise', 'something odd\nhappened.\n', /^something odd happened$/],
-  ])('a docker that %s is told, and the rest is seen', async (_, said, reason) => {
+  ])('reports a Docker that %s, and still reads the other facts', async (_, said, reason) => {
     const m = machine(shell);
     m.set('said', said);
     const world = await look(m);
@@ -516,7 +516,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(world.fe?.metadata).toBe('empty');
   });
 
-  it('a docker without Compose is told, and the rest is seen', async () => {
+  it('reports a missing Compose plugin, and still reads the other facts', async () => {
     const m = machine(shell);
     m.set('no-compose', '');
     const world = await look(m);
@@ -524,7 +524,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(world.fe?.metadata).toBe('empty');
   });
 
-  it('podman under the name of docker is told', async () => {
+  it('reports that the docker command is really podman', async () => {
     const m = machine(shell);
     m.set('version', 'podman version 5.8.6');
     expect((await look(m)).docker).toEqual({
@@ -533,7 +533,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     });
   });
 
-  it('a Compose that cannot start a container without pulling is told', async () => {
+  it('reports a Compose plugin older than 2.6 as too old', async () => {
     const m = machine(shell);
     m.set('compose-version', '2.5.1');
     const reason = 'the Compose plugin is 2.5.1, but a deploy needs 2.6 or later';
@@ -548,7 +548,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     ['one with other users', '/var/lib/docker/165536.165536\n["name=userns"]', 'it has `userns-remap`, with which'],
     ['podman behind the socket', '/var/lib/containers/storage', 'podman answers in its place'],
     ['Docker Desktop', '/var/lib/docker\nname docker-desktop\nsystem Docker Desktop', 'it is Docker Desktop, whose'],
-  ])('a Docker that answers and is unfit is told: %s', async (_, info, reason) => {
+  ])('reports an unsupported Docker installation, with a fix: %s', async (_, info, reason) => {
     const m = machine(shell);
     m.set('info', `${info}\n`);
     expect((await look(m)).docker).toEqual({
@@ -558,7 +558,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     });
   });
 
-  it('does not doubt a Docker that has run a container of the cluster, unless it is that of another machine', async () => {
+  it('accepts a Docker that has already run a container of the cluster, unless it is on another machine', async () => {
     const m = machine(shell);
     m.set('ps', listed('starrocks-fe', 'starrocks/fe-ubuntu:3.3.18', 'starrocks-ha.cluster=analytics'));
     m.set('info', '/var/snap/docker/common/var-lib-docker\nname db-9\n');
@@ -574,14 +574,14 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     });
   });
 
-  it('is not upset by containers that are listed in another form', async () => {
+  it('skips lines of `docker ps` that have an unexpected form', async () => {
     const m = machine(shell);
     const theirs = { Id: id, Names: ['starrocks-fe'], Image: 'starrocks/fe-ubuntu:3.3.18', Labels: { a: 'b' } };
     m.set('ps', `${JSON.stringify(theirs)}\nnull\n7\nno JSON\n${listed('theirs', 'starrocks/be-ubuntu:3.1', '')}`);
     expect((await look(m)).foreign_starrocks).toEqual(['the container theirs (starrocks/be-ubuntu:3.1)']);
   });
 
-  it('a machine without docker says so', async () => {
+  it('reports that Docker is not installed', async () => {
     const m = machine(shell);
     const { stdout } = await m.exec(readMachineStateCommand(m.host));
     const facts = factsIn(stdout);
@@ -593,7 +593,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(world.docker).toEqual({ known: false, reason: 'docker is not installed' });
   });
 
-  it('gives docker 8 s for each question, so that one that hangs does not hang the whole look', async () => {
+  it('limits each docker command to 8 s, so that a hanging Docker does not hang the whole check', async () => {
     const m = machine(shell);
     m.set('ps', listed('starrocks-fe', 'x', ''));
     m.set('inspect', JSON.stringify([{ ...inspected(1, {})[0], Name: '/starrocks-fe' }]));
@@ -606,14 +606,14 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(limited.length).toBe(m.calls.length);
   });
 
-  it('takes one that hangs when it is asked for details for no docker at all, not for one without containers', async () => {
+  it('reports Docker as not answering, not as having no containers, if `docker inspect` times out', async () => {
     const m = machine(shell);
     m.set('ps', listed('starrocks-fe', 'x', ''));
     m.fakeCommand('timeout', '[ "$3" != inspect ] || exit 124; shift; exec "$@"');
     expect((await look(m)).docker).toEqual({ known: false, reason: 'its daemon does not answer' });
   });
 
-  it('takes only that for a wrong clock which a slow answer does not explain', async () => {
+  it('reports clock skew only beyond what a slow answer explains', async () => {
     const m = machine(shell);
     const answer = await m.exec(readMachineStateCommand(m.host));
     const skewOf = (seconds: number) =>
@@ -624,14 +624,14 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect((await look(m)).clock_skew_ms).toBeGreaterThan(50_000);
   });
 
-  it('reads the clock of a machine whose date prints more digits than it is asked for', async () => {
+  it('reads the clock correctly if `date` prints more digits than requested', async () => {
     const m = machine(shell);
     // As that of uutils 0.8, which Ubuntu 26.04 has.
     m.fakeCommand('date', 'case $1 in *N*) exec /usr/bin/date +%s%N ;; *) exec /usr/bin/date "$@" ;; esac');
     expect(Math.abs((await look(m)).clock_skew_ms)).toBeLessThan(5000);
   });
 
-  it('that has a date of its own kind is not taken for one with a wrong clock', async () => {
+  it('fails with E_OBSERVE, instead of reporting clock skew, if `date` prints an unexpected format', async () => {
     const m = machine(shell);
     m.fakeCommand('date', 'echo Thu Dec 17');
     const answer = await m.exec(readMachineStateCommand(m.host));
@@ -650,7 +650,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     ]);
   });
 
-  it('knows its own container by the process that holds the port', async () => {
+  it("attributes a used port to the cluster's own container by the process id", async () => {
     const m = machine(shell);
     const port = await listener('0.0.0.0');
     m.set('ps', listed('starrocks-fe', 'x', 'starrocks-ha.cluster=analytics'));
@@ -658,14 +658,14 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(on(port, await look(m, wanting(m, port)))).toMatchObject([{ port, service: 'starrocks-fe' }]);
   });
 
-  it('on a loopback host leaves its neighbours out, and nobody’s on any other', async () => {
+  it("ignores listeners on other loopback addresses only if the host's own address is a loopback address", async () => {
     const m = machine(shell);
     const port = await listener('127.0.0.78');
     expect(on(port, await look(m, wanting(m, port)))).toEqual([]);
     expect(on(port, await look(m, wanting(m, port, '192.0.2.1')))).toHaveLength(1);
   });
 
-  it('sees whose lock is held', async () => {
+  it('reports who holds the deploy lock', async () => {
     const m = machine(shell);
     write(m, '.lock', '');
     write(m, '.lock.owner', JSON.stringify({ run: 'run 7', actor: 'you', commit: 'c', since: 's' }));
@@ -675,7 +675,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
   });
 
   it.each(['data/fe/meta', 'data/be/second', '.'])(
-    'never takes a folder that it may not look into for empty: %s',
+    'fails with E_PERMISSION instead of treating an unreadable folder as empty: %s',
     async path => {
       const m = machine(shell, { visitor: true });
       const folder = join(m.deploy, path);
@@ -690,12 +690,12 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     },
   );
 
-  it('tells whether its user is root', async () => {
+  it('reports whether the SSH user is root', async () => {
     expect((await look(machine(shell, { visitor: true }))).is_without_root).toBe(true);
     expect((await look(machine(shell))).is_without_root).toBe(process.getuid?.() === 0 ? undefined : true);
   });
 
-  it('is not taken for an answer where find is not GNU’s', async () => {
+  it('fails with E_TOOLS if `find` is not GNU find', async () => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/VERSION', 'clusterId=12345\n');
     m.fakeCommand('find', 'echo "find: unrecognized: -printf" >&2; exit 1');
@@ -704,7 +704,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect([code, message]).toEqual(['E_TOOLS', expect.stringContaining('find of GNU findutils')]);
   });
 
-  it('is not confused by what a login shell prints before', async () => {
+  it("ignores text that the login shell prints before the script's output", async () => {
     const m = machine(shell);
     const noise = 'Welcome!\nseen b2sK\nseen ZW5kIDAKCg==\nno newline at the end';
     const answer = await m.exec(`printf '%s' '${noise}'; ${readMachineStateCommand(m.host)}`);
@@ -713,7 +713,7 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
     expect(world.docker.known).toBe(true);
   });
 
-  it('changes nothing', async () => {
+  it('changes no file and no container', async () => {
     const m = machine(shell);
     await look(m);
     expect(m.tree()).toEqual([]);
@@ -721,13 +721,13 @@ describeOnMachines(shells, 'a look at a machine, by', shell => {
   });
 });
 
-describe('an answer', () => {
+describe("the script that reads a machine's state", () => {
   const m = new Machine('dash');
   machines.push(m);
   const said = (stdout: string, stderr = '', code: number | null = 0) =>
     problem(() => parseObservedMachine(m.host, cluster, { stdout, stderr, code }, 0));
 
-  it('that was cut is none', async () => {
+  it('fails with E_OBSERVE if its output is truncated', async () => {
     const whole = new Machine('dash');
     const { stdout } = await whole.exec(readMachineStateCommand(whole.host));
     whole.remove();
@@ -737,7 +737,7 @@ describe('an answer', () => {
     }
   });
 
-  it('in which one fact is not as long as it says is none', async () => {
+  it('fails with E_OBSERVE if a field of its output does not have the announced length', async () => {
     const whole = new Machine('dash');
     const { stdout } = await whole.exec(readMachineStateCommand(whole.host));
     whole.remove();
@@ -756,14 +756,14 @@ describe('an answer', () => {
     'sudo: a password is required\n',
     'sudo: sorry, you must have a tty to run sudo\n',
     'bash: line 1: sudo: command not found\n',
-  ])('that sudo refused is told as that: %s', stderr => {
+  ])('fails with E_SUDO if sudo refuses: %s', stderr => {
     const refused = said('', stderr, 1);
     expect(refused.code).toBe('E_SUDO');
     expect(refused.message).toContain('deployer');
   });
 
   it.each(['else: endif not found.\n', "Unmatched '''.\n", 'seen: Event not found.\n'])(
-    'that csh could not give names the login shell: %s',
+    'fails with a hint to change the login shell if that shell is csh: %s',
     stderr => {
       const refused = said('', stderr, 1);
       expect(refused.code).toBe('E_LOGIN_SHELL');
@@ -771,11 +771,11 @@ describe('an answer', () => {
     },
   );
 
-  it('of a shell that failed carries its last words', () => {
+  it('fails with the exit code and the last line of stderr if the shell fails', () => {
     expect(said('', 'one\nsh: awk: not found\n', 127).message).toContain('exit 127: sh: awk: not found');
   });
 
-  it('asks in one command that fits into one argument, under sudo where that is set', () => {
+  it('fits into one shell argument, and runs under sudo if that is configured', () => {
     const sudo = readMachineStateCommand({ ...m.host, ssh: { ...m.host.ssh, sudo: true } });
     expect(sudo.startsWith('sudo -n sh -c ')).toBe(true);
     // The kernel's MAX_ARG_STRLEN: the login shell gets all of it as one argument.

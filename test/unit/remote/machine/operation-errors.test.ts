@@ -72,8 +72,8 @@ const said: readonly (readonly [what: string, text: string, code: string])[] = [
   ],
 ];
 
-describe('what a machine says when an operation fails', () => {
-  it.each(said)('%s', (_what, text, code) => {
+describe('the error for a failed operation on a machine', () => {
+  it.each(said)('has its own code, message and hint for %s', (_what, text, code) => {
     const { problem } = operationError(host, 'activate starrocks-fe', `${text}\n`);
     expect(problem).toMatchObject({ code, host: '127.0.0.77', step: 'activate starrocks-fe' });
     expect([problem.message, problem.hint]).toMatchSnapshot();
@@ -81,7 +81,7 @@ describe('what a machine says when an operation fails', () => {
     expect(problem.detail?.join('\n')).toBe(text);
   });
 
-  it('and that nobody foresaw is told in its last words', () => {
+  it('quotes the last line of output if the cause is not recognised', () => {
     const { problem } = operationError(
       host,
       'uploading files',

@@ -14,11 +14,11 @@ const scripts = (folder: string): string[] =>
 const onHosts = scripts('.github/actions/deploy/src');
 const inContainers = scripts('compiler/scripts');
 
-it('are found', () => {
+it('shell scripts for hosts and for containers are found in the repository', () => {
   expect([onHosts, inContainers].filter(all => all.length === 0)).toEqual([]);
 });
 
-it('hold a function for each operation on a machine', () => {
+it('the session script has a function for each operation on a machine', () => {
   const functions = [...SESSION_SCRIPT_WITH_ALL_OPERATIONS.matchAll(/^do_(\w+)\(\)/gm)].map(([, name]) => name);
   // remote/starrocks/storage-check.ts carries this one out.
   const kinds = Object.keys(machineOperations).filter(kind => kind !== 'tryVolume');
@@ -33,7 +33,7 @@ describe.skipIf(!installed && process.env['LAB'] !== 'required')(
       ...onHosts.filter(file => !isPart(file)).map(file => ['dash', file, readFileSync(file)] as const),
       ['dash', 'a whole session', Buffer.from(SESSION_SCRIPT_WITH_ALL_OPERATIONS)] as const,
       ...inContainers.map(file => ['bash', file, readFileSync(file)] as const),
-    ])('are sound %s: %s', (shell, _, input) => {
+    ])('have no findings as %s: %s', (shell, _, input) => {
       const { stdout, status } = spawnSync(program, [`--shell=${shell}`, '-'], { encoding: 'utf8', input });
       expect(stdout).toBe('');
       expect(status).toBe(0);

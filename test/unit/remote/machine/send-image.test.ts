@@ -127,7 +127,7 @@ test('an image of the same name with other layers is replaced', async () => {
   expect(readFileSync(join(folder, 'there', NAME), 'utf8')).toContain('sha256:a');
 });
 
-test('the runner pulls what it lacks, and says if it cannot', async () => {
+test('the runner pulls an image that it lacks before sending it, and reports a failed pull', async () => {
   expect(await send()).toContain('cannot pull it: no route to the registry.');
   expect(told('there').filter(line => line.startsWith('load'))).toEqual([]);
   put('here/registry');
@@ -135,13 +135,13 @@ test('the runner pulls what it lacks, and says if it cannot', async () => {
   expect(await send()).toBeNull();
 });
 
-test('a machine that cannot keep the image says why', async () => {
+test("the error quotes Docker's reason if a machine cannot load the sent image", async () => {
   put(`here/${NAME}`);
   put('there/full');
   expect(await send()).toBe(`The image ${IMAGE} cannot be sent to 10.0.0.1: no space left on device.`);
 });
 
-describe('machines with other processors than the one that runs the deploy', () => {
+describe('machines with another CPU architecture than the runner', () => {
   const both = () => {
     put('here/registry', AMD + ARM);
     put('there/platform', 'linux/amd64\n');
@@ -149,16 +149,19 @@ describe('machines with other processors than the one that runs the deploy', () 
   };
   const arrived = (place: Place) => readFileSync(join(folder, place, NAME), 'utf8');
 
-  test.each(['one platform', 'several platforms'])('get the image for theirs, if Docker keeps %s', async kept => {
-    both();
-    put(`here/${NAME}`, ARM);
-    if (kept === 'several platforms') put('here/several', '');
-    const sender = new ImageSender();
-    expect(await Promise.all(MACHINES.map(place => send(sender, place)))).toEqual([null, null]);
-    expect([arrived('there'), arrived('arm')]).toEqual([AMD, ARM]);
-  });
+  test.each(['one platform', 'several platforms'])(
+    "get the image for their own architecture if the runner's Docker stores %s per image",
+    async kept => {
+      both();
+      put(`here/${NAME}`, ARM);
+      if (kept === 'several platforms') put('here/several', '');
+      const sender = new ImageSender();
+      expect(await Promise.all(MACHINES.map(place => send(sender, place)))).toEqual([null, null]);
+      expect([arrived('there'), arrived('arm')]).toEqual([AMD, ARM]);
+    },
+  );
 
-  test('are refused an image that does not exist for them', async () => {
+  test('get an error, and no image, if the image does not exist for their architecture', async () => {
     both();
     put('here/registry', ARM);
     put(`here/${NAME}`, ARM);

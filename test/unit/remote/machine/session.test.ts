@@ -141,9 +141,9 @@ function headOf(answer: string): string[] {
   return head.trimEnd().split(' ');
 }
 
-describeOnMachines(shells, 'a session in', shell => {
+describeOnMachines(shells, "a deploy's shell session on a machine with", shell => {
   describe('uploading', () => {
-    it('lays the folder beside the running files, and moves nothing', async () => {
+    it('puts the files into a staging folder, and leaves the files in use untouched', async () => {
       const m = machine(shell);
       const s = await locked(m);
       await s.run(stage);
@@ -151,7 +151,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.read(`.staged/${HOST_DIGEST}/conf/fe/fe.conf`)).toBe('http_port = 8030\n');
     });
 
-    it('can be repeated, and mends a folder that is not whole any more', async () => {
+    it('can be repeated, and repairs a damaged staging folder', async () => {
       const m = machine(shell);
       const s = await locked(m);
       await s.run(stage);
@@ -163,7 +163,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.read(`.staged/${HOST_DIGEST}/.env`)).toBe('FE_IMAGE=x\n');
     });
 
-    it('refuses one that arrived damaged, and keeps nothing of it that could be taken for whole', async () => {
+    it('refuses an upload that arrived damaged, and does not list it as staged', async () => {
       const m = machine(shell);
       m.files.set('.env', Buffer.from('damaged on the way'));
       const s = await locked(m);
@@ -171,7 +171,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect((await s.observe()).staged_digests).toEqual([]);
     });
 
-    it('asks for no release again that is known, and for one that is not', async () => {
+    it('does not ask Docker for its version again if it is cached, and asks if it is not', async () => {
       const m = machine(shell);
       const asked = () => m.calls.filter(call => /^version|^compose.version/.test(call)).length;
       expect((await (await session(m)).observe()).docker).toEqual(seenBefore.docker);
@@ -181,7 +181,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(asked()).toBe(2);
     });
 
-    it('asks for no image again that was there, and for one that was not', async () => {
+    it('does not inspect an image again that is cached as present, but does inspect a missing one', async () => {
       const m = machine(shell);
       m.set('pulled', '');
       const [fe, be] = ['starrocks/fe-ubuntu:3.3.18', 'starrocks/be-ubuntu:3.3.18'] as const;
@@ -193,7 +193,7 @@ describeOnMachines(shells, 'a session in', shell => {
     it.each([
       ['clears those of earlier deploys away when there are many, but not young ones', 6, 3],
       ['leaves a few where they are', 5, 5],
-    ])('%s', async (_, there, stay) => {
+    ])('given earlier staged uploads, %s', async (_, there, stay) => {
       const m = machine(shell);
       const names = Array.from({ length: there }, (_one, at) => sha256(`upload ${at}`));
       for (const name of names) mkdirSync(join(m.deploy, '.staged', name), { recursive: true });
@@ -204,7 +204,7 @@ describeOnMachines(shells, 'a session in', shell => {
   });
 
   describe('activating a service', () => {
-    it('moves its files and the shared ones, marks the machine, and starts only it', async () => {
+    it('installs its files and the shared ones, writes the deploy marker, and starts only that service', async () => {
       const m = machine(shell);
       m.set('next', FE_DIGEST);
       const s = await locked(m);
@@ -227,7 +227,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.changes).toEqual([`compose|--project-directory|${m.deploy}|up|-d|--no-deps|--pull|never|starrocks-fe|`]);
     });
 
-    it('does nothing when it is done already', async () => {
+    it('does nothing if the wanted container already runs', async () => {
       const m = machine(shell);
       m.container('starrocks-fe', FE_DIGEST);
       const s = await locked(m);
@@ -235,7 +235,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.changes).toEqual([]);
     });
 
-    it('lets a container go on that somebody paused, which Docker shows as running', async () => {
+    it('unpauses a paused container, which Docker shows as running', async () => {
       const m = machine(shell);
       m.container('starrocks-fe', FE_DIGEST);
       const s = await locked(m);
@@ -243,7 +243,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.calls).toContain('unpause|starrocks-fe|');
     });
 
-    it('lets no variable of the machine stand in for one of .env, or name another file', async () => {
+    it("keeps the machine's environment variables from overriding .env or the Compose file", async () => {
       const m = machine(shell);
       Object.assign(m.variables, { FE_IMAGE: 'theirs', COMPOSE_FILE: '/theirs.yml', DOCKER_HOST: 'unix:///x' });
       m.set('next', FE_DIGEST);
@@ -255,7 +255,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(variables).not.toMatch(/FE_IMAGE|COMPOSE_FILE|theirs/);
     });
 
-    it('starts the same container again when it stands still', async () => {
+    it('starts the same container again if it is stopped', async () => {
       const m = machine(shell);
       m.container('starrocks-fe', FE_DIGEST, { running: false });
       m.set('next', FE_DIGEST);
@@ -270,7 +270,7 @@ describeOnMachines(shells, 'a session in', shell => {
       ['a container where none was seen', null, sha256('found'), 'E_SWAP'],
       ['none where one was seen', sha256('seen'), null, 'E_SWAP'],
       ['a container of somebody else', null, '', 'E_NAME_TAKEN'],
-    ])('refuses %s, and moves nothing', async (_, expects, found, code) => {
+    ])('refuses if it finds %s, and installs no file', async (_, expects, found, code) => {
       const m = machine(shell);
       if (found !== null) m.container('starrocks-fe', found);
       const s = await locked(m);
@@ -280,7 +280,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.read('.env')).toBeNull();
     });
 
-    it('an image of the service’s name is no container', async () => {
+    it('does not mistake an image with the service’s name for a container', async () => {
       const m = machine(shell);
       m.set('image/starrocks-fe', '');
       m.set('next', FE_DIGEST);
@@ -303,7 +303,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.changes).toEqual([]);
     });
 
-    describe('of a BE that is to have a disk less', () => {
+    describe('of a BE from which disks are removed', () => {
       const old = sha256('old');
       /** Its container has two disks beside the two of cluster.yaml. */
       async function withDisks(disks: readonly string[]) {
@@ -319,7 +319,7 @@ describeOnMachines(shells, 'a session in', shell => {
         return { m, activated: () => s.run(activate('starrocks-be', old)) };
       }
 
-      it('leaves those behind in which no tablet is, and says there since when', async () => {
+      it('keeps the removed disks that hold no tablets, and marks them as retired', async () => {
         const { m, activated } = await withDisks(['disk2', 'disk3']);
         await activated();
         expect(m.changes.map(words => words.split('|')[0])).toEqual(['stop', 'compose']);
@@ -335,7 +335,7 @@ describeOnMachines(shells, 'a session in', shell => {
         ['in which a tablet is', (disk: string) => mkdirSync(join(disk, 'data/7/10042'))],
         ['that is not mounted', (disk: string) => renameSync(disk, `${disk}.elsewhere`)],
         ['that no BE has made', (disk: string) => rmSync(join(disk, 'cluster_id'))],
-      ])('refuses one %s, and touches nothing', async (_, happens) => {
+      ])('refuses to remove a disk %s, and touches nothing', async (_, happens) => {
         const { m, activated } = await withDisks(['disk2', 'disk3']);
         happens(join(m.root, 'disk3'));
         const refused = await problemOf(activated());
@@ -346,7 +346,7 @@ describeOnMachines(shells, 'a session in', shell => {
         expect([m.changes, m.read('.env')]).toEqual([[], null]);
       });
 
-      it('starts it again as it was when a tablet comes at the last moment', async () => {
+      it('starts the old container again if a tablet arrives on a removed disk at the last moment', async () => {
         const { m, activated } = await withDisks(['disk2']);
         m.set('comes', join(m.root, 'disk2/data/7/10042'));
         expect((await problemOf(activated())).code).toBe('E_DATA_MOVED');
@@ -355,7 +355,7 @@ describeOnMachines(shells, 'a session in', shell => {
       });
     });
 
-    it('saves the jars of Java functions from a container that kept them itself, once', async () => {
+    it('copies the Java UDF jars out of the old container, only once', async () => {
       const m = machine(shell);
       const old = sha256('old');
       m.container('starrocks-be', old);
@@ -370,7 +370,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.calls.filter(call => call.startsWith('cp|'))).toHaveLength(1);
     });
 
-    it('replaces a container without such a folder', async () => {
+    it('replaces a container that has no Java UDF folder, and saves no jars', async () => {
       const m = machine(shell);
       const old = sha256('old');
       m.container('starrocks-be', old);
@@ -381,7 +381,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.tree().filter(path => path.includes('udf'))).toEqual([]);
     });
 
-    it('goes on when the data folders are the same', async () => {
+    it('replaces the container if the data folders are unchanged', async () => {
       const m = machine(shell);
       const old = sha256('old');
       m.container('starrocks-be', old, { mounts: `/opt/starrocks/be/storage ${m.deploy}/data/be/storage\n/x /y\n` });
@@ -424,7 +424,7 @@ describeOnMachines(shells, 'a session in', shell => {
       ]);
     });
 
-    it('tells the machine’s own words when compose fails', async () => {
+    it("reports the cause from Docker's output when Compose fails", async () => {
       const m = machine(shell);
       m.set('no-up', 'Error response from daemon: error setting rlimit type 7: operation not permitted\n');
       const s = await locked(m);
@@ -438,19 +438,22 @@ describeOnMachines(shells, 'a session in', shell => {
     ['activate', activate('starrocks-fe')],
     ['stop', { kind: 'stop', host: at, service: 'starrocks-fe', expected_digest: FE_DIGEST }],
     ['asideMetadata', { kind: 'asideMetadata', host: at, reason: 'x' }],
-  ])('%s: a docker that does not answer is never taken for “no container”', async (_, operation) => {
-    const m = machine(shell);
-    const s = await locked(m);
-    await s.run(stage);
-    mkdirSync(join(m.deploy, 'data/fe/meta'), { recursive: true });
-    m.set(
-      'said',
-      'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n',
-    );
-    expect((await problemOf(s.run(operation))).code).toBe('E_DOCKER_DOWN');
-    expect(m.read('.env')).toBeNull();
-    expect(readdirSync(join(m.deploy, 'data/fe'))).toEqual(['meta']);
-  });
+  ])(
+    '%s fails with E_DOCKER_DOWN if Docker does not answer, instead of assuming that no container exists',
+    async (_, operation) => {
+      const m = machine(shell);
+      const s = await locked(m);
+      await s.run(stage);
+      mkdirSync(join(m.deploy, 'data/fe/meta'), { recursive: true });
+      m.set(
+        'said',
+        'Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?\n',
+      );
+      expect((await problemOf(s.run(operation))).code).toBe('E_DOCKER_DOWN');
+      expect(m.read('.env')).toBeNull();
+      expect(readdirSync(join(m.deploy, 'data/fe'))).toEqual(['meta']);
+    },
+  );
 
   it('refreshes files of every service and restarts none', async () => {
     const m = machine(shell);
@@ -488,7 +491,7 @@ describeOnMachines(shells, 'a session in', shell => {
       return { one, opened, host, compiled: text.toString() };
     }
 
-    it('keeps the definitions of containers that go on, so that `docker compose up -d` by hand restarts none', async () => {
+    it('keeps the old definitions of containers that keep running, so `docker compose up -d` restarts none', async () => {
       const { one, opened, host } = await updated();
       await opened.run({ kind: 'refresh', host: at, digest: HOST_DIGEST });
       expect(one.read('docker-compose.yml')).toBe(compose('old', 'old'));
@@ -501,15 +504,18 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(await seen()).toBe(sha256(compose('mine')));
     });
 
-    it.each(['docker-compose.yml', '.env'])('is as compiled again after somebody has edited %s', async path => {
-      const { one, opened, compiled } = await updated();
-      const refresh = { kind: 'refresh', host: at, digest: HOST_DIGEST } as const;
-      await opened.run(refresh);
-      writeFileSync(join(one.deploy, path), `${one.read(path)}# mine\n`);
-      writeFileSync(join(one.deploy, 'config'), `name: x\n${compose('mine', 'mine')}`);
-      await opened.run(refresh);
-      expect([one.read('docker-compose.yml'), one.read('.env')]).toEqual([compiled, 'FE_IMAGE=x\n']);
-    });
+    it.each(['docker-compose.yml', '.env'])(
+      'is restored to the compiled version after somebody has edited %s',
+      async path => {
+        const { one, opened, compiled } = await updated();
+        const refresh = { kind: 'refresh', host: at, digest: HOST_DIGEST } as const;
+        await opened.run(refresh);
+        writeFileSync(join(one.deploy, path), `${one.read(path)}# mine\n`);
+        writeFileSync(join(one.deploy, 'config'), `name: x\n${compose('mine', 'mine')}`);
+        await opened.run(refresh);
+        expect([one.read('docker-compose.yml'), one.read('.env')]).toEqual([compiled, 'FE_IMAGE=x\n']);
+      },
+    );
 
     it('gets the new definition of a service with its new container', async () => {
       const { one, opened, compiled } = await updated();
@@ -528,7 +534,7 @@ describeOnMachines(shells, 'a session in', shell => {
     });
   });
 
-  it('leaves a file alone that is in place already, unless it lost its mode', async () => {
+  it('rewrites a deployed file only if its content or mode differs', async () => {
     const m = machine(shell);
     const s = await locked(m);
     await s.run(stage);
@@ -546,7 +552,7 @@ describeOnMachines(shells, 'a session in', shell => {
     expect([m.read(edited), statSync(join(m.deploy, script)).mode & 0o777]).toEqual(['be_port = 9060\n', 0o755]);
   });
 
-  it('writes the FEs that exist into both copies of the state, also none', async () => {
+  it('writes the list of FEs, even an empty one, into both copies of the state folder', async () => {
     const m = machine(shell);
     const s = await locked(m);
     await s.run({ kind: 'writeState', host: at, peers: ['10.0.0.1', hostile] });
@@ -556,7 +562,7 @@ describeOnMachines(shells, 'a session in', shell => {
     expect(m.read('state/fe/peers')).toBe('');
   });
 
-  it('writes the FEs that exist on a machine without one beside the data of its BE, and nowhere else', async () => {
+  it("writes the list of FEs next to the BE's data on a machine without an FE", async () => {
     const m = machine(shell);
     const s = await locked(m, { ...m.host, fe: null });
     await s.run({ kind: 'writeState', host: at, peers: ['10.0.0.1', '10.0.0.3'] });
@@ -565,7 +571,7 @@ describeOnMachines(shells, 'a session in', shell => {
     expect(m.read('state/fe/peers')).toBe('10.0.0.1\n10.0.0.3\n');
   });
 
-  it('writes down how the switches were, and forgets them', async () => {
+  it('saves the tablet balancing settings for an upgrade, and deletes them again', async () => {
     const m = machine(shell);
     const s = await locked(m);
     const switches = Object.fromEntries(
@@ -582,7 +588,7 @@ describeOnMachines(shells, 'a session in', shell => {
     expect(m.read('state/fe/switches')).toBeNull();
   });
 
-  it('writes down when a drain began and with how many tablets, and forgets it', async () => {
+  it('records the start time and tablet count of a decommission, and deletes the record again', async () => {
     const m = machine(shell);
     const s = await locked(m);
     await s.run({ kind: 'writeDrain', host: at, service: 'starrocks-be', tablets: 120 });
@@ -613,7 +619,7 @@ describeOnMachines(shells, 'a session in', shell => {
     const listed = (m: Machine, folder = '') => readdirSync(join(m.deploy, STORAGE, folder)).sort();
     const DATED = expect.stringMatching(/^starrocks-ha-moved\.aside-\d{8}T\d{6}Z$/);
 
-    it('keeps every file inside the folder, forgets the membership, and may be repeated', async () => {
+    it('moves every file into a dated subfolder, clears the membership record, and can be repeated', async () => {
       const m = having('cluster_id', 'data/0/1.dat', '.hidden', 'lost+found/1');
       const s = await locked(m);
       await s.run(aside(m));
@@ -631,13 +637,13 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(listed(m, listed(m)[0])).toEqual(['cluster_id', 'data']);
     });
 
-    it('overwrites nothing, and then stays a member', async () => {
+    it('fails instead of overwriting a file, and keeps the membership record', async () => {
       const m = having('starrocks-ha-moved.aside/cluster_id', 'cluster_id');
       expect((await problemOf((await locked(m)).run(aside(m)))).message).toContain('cannot be moved aside');
       expect([`${STORAGE}/cluster_id`, ...members].map(file => m.read(file))).toEqual(['7\n', '7\n', '7\n']);
     });
 
-    it('never touches that of a running BE', async () => {
+    it('is refused while the BE runs', async () => {
       const m = having('cluster_id');
       m.container('starrocks-be', BE_DIGEST);
       expect((await problemOf((await locked(m)).run(aside(m)))).message).toContain('starrocks-be runs');
@@ -665,7 +671,7 @@ describeOnMachines(shells, 'a session in', shell => {
       return m;
     };
 
-    it('leaves the membership and the other disks in both copies, and nothing without any disk', async () => {
+    it('removes only those disks from both membership records, and deletes the records with the last disk', async () => {
       const m = remembering();
       const s = await locked(m);
       await s.run(forget(second(m)));
@@ -695,7 +701,7 @@ describeOnMachines(shells, 'a session in', shell => {
       m.container('starrocks-fe', FE_DIGEST);
     };
 
-    it('stops the FE first, and leaves a dated copy of the release beside the folder', async () => {
+    it('stops the FE first, and leaves a copy named after the date and release next to the folder', async () => {
       const m = machine(shell);
       filled(m);
       const s = await locked(m);
@@ -709,7 +715,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.read('data/fe/meta/image/ROLE')).toBe('role');
     });
 
-    it('makes no second copy of what has not changed, and drops what a cut-off copy has left', async () => {
+    it('makes no second copy of unchanged metadata, and deletes the remains of an interrupted copy', async () => {
       const m = machine(shell);
       filled(m);
       mkdirSync(join(m.deploy, 'data/fe/meta.copying/image'), { recursive: true });
@@ -725,7 +731,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(copies(m)).toHaveLength(2);
     });
 
-    it('without room stops nothing', async () => {
+    it('fails before it stops the FE if the disk has too little space', async () => {
       const m = machine(shell);
       filled(m);
       m.fakeCommand('df', 'echo Filesystem; echo /dev/sda 100 60 40 60% /');
@@ -734,7 +740,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(copies(m)).toEqual([]);
     });
 
-    it('that fails leaves the FE running', async () => {
+    it('starts the FE again if the copy fails', async () => {
       const m = machine(shell);
       filled(m);
       m.fakeCommand('cp', 'echo "cp: cannot read" >&2; exit 1');
@@ -753,7 +759,7 @@ describeOnMachines(shells, 'a session in', shell => {
       for (const name of ['joining', 'refused']) writeFileSync(join(m.deploy, 'state/fe', name), '');
     };
 
-    it('renames it to a dated name, deletes nothing, and forgets the join under way', async () => {
+    it('renames the folder to a dated name, deletes no metadata, and clears the marker of an unfinished join', async () => {
       const m = machine(shell);
       filled(m);
       await (await locked(m)).run(aside);
@@ -765,7 +771,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(readdirSync(join(m.deploy, 'state/fe'))).toEqual([]);
     });
 
-    it('never touches that of a running FE', async () => {
+    it('is refused while the FE runs', async () => {
       const m = machine(shell);
       filled(m);
       m.container('starrocks-fe', FE_DIGEST);
@@ -773,14 +779,14 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(m.read('data/fe/meta/image/ROLE')).toBe('role');
     });
 
-    it('has nothing to do where there is none', async () => {
+    it('does nothing if there is no metadata', async () => {
       const m = machine(shell);
       await (await locked(m)).run(aside);
       expect(existsSync(join(m.deploy, 'data'))).toBe(false);
     });
   });
 
-  it('stops the container that was seen while it runs, and no other', async () => {
+  it('stops a container only if it runs and is the one that the plan expects', async () => {
     const m = machine(shell);
     m.container('starrocks-be', BE_DIGEST);
     const s = await locked(m);
@@ -793,7 +799,7 @@ describeOnMachines(shells, 'a session in', shell => {
     expect(m.changes).toEqual(['stop|starrocks-be|']);
   });
 
-  describe('an FE that may finish its queries', () => {
+  describe('the graceful exit of an FE', () => {
     const fe = { host: at, service: 'starrocks-fe', expected_digest: sha256('old') } as const;
     /** What each makes of docker's verbs, once the FE was asked to end. */
     const operations: readonly { kind: string; operation: OnHost; verbs: string[] }[] = [
@@ -821,24 +827,27 @@ describeOnMachines(shells, 'a session in', shell => {
       return { ended, calls: calls.filter(([verb]) => verb !== 'inspect'), m };
     }
 
-    it.each(operations)('is asked to, before anything stops it: $kind', async ({ operation, verbs }) => {
-      const { ended, calls } = await told(gracefully(operation));
-      expect([ended, calls.map(([verb]) => verb)]).toEqual(['done', ['exec', ...verbs]]);
-      expect(calls[0]?.slice(0, 4)).toEqual(['exec', 'starrocks-fe', 'sh', '-c']);
-      expect(calls[0]?.[4]).toContain('kill -USR1 "$fe"');
-    });
+    it.each(operations)(
+      'is requested with SIGUSR1 before Docker stops the container: $kind',
+      async ({ operation, verbs }) => {
+        const { ended, calls } = await told(gracefully(operation));
+        expect([ended, calls.map(([verb]) => verb)]).toEqual(['done', ['exec', ...verbs]]);
+        expect(calls[0]?.slice(0, 4)).toEqual(['exec', 'starrocks-fe', 'sh', '-c']);
+        expect(calls[0]?.[4]).toContain('kill -USR1 "$fe"');
+      },
+    );
 
-    it.each(operations)('is stopped all the same if it does not: $kind', async ({ operation, verbs }) => {
+    it.each(operations)('is followed by a normal stop if the FE does not exit: $kind', async ({ operation, verbs }) => {
       const { ended, calls } = await told(gracefully(operation), m => m.set('ends', '1'));
       expect([ended, calls.map(([verb]) => verb)]).toEqual(['done', ['exec', ...verbs]]);
     });
 
-    it('is asked again when its container has just started anew and does not hear the first signal', async () => {
+    it('signals the container again if it has just restarted and misses the first stop signal', async () => {
       const { ended, calls } = await told(gracefully({ ...fe, kind: 'stop' }), m => m.set('deaf', ''));
       expect([ended, calls.map(([verb]) => verb)]).toEqual(['done', ['exec', 'stop', 'kill']]);
     });
 
-    it('has 90 s for it', async () => {
+    it('may take 90 s, and then the container is stopped', async () => {
       const hangs = `case "$2 $3" in "docker exec") echo "$1" >"$FAKE/limit"; exit 124 ;; esac; shift; exec "$@"`;
       const stopping = gracefully({ ...fe, kind: 'stop' });
       const { ended, calls, m } = await told(stopping, one => one.fakeCommand('timeout', hangs));
@@ -846,13 +855,13 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(readFileSync(join(m.fake, 'limit'), 'utf8')).toBe('90\n');
     });
 
-    it('runs on if Compose cannot replace it', async () => {
+    it('is followed by a start of the old container if Compose cannot replace it', async () => {
       const operation = gracefully({ ...fe, kind: 'activate', digest: FE_DIGEST });
       const { ended, calls } = await told(operation, m => m.set('no-up', 'error setting rlimit type 7\n'));
       expect([ended, calls.map(([verb]) => verb)]).toEqual(['E_ULIMIT', ['exec', 'stop', 'compose', 'start']]);
     });
 
-    it.each(operations)('is stopped at once if nobody says that it may: $kind', async ({ kind, operation, verbs }) => {
+    it.each(operations)('is skipped unless the operation asks for it: $kind', async ({ kind, operation, verbs }) => {
       const { calls } = await told(operation);
       expect(calls.map(([verb]) => verb)).toEqual(kind === 'restart' ? ['restart'] : verbs.slice(-1));
     });
@@ -885,7 +894,7 @@ describeOnMachines(shells, 'a session in', shell => {
     expect(readFileSync(kept, 'utf8')).toContain('SECRET_A=two\n');
   });
 
-  it('stops nothing for a container whose files the machine lacks, and names the file', async () => {
+  it('does not stop a container if a file that its replacement mounts is missing, and names the file', async () => {
     const m = machine(shell);
     const missing = join(m.host.deploy_dir, 'keystore p12');
     m.container('starrocks-be', 'old');
@@ -900,7 +909,7 @@ describeOnMachines(shells, 'a session in', shell => {
     await s.run(activate('starrocks-be', 'old'));
   });
 
-  it('restarts the container that was seen, and no other', async () => {
+  it('restarts a container only if it is the one that the plan expects', async () => {
     const m = machine(shell);
     m.container('starrocks-be', BE_DIGEST);
     const s = await locked(m);
@@ -916,7 +925,7 @@ describeOnMachines(shells, 'a session in', shell => {
     expect(m.changes).toEqual(['restart|starrocks-be|']);
   });
 
-  it('takes over a container that a person made, without a restart, and no other one', async () => {
+  it('adopts a hand-made container without a restart, and only if its id is the expected one', async () => {
     const m = machine(shell);
     const made = 'e'.repeat(64);
     m.set('box/starrocks-be/running', 'true\n');
@@ -940,7 +949,7 @@ describeOnMachines(shells, 'a session in', shell => {
     expect(m.changes).toEqual(['restart|starrocks-be|']);
   });
 
-  it('removes the container that was seen and stands still, never one that runs', async () => {
+  it('removes a container only if it is stopped and is the one that the plan expects', async () => {
     const m = machine(shell);
     m.container('starrocks-be', BE_DIGEST);
     const s = await locked(m);
@@ -954,7 +963,7 @@ describeOnMachines(shells, 'a session in', shell => {
     expect(m.changes).toEqual(['stop|starrocks-be|', 'rm|starrocks-be|']);
   });
 
-  it('marks the data that a removed service leaves, and makes up none', async () => {
+  it('marks the existing data folders of a removed service as retired, and skips missing ones', async () => {
     const m = machine(shell);
     const s = await locked(m);
     mkdirSync(join(m.deploy, 'data/be/storage'), { recursive: true });
@@ -977,7 +986,7 @@ describeOnMachines(shells, 'a session in', shell => {
       return { m, boots, reboots: () => existsSync(join(m.fake, 'reboots')) };
     }
 
-    it('is known by the boot id of its kernel, and only until it counts as done', async () => {
+    it("is tracked as due, back and done by the kernel's boot id, and the record expires later", async () => {
       const { m, boots } = bootable();
       const s = await locked(m);
       expect((await s.observe()).reboot).toBeUndefined();
@@ -991,7 +1000,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect((await s.observe()).reboot).toBeUndefined();
     });
 
-    it('happens only to one that is due, and starts its services again if it does not go down', async () => {
+    it('happens only if a reboot is due, and starts the services again if the machine does not go down', async () => {
       const { m, boots, reboots } = bootable();
       mkdirSync(join(m.fake, 'box/starrocks-fe'));
       const s = await locked(m);
@@ -1005,7 +1014,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect(readFileSync(join(m.fake, 'box/starrocks-fe/running'), 'utf8')).toBe('true\n');
     });
 
-    it('that is over explains no later stop of a node', async () => {
+    it('is marked done when a node is stopped after the machine is back, so that stop is not blamed on it', async () => {
       const { m, boots } = bootable();
       m.container('starrocks-fe', FE_DIGEST);
       const s = await locked(m);
@@ -1020,7 +1029,7 @@ describeOnMachines(shells, 'a session in', shell => {
       expect((await s.observe()).reboot).toBe('done');
     });
 
-    it('is not for a run that works on the machine itself, which the boot id tells', async () => {
+    it('detects by the boot id that the run itself executes on that machine', async () => {
       const { m } = bootable();
       const s = await locked(m);
       expect((await s.observe()).hosts_this_run).toBeUndefined();
@@ -1052,7 +1061,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     };
 
     it.each(Object.entries(held))(
-      'waits for programs that forbid it, and names them in time, by %s',
+      'waits for shutdown inhibitors, and names them at the timeout, with %s',
       async (_, list) => {
         const { m } = bootable();
         m.set('inhibitors', list);
@@ -1073,7 +1082,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       },
     );
 
-    it('runs the command of a person before it, as it was typed, and tells its last lines if it fails', async () => {
+    it("first runs the user's command unchanged, and reports its last lines if it fails", async () => {
       const { m } = bootable();
       const s = await locked(m);
       const file = join(m.root, 'told');
@@ -1136,7 +1145,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     expect(text).toContain('err of starrocks-be tells ***');
   });
 
-  it('looks at the machine as the first look does', async () => {
+  it('reads the same machine state as the standalone script does', async () => {
     const m = machine(shell);
     mkdirSync(join(m.deploy, 'é “x”'), { recursive: true });
     writeFileSync(join(m.deploy, 'é “x”/y'), '');
@@ -1149,8 +1158,8 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     expect(Object.keys(world.file_hashes)).toEqual(['é “x”/y']);
   });
 
-  describe('the lock', () => {
-    it('is one run’s alone, who waits reads whose, and it is free when that session ends', async () => {
+  describe('the deploy lock', () => {
+    it('is held by one run at a time, shows its owner to a waiting run, and is freed when the session ends', async () => {
       const m = machine(shell);
       const first = await session(m, { run: hostile });
       const second = await session(m, { run: 'run 2' });
@@ -1178,7 +1187,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       await vi.waitFor(async () => expect(await second.lock()).toMatchObject({ locked: true }), 10_000);
     });
 
-    it('stays taken while what a killed session had begun still runs', async () => {
+    it('stays held while a command started by a killed session still runs', async () => {
       const m = machine(shell);
       m.set('next', FE_DIGEST);
       const first = await locked(m);
@@ -1198,7 +1207,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       await vi.waitFor(async () => expect(await second.lock()).toMatchObject({ locked: true }), 10_000);
     });
 
-    it('is looked at by a script that says whether its holder lives', async () => {
+    it('is shown by the unlock script with its owner and whether that process is alive', async () => {
       const m = machine(shell);
       const look = async () => {
         const { stdout } = await m.exec(`sh -c ${shellQuote(unlockScript)} sh ${shellQuote(m.deploy)} look`);
@@ -1212,7 +1221,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       expect(held.at(-1)).toBe('state alive');
     });
 
-    it('is given back by a session that hears nothing for its time', async () => {
+    it('is released by a session that gets no request within its idle limit', async () => {
       const m = machine(shell);
       const first = await session(m, { silenceSeconds: 1 });
       await first.lock();
@@ -1222,7 +1231,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     });
   });
 
-  it('ends after 60 s of silence, and is spoken to every 10 s', async () => {
+  it('has an idle limit of 60 s, and is pinged every 10 s', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     try {
       const m = machine(shell);
@@ -1242,7 +1251,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     }
   });
 
-  it('carries any text through every argument', async () => {
+  it('passes quotes and shell metacharacters through every argument unchanged', async () => {
     const m = machine(shell, { folder: `de$(touch pwned)ploy's "dir" é` });
     m.set('next', FE_DIGEST);
     const s = await session(m, { run: hostile });
@@ -1261,7 +1270,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     for (const place of [m.root, m.deploy, '/']) expect(existsSync(join(place, 'pwned'))).toBe(false);
   });
 
-  it('keeps every hostile text in the history, and reads it back', async () => {
+  it('stores text with special characters in the run history, and reads it back unchanged', async () => {
     const m = machine(shell);
     const s = await locked(m);
     const record = JSON.stringify({ why: hostileTexts });
@@ -1279,7 +1288,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     expect(readdirSync(m.temporary)).toEqual([]);
   });
 
-  it('a folder that belongs to another is said to, and nothing hangs', async () => {
+  it('fails with E_PERMISSION, and does not hang, if the deploy folder is not writable', async () => {
     const m = machine(shell, { visitor: true });
     mkdirSync(m.deploy);
     chmodSync(m.deploy, 0o555);
@@ -1302,7 +1311,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     };
     const lock = request('lock', block('{}'));
 
-    it('that was cut anywhere does nothing', async () => {
+    it('that is truncated at any point is not executed', async () => {
       const m = machine(shell);
       m.container('starrocks-be', BE_DIGEST);
       const whole = request('stop', block('starrocks-be', BE_DIGEST));
@@ -1325,7 +1334,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       expect(m.changes).toEqual(['stop|starrocks-be|']);
     });
 
-    it('brings its arguments in its header where they find room, and behind it where they do not', async () => {
+    it('delivers its arguments intact, whether or not they fit into its header', async () => {
       const m = machine(shell);
       const s = await locked(m);
       const written = async (name: string) => {
@@ -1340,7 +1349,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       expect(await written('y'.repeat(9000))).toBe(`${'y'.repeat(9000)}\n`);
     });
 
-    it('may arrive byte by byte, among pings', async () => {
+    it('is answered correctly if it arrives byte by byte, mixed with pings', async () => {
       const m = machine(shell);
       m.container('starrocks-be', BE_DIGEST);
       const { child, said } = raw(m);
@@ -1356,7 +1365,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     });
   });
 
-  it('waits for no answer before it looks at what it did, nor before it ends with its record', async () => {
+  it('sends the state query after an operation, and the release after the run record, without waiting for replies', async () => {
     const m = machine(shell);
     const { connection, sent } = tardy(m, { stage: 'observe', record: 'release' });
     const s = await openMachineSession(connection, m.host, nobodys(m.files));
@@ -1368,7 +1377,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     expect(readdirSync(join(m.deploy, 'state/history'))).toHaveLength(1);
   });
 
-  it('names the process that holds a port, and then the one that took its place', async () => {
+  it('names the process that holds a port, and the new process after the owner changes', async () => {
     const m = machine(shell);
     const server = createServer().listen(0, at);
     await once(server, 'listening');
@@ -1391,7 +1400,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     expect(owners).toEqual([process.pid, process.pid, other.pid].map(pid => expect.stringContaining(`(${pid})`)));
   });
 
-  it('says so when there is no room for a temporary folder', async () => {
+  it('fails with E_TMP if it cannot create a temporary folder', async () => {
     const m = machine(shell);
     const { open } = m.connection();
     const connection = {
@@ -1410,7 +1419,7 @@ describe('a session on a machine that does not answer', () => {
     return { m, connection: { ...m.connection(), open: (_: string) => open('cat >/dev/null; true') } };
   };
 
-  it('is given up after the limit of one look, and the machine is named', async () => {
+  it('times out after the query timeout, and the error names the machine', async () => {
     const { m, connection } = hung();
     const quick = { ...cluster, timeouts: { ...cluster.timeouts, query: 0.2 } };
     const opening = openMachineSession(connection, m.host, { ...nobodys(m.files), cluster: quick });
@@ -1420,7 +1429,7 @@ describe('a session on a machine that does not answer', () => {
   it.each<[number, string, OnHost]>([
     [900, 'one operation', { kind: 'stop', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST }],
     [cluster.timeouts.pull + 60, 'a pull, a minute after its own limit', { kind: 'pull', host: at, image: 'x' }],
-  ])('is given up after %i s of %s', async (seconds, _what, operation) => {
+  ])('times out after %i s of %s', async (seconds, _what, operation) => {
     const m = machine('dash');
     const s = await locked(m);
     m.fakeCommand('docker', 'sleep 3');
@@ -1444,7 +1453,7 @@ describe('a session on a machine that does not answer', () => {
     }
   });
 
-  it('and one whose shell ends at once tells what that said', async () => {
+  it("fails with the shell's stderr if the shell exits at once", async () => {
     const m = machine('dash');
     const { open } = m.connection();
     const connection = { ...m.connection(), open: (_: string) => open('echo "no shell for you" >&2; exit 1') };

@@ -22,7 +22,7 @@ afterEach(async () => {
   }
 });
 
-describeOnMachines(shells, 'a machine whose FE has taken over settings, in', shell => {
+describeOnMachines(shells, 'an FE whose settings change without a restart, on a machine with', shell => {
   async function running() {
     const machine = new Machine(shell);
     machine.container('starrocks-fe', LABEL);
@@ -54,7 +54,7 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     return { machine, session, seen, settle };
   }
 
-  it('has the new file, and nobody restarts it', async () => {
+  it('gets the new conf file without a restart', async () => {
     const { machine, session, settle, seen } = await running();
     await session.run(settle);
     expect(machine.read(CONF)).toBe('http_port = 8030\n');
@@ -64,14 +64,14 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     await session.run({ kind: 'restart', ...seen, expected_digest: FE_DIGEST });
   });
 
-  it('refuses if the process has started since, and keeps its file', async () => {
+  it('keeps its old conf file, and the operation fails, if the FE has restarted in the meantime', async () => {
     const { machine, session, settle } = await running();
     machine.set('box/starrocks-fe/started', '2026-12-24T09:00:00Z\n');
     expect((await problemOf(session.run(settle))).code).toBe('E_SWAP');
     expect([machine.read(CONF), machine.read('state/live')]).toEqual(['http_port = 1\n', null]);
   });
 
-  it('remembers which settings of this process change until they are saved', async () => {
+  it('records which settings are being changed live until the conf file is saved', async () => {
     const { machine, session, settle, seen } = await running();
     const settings = ['qe_slow_log_ms', 'max_running_txn_num_per_db'];
     await session.run({ kind: 'announce', ...seen, expected_digest: LABEL, started_at: STARTED, settings });
@@ -80,7 +80,7 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     expect(machine.read('state/changing')).toBe('');
   });
 
-  it('remembers a digest for which it needs a restart, as long as it has this container', async () => {
+  it('records that the current container needs a restart to get a refused configuration', async () => {
     const { machine, session, seen } = await running();
     await session.run({ kind: 'decline', ...seen, expected_digest: LABEL, digest: FE_DIGEST });
     expect(machine.read('state/declined')).toBe(`starrocks-fe ${LABEL} ${FE_DIGEST}\n`);
@@ -102,7 +102,7 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
     expect(isAsked).toBe(record === 'live' || 'no-update' in docker);
   });
 
-  it('makes a new container if it is to have its old settings again by a restart', async () => {
+  it('recreates the container if a restart is to bring back the old settings', async () => {
     const { machine, session, settle, seen } = await running();
     await session.run(settle);
     machine.set('next', LABEL);
@@ -112,7 +112,7 @@ describeOnMachines(shells, 'a machine whose FE has taken over settings, in', she
   });
 });
 
-it('reads the texts of files that differ', () => {
+it('the observed machine state includes the content of conf files that differ', () => {
   const facts = [
     ['text', `${CONF}\nqe_slow_log_ms = 1\n`],
     ['machine', '1024\n1790000000'],

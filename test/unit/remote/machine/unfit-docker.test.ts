@@ -14,12 +14,12 @@ const snap = {
 };
 
 describe('Docker from Ubuntu’s snap', () => {
-  it('is fit where it can see every folder', () => {
+  it('is accepted only if it can see every folder of the deploy', () => {
     expect(whyDockerIsUnfit(at('/home/starrocks'), snap)).toBeNull();
     expect(whyDockerIsUnfit(at('/opt/starrocks-ha'), snap)?.reason).toContain('cannot see /opt/starrocks-ha');
   });
 
-  it('is unfit if the data alone is elsewhere', () => {
+  it('is rejected if only the data folder is outside the paths that a snap can see', () => {
     const moved = at('/home/starrocks');
     const be = moved.be.map(one => ({
       ...one,
@@ -29,7 +29,7 @@ describe('Docker from Ubuntu’s snap', () => {
   });
 });
 
-it('Docker that is like most others is fit, and so is one that says nothing', () => {
+it('an ordinary Docker is accepted, and so is one whose `docker info` is empty', () => {
   const info =
     '/var/lib/docker\nname db-1\nsystem Ubuntu 24.04.3 LTS\n["name=apparmor","name=seccomp,profile=builtin","name=cgroupns"]';
   expect(
@@ -49,7 +49,7 @@ it.each([
   ['tcp://10.0.0.9:2375', 'db-9', 'the command docker reaches the Docker of another machine, db-9'],
   ['tcp://10.0.0.1:2375', 'db-1', undefined],
   ['unix:///var/run/docker.sock', 'name-before-a-change', undefined],
-])('Docker at %s, which calls its machine %s', (endpoint, name, reason) => {
+])('Docker at %s with the host name %s is rejected only if it runs on another machine', (endpoint, name, reason) => {
   const info = `/var/lib/docker\nname ${name}\nsystem Debian\n[]`;
   expect(whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint, hasRunStarRocks: true })?.reason).toBe(reason);
 });

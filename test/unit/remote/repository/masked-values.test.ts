@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { secretValuesToMask } from '#deploy/remote/repository/secrets.ts';
 import { cluster } from '../../planner/plan/worlds.ts';
 
-it('are found in the conf files, and ordinary words are left readable', () => {
+it('secrets in conf files are masked, except values that are ordinary words', () => {
   const conf = `http_port = 8030
 aws_s3_secret_key = abcd/EFGH+1234=
 ssl_keystore_password = changeit

@@ -37,7 +37,7 @@ function labelled(...labels: readonly string[]): World {
   return { ...world, cluster: knownValue({ ...world.cluster.value, backends }) };
 }
 
-it('finds labels that cluster.yaml has given and no longer names, and leaves those of people alone', async () => {
+it('finds BE location labels that were removed from cluster.yaml, and ignores labels set by hand', async () => {
   commit({ location: 'rack:r1' }, { location: 'rack:r2' }, {});
   const now = commit({}, { location: 'rack:r2' }, {});
   commit({ be_conf: 'x' }, { location: 'rack:r2' }, {});

@@ -36,7 +36,7 @@ async function found(from: string, to: string, value = 'false'): Promise<readonl
   });
 }
 
-it('finds a setting that is on, or once was', async () => {
+it('a BE setting that blocks a downgrade is found if it is on now, or was on in the git history', async () => {
   expect(await found('4.2.0', '4.1.9')).toEqual([]);
   // A BE prints true as 1.
   for (const on of ['true', '1']) expect(await found('4.2.0', '4.1.9', on)).toEqual([NAME]);
@@ -45,7 +45,7 @@ it('finds a setting that is on, or once was', async () => {
   expect(await found('4.2.0', '4.1.9')).toEqual([NAME]);
 });
 
-it('asks nobody unless the cluster goes back to a series that cannot read the data', async () => {
+it('BE settings are queried only for a downgrade to a series that cannot read their data format', async () => {
   commit(`${NAME} = true`);
   for (const [from, to] of [
     ['4.1.8', '4.2.0'],

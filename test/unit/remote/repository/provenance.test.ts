@@ -53,7 +53,7 @@ const check = (by: RunProvenance, marker: DeployMarker, head: string | null = nu
   assertSameRepoAndNewerCommit(clone, by, '10.0.0.1', marker, async () => head);
 
 describe('a machine', () => {
-  it('that another repository deployed is refused, with the way out', async () => {
+  it('that another repository deployed is refused, with a hint on how to proceed', async () => {
     expect(await problemOf(check(ours(commits.second, 'acme/copy'), left(commits.first)))).toMatchSnapshot({
       code: 'E_OTHER_REPOSITORY',
       host: '10.0.0.1',
@@ -61,7 +61,7 @@ describe('a machine', () => {
     });
   });
 
-  it('of the same commit, or of one before it, may be deployed', async () => {
+  it('that runs the same commit or an ancestor of it may be deployed', async () => {
     await check(ours(commits.second), left(commits.second));
     await expect(check(ours(commits.second), left(commits.first))).resolves.toBeUndefined();
   });
@@ -71,23 +71,26 @@ describe('a machine', () => {
     ['a later commit', () => commits.first, () => commits.second, onlyHead],
     ['a commit of another branch', () => commits.second, () => commits.aside, onlyHead],
     ['a commit that this clone lacks', () => commits.second, () => 'f'.repeat(40), 'Fetch the whole history'],
-  ])('that runs %s is not taken back in time', async (_what, here, there, hint) => {
-    await expect(check(ours(here()), left(there()))).rejects.toMatchObject({
-      problem: {
-        code: 'E_NOT_A_DESCENDANT',
-        host: '10.0.0.1',
-        message: `10.0.0.1 runs commit ${there().slice(0, 12)} (https://github.com/acme/analytics/actions/runs/8), and ${here().slice(0, 12)} does not descend from it.`,
-        hint: expect.stringContaining(hint),
-      },
-    });
-  });
+  ])(
+    'that runs %s is refused, because the deployed commit does not descend from it',
+    async (_what, here, there, hint) => {
+      await expect(check(ours(here()), left(there()))).rejects.toMatchObject({
+        problem: {
+          code: 'E_NOT_A_DESCENDANT',
+          host: '10.0.0.1',
+          message: `10.0.0.1 runs commit ${there().slice(0, 12)} (https://github.com/acme/analytics/actions/runs/8), and ${here().slice(0, 12)} does not descend from it.`,
+          hint: expect.stringContaining(hint),
+        },
+      });
+    },
+  );
 
-  it('goes on to the head of main, though main was rewritten and what it runs is gone', async () => {
+  it("accepts the head of main, even if main was rewritten and the machine's commit is gone", async () => {
     await check(ours(commits.first), left('f'.repeat(40)), commits.first);
     await expect(check(ours(commits.second), left(commits.aside), commits.second)).resolves.toBeUndefined();
   });
 
-  it('does not go on to what was the head before main was rewritten', async () => {
+  it('refuses a commit that was the head only before main was rewritten', async () => {
     await expect(check(ours(commits.first), left('f'.repeat(40)), commits.second)).rejects.toMatchObject({
       problem: {
         message: expect.stringMatching(
@@ -98,12 +101,12 @@ describe('a machine', () => {
     });
   });
 
-  it('of an ancestor is no reason to ask anybody for the head', async () => {
+  it('that runs an ancestor commit is accepted without looking up the head of main', async () => {
     const never = () => Promise.reject(new Error('asked'));
     await assertSameRepoAndNewerCommit(clone, ours(commits.second), '10.0.0.1', left(commits.first), never);
   });
 
-  it('that was deployed outside git, or is now, says nothing of its history', async () => {
+  it('is accepted without a history check if its last deploy or this one has no git commit', async () => {
     await check(ours(''), left(commits.second));
     await expect(check(ours(commits.first, ''), left('', ''))).resolves.toBeUndefined();
   });
@@ -112,7 +115,7 @@ describe('a machine', () => {
 describe('the head of main', () => {
   const inWorkflow = (api: GitHubServer) => ({ GITHUB_REPOSITORY: 'acme/analytics', GITHUB_API_URL: api.url });
 
-  it('is what GitHub says in a workflow, where git has no credentials', async () => {
+  it('is read from the GitHub API in a workflow, where git has no credentials', async () => {
     const api = await GitHubServer.start();
     expect(await headOfMain(clone, inWorkflow(api), 'token')).toBe(null);
     api.main = () => commits.second;
@@ -120,7 +123,7 @@ describe('the head of main', () => {
     await api.stop();
   });
 
-  it('is what the origin says in a terminal, and not what this clone has heard of it', async () => {
+  it("is read from the remote in a terminal, not from the clone's stale origin/main", async () => {
     expect(await headOfMain(clone, {}, null)).toBe(null);
     const origin = mkdtempSync(join(tmpdir(), 'starrocks-ha-origin-'));
     execFileSync('git', ['clone', '-q', '--bare', clone, origin]);
@@ -134,7 +137,7 @@ describe('the head of main', () => {
   });
 });
 
-it('a deploy from a terminal knows whether its files are committed, and minds no others', async () => {
+it('a deploy from a terminal detects uncommitted changes in its own files, and ignores other files', async () => {
   const file = join(clone, 'cluster.yaml');
   const uncommitted = async () => (await readProvenance(clone, { USER: 'ada' }, [file])).uncommitted;
   writeFileSync(join(clone, 'notes.txt'), 'a draft');

@@ -17,12 +17,12 @@ if (clusterJson === null) throw new Error('the sample does not compile');
 const deploy = { mode: 'deploy', dryRun: false } as const;
 
 describe('secrets of conf files', () => {
-  it('come from the environment of the run, without the line break that a pipe put at their end', () => {
+  it("are read from the run's environment, without a trailing line break", () => {
     const env = { KEYSTORE: ' a b \n', S3: 'c', OTHER: 'd' };
     expect(readServiceSecrets(clusterJson, deploy, env)).toEqual({ KEYSTORE: ' a b ', S3: 'c' });
   });
 
-  it('are asked for before a run that starts services, and named where they are missing', () => {
+  it('are required by a run that starts services, and the error names the missing variables', () => {
     expect(() => readServiceSecrets(clusterJson, deploy, { S3: 'c', KEYSTORE: '' })).toThrow(
       'cluster.yaml reads secrets from KEYSTORE, but this run has no such environment variable.',
     );
@@ -32,7 +32,7 @@ describe('secrets of conf files', () => {
       expect(readServiceSecrets(clusterJson, run, {})).toEqual({});
   });
 
-  it('of a storage volume may have several lines, are needed by a deploy, and are compared by a plan that has them', () => {
+  it('for a storage volume may have several lines, and are required by a deploy but optional for a plan', () => {
     const volume = { location: 'gs://lake/a', properties: {}, secrets: { key: 'GS_KEY', id: 'GS_ID' } };
     const lake = { ...clusterJson, hosts: [], shared_data: volume };
     const env = { GS_KEY: 'one\ntwo\n', GS_ID: 'x' };
@@ -41,7 +41,7 @@ describe('secrets of conf files', () => {
     expect(readServiceSecrets(lake, { mode: 'plan', dryRun: false }, { GS_ID: 'x' })).toEqual({ GS_ID: 'x' });
   });
 
-  it('of a registry are needed by every run that may pull', () => {
+  it('for a registry login are required by a deploy, but not by a plan', () => {
     const registry_login = { registry: 'docker.io', user: 'ci', password_env: 'TOKEN' };
     const mirrored = { ...clusterJson, hosts: [], registry_login };
     expect(readServiceSecrets(mirrored, deploy, { TOKEN: 'a\n' })).toEqual({ TOKEN: 'a' });
@@ -49,7 +49,7 @@ describe('secrets of conf files', () => {
     expect(readServiceSecrets(mirrored, { mode: 'plan', dryRun: false }, {})).toEqual({});
   });
 
-  it('have one line, and are not repeated', () => {
+  it('are refused if they have several lines, and the error does not show the value', () => {
     const refused = () => readServiceSecrets(clusterJson, deploy, { KEYSTORE: 'hunter\ntwo', S3: 'c' });
     expect(refused).toThrow('The secret in KEYSTORE has more than one line');
     expect(refused).not.toThrow('hunter');

@@ -4,7 +4,7 @@ import { Compiled } from '../../planner/world/compiled.ts';
 
 const of = (more: string) => new Compiled(`defaults: { ${more} }\n`);
 
-it('names what differs between the files of the machines and those of this deploy', () => {
+it("lists the settings that differ between the machines' conf files and those of this deploy", () => {
   const [before, after] = [of('fe_conf: { qe_max_connection: 4096 }'), of('fe_conf: { qe_max_connection: 4097 }')];
   const { changed_settings } = diffSettingsAgainstMachines(after.desired, after.runningAs(before));
   expect(changed_settings).toEqual({

@@ -70,7 +70,7 @@ describeWithSshd('a connection to a real sshd', () => {
     return connection;
   }
 
-  it('runs a command and brings its exit code, output and complaints', async () => {
+  it('runs a command and returns its exit code, stdout and stderr', async () => {
     const connection = await connected();
     expect(await connection.exec('echo out; echo é 漢 >&2; exit 7', limits)).toEqual({
       code: 7,
@@ -79,13 +79,13 @@ describeWithSshd('a connection to a real sshd', () => {
     });
   });
 
-  it('brings everything a command said before it ended, however much', async () => {
+  it('returns the complete output of a command, even 3 MB', async () => {
     const connection = await connected();
     const { stdout } = await connection.exec('head -c 3000000 /dev/zero | tr "\\0" x', { ...limits, maxBytes: 4e6 });
     expect(stdout.length).toBe(3_000_000);
   });
 
-  it('tells a command that a signal ended from one that exited', async () => {
+  it('returns no exit code for a command that a signal killed', async () => {
     const connection = await connected();
     expect((await connection.exec('kill -KILL $$', limits)).code).toBeNull();
   });
@@ -99,7 +99,7 @@ describeWithSshd('a connection to a real sshd', () => {
     expect(counters).toEqual({ connections: 1, exchanges: 2, forwards: 1, operations: {} });
   });
 
-  it('carries more commands than Node lets anybody listen for, without a warning of leaking listeners', async () => {
+  it("runs many commands without Node's warning about leaking listeners", async () => {
     const warnings: string[] = [];
     const hear = (warning: Error) => void warnings.push(warning.message);
     process.on('warning', hear);
@@ -111,7 +111,7 @@ describeWithSshd('a connection to a real sshd', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('a machine that lets somebody in and gives no shell says so', async () => {
+  it('fails with a MaxSessions hint if the server accepts the login but opens no session', async () => {
     const shy = await sshds.start('shy', 'MaxSessions 0');
     const connection = await connected({ port: shy.port, host_key: shy.hostKey });
     for (const work of [connection.exec('true', limits), connection.open('true')]) {
@@ -133,7 +133,7 @@ describeWithSshd('a connection to a real sshd', () => {
       return { ...rest, message: message.slice(start.length) };
     };
 
-    it('names the key by its fingerprint, and in a terminal by where it comes from', async () => {
+    it('names the key by its fingerprint, and in a terminal also by its file', async () => {
       const { private: privateKey, public: text } = sshds.key('stranger');
       const mark = keyFingerprint(blob(text));
       const common = { code: 'E_AUTH', host: '10.0.0.1', step: 'connect' };
@@ -156,7 +156,7 @@ describeWithSshd('a connection to a real sshd', () => {
       expect(await refused(withAgent('stranger-1', 'stranger-2'))).toMatchObject({ code: 'E_AUTH', message, hint });
     });
 
-    it('names keys that `ssh` could use, and this program cannot', async () => {
+    it('names keys that `ssh` could use but this program cannot', async () => {
       const { keys } = withAgent('stranger');
       expect(await refused(new Keyring(keys, ['the certificate in ssh-agent']))).toMatchObject({
         message: 'the key in ssh-agent.',
@@ -175,14 +175,14 @@ describeWithSshd('a connection to a real sshd', () => {
     });
   });
 
-  it('is let in with whichever key of ssh-agent the machines know, through a bastion too', async () => {
+  it('logs in with whichever ssh-agent key the server accepts, also through a bastion', async () => {
     const gate = { host: '127.0.0.1', port: there.port, user: sshds.user, host_key: there.hostKey };
     const connection = await connected({ bastion: gate }, { credentials: withAgent('stranger', 'client') });
     expect((await connection.exec('echo in', limits)).stdout).toBe('in\n');
   });
 
   it.each(['rsa', 'ecdsa'])(
-    'is let in with an %s key of ssh-agent or a file, with and without a passphrase',
+    'logs in with an %s key from ssh-agent or a file, with and without a passphrase',
     async type => {
       const known = await sshds.start(type);
       const key = sshds.key(`client-${type}`, type);
@@ -197,8 +197,8 @@ describeWithSshd('a connection to a real sshd', () => {
     },
   );
 
-  describe('with more keys than the server lets anybody try', () => {
-    it('tries the others in a second login, and begins with the right one on all other machines', async () => {
+  describe("with more keys than the server's MaxAuthTries", () => {
+    it('tries the remaining keys in a second login, and starts with the working key on other machines', async () => {
       const counters = newSshCounters();
       const credentials = withAgent(...strangers(7), 'client');
       const hosts = await Promise.all([1, 2, 3, 4].map(() => connected({}, { credentials, counters })));
@@ -226,7 +226,7 @@ describeWithSshd('a connection to a real sshd', () => {
     const locked = (name: string): PrivateKeyFile =>
       new PrivateKeyFile(`/home/ada/.ssh/${name}`, lockedKey(sshds.key(name).private, 'a secret'), null, asked);
 
-    it('asks for it once, when machines know the key', async () => {
+    it('asks for the passphrase once for all machines that accept the key', async () => {
       asked.mockResolvedValue('a secret');
       const credentials = new Keyring([locked('stranger'), locked('client')]);
       const hosts = await Promise.all([1, 2, 3].map(() => connected({}, { credentials })));
@@ -234,7 +234,7 @@ describeWithSshd('a connection to a real sshd', () => {
       expect(asked).toHaveBeenCalledTimes(1);
     });
 
-    it('does not ask while another key opens the machine', async () => {
+    it('does not ask for the passphrase if another key logs in', async () => {
       const credentials = new Keyring([locked('stranger'), ...withAgent('client').keys, locked('client')]);
       await connected({}, { credentials });
       expect(asked).not.toHaveBeenCalled();
@@ -251,7 +251,7 @@ describeWithSshd('a connection to a real sshd', () => {
       expect((await (await connected({}, { credentials: both })).exec('echo in', limits)).stdout).toBe('in\n');
     });
 
-    it('asks before it offers a key whose public half is in no file', async () => {
+    it('asks for the passphrase first if the public key cannot be read without it', async () => {
       asked.mockResolvedValue('a secret');
       const old = join(sshds.folder, 'old');
       execFileSync('ssh-keygen', ['-q', '-t', 'rsa', '-m', 'PEM', '-N', 'a secret', '-f', old]);
@@ -262,7 +262,7 @@ describeWithSshd('a connection to a real sshd', () => {
     });
   });
 
-  it('a key that is none says so, and on which machine', async () => {
+  it('fails with E_KEY_FORMAT and names the machine if the private key is invalid', async () => {
     expect(await problemOf(connected({}, { credentials: { privateKey: 'nonsense', passphrase: null } }))).toMatchObject(
       {
         code: 'E_KEY_FORMAT',
@@ -271,7 +271,7 @@ describeWithSshd('a connection to a real sshd', () => {
     );
   });
 
-  it('an unknown and a changed host key end it before the login', async () => {
+  it('fails before the login if the host key is unknown or has changed', async () => {
     expect(await problemOf(connected({ host_key: null }))).toMatchObject({
       code: 'E_HOST_KEY_UNKNOWN',
       host: '10.0.0.1',
@@ -284,21 +284,21 @@ describeWithSshd('a connection to a real sshd', () => {
     });
   });
 
-  it('a pinned key of a type that the server does not have is a matter of algorithms', async () => {
+  it('fails with E_SSH_ALGORITHMS if the server has no host key of the pinned type', async () => {
     const counters = newSshCounters();
     const { code } = await problemOf(connected({ host_key: sshds.key('rsa-host', 'rsa').public }, { counters }));
     expect(code).toBe('E_SSH_ALGORITHMS');
     expect(counters.connections).toBe(1);
   });
 
-  it('a fingerprint pins as well as a key, and fetching shows the same key', async () => {
+  it('accepts a host key that is pinned by the fingerprint of the fetched key', async () => {
     const { blob } = await fetchHostKey({ host: '127.0.0.1', port: there.port }, 10);
     expect(blob.toString('base64')).toBe(there.hostKey.split(' ')[1]);
     const connection = await connected({ host_key: keyFingerprint(blob) });
     expect((await connection.exec('true', limits)).code).toBe(0);
   });
 
-  it('a closed port is unreachable, tried again before it is said', async () => {
+  it('retries a closed port, and then reports the machine as unreachable', async () => {
     const counters = newSshCounters();
     const refused = await problemOf(connected({ port: await freePort() }, { counters }));
     expect(refused).toMatchObject({ code: 'E_UNREACHABLE', host: '10.0.0.1', step: 'connect' });
@@ -306,7 +306,7 @@ describeWithSshd('a connection to a real sshd', () => {
     expect(counters.connections).toBe(4);
   });
 
-  it('a server that says nothing is given up after the limit', async () => {
+  it('times out if the server accepts the TCP connection and sends nothing', async () => {
     const silent = await tcpServer(() => undefined);
     const refused = await problemOf(connected({ port: silent.port }, { limitSeconds: 0.3 }));
     expect(refused).toMatchObject({ code: 'E_SSH_TIMEOUT', host: '10.0.0.1' });
@@ -314,7 +314,7 @@ describeWithSshd('a connection to a real sshd', () => {
     silent.stop();
   });
 
-  it('a login that stalls is overtaken by a second one, long before the limit', async () => {
+  it('starts a second login if the first one stalls, long before the timeout', async () => {
     let logins = 0;
     const lossy = await tcpServer(socket => {
       logins += 1;
@@ -330,7 +330,7 @@ describeWithSshd('a connection to a real sshd', () => {
   it.each([
     ['at once', (): string => ''],
     ['after its greeting', (): string => 'SSH-2.0-OpenSSH_9.2\r\n'],
-  ])('a server that hangs up %s is tried again, and then said to', async (_, greeting) => {
+  ])('retries a server that hangs up %s, and then reports the early hang-up', async (_, greeting) => {
     const rude = await tcpServer(socket => socket.end(greeting()));
     const counters = newSshCounters();
     const refused = await problemOf(connected({ port: rude.port }, { counters }));
@@ -340,7 +340,7 @@ describeWithSshd('a connection to a real sshd', () => {
     rude.stop();
   });
 
-  it('a server that says it takes no logins now is asked again until it does', async () => {
+  it('retries a server that answers "Not allowed at this time" until it accepts the login', async () => {
     let refusals = 0;
     const strict = await tcpServer(socket => {
       refusals += 1;
@@ -354,7 +354,7 @@ describeWithSshd('a connection to a real sshd', () => {
     strict.stop();
   });
 
-  it('a server that takes no logins for long is quoted, with both reasons that sshd has', async () => {
+  it('quotes a server that keeps refusing logins, and hints at PerSourcePenalties and MaxStartups', async () => {
     const strict = await tcpServer(socket => socket.end('Not allowed at this time\r\n'));
     const clock = vi
       .spyOn(performance, 'now')
@@ -372,7 +372,7 @@ describeWithSshd('a connection to a real sshd', () => {
     strict.stop();
   });
 
-  it('a cancelled run ends logins and waits for none', async () => {
+  it('aborts pending and new logins at once when the run is cancelled', async () => {
     const silent = await tcpServer(() => undefined);
     const cancel = new AbortController();
     const login = problemOf(connected({ port: silent.port }, { signal: cancel.signal, limitSeconds: 60 }));
@@ -382,7 +382,7 @@ describeWithSshd('a connection to a real sshd', () => {
     silent.stop();
   });
 
-  it('a command that takes too long, or says too much, is given up by itself: the connection lives on', async () => {
+  it('fails a command that takes too long or prints too much, and stays usable', async () => {
     const connection = await connected();
     expect((await problemOf(connection.exec('sleep 30', { ...limits, timeoutMs: 200 }))).code).toBe('E_SSH_TIMEOUT');
     expect((await problemOf(connection.exec('yes', { ...limits, maxBytes: 1000 }))).code).toBe('E_SSH_OUTPUT');
@@ -390,7 +390,7 @@ describeWithSshd('a connection to a real sshd', () => {
   });
 
   describe('that is cut', () => {
-    it('ends every command and stream with the name of the machine', async () => {
+    it('fails every command and closes every stream, and the error names the machine', async () => {
       const way = await proxyTo(there.port);
       const connection = await connected({ port: way.port });
       const { stream } = await connection.open('echo up; cat');
@@ -407,7 +407,7 @@ describeWithSshd('a connection to a real sshd', () => {
       way.stop();
     });
 
-    it('leads nowhere from that very moment, and says so', async () => {
+    it('fails every port forward from that moment on with E_CONNECTION_LOST', async () => {
       const way = await proxyTo(there.port);
       const connection = await connected({ port: way.port });
       const asked: Promise<string>[] = [];
@@ -434,7 +434,7 @@ describeWithSshd('a connection to a real sshd', () => {
       way.stop();
     });
 
-    it('settles whatever was begun at that very moment', async () => {
+    it('leaves no command or port forward hanging that began at that moment', async () => {
       const way = await proxyTo(there.port);
       const connection = await connected({ port: way.port });
       const begun = [
@@ -449,7 +449,7 @@ describeWithSshd('a connection to a real sshd', () => {
     });
   });
 
-  it('whose server falls silent is lost after twice the limit', async () => {
+  it('is reported as lost if the server is silent for twice the timeout', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     const connection = await connected();
     const { stream } = await connection.open('echo $PPID; cat');
@@ -475,14 +475,14 @@ describeWithSshd('a connection to a real sshd', () => {
     }
   });
 
-  it('a closed port behind it is told from a way that failed', async () => {
+  it('recognises a port forward that fails because the target port is closed', async () => {
     const connection = await connected();
     const refusal = await connection.forward('127.0.0.1', await freePort()).catch((error: unknown) => error);
     expect(refusal).toMatchObject({ reason: 2 });
     expect(isPortClosed(refusal)).toBe(true);
   });
 
-  it('a large script runs as one argument of sh -c', async () => {
+  it('runs a large script as one argument of sh -c', async () => {
     const connection = await connected();
     const script = `${'# padding\n'.repeat(6000)}echo "$1"`;
     const { stdout } = await connection.exec(`sh -c '${script}' sh 'a b'`, limits);
@@ -498,7 +498,7 @@ describeWithSshd('a connection to a real sshd', () => {
       ...more,
     });
 
-    it('shares one connection to it between the hosts behind', async () => {
+    it('shares one bastion connection between all hosts behind it', async () => {
       const gate = await sshds.start('gate');
       const counters = newSshCounters();
       const bastions = new Map();
@@ -510,7 +510,7 @@ describeWithSshd('a connection to a real sshd', () => {
       expect(bastions.size).toBe(1);
     });
 
-    it('is opened anew after it was lost', async () => {
+    it('reconnects to the bastion after that connection was lost', async () => {
       const gate = await sshds.start('fragile');
       const way = await proxyTo(gate.port);
       const bastions = new Map();
@@ -524,7 +524,7 @@ describeWithSshd('a connection to a real sshd', () => {
       way.stop();
     });
 
-    it('names the machine and the bastion when that fails, and asks it again later', async () => {
+    it('names the machine and the bastion if the bastion fails, and does not cache the failure', async () => {
       const bastions = new Map();
       const gate = await sshds.start('locked', 'AllowTcpForwarding no');
       const untrusted = await problemOf(connected({ bastion: bastion(gate.port) }, { bastions }));
@@ -537,7 +537,7 @@ describeWithSshd('a connection to a real sshd', () => {
       expect(forbidden.hint).toContain('AllowTcpForwarding');
     });
 
-    it('a target that hangs behind it is given up after the limit', async () => {
+    it('times out if the target behind the bastion hangs', async () => {
       const gate = await sshds.start('patient');
       const silent = await tcpServer(() => undefined);
       const through = { port: silent.port, bastion: bastion(gate.port, { host_key: gate.hostKey }) };
@@ -549,7 +549,7 @@ describeWithSshd('a connection to a real sshd', () => {
     });
   });
 
-  it('is refused early by a server that takes no more logins, and gets in when it tries again', async () => {
+  it('retries and logs in if the server drops it because of MaxStartups', async () => {
     const narrow = await sshds.start('narrow', 'MaxStartups 1:100:1');
     const counters = newSshCounters();
     const hosts = await Promise.all(
@@ -571,7 +571,7 @@ describeWithSshd('a connection to a real sshd', () => {
     connection.close();
   });
 
-  it('lets go of a machine that says nothing any more, once it is closed', async () => {
+  it('releases its socket on close, even if the machine no longer answers', async () => {
     let freeze = (): void => undefined;
     let closed: Promise<void> = Promise.resolve();
     const way = await tcpServer(socket => {

@@ -72,11 +72,11 @@ describe('known_hosts', () => {
       true,
     ],
     ['a comment, CRLF, a byte order mark', `\uFEFF# mine\r\n\r\n10.0.0.1 ${one.text} root@a\r\n`, '10.0.0.1', 22, true],
-  ])('%s', (_, file, host, port, found) => {
+  ])('decides correctly whether a line matches the host, given %s', (_, file, host, port, found) => {
     expect(has(file, host, port)).toBe(found);
   });
 
-  it('looks at each line once for all hosts, whatever their number', () => {
+  it('looks up 10,000 hosts without comparing every line with every host', () => {
     const names = Array.from({ length: 10_000 }, (_, index) => `10.1.${index >> 8}.${index & 255}`);
     const known = parseKnownHosts(names.map(name => `${name} ${one.text}\n`).join(''));
     const before = process.cpuUsage();
@@ -86,7 +86,7 @@ describe('known_hosts', () => {
     expect((user + system) / 1e6).toBeLessThan(5);
   });
 
-  it('tries each hash a few times in a file that has the order of cluster.yaml, whatever its length', () => {
+  it('looks up 3,000 hashed hosts quickly if the file has the order of cluster.yaml', () => {
     const names = Array.from({ length: 3000 }, (_, index) => `10.1.${index >> 8}.${index & 255}`);
     // ssh-keyscan writes the answers as they come: the keys of neighbours are mixed.
     const lines = [one, rsa, ecdsa].flatMap((key, kind) =>
@@ -107,7 +107,7 @@ describe('known_hosts', () => {
     expect(knownKeysOf(known, 'other3', 22).keys.map(key => key.blob)).toEqual([other.blob]);
   });
 
-  it('finds the same keys for hosts that were announced', () => {
+  it('finds the same keys whether or not the hashed hosts were indexed in advance', () => {
     const text = [
       `${hashed('10.0.0.2')} ${one.text}`,
       `10.0.0.* ${rsa.text}`,
@@ -142,7 +142,7 @@ describe('known_hosts', () => {
     expect(knownKeysOf(known, '10.0.0.2', 22).keys.map(key => key.blob)).toEqual([one.blob]);
   });
 
-  it('keeps revoked keys apart', () => {
+  it('lists revoked keys separately from trusted keys', () => {
     const { keys, revoked } = knownKeysOf(parseKnownHosts(`@revoked a ${one.text}\na ${other.text}`), 'a', 22);
     expect(keys.map(key => key.blob)).toEqual([other.blob]);
     expect(revoked.map(key => key.blob)).toEqual([one.blob]);
@@ -157,7 +157,7 @@ describe('known_hosts', () => {
     ['a key without its end', `a ${one.text.slice(0, -8)}`],
     ['a host behind a key, whose line had no end', `a ${one.text}10.0.0.2 ${other.text}`],
     ['a name behind a key, whose line had no end', `a ${one.text}db2 ${other.text}`],
-  ])('%s is refused with its line', (_, line) => {
+  ])('refuses %s, and the error gives the line number', (_, line) => {
     expect(() => parseKnownHosts(`\n${line}`)).toThrow('Line 2');
     expect(code(() => parseKnownHosts(line))).toBe('E_KNOWN_HOSTS');
   });
@@ -170,13 +170,13 @@ describe('known_hosts', () => {
     expect(sshHostName('10.0.0.1', 2200)).toBe('[10.0.0.1]:2200');
   });
 
-  it('a wire form that is cut has no type', () => {
+  it('returns an empty key type for a truncated key blob', () => {
     expect(keyTypeOf(Buffer.from([0, 0]))).toBe('');
     expect(keyTypeOf(rsa.blob)).toBe('ssh-rsa');
   });
 });
 
-describe('the pin of a host', () => {
+describe('the host key check', () => {
   const known = (text: string): KnownHosts => parseKnownHosts(text);
   const verdict = (pinned: string | null, file: string, shown: Buffer): string =>
     code(() => hostKeyCheckFor('10.0.0.1', 22, pinned, known(file)).check(shown));
@@ -192,7 +192,7 @@ describe('the pin of a host', () => {
     ['a changed key', null, `10.0.0.1 ${other.text}`, one.blob, 'E_HOST_KEY_CHANGED'],
     ['a host that nobody pinned', null, `10.0.0.2 ${one.text}`, one.blob, 'E_HOST_KEY_UNKNOWN'],
     ['a revoked key', null, `10.0.0.1 ${one.text}\n@revoked * ${one.text}`, one.blob, 'E_HOST_KEY_REVOKED'],
-  ])('%s', (_, pinned, file, shown, expected) => {
+  ])('accepts or rejects the server correctly, given %s', (_, pinned, file, shown, expected) => {
     expect(verdict(pinned, file, shown)).toBe(expected);
   });
 
@@ -222,11 +222,11 @@ describe('the pin of a host', () => {
     expect(code(() => check(one.blob))).toBe('E_HOST_KEY_CHANGED');
   });
 
-  it('a host_key that is no key is said to be none', () => {
+  it('rejects a malformed host_key with E_HOST_KEY_FORMAT', () => {
     expect(code(() => hostKeyCheckFor('a', 22, 'ssh-ed25519 nonsense', []))).toBe('E_HOST_KEY_FORMAT');
   });
 
-  it('an unknown key comes with the line that would trust it, and its fingerprint', () => {
+  it('reports an unknown key with its fingerprint and the known_hosts line that would trust it', () => {
     const refusal = (() => {
       try {
         hostKeyCheckFor('10.0.0.1', 2200, null, []).check(one.blob);

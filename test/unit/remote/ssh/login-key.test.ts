@@ -57,17 +57,17 @@ describe('a private key', () => {
     expect(refusal(text, 'wrong').message).toMatch(/passphrase of the SSH key is wrong/);
   });
 
-  it.each(['', '\n'])('a passphrase that is set to nothing (%j) is none', nothing => {
+  it.each(['', '\n'])('treats an empty passphrase (%j) as no passphrase', nothing => {
     expect(refusal(key('locked').text, nothing).message).toMatch(/passphrase, and none was given/);
     expect(readPrivateKey(key('ed25519').text, nothing).getPublicSSH()).toEqual(key('ed25519').blob);
   });
 
-  it('a passphrase may end with the line break that a file or a pipe gave it', () => {
+  it('is read with a passphrase that ends in a line break', () => {
     for (const end of ['\n', '\r\n'])
       expect(readPrivateKey(key('locked').text, `opensesame${end}`).getPublicSSH()).toEqual(key('locked').blob);
   });
 
-  it('a passphrase that it does not need does no harm', () => {
+  it('without a passphrase is read even if one is given', () => {
     expect(readPrivateKey(key('ed25519').text, 'needless').getPublicSSH()).toEqual(key('ed25519').blob);
   });
 
@@ -100,7 +100,7 @@ describe('a private key', () => {
     ['blanks of a web page', (text: string) => text.replaceAll(' ', '\u00a0').replaceAll('\n', '\n\u200b')],
     ['dashes that a word processor joined', (text: string) => text.replaceAll('-----', '\u2014-\u2014')],
     ['quoted base64 around it', (text: string) => `"${Buffer.from(text).toString('base64')}"`],
-  ])('survives %s', (_, spoil) => {
+  ])('is still read when it is pasted with %s', (_, spoil) => {
     for (const name of ['ed25519', 'rsa-pem']) {
       expect(readPrivateKey(spoil(key(name).text), null).getPublicSSH()).toEqual(key(name).blob);
     }
@@ -119,7 +119,7 @@ describe('a private key', () => {
       () => generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
       /PKCS#8/,
     ],
-  ])('%s is explained, and nothing of it shown', (_, text, message) => {
+  ])('that is really %s is refused with an explanation that does not show the content', (_, text, message) => {
     const problem = refusal(text());
     expect(problem.code).toBe('E_KEY_FORMAT');
     expect(problem.message).toMatch(message);
@@ -127,7 +127,7 @@ describe('a private key', () => {
     if (body !== undefined) expect(JSON.stringify(problem)).not.toContain(body);
   });
 
-  it('in PKCS#8 becomes readable by the way out that the advice shows', () => {
+  it("in PKCS#8 becomes readable after the ssh-keygen command in the error's hint", () => {
     const file = join(folder, 'pkcs8');
     execFileSync('ssh-keygen', ['-q', '-t', 'rsa', '-b', '2048', '-m', 'PKCS8', '-C', '', '-N', '', '-f', file]);
     expect(refusal(readFileSync(file, 'utf8')).hint).toContain('ssh-keygen -p -N "" -f COPY');

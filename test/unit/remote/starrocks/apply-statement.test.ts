@@ -42,18 +42,18 @@ const patient = { limitMs: 10_000, pauseMs: 1 };
 const addFollower = { kind: 'addFollower', host: '10.88.0.97', port: 9010 } as const;
 const altered = () => fe.statements.filter(sql => !sql.startsWith('SHOW'));
 
-test('a new follower is added once and seen in SHOW', async () => {
+test('a new follower is added once, and confirmed with SHOW FRONTENDS', async () => {
   expect(await applyStatement(access(), addFollower, once)).toBe('done');
   expect(fe.statements).toEqual(['SHOW FRONTENDS', 'ALTER SYSTEM ADD FOLLOWER "10.88.0.97:9010"', 'SHOW FRONTENDS']);
 });
 
-test('what SHOW already has is not sent', async () => {
+test('no ADD statement is sent for a node that SHOW already lists', async () => {
   expect(await applyStatement(access(), { kind: 'addBackend', host: '10.88.0.11', port: 9050 }, once)).toBe('already');
   expect(await applyStatement(access(), { ...addFollower, host: '10.88.0.13' }, once)).toBe('already');
   expect(altered()).toEqual([]);
 });
 
-test('"already exists" is believed when SHOW agrees', async () => {
+test('the error "already exists" counts as success if SHOW lists the node', async () => {
   fe.answer = sql => {
     if (sql === 'SHOW FRONTENDS') return rows.frontends;
     rows.frontends.unshift(added);
@@ -62,14 +62,14 @@ test('"already exists" is believed when SHOW agrees', async () => {
   expect(await applyStatement(access(), addFollower, once)).toBe('done');
 });
 
-test('"already exists" is not believed when SHOW does not agree', async () => {
+test('the error "already exists" is a failure if SHOW does not list the node', async () => {
   troubles = [{ error: 'FE with the same host: 10.88.0.97 already exists' }];
   await expect(applyStatement(access(), addFollower, once)).rejects.toMatchObject({
     problem: { code: 'E_SQL_NOT_DONE' },
   });
 });
 
-test('an OK is not believed when SHOW does not agree', async () => {
+test('an ADD statement that returns OK is a failure if SHOW does not list the node', async () => {
   troubles = ['ok'];
   await expect(applyStatement(access(), addFollower, once)).rejects.toMatchObject({
     problem: { code: 'E_SQL_NOT_DONE', message: expect.stringContaining('adding the follower 10.88.0.97') },
@@ -87,7 +87,7 @@ test.each([
   expect(altered()).toEqual([]);
 });
 
-test('a taken metadata lock, an election and a lost answer are waited out', async () => {
+test('a statement is retried after a busy metadata lock, an election and a lost answer', async () => {
   troubles = [
     { error: 'Unexpected exception: Failed to acquire globalStateMgr lock. Try again' },
     { error: 'Socket is closed by peer' },
@@ -97,7 +97,7 @@ test('a taken metadata lock, an election and a lost answer are waited out', asyn
   expect(altered()).toHaveLength(4);
 });
 
-test('a channel that sshd refuses for lack of resources is asked for again', async () => {
+test('an SSH channel that sshd refuses for lack of resources is requested again', async () => {
   const refusals = [Object.assign(new Error('(SSH) Channel open failure: open failed'), { reason: 4 })];
   const forward = () => {
     const refusal = refusals.shift();
@@ -120,7 +120,7 @@ test('a statement whose answer was lost is not sent again when SHOW has its effe
   expect(altered()).toHaveLength(1);
 });
 
-test('a refusal is told at once', async () => {
+test('a statement that StarRocks refuses fails at once, without a retry', async () => {
   troubles = [{ error: 'Getting analyzing error. Detail message: Invalid host port: x.' }];
   await expect(applyStatement(access(), addFollower, patient)).rejects.toMatchObject({
     problem: { code: 'E_SQL_REFUSED', message: expect.stringContaining('Invalid host port') },
@@ -128,12 +128,12 @@ test('a refusal is told at once', async () => {
   expect(altered()).toHaveLength(1);
 });
 
-test('without patience left the last reason is told', async () => {
+test('the last error is reported when the time for retries is over', async () => {
   troubles = [{ error: 'Failed to acquire globalStateMgr lock. Try again' }];
   await expect(applyStatement(access(), addFollower, once)).rejects.toMatchObject({ problem: { code: 'E_SQL_BUSY' } });
 });
 
-test('a location is set on a BE that is registered, and on no other', async () => {
+test('a location label is set on a registered BE, and is a conflict for an unregistered one', async () => {
   const label = { kind: 'setLocation', host: '10.88.0.11', port: 9050, location: 'rack:r1' } as const;
   expect(await applyStatement(access(), label, once)).toBe('done');
   expect(await applyStatement(access(), label, once)).toBe('already');
@@ -144,7 +144,7 @@ test('a location is set on a BE that is registered, and on no other', async () =
 
 const transfer = { kind: 'transferLeader', host: '10.88.0.12', port: 9010 } as const;
 
-test('leadership is handed over once', async () => {
+test('TRANSFER LEADER is not sent again once the target FE leads', async () => {
   fe.answer = sql => {
     if (sql === 'SHOW FRONTENDS') return rows.frontends;
     rows.frontends = rows.frontends.map(row => ({ ...row, Role: row['IP'] === transfer.host ? 'LEADER' : 'FOLLOWER' }));
@@ -158,19 +158,19 @@ test('leadership is handed over once', async () => {
 test.each<[string, Answer]>([
   ['refuses', { error: 'transfer leader is not supported in shared-data mode' }],
   ['does nothing', 'ok'],
-])('a leader that %s is stopped all the same', async (_, answer) => {
+])('a leadership transfer does not fail the run if the leader %s', async (_, answer) => {
   troubles = [answer];
   await expect(handLeadershipOver(access(), transfer, once)).resolves.toBeUndefined();
   expect(altered()).toHaveLength(1);
 });
 
-test("root's password is set while it has none, and proved by a login with it", async () => {
+test("root's password is set only if it has none, and is verified by a login", async () => {
   expect(await applyStatement(access('wanted'), { kind: 'setRootPassword' }, once)).toBe('done');
   expect(altered()).toEqual([expect.stringMatching(/^SET PASSWORD = '\*[0-9A-F]{40}'$/)]);
   expect(await applyStatement(access('wanted'), { kind: 'setRootPassword' }, once)).toBe('already');
 });
 
-test('no connection is left behind', async () => {
+test('no connection stays open after a statement', async () => {
   await applyStatement(access(), addFollower, once);
   await expect.poll(fe.open).toBe(0);
 });

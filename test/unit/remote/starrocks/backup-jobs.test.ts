@@ -19,7 +19,7 @@ const tasks = (counts: Readonly<Record<string, number>>): SqlRow[] =>
     TotalNum: String(counts[TaskType] ?? 0),
   }));
 
-it('counts backups and restores that have not ended, in any way', async () => {
+it('counts the backups and restores that are neither finished nor cancelled', async () => {
   const found = await running({
     'SHOW BACKUP': jobs('FINISHED', 'CANCELLED', 'PENDING', 'UPLOAD_INFO'),
     'SHOW RESTORE': jobs('CANCELLED', 'DOWNLOADING'),
@@ -28,12 +28,12 @@ it('counts backups and restores that have not ended, in any way', async () => {
   expect(await running({ 'SHOW BACKUP': jobs('CANCELLED'), 'SHOW RESTORE': [] })).toEqual({});
 });
 
-it('does not take a refused list of restores for an empty one', async () => {
+it('still finds a running restore by its tasks if SHOW RESTORE is denied', async () => {
   const answers = { 'SHOW BACKUP': jobs('FINISHED'), "SHOW PROC '/tasks'": tasks({ DOWNLOAD: 2 }) };
   expect(await running(answers)).toEqual({ restore: 1 });
 });
 
-it('looks for their tasks if the user may not see the jobs', async () => {
+it('detects running backups and restores by their tasks if the user may not see the jobs', async () => {
   expect(await running({ "SHOW PROC '/tasks'": tasks({ CREATE: 3, Total: 3 }) })).toEqual({});
   expect(await running({ "SHOW PROC '/tasks'": tasks({ UPLOAD: 9 }) })).toEqual({ backup: 1 });
   // With REPOSITORY, but without EXPORT on a table, SHOW BACKUP has no rows.

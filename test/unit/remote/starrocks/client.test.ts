@@ -69,7 +69,7 @@ test.each([
   sql.close();
 });
 
-test('a text of several statements is not sent, and not worth another attempt', async () => {
+test('text with several SQL statements is not sent, and the failure is not retried', async () => {
   const sql = await session();
   const error = await failureOf(sql.query('CREATE VIEW v (`x`) AS SELECT 1; CREATE DATABASE marker'));
   expect([error.kind, isTransientFailure(error)]).toEqual(['several-statements', false]);
@@ -89,7 +89,7 @@ test('an answer with several results is refused, and the connection lives on', a
   sql.close();
 });
 
-test('a statement without rows gives none', async () => {
+test('a statement without a result set returns an empty list', async () => {
   const sql = await session();
   expect(await sql.query('ALTER SYSTEM CREATE IMAGE')).toEqual([]);
   sql.close();
@@ -103,7 +103,7 @@ test('the right password logs in', async () => {
   sql.close();
 });
 
-test('a wrong password is told as what it is, and not repeated', async () => {
+test('a wrong password fails as access-denied, and the error does not contain the password', async () => {
   fe.password = 'another';
   const error = await failureOf(session(secret));
   expect(error.kind).toBe('access-denied');
@@ -111,7 +111,7 @@ test('a wrong password is told as what it is, and not repeated', async () => {
   expect(JSON.stringify(error.problem)).not.toContain(secret);
 });
 
-test('what StarRocks refuses keeps its words', async () => {
+test("the error for a refused statement quotes StarRocks' message", async () => {
   fe.answer = () => ({ error: 'FE with the same host: 127.0.0.13 already exists' });
   const sql = await session();
   const error = await failureOf(sql.query('ALTER SYSTEM ADD FOLLOWER "127.0.0.13:9010"'));
@@ -126,7 +126,7 @@ test('what StarRocks refuses keeps its words', async () => {
   sql.close();
 });
 
-test('a SHOW that hangs ends at the limit, and the channel with it', async () => {
+test('a SHOW that hangs times out, and its channel is closed', async () => {
   fe.answer = () => 'hang';
   const stream = await fe.connect();
   const sql = await logInOverStream(stream, { user: 'root', password: null, queryTimeoutMs: 500 });
@@ -136,7 +136,7 @@ test('a SHOW that hangs ends at the limit, and the channel with it', async () =>
   expect(stream.destroyed).toBe(true);
 });
 
-test('a session that is closed fails what it still waits for, at once', async () => {
+test('closing a session fails its pending query at once', async () => {
   fe.answer = () => 'hang';
   const sql = await session(null, 60_000);
   const failure = failureOf(sql.query('SHOW FRONTENDS'));
@@ -145,7 +145,7 @@ test('a session that is closed fails what it still waits for, at once', async ()
   expect((await failureOf(sql.query('SHOW BACKENDS'))).kind).toBe('closed');
 });
 
-test('a server that takes the connection and says nothing ends at the limit', async () => {
+test('a login times out if the server accepts the connection and sends nothing', async () => {
   const silent = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
   const error = await failureOf(logInOverStream(silent, { user: 'root', password: null, queryTimeoutMs: 50 }));
   expect(error.kind).toBe('timeout');
@@ -159,14 +159,14 @@ test('a connection cut in the middle of a statement fails that statement and the
   expect((await failureOf(sql.query('SHOW BACKENDS'))).kind).toBe('closed');
 });
 
-test('a channel that ends without closing does not wait for the limit', async () => {
+test('a login fails at once, without waiting for the timeout, if the channel reaches EOF', async () => {
   const stream = new Duplex({ read: () => undefined, write: (_c, _e, done) => done(), autoDestroy: false });
   const opening = failureOf(logInOverStream(stream, { user: 'root', password: null, queryTimeoutMs: 10_000 }));
   stream.push(null);
   expect((await opening).kind).toBe('closed');
 });
 
-test('a password that StarRocks repeats in an error is struck out', async () => {
+test('a password that StarRocks repeats in an error is masked', async () => {
   fe.password = secret;
   fe.answer = () => ({ error: `Getting syntax error: No viable statement for input '${secret}'` });
   const sql = await session(secret);

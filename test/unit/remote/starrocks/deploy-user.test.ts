@@ -93,7 +93,7 @@ describe('the user for deploys', () => {
     await expect(deployAs(USER, await created(statements))).rejects.toThrow('deployer may not add or remove nodes');
   });
 
-  it('sees no table of others', async () => {
+  it("cannot read other users' tables", async () => {
     const sql = (await created(STATEMENTS)).as(USER);
     await expect(sql.query('SELECT COUNT(DISTINCT id) AS found FROM shop.orders WHERE id <= 1')).rejects.toThrow(
       'Access denied',
@@ -101,7 +101,7 @@ describe('the user for deploys', () => {
   });
 });
 
-describe('a right that is missing', () => {
+describe('the error for a deploy user that is not set up correctly', () => {
   let fe: FakeFe;
   beforeEach(async () => {
     fe = await fakeFe();
@@ -113,7 +113,7 @@ describe('a right that is missing', () => {
     return checkDeployRights(sql, USER).finally(() => sql.close());
   };
 
-  it('is named with the statement that grants it', async () => {
+  it('names the GRANT statement for a missing privilege', async () => {
     fe.answer = () => ({
       error:
         'Access denied; you need (at least one of) the OPERATE privilege(s) on SYSTEM for this operation. Please ask the admin.',
@@ -123,14 +123,14 @@ describe('a right that is missing', () => {
     });
   });
 
-  it('may be a role that is not active', async () => {
+  it('advises SET DEFAULT ROLE if the needed role is not active', async () => {
     fe.answer = () => [{ "is_role_in_session('cluster_admin')": '0', "is_role_in_session('root')": '0' }];
     await expect(check()).rejects.toMatchObject({
       problem: { hint: expect.stringContaining("`SET DEFAULT ROLE ALL TO 'deployer'`") },
     });
   });
 
-  it('does not hide that a user exists with another password', async () => {
+  it('says so if the user already exists with another password', async () => {
     fe.answer = sql =>
       sql.startsWith('CREATE USER')
         ? { error: "Getting analyzing error. Detail message: user 'deployer'@'%' already exists!." }

@@ -12,7 +12,7 @@ const route = (address: string, forward: MachineRoute['forward'] = () => new Pro
 const orderOf = (choice: FeChoice): string => choice.inOrder().reduce((all, { address }) => all + address, '');
 const options = { query_port: 9030, user: 'root', password: null, timeoutMs: 1000 };
 
-it('stays with the FE that has answered, until it is left or another is preferred', async () => {
+it('the FE that last answered is tried first, until it is abandoned or another FE is preferred', async () => {
   const choice = new FeChoice(() => ['a', 'b', 'c'].map(address => route(address)));
   await choice.open(async ({ address }) => (address === 'a' ? Promise.reject(new Error('closed')) : address));
   expect([choice.current?.address, orderOf(choice)]).toEqual(['b', 'bca']);
@@ -27,7 +27,7 @@ async function withTwoFes(work: (first: FakeFe, second: FakeFe) => Promise<void>
   await work(first, second).finally(() => Promise.all([first.close(), second.close()]));
 }
 
-it('passes over an FE whose channel never opens, and one that hangs after the login', () =>
+it('the login skips an FE whose channel never opens, and one that hangs after the login', () =>
   withTwoFes(async (first, second) => {
     first.answerSession = () => 'hang';
     const choice = new FeChoice(() => [route('a'), route('b', first.connect), route('c', second.connect)]);

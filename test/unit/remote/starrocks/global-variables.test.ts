@@ -33,20 +33,23 @@ test.each([
   [{ time_zone: 'utc' }, "refuses time_zone = utc: Unknown or incorrect time zone: 'utc'.", 'Write another value'],
   [{ time_zone: '+8:00' }, 'shows time_zone = +8:00 as +08:00', 'Write `time_zone: "+08:00"`'],
   [{ timezone: 'UTC' }, 'shows no variable timezone', 'Did you mean `time_zone`?'],
-])('%o changes no variable', async (wrong, message, hint) => {
-  const { sql, values } = cluster();
-  const problem = await problemOf(
-    setGlobalVariables(sql, { kind: 'setVariables', values: { query_timeout: '600', ...wrong } }),
-  );
-  expect(problem).toMatchObject({
-    code: 'E_VARIABLE',
-    message: expect.stringContaining(message),
-    hint: expect.stringContaining(hint),
-  });
-  expect(values).toEqual(cluster().values);
-});
+])(
+  'the invalid setting %o fails with a hint, and leaves all global variables unchanged',
+  async (wrong, message, hint) => {
+    const { sql, values } = cluster();
+    const problem = await problemOf(
+      setGlobalVariables(sql, { kind: 'setVariables', values: { query_timeout: '600', ...wrong } }),
+    );
+    expect(problem).toMatchObject({
+      code: 'E_VARIABLE',
+      message: expect.stringContaining(message),
+      hint: expect.stringContaining(hint),
+    });
+    expect(values).toEqual(cluster().values);
+  },
+);
 
-test('the default is the value of a new cluster, also where StarRocks names another one', async () => {
+test('a variable is reset to its value in a new cluster, even if StarRocks shows another default', async () => {
   const { sql, values } = cluster();
   await setGlobalVariables(sql, {
     kind: 'setVariables',

@@ -9,13 +9,13 @@ import { escapeMarkdown } from '#deploy/report/markdown.ts';
 import { mergeSentencesAcrossHosts } from '#deploy/report/note.ts';
 import { transcript } from './transcript.ts';
 
-it('a statement has an IPv6 address in brackets, and nothing else that has colons', () => {
+it('a statement puts an IPv6 address in brackets, and refuses other text with colons', () => {
   const added = (host: string) => nodeStatementText({ kind: 'addBackend', host, port: 9050 });
   expect(added('fd00::1')).toBe('ALTER SYSTEM ADD BACKEND "[fd00::1]:9050"');
   expect(() => added('fd00::1]:1", "[fd00::2')).toThrow('is not the address of a machine');
 });
 
-it('a BE gets another IPv6 address at once', () => {
+it('a BE moves to another IPv6 address without an intermediate address', () => {
   expect(addressSequenceForBeMove({ kind: 'moveBackend', host: 'fd00::1', port: 9050, to: 'fd00::2' })).toEqual([
     'fd00::1',
     'fd00::2',
@@ -26,12 +26,12 @@ it.each([
   ['FD00::A', 'fd00::a'],
   ['fd00:0:0:0:0:0:0:a%eth0', 'fd00::a'],
   ['::ffff:10.0.0.1', '::ffff:10.0.0.1'],
-])('the row of %s is that of %s', (IP, host) => {
+])('the address %s in SHOW BACKENDS is read as %s', (IP, host) => {
   const [row] = transcript('3.3/show-backends.tsv');
   expect(parseBackendRows([{ ...row, IP }]).map(one => one.host)).toEqual([host]);
 });
 
-it('a machine with an IPv6 address looks up IPv6 addresses', () => {
+it('a machine with an IPv6 address resolves host names to IPv6 addresses', () => {
   expect(resolveNamesCommand(['db-1'], 'fd00::1')).toMatch(/ ahostsv6 '?db-1'?$/);
   expect([...parseResolvedNames('db-1 fd00::2   STREAM db-1\ndb-2 \n', 'fd00::1')]).toEqual([['db-1', 'fd00::2']]);
 });
@@ -45,12 +45,12 @@ it.each([
   ['0.0.0.0/0', false],
   ['fd01::/wide', false],
   [undefined, false],
-])('with priority_networks %s, a hand-made node takes fd00:0:0:1::a: %s', (networks, takes) => {
+])('whether priority_networks %s makes a hand-made node use fd00:0:0:1::a: %s', (networks, takes) => {
   const place = { kind: 'be', release: '4.1.8', address: 'fd00:0:0:1::a', backendCount: 3 } as const;
   expect(isEquivalentSetting('priority_networks', networks, 'fd00:0:0:1::a/128', place)).toBe(takes);
 });
 
-it('texts join neighbouring IPv6 addresses, and make no emoji of them', () => {
+it('messages shorten consecutive IPv6 addresses to a range, and keep Markdown from showing them as emoji', () => {
   expect(addressRangeText(['fd00::9', 'fd00::a', 'fd00::b', 'fd00::10'])).toBe('fd00::9–b, fd00::10');
   const addresses = ['fd00::1', 'fd00::1:2'];
   const texts = addresses.map(one => `Docker is stopped on ${one}.`);

@@ -78,8 +78,8 @@ afterEach(async () => {
   await Promise.all([...fes.values()].map(one => one.close()));
 });
 
-describe('a session on the leader', () => {
-  it('gives values as they are, in their order, with NULL and names that come twice', async () => {
+describe('an interactive SQL session on the leader', () => {
+  it('returns values unchanged and in order, including NULL and duplicate column names', async () => {
     reply = () => ({ columns: ['a', 'a'], sent: [['1', 'NULL']] });
     const found = await session.run('SELECT 1, "NULL"');
     expect([found.columns, await all(found)]).toEqual([['a', 'a'], [['1', 'NULL']]]);
@@ -88,14 +88,14 @@ describe('a session on the leader', () => {
     expect(await session.run('DROP TABLE t')).toMatchObject({ columns: null, affectedRows: 0 });
   });
 
-  it('says an error in the words of StarRocks, and goes on', async () => {
+  it("reports StarRocks' own error text, and stays usable", async () => {
     reply = sql => (sql.startsWith('SELECT 1 FROM') ? { error: 'Unknown table', code: 5502 } : 'ok');
     await expect(session.run('SELECT 1 FROM t')).rejects.toThrow(/^ERROR 5502 \(\w+\): Unknown table$/);
     reply = () => 'ok';
     expect(await session.run('USE d')).toMatchObject({ columns: null });
   });
 
-  it('finds the next leader, with the settings of the session, though the others notice late', async () => {
+  it('reconnects to the new leader and repeats USE, even if the other FEs notice the election late', async () => {
     await session.run('USE d');
     await session.run('SET GLOBAL x = 1');
     const noticed = once(stream, 'close');
@@ -118,25 +118,25 @@ describe('a session on the leader', () => {
     return statements.filter(sql => !sql.startsWith('SHOW'));
   }
 
-  it('goes back to the last database alone, and says so if that is gone', async () => {
+  it('repeats only the last USE after a reconnect, and says so if that database is gone', async () => {
     for (const sql of ['USE prod', 'SET a = 1', '-- scratch\nuse tmp']) await session.run(sql);
     reply = sql => (sql === 'use tmp' ? { error: "Unknown database 'tmp'" } : 'ok');
     expect(await reconnect()).toEqual(['SET a = 1', 'use tmp']);
     expect(said.at(-1)).toBe("The new connection is without `use tmp`. StarRocks answers: Unknown database 'tmp'.");
   });
 
-  it('stays in the catalog that an earlier USE has named', async () => {
+  it('restores the catalog of an earlier USE after a reconnect', async () => {
     for (const sql of ['USE `the lake`.a', 'USE `b.c`']) await session.run(sql);
     expect(await reconnect()).toEqual(['SET CATALOG `the lake`', 'USE `b.c`']);
   });
 
-  it("leaves the cluster's variables to the statements of a person", async () => {
+  it("sets no session variables of its own, so the user's statements run with the cluster's values", async () => {
     await session.connect();
     // The one statement is from the connection that has looked for the leader.
     expect(fe('10.0.0.1').sessions).toHaveLength(1);
   });
 
-  it('ends a statement at the FE that runs it, and the session only if that does not help', async () => {
+  it('cancels a statement with KILL QUERY on its FE, and closes the connection if that does not help', async () => {
     reply = sql => (sql.startsWith('SELECT') ? 'hang' : 'ok');
     const running = session.run('SELECT sleep(100)').catch((error: Error) => error.message);
     await expect.poll(() => fe('10.0.0.1').statements).toContain('SELECT sleep(100)');

@@ -38,8 +38,8 @@ const apply = (statement: typeof move | (Omit<typeof move, 'host'> & { host: str
 const altered = () => fe.statements.filter(sql => !sql.startsWith('SHOW'));
 const idAt = (host: string) => rows.find(row => row['IP'] === host)?.['BackendId'];
 
-describe('a BE gets the new address of its machine', () => {
-  it('by way of a form that StarRocks takes for a name, and keeps its id', async () => {
+describe('changing the address of a BE', () => {
+  it("goes through an intermediate address that StarRocks treats as a host name, and keeps the BE's id", async () => {
     const id = idAt(OLD);
     expect(await apply()).toBe('done');
     expect(altered()).toEqual([
@@ -50,7 +50,7 @@ describe('a BE gets the new address of its machine', () => {
     expect(await apply()).toBe('already');
   });
 
-  it('after a run that was killed between the two statements', async () => {
+  it('resumes after a run that was killed between the two statements', async () => {
     obey(`ALTER SYSTEM MODIFY BACKEND HOST "${OLD}" TO "::ffff:${NEW}"`);
     expect(await apply({ ...move, host: `::ffff:${NEW}` })).toBe('done');
     expect(altered()).toEqual([`ALTER SYSTEM MODIFY BACKEND HOST "::ffff:${NEW}" TO "${NEW}"`]);
@@ -59,7 +59,7 @@ describe('a BE gets the new address of its machine', () => {
   it.each([
     ['unknown host', (host: string) => (host.startsWith('::') ? `unknown host ${host}` : undefined), OLD],
     ["Can't change ip to ip", (host: string) => (host === NEW ? "Can't change ip to ip" : undefined), `::ffff:${NEW}`],
-  ])('and if StarRocks says %s, the statement with a host name is named', async (says, refusal, from) => {
+  ])('fails with a hint to use a host name if StarRocks says %s', async (says, refusal, from) => {
     refuses = refusal;
     const id = idAt(OLD);
     await expect(apply()).rejects.toMatchObject({
@@ -73,13 +73,13 @@ describe('a BE gets the new address of its machine', () => {
     expect(altered().join()).not.toContain('ADD BACKEND');
   });
 
-  it('or the run says that SHOW does not show it', async () => {
+  it('fails with E_ADDRESS_MOVED if SHOW BACKENDS does not list the BE', async () => {
     rows = rows.filter(row => row['IP'] !== OLD);
     await expect(apply()).rejects.toMatchObject({ problem: { code: 'E_ADDRESS_MOVED' } });
   });
 });
 
-it('a name takes the place of another one at once, and nothing else passes as an address', () => {
+it("a BE's host name changes without an intermediate address, and a malformed address is refused", () => {
   expect(addressSequenceForBeMove({ ...move, host: 'db-2', to: 'db-9' })).toEqual(['db-2', 'db-9']);
   expect(() => addressSequenceForBeMove({ ...move, to: 'x" y' })).toThrow('is not the address');
 });

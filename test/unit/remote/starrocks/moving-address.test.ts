@@ -31,8 +31,8 @@ const probes =
   (live: LiveCluster) =>
     Promise.allSettled(live.probes.proxies(hosts).map(({ connect }) => connect()));
 
-describe('the address of clients', () => {
-  it('gets no connection until a keepalived of the cluster is ready with it', async () => {
+describe('the virtual IP for clients', () => {
+  it('is not probed until a keepalived of the cluster is ready with that address', async () => {
     const asks = ({ hosts }: World) => tried(live => live.probes.probeKeepalived(desired.hosts, hosts));
     const earlier = withMachine(held, '10.0.0.1', machine => ({
       ...machine,
@@ -43,7 +43,7 @@ describe('the address of clients', () => {
     expect(await asks(held)).toEqual([`10.0.0.1 → ${MOVING}:3306`]);
   });
 
-  it('gets one try of each probe, through the first machine that is still reached', async () => {
+  it('is probed once, through the first machine that is still reachable', async () => {
     expect(await tried(probes(held))).toEqual([`10.0.0.1 → ${MOVING}:3306`]);
     expect(await tried(probes(held), '10.0.0.1')).toEqual([`10.0.0.1 → ${MOVING}:3306`, `10.0.0.2 → ${MOVING}:3306`]);
   });

@@ -4,7 +4,7 @@ import { nodeStatementText } from '#deploy/remote/starrocks/node-statements.ts';
 
 const host = '127.0.0.11';
 
-test('each statement is about one node, in the form that real FEs took', () => {
+test('each ALTER SYSTEM statement names one node, in the syntax that real FEs accept', () => {
   expect(nodeStatementText({ kind: 'addFollower', host, port: 9010 })).toBe(
     'ALTER SYSTEM ADD FOLLOWER "127.0.0.11:9010"',
   );
@@ -22,7 +22,7 @@ test('each statement is about one node, in the form that real FEs took', () => {
   );
 });
 
-test('a name is sent as it is registered', () => {
+test('a host name is sent exactly as it is registered, including its case', () => {
   const statement = { kind: 'addBackend', host: 'DB-1.internal', port: 9050 } as const;
   expect(nodeStatementText(statement)).toBe('ALTER SYSTEM ADD BACKEND "DB-1.internal:9050"');
 });
@@ -38,23 +38,23 @@ test.each([
   '127.0.0.1"',
   '::1',
   '127.0.0.1\n',
-])('the address %j is not sent', address => {
+])('the invalid address %j is refused', address => {
   expect(() => nodeStatementText({ kind: 'addBackend', host: address, port: 9050 })).toThrow(
     'is not the address of a machine',
   );
 });
 
-test.each([0, -1, 65536, 1.5, Number.NaN])('the port %d is not sent', port => {
+test.each([0, -1, 65536, 1.5, Number.NaN])('the invalid port %d is refused', port => {
   expect(() => nodeStatementText({ kind: 'addFollower', host, port })).toThrow('is not a port');
 });
 
-test('an empty label takes the old one away', () => {
+test("an empty location gives a statement that clears the BE's label", () => {
   expect(nodeStatementText({ kind: 'setLocation', host, port: 9050, location: '' })).toBe(
     `ALTER SYSTEM MODIFY BACKEND "${host}:9050" SET ("labels.location" = "")`,
   );
 });
 
-test('whatever a label holds, it cannot leave its quotes', () => {
+test('no location label can break out of its quotes in the SQL statement', () => {
   fc.assert(
     fc.property(fc.string(), fc.string(), (key, value) => {
       const location = `${key}:${value}`;

@@ -42,7 +42,7 @@ const ask = (address: string, { port }: { readonly port: number }): MachineRoute
 const refused = to('10.88.0.19', () => Promise.reject(Object.assign(new Error('x'), { reason: 2 })));
 const options = { query_port: 9030, user: 'root', password: null, timeoutMs: 5000 };
 
-test('one FE that reaches the leader is enough', async () => {
+test('one follower that reaches the leader is enough to list all nodes', async () => {
   const follower = await fe();
   const rows = await observeCluster([ask('10.88.0.12', follower)], options);
   expect(rows).toMatchObject({
@@ -53,7 +53,7 @@ test('one FE that reaches the leader is enough', async () => {
   expect(rows.known && rows.value.backends).toHaveLength(3);
 });
 
-test('the tablet statistic is asked of the leader, for a follower may lag', async () => {
+test('the tablet statistics are read from the leader, because a follower may lag', async () => {
   const follower = await fe();
   await observeCluster([ask('10.88.0.12', follower)], options);
   expect(follower.statements).toContain('SET forward_to_leader = true');
@@ -84,14 +84,14 @@ test.each<[string, (sql: string) => Answer]>([
   ['has lost the majority', () => ({ error: 'java.net.ConnectException: Connection refused' })],
   ['is in an election and answers with nothing', () => []],
   ['cuts the connection', () => 'cut'],
-])('an FE that %s is passed over', async (_, answer) => {
+])('an FE that %s is skipped, and the next FE is asked', async (_, answer) => {
   const bad = await fe(answer);
   const good = await fe();
   const rows = await observeCluster([ask('10.88.0.11', bad), ask('10.88.0.12', good)], { ...options, timeoutMs: 1500 });
   expect(rows).toMatchObject({ known: true, value: { answering_fe: '10.88.0.12' } });
 });
 
-test('when none brings rows, each says why', async () => {
+test("if no FE returns the node list, the reason names each FE's failure", async () => {
   const hanging = await fe(() => 'hang');
   const lost = await fe(() => ({ error: 'java.net.ConnectException: Connection refused' }));
   const rows = await observeCluster([ask('10.88.0.11', hanging), ask('10.88.0.12', lost), refused], {
@@ -106,7 +106,7 @@ test('when none brings rows, each says why', async () => {
   });
 });
 
-test('an answer without rows is none, even when nobody has a better one', async () => {
+test('an empty SHOW FRONTENDS leaves the cluster state unknown, even if no other FE answers', async () => {
   const one = await fe(() => []);
   expect(await observeCluster([ask('10.88.0.11', one)], options)).toMatchObject({
     known: false,
@@ -114,11 +114,11 @@ test('an answer without rows is none, even when nobody has a better one', async 
   });
 });
 
-test('without an FE to ask nothing is known', async () => {
+test('the cluster state is unknown if there is no FE to ask', async () => {
   expect(await observeCluster([], options)).toEqual({ known: false, reason: 'no FE could be asked' });
 });
 
-test('a way to the machine that hangs is bounded, and what comes late is closed', async () => {
+test('a probe times out if its SSH tunnel hangs, and a tunnel that opens late is closed', async () => {
   let arrive: (stream: Duplex) => void = () => undefined;
   const forward = () => new Promise<Duplex>(resolve => (arrive = resolve));
   const answer = await probeNode('be', to('10.88.0.11', forward), 8040, { ...options, timeoutMs: 50 });
@@ -128,7 +128,7 @@ test('a way to the machine that hangs is bounded, and what comes late is closed'
   await expect.poll(() => late.destroyed).toBe(true);
 });
 
-test('rows without a LEADER, as 3.3.0 shows them, are taken when nobody has better ones', async () => {
+test('a node list without a LEADER, as 3.3.0 shows it, is used only if no FE shows a leader', async () => {
   const followers = frontends.map(row => ({ ...row, Role: 'FOLLOWER' }));
   const plain = await fe(sql => (sql === 'SHOW FRONTENDS' ? followers : leaderRows(sql)));
   const first = await observeCluster([ask('10.88.0.11', plain)], options);
@@ -166,7 +166,7 @@ test('a leader that was cut off is not believed while the others still elect ano
   });
 });
 
-test('FEs that do not answer at all take nothing from the leader: they may be starting', async () => {
+test('FEs that do not answer at all do not cast doubt on the leader, because they may be starting', async () => {
   const leader = await ledBy('10.88.0.11');
   const frozen = to('10.88.0.12', async () => new Duplex({ read: () => undefined, write: (_c, _e, done) => done() }));
   const closed = to('10.88.0.13', refused.forward);
@@ -175,7 +175,7 @@ test('FEs that do not answer at all take nothing from the leader: they may be st
   expect(rows.known && rows.value.frontends.every(row => row.alive)).toBe(true);
 });
 
-test('a user who may not see the statistic still sees the rows', async () => {
+test('a user who may not read the tablet statistics still gets the node list', async () => {
   const one = await fe(sql =>
     sql.startsWith('SHOW PROC')
       ? { error: 'Access denied; you need the OPERATE privilege', code: 5203 }
@@ -187,7 +187,7 @@ test('a user who may not see the statistic still sees the rows', async () => {
   });
 });
 
-test('a statistic that hangs does not take the rows along', async () => {
+test('the node list is still returned if the tablet statistics query hangs', async () => {
   const one = await fe(sql => (sql.startsWith('SHOW PROC') ? 'hang' : leaderRows(sql)));
   expect(await observeCluster([ask('10.88.0.12', one)], { ...options, timeoutMs: 800 })).toMatchObject({
     known: true,
@@ -195,14 +195,14 @@ test('a statistic that hangs does not take the rows along', async () => {
   });
 });
 
-test('a user who may not do everything is refused, though it sees all rows', async () => {
+test('a user without the cluster_admin or root role is refused, even though it can list the nodes', async () => {
   const roles = { "is_role_in_session('cluster_admin')": '0', "is_role_in_session('root')": '0' };
   const follower = await fe(sql => (sql.startsWith('SELECT') ? [roles] : leaderRows(sql)));
   const look = observeCluster([ask('10.88.0.12', follower)], { ...options, user: 'starrocks_ha' });
   await expect(look).rejects.toMatchObject({ problem: { code: 'E_SQL_PRIVILEGE' } });
 });
 
-test('an open root is told', async () => {
+test('a root user without a password is reported', async () => {
   const one = await fe();
   expect(await observeCluster([ask('10.88.0.12', one)], { ...options, password: 'wanted' })).toMatchObject({
     known: true,
@@ -210,7 +210,7 @@ test('an open root is told', async () => {
   });
 });
 
-test('a wrong password is thrown: looking again would not help', async () => {
+test('a wrong password throws an error, because a retry would not help', async () => {
   const one = await fe();
   one.password = 'another';
   await expect(
@@ -218,7 +218,7 @@ test('a wrong password is thrown: looking again would not help', async () => {
   ).rejects.toMatchObject({ problem: { code: 'E_PASSWORD_WRONG' } });
 });
 
-test('a missing column of one FE does not hide the rows of the next', async () => {
+test('an FE whose SHOW FRONTENDS lacks a column gives an unknown state with the reason, not an exception', async () => {
   const odd = await fe(sql => (sql === 'SHOW FRONTENDS' ? [{ Name: 'x' }] : 'ok'));
   expect(await observeCluster([ask('10.88.0.11', odd)], options)).toMatchObject({
     known: false,
@@ -226,19 +226,19 @@ test('a missing column of one FE does not hide the rows of the next', async () =
   });
 });
 
-test('no connection is left behind', async () => {
+test('no connection stays open after reading the cluster state or probing a node', async () => {
   const one = await fe();
   await observeCluster([ask('10.88.0.12', one)], options);
   await probeNode('fe', ask('10.88.0.12', one), 9030, options);
   await expect.poll(one.open).toBe(0);
 });
 
-test('an FE answers by itself when SELECT 1 comes back', async () => {
+test("an FE's probe succeeds when SELECT 1 returns", async () => {
   const one = await fe(sql => (sql === 'SELECT 1' ? [{ 1: '1' }] : 'hang'));
   expect(await probeNode('fe', ask('10.88.0.12', one), 9030, options)).toEqual({ known: true, value: true });
 });
 
-test('an FE that refuses the password is there all the same', async () => {
+test('an FE that refuses the password still counts as answering', async () => {
   const one = await fe();
   one.password = 'another';
   expect(await probeNode('fe', ask('10.88.0.12', one), 9030, options)).toEqual({ known: true, value: true });
@@ -251,7 +251,7 @@ test.each([
   [FULL, 'connection-limit', true],
   ['Reach user-level(qualifiedUser: root) connection limit, currentUserMaxConn=1024', 'connection-limit', true],
   ['Could not determine master from helpers', 'other', false],
-])('the error "%s" is an answer of the FE, and is kept', async (text, kind, value) => {
+])('the probe of an FE classifies the error "%s" and keeps its text', async (text, kind, value) => {
   const one = await fe(() => ({ error: `${text}.` }));
   const answer = await probeNode('fe', ask('10.88.0.12', one), 9030, options);
   expect(answer).toEqual({ known: true, value, error: { kind, text } });
@@ -270,18 +270,18 @@ test.each([
   expect(answers['10.0.0.1/starrocks-fe']?.error).toEqual({ kind: 'connection-limit', text: FULL, role });
 });
 
-test('a closed port is a no', async () => {
+test('the probe of an FE or BE reports it as down if its port is closed', async () => {
   expect(await probeNode('fe', refused, 9030, options)).toEqual({ known: true, value: false });
   expect(await probeNode('be', refused, 8040, options)).toEqual({ known: true, value: false });
 });
 
-test('no answer in time is not a no, whether the login hangs or the statement', async () => {
+test('the probe reports a timeout, not a node that is down, if the login or the statement hangs', async () => {
   const frozen = to('10.88.0.12', async () => new Duplex({ read: () => undefined, write: (_c, _e, done) => done() }));
   for (const one of [frozen, ask('10.88.0.12', await fe(() => 'hang'))])
     expect(await probeNode('fe', one, 9030, { ...options, timeoutMs: 50 })).toEqual(timedOutAnswer(50));
 });
 
-test('tables are asked of an FE that answers, and of none while the query could hang on a silent BE', async () => {
+test('replica counts are read from an FE that answers, and not at all while a silent BE could hang the query', async () => {
   const desired = cluster([{}, {}, {}]);
   const [first, second] = [await fe(() => []), await fe(() => [])];
   const ways = { ask: (at: string) => ask(at, at === '10.0.0.1' ? first : second), lookUp: async () => undefined };
@@ -300,7 +300,7 @@ test('tables are asked of an FE that answers, and of none while the query could 
   expect([first.statements.length, second.statements.length]).toEqual([0, 1]);
 });
 
-test('a broken way to the machine says nothing about the node', async () => {
+test("a node's state is unknown if the SSH connection to its machine is broken", async () => {
   const forward = () => Promise.reject(new Error('Not connected'));
   expect(await probeNode('be', to('10.88.0.12', forward), 8040, options)).toEqual({
     known: false,
@@ -323,7 +323,7 @@ test.each([
   [500, '{"status": "OK"}', false],
   [200, '<html>nginx</html>', false],
   [200, 'x'.repeat(200_000), false],
-])('a BE that answers %d %.40j', async (status, body, value) => {
+])('a BE counts as healthy only if /api/health returns 200 and status OK: %d %.40j', async (status, body, value) => {
   const server = await be(status, body);
   expect(await probeNode('be', ask('10.88.0.12', server), 8040, options)).toEqual({ known: true, value });
 });
@@ -332,14 +332,14 @@ test.each([
   ['prometheus', '/-/ready', 'Prometheus Server is Ready.\n'],
   ['alertmanager', '/-/ready', 'OK'],
   ['grafana', '/api/health', '{"database":"ok","version":"13.3.3"}'],
-] as const)('%s is asked at %s, where only 200 counts', async (kind, path, body) => {
+] as const)('%s is probed at %s, and counts as healthy only with HTTP 200', async (kind, path, body) => {
   const asked = async (status: number) =>
     probeNode(kind, ask('10.88.0.12', await be(status, body, path)), 9090, options);
   expect(await asked(200)).toEqual({ known: true, value: true });
   expect(await asked(503)).toEqual({ known: true, value: false });
 });
 
-test('rows are the same whichever release leads, though 4.1 prints all times in UTC+8', async () => {
+test('node times are the same whichever release leads, though 4.1 prints them in UTC+8', async () => {
   const now = Math.floor(Date.now() / 1000) * 1000;
   const printed = (ms: number) => new Date(ms).toISOString().slice(0, 19).replace('T', ' ');
   const led = async (hours: number) => {

@@ -10,20 +10,20 @@ afterEach(() => fe.close());
 
 const access = (password: string | null) => ({ connect: fe.connect, user: 'root', password, timeoutMs: 5000 });
 
-test('the wanted password is tried first', async () => {
+test('the configured password is tried first', async () => {
   fe.password = 'right';
   const { sql, root_lacks_password } = await logInToFe(access('right'));
   expect(root_lacks_password).toBe(false);
   sql.close();
 });
 
-test('root without a password is let in and told to be open', async () => {
+test('if root has no password yet, the login succeeds and reports the missing password', async () => {
   const { sql, root_lacks_password } = await logInToFe(access('wanted'));
   expect(root_lacks_password).toBe(true);
   sql.close();
 });
 
-test('no password wanted and none set is no open root', async () => {
+test('a missing root password is not reported if none is configured', async () => {
   const { sql, root_lacks_password } = await logInToFe(access(''));
   expect(root_lacks_password).toBe(false);
   sql.close();
@@ -44,14 +44,14 @@ test.each([
   own.sql.close();
 });
 
-test('another password than the wanted one is an error that names no password', async () => {
+test('a wrong password fails with an error that does not contain the password', async () => {
   fe.password = 'another';
   await expect(logInToFe(access('wanted'))).rejects.toMatchObject({
     problem: { code: 'E_PASSWORD_WRONG', message: expect.not.stringContaining('wanted') },
   });
 });
 
-test('a password where none was given is an error that says where to give it', async () => {
+test('a login without a password to an FE that needs one fails with a hint on where to configure it', async () => {
   fe.password = 'another';
   await expect(logInToFe(access(null))).rejects.toMatchObject({
     problem: { code: 'E_PASSWORD_MISSING', hint: expect.stringContaining('starrocks.password') },

@@ -15,7 +15,7 @@ const tablet = (id: string, ...replicas: readonly string[]) =>
     return { TabletId: id, BackendId, Status };
   });
 
-describe('the tablets that a BE has and other BEs could not replace', () => {
+describe('whether a tablet counts as at risk without a given BE', () => {
   it.each([
     ['two healthy replicas elsewhere', 3, ['1 DEAD', '2 OK', '3 OK'], 0],
     ['two healthy ones, and a third that is being copied', 3, ['1 DEAD', '2 OK', '3 OK', '4 VERSION_ERROR'], 0],
@@ -25,15 +25,15 @@ describe('the tablets that a BE has and other BEs could not replace', () => {
     ['the only other one is damaged', 2, ['1 DEAD', '2 VERSION_ERROR'], 1],
     ['no other one exists', 1, ['1 DEAD'], 1],
     ['it has no replica of the tablet', 3, ['2 DEAD', '3 DEAD'], 0],
-  ])('%s', (_, wanted, replicas, scarce) => {
+  ])('is decided by its other replicas: %s', (_, wanted, replicas, scarce) => {
     expect(
       countTabletsAtRiskWithoutBe('1', [...tablet('7', ...replicas), ...tablet('8', '1 OK', '2 OK', '3 OK')], wanted),
     ).toBe(scarce);
   });
 });
 
-describe('the questions for replicas', () => {
-  it('are about tables with data, whatever their names are', () => {
+describe('the replica queries', () => {
+  it('cover tables and materialized views but not views, and quote any name safely', () => {
     const rows = ['OLAP', 'VIEW', 'MATERIALIZED_VIEW'].map((Type, at) => ({
       TableId: `2${at}`,
       TableName: `t\`${at}`,
@@ -52,7 +52,7 @@ describe('the questions for replicas', () => {
     expect(showTablesStatement("10001' OR")).toBe("SHOW PROC '/dbs/10001'");
   });
 
-  it('are asked by the number of replicas that there should be', () => {
+  it('group partitions by their ReplicationNum, and fail if that column is missing', () => {
     const rows = ['3', '2', '3'].map((ReplicationNum, at) => ({ PartitionName: `p${at}`, ReplicationNum }));
     rows.push({ PartitionName: 'p1', ReplicationNum: '2' });
     expect([...partitionNamesByReplicaCount(rows)]).toEqual([

@@ -34,14 +34,14 @@ test('the FEs of 3.3 are read: leader, followers and their times', () => {
   });
 });
 
-test('the Id that 3.5 puts first moves no other column', () => {
+test('SHOW FRONTENDS of 3.5 is parsed correctly despite its new first column Id', () => {
   const [leader, added] = parseFrontendRows(transcript('3.5/show-frontends.tsv'));
   expect(leader).toMatchObject({ host: '10.88.0.14', role: 'LEADER', version: '3.5.1-7e63e32' });
   expect(Object.keys(leader?.raw ?? {}).slice(0, 3)).toEqual(['Id', 'Name', 'IP']);
   expect(added).toMatchObject({ host: '10.88.0.96', alive: false, join: false, query_port: 0 });
 });
 
-test('an FE just added has no time and no version, not the word NULL', () => {
+test('a newly added FE gets null for its times and version, not the text NULL', () => {
   const added = parseFrontendRows(transcript('3.3/show-frontends-just-added.tsv'))[0];
   expect(added).toMatchObject({ last_heartbeat: null, start_time: null, version: null, alive: false });
 });
@@ -61,7 +61,7 @@ test('a BE just added has ports of -1 and no times', () => {
   });
 });
 
-test('the BEs of 3.5 are read, StatusCode or not', () => {
+test('SHOW BACKENDS of 3.5 is parsed correctly despite its StatusCode column', () => {
   expect(parseBackendRows(transcript('3.5/show-backends.tsv'))[0]).toMatchObject({
     host: '10.88.0.14',
     heartbeat_port: 9050,
@@ -75,7 +75,7 @@ test('the BEs of 3.5 are read, StatusCode or not', () => {
   });
 });
 
-test('before 3.2.8 there is no Location, and no BE has one', () => {
+test("a BE's location is empty if SHOW BACKENDS has no Location column, as before 3.2.8", () => {
   const { Location, ...older } = first(transcript('3.3/show-backends.tsv'));
   expect(Location).toBe('');
   expect(parseBackendRows([older])[0]?.location).toBe('');
@@ -88,7 +88,7 @@ test('column names are found whatever their case', () => {
   expect(parseFrontendRows([row])[0]?.host).toBe('10.88.0.13');
 });
 
-test('a missing column is named, with those that are there', () => {
+test('the error for a missing column names it and lists the existing columns', () => {
   const { Join: _, ...row } = first(transcript('3.3/show-frontends.tsv'));
   const problem = problemOf(() => parseFrontendRows([row]));
   expect(problem.code).toBe('E_SQL_COLUMNS');
@@ -99,7 +99,7 @@ test.each([
   ['Alive', 'perhaps', /"perhaps" in column Alive, which is neither true nor false/],
   ['EditLogPort', '9010; DROP', /"9010; DROP" in column EditLogPort, which is not a number/],
   ['Role', 'MASTER', /the role "MASTER"/],
-])('a value of %s that nobody understands is not guessed at', (name, value, message) => {
+])('an unexpected value in the column %s causes an error that quotes it', (name, value, message) => {
   const row = { ...first(transcript('3.3/show-frontends.tsv')), [name]: value };
   expect(problemOf(() => parseFrontendRows([row])).message).toMatch(message);
 });

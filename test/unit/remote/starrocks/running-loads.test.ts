@@ -17,14 +17,14 @@ function leader(...answers: (string[] | null)[]) {
   return { seen, read };
 }
 
-it('waits for the loads that ran at its beginning, and for no later one', async () => {
+it('the wait for running loads covers those that ran when it began, and no later ones', async () => {
   const waits = new RunningLoadsWaiter({ limitMs: 60_000, minimumWaitMs: 0, pollMs: 0 });
   const { seen, read } = leader(null, ['1', '2'], ['2', '3'], null, ['3', '4']);
   await waits.wait(read);
   expect([seen.reads, waits.overdue]).toEqual([5, 0]);
 });
 
-it('gives a load up at the limit, and does not wait for it again', async () => {
+it('the wait gives up on a load at the timeout, and does not wait for that load again', async () => {
   const waits = new RunningLoadsWaiter({ limitMs: 50, minimumWaitMs: 0, pollMs: 1 });
   await waits.wait(leader(['1']).read);
   const { seen, read } = leader(['1']);
@@ -32,7 +32,7 @@ it('gives a load up at the limit, and does not wait for it again', async () => {
   expect([seen.reads, waits.overdue]).toEqual([1, 1]);
 });
 
-it('ends when the run is cancelled', async () => {
+it('the wait for running loads ends when the run is cancelled', async () => {
   const waits = new RunningLoadsWaiter({ limitMs: 600_000, minimumWaitMs: 0, pollMs: 0 });
   const cancel = new AbortController();
   await waits.wait(leader(['1']).read, { onProgress: () => cancel.abort(), signal: cancel.signal });

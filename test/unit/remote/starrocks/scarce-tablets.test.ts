@@ -33,12 +33,12 @@ const ask = { address: '127.0.0.1', clock_skew_ms: 0, forward: () => fe.connect(
 const observe = () =>
   countTabletsAtRiskByBe(ask, ['1', '3'], { query_port: 9030, user: 'root', password: null, timeoutMs: 3000 });
 
-it('counts a missing replica by what its partition should have', async () => {
+it('a tablet counts as at risk according to the replica count of its own partition', async () => {
   // Of three replicas, one is missing: without BE 1, only one is left. The old partition wants only two.
   expect(await observe()).toEqual({ 1: 1, 3: 0 });
 });
 
-it('goes on when somebody drops a table meanwhile', async () => {
+it('the count of at-risk tablets skips a table that is dropped meanwhile', async () => {
   answers["SHOW PROC '/dbs/20'"] = [{ TableId: '21', TableName: 'gone', Type: 'OLAP' }];
   answers["SHOW PROC '/dbs/20/21/partitions'"] = {
     error:
@@ -49,7 +49,7 @@ it('goes on when somebody drops a table meanwhile', async () => {
   expect(await observe()).toEqual({});
 });
 
-it('says nothing rather than something wrong if StarRocks sends rows with fewer values', async () => {
+it('no count of at-risk tablets is returned if StarRocks sends rows with too few values', async () => {
   answers[status('new')] = {
     columns: ['TabletId', 'BackendId', 'Status'],
     sent: [
@@ -66,7 +66,7 @@ describe('the other replicas of the tablets of a BE', () => {
   const tablet = (id: string, ...all: readonly string[]) => replicas(...all).map(row => ({ ...row, TabletId: id }));
   const find = () => findOtherReplicas(ask, '1', { query_port: 9030, user: 'root', password: null, timeoutMs: 3000 });
 
-  it('are those that have missed no write, and each answer is given once', async () => {
+  it('include only replicas that have missed no write, with each set of BEs listed once per table', async () => {
     answers[VIEW] = [partition('all', 3)];
     answers[ORDERS] = [
       ...tablet('4', '1 DEAD', '3 OK', '2 OK'),

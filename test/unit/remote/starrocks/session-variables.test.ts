@@ -52,7 +52,7 @@ it.each([
   await expect.poll(fe.open).toBe(0);
 });
 
-it('a connection takes its own values back after its SET GLOBAL, which changes the session too', async () => {
+it('a connection sets its session variables again after SET GLOBAL, which changes the session too', async () => {
   const sql = await logIn();
   await sql.query('SELECT 1');
   expect(fe.sessions).toHaveLength(1);

@@ -40,14 +40,14 @@ const set = (settings: Readonly<Record<string, string>>, of: typeof ofFe | typeo
   );
 const sent = () => fe.statements.filter(sql => sql.startsWith('ADMIN SET'));
 
-test('an FE gets each setting that it lacks, and is asked whether it has them', async () => {
+test('only the settings that differ are set on an FE, and their values are read back', async () => {
   await set({ qe_slow_log_ms: '3000', audit_log_modules: 'slow_query,query' });
   expect(sent()).toEqual(['ADMIN SET FRONTEND CONFIG ("qe_slow_log_ms" = "3000")']);
   await set({ audit_log_modules: 'query,connection' });
   expect(values['audit_log_modules']).toBe('[query, connection]');
 });
 
-test('a BE gets its settings by its id', async () => {
+test("a BE's settings are updated in be_configs by its BE id", async () => {
   values = { tablet_max_versions: '1000', json_flat_null_factor: '0.3' };
   await set({ tablet_max_versions: '900', json_flat_null_factor: '0.30' }, ofBe);
   const id = transcript('3.3/show-backends.tsv').find(row => row['IP'] === '10.88.0.11')?.['BackendId'];
@@ -56,7 +56,7 @@ test('a BE gets its settings by its id', async () => {
   ]);
 });
 
-test('a value with which no node would start needs another one, and no restart', async () => {
+test('an invalid value fails with a hint to choose another value, not to restart', async () => {
   troubles = [{ error: "Failed to set config 'qe_slow_log_ms'. err: For input string" }];
   expect(await problemOf(set({ qe_slow_log_ms: '3000' }))).toMatchObject({
     code: 'E_SETTING_VALUE',
@@ -72,7 +72,7 @@ test('a setting that this patch release does not take live needs a restart', asy
   expect([code, hint]).toEqual(['E_SETTING', 'Deploy again: the node restarts then.']);
 });
 
-test('a value that StarRocks accepts and does not take is no success', async () => {
+test('setting a value fails if StarRocks answers OK but keeps the old value', async () => {
   troubles = ['ok'];
   const { code, message } = await problemOf(set({ qe_slow_log_ms: '3000' }));
   expect([code, message]).toEqual([
@@ -81,7 +81,7 @@ test('a value that StarRocks accepts and does not take is no success', async () 
   ]);
 });
 
-test('another FE that is down is no failure, and an election is waited for', async () => {
+test('setting a value succeeds although another FE is down, and is retried during an election', async () => {
   troubles = [{ error: 'set config failed: set config for fe[10.0.0.3] failed: connect timed out' }];
   fe.answer = (answer => sql => {
     if (sql.startsWith('ADMIN SET')) values['qe_slow_log_ms'] = '3000';

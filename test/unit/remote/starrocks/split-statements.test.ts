@@ -3,7 +3,7 @@ import { isSingleStatement, splitStatements } from '#deploy/remote/starrocks/spl
 
 const sqlOf = (text: string): string[] => splitStatements(text).statements.map(({ sql }) => sql);
 
-describe('what a person types', () => {
+describe('SQL that a user types', () => {
   it('is split at semicolons and \\G, over as many lines as it takes', () => {
     expect(splitStatements('SHOW\nFRONTENDS;\nSHOW BACKENDS\\G SELECT')).toEqual({
       statements: [
@@ -20,29 +20,29 @@ describe('what a person types', () => {
     'SELECT 1 -- one; two\n, 2',
     'SELECT /* ; */ 1 - 1 / 2',
     'SELECT /*+ SET_VAR(query_timeout = 1) */ 1',
-  ])('is one statement with: %s', text => {
+  ])('stays one statement despite quotes and comments: %s', text => {
     expect(splitStatements(`${text};`)).toEqual({ statements: [{ sql: text, vertical: false }], rest: '' });
   });
 
   it.each([`SELECT 'a;`, `SELECT "a\\";`, 'SELECT `a;', 'SELECT 1 /* ; ', `SELECT 'a'';`, `SELECT 'a\\`])(
-    'goes on in the next line after: %s',
+    'continues on the next line after an unclosed quote or comment: %s',
     text => {
       expect(splitStatements(text)).toEqual({ statements: [], rest: text });
     },
   );
 
-  it('is nothing where it is only blanks, comments and semicolons', () => {
+  it('yields no statement if it has only blanks, comments and semicolons', () => {
     expect(splitStatements(' ;; -- a comment\n/* another */ ;\n  ')).toEqual({ statements: [], rest: '' });
     expect(sqlOf('-- first\nSELECT 1;')).toEqual(['-- first\nSELECT 1']);
   });
 
-  it('may hold a text of any length', () => {
+  it('is split correctly even with very long string literals', () => {
     const long = `INSERT INTO t VALUES ('${"x''".repeat(500_000)}')`;
     expect(sqlOf(`${long};${long};`)).toEqual([long, long]);
   });
 });
 
-describe('a text that the program sends', () => {
+describe('SQL that this program sends', () => {
   it.each([
     'SELECT 1',
     'SELECT 1;\n',
@@ -51,7 +51,7 @@ describe('a text that the program sends', () => {
     'SELECT 1 -- one; two',
     `SELECT /*+ SET_VAR(a = ';') */ /* it's; */ 1`,
     'SELECT a$$b # no semicolon, so no second statement',
-  ])('is one statement: %s', text => {
+  ])('is accepted as a single statement: %s', text => {
     expect(isSingleStatement(text)).toBe(true);
   });
 
@@ -69,7 +69,7 @@ describe('a text that the program sends', () => {
     ['a function body, which is a name to older releases', 'SELECT 1 $$; DROP USER a; SELECT 1 $$'],
     ['an unclosed quote', `SELECT 'a''; DROP USER a`],
     ['an unclosed comment', 'SELECT 1 /* ; DROP USER a'],
-  ])('may be several with %s', (_, text) => {
+  ])('is rejected as possibly several statements if it has %s', (_, text) => {
     expect(isSingleStatement(text)).toBe(false);
   });
 });

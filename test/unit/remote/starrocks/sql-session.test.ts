@@ -34,7 +34,7 @@ it('does not repeat a statement whose answer was lost', async () => {
   expect(fe.statements).toEqual(['USE a', INSERT]);
 });
 
-it('repeats a statement on request, over a new connection that has all settings', async () => {
+it('retries a statement on request, over a new connection with the same session settings', async () => {
   await session.connect();
   await session.set('USE b');
   answers = ['cut'];
@@ -52,13 +52,13 @@ it('neither repeats a statement that StarRocks refuses, nor logs in again after 
 it.each([
   ['its limit is over', { limitMs: 0 }],
   ['it says no', { shouldRetry: async () => false }],
-])('stops repeating when the policy gives up, because %s', async (_, change) => {
+])('stops retrying a statement when the retry policy gives up, because %s', async (_, change) => {
   answers = ['cut'];
   expect((await problemOf(session.retrying({ ...policy, ...change }, insert))).code).toBe('E_SQL_CLOSED');
   expect(fe.statements).toEqual(['USE a', INSERT]);
 });
 
-it('sends nothing and leaves no connection behind if it is closed during the login', async () => {
+it('a session that is closed during the login sends nothing and leaves no connection open', async () => {
   const sent = problemOf(session.once(insert));
   session.close();
   expect((await sent).code).toBe('E_SQL_CLOSED');

@@ -54,7 +54,7 @@ it.each([
   ['minio', { 'aws.s3.enable_ssl': 'false' }, 'minio:80'],
   ['http://minio:9000/', {}, 'minio:9000'],
   ['HTTP://minio:9000', { 'aws.s3.enable_ssl': 'true' }, 'minio:9000'],
-])('asks %s by HTTP, as StarRocks does', async (endpoint, more, place) => {
+])('the storage check uses HTTP for the endpoint %s, as StarRocks does', async (endpoint, more, place) => {
   expect(await asked({ 'aws.s3.endpoint': endpoint, ...more })).toBe(`${place} ok`);
   const object = `${place.replace(/:80$/, '')} /lake/a/.starrocks-ha-*`;
   expect(requests).toEqual([`PUT ${object}`, `GET ${object}`, `DELETE ${object}`]);
@@ -64,18 +64,18 @@ it.each([
   ['AWS', {}, 's3.us-east-1.amazonaws.com:443'],
   ['an endpoint that says so', { 'aws.s3.endpoint': 'https://minio:9000' }, 'minio:9000'],
   ['an endpoint with `enable_ssl`', { 'aws.s3.endpoint': 'minio:9000', 'aws.s3.enable_ssl': 'true' }, 'minio:9000'],
-])('asks %s by HTTPS', async (_name, properties, place) => {
+])('the storage check uses HTTPS for %s', async (_name, properties, place) => {
   expect(await asked(properties)).toMatch(new RegExp(`^${place} 10.0.0.1 cannot reach the object storage at https://`));
   expect(requests).toEqual([]);
 });
 
-it('sends nothing of a backup to a server without TLS, and names the line that would allow it', async () => {
+it('the backup storage check sends nothing to a server without TLS, and names the setting that allows HTTP', async () => {
   const said = await asked({ 'aws.s3.endpoint': 'minio:9000' }, 's3://lake/a', 'backup');
   expect(requests).toEqual([]);
   expect(said).toMatch(/does not speak TLS.* write `aws.s3.endpoint: http:\/\/minio:9000` under `backup.properties`/);
 });
 
-it('signs for the region in an endpoint of AWS', async () => {
+it('the storage check signs its requests for the region in an AWS endpoint', async () => {
   await asked({ 'aws.s3.endpoint': 'http://s3.dualstack.eu-west-3.amazonaws.com' });
   expect(authorization).toMatch(/Credential=id\/\d{8}\/eu-west-3\/s3\//);
 });
@@ -84,6 +84,6 @@ it.each([
   ['azblob://lake/a', { 'azure.blob.endpoint': 'acme.blob.core.windows.net' }, 'acme.blob.core.windows.net:443'],
   ['gs://lake/a', {}, 'storage.googleapis.com:443'],
   ['hdfs://name-1:8020/a', {}, 'name-1:8020'],
-])('connects to the service of %s', async (location, properties, place) => {
+])('the storage check connects to the right host and port for %s', async (location, properties, place) => {
   expect(await asked(properties, location)).toBe(`${place} ok`);
 });

@@ -64,7 +64,7 @@ test('a volume is created, becomes the default, and is left alone from then on',
   expect(volumes[0]?.comment).not.toContain('secret');
 });
 
-test('another secret or property is set on the same volume', async () => {
+test('a changed secret or property alters the existing volume', async () => {
   await set(settings());
   fe.statements.length = 0;
   expect(await set(settings({ secrets: { 'aws.s3.access_key': 'id', 'aws.s3.secret_key': 'new' } }))).toBe('done');
@@ -85,7 +85,7 @@ test('a default volume that somebody else made keeps its name', async () => {
   expect(changes()).toEqual([expect.stringMatching(/^ALTER STORAGE VOLUME `mine` /)]);
 });
 
-test('a default volume elsewhere is never replaced', async () => {
+test('a default volume with another location is reported as a conflict, and never replaced', async () => {
   volumes = [{ name: 'old', location: 's3://old/a', comment: '' }];
   byDefault = 'old';
   await expect(set(settings())).rejects.toMatchObject({

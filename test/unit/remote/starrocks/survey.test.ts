@@ -65,7 +65,7 @@ const answer = (text: string, changed: Answer): void => {
 const survey = (limits: Partial<SurveyLimits> = {}, password: string | null = null, user = 'root') =>
   surveyCluster({ host: '127.0.0.1', query_port: fe.port, user, password }, { ...SURVEY_LIMITS, ...limits });
 
-test('one FE tells the members, tables, disks and settings; the others tell their own settings', async () => {
+test('the survey reads nodes, tables, disks and settings from one FE, and only their own settings from the others', async () => {
   const seen = await survey();
   expect([seen.has_leader, seen.logs_in_without_password, seen.frontends.length, seen.backends.length]).toEqual([
     true,
@@ -91,7 +91,7 @@ test('one FE tells the members, tables, disks and settings; the others tell thei
   ]);
 });
 
-test('a cluster on object storage tells its default volume, and is not asked for replicas', async () => {
+test('the survey of a cluster on object storage reads its default volume, and skips replica counts', async () => {
   const volume = (name: string, isDefault: boolean): SqlRow => ({
     Name: name,
     Type: 'S3',
@@ -115,7 +115,7 @@ test('a cluster on object storage tells its default volume, and is not asked for
   expect((await survey()).volume).toEqual({ known: true, value: null });
 });
 
-describe('a user who may not see everything', () => {
+describe('a survey by a user with limited privileges', () => {
   const roles = (isAdmin: boolean): SqlRow[] => [
     { "is_role_in_session('root')": '0', "is_role_in_session('db_admin')": isAdmin ? '1' : '0' },
   ];
@@ -138,7 +138,7 @@ describe('a user who may not see everything', () => {
     answer("SHOW PROC '/dbs/10/2/", partitions(2));
   });
 
-  test('gets the replicas of all tables from their partitions', async () => {
+  test('reads the replica counts of all tables from their partitions', async () => {
     expect((await survey({}, null, 'ops')).low_replica_tables).toEqual({
       known: true,
       value: { one_replica: ['shop.thin'], two_replicas: ['shop.half'], is_truncated: false },
@@ -146,20 +146,20 @@ describe('a user who may not see everything', () => {
     await expect.poll(() => fe.open()).toBe(0);
   });
 
-  test('is told which right is missing if there are too many tables for that', async () => {
+  test('names the missing privilege if there are too many tables to read one by one', async () => {
     expect((await survey({ maxTables: 2 }, null, 'ops')).low_replica_tables).toMatchSnapshot({ known: false });
     answer('SELECT is_role', roles(true));
     expect((await survey({ maxTables: 2 }, null, 'ops')).low_replica_tables.known).toBe(true);
   });
 
-  test('does not take a hidden storage volume for a missing one', async () => {
+  test('reports a hidden storage volume as unknown, not as missing', async () => {
     answer('ADMIN SHOW', config({ run_mode: 'shared_data' }));
     answer('SHOW STORAGE VOLUMES', []);
     expect((await survey({}, null, 'ops')).volume).toMatchSnapshot({ known: false });
   });
 });
 
-test('every statement only reads', async () => {
+test('the survey sends only read-only statements', async () => {
   await survey();
   await survey({}, null, 'ops');
   const all = [...fe.statements, ...other.statements];
@@ -167,7 +167,7 @@ test('every statement only reads', async () => {
   expect(all.filter(sql => !/^(SHOW|ADMIN SHOW|SELECT) |^SET forward_to_leader = /.test(sql))).toEqual([]);
 });
 
-test('a query that hangs costs only its own answer', async () => {
+test('a query that hangs leaves only its own result unknown, and the survey continues', async () => {
   answer('SELECT TABLE_SCHEMA', 'hang');
   const seen = await survey({ statementMs: 400 });
   expect(seen.low_replica_tables).toEqual({ known: false, reason: expect.stringContaining('within 0.4 s') });
@@ -177,26 +177,26 @@ test('a query that hangs costs only its own answer', async () => {
   await expect.poll(() => fe.open()).toBe(0);
 });
 
-test('without a leader, the asked FE tells what it remembers', async () => {
+test('without a leader, the survey returns the nodes that the queried FE knows', async () => {
   answer('SHOW FRONTENDS', { error: 'java.net.ConnectException: Connection refused (Connection refused)' });
   const seen = await survey();
   expect([seen.has_leader, seen.frontends.length, seen.backends.length]).toEqual([false, 2, 1]);
   expect(fe.statements).not.toContain('SET forward_to_leader = true');
 });
 
-test('a user without privileges is told so, instead of an empty cluster', async () => {
+test('a user without privileges gets an error instead of an empty cluster', async () => {
   const denied = { error: 'Access denied; you need (at least one of) the OPERATE privilege(s) on SYSTEM' };
   answer('SHOW', denied);
   await expect(survey()).rejects.toMatchObject({ problem: { code: 'E_NO_MEMBERS' } });
 });
 
-test('a wrong password stays an error of the login', async () => {
+test('a wrong password fails the survey as access-denied', async () => {
   fe.password = 'right';
   const error = await survey({}, 'wrong').catch((reason: unknown) => reason);
   expect(error instanceof SqlFailure && error.kind).toBe('access-denied');
 });
 
-test('a big cluster is asked for less, and the answer says so', async () => {
+test('the survey of a big cluster skips or limits expensive queries, and its result says so', async () => {
   const [row = {}] = transcript('3.5/show-backends.tsv');
   const many = Array.from({ length: 5 }, (_, at) => ({
     ...row,
@@ -214,7 +214,7 @@ test('a big cluster is asked for less, and the answer says so', async () => {
   expect(fe.statements).not.toContain("SHOW PROC '/statistic'");
 });
 
-test('when the time is over, the rest is left out', async () => {
+test('the survey stops querying when its time limit is over, and says so', async () => {
   const seen = await survey({ totalMs: 0 }).catch((error: Error) => error.message);
   expect(seen).toContain('the time of this look was over');
 });

@@ -14,7 +14,7 @@ test("unhealthy tablets of StarRocks' own database are counted apart", () => {
   expect(tabletHealthOf(parseTabletCounts([]))).toMatchObject({ known: false });
 });
 
-test('`status` names only the others', () => {
+test("`status` counts only the unhealthy tablets outside StarRocks' own database", () => {
   const desired = cluster([{}, {}, {}]);
   const world = withRows(deployed(desired), rows => ({
     ...rows,
@@ -29,7 +29,7 @@ test('`status` names only the others', () => {
   expect(first?.if_it_fails).toEqual({ severity: 'unknown', why: 'not known: 28 unhealthy tablets' });
 });
 
-test('`look` only warns if they are all that is unhealthy, as on a new cluster', () => {
+test("the `look` command only warns if all unhealthy tablets are StarRocks' own, as on a new cluster", () => {
   const found = (unhealthy: number) =>
     clusterFindings(seen(3, { tablets: knownValue({ total: 144, unhealthy, unhealthy_internal: 50 }) }));
   expect(found(50)).toMatchObject([{ level: 'warning', text: expect.stringContaining('_statistics_') }]);

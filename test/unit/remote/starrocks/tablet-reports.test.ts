@@ -13,7 +13,7 @@ it.each([
   ['UTC', '12:00:02', '11:59:20'],
   ['a leader’s machine in Shanghai', '20:00:02', '19:59:20'],
   ['a leader’s machine in Kolkata', '17:30:02', '17:29:20'],
-])('reads when the leader last got the tablets of each BE, in the time of %s', (_, newest, older) => {
+])("the time of each BE's last tablet report is converted to UTC from the time zone of %s", (_, newest, older) => {
   const rows = [row('a', `2026-01-01 ${newest}`), row('b', `2026-01-01 ${older}`), row('c', 'N/A')];
   expect(addLastTabletReportTime(rows, now).map(({ last_tablet_report }) => last_tablet_report)).toEqual([
     '2026-01-01 12:00:02',

@@ -12,7 +12,7 @@ test.each([
   ['ALTER SYSTEM ADD BACKEND "nohost:9050"', 'refused'],
   ['ALTER SYSTEM ADD BACKEND "10.88.0.11"', 'refused'],
   ['SHOW NOTHING', 'refused'],
-])('what a real FE said to %s is understood', (statement, fault) => {
+])('the error that a real FE returned for %s is classified correctly', (statement, fault) => {
   expect(classifySqlError(refusal(statement) ?? 'it succeeded')).toBe(fault);
 });
 
@@ -28,11 +28,11 @@ test.each([
   ['Internal error processing forward', 'no-leader'],
   ['Commit policy: SIMPLE_MAJORITY required 1 replica. But none were active with this master', 'no-leader'],
   ["invalid location format: bad label, should be like: 'key:val'.", 'refused'],
-])('%s', (message, fault) => {
+])('this error text of StarRocks is classified correctly: %s', (message, fault) => {
   expect(classifySqlError(message)).toBe(fault);
 });
 
-test('a lock, an election, silence and a cut pass; a refusal does not', () => {
+test('a busy lock, an election, a timeout and a closed connection are transient errors; a refusal is not', () => {
   expect((['busy', 'no-leader', 'timeout', 'closed'] as const).map(isTransientFault)).toEqual([true, true, true, true]);
   expect((['access-denied', 'already-exists', 'refused'] as const).map(isTransientFault)).toEqual([
     false,

@@ -60,7 +60,7 @@ async function tried(
   return looks;
 }
 
-test('an FE gets the values alone, and keeps them after three new heartbeats', async () => {
+test('a new setting is tried on one FE only, and kept after three healthy heartbeats', async () => {
   expect(await tried(look => well(Math.ceil(look / 2)))).toBe(8);
   expect([value, fe.statements.filter(sql => sql.startsWith('ADMIN SET'))]).toEqual(['1', []]);
 });
@@ -80,13 +80,16 @@ test.each([
 
 const failsOnce = (look: number): NodeHealth => (look === 2 ? { ...well(2), answers: false } : well(look));
 
-test.each(['1', '2'])('the value %s of a killed trial is replaced by that of the conf file', async killed => {
-  value = killed;
-  const { message } = await problemOf(tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '5000' } }));
-  expect([message.includes('It works with its old settings again'), value]).toEqual([true, '5000']);
-});
+test.each(['1', '2'])(
+  "a rollback restores the conf file's value, not the value %s that a killed run left",
+  async killed => {
+    value = killed;
+    const { message } = await problemOf(tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '5000' } }));
+    expect([message.includes('It works with its old settings again'), value]).toEqual([true, '5000']);
+  },
+);
 
-test('the other FEs lose the value of a killed trial too', async () => {
+test('a rollback also resets the value that a killed run left on the other FEs', async () => {
   value = '1';
   const other = await fakeFe(sql => (sql.startsWith('ADMIN SHOW') ? [{ Key: 'qe_slow_log_ms', Value: '1' }] : 'ok'));
   await problemOf(tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '5000' }, others: [other] }));
@@ -94,7 +97,7 @@ test('the other FEs lose the value of a killed trial too', async () => {
   expect(other.statements).toContain('ADMIN SET FRONTEND CONFIG ("qe_slow_log_ms" = "5000")');
 });
 
-test('a value set by hand comes back if that of the conf file does harm', async () => {
+test("a rollback restores a value set by hand if the conf file's value harms the node", async () => {
   await problemOf(tried(failsOnce, 60_000, { deployed: { qe_slow_log_ms: '1' } }));
   expect(value).toBe('5000');
 });
@@ -104,7 +107,7 @@ test('no rollback is claimed if the old value is not known', async () => {
   expect((await problemOf(tried(failsOnce))).message).toContain('this run could not set qe_slow_log_ms back');
 });
 
-test('a value that ends the node before it answers is not sent again', async () => {
+test('a value that crashes the node before it answers is not sent again', async () => {
   const answer = fe.answer;
   let isDown = true;
   fe.answer = sql => (value === '1' && isDown ? 'cut' : answer(sql));
@@ -116,14 +119,14 @@ test('a value that ends the node before it answers is not sent again', async () 
   expect([(await problemOf(tried(health))).code, value]).toEqual(['E_SETTING_HARMS', '5000']);
 });
 
-test('a node that stays well gets the values again if the first attempt was cut off', async () => {
+test('a healthy node gets the values again if the first attempt was interrupted', async () => {
   const answer = fe.answer;
   fe.answer = sql => (fe.statements.length === 1 ? 'cut' : answer(sql));
   await tried(well);
   expect(value).toBe('1');
 });
 
-test('a node of which nothing is known has not stayed well', async () => {
+test("trying a setting fails if the node's health cannot be read afterwards", async () => {
   const { message } = await problemOf(tried(() => ({ row: null, answers: null }), 10));
   expect(message).toMatch(/was not seen well for 3 heartbeats .* It has not recovered yet/);
 });

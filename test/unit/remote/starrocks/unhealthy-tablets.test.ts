@@ -41,7 +41,7 @@ function leader(answers: typeof ANSWERS) {
   return { asked, sql: { query } as unknown as SqlConnection };
 }
 
-it('finds the whole replicas of each unhealthy tablet, and asks about each partition once', async () => {
+it('finds the up-to-date replicas of each unhealthy tablet, and queries each partition once', async () => {
   const { sql, asked } = leader(ANSWERS);
   expect(await readUnhealthyTablets(sql)).toEqual([
     {
@@ -62,12 +62,12 @@ it('finds the whole replicas of each unhealthy tablet, and asks about each parti
   expect(asked).toEqual(Object.keys(ANSWERS));
 });
 
-it('refuses a list that is shorter than the count', async () => {
+it('fails as busy if StarRocks lists fewer unhealthy tablets than it counts', async () => {
   const { sql } = leader({ ...ANSWERS, "SHOW PROC '/statistic/10004'": [{ UnhealthyTablets: '[]' }] });
   await expect(readUnhealthyTablets(sql)).rejects.toMatchObject({ kind: 'busy' });
 });
 
-it('quotes what the scheduler says of most tablets', async () => {
+it("returns the most frequent error message of the tablet scheduler's pending tablets", async () => {
   const says = (...messages: string[]) =>
     readTabletCloneError(
       leader({ "SHOW PROC '/cluster_balance/pending_tablets'": messages.map(ErrMsg => ({ ErrMsg })) }).sql,

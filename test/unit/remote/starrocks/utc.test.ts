@@ -11,7 +11,7 @@ import { transcript } from './transcript.ts';
 const HOUR = 3_600_000;
 const beat = (LastHeartbeat: string, Alive = 'true'): SqlRow => ({ Alive, LastHeartbeat });
 
-test('times of 4.1, which it prints in UTC+8, are those of the clocks', () => {
+test('node times that 4.1 prints in UTC+8 are converted to UTC', () => {
   const fes = transcript('4.1/show-frontends.tsv');
   const zone = zoneOffsetOf(fes, Date.parse('2026-12-17T19:54:33Z'));
   expect(zone).toBe(8 * HOUR);
@@ -33,7 +33,7 @@ test.each([
   ['New York', '2026-12-17 15:00:00', -5],
   ['India', '2026-12-18 01:30:00', 5.5],
   ['Nepal', '2026-12-18 01:45:00', 5.75],
-])('a heartbeat of now tells the zone: %s', (_, printed, hours) => {
+])('the time zone offset is derived from a recent heartbeat: %s', (_, printed, hours) => {
   const at = (time: string) => zoneOffsetOf([beat(printed)], Date.parse(`2026-12-17T${time}Z`));
   expect(at('20:00:03')).toBe(hours * HOUR);
   // The new leader of a large cluster has not asked anybody for minutes; or the clocks differ.
@@ -41,7 +41,7 @@ test.each([
   expect(at('19:56:00')).toBe(hours * HOUR);
 });
 
-test('a dead node, whose heartbeat is of yesterday, does not tell the zone', () => {
+test('the old heartbeat of a dead node is not used to derive the time zone', () => {
   const now = Date.parse('2026-12-17T20:00:03Z');
   expect(zoneOffsetOf([beat('2026-12-17 22:00:00', 'false'), beat('2026-12-17 20:00:00')], now)).toBe(0);
   expect(zoneOffsetOf([beat('2026-12-16 20:00:00', 'false'), beat('NULL')], now)).toBeNull();

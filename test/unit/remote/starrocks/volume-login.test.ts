@@ -27,7 +27,7 @@ it.each([
   ['an instance profile', PROFILE, ['use_instance_profile']],
   ['a role', ROLE, ['iam_role_arn', 'use_instance_profile']],
   ['the default of the SDK', DEFAULT, ['use_aws_sdk_default_behavior']],
-])('a volume logs in with %s after any other login', async (_name, settings, login) => {
+])('a storage volume switches to authentication by %s from any other method', async (_name, settings, login) => {
   for (const before of [KEYS, PROFILE, ROLE, DEFAULT]) {
     const sql = new Volumes();
     await createOrUpdateStorageVolume(sql, before);
@@ -37,7 +37,7 @@ it.each([
   }
 });
 
-it('a volume that still uses its old login is set again', async () => {
+it('a storage volume that still has an old authentication method enabled is updated', async () => {
   const sql = new Volumes();
   await createOrUpdateStorageVolume(sql, KEYS);
   await sql.query("ALTER STORAGE VOLUME `default_volume` SET ('aws.s3.use_instance_profile' = 'true')");
@@ -60,20 +60,23 @@ it.each([
       { 'gcp.gcs.service_account_email': 'lake@acme.test', 'gcp.gcs.service_account_private_key': 'key' },
     ],
   ],
-] as const)('only the new login to %s is left', async (location, properties, [one, two]) => {
-  for (const [before, after] of [
-    [one, two],
-    [two, one],
-  ]) {
-    const sql = new Volumes();
-    await createOrUpdateStorageVolume(sql, { location, properties, secrets: { ...before } });
-    await createOrUpdateStorageVolume(sql, { location, properties, secrets: { ...after } });
-    const left = Object.fromEntries(
-      Object.entries(sql.params).filter(([, value]) => value !== '' && value !== 'false'),
-    );
-    expect(left).toEqual({ ...properties, ...after });
-  }
-});
+] as const)(
+  'changing the credentials for %s clears the old ones from the storage volume',
+  async (location, properties, [one, two]) => {
+    for (const [before, after] of [
+      [one, two],
+      [two, one],
+    ]) {
+      const sql = new Volumes();
+      await createOrUpdateStorageVolume(sql, { location, properties, secrets: { ...before } });
+      await createOrUpdateStorageVolume(sql, { location, properties, secrets: { ...after } });
+      const left = Object.fromEntries(
+        Object.entries(sql.params).filter(([, value]) => value !== '' && value !== 'false'),
+      );
+      expect(left).toEqual({ ...properties, ...after });
+    }
+  },
+);
 
 it('a volume keeps path-style access, without which a bucket at an IP address is not found', async () => {
   const sql = new Volumes();
@@ -86,15 +89,18 @@ it.each([
   ['minio:9000', {}, 'http://minio:9000'],
   ['minio:9000', { 'aws.s3.enable_ssl': 'true' }, 'https://minio:9000'],
   ['https://s3.acme.test', {}, 'https://s3.acme.test'],
-])('an endpoint %s is told with its scheme, so that FEs and nodes ask it alike', async (endpoint, more, told) => {
-  const sql = new Volumes();
-  const settings = onS3({ 'aws.s3.endpoint': endpoint, ...more }, { ...KEYS.secrets });
-  await createOrUpdateStorageVolume(sql, settings);
-  expect(await sql.shown()).toMatchObject({ 'aws.s3.endpoint': told });
-  expect(await readStorageVolume(sql, settings)).toMatchObject({ is_up_to_date: true });
-});
+])(
+  'the endpoint %s is sent with its scheme, so that FEs and compute nodes use the same protocol',
+  async (endpoint, more, told) => {
+    const sql = new Volumes();
+    const settings = onS3({ 'aws.s3.endpoint': endpoint, ...more }, { ...KEYS.secrets });
+    await createOrUpdateStorageVolume(sql, settings);
+    expect(await sql.shown()).toMatchObject({ 'aws.s3.endpoint': told });
+    expect(await readStorageVolume(sql, settings)).toMatchObject({ is_up_to_date: true });
+  },
+);
 
-it('a volume gets the region of its endpoint of AWS', async () => {
+it('a storage volume takes its region from its AWS endpoint', async () => {
   const sql = new Volumes();
   const settings = { ...KEYS, properties: { 'aws.s3.endpoint': 'https://s3.eu-west-3.amazonaws.com' } };
   await createOrUpdateStorageVolume(sql, settings);

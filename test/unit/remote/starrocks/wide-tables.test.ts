@@ -38,7 +38,7 @@ it('finds tables with a partition that needs more BEs than there will be, withou
   ]);
 });
 
-it('does not take silence for an answer', async () => {
+it('returns unknown, not an empty list of tables, if the query is denied', async () => {
   answers = { "SHOW PROC '/dbs'": { error: 'Access denied; you need the OPERATE privilege(s) on SYSTEM' } };
   expect(await observe()).toBeNull();
 });
