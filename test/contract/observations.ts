@@ -58,8 +58,13 @@ async function* settingOfOneFe(cluster: LabCluster, { leader, follower }: Hosts)
   }
 }
 
-const exitCode = async (host: LabHost, service: string): Promise<string> =>
-  `exit code ${(await must(host, `docker wait ${service}`)).trim()}`;
+/** Waits for the end of a node. Kills one that hangs, as a real BE has done when it aborted during its start. */
+async function exitCode(host: LabHost, service: string, seconds = 120): Promise<string> {
+  const { code, stdout } = await host.run(`timeout ${seconds} docker wait ${service}`);
+  if (code === 0) return `exit code ${stdout.trim()}`;
+  await must(host, `docker kill ${service}`);
+  return `no exit within ${seconds} s`;
+}
 
 /** Returns the last line of a node's logs that matches, from the match on. */
 async function logged(host: LabHost, kind: 'fe' | 'be', pattern: RegExp): Promise<string> {
@@ -99,7 +104,7 @@ async function* backendFails(host: LabHost): AsyncGenerator<Seen> {
     ['min_file_descriptor_number = 8192', /File descriptor.*/, /File descriptor number is less than/g],
   ] as const) {
     await must(host, `{ cat /root/be.conf; echo '${line}'; } >${conf} && docker start starrocks-be`);
-    const ended = await exitCode(host, 'starrocks-be');
+    const ended = await exitCode(host, 'starrocks-be', 30);
     yield [`A BE starts with ${line}`, `${ended}\n${await logged(host, 'be', pattern)}`, read];
   }
 }
