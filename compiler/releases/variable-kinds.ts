@@ -29,6 +29,22 @@ export const variableKind = (name: string): VariableKind =>
 /** Whether `default` is one of the words that a variable takes, as it is for `exec_mode`. */
 export const takesWordDefault = (name: string): boolean => DEFAULTS.get(name)?.toLowerCase() === 'default';
 
+/**
+ * The words of variables for which SET GLOBAL takes any text. With another `spill_mode`, each query that may spill
+ * fails (SessionVariable.toThrift). Another `sql_dialect` has no effect (SqlParser.java).
+ */
+export const UNCHECKED_VARIABLE_WORDS: ReadonlyMap<string, readonly string[]> = new Map([
+  ['spill_mode', ['auto', 'force', 'none', 'random']],
+  ['sql_dialect', ['starrocks', 'trino']],
+]);
+
+/** The time zones of Java that have no region before them, and StarRocks' alias `CST` (TimeUtils.java). */
+export const ZONES_WITHOUT_REGION: readonly string[] = [
+  'CET CST CST6CDT Cuba EET EST5EDT Egypt Eire GB GB-Eire GMT GMT0 Greenwich Hongkong Iceland Iran Israel Jamaica Japan',
+  'Kwajalein Libya MET MST7MDT NZ NZ-CHAT Navajo PRC PST8PDT Poland Portugal ROK Singapore Turkey UCT UT UTC Universal',
+  'W-SU WET Z Zulu',
+].flatMap(line => line.split(' '));
+
 /** `share` is a fraction of 1. */
 type VariableUnit = 'seconds' | 'ms' | 'bytes' | 'share';
 

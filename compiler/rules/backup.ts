@@ -31,7 +31,8 @@ export function checkBackupDatabases({ backup }: UnvalidatedCluster): ClusterYam
     ];
     if (meansAllDatabases(value) && names.length > 1)
       return refuse('means every database, but has others beside it', 'Keep either that word or the names.');
-    if (/^(and|or)$/.test(value))
+    // As an entry of its own, `or` is a name. Entries that were split from one text share their place.
+    if (/^(and|or)$/.test(value) && names.filter(name => name.at.start === at.start).length > 1)
       return refuse('is read as the name of a database', 'Put only commas between the names.');
     return SYSTEM_DATABASES.includes(value)
       ? refuse('belongs to StarRocks, and has nothing to back up', 'Take it out.')

@@ -62,7 +62,7 @@ function checkVariable({ name, key: at }: ConfLine): ClusterYamlFinding[] {
   if (knownSqlVariables.has(name)) return [];
   const message = `StarRocks has no variable \`${name}\`.`;
   const file = (['fe_conf', 'be_conf'] as const).find(one => knownConfKeys[one].has(name));
-  const near = file === undefined ? nearestName(name.replace(/^(@@)?global\./i, ''), knownSqlVariables) : undefined;
+  const near = file === undefined ? nearestName(name.replace(/^(@@)?global[. ]/i, ''), knownSqlVariables) : undefined;
   const hint = file === undefined ? near && `Did you mean \`${near}\`?` : `Write it under \`defaults.${file}\`.`;
   if (!/^[a-z][a-z0-9_]*$/.test(name))
     return [{ code: 'E_VALUE', at, message, hint: hint ?? 'A name has lower-case letters, digits and `_`.' }];

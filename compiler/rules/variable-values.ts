@@ -2,10 +2,12 @@ import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { normalizeValueOfKind, trimQuotesAndSeparators } from '../forms/value-kinds.ts';
 import {
   takesWordDefault,
+  UNCHECKED_VARIABLE_WORDS,
   VARIABLE_RANGES,
   type VariableKind,
   variableKind,
   variableUnit,
+  ZONES_WITHOUT_REGION,
 } from '../releases/variable-kinds.ts';
 import { confValueText } from '../schema/settings.ts';
 import type { ListNode } from '../source/node.ts';
@@ -17,7 +19,11 @@ import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 export const checkVariableValues = ({ variables }: UnvalidatedCluster): ClusterYamlFinding[] =>
   variables.flatMap(({ name, value }) => {
     if (value.kind === 'list' && name === 'sql_mode') return checkListOfModes(value);
-    // The schema reports a missing value, a list and a mapping.
+    if (value.kind === 'map') {
+      const hint = 'Write each variable directly below `variables`, as `name: value`.';
+      return [{ code: 'E_TYPE', at: value.at, message: `\`${name}\` has a mapping in place of a value.`, hint }];
+    }
+    // The schema reports a missing value and a list.
     if (value.kind !== 'scalar' || value.value === null) return [];
     const { problem } = readVariableValue(name, confValueText(value));
     return problem === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...problem }];
@@ -29,13 +35,18 @@ function checkListOfModes({ items, at }: ListNode): ClusterYamlFinding[] {
   return [{ code: 'E_TYPE', at, message: '`sql_mode` is one text, not a list.', hint: `Write \`"${modes.join()}"\`.` }];
 }
 
+/** Java reads the names of time zones only with their capitals. */
+const TIME_ZONE = new RegExp(
+  String.raw`^(\d\d?:\d\d|(UTC?|GMT)?[+-]\d[\d:]*|[A-Z]\w+(/[A-Z][\w+-]*)+|${ZONES_WITHOUT_REGION.join('|')})$`,
+);
+
 /** The texts that SET GLOBAL takes for each kind (VariableMgr.java). They reach it as they are written. */
 const TAKEN_AS_WRITTEN: Readonly<Record<Exclude<VariableKind, 'text'>, { form: RegExp; what: string }>> = {
   truth: { form: /^(true|false|on|off|1|0)$/i, what: '`true` or `false`' },
   whole: { form: /^[+-]?\d{1,19}$/, what: 'a whole number' },
   number: { form: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, what: 'a number' },
-  time: { form: /^\d+([nN]anos|[mM]icros|[mM][sS]|[smhdSHD])$/, what: 'a time with its unit, such as `30s`' },
-  zone: { form: /^[\w+:/.-]+$/, what: 'a time zone, such as `Asia/Shanghai` or `+08:00`' },
+  time: { form: /^(\d+ *([nN]anos|[mM]icros|[mM][sS]|[smhdSHD])|0+|-1)$/, what: 'a time with its unit, such as `30s`' },
+  zone: { form: TIME_ZONE, what: 'a time zone, such as `Asia/Shanghai` or `+08:00`' },
   words: { form: /^([\w+:/.-]+( *, *[\w+:/.-]+)*)?$/, what: 'a word, or several with commas between them' },
 };
 
@@ -51,6 +62,9 @@ export function readVariableValue(name: string, text: string): ConfValueCheckRes
   if (text.length > MAX_CONF_VALUE_LENGTH) return refuse('is too long', `Write ${TAKEN_AS_WRITTEN[kind].what}.`);
   // Half of the world reads `14,400` as a fraction.
   const clean = kind !== 'words' && /\d,\d/.test(text) ? undefined : cleanValue(name, kind, text);
+  const words = UNCHECKED_VARIABLE_WORDS.get(name);
+  if (words !== undefined && !words.includes(clean?.toLowerCase() ?? ''))
+    return refuse(`cannot be \`${text.slice(0, 60)}\``, `Write one of ${words.map(word => `\`${word}\``).join(', ')}.`);
   if (clean !== undefined) {
     const range = violatedRange(name, Number(clean));
     if (range !== undefined) return refuse(`is ${clean}, but must be ${range}`, `Write a number that is ${range}.`);
@@ -68,7 +82,8 @@ export function readVariableValue(name: string, text: string): ConfValueCheckRes
 function cleanValue(name: string, kind: keyof typeof TAKEN_AS_WRITTEN, written: string): string | undefined {
   const text = trimQuotesAndSeparators(written);
   if (TAKEN_AS_WRITTEN[kind].form.test(text)) return text;
-  if (kind === 'words' || kind === 'zone') return undefined;
+  if (kind === 'words') return undefined;
+  if (kind === 'zone') return ZONES_WITHOUT_REGION.find(zone => zone.toLowerCase() === text.toLowerCase());
   if (kind === 'time') return /[a-z]/i.test(text) ? normalizeValueOfKind('seconds', text)?.concat('s') : undefined;
   if (kind === 'truth') return normalizeValueOfKind('truth', text);
   const unit = variableUnit(name);
@@ -82,6 +97,9 @@ function cleanValue(name: string, kind: keyof typeof TAKEN_AS_WRITTEN, written: 
 function violatedRange(name: string, value: number): string | undefined {
   const [least, most] = VARIABLE_RANGES.get(name) ?? [-Infinity, Infinity];
   if (value < least || value > most) return most === Infinity ? `at least ${least}` : `from ${least} to ${most}`;
+  // StarRocks takes 8 for eight bytes, and then fails every query.
+  if (name.endsWith('_mem_limit') && value > 0 && value < 1024 && variableUnit(name) === 'bytes')
+    return 'in bytes or with a unit, such as 8G';
   // StarRocks takes 80 for a share, and then never reaches it.
   return variableUnit(name) === 'share' && value >= 2 ? 'a share, such as 0.8 or 80%' : undefined;
 }

@@ -91,8 +91,7 @@ function namesInHostsLine(line: string): NamedValue[] {
 
 /** Reads `NAME=value` as Compose lists it, `some_name value`, or a statement that sets one setting or variable. */
 function assignmentIn(line: string): NamedValue[] {
-  const [, setting, statement] =
-    /^(?:ADMIN SET FRONTEND CONFIG *\((.*)\)|SET (?:GLOBAL |SESSION )?(.*?));?$/i.exec(line) ?? [];
+  const [, setting, statement] = /^(?:ADMIN SET FRONTEND CONFIG *\((.*)\)|SET (?:GLOBAL )?(.*?));?$/i.exec(line) ?? [];
   const [, , name, written = ''] =
     /^(["']?)([\w.]+)\1(?: *= *|(?<=_\w+)[: ](?=[^\s=]+$))(.*)$/.exec((setting ?? statement ?? line).trim()) ?? [];
   // A second assignment must not become a part of the first value.

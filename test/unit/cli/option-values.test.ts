@@ -45,6 +45,17 @@ describe('a command-line option', () => {
     expect(() => parsed(...words)).toThrow(message);
   });
 
+  it.each([
+    [['backup', '--databases', 'sales,', 'hr'], 'Write a list with commas and no blanks'],
+    [['backup', '--dry-run=true'], 'A switch takes no value'],
+  ])('that the parser refuses gets a hint at the cause: %j', (words, hint) => {
+    const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    expect(() => parsed(...words)).toThrow();
+    const printed = stderr.mock.calls.join('');
+    stderr.mockRestore();
+    expect(printed).toContain(hint);
+  });
+
   it('is refused if its value is missing, so that it does not swallow --dry-run', () => {
     expect(() => parsed('deploy', '--reason', '--dry-run')).toThrow('--reason has no value: --dry-run follows it.');
   });

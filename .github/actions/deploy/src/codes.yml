@@ -323,7 +323,7 @@ connections:
       means: "StarRocks refused a statement or the connection."
       do: "Fix the error that the message quotes."
     E_SQL_SCRIPT:
-      means: "A script for `sql` has an unclosed quote, or is neither UTF-8 nor UTF-16. Nothing was sent."
+      means: "A script for `sql` has an unclosed quote or a false `;` or blank, or is neither UTF-8 nor UTF-16. Nothing was sent."
       do: "Correct the script."
     E_SQL_TIMEOUT:
       means: "A statement got no answer in time. `SHOW` hangs while there is no leader."
@@ -588,7 +588,7 @@ cluster-yaml:
       do: "Write one host name and its IP address."
     E_FILE_CHARACTER:
       means: "The line has an invisible or foreign character."
-      do: "Delete it, or type the line again."
+      do: "Type the line again, in ASCII."
     E_FILE_CONTENT:
       means: "A file for a container is neither a text nor a path."
       do: "Write its text, or its absolute path on the machine."

@@ -20,6 +20,7 @@ describe('the value of a StarRocks system variable', () => {
     ['insert_max_filter_ratio', '0.7 %', '0.007'],
     ['enable_profile', 'yes', 'true'],
     ['time_zone', 'UTC;', 'UTC'],
+    ['time_zone', 'utc', 'UTC'],
     ['big_query_profile_threshold', '2 minutes', '120s'],
   ])('%s: %s is read as %s', (name, written, clean) => {
     expect(clusterOf(withVariable(`${name}: ${written}`)).variables).toEqual({ [name]: clean });
@@ -33,6 +34,17 @@ describe('the value of a StarRocks system variable', () => {
     ['spill_mem_limit_threshold', '0.80'],
     ['sql_mode', 'only_full_group_by, PIPES_AS_CONCAT'],
     ['time_zone', '+08:00'],
+    ['time_zone', 'America/Port-au-Prince'],
+    ['time_zone', 'Etc/GMT+8'],
+    ['time_zone', 'UTC+8'],
+    ['time_zone', 'CST'],
+    ['time_zone', 'Singapore'],
+    ['big_query_profile_threshold', '0'],
+    ['big_query_profile_threshold', '-1'],
+    ['big_query_profile_threshold', '500 ms'],
+    ['query_mem_limit', '0'],
+    ['spill_mode', 'FORCE'],
+    ['sql_dialect', 'Trino'],
     ['materialized_view_rewrite_mode', 'DEFAULT'],
     ['init_connect', 'SET a = 1;'],
     ['variable_of_a_newer_release', '10m'],
@@ -52,6 +64,12 @@ describe('the value of a StarRocks system variable', () => {
     ['time_zone: China Standard Time', 'Write a time zone, such as `Asia/Shanghai` or `+08:00`.'],
     ['sql_mode: [ANSI, PIPES_AS_CONCAT]', 'Write `"ANSI,PIPES_AS_CONCAT"`.'],
     ['query_timeout: 600, time_zone = UTC', 'Give each variable a line of its own.'],
+    ['time_zone: Beijing', 'Write a time zone, such as `Asia/Shanghai` or `+08:00`.'],
+    ['time_zone: asia/shanghai', 'Write a time zone, such as `Asia/Shanghai` or `+08:00`.'],
+    ['spill_mode: true', 'Write one of `auto`, `force`, `none`, `random`.'],
+    ['sql_dialect: presto', 'Write one of `starrocks`, `trino`.'],
+    ['query_mem_limit: 8', 'Write a number that is in bytes or with a unit, such as 8G.'],
+    ['global: { query_timeout: 600 }', 'Write each variable directly below `variables`, as `name: value`.'],
     ['pipeline_dop: 4m', 'Write a whole number.'],
     ['query_queue_mem_used_pct_limit: 80', 'Write a number that is a share, such as 0.8 or 80%.'],
   ])('%s is refused: %s', (line, hint) => {
@@ -82,6 +100,16 @@ describe('variables in the form of SQL', () => {
     expect(cluster?.variables).toEqual({ query_timeout: '600', time_zone: 'UTC' });
     expect(meaningOf(formatClusterYamlWithoutVerifying(withLine(lines)))).toEqual({ cluster, taken: [], errors: [] });
     expect(underlined(withLine(lines))).toEqual([]);
+  });
+
+  it('no hint proposes a global variable for SET SESSION', () => {
+    expect(diagnose(withVariable('SET SESSION wait_timeout = 5;'))).toEqual([expect.stringContaining('| For example')]);
+  });
+
+  it('the hint for a name with `global` before it proposes the name alone', () => {
+    expect(diagnose(withLine('variables: { global query_timeout: 5 }'))).toEqual([
+      expect.stringContaining('Did you mean `query_timeout`?'),
+    ]);
   });
 
   it('are not split at the commas of sql_mode inside a YAML flow mapping', () => {

@@ -200,7 +200,12 @@ describe('a backup of chosen databases', () => {
     const report = await backUp(undefined, { databases: ['sales', 'HR'] });
     expect([report.outcome, report.problems, begun()]).toMatchObject([
       'refused',
-      [{ message: 'The cluster has no database HR.', hint: 'These have tables: sales, hr.' }],
+      [
+        {
+          message: 'The cluster has no database HR.',
+          hint: 'These have tables: sales, hr. Without a choice, a backup takes those of `backup.databases`, or all.',
+        },
+      ],
       0,
     ]);
   });

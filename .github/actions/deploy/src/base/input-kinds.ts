@@ -97,7 +97,7 @@ const KINDS = {
   },
   backup: {
     what: 'a backup',
-    hint: 'Write its name, or its day or time in UTC, as `npm run backup -- --list` prints them.',
+    hint: 'Write its name, or its day or time in UTC, as `npm run backup -- --list` prints them. For the newest, leave it out.',
     read(written) {
       const text = trimQuotesAndSeparators(normalizeToAscii(written));
       if (written.includes('://')) return normalizeValueOfKind('location', written);

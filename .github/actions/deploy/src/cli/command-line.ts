@@ -30,6 +30,7 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
     // Let commands have a `--version` of their own: in `import --version 4.1.8`, it names a StarRocks release.
     .enablePositionalOptions()
     .showHelpAfterError('(see --help)')
+    .configureOutput({ outputError: (text, write) => write(withLikelyCause(text)) })
     .addHelpCommand(
       new Command('help')
         .argument('[command]')
@@ -40,6 +41,15 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
   addClusterNameOption(program);
   for (const command of program.commands) readOptionsByKind(command);
   return program;
+}
+
+/** Adds the usual cause to those errors of the commander library that do not name it. */
+function withLikelyCause(error: string): string {
+  if (error.startsWith('error: too many arguments'))
+    return `${error}Write a list with commas and no blanks, and a text with blanks in quotes.\n`;
+  return /^error: unknown option '--[\w-]+=(true|false|yes|no|1|0)'/i.test(error)
+    ? `${error}A switch takes no value: write it alone, or leave it out.\n`
+    : error;
 }
 
 /**

@@ -95,7 +95,10 @@ export function decideBackup(
     throw new DeployError({
       code: 'E_BACKUP',
       message: `The cluster has no database ${abbreviateList(absent, 3)}.`,
-      hint: names.length === 0 ? 'It has none with a table.' : `These have tables: ${abbreviateList(names, 8)}.`,
+      hint:
+        names.length === 0
+          ? 'It has none with a table.'
+          : `These have tables: ${abbreviateList(names, 8)}. Without a choice, a backup takes those of \`backup.databases\`, or all.`,
     });
   }
   const isChosen = (name: string): boolean => chosen?.includes(name) ?? true;
