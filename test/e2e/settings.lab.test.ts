@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import type { RunReport } from '#deploy/report/run-report.ts';
+import { query } from '../faults/ask.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
+import { patience, storyRelease } from '../lab/real-images.ts';
 import { becomes } from './cluster.ts';
 import { imported } from './imported.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
@@ -37,8 +38,9 @@ describeInLab('a deploy of live settings and global variables', () => {
   const setOnFes = (name: string, value: number) => sql(`ADMIN SET FRONTEND CONFIG ("${name}" = "${value}")`);
   /** A follower replays a change a moment after the leader. */
   const expectVariable = (name: string, value: string) => {
-    const on = async (host: LabCluster['hosts'][number]) =>
-      (await cluster.sql(host, 'SHOW GLOBAL VARIABLES')).find(row => row['Variable_name'] === name)?.['Value'];
+    const withHidden = { setUp: 'SET enable_show_all_variables = true', limitMs: patience(30_000) };
+    const on = async ({ address }: LabCluster['hosts'][number]) =>
+      (await query(address, 'SHOW GLOBAL VARIABLES', withHidden)).find(row => row['Variable_name'] === name)?.['Value'];
     return becomes(() => Promise.all(cluster.hosts.map(on)), [value, value, value]);
   };
   const verdict = ({ outcome, findings, waiting = [] }: RunReport) => ({ outcome, findings, waiting });

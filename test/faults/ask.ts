@@ -8,13 +8,15 @@ export interface Login {
   readonly password?: string;
   /** For the connection, and again for the statement. */
   readonly limitMs: number;
+  /** A statement that prepares the session. */
+  readonly setUp?: string;
 }
 
 /** Returns the rows of the FE on this machine, over a new connection. Throws if it refuses, or does not answer in time. */
 export async function query(
   host: string,
   sql: string,
-  { user = 'root', password = '', limitMs }: Login,
+  { user = 'root', password = '', limitMs, setUp }: Login,
 ): Promise<Row[]> {
   const connection = await createConnection({
     host,
@@ -28,6 +30,7 @@ export async function query(
   });
   connection.on('error', () => undefined);
   try {
+    if (setUp !== undefined) await connection.query({ sql: setUp, timeout: limitMs });
     const [rows] = await connection.query({ sql, timeout: limitMs });
     return Array.isArray(rows) ? (rows as Row[]) : [];
   } finally {

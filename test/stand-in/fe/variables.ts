@@ -22,7 +22,7 @@ const NEW: Readonly<Record<string, string>> = {
 const DEFAULTS: Readonly<Record<string, string>> = { enable_adaptive_sink_dop: 'false', sql_mode: '32' };
 
 /** SHOW VARIABLES has these only in a session with enable_show_all_variables. */
-const HIDDEN = ['exec_mem_limit'];
+const HIDDEN = ['exec_mem_limit', 'follower_query_forward_mode'];
 
 const shownTo = ({ variables = {} }: Sender, all: Readonly<Record<string, string>>): [string, string][] =>
   Object.entries(all).filter(([name]) => !HIDDEN.includes(name) || variables['enable_show_all_variables'] === 'true');
