@@ -243,5 +243,8 @@ export const backupPeriodSeconds = (period: string): number =>
  */
 export const backupOverdueSeconds = (period: string): number => 1.5 * backupPeriodSeconds(period);
 
-/** The databases in which StarRocks shows its own state. They hold no data. */
-export const SYSTEM_DATABASES: readonly string[] = ['information_schema', 'sys'];
+/** StarRocks' own database, whose tables it repairs and changes as it needs. */
+export const STATISTICS_DATABASE = '_statistics_';
+
+/** The databases of StarRocks itself. They hold no data of users. */
+export const SYSTEM_DATABASES: readonly string[] = ['information_schema', 'sys', STATISTICS_DATABASE];

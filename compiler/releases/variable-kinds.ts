@@ -38,6 +38,15 @@ export const UNCHECKED_VARIABLE_WORDS: ReadonlyMap<string, readonly string[]> = 
   ['sql_dialect', ['starrocks', 'trino']],
 ]);
 
+/** The words of `sql_mode` (SqlModeHelper.java). Releases add some. */
+export const SQL_MODES: readonly string[] = [
+  'ALLOW_THROW_EXCEPTION ANSI ANSI_QUOTES ERROR_FOR_DIVISION_BY_ZERO ERROR_IF_OVERFLOW FORBID_INVALID_DATE',
+  'FORBID_INVALID_IMPLICIT_CAST GROUP_CONCAT_LEGACY HIGH_NOT_PRECEDENCE IGNORE_SPACE INVALID_DATES MODE_DOUBLE_LITERAL',
+  'NOT_USED NO_AUTO_VALUE_ON_ZERO NO_BACKSLASH_ESCAPES NO_DIR_IN_CREATE NO_ENGINE_SUBSTITUTION NO_UNSIGNED_SUBTRACTION',
+  'NO_ZERO_DATE NO_ZERO_IN_DATE ONLY_FULL_GROUP_BY PAD_CHAR_TO_FULL_LENGTH PIPES_AS_CONCAT REAL_AS_FLOAT SORT_NULLS_LAST',
+  'STRICT_ALL_TABLES STRICT_TRANS_TABLES STRUCT_CAST_BY_NAME TIME_TRUNCATE_FRACTIONAL TRADITIONAL',
+].flatMap(line => line.split(' '));
+
 /** The time zones of Java that have no region before them, and StarRocks' alias `CST` (TimeUtils.java). */
 export const ZONES_WITHOUT_REGION: readonly string[] = [
   'CET CST CST6CDT Cuba EET EST5EDT Egypt Eire GB GB-Eire GMT GMT0 Greenwich Hongkong Iceland Iran Israel Jamaica Japan',

@@ -1,6 +1,8 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { nearestMatch } from '../diagnostics/nearest.ts';
 import { normalizeValueOfKind, trimQuotesAndSeparators } from '../forms/value-kinds.ts';
 import {
+  SQL_MODES,
   takesWordDefault,
   UNCHECKED_VARIABLE_WORDS,
   VARIABLE_RANGES,
@@ -10,7 +12,7 @@ import {
   ZONES_WITHOUT_REGION,
 } from '../releases/variable-kinds.ts';
 import { confValueText } from '../schema/settings.ts';
-import type { ListNode } from '../source/node.ts';
+import type { ListNode, ScalarNode } from '../source/node.ts';
 import { MAX_CONF_VALUE_LENGTH } from './conf.ts';
 import { type ConfValueCheckResult, plainNumberForKey } from './conf-values.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
@@ -26,8 +28,18 @@ export const checkVariableValues = ({ variables }: UnvalidatedCluster): ClusterY
     // The schema reports a missing value and a list.
     if (value.kind !== 'scalar' || value.value === null) return [];
     const { problem } = readVariableValue(name, confValueText(value));
-    return problem === undefined ? [] : [{ code: 'E_TYPE', at: value.at, ...problem }];
+    if (problem !== undefined) return [{ code: 'E_TYPE', at: value.at, ...problem }];
+    return name === 'sql_mode' ? warnOfUnknownMode(value) : [];
   });
+
+function warnOfUnknownMode(value: ScalarNode): ClusterYamlFinding[] {
+  const modes = confValueText(value).match(/\w+/g) ?? [];
+  const unknown = modes.find(mode => !SQL_MODES.includes(mode.toUpperCase()));
+  if (unknown === undefined) return [];
+  const near = nearestMatch(unknown, SQL_MODES, 2);
+  const hint = near === undefined ? 'The deploy fails unless your release has it.' : `Its name is ${near}.`;
+  return [{ code: 'W_VARIABLE', at: value.at, message: `\`sql_mode\` has the unknown mode \`${unknown}\`.`, hint }];
+}
 
 function checkListOfModes({ items, at }: ListNode): ClusterYamlFinding[] {
   const modes = items.map(confValueText);

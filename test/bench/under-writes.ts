@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { STATISTICS_DATABASE } from '#deploy/remote/starrocks/replicas.ts';
+import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
 import { parseTabletTotals } from '#deploy/remote/starrocks/rows.ts';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';

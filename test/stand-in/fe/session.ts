@@ -124,7 +124,7 @@ export async function executeForwarded(fe: FrontendProcess, by: Asker, sql: stri
 /** Throws SqlError if the FE does not understand a statement. */
 export function parse(sql: string, release: string): Statement {
   try {
-    return parseStatement(sql, release);
+    return parseStatement(sql.replace(/^(\s*--.*\n)+/, ''), release);
   } catch (error) {
     if (error instanceof SyntaxProblem) throw new SqlError(error.message);
     throw error;

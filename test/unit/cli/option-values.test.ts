@@ -46,7 +46,9 @@ describe('a command-line option', () => {
   });
 
   it.each([
-    [['backup', '--databases', 'sales,', 'hr'], 'Write a list with commas and no blanks'],
+    [['backup', '--databases', 'sales,', 'hr'], "only commas into an option's list"],
+    [['backup', '—dry-run'], 'An option begins with two hyphens'],
+    [['status', '--json', 'true'], 'A switch takes no value'],
     [['backup', '--dry-run=true'], 'A switch takes no value'],
   ])('that the parser refuses gets a hint at the cause: %j', (words, hint) => {
     const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);

@@ -40,6 +40,7 @@ describe('backup.databases', () => {
     [' *', 'no key takes a pattern.'],
     [' "*"', '`all` means every database.'],
     [' sales and hr', 'Put only commas between the names.'],
+    [' [_statistics_]', 'has nothing to back up.'],
     [' [information_schema]', 'has nothing to back up.'],
     [' [sales, all]', '`all` means every database, but has others beside it.'],
   ])('%j is refused: %s', (written, said) => {

@@ -77,6 +77,15 @@ describe('the value of a StarRocks system variable', () => {
     expect(diagnose(withVariable(line)).map(one => one.replace(/ `.* \| /, ' '))).toEqual([`${place} ${hint}`]);
   });
 
+  it.each([
+    ['pipes_as_concat,ONLY_FULL_GROUPBY', '`ONLY_FULL_GROUPBY`. | Its name is ONLY_FULL_GROUP_BY.'],
+    ['NO_AUTO_CREATE_USER', '`NO_AUTO_CREATE_USER`. | The deploy fails unless your release has it.'],
+  ])('gets a warning if sql_mode has an unknown mode: %s', (modes, end) => {
+    expect(diagnose(withVariable(`sql_mode: ${modes}`))).toEqual([
+      `9:13 W_VARIABLE \`sql_mode\` has the unknown mode ${end}`,
+    ]);
+  });
+
   it("is accepted unchanged if it is the variable's default", () => {
     const read = Object.entries(defaults).map(([name, value]) => [name, readVariableValue(name, value)] as const);
     expect(

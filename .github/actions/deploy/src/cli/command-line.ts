@@ -24,13 +24,13 @@ export async function runCommandLine(): Promise<void> {
 
 /** Returns the parser of the command line. @throws if an option has no kind of value */
 export function programOf(definitions: readonly CommandDefinition[]): Command {
-  const program = new Command('starrocks-ha')
+  const program: Command = new Command('starrocks-ha')
     .description('Compiles, deploys and looks after a StarRocks cluster that one cluster.yaml describes.')
     .version(VERSION)
     // Let commands have a `--version` of their own: in `import --version 4.1.8`, it names a StarRocks release.
     .enablePositionalOptions()
     .showHelpAfterError('(see --help)')
-    .configureOutput({ outputError: (text, write) => write(withLikelyCause(text)) })
+    .configureOutput({ outputError: (text, write) => write(text + likelyCause(text, program.args)) })
     .addHelpCommand(
       new Command('help')
         .argument('[command]')
@@ -43,13 +43,15 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
   return program;
 }
 
-/** Adds the usual cause to those errors of the commander library that do not name it. */
-function withLikelyCause(error: string): string {
-  if (error.startsWith('error: too many arguments'))
-    return `${error}Write a list with commas and no blanks, and a text with blanks in quotes.\n`;
-  return /^error: unknown option '--[\w-]+=(true|false|yes|no|1|0)'/i.test(error)
-    ? `${error}A switch takes no value: write it alone, or leave it out.\n`
-    : error;
+/** Returns a line with the usual cause for those errors of the commander library that do not name it. */
+function likelyCause(error: string, words: readonly string[]): string {
+  const hasExtraWord = error.startsWith('error: too many arguments');
+  if (/--[\w-]+[= ](true|false|yes|no|1|0)('| |$)/i.test(hasExtraWord ? words.join(' ') : error))
+    return 'A switch takes no value: write it alone, or leave it out.\n';
+  if (!hasExtraWord) return '';
+  return words.some(word => /^(?!-)\p{Dash}/u.test(word))
+    ? 'An option begins with two hyphens, not with a dash.\n'
+    : "Put a text with blanks in quotes, and only commas into an option's list.\n";
 }
 
 /**

@@ -1,3 +1,4 @@
+import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DISK_BROKEN } from '#compiler/health/backend-checks.ts';
 import type { NodeFacts } from '#compiler/health/health-check.ts';
@@ -8,7 +9,6 @@ import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
 import { journalOf } from '../../planner/world/health/health-facts.ts';
 import { knownValue } from '../../planner/world/known-or-unknown.ts';
 import { leaderRow, memberEndpoint } from '../../planner/world/member-rows.ts';
-import { STATISTICS_DATABASE } from '../../remote/starrocks/replicas.ts';
 import type { ClusterSurvey, SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { type ClusterMembers, hostsByRelease, memberState } from '../../report/machine-states.ts';

@@ -1,12 +1,6 @@
 import { SYSTEM_DATABASES } from '#compiler/contract/cluster-json.ts';
 import type { SqlConnection } from './client.ts';
-import {
-  type DataTable,
-  parseDataTables,
-  SHOW_PROC_DBS,
-  STATISTICS_DATABASE,
-  showTablesStatement,
-} from './replicas.ts';
+import { type DataTable, parseDataTables, SHOW_PROC_DBS, showTablesStatement } from './replicas.ts';
 import { WRITE_CHECK_DATABASE } from './write-check-tables.ts';
 
 export interface Database {
@@ -20,7 +14,7 @@ export const isTestRestoreDatabase = (name: string): boolean => /^backup_proof_[
 
 /** Whether a database holds data of users: those of StarRocks itself and of this program do not. */
 export const isUserDatabase = (name: string): boolean =>
-  ![STATISTICS_DATABASE, ...SYSTEM_DATABASES, WRITE_CHECK_DATABASE].includes(name) && !isTestRestoreDatabase(name);
+  ![...SYSTEM_DATABASES, WRITE_CHECK_DATABASE].includes(name) && !isTestRestoreDatabase(name);
 
 type Queries = Pick<SqlConnection, 'query'>;
 

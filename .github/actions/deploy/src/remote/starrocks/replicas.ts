@@ -1,3 +1,4 @@
+import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
 import { knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import type { ClusterStatusRows, TableWithTooManyReplicas } from '../../planner/world/status-rows.ts';
 import { sqlName } from './quoting.ts';
@@ -13,9 +14,6 @@ export interface DataTable {
   /** True for a materialized view, whose data a refresh can rebuild. */
   readonly isMaterializedView: boolean;
 }
-
-/** StarRocks' own database, whose tables it repairs and changes as it needs. */
-export const STATISTICS_DATABASE = '_statistics_';
 
 /** Lists all databases. Unlike information_schema, SHOW PROC also shows tables on which the user has no rights. */
 export const SHOW_PROC_DBS = "SHOW PROC '/dbs'";

@@ -1,6 +1,6 @@
+import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
 import { sqlName } from './quoting.ts';
-import { STATISTICS_DATABASE } from './replicas.ts';
 import type { SqlRow } from './rows.ts';
 import type { LowReplicaTables, SettingValues, StorageDisk, StorageVolumeDescription } from './survey-types.ts';
 

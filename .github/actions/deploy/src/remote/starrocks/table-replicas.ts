@@ -1,3 +1,4 @@
+import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
@@ -16,7 +17,6 @@ import {
   parseDataTables,
   partitionNamesByReplicaCount,
   SHOW_PROC_DBS,
-  STATISTICS_DATABASE,
   sanitizeNumericId,
   showPartitionsStatement,
   showReplicaStatusStatement,
