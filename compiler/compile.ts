@@ -22,11 +22,11 @@ export interface CompileResult {
  * Compiles a cluster file without clock, environment, network or randomness: the same input gives the same bytes on any
  * machine.
  * @param input.file name of the cluster file, for the diagnostics
- * @param input.previous text of the previous cluster.json, or null; services keep the ports that it assigned
- * @param input.tried true if the ports of `previous` were never deployed, so they may still change
+ * @param input.previousClusterJson text of the previous cluster.json, or null; services keep the ports that it assigned
+ * @param input.wasNeverDeployed true if the ports of `previousClusterJson` were never deployed, so they may still change
  * @param input.previousFile name of the previous cluster.json, for the diagnostics
- * @param input.digests text of the previous digests.txt, or null; a service that needs no restart keeps its digest
- * @param input.conf returns the text of all previous conf and Compose files; a secret that is already in them is
+ * @param input.digestsFileText text of the previous digests.txt, or null; a service that needs no restart keeps its digest
+ * @param input.readPreviousConf returns the text of all previous conf and Compose files; a secret that is already in them is
  *   a warning instead of an error
  * @param input.others the other clusters of the repository, which must not claim the same machines
  * @returns the compiled files, or null and the errors
@@ -35,23 +35,23 @@ export interface CompileResult {
 export function compile(input: {
   file: string;
   text: string | Uint8Array;
-  previous: string | null;
-  tried?: boolean;
+  previousClusterJson: string | null;
+  wasNeverDeployed?: boolean;
   previousFile?: string;
-  digests?: string | null;
+  digestsFileText?: string | null;
   others?: readonly OtherCluster[];
-  conf?: () => string;
+  readPreviousConf?: () => string;
 }): CompileResult {
-  const previous = readPreviousClusterJson(input.previous);
-  const { cluster, root, diagnostics, spellingFixes } = readCluster({ ...input, previous: previous.json });
+  const previous = readPreviousClusterJson(input.previousClusterJson);
+  const { cluster, root, diagnostics, spellingFixes } = readCluster({ ...input, previousClusterJson: previous.json });
   if (previous.problem !== null) {
     const broken = brokenPreviousDiagnostic(input.previousFile ?? 'generated/cluster.json', previous.problem);
     return { files: null, clusterJson: null, diagnostics: [broken, ...diagnostics], spellingFixes };
   }
   if (cluster === null || root === undefined) return { files: null, clusterJson: null, diagnostics, spellingFixes };
   const before = {
-    recordedDigests: parseDigestsFile(input.digests ?? ''),
-    previousDigests: digestsInClusterJson(previous.json),
+    recordedDigests: parseDigestsFile(input.digestsFileText ?? ''),
+    previousDigestsByService: digestsInClusterJson(previous.json),
     declaredConfigHashes: hashDeclaredConfigPerHost(root),
   };
   return { ...emitCluster(cluster, before), diagnostics, spellingFixes };

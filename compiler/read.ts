@@ -59,23 +59,23 @@ export interface ClusterYamlReadResult {
  * Reads cluster.yaml, fills in every default and checks every rule.
  * @param input.file name of the file, for the diagnostics
  * @param input.text the file; pass bytes if it comes from a disk, because only they show a wrong encoding
- * @param input.previous parsed JSON of the previous cluster.json, or undefined; only its ports are read
- * @param input.tried true if the ports of `previous` were never deployed, so they may still change
- * @param input.conf returns the text of all previous conf and Compose files; a secret that is already in them is
+ * @param input.previousClusterJson parsed JSON of the previous cluster.json, or undefined; only its ports are read
+ * @param input.wasNeverDeployed true if the ports of `previousClusterJson` were never deployed, so they may still change
+ * @param input.readPreviousConf returns the text of all previous conf and Compose files; a secret that is already in them is
  *   a warning instead of an error
  * @param input.others the other clusters of the repository, which must not claim the same machines
  */
 export function readCluster(input: {
   file: string;
   text: string | Uint8Array;
-  previous: unknown;
-  tried?: boolean;
+  previousClusterJson: unknown;
+  wasNeverDeployed?: boolean;
   others?: readonly OtherCluster[];
-  conf?: () => string;
+  readPreviousConf?: () => string;
 }): ClusterYamlReadResult {
   const { text: written, findings: saved } = decodeClusterFile(input.text);
   const { text, replacements, toOriginalSpan: inFile } = normalizeSource(written);
-  const before = { json: input.previous, conf: input.conf ?? (() => '') };
+  const before = { clusterJson: input.previousClusterJson, readConfText: input.readPreviousConf ?? (() => '') };
   const place = (findings: readonly ClusterYamlFinding[]): Diagnostic[] =>
     toDiagnostics([...saved, ...findings.map(one => mapFindingSpans(one, inFile))], input.file, written);
   if (saved.some(({ code }) => severityOf(code) === 'error'))
@@ -92,13 +92,13 @@ export function readCluster(input: {
   const mended = repairMisparsedMappings(root);
   const renamed = renameLegacyKeys(mended.root);
   const placed = relocateMisplacedKeys(renamed.root);
-  const { root: clean, taken: values } = normalizeYamlValueSpellings(placed.root);
+  const { root: clean, spellingFixes: values } = normalizeYamlValueSpellings(placed.root);
   const spellingFixes = mergeValueAndCharacterFixes(
     values.map(one => ({ ...one, at: inFile(one.at) })),
     replacements,
   );
   const draft = readUnvalidatedCluster(clean);
-  const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input.tried));
+  const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previousClusterJson, input.wasNeverDeployed));
   const found = [...checkRules(draft, validateAgainstSchema(clean)), ...ports.findings];
   const findings = suppressFollowOnSizingFindings([
     ...mended.findings,

@@ -49,7 +49,13 @@ function runCompile(options: CompileOptions): number {
   const previousFile = join(options.out, 'cluster.json');
   const previous = readTextIfExists(previousFile);
   const digests = readTextIfExists(join(options.out, DIGESTS_FILE));
-  const compiled = compile({ ...readCompileContext(options), file: options.cluster, text, previousFile, digests });
+  const compiled = compile({
+    ...readCompileContext(options),
+    file: options.cluster,
+    text,
+    previousFile,
+    digestsFileText: digests,
+  });
   if (options.json === true) process.stdout.write(renderAsJson(compiled.diagnostics));
   else
     printDiagnostics(
@@ -68,7 +74,10 @@ function runCompile(options: CompileOptions): number {
   const changes = compareWithCompiled(compiled.files, found, written);
   if (options.check === true) {
     if (changes.length === 0) return 0;
-    const stale = renderStaleFiles(changes, compiled.files, found, { out: options.out, cluster: options.cluster });
+    const stale = renderStaleFiles(changes, compiled.files, found, {
+      outFolder: options.out,
+      clusterYamlPath: options.cluster,
+    });
     (options.json === true ? process.stderr : process.stdout).write(stale);
     return 2;
   }
@@ -77,7 +86,7 @@ function runCompile(options: CompileOptions): number {
 }
 
 function warnOfMisnamedClusterFiles(folder: string): void {
-  for (const file of misnamedClusterFiles(enclosingClusterFolder(folder)?.top ?? folder))
+  for (const file of misnamedClusterFiles(enclosingClusterFolder(folder)?.repositoryRoot ?? folder))
     process.stderr.write(`warning: ${replaceControlCharacters(file)} is not read. Name it cluster.yaml.\n`);
 }
 
@@ -88,14 +97,14 @@ export function readCompileContext({
   cluster,
   out,
 }: Pick<CompileOptions, 'cluster' | 'out'>): Required<
-  Pick<Parameters<typeof compile>[0], 'previous' | 'tried' | 'others' | 'conf'>
+  Pick<Parameters<typeof compile>[0], 'previousClusterJson' | 'wasNeverDeployed' | 'others' | 'readPreviousConf'>
 > {
   const file = join(out, 'cluster.json');
   return {
-    previous: clusterJsonWithMainBranchPorts(file, readTextIfExists(file)),
-    tried: hasNoGitHistory(file),
+    previousClusterJson: clusterJsonWithMainBranchPorts(file, readTextIfExists(file)),
+    wasNeverDeployed: hasNoGitHistory(file),
     others: otherClusters(cluster),
-    conf: () => readCompiledConf(out),
+    readPreviousConf: () => readCompiledConf(out),
   };
 }
 

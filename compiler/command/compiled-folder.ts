@@ -91,9 +91,9 @@ export function readCompiledConf(folder: string): string {
  * Returns the paths of three temporary folders for replacing `out`: the new output, the old output, and output to be
  * deleted. They are siblings of `out`, so that they are on the same disk and can be swapped by renaming.
  */
-function swapFolders(out: string): { next: string; previous: string; rubbish: string } {
+function swapFolders(out: string): { newOutputPath: string; oldOutputPath: string; trashPath: string } {
   const named = (suffix: string): string => join(dirname(out), `.${basename(out)}.${suffix}`);
-  return { next: named('next'), previous: named('previous'), rubbish: named('rubbish') };
+  return { newOutputPath: named('next'), oldOutputPath: named('previous'), trashPath: named('rubbish') };
 }
 
 const remove = (path: string): void => rmSync(path, { recursive: true, force: true });
@@ -104,19 +104,19 @@ export function replaceCompiledFolder(
   files: ReadonlyMap<string, EmittedFile>,
   foreign: readonly string[],
 ): void {
-  const { next, previous, rubbish } = swapFolders(out);
+  const { newOutputPath, oldOutputPath, trashPath } = swapFolders(out);
   try {
-    const folders = new Set([...files.keys(), ...foreign].map(path => dirname(join(next, path))));
+    const folders = new Set([...files.keys(), ...foreign].map(path => dirname(join(newOutputPath, path))));
     for (const folder of folders) mkdirSync(folder, { recursive: true });
     for (const [path, { text, mode }] of files)
-      writeFileSync(join(next, path), text, { mode: Number.parseInt(mode, 8) });
+      writeFileSync(join(newOutputPath, path), text, { mode: Number.parseInt(mode, 8) });
     for (const path of foreign)
-      cpSync(join(out, path), join(next, path), { preserveTimestamps: true, verbatimSymlinks: true });
-    if (existsSync(out)) renameSync(out, previous);
-    renameSync(next, out);
+      cpSync(join(out, path), join(newOutputPath, path), { preserveTimestamps: true, verbatimSymlinks: true });
+    if (existsSync(out)) renameSync(out, oldOutputPath);
+    renameSync(newOutputPath, out);
     // Rename the old tree before deleting it: under its present name, a later run could restore it half deleted.
-    if (existsSync(previous)) renameSync(previous, rubbish);
-    remove(rubbish);
+    if (existsSync(oldOutputPath)) renameSync(oldOutputPath, trashPath);
+    remove(trashPath);
   } catch (error) {
     try {
       recoverCompiledFolder(out);
@@ -129,17 +129,17 @@ export function replaceCompiledFolder(
 
 /** Cleans up after a killed compile: restores the old tree if the new one is not in place. */
 export function recoverCompiledFolder(out: string): void {
-  const { next, previous, rubbish } = swapFolders(out);
-  if (existsSync(previous)) {
-    if (!existsSync(out)) renameSync(previous, out);
-    else discardOldTree(out, previous, rubbish);
+  const { newOutputPath, oldOutputPath, trashPath } = swapFolders(out);
+  if (existsSync(oldOutputPath)) {
+    if (!existsSync(out)) renameSync(oldOutputPath, out);
+    else discardOldTree(out, oldOutputPath, trashPath);
   }
-  remove(rubbish);
-  remove(next);
+  remove(trashPath);
+  remove(newOutputPath);
 }
 
 /**
- * Discards the backup of the old output (`previous`) when `out` exists too, as after a kill during the swap or a manual
+ * Discards the backup of the old output (`oldOutputPath`) when `out` exists too, as after a kill during the swap or a manual
  * restore of `out`. Throws if the backup holds the only copy of a file that the compiler did not write.
  */
 function discardOldTree(out: string, previous: string, rubbish: string): void {

@@ -11,14 +11,14 @@ import { readCompiledConf, readTextIfExists } from './compiled-folder.ts';
 
 export interface ClusterLocation {
   /** Name of the cluster's folder in `clusters/`, which may hold any characters; null for the top-level cluster. */
-  readonly folder: string | null;
+  readonly folderName: string | null;
   /** The folder's name; for the cluster at the top, the name that its file declares. */
   readonly name: string;
   /** The name that the file declares, or null. */
   readonly declaredName: string | null;
   /** The cluster file and the compiled folder, relative to the folder in which the program runs. */
-  readonly file: string;
-  readonly generated: string;
+  readonly clusterYamlPath: string;
+  readonly generatedFolder: string;
 }
 
 const CLUSTERS_FOLDER = 'clusters';
@@ -59,11 +59,11 @@ export function clusterLocation(top: string, folder: string | null): ClusterLoca
   const file = fileOf(top, folder);
   const declaredName = existsSync(file) ? declaredClusterName(decodeText(readFileSync(file))) : null;
   return {
-    folder,
+    folderName: folder,
     name: folder ?? declaredName ?? FILE,
     declaredName,
-    file: relative('.', file),
-    generated: relative('.', join(dirname(file), 'generated')),
+    clusterYamlPath: relative('.', file),
+    generatedFolder: relative('.', join(dirname(file), 'generated')),
   };
 }
 
@@ -73,12 +73,14 @@ function fileOf(top: string, folder: string | null): string {
 }
 
 /** Returns the repository's top folder and the cluster's folder if `path` is inside `clusters/`, else null. */
-export function enclosingClusterFolder(path: string): { readonly top: string; readonly folder: string } | null {
+export function enclosingClusterFolder(
+  path: string,
+): { readonly repositoryRoot: string; readonly folderName: string } | null {
   // Walk up only as far as the repository's root, because the repository itself may be inside a folder `clusters`.
   for (let at = resolve(path); !isTop(at) && dirname(at) !== at; at = dirname(at)) {
     const above = dirname(at);
     if (basename(above) === CLUSTERS_FOLDER && isTop(dirname(above)))
-      return { top: dirname(above), folder: basename(at) };
+      return { repositoryRoot: dirname(above), folderName: basename(at) };
   }
   return null;
 }
@@ -94,16 +96,16 @@ export function otherClusters(clusterFile: string): OtherCluster[] {
   // Skip the comparison for a file that is not named like a cluster file: it may be a draft of any of the clusters.
   if (!isClusterFile(basename(clusterFile))) return [];
   const folder = dirname(resolve(clusterFile));
-  return findClusters(enclosingClusterFolder(folder)?.top ?? folder)
-    .filter(({ file }) => resolve(file) !== resolve(clusterFile))
-    .flatMap(({ file, generated }) => {
-      const previous = readPreviousClusterJson(readTextIfExists(join(generated, 'cluster.json'))).json;
+  return findClusters(enclosingClusterFolder(folder)?.repositoryRoot ?? folder)
+    .filter(({ clusterYamlPath }) => resolve(clusterYamlPath) !== resolve(clusterFile))
+    .flatMap(({ clusterYamlPath, generatedFolder }) => {
+      const previous = readPreviousClusterJson(readTextIfExists(join(generatedFolder, 'cluster.json'))).json;
       const { cluster } = readCluster({
-        file,
-        text: readFileSync(file),
-        previous,
-        conf: () => readCompiledConf(generated),
+        file: clusterYamlPath,
+        text: readFileSync(clusterYamlPath),
+        previousClusterJson: previous,
+        readPreviousConf: () => readCompiledConf(generatedFolder),
       });
-      return cluster === null ? [] : [{ file, cluster }];
+      return cluster === null ? [] : [{ file: clusterYamlPath, cluster }];
     });
 }

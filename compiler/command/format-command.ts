@@ -32,14 +32,14 @@ function runFormat({ cluster, check }: FormatOptions): number {
     ...last,
     file: cluster,
     text: bytes,
-    previous: readPreviousClusterJson(last.previous).json,
+    previousClusterJson: readPreviousClusterJson(last.previousClusterJson).json,
   });
   if (formatted.outcome !== 'proven') throw refusal(cluster, formatted);
   if (Buffer.from(formatted.text).equals(bytes)) {
     printToStdout(`${cluster} has its clean form`);
     return 0;
   }
-  for (const line of shown(formatted.steps)) printToStdout(line);
+  for (const line of shown(formatted.passes)) printToStdout(line);
   if (check === true) return 2;
   writeFileAtomically(realpathSync(cluster), formatted.text, statSync(cluster).mode);
   printToStdout(`${cluster} written`);

@@ -39,7 +39,7 @@ function runImport(files: readonly string[], { version, ...target }: ImportOptio
   const hosts = files.map(findAppEnv).map(readHostEnv);
   const imported = importEnvFiles(hosts, release);
   const others = hosts.flatMap(({ appEnv, serviceEnvs }) => unusedBeside(appEnv.file, serviceEnvs));
-  if (imported.text === null) throw refusalOf(imported, [...imported.problems, ...others]);
+  if (imported.clusterYaml === null) throw refusalOf(imported, [...imported.problems, ...others]);
   refuseToOverwriteClusterFile(target);
   writeImportedFile({ ...imported, notes: [...imported.notes, ...others] }, target);
   return 0;
@@ -60,7 +60,7 @@ const textOf = (file: string): string => decodeText(readFileOrThrowWithHint(file
 
 function importYaml(file: string, release: string | null, target: ImportOutputOptions): number {
   const found = importTopology(textOf(file), release, target.out);
-  if (found.text === null)
+  if (found.clusterYaml === null)
     throw refusalOf(
       found,
       found.problems.map(problem => `${file}: ${problem}`),
@@ -97,17 +97,17 @@ export function refuseToOverwriteClusterFile({ out, force }: ImportOutputOptions
 
 /** Writes the cluster file. Standard error gets each machine with its nodes, and what a person must check. */
 export function writeImportedFile(
-  { text, machines, notes }: ImportSuccess,
+  { clusterYaml, machines, notes }: ImportSuccess,
   { out }: Pick<ImportOutputOptions, 'out'>,
 ): void {
-  if (out === '-') process.stdout.write(text);
+  if (out === '-') process.stdout.write(clusterYaml);
   else {
-    writeFileAtomically(out, text.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));
+    writeFileAtomically(out, clusterYaml.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));
     printToStdout(`${out} written: ${plural(machines.length, 'machine')}. Check it, then run \`npm run compile\`.`);
   }
   const width = Math.max(...machines.map(({ address }) => address.length));
-  for (const { address, nodes } of machines)
-    process.stderr.write(`  ${address.padEnd(width)}  ${replaceControlCharacters(nodes)}\n`);
+  for (const { address, nodesDescription } of machines)
+    process.stderr.write(`  ${address.padEnd(width)}  ${replaceControlCharacters(nodesDescription)}\n`);
   for (const sentence of notes) process.stderr.write(`warning: ${replaceControlCharacters(sentence)}\n`);
 }
 

@@ -40,23 +40,23 @@ function diagnosticBlock(diagnostic: Diagnostic, lineAt: MaskedLineReader, paint
     `${paint(severity, `${severity}[${code}]`)}${paint('strong', `: ${message}`)}`,
     `${gutter}${paint('frame', '-->')} ${file}:${line}:${column}`,
     bar,
-    ...excerpt(diagnostic, lineAt, { bar, gutter, paint }),
-    ...related.flatMap(place => excerpt(place, lineAt, { bar, gutter, paint })),
+    ...excerpt(diagnostic, lineAt, { gutterWithBar: bar, gutterPadding: gutter, paint }),
+    ...related.flatMap(place => excerpt(place, lineAt, { gutterWithBar: bar, gutterPadding: gutter, paint })),
     bar,
     `${gutter} ${paint('frame', '=')} ${paint('strong', 'help')}: ${hint}`,
   ].join('\n');
 }
 
 interface Frame {
-  readonly bar: string;
-  readonly gutter: string;
+  readonly gutterWithBar: string;
+  readonly gutterPadding: string;
   readonly paint: Paint;
 }
 
 function excerpt(
   place: Diagnostic | RelatedSourceLocation,
   lineAt: MaskedLineReader,
-  { bar, gutter, paint }: Frame,
+  { gutterWithBar, gutterPadding, paint }: Frame,
 ): string[] {
   const isMain = 'severity' in place;
   const line = lineAt(place.line);
@@ -69,8 +69,8 @@ function excerpt(
     ? paint(place.severity, '^'.repeat(width))
     : paint('frame', `- ${replaceControlCharacters(place.message)}`);
   return [
-    `${paint('frame', `${String(place.line).padStart(gutter.length)} |`)} ${shown}`,
-    `${bar} ${' '.repeat(before)}${marks}`,
+    `${paint('frame', `${String(place.line).padStart(gutterPadding.length)} |`)} ${shown}`,
+    `${gutterWithBar} ${' '.repeat(before)}${marks}`,
   ];
 }
 

@@ -82,8 +82,8 @@ function emitterFor(
   const ofFirst = mountedFiles(cluster, first, cache);
   const { services, text } = cache.shape(first);
   const env = composeEnv(cluster, first, {});
-  const digesters = services.map(({ name, definition }) => {
-    const texts = { name, definition, env, deploy_dir: first.deploy_dir, files: ofFirst, cache };
+  const digesters = services.map(({ name, definitionJson }) => {
+    const texts = { name, definitionJson, env, deploy_dir: first.deploy_dir, files: ofFirst, cache };
     return [name, createDigestHistoryLookup(cluster, first, texts, before)] as const;
   });
   return host => {

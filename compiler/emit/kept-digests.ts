@@ -114,13 +114,13 @@ export type RecordedDigestsByService = ReadonlyMap<string, readonly RecordedServ
 export interface DigestHistory {
   readonly recordedDigests: RecordedDigestsByService;
   /** The digests in the previous cluster.json, by `ADDRESS SERVICE`. */
-  readonly previousDigests: ReadonlyMap<string, string>;
+  readonly previousDigestsByService: ReadonlyMap<string, string>;
   readonly declaredConfigHashes: DeclaredConfigHashByHost;
 }
 
 export const EMPTY_DIGEST_HISTORY: DigestHistory = {
   recordedDigests: new Map(),
-  previousDigests: new Map(),
+  previousDigestsByService: new Map(),
   declaredConfigHashes: new Map(),
 };
 
@@ -243,7 +243,7 @@ export function createDigestHistoryLookup(
     const key = `${address} ${name}`;
     const known = before.recordedDigests.get(key);
     if (known !== undefined) return updateDigestHistory(known, { digest, effectiveConfigHash, declaredConfigHash });
-    const last = before.previousDigests.get(key);
+    const last = before.previousDigestsByService.get(key);
     const isOf010 = last !== undefined && last !== digest && isDigestFromV010(last, { ...texts, files });
     return [{ digest: isOf010 ? last : digest, effectiveConfigHash, declaredConfigHash, isFromOtherRelease: isOf010 }];
   };

@@ -9,14 +9,14 @@ import { sha256 } from './sha256.ts';
 export interface RenderedComposeFile {
   readonly text: string;
   /** Each Compose service as JSON, without the label for its digest. */
-  readonly services: readonly { readonly name: ServiceName; readonly definition: string }[];
+  readonly services: readonly { readonly name: ServiceName; readonly definitionJson: string }[];
 }
 
 /** Renders each distinct docker-compose.yml once and hashes each text once, because thousands of hosts share a few. */
 export class RenderCache {
   readonly #composeFilesByShape = new Map<string, RenderedComposeFile>();
-  readonly #digests = new Map<string, string>();
-  readonly #texts = new Map<string, Map<string, string>>();
+  readonly #digestsByText = new Map<string, string>();
+  readonly #textsByKindAndKey = new Map<string, Map<string, string>>();
 
   shape(host: Host): RenderedComposeFile {
     const services = [
@@ -27,7 +27,7 @@ export class RenderCache {
     ];
     return getOrCreate(this.#composeFilesByShape, JSON.stringify(services), () => ({
       text: composeText(services),
-      services: services.map(([name, service]) => ({ name, definition: composeServiceJson(service) })),
+      services: services.map(([name, service]) => ({ name, definitionJson: composeServiceJson(service) })),
     }));
   }
 
@@ -35,7 +35,7 @@ export class RenderCache {
    * Returns the digest of a text. Use it only for texts that many hosts share, because it keeps every text in memory.
    */
   sha256(text: string): string {
-    return getOrCreate(this.#digests, text, () => sha256(text));
+    return getOrCreate(this.#digestsByText, text, () => sha256(text));
   }
 
   fileDigest(path: string, text: string): string {
@@ -49,7 +49,7 @@ export class RenderCache {
    */
   once(what: string, from: string, make: () => string): string {
     return getOrCreate(
-      getOrCreate(this.#texts, what, () => new Map<string, string>()),
+      getOrCreate(this.#textsByKindAndKey, what, () => new Map<string, string>()),
       from,
       make,
     );

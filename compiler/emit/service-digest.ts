@@ -18,7 +18,7 @@ import { sha256 } from './sha256.ts';
 export interface ServiceDigestInputs {
   readonly name: ServiceName;
   /** JSON of the service, with `${NAME}` for the variables of .env. */
-  readonly definition: string;
+  readonly definitionJson: string;
   /** The variables of .env, without the digests. */
   readonly env: EnvValues;
   readonly deploy_dir: string;
@@ -73,14 +73,14 @@ function hashPerAddress(
   what: string,
   make: (of: ServiceDigestInputs) => string,
 ): AddressToDigestFunction {
-  const { name, definition, cache } = of;
+  const { name, definitionJson, cache } = of;
   const own = of.files.filter(file => file.services.includes(name));
   const env = own.find(({ path }) => ENV_FILE.test(path));
   const [line] = OWN_ADDRESS.exec(env?.text ?? '') ?? [];
   if (env === undefined || line === undefined) return () => sha256(make(of));
   const any = { ...env, text: env.text.replace(line, ANY_ADDRESS) };
   const texts = own.map(file => [file.path, file === env ? any.text : cache.sha256(file.text)]);
-  const made = cache.once(definition, JSON.stringify([what, name, of.env, of.deploy_dir, texts]), () =>
+  const made = cache.once(definitionJson, JSON.stringify([what, name, of.env, of.deploy_dir, texts]), () =>
     make({ ...of, files: own.map(file => (file === env ? any : file)) }),
   );
   const at = made.lastIndexOf(ANY_ADDRESS);
@@ -117,8 +117,8 @@ function digestInput(
  * Returns a Compose service with its .env variables filled in and its paths made absolute, as `docker compose config`
  * does. A change of deploy_dir therefore changes the digest too.
  */
-const renderDefinition = ({ definition, env, deploy_dir }: ServiceDigestInputs): string =>
-  definition
+const renderDefinition = ({ definitionJson, env, deploy_dir }: ServiceDigestInputs): string =>
+  definitionJson
     // Skip `$$`, Compose's escape for a literal `$`: a name after it is not a variable.
     .replace(/\$\$|\$\{([A-Z0-9_]+)\}/g, (all, name?: string) => (name === undefined ? all : String(env[name])))
     // Make paths that begin with `./` absolute. An escaped quote is inside a value, and begins no path.
@@ -207,7 +207,7 @@ export function digestInputsFromHostFolder(
     return isMounted ? [{ path, mode, text: files.get(path) ?? '', services: [name] }] : [];
   });
   const env = envOf(files.get('.env') ?? '');
-  return { name, definition, env, deploy_dir: host.deploy_dir, files: mounted, cache };
+  return { name, definitionJson: definition, env, deploy_dir: host.deploy_dir, files: mounted, cache };
 }
 
 const envOf = (text: string): EnvValues =>

@@ -38,10 +38,10 @@ export interface ValueSpellingFix {
  * @param root the file after `relocateMisplacedKeys`
  * @returns the new tree, which shares its unchanged nodes with `root`, and the replacements in the order of the file
  */
-export function normalizeYamlValueSpellings(root: YamlNode): { root: YamlNode; taken: ValueSpellingFix[] } {
+export function normalizeYamlValueSpellings(root: YamlNode): { root: YamlNode; spellingFixes: ValueSpellingFix[] } {
   const taking = new ValueNormalizer();
   const clean = taking.visit(root, schema);
-  return { root: clean, taken: taking.taken() };
+  return { root: clean, spellingFixes: taking.taken() };
 }
 
 /**
@@ -82,15 +82,17 @@ class ValueNormalizer {
    * YAML aliases let several keys use one value, and each key may read it differently. For each value, by its offset in
    * the file, this holds the first reading and whether all later readings agree with it.
    */
-  private readonly readingsByOffset = new Map<number, { readonly first: YamlNode; isAgreed: boolean }>();
-  private readonly seen = new Map<YamlNode, Map<SchemaNode, YamlNode>>();
+  private readonly readingsByOffset = new Map<number, { readonly firstReading: YamlNode; allReadingsAgree: boolean }>();
+  private readonly normalizedNodeCache = new Map<YamlNode, Map<SchemaNode, YamlNode>>();
 
   /**
    * Returns the respelled values in file order. It omits an anchored value that its aliases read differently: `30s` is
    * 30 under a key in seconds, and 30000 under a key in milliseconds.
    */
   taken(): ValueSpellingFix[] {
-    const agreed = [...this.fixesByOffset.values()].filter(({ at }) => this.readingsByOffset.get(at.start)?.isAgreed);
+    const agreed = [...this.fixesByOffset.values()].filter(
+      ({ at }) => this.readingsByOffset.get(at.start)?.allReadingsAgree,
+    );
     return agreed.toSorted((a, b) => a.at.start - b.at.start);
   }
 
@@ -98,19 +100,19 @@ class ValueNormalizer {
   private used(node: YamlNode, clean: YamlNode): YamlNode {
     if (node.kind !== 'scalar') return clean;
     const before = this.readingsByOffset.get(node.at.start);
-    if (before === undefined) this.readingsByOffset.set(node.at.start, { first: clean, isAgreed: true });
-    else before.isAgreed &&= JSON.stringify(before.first) === JSON.stringify(clean);
+    if (before === undefined) this.readingsByOffset.set(node.at.start, { firstReading: clean, allReadingsAgree: true });
+    else before.allReadingsAgree &&= JSON.stringify(before.firstReading) === JSON.stringify(clean);
     return clean;
   }
 
   visit(node: YamlNode, reference: SchemaNode): YamlNode {
     const described = resolveSchemaRef(reference);
     // Cache the result by YAML node, because thousands of hosts can share one node through an alias.
-    const before = this.seen.get(node);
+    const before = this.normalizedNodeCache.get(node);
     const known = before?.get(described);
     if (known !== undefined) return known;
     const clean = this.used(node, this.read(node, described));
-    if (node.kind !== 'scalar') this.seen.set(node, new Map([...(before ?? []), [described, clean]]));
+    if (node.kind !== 'scalar') this.normalizedNodeCache.set(node, new Map([...(before ?? []), [described, clean]]));
     return clean;
   }
 
@@ -133,8 +135,8 @@ class ValueNormalizer {
     if (kind === 'options') return joinLines(node);
     if (kind === 'host_key') return { ...node, value: normalizeHostKey(String(node.value)) };
     // Keep 13.000 as text: YAML reads it as thirteen, but in many countries it means thirteen thousand.
-    if (schemaTypes(described).includes('integer') && /^\d+\.\d{3,}$/.test(node.source))
-      return { ...node, value: node.source };
+    if (schemaTypes(described).includes('integer') && /^\d+\.\d{3,}$/.test(node.sourceText))
+      return { ...node, value: node.sourceText };
     const clean = normalizeScalar(node, described);
     if (clean !== undefined) return this.take(node, clean);
     // Where a list is expected, join the lines, so that the error is about the missing list and not about line breaks.
@@ -158,8 +160,8 @@ class ValueNormalizer {
     if (kind === 'files') return this.file(node, name);
     const bare = withoutLineEnd(node);
     // An environment variable keeps its exact text: `True` must not become `true`.
-    if (kind === 'environment') return typeof node.value === 'boolean' ? { ...node, value: node.source } : bare;
-    const whole = typeof bare.value === 'string' ? bare.value.trim() : bare.source;
+    if (kind === 'environment') return typeof node.value === 'boolean' ? { ...node, value: node.sourceText } : bare;
+    const whole = typeof bare.value === 'string' ? bare.value.trim() : bare.sourceText;
     // No bucket property ends in `,` or `;`, so these are left over from a copied list.
     const text = kind === 'volume' ? whole.replace(/[,;]+$/, '').trimEnd() : whole;
     const clean = cleanLine(name, text, kind);
@@ -215,7 +217,7 @@ const joinLines = (node: ScalarNode): ScalarNode =>
     : node;
 
 function nodeOf(clean: PlainYamlValue, at: Span): YamlNode {
-  if (typeof clean !== 'object') return { kind: 'scalar', at, value: clean, source: String(clean) };
+  if (typeof clean !== 'object') return { kind: 'scalar', at, value: clean, sourceText: String(clean) };
   if (isPlainYamlList(clean)) return { kind: 'list', at, items: clean.map(item => nodeOf(item, at)) };
   const entries = Object.entries(clean).map(([name, value]) => [name, { key: at, value: nodeOf(value, at) }] as const);
   return { kind: 'map', at, entries: new Map(entries) };

@@ -47,7 +47,7 @@ export function normalizeScalar(node: ScalarNode, reference: SchemaNode): PlainY
   if (node.value === null) return undefined;
   const schema = resolveSchemaRef(reference);
   const types = schemaTypes(schema);
-  const text = typeof node.value === 'string' ? node.value : node.source;
+  const text = typeof node.value === 'string' ? node.value : node.sourceText;
   const single = singleValue(node.value, text, schema);
   if (single !== undefined) return single === node.value ? undefined : single;
   if (types.includes('array')) return listIn(text, resolveSchemaRef(schema.items ?? {}));
@@ -63,7 +63,7 @@ export const allowsEmptyMapping = (schema: SchemaNode): boolean =>
 
 /** Parses a text from an imported file as the value of a cluster.yaml key. Returns undefined if the key refuses it. */
 export function parseAsSchemaValue(text: string, reference: SchemaNode): PlainYamlValue | undefined {
-  const node: ScalarNode = { kind: 'scalar', at: FILE_START, value: text, source: text };
+  const node: ScalarNode = { kind: 'scalar', at: FILE_START, value: text, sourceText: text };
   return normalizeScalar(node, reference) ?? (matchesSchemaAsWritten(text, reference) ? text : undefined);
 }
 

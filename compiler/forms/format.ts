@@ -15,7 +15,7 @@ export interface FormatPass {
 
 export type FormatResult =
   /** The new text compiles, and means the same as the file if that compiled. It may be identical to the file. */
-  | { readonly outcome: 'proven'; readonly text: string; readonly steps: readonly FormatPass[] }
+  | { readonly outcome: 'proven'; readonly text: string; readonly passes: readonly FormatPass[] }
   /**
    * The file does not compile (`fails`), or would not after formatting (`would fail`). `text` is the failing version.
    */
@@ -54,13 +54,13 @@ const meaningOf = ({ cluster, root }: ClusterYamlReadResult): string =>
 
 /** Formats the text without checking that its meaning stays the same, for a caller that compiles the result itself. */
 export const formatClusterYamlWithoutVerifying = (text: string): string =>
-  cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).spellingFixes).text;
+  cleanForm(text, readCluster({ file: 'cluster.yaml', text, previousClusterJson: undefined }).spellingFixes).text;
 
-function cleanForm(text: string, taken: readonly ValueSpellingFix[]): { text: string; steps: FormatPass[] } {
+function cleanForm(text: string, taken: readonly ValueSpellingFix[]): { text: string; passes: FormatPass[] } {
   const values = { text, edits: taken.map(one => cleanEdit(text, one)) };
   const withValues = applyEdits(text, values.edits);
   const machines = { text: withValues, edits: expandHostRanges(withValues) };
-  return { text: applyEdits(withValues, machines.edits), steps: [values, machines] };
+  return { text: applyEdits(withValues, machines.edits), passes: [values, machines] };
 }
 
 function cleanEdit(text: string, { at: { start, end }, canonicalYaml }: ValueSpellingFix): TextEdit {

@@ -17,9 +17,9 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'no-leader',
     subject: 'cluster',
-    expected: 'a leader',
+    healthyStateText: 'a leader',
     failsWhen: 'when no FE has led for a minute',
-    why: 'Nobody can load data or change a table.',
+    whyItMatters: 'Nobody can load data or change a table.',
     wayOut:
       'Run `npm run repair -- diagnose`: it says which followers are missing, and why. The cluster elects a leader as soon as a majority of them runs.',
     alert: context => ({
@@ -33,9 +33,9 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'fe-down',
     subject: 'cluster',
-    expected: 'an answer from each FE',
+    healthyStateText: 'an answer from each FE',
     failsWhen: 'when an FE that is not in maintenance has not answered for 2 minutes',
-    why: 'The cluster stops when half of its followers are down.',
+    whyItMatters: 'The cluster stops when half of its followers are down.',
     wayOut: 'Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts an FE that is stopped.',
     alert: ({ metricSelector }) => ({
       name: 'StarRocksFeDown',
@@ -48,9 +48,9 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'be-down',
     subject: 'cluster',
-    expected: 'an answer from each BE',
+    healthyStateText: 'an answer from each BE',
     failsWhen: 'when a BE that is not in maintenance has not answered for 5 minutes',
-    why: 'Its tablets lack a replica.',
+    whyItMatters: 'Its tablets lack a replica.',
     wayOut: 'Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts a BE that is stopped.',
     alert: ({ metricSelector }) => ({
       name: 'StarRocksBeDown',
@@ -64,9 +64,9 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'no-heartbeat',
     subject: 'cluster',
-    expected: 'a heartbeat from each BE',
+    healthyStateText: 'a heartbeat from each BE',
     failsWhen: 'when the leader has not heard a running BE for 5 minutes',
-    why: 'The leader does not use that BE.',
+    whyItMatters: 'The leader does not use that BE.',
     wayOut:
       'Run `npm run status`: it shows which node is not alive. Look for a firewall between the leader and heartbeat_service_port of that node.',
     alert: context => ({
@@ -87,9 +87,9 @@ export const STALLED_WORK_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'tablets-unhealthy',
     subject: 'cluster',
-    expected: 'repairs of tablets that end',
+    healthyStateText: 'repairs of tablets that end',
     warnsWhen: 'when StarRocks has been repairing tablets for 30 minutes',
-    why: 'Another failure may cost the last replica.',
+    whyItMatters: 'Another failure may cost the last replica.',
     wayOut:
       "Run `npm run status` to see whether a BE is missing. `SHOW PROC '/statistic'` names the databases with unhealthy tablets.",
     alert: context => ({
@@ -110,9 +110,9 @@ export const STALLED_WORK_CHECKS: readonly HealthCheck<'cluster'>[] = [
   {
     name: 'loads-fail',
     subject: 'cluster',
-    expected: 'transactions that succeed',
+    healthyStateText: 'transactions that succeed',
     warnsWhen: 'when more than a tenth of the transactions of 15 minutes have failed',
-    why: 'Their rows are missing.',
+    whyItMatters: 'Their rows are missing.',
     wayOut:
       "Run `SHOW PROC '/transactions'` for the databases, then `SHOW PROC '/transactions/DbId/finished'`: Reason says why each was aborted. Those in `_statistics_` are StarRocks' own, and may fail while a BE is down.",
     alert: ({ metricSelector }) => ({
@@ -132,9 +132,9 @@ sum by (cluster) (increase(${metricSelector('starrocks_fe_txn_failed')}[15m]))
   {
     name: 'routine-load-paused',
     subject: 'cluster',
-    expected: 'routine loads that run',
+    healthyStateText: 'routine loads that run',
     warnsWhen: 'when a routine load has been paused for 15 minutes',
-    why: 'It loads nothing until somebody resumes it.',
+    whyItMatters: 'It loads nothing until somebody resumes it.',
     wayOut:
       'Run `SHOW ROUTINE LOAD` in each database: ReasonOfStateChanged has the reason. Then run `RESUME ROUTINE LOAD`, or `STOP ROUTINE LOAD` for a job that nobody needs.',
     alert: ({ metricSelector }) => ({
@@ -149,9 +149,9 @@ sum by (cluster) (increase(${metricSelector('starrocks_fe_txn_failed')}[15m]))
   {
     name: 'drain-stuck',
     subject: 'cluster',
-    expected: 'a drain that goes on',
+    healthyStateText: 'a drain that goes on',
     warnsWhen: 'when no tablet has left a draining BE for 30 minutes',
-    why: 'The BE cannot leave the cluster.',
+    whyItMatters: 'The BE cannot leave the cluster.',
     wayOut:
       'Look for tables with more replicas than there are other BEs, and for full disks. `npm run drift` shows how many tablets are left. To keep the BE, put it back into `cluster.yaml` and run `npm run deploy`.',
     alert: context => ({

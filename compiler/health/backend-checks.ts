@@ -16,14 +16,14 @@ const FILLING = 0.9;
 /** A BE takes no load into a disk that is beyond both limits. The leader's own limits have the same defaults. */
 const FLOOD_STAGE = { storage_flood_stage_usage_percent: 95, storage_flood_stage_left_capacity_bytes: 100 * 2 ** 30 };
 
-const usedShare = ({ free, total }: FolderDisk): number => 1 - free / total;
+const usedShare = ({ free_bytes, total_bytes }: FolderDisk): number => 1 - free_bytes / total_bytes;
 
-const refusesLoads = (disk: FolderDisk, setting: NodeFacts['setting']): boolean =>
+const refusesLoads = (disk: FolderDisk, setting: NodeFacts['runningSettingValue']): boolean =>
   100 * usedShare(disk) >= setting('storage_flood_stage_usage_percent') &&
-  disk.free <= setting('storage_flood_stage_left_capacity_bytes');
+  disk.free_bytes <= setting('storage_flood_stage_left_capacity_bytes');
 
 const describeDisk = (address: string, disk: FolderDisk): string =>
-  `The disk of ${disk.path} on ${address} is ${Math.floor(100 * usedShare(disk))} % full, with ${formatGigabytes(disk.free)} free.`;
+  `The disk of ${disk.path} on ${address} is ${Math.floor(100 * usedShare(disk))} % full, with ${formatGigabytes(disk.free_bytes)} free.`;
 
 const MAKE_ROOM =
   'Drop tables or partitions with `DROP … FORCE`, which skips the recycle bin. Or add a disk to `be.storage`, or a machine, and deploy.';
@@ -31,14 +31,14 @@ const MAKE_ROOM =
 const DISK_FILLING: HealthCheck<'be'> = {
   name: 'disk-filling',
   subject: 'be',
-  expected: 'room for its data',
+  healthyStateText: 'room for its data',
   warnsWhen: `when a disk of its data is more than ${100 * FILLING} % full`,
-  why: 'Loads fail when it is full.',
+  whyItMatters: 'Loads fail when it is full.',
   wayOut: MAKE_ROOM,
-  settings: FLOOD_STAGE,
-  judge: ({ address, disks, setting }) =>
+  settingDefaults: FLOOD_STAGE,
+  judge: ({ address, disks, runningSettingValue }) =>
     judgeReading(disks, `the disks of ${address}`, all => {
-      const disk = all.find(one => usedShare(one) > FILLING && !refusesLoads(one, setting));
+      const disk = all.find(one => usedShare(one) > FILLING && !refusesLoads(one, runningSettingValue));
       return disk === undefined ? null : warning(describeDisk(address, disk));
     }),
   alert: ({ metricSelector }) => ({
@@ -56,21 +56,21 @@ export const DISK_FULL: HealthCheck<'be'> = {
   name: 'disk-full',
   subject: 'be',
   code: 'D_STORAGE_DISK',
-  expected: 'room for its data',
+  healthyStateText: 'room for its data',
   failsWhen: 'at the limits of the BE, `storage_flood_stage_…`: 95 % full and less than 100 GiB free',
-  why: 'StarRocks refuses every load into a table with a replica there.',
+  whyItMatters: 'StarRocks refuses every load into a table with a replica there.',
   wayOut: MAKE_ROOM,
-  settings: FLOOD_STAGE,
-  judge: ({ address, disks, setting }) =>
+  settingDefaults: FLOOD_STAGE,
+  judge: ({ address, disks, runningSettingValue }) =>
     judgeReading(disks, `the disks of ${address}`, all => {
-      const disk = all.find(one => refusesLoads(one, setting));
+      const disk = all.find(one => refusesLoads(one, runningSettingValue));
       return disk === undefined ? null : failure(describeDisk(address, disk));
     }),
-  alert: ({ metricSelector, setting }) => ({
+  alert: ({ metricSelector, lowestSettingValue }) => ({
     name: 'StarRocksDiskFull',
     severity: 'critical',
-    expr: `${metricSelector('starrocks_be_disks_avail_capacity')} < ${setting('storage_flood_stage_left_capacity_bytes') / 2 ** 30} * 2^30
-  and ${metricSelector('starrocks_be_disks_avail_capacity')} / ${metricSelector('starrocks_be_disks_total_capacity')} < ${(100 - setting('storage_flood_stage_usage_percent')) / 100}`,
+    expr: `${metricSelector('starrocks_be_disks_avail_capacity')} < ${lowestSettingValue('storage_flood_stage_left_capacity_bytes') / 2 ** 30} * 2^30
+  and ${metricSelector('starrocks_be_disks_avail_capacity')} / ${metricSelector('starrocks_be_disks_total_capacity')} < ${(100 - lowestSettingValue('storage_flood_stage_usage_percent')) / 100}`,
     for: '1m',
     summary:
       'The disk of {{ $labels.service }} on {{ $labels.host }} has {{ $value | humanize1024 }}B left, and StarRocks loads nothing more into it ({{ $labels.path }} in the container).',
@@ -81,11 +81,11 @@ export const DISK_FULL: HealthCheck<'be'> = {
 export const DISK_BROKEN: HealthCheck<'be'> = {
   name: 'disk-broken',
   subject: 'be',
-  expected: 'disks that work',
+  healthyStateText: 'disks that work',
   failsWhen: 'when the BE has given up a disk that it cannot read or write',
-  why: 'StarRocks rebuilds its replicas on other disks, as far as there are others.',
+  whyItMatters: 'StarRocks rebuilds its replicas on other disks, as far as there are others.',
   wayOut: 'Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk.',
-  metrics: ['starrocks_be_disks_state', 'starrocks_be_disks_total_capacity'],
+  metricNames: ['starrocks_be_disks_state', 'starrocks_be_disks_total_capacity'],
   judge: ({ address, metrics }) =>
     judgeReading(metrics, `the metrics of the BE on ${address}`, samples => {
       const pathsWith = (metric: string, isMeant: (value: number) => boolean) =>
@@ -111,30 +111,30 @@ const MANY_VERSIONS = 0.5;
 const TABLET_VERSIONS: HealthCheck<'be'> = {
   name: 'tablet-versions',
   subject: 'be',
-  expected: 'tablets with few versions',
+  healthyStateText: 'tablets with few versions',
   warnsWhen: `when a tablet has ${100 * MANY_VERSIONS} % of \`tablet_max_versions\``,
   failsWhen: 'beyond that limit',
-  why: 'Loads add versions faster than compaction merges them, and fail at the limit.',
+  whyItMatters: 'Loads add versions faster than compaction merges them, and fail at the limit.',
   wayOut:
     'Load in fewer and larger batches, and look for `compaction` in be.WARNING. To gain time, raise `tablet_max_versions` under `be_conf` and deploy.',
-  metrics: ['starrocks_be_max_tablet_rowset_num'],
-  settings: { tablet_max_versions: 1000 },
-  judge: ({ address, metrics, setting }) =>
+  metricNames: ['starrocks_be_max_tablet_rowset_num'],
+  settingDefaults: { tablet_max_versions: 1000 },
+  judge: ({ address, metrics, runningSettingValue }) =>
     judgeReading(metrics, `the metrics of the BE on ${address}`, samples => {
       const [most, limit] = [
         sampleValue(samples, 'starrocks_be_max_tablet_rowset_num'),
-        setting('tablet_max_versions'),
+        runningSettingValue('tablet_max_versions'),
       ];
       const says = `A tablet of the BE on ${address} has ${most} of at most ${limit} versions.`;
       if (most > limit) return failure(says);
       return most >= MANY_VERSIONS * limit ? warning(says) : null;
     }),
-  alert: ({ metricSelector, setting }) => ({
+  alert: ({ metricSelector, lowestSettingValue }) => ({
     name: 'StarRocksTooManyVersions',
     severity: 'warning',
-    expr: `${metricSelector('starrocks_be_max_tablet_rowset_num')} >= ${MANY_VERSIONS} * ${setting('tablet_max_versions')}`,
+    expr: `${metricSelector('starrocks_be_max_tablet_rowset_num')} >= ${MANY_VERSIONS} * ${lowestSettingValue('tablet_max_versions')}`,
     for: '2m',
-    summary: `A tablet of {{ $labels.service }} on {{ $labels.host }} has {{ $value }} of at most ${setting('tablet_max_versions')} versions.`,
+    summary: `A tablet of {{ $labels.service }} on {{ $labels.host }} has {{ $value }} of at most ${lowestSettingValue('tablet_max_versions')} versions.`,
   }),
 };
 

@@ -9,12 +9,12 @@ export const WRONG_CLOCK: HealthCheck<'machine'> = {
   name: 'wrong-clock',
   subject: 'machine',
   code: 'D_CLOCK',
-  expected: 'the clock of the FEs',
+  healthyStateText: 'the clock of the FEs',
   warnsWhen: `when the clock of a machine is more than ${MAX_CLOCK_DELTA_MS / 1000} s away from those of the FEs`,
   failsWhen: 'if that machine has an FE',
-  why: `FEs refuse each other if their clocks differ by more than ${MAX_CLOCK_DELTA_MS / 1000} s, and times in logs and rows are wrong.`,
+  whyItMatters: `FEs refuse each other if their clocks differ by more than ${MAX_CLOCK_DELTA_MS / 1000} s, and times in logs and rows are wrong.`,
   wayOut: 'Start chrony or another NTP client on all machines, and correct the clock.',
-  costsFrontend: 'start',
+  frontendLoses: 'start',
   judge: ({ address, hasFrontend, clockOffset }) => {
     if (clockOffset === undefined) return null;
     const says = `The clock of ${address} is ${(clockOffset.ms / 1000).toFixed(1)} s away from that of ${clockOffset.comparedWith}.`;
@@ -25,22 +25,22 @@ export const WRONG_CLOCK: HealthCheck<'machine'> = {
 const OLDER_COPY: HealthCheck<'machine'> = {
   name: 'older-copy',
   subject: 'machine',
-  expected: 'the data folders with which its nodes have started',
+  healthyStateText: 'the data folders with which its nodes have started',
   warnsWhen: 'when a node runs, and its machine shows an older copy in the place of its data',
-  why: 'The node would not start again.',
+  whyItMatters: 'The node would not start again.',
   wayOut: 'Mount the disk that is missing there.',
-  judge: ({ olderCopies = [] }) => (olderCopies.length === 0 ? null : warning(olderCopies.join(' '))),
+  judge: ({ olderCopyMessages = [] }) => (olderCopyMessages.length === 0 ? null : warning(olderCopyMessages.join(' '))),
 };
 
 const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
   name: `unknown-${subject}-setting`,
   subject,
-  expected: `only keys under ${subject}_conf that StarRocks has`,
+  healthyStateText: `only keys under ${subject}_conf that StarRocks has`,
   warnsWhen: `of a key under \`${subject}_conf\` that the running ${subject.toUpperCase()} does not list`,
-  why: 'StarRocks ignores such a line without a word.',
+  whyItMatters: 'StarRocks ignores such a line without a word.',
   wayOut: `Correct the name under \`${subject}_conf\`, or delete the line.`,
-  judge: ({ address, unknownKeys }: NodeFacts) =>
-    judgeReading(unknownKeys, `the settings of the ${subject.toUpperCase()} on ${address}`, keys =>
+  judge: ({ address, unknownConfKeys }: NodeFacts) =>
+    judgeReading(unknownConfKeys, `the settings of the ${subject.toUpperCase()} on ${address}`, keys =>
       keys.length === 0
         ? null
         : warning(`The ${subject.toUpperCase()} on ${address} does not know ${abbreviateList(keys, 5)}.`),
@@ -50,14 +50,14 @@ const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
 const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
   name: 'unreadable-tablets',
   subject: 'cluster',
-  expected: 'a readable replica of each tablet',
+  healthyStateText: 'a readable replica of each tablet',
   failsWhen:
     "when a tablet of a user's table has no complete replica on a living BE. StarRocks tells that only once the BE has been down for `tablet_sched_be_down_tolerate_time_s`, 15 minutes by default",
-  why: 'Queries that read them fail.',
+  whyItMatters: 'Queries that read them fail.',
   wayOut:
     'Start the BEs that are down, and mount the disks that are missing. If the data is lost for good, restore these tables from a backup.',
-  judge: ({ unreadableTablets }) =>
-    judgeReading(unreadableTablets, 'the replicas of the unhealthy tablets', tables =>
+  judge: ({ unreadableTabletTables }) =>
+    judgeReading(unreadableTabletTables, 'the replicas of the unhealthy tablets', tables =>
       tables.length === 0
         ? null
         : failure(
@@ -69,9 +69,9 @@ const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
 const REPLICAS_DIFFER: HealthCheck<'cluster'> = {
   name: 'replicas-differ',
   subject: 'cluster',
-  expected: 'the same data in all replicas of a tablet',
+  healthyStateText: 'the same data in all replicas of a tablet',
   warnsWhen: 'when the nightly comparison of StarRocks has found replicas with different data',
-  why: 'Queries may return either data.',
+  whyItMatters: 'Queries may return either data.',
   wayOut:
     "`SHOW PROC '/statistic/DbId'` lists these tablets. Find the wrong replica, and set its status to bad with `ADMIN SET REPLICA STATUS`: StarRocks then copies a good one.",
   judge: ({ inconsistentTablets = 0 }) =>

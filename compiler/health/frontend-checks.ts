@@ -24,18 +24,18 @@ export const META_DISK: HealthCheck<'fe'> = {
   name: 'meta-disk',
   subject: 'fe',
   code: 'D_META_DISK',
-  expected: 'room for its metadata',
+  healthyStateText: 'room for its metadata',
   warnsWhen: `with less than ${formatGigabytes(AMPLE_META_FREE_BYTES)} free on the disk of the metadata`,
   failsWhen: `below ${formatGigabytes(MIN_META_FREE_BYTES)}`,
-  why: `With less than ${formatGigabytes(MIN_META_FREE_BYTES)} for its metadata, an FE neither writes its journal nor starts.`,
+  whyItMatters: `With less than ${formatGigabytes(MIN_META_FREE_BYTES)} for its metadata, an FE neither writes its journal nor starts.`,
   wayOut: 'Free some space there, or set `folders.fe_meta` to a folder on a larger disk and deploy.',
-  costsFrontend: 'start',
+  frontendLoses: 'start',
   judge: ({ address, disks }) =>
     judgeReading(disks, `the disks of ${address}`, all => {
-      const disk = all.find(({ free }) => free < AMPLE_META_FREE_BYTES);
+      const disk = all.find(({ free_bytes }) => free_bytes < AMPLE_META_FREE_BYTES);
       if (disk === undefined) return null;
-      const says = `The disk of ${disk.path} on ${address} has ${formatGigabytes(disk.free)} free.`;
-      return disk.free < MIN_META_FREE_BYTES ? failure(says) : warning(says);
+      const says = `The disk of ${disk.path} on ${address} has ${formatGigabytes(disk.free_bytes)} free.`;
+      return disk.free_bytes < MIN_META_FREE_BYTES ? failure(says) : warning(says);
     }),
 };
 
@@ -48,12 +48,12 @@ const MAX_ENTRIES_BEHIND = 10_000;
 const LAGGING: HealthCheck<'fe'> = {
   name: 'lagging',
   subject: 'fe',
-  expected: `ReplayedJournalId within ${MAX_ENTRIES_BEHIND} of the leader's`,
+  healthyStateText: `ReplayedJournalId within ${MAX_ENTRIES_BEHIND} of the leader's`,
   failsWhen: `when a living FE is more than ${formatCount(MAX_ENTRIES_BEHIND)} journal entries behind the leader`,
-  why: 'It answers with old metadata, and could not lead at once.',
+  whyItMatters: 'It answers with old metadata, and could not lead at once.',
   wayOut:
     'Stop no other FE until it has caught up. If it stays behind, look for a slow disk under its metadata and a slow network to the leader.',
-  costsFrontend: 'vote',
+  frontendLoses: 'vote',
   judge: ({ address, journal }) =>
     journal?.isAlive === true && journal.entriesBehindLeader > MAX_ENTRIES_BEHIND
       ? failure(
@@ -81,14 +81,14 @@ const IMAGE_INTERVAL = { edit_log_roll_num: 50_000 };
 const JOURNAL_KEPT: HealthCheck<'fe'> = {
   name: 'journal-kept',
   subject: 'fe',
-  expected: 'a journal that is deleted after each image',
+  healthyStateText: 'a journal that is deleted after each image',
   warnsWhen: 'when an FE that is down or in maintenance has missed `edit_log_roll_num` journal entries',
-  why: 'The other FEs delete no journal that it lacks, so the disks of their metadata fill.',
+  whyItMatters: 'The other FEs delete no journal that it lacks, so the disks of their metadata fill.',
   wayOut: 'Start that FE, or take it out of cluster.yaml and deploy.',
-  settings: IMAGE_INTERVAL,
+  settingDefaults: IMAGE_INTERVAL,
   // CheckpointController.deleteOldJournals keeps all that any FE, dead or alive, has not replayed.
-  judge: ({ address, journal, setting }) =>
-    journal?.isAlive === false && journal.entriesBehindLeader >= setting('edit_log_roll_num')
+  judge: ({ address, journal, runningSettingValue }) =>
+    journal?.isAlive === false && journal.entriesBehindLeader >= runningSettingValue('edit_log_roll_num')
       ? warning(
           `The FE on ${address} is away, and has missed ${formatCount(journal.entriesBehindLeader)} journal entries.`,
         )
@@ -98,22 +98,22 @@ const JOURNAL_KEPT: HealthCheck<'fe'> = {
 const CHECKPOINT: HealthCheck<'fe'> = {
   name: 'checkpoint',
   subject: 'fe',
-  expected: 'a recent image of the metadata',
+  healthyStateText: 'a recent image of the metadata',
   warnsWhen: 'when the journal has twice `edit_log_roll_num` entries since the last image',
-  why: 'Without a new image the journal fills the disk, and each start of an FE replays all of it.',
+  whyItMatters: 'Without a new image the journal fills the disk, and each start of an FE replays all of it.',
   wayOut:
     'Look for `checkpoint` in fe.log of each FE. An image needs a second copy of the metadata in the heap: raise `fe_heap` if that is scarce.',
-  settings: IMAGE_INTERVAL,
-  judge: ({ address, entriesSinceImage = 0, setting }) =>
-    entriesSinceImage > 2 * setting('edit_log_roll_num')
+  settingDefaults: IMAGE_INTERVAL,
+  judge: ({ address, entriesSinceImage = 0, runningSettingValue }) =>
+    entriesSinceImage > 2 * runningSettingValue('edit_log_roll_num')
       ? warning(
           `The leader on ${address} has written ${formatCount(entriesSinceImage)} journal entries since its last image.`,
         )
       : null,
-  alert: ({ metricSelector, setting }) => ({
+  alert: ({ metricSelector, lowestSettingValue }) => ({
     name: 'StarRocksCheckpointStandsStill',
     severity: 'warning',
-    expr: `${metricSelector('starrocks_fe_meta_log_count')} > ${2 * setting('edit_log_roll_num')}
+    expr: `${metricSelector('starrocks_fe_meta_log_count')} > ${2 * lowestSettingValue('edit_log_roll_num')}
   and on (host) ${metricSelector('node_info', { type: 'is_master' })}`,
     for: '30m',
     summary:
@@ -131,11 +131,11 @@ const HEAP_FULL_AFTER_COLLECTION = 0.8;
 const HEAP: HealthCheck<'fe'> = {
   name: 'heap',
   subject: 'fe',
-  expected: 'room in its heap',
+  healthyStateText: 'room in its heap',
   warnsWhen: `when old objects take ${100 * HEAP_FULL} % of the heap, or ${100 * HEAP_FULL_AFTER_COLLECTION} % after a full collection`,
-  why: 'An FE with a full heap pauses for seconds, and then ends.',
+  whyItMatters: 'An FE with a full heap pauses for seconds, and then ends.',
   wayOut: 'Raise `fe_heap` under `resources`, and deploy.',
-  metrics: ['jvm_heap_size_bytes', 'jvm_old_size_bytes', 'jvm_old_gc'],
+  metricNames: ['jvm_heap_size_bytes', 'jvm_old_size_bytes', 'jvm_old_gc'],
   judge: ({ address, metrics }) =>
     judgeReading(metrics, `the metrics of the FE on ${address}`, samples => {
       const heap = sampleValue(samples, 'jvm_heap_size_bytes', 'max');
@@ -161,31 +161,34 @@ const MANY_CONNECTIONS = 0.8;
 const CONNECTIONS: HealthCheck<'fe'> = {
   name: 'connections',
   subject: 'fe',
-  expected: 'free connections',
+  healthyStateText: 'free connections',
   warnsWhen: `at ${100 * MANY_CONNECTIONS} % of \`qe_max_connection\``,
   failsWhen: 'when all are taken, or the FE refuses this program for a limit of connections',
-  why: 'An FE without a free connection refuses every login, also that of root.',
+  whyItMatters: 'An FE without a free connection refuses every login, also that of root.',
   wayOut:
     'Close idle connections in the clients, or raise `qe_max_connection` under `fe_conf` and deploy. `npm run repair -- restart --service starrocks-fe` ends all connections. Both commands work without a free one.',
-  metrics: ['starrocks_fe_connection_total'],
-  settings: { qe_max_connection: 4096 },
-  judge: ({ address, metrics, setting, loginRefusal }) => {
+  metricNames: ['starrocks_fe_connection_total'],
+  settingDefaults: { qe_max_connection: 4096 },
+  judge: ({ address, metrics, runningSettingValue, loginRefusal }) => {
     // StarRocks goes on with counts and its own address, which differ between FEs that have the same trouble.
     const answer = loginRefusal?.replace(/, connectionMap\..*/, '');
     if (answer !== undefined) return failure(`The FE on ${address} refuses logins: "${answer}".`);
     return judgeReading(metrics, `the metrics of the FE on ${address}`, samples => {
-      const [open, limit] = [sampleValue(samples, 'starrocks_fe_connection_total'), setting('qe_max_connection')];
+      const [open, limit] = [
+        sampleValue(samples, 'starrocks_fe_connection_total'),
+        runningSettingValue('qe_max_connection'),
+      ];
       const says = `The FE on ${address} has ${Math.max(0, limit - open)} of ${limit} connections left.`;
       if (open >= limit) return failure(says);
       return open >= MANY_CONNECTIONS * limit ? warning(says) : null;
     });
   },
-  alert: ({ metricSelector, setting }) => ({
+  alert: ({ metricSelector, lowestSettingValue }) => ({
     name: 'StarRocksConnectionsScarce',
     severity: 'warning',
-    expr: `${metricSelector('starrocks_fe_connection_total')} >= ${MANY_CONNECTIONS} * ${setting('qe_max_connection')}`,
+    expr: `${metricSelector('starrocks_fe_connection_total')} >= ${MANY_CONNECTIONS} * ${lowestSettingValue('qe_max_connection')}`,
     for: '2m',
-    summary: `The FE on {{ $labels.host }} has {{ $value }} of ${setting('qe_max_connection')} connections in use.`,
+    summary: `The FE on {{ $labels.host }} has {{ $value }} of ${lowestSettingValue('qe_max_connection')} connections in use.`,
   }),
 };
 
@@ -195,10 +198,10 @@ const CERTIFICATE_WARNING_DAYS = 21;
 const CERTIFICATE: HealthCheck<'fe'> = {
   name: 'certificate',
   subject: 'fe',
-  expected: 'a valid certificate',
+  healthyStateText: 'a valid certificate',
   warnsWhen: `${CERTIFICATE_WARNING_DAYS} days before the certificate of an FE with \`ssl_keystore_location\` expires`,
   failsWhen: 'once it has expired',
-  why: 'Clients that check an expired certificate cannot connect.',
+  whyItMatters: 'Clients that check an expired certificate cannot connect.',
   wayOut: 'Put a new key store on the machines, then run `npm run repair -- restart --service starrocks-fe`.',
   judge: ({ address, certificateDaysLeft }) =>
     judgeReading(certificateDaysLeft, `the certificate of the FE on ${address}`, days => {

@@ -15,21 +15,21 @@ export interface MetricSample {
 /** The disk under a folder, in bytes. */
 export interface FolderDisk {
   readonly path: string;
-  readonly free: number;
-  readonly total: number;
+  readonly free_bytes: number;
+  readonly total_bytes: number;
 }
 
 export interface NodeFacts {
   /** The address of the node's machine. */
   readonly address: string;
-  /** Returns the value with which the node runs, of a setting that a check names in `settings`. */
-  readonly setting: (name: string) => number;
+  /** Returns the value with which the node runs, of a setting that a check names in `settingDefaults`. */
+  readonly runningSettingValue: (name: string) => number;
   /** The disks of an FE's metadata, or of a BE's data. */
   readonly disks?: Reading<readonly FolderDisk[]> | undefined;
-  /** The samples of the metrics that checks name in `metrics`. */
+  /** The samples of the metrics that checks name in `metricNames`. */
   readonly metrics?: Reading<readonly MetricSample[]> | undefined;
   /** Keys of `fe_conf` or `be_conf` that the running node does not list among its settings. */
-  readonly unknownKeys?: Reading<readonly string[]> | undefined;
+  readonly unknownConfKeys?: Reading<readonly string[]> | undefined;
 }
 
 export interface FrontendFacts extends NodeFacts {
@@ -49,12 +49,12 @@ export interface MachineFacts {
   /** By how much its clock is ahead of the clock of the FE machine `comparedWith`; undefined if the clocks agree. */
   readonly clockOffset: { readonly ms: number; readonly comparedWith: string } | undefined;
   /** A sentence for each running node whose data folder on the machine is older than the one that it runs with. */
-  readonly olderCopies?: readonly string[];
+  readonly olderCopyMessages?: readonly string[];
 }
 
 export interface ClusterFacts {
   /** For each tablet without a complete replica on a living BE, its table as `database.table`. */
-  readonly unreadableTablets?: Reading<readonly string[]> | undefined;
+  readonly unreadableTabletTables?: Reading<readonly string[]> | undefined;
   /** InconsistentTabletNum of SHOW PROC '/statistic'. */
   readonly inconsistentTablets?: number | undefined;
 }
@@ -74,11 +74,11 @@ export type HealthLevel = 'warn' | 'fail' | 'unknown';
 export interface Trouble {
   readonly level: HealthLevel;
   /** One sentence that names the place and says how much is left. */
-  readonly says: string;
+  readonly message: string;
 }
 
-export const warning = (says: string): Trouble => ({ level: 'warn', says });
-export const failure = (says: string): Trouble => ({ level: 'fail', says });
+export const warning = (says: string): Trouble => ({ level: 'warn', message: says });
+export const failure = (says: string): Trouble => ({ level: 'fail', message: says });
 
 /** Judges a reading that has succeeded. A failed one is a trouble of its own, and never counts as healthy. */
 export function judgeReading<T>(
@@ -89,7 +89,7 @@ export function judgeReading<T>(
   if (reading === undefined) return null;
   return reading.known
     ? judge(reading.value)
-    : { level: 'unknown', says: `Could not read ${what}: ${reading.reason}.` };
+    : { level: 'unknown', message: `Could not read ${what}: ${reading.reason}.` };
 }
 
 /** Returns the value of the first sample with this name and `type` label; NaN, which exceeds no limit, without one. */
@@ -122,8 +122,8 @@ export interface AlertContext {
     labels?: Readonly<Record<string, string>>,
     matchers?: readonly string[],
   ) => string;
-  /** Returns the lowest value that cluster.yaml gives a node for one of the check's `settings`. */
-  readonly setting: (name: string) => number;
+  /** Returns the lowest value that cluster.yaml gives a node for one of the check's `settingDefaults`. */
+  readonly lowestSettingValue: (name: string) => number;
 }
 
 interface HealthCheckDefinition<Subject extends HealthSubject> {
@@ -133,23 +133,23 @@ interface HealthCheckDefinition<Subject extends HealthSubject> {
   /** The code of its diagnosis, if that is not `D_HEALTH`. */
   readonly code?: `D_${string}`;
   /** What holds in a healthy cluster, as a phrase behind "expected". */
-  readonly expected: string;
+  readonly healthyStateText: string;
   /** When it warns and when it fails, in words for the manual. A check without `warnsWhen` cannot be accepted. */
   readonly warnsWhen?: string;
   readonly failsWhen?: string;
   /** One sentence: why it matters. */
-  readonly why: string;
+  readonly whyItMatters: string;
   /** One or two sentences: what ends the trouble. */
   readonly wayOut: string;
   /** Metrics that it reads of each node. */
-  readonly metrics?: readonly string[];
+  readonly metricNames?: readonly string[];
   /** Settings that it reads of each node, with the values that StarRocks gives them by default. */
-  readonly settings?: Readonly<Record<string, number>>;
+  readonly settingDefaults?: Readonly<Record<string, number>>;
   /**
    * An FE that fails this check does not count for the majority. With `start`, it could not start again either. A BE
    * counts as up as long as it answers, because its replicas still serve queries.
    */
-  readonly costsFrontend?: 'vote' | 'start';
+  readonly frontendLoses?: 'vote' | 'start';
   /** Returns null if all is well, or if nobody has read its facts. Absent if only Prometheus can see the trouble. */
   readonly judge?: (facts: FactsBySubject[Subject]) => Trouble | null;
   readonly alert?: (context: AlertContext) => AlertRule;

@@ -31,14 +31,17 @@ export const judgeHealth = <S extends HealthSubject>(subject: S, facts: FactsByS
 
 /** Returns the names of the metrics that the checks read of this kind of node. */
 export const healthMetricNames = (kind: 'fe' | 'be'): string[] => [
-  ...new Set(checksOf(kind).flatMap(({ metrics = [] }) => metrics)),
+  ...new Set(checksOf(kind).flatMap(({ metricNames = [] }) => metricNames)),
 ];
 
-const SETTING_DEFAULTS: Readonly<Record<string, number>> = Object.assign({}, ...HEALTH_CHECKS.map(one => one.settings));
+const SETTING_DEFAULTS: Readonly<Record<string, number>> = Object.assign(
+  {},
+  ...HEALTH_CHECKS.map(one => one.settingDefaults),
+);
 
 /** Returns the names of the settings that the checks read of this kind of node. */
 export const healthSettingNames = (kind: 'fe' | 'be'): string[] => [
-  ...new Set(checksOf(kind).flatMap(({ settings = {} }) => Object.keys(settings))),
+  ...new Set(checksOf(kind).flatMap(({ settingDefaults = {} }) => Object.keys(settingDefaults))),
 ];
 
 export const defaultHealthSetting = (name: string): number => SETTING_DEFAULTS[name] ?? Number.NaN;

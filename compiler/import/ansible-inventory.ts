@@ -32,13 +32,13 @@ const PLAYBOOK_VARIABLES: ReadonlySet<string> = new Set(
  * @throws ImportError if the groups contradict each other, or a machine has no clear address
  */
 export function serversOfInventory(inventory: AnsibleInventory): ImportedServer[] {
-  const roles = groupRoles([...inventory.groups.values()]);
-  const found = [...inventory.machines].map(([name, machine]) => ({
+  const roles = groupRoles([...inventory.groupsByName.values()]);
+  const found = [...inventory.machinesByName].map(([name, machine]) => ({
     name,
     servers: serversOn(name, machine, inventory, roles),
   }));
   const imported = new Set(found.filter(({ servers }) => servers.length > 0).map(({ name }) => name));
-  for (const group of inventory.groups.values())
+  for (const group of inventory.groupsByName.values())
     if (!withAncestorGroups([group]).some(one => roles.has(one))) noteGroup(group, imported, inventory.keyTracker);
   return found.flatMap(({ servers }) => servers);
 }
@@ -87,7 +87,7 @@ function serversOn(
     const origin = origins.get(role);
     return origin === undefined
       ? []
-      : [{ role, address: parseIpAddress(host) ?? host, origin, settings: settingsOf(role) }];
+      : [{ role, address: parseIpAddress(host) ?? host, sourceSection: origin, settings: settingsOf(role) }];
   });
 }
 
@@ -99,16 +99,16 @@ function originIn(group: InventoryGroup, { groups }: InventoryMachine): string {
 
 /** Reports a group without a role, and those of its machines that no other group imports. */
 function noteGroup(
-  { name, machines }: InventoryGroup,
+  { name, ownMachineNames }: InventoryGroup,
   imported: ReadonlySet<string>,
   ledger: ImportedKeyTracker,
 ): void {
-  const lost = [...machines].filter(machine => !imported.has(machine));
+  const lost = [...ownMachineNames].filter(machine => !imported.has(machine));
   if (lost.length > 0)
     ledger.note(
       `Not imported: ${lost.join(', ')} of the group ${name}. To import a group, make it a child of fe, observer, be or cn.`,
     );
-  else if (machines.size > 0 && name !== 'all' && name !== 'ungrouped')
+  else if (ownMachineNames.size > 0 && name !== 'all' && name !== 'ungrouped')
     ledger.enter({ section: 'the groups', machine: null }, { [name]: null });
 }
 
@@ -126,9 +126,9 @@ interface RoleGroup {
    * The words of the group's name apart from the role, which identify the cluster: `prod_` for `prod_fe`, `fe_prod` and
    * `prod.frontends`.
    */
-  readonly clusterWords: string;
+  readonly clusterNamePart: string;
   /** True if other words follow the role in the name. They may then name no cluster, as in `fe_proxy` or `be_old`. */
-  readonly hasSuffix: boolean;
+  readonly hasWordsAfterRole: boolean;
   /**
    * How surely the group belongs to StarRocks: `starrocks` if its name or an ancestor's says so, `common` if its name
    * fits other programs too, and `likely` otherwise.
@@ -152,8 +152,8 @@ function roleGroup(group: InventoryGroup): RoleGroup[] {
     {
       group,
       role,
-      clusterWords: others.map(word => `${word.toLowerCase()}_`).join(''),
-      hasSuffix: words.slice(others.length).some(word => others.includes(word)),
+      clusterNamePart: others.map(word => `${word.toLowerCase()}_`).join(''),
+      hasWordsAfterRole: words.slice(others.length).some(word => others.includes(word)),
       starRocksLikelihood: isMarked
         ? 'starrocks'
         : ofRoles.every(word => GENERIC_GROUP_NAME.test(word))
@@ -169,9 +169,11 @@ function roleGroup(group: InventoryGroup): RoleGroup[] {
  */
 function groupRoles(groups: readonly InventoryGroup[]): Map<InventoryGroup, ImportedRole> {
   const named = groups.flatMap(roleGroup);
-  const all = withoutOtherPrograms(named.filter(one => !one.hasSuffix || isWholeCluster(one.clusterWords, named)));
+  const all = withoutOtherPrograms(
+    named.filter(one => !one.hasWordsAfterRole || isWholeCluster(one.clusterNamePart, named)),
+  );
   const cluster = onlyCluster(all);
-  const chosen = all.filter(one => one.clusterWords === cluster);
+  const chosen = all.filter(one => one.clusterNamePart === cluster);
   refuseClustersWithin(chosen, named);
   refuseRivals(chosen, all);
   return new Map(chosen.map(({ group, role }) => [group, role]));
@@ -179,7 +181,7 @@ function groupRoles(groups: readonly InventoryGroup[]): Map<InventoryGroup, Impo
 
 /** Whether the inventory has both an FE group and a BE or CN group for this cluster prefix, such as `prod_`. */
 const isWholeCluster = (cluster: string, all: readonly RoleGroup[]): boolean =>
-  new Set(all.filter(one => one.clusterWords === cluster).map(({ role }) => isFeRole(role))).size === 2;
+  new Set(all.filter(one => one.clusterNamePart === cluster).map(({ role }) => isFeRole(role))).size === 2;
 
 const kindOf = ({ role }: RoleGroup): string => (isFeRole(role) && role !== 'observer' ? 'fe' : role);
 
@@ -198,7 +200,7 @@ function withoutOtherPrograms(all: readonly RoleGroup[]): readonly RoleGroup[] {
   const oursLike = (one: RoleGroup): RoleGroup[] => ours.filter(other => kindOf(other) === kindOf(one));
   const doubtful = all.filter(one => one.starRocksLikelihood === 'common' && addsTo(oursLike(one), one));
   const isForeign = doubtful.some(one => oursLike(one).some(({ role }) => role === 'fe' || !isFeRole(role)));
-  return isForeign || ours.some(({ clusterWords }) => isWholeCluster(clusterWords, ours))
+  return isForeign || ours.some(({ clusterNamePart }) => isWholeCluster(clusterNamePart, ours))
     ? all.filter(one => !doubtful.includes(one))
     : all;
 }
@@ -210,11 +212,14 @@ function onlyCluster(all: readonly RoleGroup[]): string | undefined {
   // Ignore a group whose prefix only extends another's: `scale_fe` beside `fe` is not a second cluster.
   const [first, ...others] = fes.filter(
     one =>
-      !fes.some(({ clusterWords }) => clusterWords !== one.clusterWords && one.clusterWords.startsWith(clusterWords)),
+      !fes.some(
+        ({ clusterNamePart }) =>
+          clusterNamePart !== one.clusterNamePart && one.clusterNamePart.startsWith(clusterNamePart),
+      ),
   );
-  const other = others.find(({ clusterWords }) => clusterWords !== first?.clusterWords);
+  const other = others.find(({ clusterNamePart }) => clusterNamePart !== first?.clusterNamePart);
   if (first !== undefined && other !== undefined) throw twoClusters(first.group.name, other.group.name);
-  return first?.clusterWords;
+  return first?.clusterNamePart;
 }
 
 /**
@@ -224,13 +229,13 @@ function onlyCluster(all: readonly RoleGroup[]): string | undefined {
 function refuseClustersWithin(chosen: readonly RoleGroup[], named: readonly RoleGroup[]): void {
   const fes = chosen.filter(({ role }) => isFeRole(role));
   for (const { group } of fes) {
-    const [first, second] = group.listedBelow;
+    const [first, second] = group.listingParentNames;
     if (first !== undefined && second !== undefined) throw twoClusters(first, second);
   }
   const within = withDescendantGroups(fes.map(({ group }) => group));
   const parts = named.filter(one => kindOf(one) === 'fe' && within.includes(one.group) && !chosen.includes(one));
-  const whole = parts.find(({ clusterWords }) => isWholeCluster(clusterWords, named));
-  const other = parts.find(({ clusterWords }) => clusterWords !== whole?.clusterWords);
+  const whole = parts.find(({ clusterNamePart }) => isWholeCluster(clusterNamePart, named));
+  const other = parts.find(({ clusterNamePart }) => clusterNamePart !== whole?.clusterNamePart);
   if (whole !== undefined && other !== undefined) throw twoClusters(whole.group.name, other.group.name);
 }
 
@@ -250,7 +255,7 @@ function refuseRivals(chosen: readonly RoleGroup[], all: readonly RoleGroup[]): 
       if (chosen.includes(other)) return isClearer || (one.starRocksLikelihood === 'common' && one.role === 'leader');
       // A `scale_` group causes no conflict: StarRocks' own playbooks list machines that are yet to be added in
       // `scale_fe` and `scale_be`.
-      return isClearer && isWholeCluster(other.clusterWords, all) && !other.clusterWords.endsWith('scale_');
+      return isClearer && isWholeCluster(other.clusterNamePart, all) && !other.clusterNamePart.endsWith('scale_');
     });
     const [rival] = clearer;
     const parts = one.role === 'leader' ? chosen.filter(({ role }) => role === 'follower') : [];

@@ -12,7 +12,7 @@ interface EnvFile {
   readonly file: string;
   readonly values: Readonly<Record<string, string>>;
   /** The line number of each value, from 1. */
-  readonly lineNumbers: Readonly<Record<string, number>>;
+  readonly lineNumbersByKey: Readonly<Record<string, number>>;
   /** Numbers of the lines that are not KEY=value, or whose key a later line sets again. */
   readonly ignoredLineNumbers: readonly number[];
 }
@@ -64,7 +64,7 @@ export function parseEnvFile(file: string, text: string): EnvFile {
       lineNumbers[key] = index + 1;
     } else if (!/^\s*(#|$)/.test(line)) ignoredLineNumbers.push(index + 1);
   }
-  return { file, values: { ...values }, lineNumbers: { ...lineNumbers }, ignoredLineNumbers };
+  return { file, values: { ...values }, lineNumbersByKey: { ...lineNumbers }, ignoredLineNumbers };
 }
 
 /** The value that a file gives to a key. */
@@ -135,10 +135,10 @@ function userAddedEnvVariables(files: readonly EnvFile[], used: ReadonlySet<stri
  * @returns one sentence or none
  */
 function describeUnimportedLines(
-  { file, lineNumbers, ignoredLineNumbers }: EnvFile,
+  { file, lineNumbersByKey, ignoredLineNumbers }: EnvFile,
   used: ReadonlySet<string>,
 ): string[] {
-  const keys = Object.entries(lineNumbers);
+  const keys = Object.entries(lineNumbersByKey);
   if (keys.length === 0 && ignoredLineNumbers.length === 0) return [`${file} has no settings, so the defaults apply.`];
   const others = keys.filter(([key]) => !used.has(key)).map(([key, line]): [number, string] => [line, key]);
   const all = [
@@ -206,7 +206,7 @@ export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string |
     const way =
       'Import the running cluster with --from ADDRESS, or paste these lines below `fe_conf` or `be_conf` in cluster.yaml.';
     return {
-      text: null,
+      clusterYaml: null,
       problems: [`${conf.appEnv.file} is a conf file of StarRocks, which names no machines. ${way}`],
     };
   }
@@ -223,7 +223,7 @@ export function importEnvFiles(hosts: readonly HostEnvFiles[], version: string |
     entry: { address: addresses[index], ...entryOf(machine, problems) },
     origins: originsOf(machine),
   }));
-  if (master === undefined || problems.length > 0) return { text: null, problems: [...new Set(problems)] };
+  if (master === undefined || problems.length > 0) return { clusterYaml: null, problems: [...new Set(problems)] };
   return writeClusterYaml({
     headerComment: title(version),
     name,
@@ -302,7 +302,7 @@ function addressesOf(machines: readonly Machine[], master: string | undefined, p
     );
     const written = appEnv.values['LOCAL_HOST'];
     if (written === '')
-      problems.push(`LOCAL_HOST has no value in ${appEnv.file}, line ${appEnv.lineNumbers['LOCAL_HOST']}.`);
+      problems.push(`LOCAL_HOST has no value in ${appEnv.file}, line ${appEnv.lineNumbersByKey['LOCAL_HOST']}.`);
     if (written === undefined) {
       const unread =
         appEnv.ignoredLineNumbers.length === 0 ? '' : ` Not KEY=value: line ${appEnv.ignoredLineNumbers.join(', ')}.`;

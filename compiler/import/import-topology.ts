@@ -41,7 +41,7 @@ export function importTopology(text: string, version: string | null, out = 'clus
     const found = describeCluster(read instanceof AnsibleInventory ? serversOfInventory(read) : read, ledger);
     return writeClusterYaml({ ...found, headerComment: TITLE, version, notes: ledger.sentences() });
   } catch (error) {
-    if (error instanceof ImportError) return { text: null, problems: [error.message] };
+    if (error instanceof ImportError) return { clusterYaml: null, problems: [error.message] };
     throw error;
   }
 }
@@ -107,7 +107,9 @@ function describeCluster(
     ledger.note('The file names no BE. If the data is on object storage, describe it under `shared_data`.');
   const hosts = machines.map(([address, all]) => ({
     entry: { address, ...new HostEntryBuilder(all, ledger).keys() },
-    origins: Object.fromEntries(all.toReversed().map(({ role, origin }) => [nodeKindOfRole(role), origin])),
+    origins: Object.fromEntries(
+      all.toReversed().map(({ role, sourceSection }) => [nodeKindOfRole(role), sourceSection]),
+    ),
   }));
   const ports = fePortNames.map(name => {
     // Use the founding FE's port for all FEs, even if it is the default. A different port of another FE is not
@@ -164,7 +166,7 @@ function serversOfTopology(root: PlainMapping, ledger: ImportedKeyTracker): Impo
       const address = parseIpAddress(host) ?? host;
       const settings = [...ledger.enter({ section: part, machine: address }, keys), ...shared];
       const role = kind === 'fe' ? ledger.take(settings, ['role'], feRoleFromWord) : undefined;
-      return { role: role ?? kind, address, origin: part, settings };
+      return { role: role ?? kind, address, sourceSection: part, settings };
     }),
   );
 }

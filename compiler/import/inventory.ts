@@ -8,9 +8,9 @@ export interface InventoryGroup {
   readonly parents: Set<InventoryGroup>;
   readonly children: Set<InventoryGroup>;
   /** The group's own machines, without those of its children. */
-  readonly machines: Set<string>;
+  readonly ownMachineNames: Set<string>;
   /** The parent groups under which a YAML inventory lists machines of this group. */
-  readonly listedBelow: Set<string>;
+  readonly listingParentNames: Set<string>;
   /** Ordered by precedence, the highest first. */
   readonly variables: ImportedFileSetting[];
   /** The group's `ansible_group_priority`. Among groups of equal depth, the variables of the higher priority win. */
@@ -25,8 +25,8 @@ export interface InventoryMachine {
 
 /** The groups and machines of an inventory. As in Ansible, all mentions of one name are merged. */
 export class AnsibleInventory {
-  readonly groups = new Map<string, InventoryGroup>();
-  readonly machines = new Map<string, InventoryMachine>();
+  readonly groupsByName = new Map<string, InventoryGroup>();
+  readonly machinesByName = new Map<string, InventoryMachine>();
   readonly keyTracker: ImportedKeyTracker;
 
   constructor(ledger: ImportedKeyTracker) {
@@ -34,16 +34,16 @@ export class AnsibleInventory {
   }
 
   group(name: string): InventoryGroup {
-    const group = this.groups.get(name) ?? {
+    const group = this.groupsByName.get(name) ?? {
       name,
       parents: new Set(),
       children: new Set(),
-      machines: new Set(),
-      listedBelow: new Set(),
+      ownMachineNames: new Set(),
+      listingParentNames: new Set(),
       variables: [],
       priority: 1,
     };
-    this.groups.set(name, group);
+    this.groupsByName.set(name, group);
     return group;
   }
 
@@ -67,19 +67,20 @@ export class AnsibleInventory {
       const name = /^\[(.*:.*:.*)\]$/.exec(host)?.[1] ?? host;
       if (/[[\]]/.test(name)) throw new ImportError(`${pattern} is no range of Ansible. Write it as in db[1:3].`);
       const place = { section: 'the machines', machine: name };
-      const machine = this.machines.get(name) ?? { groups: new Set(), variables: [] };
+      const machine = this.machinesByName.get(name) ?? { groups: new Set(), variables: [] };
       if (port !== undefined) {
         // Ansible reads the port in `name:port` only at the first mention of a machine.
-        if (!this.machines.has(name)) machine.variables.push(...this.keyTracker.enter(place, { ansible_port: port }));
-        else if (!machine.variables.some(({ name, text }) => name === 'ansible_port' && text === port))
+        if (!this.machinesByName.has(name))
+          machine.variables.push(...this.keyTracker.enter(place, { ansible_port: port }));
+        else if (!machine.variables.some(({ name, valueText }) => name === 'ansible_port' && valueText === port))
           throw new ImportError(
             `Ansible ignores the port in ${written}, because ${name} stands above without it. Write \`ansible_port\`.`,
           );
       }
-      this.machines.set(name, machine);
+      this.machinesByName.set(name, machine);
       machine.variables.unshift(...this.keyTracker.enter(place, variables));
       machine.groups.add(group);
-      group.machines.add(name);
+      group.ownMachineNames.add(name);
     }
   }
 
@@ -112,7 +113,7 @@ export const withDescendantGroups = (groups: Iterable<InventoryGroup>): Inventor
 
 /** Returns the machines of the groups and of their children. */
 export const machinesOfGroups = (groups: Iterable<InventoryGroup>): Set<string> =>
-  new Set(withDescendantGroups(groups).flatMap(({ machines }) => [...machines]));
+  new Set(withDescendantGroups(groups).flatMap(({ ownMachineNames }) => [...ownMachineNames]));
 
 /**
  * Returns a group's depth: the length of its longest chain of parents up to the group `all`. The search stops at the
@@ -201,7 +202,7 @@ export function readIniInventory(text: string, ledger: ImportedKeyTracker): Ansi
       else inventory.addChild(group, inventory.group(first));
     }
   }
-  for (const { name, parents } of inventory.groups.values()) {
+  for (const { name, parents } of inventory.groupsByName.values()) {
     const [parent] = parents;
     if (parent !== undefined && !declared.has(name))
       throw new ImportError(`[${parent.name}:children] names the group ${name}, which the file does not have.`);
@@ -268,7 +269,7 @@ export function readYamlInventory(root: PlainMapping, ledger: ImportedKeyTracker
             pattern,
             isPlainMapping(own) || own === '' ? asPlainMapping(own) : { 'its value': own },
           );
-          if (above !== 'all') group.listedBelow.add(above);
+          if (above !== 'all') group.listingParentNames.add(above);
         }
       } else if (key === 'children')
         for (const [child, keys] of members(below)) inventory.addChild(group, add(child, keys, name));

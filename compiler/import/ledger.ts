@@ -10,9 +10,9 @@ export interface ImportedFileSetting {
   /** True for a line of fe.conf or be.conf. */
   readonly isConfLine: boolean;
   /** The value as text; null if it is a list or a mapping. */
-  readonly text: string | null;
+  readonly valueText: string | null;
   /** The entries of the value, if it is a list of strings. */
-  readonly items?: readonly string[];
+  readonly listItems?: readonly string[];
 }
 
 type Place = Pick<ImportedFileSetting, 'section' | 'machine'>;
@@ -33,7 +33,7 @@ export class ImportedKeyTracker {
     const given = (name: string, value: unknown, isConfLine: boolean): ImportedFileSetting => {
       const isList = Array.isArray(value) && value.every(item => typeof item === 'string');
       const text = typeof value === 'string' ? value.trim() : null;
-      const one = { ...place, name, isConfLine, text, ...(isList && { items: value }) };
+      const one = { ...place, name, isConfLine, valueText: text, ...(isList && { listItems: value }) };
       this.unused.add(one);
       return one;
     };
@@ -53,7 +53,7 @@ export class ImportedKeyTracker {
     names: readonly string[],
     read: (text: string) => T | undefined,
   ): T | undefined {
-    return this.first(from, names, ({ text }) => (text === null ? undefined : read(text)));
+    return this.first(from, names, ({ valueText }) => (valueText === null ? undefined : read(valueText)));
   }
 
   /** Like `take`, for a setting that may also be a list. The entries are joined with `;`, as StarRocks writes them. */
@@ -62,8 +62,8 @@ export class ImportedKeyTracker {
     names: readonly string[],
     read: (text: string) => T | undefined,
   ): T | undefined {
-    return this.first(from, names, ({ text, items }) => {
-      const all = text ?? items?.join(';');
+    return this.first(from, names, ({ valueText, listItems }) => {
+      const all = valueText ?? listItems?.join(';');
       return all === undefined ? undefined : read(all);
     });
   }

@@ -11,7 +11,7 @@ export interface ImportedServer {
   readonly role: ImportedRole;
   readonly address: string;
   /** The part of the file that gives it this role: `fe_servers`, `group be`. */
-  readonly origin: string;
+  readonly sourceSection: string;
   /** The server's own settings, followed by those that it shares with other servers. */
   readonly settings: readonly ImportedFileSetting[];
 }

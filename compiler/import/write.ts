@@ -42,16 +42,16 @@ export interface ImportedCluster {
 
 export interface ImportSuccess {
   /** A cluster.yaml that compiles. */
-  readonly text: string;
+  readonly clusterYaml: string;
   /** For each machine: the nodes that the compiler finds for it in the text, and where they came from. */
-  readonly machines: readonly { readonly address: string; readonly nodes: string }[];
+  readonly machines: readonly { readonly address: string; readonly nodesDescription: string }[];
   /** Sentences about what the user must check or add. The text repeats them in its header. */
   readonly notes: readonly string[];
   readonly problems?: never;
 }
 
 export interface ImportFailure {
-  readonly text: null;
+  readonly clusterYaml: null;
   /** Why the import failed, in at least one sentence. */
   readonly problems: readonly string[];
   /** The text that does not compile, if the import got as far as writing one. */
@@ -75,10 +75,10 @@ function writeUntilItCompiles(found: ImportedCluster, entries: readonly PlainMap
   const replication = replicationOf(found, entries);
   const notes = [...new Set([...found.notes, ...replication.notes, ...secretNotes(entries)])];
   const text = header(found.headerComment, notes) + body(found, entries, replication.replicas);
-  const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
+  const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previousClusterJson: undefined });
   // Normalize the values, which are still spelt as they were on the machines.
   if (cluster !== null)
-    return { text: formatClusterYamlWithoutVerifying(text), machines: machinesOf(cluster, found), notes };
+    return { clusterYaml: formatClusterYamlWithoutVerifying(text), machines: machinesOf(cluster, found), notes };
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
   const lines = optionalLines(text);
   const lasting = errors.filter(({ line }) => !lines.has(line));
@@ -88,20 +88,22 @@ function writeUntilItCompiles(found: ImportedCluster, entries: readonly PlainMap
   for (const { line, message } of errors) {
     const refused = lines.get(line);
     const all = rest.map(entry => extractSettingLines(entry, one => isSameLine(one, refused)));
-    const hosts = all.filter(({ taken }) => taken.length > 0).map(one => String(one.rest['address']));
+    const hosts = all
+      .filter(({ extractedLines }) => extractedLines.length > 0)
+      .map(one => String(one.remainingEntry['address']));
     if (hosts.length > 0)
-      leftOut.push(`Not imported: ${refused?.key}.${refused?.name} of ${abbreviateList(hosts, 3)}. ${message}`);
-    rest = all.map(one => one.rest);
+      leftOut.push(`Not imported: ${refused?.parentKey}.${refused?.name} of ${abbreviateList(hosts, 3)}. ${message}`);
+    rest = all.map(one => one.remainingEntry);
   }
   if (leftOut.length === 0) return importFailure(errors, text);
   return writeUntilItCompiles({ ...found, notes: [...found.notes, ...leftOut] }, rest);
 }
 
 const isSameLine = (one: SettingLine, other: SettingLine | undefined): boolean =>
-  one.key === other?.key && one.name === other.name && one.value === other.value;
+  one.parentKey === other?.parentKey && one.name === other.name && one.value === other.value;
 
 const importFailure = (errors: readonly Diagnostic[], uncompilableText: string): ImportFailure => ({
-  text: null,
+  clusterYaml: null,
   problems: errors.map(
     ({ line, message, hint }) =>
       `At \`${uncompilableText.split('\n')[line - 1]?.trim()}\` in the draft: ${message} ${hint}`,
@@ -124,7 +126,7 @@ function linesIn(document: Document): { readonly line: SettingLine; readonly sca
     Pair(_, { key, value: scalar }, path) {
       const above = path.at(-2);
       if (isPair(above) && isScalar(scalar))
-        found.push({ line: { key: String(above.key), name: String(key), value: scalar.value }, scalar });
+        found.push({ line: { parentKey: String(above.key), name: String(key), value: scalar.value }, scalar });
     },
   });
   return found;
@@ -167,7 +169,7 @@ const NOT_ASCII = /[^\0-~]/g;
 function yamlOf(file: PlainMapping): string {
   const document = new Document(file, { aliasDuplicateObjects: false });
   for (const { line, scalar } of linesIn(document))
-    if (line.key.endsWith('_env') && String(line.value).search(NOT_ASCII) >= 0) scalar.type = 'QUOTE_DOUBLE';
+    if (line.parentKey.endsWith('_env') && String(line.value).search(NOT_ASCII) >= 0) scalar.type = 'QUOTE_DOUBLE';
   const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return document
     .toString({ lineWidth: 0, doubleQuotedAsJSON: true })
@@ -202,7 +204,7 @@ const machinesOf = ({ hosts, master_host }: Cluster, found: ImportedCluster): Im
       ...(bes === 0 ? [] : [`${bes === 1 ? 'BE' : `${bes} BEs`} (${origins.be})`]),
       ...(bes === be.length ? [] : [`CN (${origins.cn})`]),
     ];
-    return { address, nodes: nodes.join(', ') };
+    return { address, nodesDescription: nodes.join(', ') };
   });
 
 /** Keys whose entries in a host are merged with the entries in `defaults`, instead of replacing them all. */
@@ -293,7 +295,7 @@ const withoutSharedLines = (lines: PlainMapping, shared: PlainMapping): PlainMap
 
 /** One `name: value` entry under a key such as `fe_conf`, in a host or in one of its BE instances. */
 interface SettingLine {
-  readonly key: string;
+  readonly parentKey: string;
   readonly name: string;
   readonly value: unknown;
 }
@@ -304,14 +306,14 @@ const KEYS_WITH_LINES = /^((fe|be)_(conf|env|secrets)|folders|ulimits)$/;
  * Whether an import may drop a setting that does not compile. It may if the cluster keeps its machines, its data and
  * its kind of storage without the setting.
  */
-const isOptionalSetting = ({ key, name }: SettingLine): boolean =>
-  KEYS_WITH_LINES.test(key) && (key === 'folders' ? name.endsWith('_log') : name !== 'run_mode');
+const isOptionalSetting = ({ parentKey, name }: SettingLine): boolean =>
+  KEYS_WITH_LINES.test(parentKey) && (parentKey === 'folders' ? name.endsWith('_log') : name !== 'run_mode');
 
 /** Removes the settings that match `isTaken` from a host's entry and its BE instances, and returns both parts. */
 function extractSettingLines(
   entry: PlainMapping,
   isTaken: (line: SettingLine) => boolean,
-): { rest: PlainMapping; taken: SettingLine[] } {
+): { remainingEntry: PlainMapping; extractedLines: SettingLine[] } {
   const taken: SettingLine[] = [];
   const restOf = (keys: PlainMapping): PlainMapping =>
     withoutEmptyValues(Object.fromEntries(Object.entries(keys).map(([key, value]) => [key, restBelow(key, value)])));
@@ -322,11 +324,11 @@ function extractSettingLines(
     // An emptied `cn` becomes `true`, so that the compute node is not lost.
     if (key === 'cn') return orTrue(restOf(below));
     if (!KEYS_WITH_LINES.test(key)) return below;
-    const lines = Object.entries(below).map(([name, value]) => ({ key, name, value }));
+    const lines = Object.entries(below).map(([name, value]) => ({ parentKey: key, name, value }));
     taken.push(...lines.filter(isTaken));
     return Object.fromEntries(lines.filter(line => !isTaken(line)).map(({ name, value }) => [name, value]));
   };
-  return { rest: restOf(entry), taken };
+  return { remainingEntry: restOf(entry), extractedLines: taken };
 }
 
 const orTrue = (keys: PlainMapping): PlainMapping | true => Object.keys(keys).length === 0 || keys;
@@ -336,13 +338,17 @@ const orTrue = (keys: PlainMapping): PlainMapping | true => Object.keys(keys).le
  * value, because cluster.yaml is committed to git.
  */
 function withSecretsAsVariables(entry: PlainMapping): PlainMapping {
-  const { rest, taken } = extractSettingLines(
+  const { remainingEntry, extractedLines } = extractSettingLines(
     entry,
-    ({ key, name, value }) => /_(conf|env)$/.test(key) && holdsSecret(name, String(value)),
+    ({ parentKey, name, value }) => /_(conf|env)$/.test(parentKey) && holdsSecret(name, String(value)),
   );
   const variables = (kind: string): PlainMapping =>
-    Object.fromEntries(taken.filter(({ key }) => key.startsWith(kind)).map(({ name }) => [name, suggestEnvName(name)]));
-  return withoutEmptyValues({ ...rest, fe_secrets: variables('fe'), be_secrets: variables('be') });
+    Object.fromEntries(
+      extractedLines
+        .filter(({ parentKey }) => parentKey.startsWith(kind))
+        .map(({ name }) => [name, suggestEnvName(name)]),
+    );
+  return withoutEmptyValues({ ...remainingEntry, fe_secrets: variables('fe'), be_secrets: variables('be') });
 }
 
 /** Returns notes that tell the user which environment variables to set for the secrets of the FEs and of the BEs. */

@@ -88,7 +88,7 @@ export function healthAlertRules({ name: cluster, hosts, accept_warnings }: Aler
     const own = check.subject === 'fe' || check.subject === 'be' ? confs[check.subject] : [];
     const rule = check.alert({
       metricSelector: (metric, labels = {}, matchers = []) => seriesSelector(metric, { cluster, ...labels }, matchers),
-      setting: name =>
+      lowestSettingValue: name =>
         Math.min(...new Set((own.length === 0 ? [NO_CONF] : own).map(conf => healthSettingValue(name, conf[name])))),
     });
     return [{ ...rule, advice: check.wayOut }];

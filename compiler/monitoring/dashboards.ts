@@ -37,7 +37,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
     link: { title: 'Nodes', uid: uids.nodes },
     rows: [
       {
-        height: 5,
+        heightGridUnits: 5,
         panels: [
           statPanel({
             title: 'Is it well?',
@@ -46,7 +46,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
             query: {
               expr: `max by (cluster) (2 * ${firing({ severity: 'critical' })} or ${firing()}) or 0 * ${of(RULES_LOADED_METRIC)}`,
             },
-            words: {
+            labelsByValue: {
               0: { text: 'Yes', color: 'green' },
               1: { text: 'Nearly', color: 'yellow' },
               2: { text: 'No', color: 'red' },
@@ -60,25 +60,25 @@ export function overviewDashboard({ name, backup }: Cluster): string {
               legend: '{{host}}',
             },
             show: 'name',
-            words: { 0: { text: 'none seen', color: 'red' } },
+            labelsByValue: { 0: { text: 'none seen', color: 'red' } },
           }),
           statPanel({
             title: 'FEs down',
             description: 'FEs that do not answer Prometheus.',
             query: { expr: down({ service: 'starrocks-fe' }) },
-            steps: { red: 1 },
+            thresholds: { red: 1 },
           }),
           statPanel({
             title: 'BEs down',
             description: 'BEs that do not answer Prometheus.',
             query: { expr: down({ role: 'be' }) },
-            steps: { red: 1 },
+            thresholds: { red: 1 },
           }),
           statPanel({
             title: 'Fullest disk',
             description: 'StarRocks loads nothing more into a disk that is 95 % full.',
             query: { expr: `max(${diskUsed})` },
-            steps: { yellow: 0.9, red: 0.95 },
+            thresholds: { yellow: 0.9, red: 0.95 },
             unit: 'percentunit',
           }),
           statPanel({
@@ -90,8 +90,8 @@ export function overviewDashboard({ name, backup }: Cluster): string {
               // it would look healthy.
               expr: `(${repairs} > 0 or ${repairs} unless on (cluster) ${of('up', { role: 'be' })} == 0) and on (cluster) ${leader}`,
             },
-            steps: { yellow: 1 },
-            none: { text: 'not reported', color: 'gray' },
+            thresholds: { yellow: 1 },
+            noDataLabel: { text: 'not reported', color: 'gray' },
           }),
           ...(backup === null
             ? []
@@ -100,28 +100,28 @@ export function overviewDashboard({ name, backup }: Cluster): string {
                   title: 'Last backup',
                   description: `How old it is. cluster.yaml wants one every ${backup.every}.`,
                   query: { expr: `time() - ${of(BACKUP_TIME_METRICS.last)}` },
-                  steps: { yellow: backupOverdueSeconds(backup.every) },
+                  thresholds: { yellow: backupOverdueSeconds(backup.every) },
                   unit: 's',
-                  none: { text: 'none seen', color: 'yellow' },
+                  noDataLabel: { text: 'none seen', color: 'yellow' },
                 }),
               ]),
         ],
       },
       {
-        height: 8,
+        heightGridUnits: 8,
         panels: [
           labelTablePanel({
             title: 'What is wrong',
             description: 'Alerts that fire now. What to do next is in the description of each alert, in Prometheus.',
             query: { expr: wrong },
             columns: {
-              severity: { title: 'Severity', width: 80, colors: { critical: 'red', warning: 'yellow' } },
+              severity: { title: 'Severity', widthPixels: 80, colorsByValue: { critical: 'red', warning: 'yellow' } },
               alertname: { title: 'Alert' },
-              host: { title: 'Host', width: 130 },
-              service: { title: 'Service', width: 110 },
+              host: { title: 'Host', widthPixels: 130 },
+              service: { title: 'Service', widthPixels: 110 },
             },
             sortedBy: 'Severity',
-            none: 'No alert fires.',
+            noDataText: 'No alert fires.',
           }),
           upDownTimelinePanel({
             title: 'Nodes that were down',
@@ -135,7 +135,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
         ],
       },
       {
-        height: 8,
+        heightGridUnits: 8,
         panels: [
           timeSeriesPanel({
             title: 'Queries',
@@ -158,7 +158,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
         ],
       },
       {
-        height: 8,
+        heightGridUnits: 8,
         panels: [
           timeSeriesPanel({
             title: 'Loads',
@@ -168,7 +168,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
               { expr: `sum(rate(${of('starrocks_fe_txn_failed')}[$__rate_interval]))`, legend: 'failed' },
             ],
             unit: 'ops',
-            colors: { loaded: 'green', failed: 'red' },
+            colorsBySeries: { loaded: 'green', failed: 'red' },
           }),
           timeSeriesPanel({
             title: 'Fullest disks',
@@ -192,7 +192,7 @@ export function overviewDashboard({ name, backup }: Cluster): string {
               },
             ],
             unit: 'none',
-            colors: { RUNNING: 'green', NEED_SCHEDULE: 'blue', UNSTABLE: 'yellow', PAUSED: 'red' },
+            colorsBySeries: { RUNNING: 'green', NEED_SCHEDULE: 'blue', UNSTABLE: 'yellow', PAUSED: 'red' },
           }),
         ],
       },
@@ -217,10 +217,10 @@ export function nodesDashboard({ name }: Cluster): string {
     title: `StarRocks ${name}: nodes`,
 
     link: { title: 'Is it well?', uid: uids.overview },
-    dropDown: { name: 'host', label: 'Host', values: `label_values(${all('up')}, host)` },
+    dropDown: { name: 'host', label: 'Host', valuesQuery: `label_values(${all('up')}, host)` },
     rows: [
       {
-        height: 8,
+        heightGridUnits: 8,
         panels: [
           timeSeriesPanel({
             title: 'FE: heap',
@@ -254,7 +254,7 @@ export function nodesDashboard({ name }: Cluster): string {
         ],
       },
       {
-        height: 8,
+        heightGridUnits: 8,
         panels: [
           timeSeriesPanel({
             title: 'BE: CPU of the machine',
@@ -279,7 +279,7 @@ export function nodesDashboard({ name }: Cluster): string {
         ],
       },
       {
-        height: 8,
+        heightGridUnits: 8,
         panels: [
           timeSeriesPanel({
             title: 'BE: busiest disk',
@@ -299,7 +299,7 @@ export function nodesDashboard({ name }: Cluster): string {
         ],
       },
       {
-        height: 8,
+        heightGridUnits: 8,
         panels: [
           timeSeriesPanel({
             title: 'BE: data loaded',

@@ -58,17 +58,26 @@ const thresholds = ({ yellow, red }: ColorThresholds): object => ({
 export function statPanel(
   of: PanelTexts & {
     readonly query: PanelQuery;
-    readonly steps?: ColorThresholds;
+    readonly thresholds?: ColorThresholds;
     readonly unit?: string;
     readonly show?: 'value' | 'name';
-    readonly none?: ValueLabel;
-    readonly words?: Readonly<Record<number, ValueLabel>>;
+    readonly noDataLabel?: ValueLabel;
+    readonly labelsByValue?: Readonly<Record<number, ValueLabel>>;
   },
 ): Panel {
-  const { title, description, query, steps = {}, unit = 'none', show = 'value', none = UNKNOWN, words = {} } = of;
+  const {
+    title,
+    description,
+    query,
+    thresholds: steps = {},
+    unit = 'none',
+    show = 'value',
+    noDataLabel = UNKNOWN,
+    labelsByValue = {},
+  } = of;
   const mappings = [
-    { type: 'special', options: { match: 'null+nan', result: none } },
-    { type: 'value', options: words },
+    { type: 'special', options: { match: 'null+nan', result: noDataLabel } },
+    { type: 'value', options: labelsByValue },
   ];
   return {
     type: 'stat',
@@ -118,7 +127,7 @@ export const timeSeriesPanel = (
     readonly queries: readonly PanelQuery[];
     readonly unit: string;
     readonly max?: number;
-    readonly colors?: Readonly<Record<string, Color>>;
+    readonly colorsBySeries?: Readonly<Record<string, Color>>;
     readonly legend?: keyof typeof LEGENDS;
   },
 ): Panel => ({
@@ -137,7 +146,7 @@ export const timeSeriesPanel = (
       ...(of.max === undefined ? {} : { max: of.max }),
       custom: { lineWidth: 1, showPoints: 'never' },
     },
-    overrides: Object.entries(of.colors ?? {}).map(([name, fixedColor]) =>
+    overrides: Object.entries(of.colorsBySeries ?? {}).map(([name, fixedColor]) =>
       override(name, { color: { mode: 'fixed', fixedColor } }),
     ),
   },
@@ -155,9 +164,9 @@ const override = (name: string, properties: Readonly<Record<string, unknown>>): 
 interface Column {
   readonly title: string;
   /** The column's width in pixels. Columns without a width share the remaining space. */
-  readonly width?: number;
+  readonly widthPixels?: number;
   /** The background colour of a cell, by its value. */
-  readonly colors?: Readonly<Record<string, Color>>;
+  readonly colorsByValue?: Readonly<Record<string, Color>>;
 }
 
 /**
@@ -170,7 +179,7 @@ export const labelTablePanel = (
     readonly query: PanelQuery;
     readonly columns: Readonly<Record<string, Column>>;
     readonly sortedBy: string;
-    readonly none: string;
+    readonly noDataText: string;
   },
 ): Panel => ({
   type: 'table',
@@ -179,7 +188,7 @@ export const labelTablePanel = (
   queries: [of.query],
   instant: true,
   options: { frameIndex: 0, showHeader: true, sortBy: [{ displayName: of.sortedBy, desc: false }] },
-  fieldConfig: { defaults: { noValue: of.none }, overrides: Object.values(of.columns).map(columnOverride) },
+  fieldConfig: { defaults: { noValue: of.noDataText }, overrides: Object.values(of.columns).map(columnOverride) },
   transformations: [
     { id: 'filterFieldsByName', options: { include: { names: Object.keys(of.columns) } } },
     {
@@ -193,13 +202,13 @@ export const labelTablePanel = (
 });
 
 /** Styles a column. It resets `noValue`, or empty cells would show the text that is meant for an empty table. */
-function columnOverride({ title, width, colors = {} }: Column): object {
-  const options = Object.fromEntries(Object.entries(colors).map(([value, color]) => [value, { color }]));
+function columnOverride({ title, widthPixels, colorsByValue = {} }: Column): object {
+  const options = Object.fromEntries(Object.entries(colorsByValue).map(([value, color]) => [value, { color }]));
   return override(title, {
     noValue: '',
     mappings: [{ type: 'value', options }],
-    ...(width === undefined ? {} : { 'custom.width': width }),
-    ...(Object.keys(colors).length === 0 ? {} : { 'custom.cellOptions': { type: 'color-background' } }),
+    ...(widthPixels === undefined ? {} : { 'custom.width': widthPixels }),
+    ...(Object.keys(colorsByValue).length === 0 ? {} : { 'custom.cellOptions': { type: 'color-background' } }),
   });
 }
 
@@ -230,7 +239,7 @@ export const upDownTimelinePanel = (of: PanelTexts & { readonly query: PanelQuer
 
 export interface DashboardRow {
   /** The row's height, in Grafana's grid units of 30 pixels. */
-  readonly height: number;
+  readonly heightGridUnits: number;
   /** The row's panels, which are shown side by side with equal widths. */
   readonly panels: readonly Panel[];
 }
@@ -242,7 +251,7 @@ interface Dashboard {
 
   readonly rows: readonly DashboardRow[];
   /** A drop-down at the top of the dashboard that filters by the values of a label. */
-  readonly dropDown?: { readonly name: string; readonly label: string; readonly values: string };
+  readonly dropDown?: { readonly name: string; readonly label: string; readonly valuesQuery: string };
   readonly link: { readonly title: string; readonly uid: string };
 }
 
@@ -273,13 +282,13 @@ export function renderDashboard({ uid, title, rows, dropDown, link }: Dashboard)
 
 const SOURCE_CHOICE = { type: 'datasource', name: 'source', label: 'Prometheus', query: 'prometheus' };
 
-const labelChoice = ({ name, label, values }: NonNullable<Dashboard['dropDown']>): object => ({
+const labelChoice = ({ name, label, valuesQuery }: NonNullable<Dashboard['dropDown']>): object => ({
   type: 'query',
   name,
   label,
   datasource: SOURCE,
-  query: values,
-  definition: values,
+  query: valuesQuery,
+  definition: valuesQuery,
   refresh: 2,
   sort: 1,
   multi: true,
@@ -304,11 +313,11 @@ const linkTo = ({ title, uid }: Dashboard['link']): object => ({
 function layOutPanels(rows: readonly DashboardRow[]): object[] {
   const panels: object[] = [];
   let y = 0;
-  for (const { height, panels: inRow } of rows) {
+  for (const { heightGridUnits, panels: inRow } of rows) {
     const w = Math.floor(COLUMNS / inRow.length);
     for (const [index, panel] of inRow.entries())
-      panels.push(panelJson(panel, panels.length + 1, { x: index * w, y, w, h: height }));
-    y += height;
+      panels.push(panelJson(panel, panels.length + 1, { x: index * w, y, w, h: heightGridUnits }));
+    y += heightGridUnits;
   }
   return panels;
 }

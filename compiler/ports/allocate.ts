@@ -52,9 +52,9 @@ export interface AllocatedPorts {
 interface PortClaim {
   readonly port: number;
   /** The name of the port's setting in the conf file, such as `be_port`. */
-  readonly name: string;
+  readonly settingName: string;
   /** The service that uses the port, as messages name it: `the FE` or `BE 1`. */
-  readonly owner: string;
+  readonly serviceLabel: string;
   readonly origin: 'written' | 'allocated' | 'default';
   readonly at: Span;
 }
@@ -74,15 +74,17 @@ export function allocatePorts(request: PortRequest, previous: PreviousPorts): Al
   return { fe: recordOf(fe, fePortNames), be, findings: distinct(findings) };
 }
 
-type FePortClaim = Omit<PortClaim, 'at'> & { readonly name: FePortName; readonly at: Span | null };
+type FePortClaim = Omit<PortClaim, 'at'> & { readonly settingName: FePortName; readonly at: Span | null };
 
 function portsOfFes(request: PortRequest, previous: PreviousPorts): FePortClaim[] {
   return fePortNames.map(name => {
     const written = request.fe[name];
-    if (written !== undefined) return { port: written.value, name, owner: 'the FE', origin: 'written', at: written.at };
+    if (written !== undefined)
+      return { port: written.value, settingName: name, serviceLabel: 'the FE', origin: 'written', at: written.at };
     const before = previous.fe[name];
-    if (before !== undefined) return { port: before, name, owner: 'the FE', origin: 'allocated', at: null };
-    return { port: defaultPort(name), name, owner: 'the FE', origin: 'default', at: null };
+    if (before !== undefined)
+      return { port: before, settingName: name, serviceLabel: 'the FE', origin: 'allocated', at: null };
+    return { port: defaultPort(name), settingName: name, serviceLabel: 'the FE', origin: 'default', at: null };
   });
 }
 
@@ -127,9 +129,15 @@ function allocateHost(
   return host.be.map((instance, position) => {
     const claims: PortClaim[] = [...(fixed[position] ?? [])];
     const moved: PortClaim[] = [];
-    for (const name of bePortNames.filter(wanted => !claims.some(({ name: given }) => given === wanted))) {
+    for (const name of bePortNames.filter(wanted => !claims.some(({ settingName: given }) => given === wanted))) {
       const port = nextFree(defaultPort(name), taken, avoided);
-      const given: PortClaim = { port, name, owner: beDisplayName(instance.index), origin: 'default', at: instance.at };
+      const given: PortClaim = {
+        port,
+        settingName: name,
+        serviceLabel: beDisplayName(instance.index),
+        origin: 'default',
+        at: instance.at,
+      };
       taken.set(port, given);
       claims.push(given);
       if (port !== defaultPort(name)) moved.push(given);
@@ -140,20 +148,29 @@ function allocateHost(
 }
 
 /** Whether the claim is one of the FE's standard ports. `collisionsOfFes` reports collisions among those. */
-const isStandardFePort = ({ owner, name }: PortClaim): boolean =>
-  owner === 'the FE' && fePortNames.some(port => port === name);
+const isStandardFePort = ({ serviceLabel, settingName }: PortClaim): boolean =>
+  serviceLabel === 'the FE' && fePortNames.some(port => port === settingName);
 
 const confClaims = (ports: InstanceRequest['conf_ports'], owner: string): PortClaim[] =>
-  Object.entries(ports).map(([name, { value, at }]) => ({ port: value, name, owner, origin: 'written', at }));
+  Object.entries(ports).map(([name, { value, at }]) => ({
+    port: value,
+    settingName: name,
+    serviceLabel: owner,
+    origin: 'written',
+    at,
+  }));
 
 function fixedPorts(address: string, instance: InstanceRequest, previous: PreviousPorts): PortClaim[] {
-  const before = previous.be.get(beInstanceKey(address, instance.index)) ?? {};
+  const before = previous.beByInstanceKey.get(beInstanceKey(address, instance.index)) ?? {};
   return bePortNames.flatMap((name): PortClaim[] => {
     const written = instance.ports[name];
     const owner = beDisplayName(instance.index);
-    if (written !== undefined) return [{ port: written.value, name, owner, origin: 'written', at: written.at }];
+    if (written !== undefined)
+      return [{ port: written.value, settingName: name, serviceLabel: owner, origin: 'written', at: written.at }];
     const allocated = before[name];
-    return allocated === undefined ? [] : [{ port: allocated, name, owner, origin: 'allocated', at: instance.at }];
+    return allocated === undefined
+      ? []
+      : [{ port: allocated, settingName: name, serviceLabel: owner, origin: 'allocated', at: instance.at }];
   });
 }
 
@@ -164,10 +181,10 @@ function nextFree(from: number, taken: ReadonlyMap<number, unknown>, avoided: Re
 }
 
 function recordOf<Name extends FePortName | BePortName>(
-  claims: readonly { readonly name: string; readonly port: number }[],
+  claims: readonly { readonly settingName: string; readonly port: number }[],
   names: readonly Name[],
 ): Record<Name, number> {
-  const byName = new Map<string, number>(claims.map(({ name, port }) => [name, port]));
+  const byName = new Map<string, number>(claims.map(({ settingName, port }) => [settingName, port]));
   return Object.fromEntries(names.map(name => [name, byName.get(name) ?? defaultPort(name)])) as Record<Name, number>;
 }
 
@@ -181,25 +198,28 @@ function collision(address: string, first: PortClaim, second: PortClaim): Cluste
   return {
     code: 'E_PORT_COLLISION',
     at: culprit.at,
-    message: `On ${address}, \`${culprit.name}\` of ${culprit.owner} is ${culprit.port}${origins[culprit.origin]}, and so is \`${other.name}\` of ${other.owner}${origins[other.origin]}.`,
+    message: `On ${address}, \`${culprit.settingName}\` of ${culprit.serviceLabel} is ${culprit.port}${origins[culprit.origin]}, and so is \`${other.settingName}\` of ${other.serviceLabel}${origins[other.origin]}.`,
     hint: hintFor(culprit, other),
     related: [
-      { at: other.at, message: `\`${other.name}\` of ${other.owner} is ${other.port}${origins[other.origin]}` },
+      {
+        at: other.at,
+        message: `\`${other.settingName}\` of ${other.serviceLabel} is ${other.port}${origins[other.origin]}`,
+      },
     ],
   };
 }
 
 function hintFor(culprit: PortClaim, { at, port }: PortClaim): string {
-  const name = `\`${culprit.name}\``;
+  const name = `\`${culprit.settingName}\``;
   if (culprit.origin !== 'written') return `Give one of them another port: write ${name} under \`ports\`.`;
   // Both ports come from the same line of `be_conf`, which applies to several BE instances.
   if (culprit.at === at)
-    return `Give each instance a port of its own: \`be: { instances: [{}, { be_conf: { ${culprit.name}: ${port + 1} } }] }\`.`;
+    return `Give each instance a port of its own: \`be: { instances: [{}, { be_conf: { ${culprit.settingName}: ${port + 1} } }] }\`.`;
   return 'Give one of them another port.';
 }
 
 function movedPorts(address: string, { index, at }: InstanceRequest, moved: readonly PortClaim[]): ClusterYamlFinding {
-  const ports = moved.map(({ name, port }) => `\`${name}\` ${port}`).join(', ');
+  const ports = moved.map(({ settingName, port }) => `\`${settingName}\` ${port}`).join(', ');
   return {
     code: 'N_PORT_MOVED',
     at,
@@ -212,7 +232,7 @@ function movedPorts(address: string, { index, at }: InstanceRequest, moved: read
 interface PreviousPorts {
   readonly fe: Partial<FePorts>;
   /** Keyed by `beInstanceKey`. */
-  readonly be: ReadonlyMap<string, Partial<BePorts>>;
+  readonly beByInstanceKey: ReadonlyMap<string, Partial<BePorts>>;
 }
 
 const beInstanceKey = (address: string, index: BeIndex): string => `${address}/${index}`;
@@ -234,7 +254,7 @@ export function readPreviousPorts(previous: unknown, tried = false): PreviousPor
       be.set(beInstanceKey(address, index), portsOf(jsonField(service, 'ports'), bePortNames));
     }
   }
-  return { fe: tried ? {} : portsOf(jsonField(previous, 'fe_ports'), fePortNames), be };
+  return { fe: tried ? {} : portsOf(jsonField(previous, 'fe_ports'), fePortNames), beByInstanceKey: be };
 }
 
 function portsOf<Name extends keyof FePorts | BePortName>(

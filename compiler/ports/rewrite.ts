@@ -24,9 +24,9 @@ class Unplaceable extends Error {}
  * @param text a cluster.yaml that compiles
  * @returns the new text, and the addresses (`defaults` for the FEs) whose ports the user must write by hand
  */
-export function rewritePorts(text: string, wanted: PortsToWrite): { text: string; unplaced: string[] } {
+export function rewritePorts(text: string, wanted: PortsToWrite): { text: string; unplacedAddresses: string[] } {
   const root = parseDocument(text, { version: '1.2' }).contents;
-  if (!isMap(root)) return { text, unplaced: ['defaults', ...wanted.be.map(({ address }) => address)] };
+  if (!isMap(root)) return { text, unplacedAddresses: ['defaults', ...wanted.be.map(({ address }) => address)] };
   const edits: TextEdit[] = [];
   const unplaced: string[] = [];
   const attempt = (where: string, edit: () => TextEdit[]): void => {
@@ -43,7 +43,7 @@ export function rewritePorts(text: string, wanted: PortsToWrite): { text: string
   const entries = new Map((isSeq(hosts) ? hosts.items : []).toReversed().map(item => [addressOf(item), item]));
   for (const [address, tree] of treesByAddress(wanted))
     attempt(address, () => editHost(root, entries.get(address), address, tree, text));
-  return { text: applyEdits(text, edits), unplaced };
+  return { text: applyEdits(text, edits), unplacedAddresses: unplaced };
 }
 
 function treesByAddress(wanted: PortsToWrite): Map<string, { [key: string]: Tree }> {

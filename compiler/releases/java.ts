@@ -69,7 +69,7 @@ function jvmOptionProblem(option: string, java: number, before: readonly string[
   }
   const taken = there.supportByJavaVersion[java] ?? 'p';
   if (taken === '-') return { kind: 'unknown', replacements: [] };
-  const right = rightForm(there.syntax, { sign, name, value });
+  const right = rightForm(there.syntax, { plusOrMinus: sign, name, value });
   const unlock = taken === 'p' || before.includes(UNLOCK[taken]) ? [] : [UNLOCK[taken]];
   return right === option && unlock.length === 0 ? null : { kind: 'refused', replacements: [...unlock, right] };
 }
@@ -79,9 +79,13 @@ const NUMBER = /^-?(0x[\da-f]+|\d+)[kmgt]?$/i;
 /** Returns the option as the JVM reads it: `-XX:+UseG1GC`, `-XX:MaxDirectMemorySize=8G`. */
 function rightForm(
   form: string,
-  { sign, name, value }: { readonly sign: string; readonly name: string; readonly value: string | undefined },
+  {
+    plusOrMinus,
+    name,
+    value,
+  }: { readonly plusOrMinus: string; readonly name: string; readonly value: string | undefined },
 ): string {
-  if (form === 'b') return `-XX:${value === undefined ? sign || '+' : value === 'false' ? '-' : '+'}${name}`;
+  if (form === 'b') return `-XX:${value === undefined ? plusOrMinus || '+' : value === 'false' ? '-' : '+'}${name}`;
   if (form !== 'n' || NUMBER.test(value ?? '')) return `-XX:${name}=${value ?? ''}`;
   return `-XX:${name}=${plainSize(value ?? '')}`;
 }

@@ -42,21 +42,24 @@ export const OLDEST_TESTED_SERIES = '3.3';
 
 export interface UnusableRelease {
   /** The release to take instead. */
-  readonly replacement: string;
+  readonly replacementRelease: string;
   /** Why the release is unusable, worded to follow its name in a sentence: “StarRocks 3.1.3” + “was withdrawn”. */
   readonly why: string;
 }
 
 /** Releases that no cluster should run. */
 export const UNUSABLE_RELEASES: ReadonlyMap<string, UnusableRelease> = new Map([
-  ['3.1.3', { replacement: '3.1.4', why: 'was withdrawn' }],
-  ['3.1.10', { replacement: '3.1.11', why: 'was withdrawn: it loses privileges of external catalogs' }],
-  ['3.2.4', { replacement: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
-  ['3.2.5', { replacement: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
-  ['3.3.1', { replacement: '3.3.2', why: 'was withdrawn: it damages indexes of primary keys in an upgrade' }],
-  ['3.3.10', { replacement: '3.3.11', why: 'was withdrawn: it can lose metadata of clusters on object storage' }],
-  ['3.4.1', { replacement: '3.4.2', why: 'was withdrawn: it can lose metadata of clusters on object storage' }],
-  ['4.1.0', { replacement: '4.1.1', why: 'must not be used in containers: its BEs may not start there' }],
+  ['3.1.3', { replacementRelease: '3.1.4', why: 'was withdrawn' }],
+  ['3.1.10', { replacementRelease: '3.1.11', why: 'was withdrawn: it loses privileges of external catalogs' }],
+  ['3.2.4', { replacementRelease: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
+  ['3.2.5', { replacementRelease: '3.2.6', why: 'was withdrawn: it loses privileges of external catalogs' }],
+  ['3.3.1', { replacementRelease: '3.3.2', why: 'was withdrawn: it damages indexes of primary keys in an upgrade' }],
+  [
+    '3.3.10',
+    { replacementRelease: '3.3.11', why: 'was withdrawn: it can lose metadata of clusters on object storage' },
+  ],
+  ['3.4.1', { replacementRelease: '3.4.2', why: 'was withdrawn: it can lose metadata of clusters on object storage' }],
+  ['4.1.0', { replacementRelease: '4.1.1', why: 'must not be used in containers: its BEs may not start there' }],
 ]);
 
 /** An upgrade to the series `targetSeries` needs `lowestRelease` or a later release of the series before. */
@@ -71,27 +74,27 @@ export const UPGRADE_PREREQUISITES: readonly UpgradePrerequisite[] = [
 ];
 
 /**
- * A limit on downgrades. Once an FE of release `since` or later has written metadata, a downgrade to the minor version
+ * A limit on downgrades. Once an FE of release `sinceRelease` or later has written metadata, a downgrade to the minor version
  * `targetSeries` must go to release `lowestRelease` or later, because earlier ones cannot read that metadata.
  */
 export interface DowngradeLimit {
-  readonly since: string;
+  readonly sinceRelease: string;
   readonly targetSeries: string;
   readonly lowestRelease: string;
 }
 
 export const DOWNGRADE_LIMITS: readonly DowngradeLimit[] = [
-  { since: '3.0.0', targetSeries: '2.5', lowestRelease: '2.5.3' },
-  { since: '3.4.0', targetSeries: '3.3', lowestRelease: '3.3.9' },
-  { since: '3.5.0', targetSeries: '3.4', lowestRelease: '3.4.6' },
-  { since: '3.5.2', targetSeries: '3.5', lowestRelease: '3.5.2' },
-  { since: '4.0.0', targetSeries: '3.5', lowestRelease: '3.5.2' },
+  { sinceRelease: '3.0.0', targetSeries: '2.5', lowestRelease: '2.5.3' },
+  { sinceRelease: '3.4.0', targetSeries: '3.3', lowestRelease: '3.3.9' },
+  { sinceRelease: '3.5.0', targetSeries: '3.4', lowestRelease: '3.4.6' },
+  { sinceRelease: '3.5.2', targetSeries: '3.5', lowestRelease: '3.5.2' },
+  { sinceRelease: '4.0.0', targetSeries: '3.5', lowestRelease: '3.5.2' },
   // Older releases of 3.5 can read the metadata after SET GLOBAL enable_rewrite_simple_agg_to_meta_scan=false, but only
   // a person can decide to set that.
-  { since: '4.0.2', targetSeries: '3.5', lowestRelease: '3.5.11' },
-  { since: '4.0.2', targetSeries: '4.0', lowestRelease: '4.0.2' },
-  { since: '4.1.0', targetSeries: '4.0', lowestRelease: '4.0.6' },
-  { since: '4.2.0', targetSeries: '4.1', lowestRelease: '4.1.9' },
+  { sinceRelease: '4.0.2', targetSeries: '3.5', lowestRelease: '3.5.11' },
+  { sinceRelease: '4.0.2', targetSeries: '4.0', lowestRelease: '4.0.2' },
+  { sinceRelease: '4.1.0', targetSeries: '4.0', lowestRelease: '4.0.6' },
+  { sinceRelease: '4.2.0', targetSeries: '4.1', lowestRelease: '4.1.9' },
 ];
 
 /** The first release with each behaviour. */
@@ -126,15 +129,15 @@ export const FIRST_RELEASE_BY_FEATURE = {
  */
 export const FIRST_RELEASES_MASKING_BUCKET_KEYS: readonly string[] = ['3.5.12', '4.0.4'];
 
-/** A line of be.conf with which a BE writes data that no series before `since` can read. */
+/** A line of be.conf with which a BE writes data that no series before `sinceRelease` can read. */
 export interface IrreversibleSetting {
   readonly name: string;
   readonly value: string;
-  readonly since: string;
+  readonly sinceRelease: string;
 }
 
 export const IRREVERSIBLE_SETTINGS: readonly IrreversibleSetting[] = [
-  { name: 'enable_binary_plain_delta_offset', value: 'true', since: '4.2.0' },
+  { name: 'enable_binary_plain_delta_offset', value: 'true', sinceRelease: '4.2.0' },
 ];
 
 /**

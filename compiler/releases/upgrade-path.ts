@@ -67,7 +67,9 @@ const manualDowngrade = (from: string, to: string): VersionChangeObstacle | null
 
 /** Returns the strictest rule on how old a release of the series of `to` may be after a downgrade from `from`. */
 function floorOf(from: string, to: string): DowngradeLimit | undefined {
-  return DOWNGRADE_LIMITS.filter(({ since, targetSeries }) => isAtLeast(from, since) && targetSeries === seriesOf(to))
+  return DOWNGRADE_LIMITS.filter(
+    ({ sinceRelease, targetSeries }) => isAtLeast(from, sinceRelease) && targetSeries === seriesOf(to),
+  )
     .sort((a, b) => compareReleases(a.lowestRelease, b.lowestRelease))
     .at(-1);
 }
@@ -76,7 +78,7 @@ function belowFloor(from: string, to: string): VersionChangeObstacle | null {
   const floor = floorOf(from, to);
   if (floor === undefined || isAtLeast(to, floor.lowestRelease)) return null;
   return {
-    why: `from ${floor.since} on, metadata can be read by ${floor.lowestRelease} and later only`,
+    why: `from ${floor.sinceRelease} on, metadata can be read by ${floor.lowestRelease} and later only`,
     advice: `Write ${floor.lowestRelease} or a later release of ${floor.targetSeries}.`,
   };
 }
@@ -93,7 +95,7 @@ export function lowestDowngradeTarget(from: string, to: string): string | null {
 
 /** Returns the BE settings that make a downgrade from release `from` to `to` impossible if they were ever turned on. */
 export const settingsBlockingDowngrade = (from: string, to: string): readonly IrreversibleSetting[] =>
-  IRREVERSIBLE_SETTINGS.filter(({ since }) => isAtLeast(from, since) && !isAtLeast(to, since));
+  IRREVERSIBLE_SETTINGS.filter(({ sinceRelease }) => isAtLeast(from, sinceRelease) && !isAtLeast(to, sinceRelease));
 
 /** Returns a sentence about a newer patch of the same series, or about the end of the series, or nothing. */
 export function newerPatchOrEndOfLifeNotice(release: string): string[] {

@@ -97,7 +97,7 @@ export function checkMachineAddress({ value, at }: Located<string>): ClusterYaml
     );
   const meant = correctAddressTypo(value);
   if (meant !== undefined)
-    return finding('E_ADDRESS', `\`${value.slice(0, 60)}\` ${meant.slip}.`, `Write ${meant.address}.`);
+    return finding('E_ADDRESS', `\`${value.slice(0, 60)}\` ${meant.typoDescription}.`, `Write ${meant.address}.`);
   if (value.endsWith('.') && isMachineAddress(value.slice(0, -1)))
     return finding('E_ADDRESS', `\`${value.slice(0, 60)}\` ends with a dot.`, `Write \`${value.slice(0, -1)}\`.`);
   if (/^\d+(\.\d+){3}\/\d+$/.test(value))
@@ -299,7 +299,7 @@ export const stripLeadingZeros = (text: string): string => text.replaceAll(/(?<!
  * Finds the address behind a typing or copying mistake.
  * @returns the address and the mistake, or undefined if no known mistake explains the text
  */
-export function correctAddressTypo(text: string): { slip: string; address: string } | undefined {
+export function correctAddressTypo(text: string): { typoDescription: string; address: string } | undefined {
   if (text.length > MAX_ADDRESS_TEXT) return undefined;
   const slips: readonly (readonly [slip: string, corrected: string])[] = [
     ['has zeros in front, with which programs read another address', stripLeadingZeros(text)],
@@ -314,14 +314,14 @@ export function correctAddressTypo(text: string): { slip: string; address: strin
     ['is a URL', text.replace(/^\w+:\/\/([^/:@]+)(?::\d+)?(?:\/.*)?$/, '$1')],
   ];
   const found = slips.find(([, corrected]) => corrected !== text && isIpv4(corrected));
-  return found === undefined ? undefined : { slip: found[0], address: found[1] };
+  return found === undefined ? undefined : { typoDescription: found[0], address: found[1] };
 }
 
 /** Refuses an address under a key such as `monitoring.host` that is not among the hosts. */
 export function checkAddressIsListedInHosts(
   { value, at }: Located<string>,
   { hosts, shared_data }: UnvalidatedCluster,
-  { code, key }: Pick<ClusterYamlFinding, 'code'> & { readonly key: string },
+  { code, yamlKeyPath }: Pick<ClusterYamlFinding, 'code'> & { readonly yamlKeyPath: string },
 ): ClusterYamlFinding[] {
   if (!allAddressesValid(hosts) || hosts.some(({ address }) => address?.value === value)) return [];
   const alone = `{ address: ${value}, fe: none, ${shared_data === undefined ? 'be' : 'cn'}: none }`;
@@ -329,5 +329,5 @@ export function checkAddressIsListedInHosts(
     isMachineAddress(value) && hosts.every(({ address }) => addressKind(address?.value ?? '') === addressKind(value))
       ? `Add \`${alone}\` to \`hosts\`, or write the address of one of them.`
       : 'Write the address of one of the hosts.';
-  return [{ code, at, message: `\`${key}\` is ${value}, which is not among the hosts.`, hint }];
+  return [{ code, at, message: `\`${yamlKeyPath}\` is ${value}, which is not among the hosts.`, hint }];
 }

@@ -78,8 +78,12 @@ export const checkIrreversibleSettings = ({
     .flatMap(({ be_conf }) => be_conf)
     .flatMap(({ name, key, value }): ClusterYamlFinding[] => {
       const found = IRREVERSIBLE_SETTINGS.find(one => one.name === name);
-      if (found === undefined || confValueText(value) !== found.value || !isAtLeast(version?.value ?? '', found.since))
+      if (
+        found === undefined ||
+        confValueText(value) !== found.value ||
+        !isAtLeast(version?.value ?? '', found.sinceRelease)
+      )
         return [];
-      const message = `With \`${name}\`, BEs write data that releases before ${seriesOf(found.since)} cannot read: there is no way back, also after the line is gone.`;
+      const message = `With \`${name}\`, BEs write data that releases before ${seriesOf(found.sinceRelease)} cannot read: there is no way back, also after the line is gone.`;
       return [{ code: 'W_CONF_KEY', at: key, message, hint: 'Delete the line now if you may want to go back.' }];
     });

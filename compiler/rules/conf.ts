@@ -85,14 +85,14 @@ const kindOf = (file: string): 'fe' | 'be' => (file === 'fe_conf' ? 'fe' : 'be')
 
 interface RetiredKey {
   /** The first series that ignores the key. */
-  readonly ignoredSince: string;
+  readonly ignoredSinceRelease: string;
   /** The key that replaces it; null if there is none. */
-  readonly replacement: string | null;
+  readonly replacementKey: string | null;
 }
 
 const retiredSince = (ignoredSince: string, replacement: string | null = null): RetiredKey => ({
-  ignoredSince,
-  replacement,
+  ignoredSinceRelease: ignoredSince,
+  replacementKey: replacement,
 });
 
 /**
@@ -164,7 +164,7 @@ export const userConfLines = (conf: ConfLines): Record<string, string> =>
  */
 const withPlainFalse = (line: ConfLine): ConfLine =>
   STRICT_BOOLEAN_KEYS.has(line.name) && normalizeValueOfKind('truth', confValueText(line.value)) === 'false'
-    ? { ...line, value: { kind: 'scalar', at: line.value.at, value: false, source: 'false' } }
+    ? { ...line, value: { kind: 'scalar', at: line.value.at, value: false, sourceText: 'false' } }
     : line;
 
 function checkLines(lines: ConfLines, context: Context): ClusterYamlFinding[] {
@@ -251,13 +251,13 @@ function refuseLockOut(name: string, written: string, lines: ConfLines): Message
 
 function warnOfRetiredKey(name: string, at: Span, file: ConfFile, release: string): ClusterYamlFinding[] {
   const key = Object.hasOwn(RETIRED_KEYS[file], name) ? RETIRED_KEYS[file][name] : undefined;
-  if (key === undefined || !isAtLeast(release, `${key.ignoredSince}.0`)) return [];
+  if (key === undefined || !isAtLeast(release, `${key.ignoredSinceRelease}.0`)) return [];
   return [
     {
       code: 'W_CONF_KEY',
       at,
-      message: `StarRocks ignores \`${name}\` since ${key.ignoredSince}.`,
-      hint: key.replacement === null ? 'Delete the line.' : `Write \`${key.replacement}\` instead.`,
+      message: `StarRocks ignores \`${name}\` since ${key.ignoredSinceRelease}.`,
+      hint: key.replacementKey === null ? 'Delete the line.' : `Write \`${key.replacementKey}\` instead.`,
     },
   ];
 }

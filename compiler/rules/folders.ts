@@ -92,13 +92,16 @@ function checkHost(host: UnvalidatedHost, sandbox: boolean): ClusterYamlFinding[
       if (overlaps(path.value, deployDir.value) && !isAmongOwnData(path.value, deployDir.value, index))
         findings.push(inDeployDir(path, deployDir, 'leave `storage` out: data is then stored in `deploy_dir`'));
       const owner = beDisplayName(index);
-      findings.push(...claim(taken, { folder: path.value, owner, at: path.at }, host));
+      findings.push(...claim(taken, { folder: path.value, ownerLabel: owner, at: path.at }, host));
       // The BE keeps its state in a folder beside its first data folder, on the same disk.
       if (position === 0)
-        taken.push({ folder: nodeStateBackupFolder(path.value), owner: `the state of ${owner}`, at: path.at });
+        taken.push({ folder: nodeStateBackupFolder(path.value), ownerLabel: `the state of ${owner}`, at: path.at });
     }
   }
-  return [...findings, ...ownFolders(host).flatMap(folder => checkOwn(folder, { host, taken, sandbox }))];
+  return [
+    ...findings,
+    ...ownFolders(host).flatMap(folder => checkOwn(folder, { host, claimedFolders: taken, isSandbox: sandbox })),
+  ];
 }
 
 interface OwnFolder extends ClaimedFolder {
@@ -113,7 +116,9 @@ function ownFolders({ folders, fe, be }: UnvalidatedHost): OwnFolder[] {
     folderOf = (written: string): string | null => written,
   ): OwnFolder[] => {
     const written = folders[name];
-    return written === undefined ? [] : [{ name, owner, at: written.at, folder: folderOf(written.value) ?? '' }];
+    return written === undefined
+      ? []
+      : [{ name, ownerLabel: owner, at: written.at, folder: folderOf(written.value) ?? '' }];
   };
   const ofFe = [
     ...one('fe_meta', 'the FE'),
@@ -128,17 +133,17 @@ function ownFolders({ folders, fe, be }: UnvalidatedHost): OwnFolder[] {
 
 function checkOwn(
   own: OwnFolder,
-  of: { host: UnvalidatedHost; taken: ClaimedFolder[]; sandbox: boolean },
+  of: { host: UnvalidatedHost; claimedFolders: ClaimedFolder[]; isSandbox: boolean },
 ): ClusterYamlFinding[] {
   const { name, folder, at } = own;
   const path = { value: folder, at };
-  const bad = refuseFolder(path, `\`folders.${name}\``, of.sandbox, name.endsWith('_log') ? ['/var/log'] : []);
+  const bad = refuseFolder(path, `\`folders.${name}\``, of.isSandbox, name.endsWith('_log') ? ['/var/log'] : []);
   if (bad.length > 0) return bad;
   const { deploy_dir } = of.host;
   const inside = overlaps(folder, deploy_dir.value)
     ? [inDeployDir(path, deploy_dir, `leave \`${name}\` out: the folder is then in \`deploy_dir\``)]
     : [];
-  return [...inside, ...claim(of.taken, own, of.host)];
+  return [...inside, ...claim(of.claimedFolders, own, of.host)];
 }
 
 /**
@@ -187,7 +192,7 @@ const capacityWarning = ({ at }: Located<string>): ClusterYamlFinding => ({
 interface ClaimedFolder {
   readonly name?: FolderName;
   readonly folder: string;
-  readonly owner: string;
+  readonly ownerLabel: string;
   readonly at: Span;
 }
 
@@ -198,8 +203,8 @@ function claim(taken: ClaimedFolder[], next: ClaimedFolder, host: UnvalidatedHos
 
   const same = other.folder === next.folder;
   const message = same
-    ? `${hostMessagePrefix(host)}\`${next.folder}\` of ${next.owner} is also a folder of ${other.owner}.`
-    : `${hostMessagePrefix(host)}\`${next.folder}\` (${next.owner}) and \`${other.folder}\` (${other.owner}) overlap.`;
+    ? `${hostMessagePrefix(host)}\`${next.folder}\` of ${next.ownerLabel} is also a folder of ${other.ownerLabel}.`
+    : `${hostMessagePrefix(host)}\`${next.folder}\` (${next.ownerLabel}) and \`${other.folder}\` (${other.ownerLabel}) overlap.`;
   return [
     {
       code: 'E_STORAGE_SHARED',

@@ -26,7 +26,9 @@ function releaseLike(text: string): string {
 /** Returns the version as it was written if YAML has read it as a number, as it does `4.0`. */
 function asNumber(root: YamlNode): Located<string> | undefined {
   const node = childNode(childNode(root, 'starrocks'), 'version');
-  return node?.kind === 'scalar' && typeof node.value === 'number' ? { value: node.source, at: node.at } : undefined;
+  return node?.kind === 'scalar' && typeof node.value === 'number'
+    ? { value: node.sourceText, at: node.at }
+    : undefined;
 }
 
 export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYamlFinding[] {
@@ -56,7 +58,7 @@ export function checkVersion({ root, starrocks }: UnvalidatedCluster): ClusterYa
         code: 'E_VERSION_WITHDRAWN',
         at,
         message: `StarRocks ${value} ${unusable.why}.`,
-        hint: `Write \`${unusable.replacement}\` or a later one.`,
+        hint: `Write \`${unusable.replacementRelease}\` or a later one.`,
       },
     ];
   }
@@ -239,7 +241,7 @@ function checkImage(image: Located<string>, version: string | undefined): Cluste
         code: 'E_VERSION_WITHDRAWN',
         at,
         message: `The image is tagged ${release}, and StarRocks ${release} ${unusable.why}.`,
-        hint: `Use \`${unusable.replacement}\` or a later one.`,
+        hint: `Use \`${unusable.replacementRelease}\` or a later one.`,
       },
     ];
   }

@@ -22,16 +22,16 @@ interface JavaOptionsKey {
 }
 
 interface Line extends JavaOptionsKey {
-  readonly written: Located<string>;
+  readonly optionsText: Located<string>;
 }
 
 /** Refuses JVM options with which a node of the cluster's release does not start. */
 export function checkJavaOptions({ hosts, starrocks: { version } }: UnvalidatedCluster): ClusterYamlFinding[] {
   // Check options that many hosts inherit from `defaults` only once. Compare the key's name as well as the position,
   // because two keys may share one value through a YAML alias.
-  const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.written.at.start}`);
+  const lines = uniqueBy(hosts.flatMap(linesOf), line => `${line.name} ${line.optionsText.at.start}`);
   return lines.flatMap(line => {
-    const options = splitJavaOptions(line.written.value);
+    const options = splitJavaOptions(line.optionsText.value);
     const unread = isJvmOptionsVariable(line.name) ? [] : options.filter(option => isMisread(option, line.kind));
     return unread.length > 0 ? [misread(unread, line, version?.value)] : checkLine(line, options, version?.value);
   });
@@ -41,11 +41,11 @@ const linesOf = (host: UnvalidatedHost): Line[] => [
   ...(['fe', 'be'] as const).flatMap(kind => {
     const name = `${kind}_java_options` as const;
     const written = host[name];
-    return written === undefined ? [] : [{ name, kind, written }];
+    return written === undefined ? [] : [{ name, kind, optionsText: written }];
   }),
   ...host.fe_env.flatMap(({ name, value }) => {
     const written = isJvmOptionsVariable(name) ? textValue(value) : undefined;
-    return written === undefined ? [] : [{ name, kind: 'fe' as const, written }];
+    return written === undefined ? [] : [{ name, kind: 'fe' as const, optionsText: written }];
   }),
 ];
 
@@ -60,14 +60,14 @@ const javaOption = /^-(?!-*$)[A-Za-z0-9_.:=/,@%+-]+$/;
 const isMisread = (option: string, kind: Kind): boolean =>
   !javaOption.test(option) || /^-X(m[sxn]|ss).*,/.test(option) || (kind === 'fe' && /^-x(m[sxn]|ss)\d/.test(option));
 
-function misread(unread: readonly string[], { name, kind, written }: Line, release = ''): ClusterYamlFinding {
+function misread(unread: readonly string[], { name, kind, optionsText }: Line, release = ''): ClusterYamlFinding {
   const [one, ...more] = unread.map(option => `\`${maskSecretOptions(option)}\``);
   const are = more.length === 0 ? 'is not a JVM option' : `and ${more.length} more are not JVM options`;
   return {
     code: 'E_CHARACTER',
-    at: written.at,
+    at: optionsText.at,
     message: `${one} ${are} that StarRocks' start scripts pass on unchanged.`,
-    hint: rewriteHint(written.value, { name, kind }, release),
+    hint: rewriteHint(optionsText.value, { name, kind }, release),
   };
 }
 
@@ -161,7 +161,7 @@ function faultsOf({ name, kind }: JavaOptionsKey, options: readonly string[], re
 }
 
 function checkLine(line: Line, options: readonly string[], release = ''): ClusterYamlFinding[] {
-  const { at } = line.written;
+  const { at } = line.optionsText;
   const { conflictingOptions, invalidOptions: all } = faultsOf(line, options, release);
   const reasons = conflictingOptions.flatMap(option => refuseForFe(option, line.name) ?? []);
   const java = javaVersionOf(release);

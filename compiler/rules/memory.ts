@@ -122,14 +122,17 @@ function planWithoutTotal(host: UnvalidatedHost): MemoryPlan {
 }
 
 function planWithTotal(host: UnvalidatedHost, total: number): MemoryPlan {
-  const { heap, limits } = amounts(host, total);
-  const ofBes = limits.reduce((sum, limit) => sum + limit, 0);
+  const { feHeapBytes, beLimitBytes } = amounts(host, total);
+  const ofBes = beLimitBytes.reduce((sum, limit) => sum + limit, 0);
   return {
-    heap_mib: Math.floor(heap / mebibyte),
+    heap_mib: Math.floor(feHeapBytes / mebibyte),
     // Limit each container to the total minus the other services' shares, not to its own share: a JVM needs more than
     // its heap, and a BE more than its `mem_limit`.
     fe_container_bytes: host.fe === null ? 0 : total - ofBes,
-    be: limits.map(limit => ({ mem_limit: renderSize(limit), container_bytes: total - heap - (ofBes - limit) })),
+    be: beLimitBytes.map(limit => ({
+      mem_limit: renderSize(limit),
+      container_bytes: total - feHeapBytes - (ofBes - limit),
+    })),
   };
 }
 
@@ -137,14 +140,17 @@ function planWithTotal(host: UnvalidatedHost, total: number): MemoryPlan {
  * Returns the FE heap and each BE's limit in bytes. A percentage is converted here, as a share of `total`, because
  * StarRocks would take it as a share of the whole machine.
  */
-function amounts({ fe, be, resources }: UnvalidatedHost, total: number): { heap: number; limits: number[] } {
+function amounts(
+  { fe, be, resources }: UnvalidatedHost,
+  total: number,
+): { feHeapBytes: number; beLimitBytes: number[] } {
   const usual = Math.floor(Math.min(DEFAULT_FE_HEAP_BYTES_WITHOUT_BE, total / 4) / mebibyte) * mebibyte;
   const heap = fe === null ? 0 : (parseSizeWithSourceSpan(resources.fe_heap)?.value ?? usual);
   const written = be.map(({ mem_limit }) => (mem_limit === undefined ? undefined : bytesOf(mem_limit.value, total)));
   const promised = written.reduce<number>((sum, limit) => sum + (limit ?? 0), 0);
   const open = written.filter(limit => limit === undefined).length;
   const share = (total * USABLE_SHARE - heap - promised) / Math.max(open, 1);
-  return { heap, limits: written.map(limit => wholeUnits(limit ?? Math.max(share, 0))) };
+  return { feHeapBytes: heap, beLimitBytes: written.map(limit => wholeUnits(limit ?? Math.max(share, 0))) };
 }
 
 function bytesOf(limit: string, total: number): number {
@@ -161,17 +167,17 @@ function checkWithTotal(
   host: UnvalidatedHost,
   { value: total, at: placeOfTotal }: Located<number>,
 ): ClusterYamlFinding[] {
-  const { heap, limits } = amounts(host, total);
-  const sum = heap + limits.reduce((all, limit) => all + limit, 0);
-  const starved = limits.some(limit => limit === 0);
+  const { feHeapBytes, beLimitBytes } = amounts(host, total);
+  const sum = feHeapBytes + beLimitBytes.reduce((all, limit) => all + limit, 0);
+  const starved = beLimitBytes.some(limit => limit === 0);
   if (sum <= total && !starved) return [];
   const at =
     host.be.find(({ mem_limit }) => mem_limit !== undefined)?.mem_limit?.at ??
     parseSizeWithSourceSpan(host.resources.fe_heap)?.at ??
     placeOfTotal;
   const parts = [
-    ...(heap > 0 ? [`${amount(heap)} of FE heap`] : []),
-    ...limits.map((limit, position) => `${amount(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`),
+    ...(feHeapBytes > 0 ? [`${amount(feHeapBytes)} of FE heap`] : []),
+    ...beLimitBytes.map((limit, position) => `${amount(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`),
   ];
   const message =
     starved && sum <= total

@@ -34,7 +34,7 @@ export function checkMonitoring(draft: UnvalidatedCluster): ClusterYamlFinding[]
   return [
     ...(host === undefined
       ? []
-      : checkAddressIsListedInHosts(host, draft, { code: 'E_MONITORING_HOST', key: 'monitoring.host' })),
+      : checkAddressIsListedInHosts(host, draft, { code: 'E_MONITORING_HOST', yamlKeyPath: 'monitoring.host' })),
     ...checkFileEntries(files, 'alertmanager'),
     ...checkAlertmanagerSecrets(files),
   ];

@@ -37,7 +37,7 @@ export const checkProxy = (draft: UnvalidatedCluster): ClusterYamlFinding[] => [
 function checkProxyHost(entry: Located<string>, draft: UnvalidatedCluster): ClusterYamlFinding[] {
   const { host, port } = splitPort(entry.value);
   if (port === undefined)
-    return checkAddressIsListedInHosts(entry, draft, { code: 'E_CLIENTS_HOST', key: 'clients.hosts' });
+    return checkAddressIsListedInHosts(entry, draft, { code: 'E_CLIENTS_HOST', yamlKeyPath: 'clients.hosts' });
   const message = `\`clients.hosts\` has ${entry.value}, but the port is \`clients.port\`.`;
   const hint = `Write ${host} here, and \`port: ${port}\` beside \`hosts\` if no node has that port.`;
   return [{ code: 'E_CLIENTS_HOST', at: entry.at, message, hint }];

@@ -135,9 +135,9 @@ export const checkPlaintextConfSecrets = (
 /** The output of the last compile. */
 export interface PreviousCompileOutput {
   /** Parsed JSON of cluster.json, or undefined. */
-  readonly json: unknown;
+  readonly clusterJson: unknown;
   /** Returns the lines of all conf and Compose files. */
-  readonly conf: () => string;
+  readonly readConfText: () => string;
 }
 
 /** A line of a conf file that holds its value itself, or a variable in a Compose file. */
@@ -154,8 +154,10 @@ export function downgradeExistingSecretErrors(
   before: PreviousCompileOutput,
 ): ClusterYamlFinding[] {
   if (!findings.some(({ code }) => code === 'E_CONF_SECRET')) return [...findings];
-  const known = new Set([...before.conf().matchAll(LITERAL_SETTING)].map(([, ofConf, variable]) => ofConf ?? variable));
-  for (const name of propertiesOf(before.json)) known.add(name);
+  const known = new Set(
+    [...before.readConfText().matchAll(LITERAL_SETTING)].map(([, ofConf, variable]) => ofConf ?? variable),
+  );
+  for (const name of propertiesOf(before.clusterJson)) known.add(name);
   return findings.map(one => {
     const name = text.slice(one.at.start, one.at.end).replaceAll(/["']/g, '');
     return one.code === 'E_CONF_SECRET' && known.has(name) ? { ...one, code: 'W_CONF_SECRET' } : one;

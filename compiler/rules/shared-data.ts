@@ -53,8 +53,8 @@ export const sharedDataConfLines = ({ shared_data }: UnvalidatedCluster): Readon
     ? {}
     : { run_mode: 'shared_data', cloud_native_meta_port: `${META_PORT}`, enable_load_volume_from_conf: 'false' };
 
-export const sharedDataPorts = ({ shared_data, hostsKey }: UnvalidatedCluster): ConfPorts =>
-  shared_data === undefined ? {} : { cloud_native_meta_port: { value: META_PORT, at: hostsKey } };
+export const sharedDataPorts = ({ shared_data, hostsKeyAt }: UnvalidatedCluster): ConfPorts =>
+  shared_data === undefined ? {} : { cloud_native_meta_port: { value: META_PORT, at: hostsKeyAt } };
 
 export function checkSharedData(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   const { shared_data: shared } = draft;
@@ -227,8 +227,8 @@ function replicas({ default_replication_num: { value, at } }: UnvalidatedCluster
   return [{ code: 'E_SHARED_DATA', at, message, hint: 'Delete the line: the storage keeps its own copies.' }];
 }
 
-function withoutComputeNodes({ hosts, hostsKey }: UnvalidatedCluster): ClusterYamlFinding[] {
+function withoutComputeNodes({ hosts, hostsKeyAt }: UnvalidatedCluster): ClusterYamlFinding[] {
   if (hosts.length === 0 || !hasNoAddressRanges(hosts) || hosts.some(({ be }) => be.length > 0)) return [];
   const message = 'No host has a compute node, so the cluster cannot store data.';
-  return [{ code: 'E_NO_BE', at: hostsKey, message, hint: 'Remove `cn: none` from a host or from `defaults`.' }];
+  return [{ code: 'E_NO_BE', at: hostsKeyAt, message, hint: 'Remove `cn: none` from a host or from `defaults`.' }];
 }

@@ -23,7 +23,7 @@ const checkHostKey = (key: Located<string> | undefined): ClusterYamlFinding[] =>
  * put both nodes on one machine.
  */
 export function checkSsh({ hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
-  const seen = new Map<string, { place: Span; named: boolean }>();
+  const seen = new Map<string, { place: Span; hasSshHost: boolean }>();
   return hosts.flatMap(({ address, ssh, at }): ClusterYamlFinding[] => {
     const misread = [
       ...[ssh.ssh_host, ssh.bastion.host].flatMap(checkMalformedIpv4Server),
@@ -38,11 +38,11 @@ export function checkSsh({ hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
     const named = ssh.ssh_host !== undefined;
     const first = seen.get(key);
     if (first === undefined) {
-      seen.set(key, { place, named });
+      seen.set(key, { place, hasSshHost: named });
       return [];
     }
     // `checkHostAddresses` reports an address that is written twice.
-    if (!named && !first.named) return [];
+    if (!named && !first.hasSshHost) return [];
     return [
       {
         code: 'E_SSH_DUPLICATE',

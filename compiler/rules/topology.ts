@@ -40,14 +40,14 @@ export function checkMasterHost({ master_host, hosts }: UnvalidatedCluster): Clu
  * Warns about an even number of followers, because the cluster survives no more failures than with one less, and about
  * more than seven, because every change of the metadata waits for a majority.
  */
-export function checkFollowers({ hosts, hostsKey }: UnvalidatedCluster): ClusterYamlFinding[] {
+export function checkFollowers({ hosts, hostsKeyAt }: UnvalidatedCluster): ClusterYamlFinding[] {
   const followers = hosts.filter(({ fe }) => fe === 'follower').length;
   const findings: ClusterYamlFinding[] = [];
   if (!hasNoAddressRanges(hosts)) return findings;
   if (followers > 0 && followers % 2 === 0) {
     findings.push({
       code: 'W_FOLLOWERS_EVEN',
-      at: hostsKey,
+      at: hostsKeyAt,
       message: `The cluster has ${followers} followers and survives the loss of ${Math.ceil(followers / 2) - 1}, no more than with ${followers - 1}.`,
       hint: 'Use an odd number, three or five; an FE with `fe: observer` answers queries without a vote.',
     });
@@ -55,7 +55,7 @@ export function checkFollowers({ hosts, hostsKey }: UnvalidatedCluster): Cluster
   if (followers > 7) {
     findings.push({
       code: 'W_FOLLOWERS_MANY',
-      at: hostsKey,
+      at: hostsKeyAt,
       message: `The cluster has ${followers} followers, and every metadata change waits for a majority of them.`,
       hint: 'Three followers suffice, five survive the loss of two: write `defaults: { fe: none }` and `fe: follower` at those.',
     });
@@ -69,7 +69,7 @@ export function checkFollowers({ hosts, hostsKey }: UnvalidatedCluster): Cluster
  */
 export function checkReplication({
   hosts,
-  hostsKey,
+  hostsKeyAt,
   default_replication_num,
   isSharedData,
 }: UnvalidatedCluster): ClusterYamlFinding[] {
@@ -82,7 +82,7 @@ export function checkReplication({
     return [
       {
         code: 'E_NO_BE',
-        at: hostsKey,
+        at: hostsKeyAt,
         message: 'No host has a BE, so the cluster cannot store data.',
         hint: 'Remove `be: none` from a host or from `defaults`.',
       },
@@ -93,7 +93,7 @@ export function checkReplication({
       {
         code: 'E_REPLICATION',
         at,
-        message: `\`default_replication_num\` is ${value}${at === hostsKey ? ' by default' : ''}, but the cluster has only ${plural(backends, 'BE')}.`,
+        message: `\`default_replication_num\` is ${value}${at === hostsKeyAt ? ' by default' : ''}, but the cluster has only ${plural(backends, 'BE')}.`,
         hint: `Write \`default_replication_num: ${backends}\`, or add hosts.`,
       },
     ];

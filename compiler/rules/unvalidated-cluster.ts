@@ -54,7 +54,7 @@ export interface UnvalidatedCluster extends ValuesWithSourceSpans<typeof CLUSTER
   readonly clients: ValuesWithSourceSpans<typeof topLevelSchemas.clients> | undefined;
   readonly fe_ports: ValuesWithSourceSpans<typeof FE_PORTS_SCHEMA>;
   /** The place of the key `hosts`. */
-  readonly hostsKey: Span;
+  readonly hostsKeyAt: Span;
   readonly hosts: readonly UnvalidatedHost[];
 }
 
@@ -129,7 +129,7 @@ export function readUnvalidatedCluster(root: YamlNode): UnvalidatedCluster {
     monitoring: monitoring && readSettings(topLevelSchemas.monitoring, [monitoring]),
     clients: clients && readSettings(topLevelSchemas.clients, [clients]),
     fe_ports: readSettings(FE_PORTS_SCHEMA, [childNode(defaults, 'ports')]),
-    hostsKey,
+    hostsKeyAt: hostsKey,
     hosts: hostsOf(listItems(childNode(root, 'hosts')), defaults, isSharedData),
   };
 }
@@ -179,7 +179,7 @@ function hostOf(entry: YamlNode, defaults: YamlNode | undefined, isShared: boole
     fe: roleOf(values.fe?.value),
     deploy_dir: values.deploy_dir ?? { value: schemaDefinitions.deploy_dir.default, at },
     ports: childNode(entry, 'ports')?.at,
-    ...withComputeNode(bes, both('cn'), { conf, at, byDefault: isShared }),
+    ...withComputeNode(bes, both('cn'), { conf, at, hasCnByDefault: isShared }),
   };
 }
 
@@ -228,11 +228,13 @@ function instancesOf(
 function withComputeNode(
   bes: Bes,
   cn: YamlNodesByPriority,
-  of: { conf: YamlNodesByPriority; at: Span; byDefault: boolean },
+  of: { conf: YamlNodesByPriority; at: Span; hasCnByDefault: boolean },
 ): Bes {
   const chosen = highestPriorityYamlNode(cn);
   if (
-    chosen === undefined ? !of.byDefault : booleanValue(chosen)?.value === false || textValue(chosen)?.value === 'none'
+    chosen === undefined
+      ? !of.hasCnByDefault
+      : booleanValue(chosen)?.value === false || textValue(chosen)?.value === 'none'
   )
     return bes;
   // A mapping at the host is merged with the one in `defaults`.

@@ -53,14 +53,21 @@ const TIME_ZONE = new RegExp(
 );
 
 /** The texts that SET GLOBAL takes for each kind (VariableMgr.java). They reach it as they are written. */
-const TAKEN_AS_WRITTEN: Readonly<Record<Exclude<VariableKind, 'text'>, { form: RegExp; what: string }>> = {
-  truth: { form: /^(true|false|on|off|1|0)$/i, what: '`true` or `false`' },
-  whole: { form: /^[+-]?\d{1,19}$/, what: 'a whole number' },
-  number: { form: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, what: 'a number' },
-  time: { form: /^(\d+ *([nN]anos|[mM]icros|[mM][sS]|[smhdSHD])|0+|-1)$/, what: 'a time with its unit, such as `30s`' },
-  zone: { form: TIME_ZONE, what: 'a time zone, such as `Asia/Shanghai` or `+08:00`' },
-  words: { form: /^([\w+:/.-]+( *, *[\w+:/.-]+)*)?$/, what: 'a word, or several with commas between them' },
-};
+const TAKEN_AS_WRITTEN: Readonly<Record<Exclude<VariableKind, 'text'>, { pattern: RegExp; validValuesText: string }>> =
+  {
+    truth: { pattern: /^(true|false|on|off|1|0)$/i, validValuesText: '`true` or `false`' },
+    whole: { pattern: /^[+-]?\d{1,19}$/, validValuesText: 'a whole number' },
+    number: { pattern: /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i, validValuesText: 'a number' },
+    time: {
+      pattern: /^(\d+ *([nN]anos|[mM]icros|[mM][sS]|[smhdSHD])|0+|-1)$/,
+      validValuesText: 'a time with its unit, such as `30s`',
+    },
+    zone: { pattern: TIME_ZONE, validValuesText: 'a time zone, such as `Asia/Shanghai` or `+08:00`' },
+    words: {
+      pattern: /^([\w+:/.-]+( *, *[\w+:/.-]+)*)?$/,
+      validValuesText: 'a word, or several with commas between them',
+    },
+  };
 
 const UNIT_TEXTS = { seconds: ' of seconds', ms: ' of milliseconds', bytes: ' of bytes', share: ' from 0 to 1' };
 
@@ -71,7 +78,8 @@ export function readVariableValue(name: string, text: string): ConfValueCheckRes
   const refuse = (why: string, hint: string) => ({ problem: { message: `\`${name}\` ${why}.`, hint } });
   if (/^default;?$/i.test(text) && !takesWordDefault(name))
     return refuse('has the word `DEFAULT` as its value', "Delete the line: a deploy then sets StarRocks' default.");
-  if (text.length > MAX_CONF_VALUE_LENGTH) return refuse('is too long', `Write ${TAKEN_AS_WRITTEN[kind].what}.`);
+  if (text.length > MAX_CONF_VALUE_LENGTH)
+    return refuse('is too long', `Write ${TAKEN_AS_WRITTEN[kind].validValuesText}.`);
   // Half of the world reads `14,400` as a fraction.
   const clean = kind !== 'words' && /\d,\d/.test(text) ? undefined : cleanValue(name, kind, text);
   const words = UNCHECKED_VARIABLE_WORDS.get(name);
@@ -85,7 +93,7 @@ export function readVariableValue(name: string, text: string): ConfValueCheckRes
   if (/[,;] *[\w ]+=/.test(text))
     return refuse('has another variable behind its value', 'Give each variable a line of its own.');
   const unit = variableUnit(name);
-  const what = `${TAKEN_AS_WRITTEN[kind].what}${unit === undefined ? '' : UNIT_TEXTS[unit]}`;
+  const what = `${TAKEN_AS_WRITTEN[kind].validValuesText}${unit === undefined ? '' : UNIT_TEXTS[unit]}`;
   const meant = cleanValue(name, kind, text.replace(/\s(--|\/\/|\/\*).*/s, ''));
   const isUsable = meant !== undefined && meant !== '' && violatedRange(name, Number(meant)) === undefined;
   return refuse(`is ${what}, not \`${text.slice(0, 60)}\``, isUsable ? `Write \`${meant}\`.` : `Write ${what}.`);
@@ -93,7 +101,7 @@ export function readVariableValue(name: string, text: string): ConfValueCheckRes
 
 function cleanValue(name: string, kind: keyof typeof TAKEN_AS_WRITTEN, written: string): string | undefined {
   const text = trimQuotesAndSeparators(written);
-  if (TAKEN_AS_WRITTEN[kind].form.test(text)) return text;
+  if (TAKEN_AS_WRITTEN[kind].pattern.test(text)) return text;
   if (kind === 'words') return undefined;
   if (kind === 'zone') return ZONES_WITHOUT_REGION.find(zone => zone.toLowerCase() === text.toLowerCase());
   if (kind === 'time') return /[a-z]/i.test(text) ? normalizeValueOfKind('seconds', text)?.concat('s') : undefined;

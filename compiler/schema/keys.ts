@@ -11,7 +11,7 @@ export interface SchemaKey {
   readonly required: boolean;
   /** `string`, `integer`, `boolean`, `object`, `array`, or several of them. */
   readonly types: readonly string[];
-  readonly values: readonly string[] | null;
+  readonly allowedValues: readonly string[] | null;
   /** The `x-kind`; null if the type alone says how the value is read. */
   readonly kind: string | null;
   readonly description: string;
@@ -106,7 +106,7 @@ function keyOf(owner: SchemaNode, path: string, name: string, node: SchemaNode):
     parentPath: path,
     required,
     types: schemaTypes(node),
-    values: node.enum ?? null,
+    allowedValues: node.enum ?? null,
     kind: node['x-kind'] ?? null,
     description: node.description ?? '',
     default: required ? null : (node['x-default'] ?? JSON.stringify(node.default)),

@@ -102,7 +102,7 @@ export function relocateMisplacedKeys(root: YamlNode): { root: YamlNode; finding
 }
 
 interface Move {
-  readonly path: readonly string[];
+  readonly targetKeyPath: readonly string[];
   readonly entry: MapEntry;
 }
 
@@ -128,7 +128,9 @@ class KeyRelocator {
   }
 
   settle(root: YamlNode): YamlNode {
-    return root.kind === 'map' ? this.moves.reduce((map, { path, entry }) => put(map, path, entry), root) : root;
+    return root.kind === 'map'
+      ? this.moves.reduce((map, { targetKeyPath, entry }) => put(map, targetKeyPath, entry), root)
+      : root;
   }
 
   private place(owner: MapNode, path: string, name: string, entry: MapEntry): MapNode {
@@ -154,9 +156,9 @@ class KeyRelocator {
     });
     const role = this.roleFor(target, entry);
     const meant =
-      role === undefined ? entry : { ...entry, value: { ...entry.value, value: role, source: role } as YamlNode };
+      role === undefined ? entry : { ...entry, value: { ...entry.value, value: role, sourceText: role } as YamlNode };
     if (inside) return put(owner, steps, meant);
-    this.moves.push({ path: steps, entry: meant });
+    this.moves.push({ targetKeyPath: steps, entry: meant });
     return owner;
   }
 
@@ -181,8 +183,8 @@ class KeyRelocator {
   }
 
   private roleFor(target: string, { value }: MapEntry): string | undefined {
-    const allowed = schemaKeyAt(target)?.values ?? null;
-    return value.kind === 'scalar' && allowed !== null ? guessFeRole(value.source) : undefined;
+    const allowed = schemaKeyAt(target)?.allowedValues ?? null;
+    return value.kind === 'scalar' && allowed !== null ? guessFeRole(value.sourceText) : undefined;
   }
 
   /** Returns the full path of the key that the user probably meant, or undefined if none is likely. */

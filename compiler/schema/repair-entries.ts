@@ -72,11 +72,11 @@ function rejoinAtCommas(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
       entries.push([name, entry]);
       continue;
     }
-    const { source, at } = joined.get(owner) ?? before.value;
+    const { sourceText, at } = joined.get(owner) ?? before.value;
     const comma = entry.key.start - at.end > 1 ? ', ' : ',';
-    joined.set(owner, scalar(`${source}${comma}${name}`, { start: at.start, end: entry.key.end }));
+    joined.set(owner, scalar(`${sourceText}${comma}${name}`, { start: at.start, end: entry.key.end }));
   }
-  for (const [name, { source, at }] of joined)
+  for (const [name, { sourceText: source, at }] of joined)
     findings.push({
       code: 'E_YAML_SYNTAX',
       at,
@@ -94,7 +94,7 @@ function rejoinAtCommas(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
  */
 const withoutEquals = (map: MapNode, findings: ClusterYamlFinding[]): MapNode =>
   mapEntryValues(map, (value, name) => {
-    const [, meant] = isUnquoted(value) ? (/^= *(\S.*)$/.exec(value.source) ?? []) : [];
+    const [, meant] = isUnquoted(value) ? (/^= *(\S.*)$/.exec(value.sourceText) ?? []) : [];
     if (meant === undefined) return value;
     findings.push({
       code: 'E_FORMAT',
@@ -107,7 +107,7 @@ const withoutEquals = (map: MapNode, findings: ClusterYamlFinding[]): MapNode =>
 
 /** Whether a scalar was written without quotes. The span of a quoted value is longer than its text. */
 const isUnquoted = (node: YamlNode | undefined): node is ScalarNode =>
-  node?.kind === 'scalar' && node.source.length === node.at.end - node.at.start;
+  node?.kind === 'scalar' && node.sourceText.length === node.at.end - node.at.start;
 
 /**
  * Converts a mapping whose keys are addresses or folders, as in an Ansible inventory, to the list that cluster.yaml
@@ -163,7 +163,8 @@ function settingOf(value: YamlNode, properties: Readonly<Record<string, SchemaNo
   if (value.kind !== 'scalar' || isEmpty(value)) return [];
   for (const [name, reference] of Object.entries(properties)) {
     const { enum: words = [] } = resolveSchemaRef(reference);
-    const word = nearestMatch(value.source, words, 1) ?? (name === 'fe' ? guessFeRole(value.source) : undefined);
+    const word =
+      nearestMatch(value.sourceText, words, 1) ?? (name === 'fe' ? guessFeRole(value.sourceText) : undefined);
     if (word !== undefined) return [[name, { key: value.at, value: scalar(word, value.at) }]];
   }
   return [];
@@ -175,7 +176,7 @@ const isEmpty = (node: YamlNode): boolean => node.kind === 'scalar' && node.valu
 function scalar(source: string, at: Span): ScalarNode {
   const number = /^\d+(\.\d+)?$/.test(source) ? Number(source) : undefined;
   const truth = /^(true|false)$/.test(source) ? source === 'true' : undefined;
-  return { kind: 'scalar', at, value: truth ?? number ?? source, source };
+  return { kind: 'scalar', at, value: truth ?? number ?? source, sourceText: source };
 }
 
 const fullInlineYaml = (node: YamlNode): string => previewValue(node, '', Number.POSITIVE_INFINITY);

@@ -138,7 +138,7 @@ export const confLinesOf = (nodes: YamlNodesByPriority): ConfLines =>
 
 /** Returns a value as StarRocks gets it; '' for a list or a mapping. A number keeps the digits that the user wrote. */
 export const confValueText = (value: YamlNode): string =>
-  value.kind !== 'scalar' ? '' : typeof value.value === 'number' ? value.source : String(value.value);
+  value.kind !== 'scalar' ? '' : typeof value.value === 'number' ? value.sourceText : String(value.value);
 
 export const confLinesAsRecord = (lines: ConfLines): Record<string, string> =>
   Object.fromEntries(lines.map(({ name, value }) => [name, confValueText(value)]));

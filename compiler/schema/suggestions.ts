@@ -11,8 +11,8 @@ import { resolveSchemaRef, type SchemaNode, schemaTypes } from './keys.ts';
  */
 export function previewValue(node: YamlNode, key = '', most = 3): string {
   if (key === 'password') return 'true';
-  if (holdsSecret(key, node.kind === 'scalar' ? node.source : '')) return '…';
-  if (node.kind === 'scalar') return node.source === '' ? '…' : node.source.slice(0, 60);
+  if (holdsSecret(key, node.kind === 'scalar' ? node.sourceText : '')) return '…';
+  if (node.kind === 'scalar') return node.sourceText === '' ? '…' : node.sourceText.slice(0, 60);
   const parts =
     node.kind === 'list'
       ? node.items.map(item => previewValue(item, '', most))
@@ -32,11 +32,12 @@ export function suggestValue(node: YamlNode, reference: SchemaNode): string | un
   const schema = resolveSchemaRef(reference);
   const isList = schemaTypes(schema).includes('array');
   if (node.kind === 'map') return isList ? listOf(node) : onlyWordOf(node, schema);
-  if (node.kind === 'scalar' && isList) return withoutDashes(node.source, schema);
-  if (node.kind === 'scalar' && schema === schemaDefinitions.fe) return guessFeRole(node.source);
-  if (node.kind === 'scalar' && /^\d+( +\d+)+$/.test(node.source)) return withSigns(node.source.split(/ +/), schema);
+  if (node.kind === 'scalar' && isList) return withoutDashes(node.sourceText, schema);
+  if (node.kind === 'scalar' && schema === schemaDefinitions.fe) return guessFeRole(node.sourceText);
+  if (node.kind === 'scalar' && /^\d+( +\d+)+$/.test(node.sourceText))
+    return withSigns(node.sourceText.split(/ +/), schema);
   const parts = node.kind === 'list' ? node.items : [node];
-  const texts = parts.flatMap(part => (part.kind === 'scalar' && part.source !== '' ? [part.source] : []));
+  const texts = parts.flatMap(part => (part.kind === 'scalar' && part.sourceText !== '' ? [part.sourceText] : []));
   // Suggest nothing unless all parts are plain values that fit into a hint of one line.
   if (texts.length === 0 || texts.length < parts.length || texts.join().length > 150) return undefined;
   if (schema.type === 'object' && schema.properties === undefined) return mappingOf(texts, schema);

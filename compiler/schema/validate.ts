@@ -28,9 +28,9 @@ export function validateAgainstSchema(root: YamlNode): ClusterYamlFinding[] {
 interface ErrorPlace {
   readonly node: YamlNode;
   /** The place as messages name it: `` `ports` ``, `` an entry of `hosts` `` or `the file`. */
-  readonly name: string;
+  readonly displayName: string;
   /** The key's path, such as `hosts[].address`; '' for the top level of the file. */
-  readonly path: string;
+  readonly keyPath: string;
   readonly schema: SchemaNode;
 }
 
@@ -61,12 +61,12 @@ function explainSchemaError(error: DefinedError, root: YamlNode): ClusterYamlFin
     case 'maximum':
       return outOfRange(place);
     case 'minItems':
-      return finding('E_VALUE', place, `${capitalize(place.name)} is empty.`, example(place));
+      return finding('E_VALUE', place, `${capitalize(place.displayName)} is empty.`, example(place));
     default:
       return finding(
         'E_VALUE',
         place,
-        `${capitalize(place.name)} is not valid: ${error.message ?? error.keyword}.`,
+        `${capitalize(place.displayName)} is not valid: ${error.message ?? error.keyword}.`,
         example(place),
       );
   }
@@ -74,7 +74,7 @@ function explainSchemaError(error: DefinedError, root: YamlNode): ClusterYamlFin
 
 function hintForForm(place: ErrorPlace): string {
   const value = shown(place.node);
-  const [key = ''] = /(ssh_)?host$/.exec(place.path) ?? [];
+  const [key = ''] = /(ssh_)?host$/.exec(place.keyPath) ?? [];
   const server = key === '' ? undefined : suggestServerKeys(value, key);
   if (server !== undefined) return `Write \`${server}\`.`;
   const meant = suggestValue(place.node, place.schema);
@@ -100,7 +100,7 @@ function locate(error: DefinedError, root: YamlNode): ErrorPlace {
       path = childKeyPath(path, step);
     }
   }
-  return { node: node ?? root, name, path, schema: (error.parentSchema ?? {}) as SchemaNode };
+  return { node: node ?? root, displayName: name, keyPath: path, schema: (error.parentSchema ?? {}) as SchemaNode };
 }
 
 function finding(code: DiagnosticCode, place: ErrorPlace, message: string, hint: string): ClusterYamlFinding {
@@ -109,15 +109,15 @@ function finding(code: DiagnosticCode, place: ErrorPlace, message: string, hint:
 
 function example(place: ErrorPlace): string {
   const [first] = place.schema.examples ?? [];
-  if (place.path === '') return REQUIRED_TOP_LEVEL_KEYS_HINT;
+  if (place.keyPath === '') return REQUIRED_TOP_LEVEL_KEYS_HINT;
   return first === undefined ? 'Write one value.' : `For example \`${flow(first)}\`.`;
 }
 
 function unknownKey(place: ErrorPlace, key: string): ClusterYamlFinding {
   const at: Span = (place.node.kind === 'map' ? place.node.entries.get(key)?.key : undefined) ?? place.node.at;
-  const message = `${capitalize(place.name)} has no key \`${key}\`.`;
-  if (isPortOfAllFes(place.path, key)) return portOfAllFes(key, at);
-  if (place.path === 'images' && COMPUTE_NODES.includes(key))
+  const message = `${capitalize(place.displayName)} has no key \`${key}\`.`;
+  if (isPortOfAllFes(place.keyPath, key)) return portOfAllFes(key, at);
+  if (place.keyPath === 'images' && COMPUTE_NODES.includes(key))
     return { code: 'E_UNKNOWN_KEY', at, message, hint: 'Delete it: compute nodes run the image of BEs, `images.be`.' };
   const allowed = Object.keys(place.schema.properties ?? {}).map(name => `\`${name}\``);
   return { code: 'E_UNKNOWN_KEY', at, message, hint: HINTS.get(key) ?? `Allowed: ${allowed.join(', ')}.` };
@@ -161,11 +161,11 @@ function portOfAllFes(key: string, at: Span): ClusterYamlFinding {
 }
 
 function missingKey(place: ErrorPlace, key: string): ClusterYamlFinding {
-  const [first] = schemaKeyAt(childKeyPath(place.path, key))?.examples ?? [];
+  const [first] = schemaKeyAt(childKeyPath(place.keyPath, key))?.examples ?? [];
   const value = first === undefined ? '…' : flow(first);
-  const dash = place.path === 'hosts[]' ? ', or delete the dash if this belongs to the entry above' : '';
+  const dash = place.keyPath === 'hosts[]' ? ', or delete the dash if this belongs to the entry above' : '';
   const hint = `Add \`${key}: ${value}\`${dash}.`;
-  return finding('E_MISSING_KEY', place, `${capitalize(place.name)} lacks \`${key}\`.`, hint);
+  return finding('E_MISSING_KEY', place, `${capitalize(place.displayName)} lacks \`${key}\`.`, hint);
 }
 
 /** Writes an example of the schema in YAML's flow style. */
@@ -193,32 +193,32 @@ function wrongType(place: ErrorPlace): ClusterYamlFinding {
     place.schema['x-kind'] === 'seconds'
       ? 'whole seconds, or a time with units such as `1m30s`'
       : types.map(type => typeNames[type] ?? type).join(' or ');
-  const { node, name } = place;
-  if (node.kind === 'scalar' && node.value === null && place.path.endsWith('[]'))
+  const { node, displayName } = place;
+  if (node.kind === 'scalar' && node.value === null && place.keyPath.endsWith('[]'))
     return finding(
       'E_TYPE',
       place,
-      `${capitalize(name)} has no value.`,
+      `${capitalize(displayName)} has no value.`,
       'Delete the dash, or write a value behind it.',
     );
   if (node.kind === 'scalar' && node.value === null)
     return finding(
       'E_TYPE',
       place,
-      `${capitalize(name)} has no value.`,
+      `${capitalize(displayName)} has no value.`,
       place.schema.examples === undefined ? 'Write one, or delete the line.' : example(place),
     );
   // For a key like `be`, which takes a mapping or the word `none`, prefer the schema's own message to a list of types.
   const wide = types.includes('object') && types.length > 1;
   const own = wide ? patternErrorMessage : mistakeInListText(place);
-  const message = own ?? `${capitalize(name)} is ${wanted}, not ${kindOf(node)}.`;
+  const message = own ?? `${capitalize(displayName)} is ${wanted}, not ${kindOf(node)}.`;
   return finding('E_TYPE', place, message, hintForType(types, place));
 }
 
 /** A list may be written as one text. If that is refused, the cause is in an entry. */
 function mistakeInListText({ node, schema: { items } }: ErrorPlace): string | undefined {
-  if (items === undefined || node.kind !== 'scalar' || isNoneWord(node.source)) return undefined;
-  return /^-\S/.test(node.source) ? 'A blank is missing after the dash.' : items.patternErrorMessage;
+  if (items === undefined || node.kind !== 'scalar' || isNoneWord(node.sourceText)) return undefined;
+  return /^-\S/.test(node.sourceText) ? 'A blank is missing after the dash.' : items.patternErrorMessage;
 }
 
 function kindOf(node: YamlNode): string {
@@ -226,16 +226,16 @@ function kindOf(node: YamlNode): string {
   if (node.kind === 'list') return 'a list';
   // Do not repeat pasted statements or lines: they may hold a secret.
   if (typeof node.value === 'string') return /[\n"'=]/.test(node.value) ? 'a text' : `the text \`${shown(node)}\``;
-  return typeof node.value === 'number' ? `the number ${node.source}` : `\`${node.value}\``;
+  return typeof node.value === 'number' ? `the number ${node.sourceText}` : `\`${node.value}\``;
 }
 
 function hintForType(types: readonly string[], place: ErrorPlace): string {
   const { node, schema } = place;
   const meant = suggestValue(node, schema);
   // For `fe: [observer]`, show the key too, or the hint would look like the text that is already there.
-  const key = node.kind !== 'scalar' && schema.enum !== undefined ? `${place.path.split('.').at(-1)}: ` : '';
+  const key = node.kind !== 'scalar' && schema.enum !== undefined ? `${place.keyPath.split('.').at(-1)}: ` : '';
   if (meant !== undefined) return `Write \`${key}${meant}\`.`;
-  if (node.kind === 'scalar' && types.includes('object') && isNoneWord(node.source)) return 'Delete it.';
+  if (node.kind === 'scalar' && types.includes('object') && isNoneWord(node.sourceText)) return 'Delete it.';
   // If the user wrote a number instead of text, show the form of that text: "write text" would not help.
   const form = node.kind === 'scalar' && !types.includes('object') ? schema.patternErrorMessage : undefined;
   return form === undefined ? example(place) : `${example(place).replace(/\.$/, '')}: ${uncapital(form)}`;
@@ -247,16 +247,16 @@ function unknownValue(place: ErrorPlace): ClusterYamlFinding {
   const near = nearestMatch(value, allowed) ?? suggestValue(place.node, place.schema);
   const list = allowed.map(name => `\`${name}\``).join(', ');
   const hint = near === undefined ? `Write one of ${list}.` : `Did you mean \`${near}\`? Allowed: ${list}.`;
-  return finding('E_VALUE', place, `${capitalize(place.name)} cannot be \`${value}\`.`, hint);
+  return finding('E_VALUE', place, `${capitalize(place.displayName)} cannot be \`${value}\`.`, hint);
 }
 
 function outOfRange(place: ErrorPlace): ClusterYamlFinding {
   const { minimum = 0, maximum = 0 } = place.schema;
-  const none = place.path.endsWith('be.count') && shown(place.node) === '0';
+  const none = place.keyPath.endsWith('be.count') && shown(place.node) === '0';
   return finding(
     'E_RANGE',
     place,
-    `${capitalize(place.name)} is ${shown(place.node)}, outside ${minimum} to ${maximum}.`,
+    `${capitalize(place.displayName)} is ${shown(place.node)}, outside ${minimum} to ${maximum}.`,
     none ? 'For a machine without a BE, write `be: none`.' : `Write a number from ${minimum} to ${maximum}.`,
   );
 }

@@ -4,9 +4,9 @@ import { holdsSecret } from '../rules/secret-detection.ts';
 
 /** A line of block YAML. Several things can begin on it: in `  - address: 192.168.1.10`, an entry and a mapping. */
 interface Line {
-  readonly start: number;
+  readonly startOffset: number;
   /** Columns, from 0, of each dash and of the text after the dashes. */
-  readonly columns: readonly number[];
+  readonly dashAndTextColumns: readonly number[];
   /** The text after the dashes, without a comment. */
   readonly content: string;
 }
@@ -19,7 +19,7 @@ interface Line {
  */
 export function findLineMistake(text: string, offset: number): ClusterYamlFinding | undefined {
   const lines = blockLines(text);
-  const at = lines.findLastIndex(line => line.start <= offset);
+  const at = lines.findLastIndex(line => line.startOffset <= offset);
   if (at < 0 || inBrackets(lines.slice(0, at))) return undefined;
   for (const index of [at, at + 1]) {
     const line = lines[index];
@@ -33,8 +33,8 @@ export function findLineMistake(text: string, offset: number): ClusterYamlFindin
 const mistakeFinding = (line: Line, [message, hint]: NonNullable<LineMistake>): ClusterYamlFinding => ({
   code: 'E_YAML_SYNTAX',
   at: {
-    start: line.start + (line.columns[0] ?? 0),
-    end: line.start + (line.columns.at(-1) ?? 0) + line.content.length,
+    start: line.startOffset + (line.dashAndTextColumns[0] ?? 0),
+    end: line.startOffset + (line.dashAndTextColumns.at(-1) ?? 0) + line.content.length,
   },
   message,
   hint,
@@ -51,14 +51,16 @@ function wrongSibling(line: Line, beside: { sibling: Line; column: number }, tex
   const { sibling, column: nearest } = beside;
   const form = wrongForm(sibling);
   if (form !== undefined) return [form[0], form[1], sibling];
-  const [column = 0] = line.columns;
-  const [begin = 0] = sibling.columns;
+  const [column = 0] = line.dashAndTextColumns;
+  const [begin = 0] = sibling.dashAndTextColumns;
   const right = begin + column - nearest;
   if (right < 0 || text.length > MAX_REPARSED_LENGTH) return undefined;
   const moved = (one: Line, to: number): number =>
-    firstError(text.slice(0, one.start) + ' '.repeat(to) + text.slice(one.start + (one.columns[0] ?? 0)));
+    firstError(
+      text.slice(0, one.startOffset) + ' '.repeat(to) + text.slice(one.startOffset + (one.dashAndTextColumns[0] ?? 0)),
+    );
   if (moved(sibling, right) <= moved(line, nearest)) return undefined;
-  const dash = sibling.columns.length > 1 ? '- ' : '';
+  const dash = sibling.dashAndTextColumns.length > 1 ? '- ' : '';
   return [
     `This line begins in column ${begin + 1}, but should begin in column ${right + 1}.`,
     `Write \`${dash}${withSecretHidden(sibling.content)}\` in column ${right + 1}: \`${withSecretHidden(line.content)}\` belongs beside it.`,
@@ -72,9 +74,12 @@ const firstError = (text: string): number =>
 
 /** Finds the line above with which a line was probably meant to align, and the column for both. */
 function intendedSibling(line: Line, above: readonly Line[]): { sibling: Line | undefined; column: number } {
-  const [column = 0] = line.columns;
+  const [column = 0] = line.dashAndTextColumns;
   const [nearest = 0] = openColumns(above).toSorted((a, b) => Math.abs(a - column) - Math.abs(b - column) || b - a);
-  return { sibling: above.findLast(({ columns }) => columns.includes(nearest)) ?? above.at(-1), column: nearest };
+  return {
+    sibling: above.findLast(({ dashAndTextColumns }) => dashAndTextColumns.includes(nearest)) ?? above.at(-1),
+    column: nearest,
+  };
 }
 
 /** A message and a hint about a line. `at` is set if the mistake is in another line than the one that was checked. */
@@ -92,7 +97,7 @@ function blockLines(text: string): Line[] {
     const content = (comment < 0 ? behind : behind.slice(0, comment)).trimEnd();
     if (content === '' || content.startsWith('#') || /^(---|\.\.\.)$/.test(content)) return [];
     const columns = [...dashes].flatMap((character, index) => (character === '-' ? [indent.length + index] : []));
-    return [{ start: from, columns: [...columns, indent.length + dashes.length], content }];
+    return [{ startOffset: from, dashAndTextColumns: [...columns, indent.length + dashes.length], content }];
   });
 }
 
@@ -134,17 +139,18 @@ const NEITHER_KEY_NOR_ENTRY: LineMistake = [
  * @param above all lines before this one
  */
 function wrongColumn(line: Line, above: readonly Line[], text: string): LineMistake {
-  const [column = 0] = line.columns;
+  const [column = 0] = line.dashAndTextColumns;
   const previous = above.at(-1);
-  if (previous === undefined || (opensBlock(previous) && column > (previous.columns.at(-1) ?? 0))) return undefined;
+  if (previous === undefined || (opensBlock(previous) && column > (previous.dashAndTextColumns.at(-1) ?? 0)))
+    return undefined;
   const open = openColumns(above);
   const { sibling = previous, column: nearest } = intendedSibling(line, above);
   const slip = keyBelowValue(line, previous) ?? wrongDash(line, above, { sibling, column: nearest });
   if (slip !== undefined || open.includes(column)) return slip;
   const other = wrongSibling(line, { sibling, column: nearest }, text);
   if (other !== undefined) return other;
-  const written = ({ columns, content }: Line, at: number): string =>
-    `\`${at === columns.at(-1) ? '' : '- '}${withSecretHidden(content)}\``;
+  const written = ({ dashAndTextColumns, content }: Line, at: number): string =>
+    `\`${at === dashAndTextColumns.at(-1) ? '' : '- '}${withSecretHidden(content)}\``;
   return [
     `This line begins in column ${column + 1}, but should begin in column ${nearest + 1}.`,
     `Write ${written(line, column)} in column ${nearest + 1}, directly below ${written(sibling, nearest)}.`,
@@ -156,11 +162,12 @@ export const keyImpliedByShorthandEntry = (text: string): string | undefined =>
   /^\d+(\.\d+){3}$/.test(text) ? 'address' : /^\/\S*$/.test(text) ? 'path' : undefined;
 
 /** Finds a key below a short list entry such as `- 192.168.1.11` or `- /disk1`, which cannot have further keys. */
-function keyBelowValue(line: Line, { columns, content }: Line): LineMistake {
-  const [dash = 0] = columns;
+function keyBelowValue(line: Line, { dashAndTextColumns, content }: Line): LineMistake {
+  const [dash = 0] = dashAndTextColumns;
   const key = keyImpliedByShorthandEntry(content);
-  const isBelow = line.columns.length === 1 && (line.columns[0] ?? 0) > dash && isKey.test(line.content);
-  if (key === undefined || columns.length === 1 || !isBelow) return undefined;
+  const isBelow =
+    line.dashAndTextColumns.length === 1 && (line.dashAndTextColumns[0] ?? 0) > dash && isKey.test(line.content);
+  if (key === undefined || dashAndTextColumns.length === 1 || !isBelow) return undefined;
   return [
     `\`${content}\` above this line is a whole entry, which takes no further keys.`,
     `Write \`- ${key}: ${content}\` above it.`,
@@ -172,18 +179,19 @@ function keyBelowValue(line: Line, { columns, content }: Line): LineMistake {
  * @param beside the line above with which this one should align, and the column for both
  */
 function wrongDash(line: Line, above: readonly Line[], beside: { sibling: Line; column: number }): LineMistake {
-  const dashed = line.columns.length > 1;
+  const dashed = line.dashAndTextColumns.length > 1;
   if (!dashed && !isKey.test(line.content)) {
     if (!/^[\w/{["']/.test(line.content)) return NEITHER_KEY_NOR_ENTRY;
-    const entry = above.findLast(({ columns }) => columns.length > 1)?.columns[0] ?? beside.column;
+    const entry =
+      above.findLast(({ dashAndTextColumns }) => dashAndTextColumns.length > 1)?.dashAndTextColumns[0] ?? beside.column;
     return [
       'An entry of a list begins with a dash, but this line has none.',
       `Write \`- ${withSecretHidden(line.content)}\` in column ${entry + 1}.`,
     ];
   }
   // YAML lets a list's dashes stand in the same column as its key, so that column may hold both dashes and keys.
-  const key = above.findLast(({ columns }) => columns.at(-1) === beside.column);
-  const besideEntry = beside.column !== beside.sibling.columns.at(-1);
+  const key = above.findLast(({ dashAndTextColumns }) => dashAndTextColumns.at(-1) === beside.column);
+  const besideEntry = beside.column !== beside.sibling.dashAndTextColumns.at(-1);
   if (dashed === besideEntry || (key !== undefined && opensBlock(key))) return undefined;
   return [
     `This line begins with${dashed ? '' : 'out'} a dash, and \`${withSecretHidden(beside.sibling.content)}\` above it with${dashed ? 'out' : ''} one.`,
@@ -211,10 +219,10 @@ function withSecretHidden(content: string): string {
 /** Returns the columns in which the next line may begin, because a mapping or list above is still open there. */
 function openColumns(above: readonly Line[]): number[] {
   const open: number[] = [];
-  for (const { columns, content } of above) {
-    const [column = 0] = columns;
+  for (const { dashAndTextColumns, content } of above) {
+    const [column = 0] = dashAndTextColumns;
     while ((open.at(-1) ?? -1) >= column) open.pop();
-    open.push(...(isKey.test(content) ? columns : columns.slice(0, -1)));
+    open.push(...(isKey.test(content) ? dashAndTextColumns : dashAndTextColumns.slice(0, -1)));
   }
   return open;
 }

@@ -58,7 +58,7 @@ export interface ScalarNode {
   readonly at: Span;
   readonly value: string | number | boolean | null;
   /** The scalar as written in the file. It is kept because parsing a number can lose digits, as in `1.10`. */
-  readonly source: string;
+  readonly sourceText: string;
 }
 
 export interface MapNode {

@@ -166,24 +166,24 @@ const CONF_ASSIGNMENT = new RegExp(
  */
 function pastedConfEdits(text: string): TextEdit[] {
   const edits: TextEdit[] = [];
-  let block: { readonly key: number; lines?: number; isPasted?: boolean } | null = null;
+  let block: { readonly keyColumn: number; entryColumn?: number; isPastedConfLine?: boolean } | null = null;
   let next = 0;
   for (const line of text.split('\n')) {
     const start = next;
     next += line.length + 1;
     const column = line.search(/\S/);
     if (column < 0 || line.charAt(column) === '#') continue;
-    if (block !== null && column > block.key) {
-      block.lines ??= column;
-      if (column === block.lines) block.isPasted = confLineEdits(line, start).length > 0;
-      if (block.isPasted !== true) continue;
+    if (block !== null && column > block.keyColumn) {
+      block.entryColumn ??= column;
+      if (column === block.entryColumn) block.isPastedConfLine = confLineEdits(line, start).length > 0;
+      if (block.isPastedConfLine !== true) continue;
       // Remove extra indentation: a conf file ignores it, but YAML would append such a line to the value above.
-      if (column > block.lines) edits.push({ from: start + block.lines, to: start + column, text: '' });
+      if (column > block.entryColumn) edits.push({ from: start + block.entryColumn, to: start + column, text: '' });
       edits.push(...confLineEdits(line, start));
       continue;
     }
     const [head, before = '', sign] = CONF_BLOCK_HEAD.exec(line) ?? [];
-    block = head === undefined ? null : { key: before.length };
+    block = head === undefined ? null : { keyColumn: before.length };
     if (head !== undefined && sign !== undefined)
       edits.push({ from: start + head.length - sign.length, to: start + head.length, text: '' });
   }

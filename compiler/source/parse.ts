@@ -62,10 +62,10 @@ function errorsOf(document: Document.Parsed, text: string): ClusterYamlFinding[]
 /** Converts the library's nodes to ours, and refuses YAML that cluster.yaml does not allow. */
 class YamlConversion {
   readonly findings: ClusterYamlFinding[] = [];
-  private readonly anchors = new Map<string, { node: YamlNode; size: number }>();
+  private readonly anchors = new Map<string, { node: YamlNode; nodeCount: number }>();
   private readonly text: string;
   private nodeCount = 0;
-  private hasSwallowed = false;
+  private hasFoundSwallowedLine = false;
 
   constructor(text: string) {
     this.text = text;
@@ -76,7 +76,7 @@ class YamlConversion {
    * @param owner the position to report if the value is missing
    */
   node(source: ParsedNode | null, owner: Span): YamlNode {
-    if (source === null) return { kind: 'scalar', at: owner, value: null, source: '' };
+    if (source === null) return { kind: 'scalar', at: owner, value: null, sourceText: '' };
     const at = spanOf(source, owner);
     if (isAlias(source)) return this.alias(source.source, at);
     const before = this.nodeCount;
@@ -84,18 +84,18 @@ class YamlConversion {
     if (source.tag !== undefined) this.findings.push(refusal.tagError(source.tag, at));
     if (this.findings.length === 0) this.findings.push(...this.swallowedLine(source));
     const node = this.content(source, at);
-    if (source.anchor !== undefined) this.anchors.set(source.anchor, { node, size: this.nodeCount - before });
+    if (source.anchor !== undefined) this.anchors.set(source.anchor, { node, nodeCount: this.nodeCount - before });
     return node;
   }
 
   /** Finds a value that swallows the next lines, which were meant to be entries but begin in the wrong column. */
   private swallowedLine(value: ParsedNode): ClusterYamlFinding[] {
-    if (!isScalar(value) || value.type !== 'PLAIN' || this.hasSwallowed) return [];
+    if (!isScalar(value) || value.type !== 'PLAIN' || this.hasFoundSwallowedLine) return [];
     const [start, end] = value.range;
     const swallowed = /^-\d+\.\d+\.|\n\s*(-\s|-?\d+\.\d+\.)/.exec(this.text.slice(start, end));
     if (swallowed === null) return [];
     // Report only the first one; the next shows up when the user has fixed it.
-    this.hasSwallowed = true;
+    this.hasFoundSwallowedLine = true;
     return [findLineMistake(this.text, start + swallowed.index + swallowed[0].length - 1) ?? []].flat();
   }
 
@@ -103,8 +103,8 @@ class YamlConversion {
     if (isMap<ParsedNode, ParsedNode | null>(source)) return { kind: 'map', at, entries: this.entries(source) };
     if (isSeq<ParsedNode>(source))
       return { kind: 'list', at, items: source.items.map(item => this.node(item, this.dashOf(item, at))) };
-    if (!isScalar(source)) return { kind: 'scalar', at, value: null, source: '' };
-    return { kind: 'scalar', at, value: scalarValue(source.value), source: source.source ?? '' };
+    if (!isScalar(source)) return { kind: 'scalar', at, value: null, sourceText: '' };
+    return { kind: 'scalar', at, value: scalarValue(source.value), sourceText: source.source ?? '' };
   }
 
   /** Returns the place to report for an entry without a value: its dash. */
@@ -136,10 +136,10 @@ class YamlConversion {
     // Report an alias without a known anchor. This also catches an alias inside its own anchor's value, because an
     // anchor is registered only after its value has been converted.
     if (anchor === undefined) this.findings.push(refusal.unknownAliasError(name, at));
-    this.nodeCount += anchor?.size ?? 1;
+    this.nodeCount += anchor?.nodeCount ?? 1;
     if (anchor !== undefined && this.nodeCount <= MAX_NODES) return anchor.node;
     if (anchor !== undefined && this.findings.length === 0) this.findings.push(refusal.aliasBombError(at));
-    return { kind: 'scalar', at, value: null, source: '' };
+    return { kind: 'scalar', at, value: null, sourceText: '' };
   }
 }
 
@@ -154,7 +154,7 @@ function scalarValue(value: unknown): string | number | boolean | null {
 }
 
 interface PasteArtifact {
-  readonly line: RegExp;
+  readonly linePattern: RegExp;
   readonly message: string;
   readonly hint: string;
 }
@@ -162,40 +162,40 @@ interface PasteArtifact {
 /** Lines that git, Markdown or a shell leave in a pasted text. No cluster.yaml has them. */
 const PASTE_ARTIFACTS: readonly PasteArtifact[] = [
   {
-    line: /^\s*(<{7}|\|{7}|={7}|>{7})(\s.*)?$/,
+    linePattern: /^\s*(<{7}|\|{7}|={7}|>{7})(\s.*)?$/,
     message: 'The file has an unresolved merge conflict: git wrote this line, and both versions follow below it.',
     hint: 'Keep the lines that you want, and delete the marks',
   },
   {
-    line: /^\s*(`{3,}|~{3,}).*$/,
+    linePattern: /^\s*(`{3,}|~{3,}).*$/,
     message: 'This line is the fence around a block of code in Markdown, not YAML.',
     hint: 'Delete the fence',
   },
   {
-    line: /^(diff --git .*|@@ .* @@.*|(---|\+\+\+) [ab]\/.*)$/,
+    linePattern: /^(diff --git .*|@@ .* @@.*|(---|\+\+\+) [ab]\/.*)$/,
     message: 'This line belongs to a diff, not to the file itself.',
     hint: 'Paste the file, or apply the diff with `git apply`; its marks are',
   },
   {
-    line: /^\+\s*(- |[\w.]+:(\s|$)).*$/,
+    linePattern: /^\+\s*(- |[\w.]+:(\s|$)).*$/,
     message: 'This line begins with the `+` by which a diff marks a new line.',
     hint: 'Remove that sign, and keep the rest of the line',
   },
   {
-    line: /^(\$ )?cat >.*<<.*$|^EOF$/,
+    linePattern: /^(\$ )?cat >.*<<.*$|^EOF$/,
     message: 'This line belongs to the shell command that writes the file, not to the file itself.',
     hint: 'Delete it',
   },
   {
     // Matches shell prompts, such as `root@db-1:~# cat cluster.yaml`, `[root@db-1 ~]$`, `$ cat cluster.yaml` and `PS
     // C:\\ops> type cluster.yaml`.
-    line: /^(\[?[\w.-]+@[\w.-]+[^#$%>]*[#$%>]( .*)?|[$%] .*|(PS )?[A-Z]:\\[^>]*>.*)$/,
+    linePattern: /^(\[?[\w.-]+@[\w.-]+[^#$%>]*[#$%>]( .*)?|[$%] .*|(PS )?[A-Z]:\\[^>]*>.*)$/,
     message: 'This line is the prompt of a terminal, not a part of the file.',
     hint: 'Delete it',
   },
   {
     // The title that a chat, a web page, `head` or `bat` shows above a file.
-    line: /^((==> |File: )?[\w./~-]+\.ya?ml( <==)?:?|ya?ml|Copy( code)?)$/,
+    linePattern: /^((==> |File: )?[\w./~-]+\.ya?ml( <==)?:?|ya?ml|Copy( code)?)$/,
     message: 'This line is a title above the file, not a part of it.',
     hint: 'Delete it',
   },
@@ -227,8 +227,8 @@ function checkPasteArtifacts(text: string): ClusterYamlFinding[] {
   const lines = text.split(/\r?\n/);
   const numbered = numberedLines(lines);
   if (numbered.length > 0) return numbered;
-  return PASTE_ARTIFACTS.flatMap(({ line, message, hint }): ClusterYamlFinding[] => {
-    const numbers = lines.flatMap((content, index) => (line.test(content) ? [index + 1] : []));
+  return PASTE_ARTIFACTS.flatMap(({ linePattern, message, hint }): ClusterYamlFinding[] => {
+    const numbers = lines.flatMap((content, index) => (linePattern.test(content) ? [index + 1] : []));
     const [first] = numbers;
     if (first === undefined) return [];
     const start = offsetOf(text, first);

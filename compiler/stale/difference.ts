@@ -114,10 +114,10 @@ export function renderStaleFiles(
   differences: readonly FileDifference[],
   compiled: ReadonlyMap<string, EmittedFile>,
   found: ReadonlyMap<string, GeneratedFileOnDisk>,
-  name: { readonly out: string; readonly cluster: string },
+  name: { readonly outFolder: string; readonly clusterYamlPath: string },
 ): string {
   const blocks = differences.map(difference => {
-    const path = replaceControlCharacters(`${name.out}/${difference.path}`);
+    const path = replaceControlCharacters(`${name.outFolder}/${difference.path}`);
     return `${path} ${sentences[difference.kind]}\n${unifiedDiff(path, difference, compiled, found)}`;
   });
   return `${blocks.join('')}\n${advice(differences, name)}\n`;
@@ -140,15 +140,20 @@ function unifiedDiff(
   return text.split('\n').map(replaceControlCharacters).join('\n');
 }
 
-function advice(differences: readonly FileDifference[], { out, cluster }: { out: string; cluster: string }): string {
+function advice(
+  differences: readonly FileDifference[],
+  { outFolder, clusterYamlPath }: { outFolder: string; clusterYamlPath: string },
+): string {
   const has = (...kinds: FileDifference['kind'][]) => differences.some(({ kind }) => kinds.includes(kind));
   return [
-    `${out} is stale: ${plural(differences.length, 'file')}.`,
+    `${outFolder} is stale: ${plural(differences.length, 'file')}.`,
     ...(has('missing', 'edited', 'outdated', 'mode', 'dropped')
-      ? [`Run \`npm run compile\` and commit the result: it writes every file again from ${cluster}.`]
+      ? [`Run \`npm run compile\` and commit the result: it writes every file again from ${clusterYamlPath}.`]
       : []),
-    ...(has('edited') ? [`Make manual edits in ${cluster} instead: the compiler overwrites files in ${out}.`] : []),
-    ...(has('foreign', 'in the way') ? [`Move files that the compiler did not write out of ${out}.`] : []),
+    ...(has('edited')
+      ? [`Make manual edits in ${clusterYamlPath} instead: the compiler overwrites files in ${outFolder}.`]
+      : []),
+    ...(has('foreign', 'in the way') ? [`Move files that the compiler did not write out of ${outFolder}.`] : []),
   ].join('\n');
 }
 

@@ -52,7 +52,7 @@ export class Program {
     const [options, means] = [this.#options(command), { polling: PACE, access: this.#access(wire) }];
     if (kind === 'backup') return runBackup(options, means);
     if (kind === 'prove') return runTestRestore(options, means);
-    return runRestore(options, { what, from, task: kind === 'swap' ? 'swap' : 'data' }, means);
+    return runRestore(options, { scopeText: what, backupName: from, task: kind === 'swap' ? 'swap' : 'data' }, means);
   }
 
   #options({ kind, dryRun, databases }: Command): RunOptions {
@@ -70,7 +70,7 @@ export class Program {
       settings: PLACE,
       bucket,
       sql: sqlSession(this.#starrocks, wire),
-      metadata: { beginUpload: async name => () => saveImage(bucket, name, wire), prepareDownload: notPlayed },
+      metadataCopier: { beginUpload: async name => () => saveImage(bucket, name, wire), prepareDownload: notPlayed },
       cluster: { identity, release: '4.1.8', liveBackendCount: 1, freeBytes: 2 ** 40, defaultReplicaCount: 1 },
       unreached: new Map(),
       connect: async () => wire.pass('connect', 'reads'),
@@ -109,6 +109,6 @@ const endingOf = (report: RunReport): Ending => ({
   code: exitCodeOfReport(report),
   isRefusal: report.outcome === 'refused',
   headline: report.headline ?? '',
-  text: renderRunAsPlainText(report, 'never', { columns: Number.POSITIVE_INFINITY, wide: false }),
+  text: renderRunAsPlainText(report, 'never', { terminalWidth: Number.POSITIVE_INFINITY, showsAllColumns: false }),
   beside: report.beside,
 });

@@ -59,10 +59,10 @@ async function ours(project: Project): Promise<{ readonly seconds: number; reado
   const start = performance.now();
   const taken = new Map<string, number>();
   let [phase, since] = ['starting', start];
-  const { problems } = await project.run('backup', {}, ({ doing }) => {
+  const { problems } = await project.run('backup', {}, ({ activity }) => {
     const now = performance.now();
     taken.set(phase, (taken.get(phase) ?? 0) + now - since);
-    [phase, since] = [doing?.replace(/:.*| \d.*/, '') ?? phase, now];
+    [phase, since] = [activity?.replace(/:.*| \d.*/, '') ?? phase, now];
   });
   if (problems[0] !== undefined) throw new Error(problems[0].message);
   const phases = [...taken].filter(([, ms]) => ms >= 100).map(([name, ms]) => `  ${name}: ${(ms / 1000).toFixed(1)} s`);

@@ -122,8 +122,8 @@ async function deploy(project: Project): Promise<string[]> {
   let waited = 0;
   let since: number | null = null;
   const start = performance.now();
-  const report: RunReport = await project.run('deploy', {}, ({ doing }) => {
-    const waiting = doing?.startsWith('waiting until') === true;
+  const report: RunReport = await project.run('deploy', {}, ({ activity }) => {
+    const waiting = activity?.startsWith('waiting until') === true;
     if (waiting) since ??= performance.now();
     if (!waiting && since !== null) {
       waited += performance.now() - since;

@@ -27,7 +27,7 @@ const bucket = new BackupBucket(
   new BucketClient(settings, { machineRoutes: () => [machine], timeoutMs: 60_000 }),
   'bench',
 );
-const listed = { bucket, backup: '20261224T010000Z', snapshot: 'sales' };
+const listed = { bucket, backupName: '20261224T010000Z', snapshotName: 'sales' };
 const FILES = 'files.json';
 
 async function check(tables: readonly string[] | null): Promise<void> {
@@ -43,7 +43,7 @@ async function check(tables: readonly string[] | null): Promise<void> {
 const tasks = {
   record: async () => bucket.write(FILES, JSON.stringify(await recordSnapshotFiles(listed, {}))),
   list: async () => {
-    for await (const _page of bucket.snapshotObjects(listed.snapshot));
+    for await (const _page of bucket.snapshotObjects(listed.snapshotName));
   },
   check: () => check(null),
   table: () => check(['t50']),

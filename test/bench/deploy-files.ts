@@ -62,7 +62,7 @@ async function ours(lab: Lab, project: Project): Promise<void> {
   const machines = new ClusterMachines({
     desired,
     provenance: { repository: '', commit: '', run: 'bench', actor: 'bench' },
-    connection: {
+    sshOptions: {
       credentials: { privateKey: lab.privateKey, passphrase: null },
       knownHosts: parseKnownHosts(''),
       counters: newSshCounters(),
@@ -91,7 +91,7 @@ async function ours(lab: Lab, project: Project): Promise<void> {
 async function archive(project: Project, address: string): Promise<Buffer> {
   const desired = await readDesiredState(project.generated);
   const tar = pack();
-  for (const [name, bytes] of desired.files.get(address) ?? []) tar.entry({ name }, bytes);
+  for (const [name, bytes] of desired.filesByHost.get(address) ?? []) tar.entry({ name }, bytes);
   tar.finalize();
   const chunks: Buffer[] = [];
   for await (const chunk of tar) chunks.push(chunk as Buffer);

@@ -34,7 +34,7 @@ function additionHtml(base: string, head: string): string {
 export function frontPictureHtml(): string {
   const [, base = ''] = /```yaml\n(cluster:[\s\S]*?)```/.exec(readFileSync('README.md', 'utf8')) ?? [];
   const head = `${base}  - { address: 192.168.1.13, fe: none }\ndefaults: { be: { mem_limit: 48G } }\n`;
-  const comment = planComment(reviewChange(sides(base, head)), { commit: '9f2c41d07be3', base: '5a8e60c3d1f4' });
+  const comment = planComment(reviewChange(sides(base, head)), { commit: '9f2c41d07be3', baseCommit: '5a8e60c3d1f4' });
   const [beginning] = /^## .*?\|\n\n/ms.exec(comment) ?? [];
   if (beginning === undefined) throw new Error(`The comment has no headline with a table below it:\n${comment}`);
   return `<!doctype html><meta charset="utf-8"><style>${LOOK}${FRAMES}</style>

@@ -10,7 +10,7 @@ import { selfUpdatePullRequestBody } from '#deploy/report/self-update-pull-reque
 import { sides, three, yaml } from '../unit/planner/review/sides.ts';
 import { report } from '../unit/report/sample.ts';
 
-export const context = { commit: '4f2a9c1d0b7e'.padEnd(40, '0'), base: '91c0ffee1234'.padEnd(40, '0') };
+export const context = { commit: '4f2a9c1d0b7e'.padEnd(40, '0'), baseCommit: '91c0ffee1234'.padEnd(40, '0') };
 
 const conf = 'defaults: { be_conf: { load_process_max_memory_limit_percent: "5" } }\n';
 const one = 'default_replication_num: 1\n';
@@ -183,7 +183,7 @@ export const pages = {
   'update of the program': selfUpdatePullRequestBody({
     fromVersion: '0.2.0',
     toVersion: '0.3.0',
-    source: 'acme/starrocks-ha',
+    releaseSource: 'acme/starrocks-ha',
     checksumSentence: `SHA-256 ${'4f'.repeat(32)}, as expected`,
     changelog: '## 0.3.0\n\n- Deploys measure how long queries fail.\n- `look` tells which disks fill up.',
     workflowPatches: [
@@ -194,7 +194,7 @@ export const pages = {
       }),
     ],
     reviews: [reviewChange(sides(yaml(three), yaml(three, conf)))],
-    base: context.base,
+    baseCommit: context.baseCommit,
   }),
   'nothing to do': plan(yaml(three), yaml(three)),
   'machines that leave': plan(yaml([...three, '192.168.1.13', '192.168.1.14']), yaml(three)),

@@ -6,7 +6,7 @@ import { code, table } from './markdown-table.ts';
 
 export const SCRIPT_NAMES = '.github/actions/deploy/src/features/install/script-names.json';
 
-const names = COMMANDS.filter(({ npmScript }) => npmScript !== undefined).map(({ name }) => name);
+const names = COMMANDS.filter(({ npmScriptDocs }) => npmScriptDocs !== undefined).map(({ name }) => name);
 
 const json = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
@@ -28,8 +28,11 @@ export function withCommandScripts(text: string): string {
 }
 
 const rowsOf = (group: CommandGroup): string[][] =>
-  COMMANDS.filter(command => command.group === group).flatMap(({ name, npmScript = [] }) =>
-    npmScript.map(({ args, does }) => [code(`npm run ${name}${args === undefined ? '' : ` -- ${args}`}`), does]),
+  COMMANDS.filter(command => command.group === group).flatMap(({ name, npmScriptDocs = [] }) =>
+    npmScriptDocs.map(({ args, description }) => [
+      code(`npm run ${name}${args === undefined ? '' : ` -- ${args}`}`),
+      description,
+    ]),
   );
 
 const REPAIR_ROW = [

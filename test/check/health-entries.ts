@@ -2,10 +2,10 @@ import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 
 const alertOf = ({ alert }: HealthCheck): string | undefined =>
-  alert?.({ metricSelector: () => '', setting: () => 0 }).name;
+  alert?.({ metricSelector: () => '', lowestSettingValue: () => 0 }).name;
 
 function description(check: HealthCheck): string {
-  const { name, warnsWhen: warns, failsWhen: fails, why, costsFrontend } = check;
+  const { name, warnsWhen: warns, failsWhen: fails, whyItMatters, frontendLoses } = check;
   const alert = alertOf(check);
   const costs = {
     vote: 'does not count for the majority',
@@ -13,8 +13,8 @@ function description(check: HealthCheck): string {
   };
   const sentences = [
     `${[warns && `Warns ${warns}`, fails && `${warns ? 'fails' : 'Fails'} ${fails}`].filter(Boolean).join(', and ')}.`,
-    why,
-    costsFrontend && `An FE that fails ${costs[costsFrontend]}.`,
+    whyItMatters,
+    frontendLoses && `An FE that fails ${costs[frontendLoses]}.`,
     alert && `Alert: \`${alert}\`.`,
   ];
   return `### ${name}\n\n${sentences.filter(Boolean).join(' ')}`;

@@ -17,7 +17,7 @@ export function releasesTable(): string {
     tried.map(({ name, newestPatch, newestPatchDate, maintained }) => {
       const before = RELEASE_SERIES[RELEASE_SERIES.findIndex(series => series.name === name) - 1]?.name ?? '';
       const floors = DOWNGRADE_LIMITS.filter(
-        floor => isAtLeast(newestPatch, floor.since) && floor.targetSeries === before,
+        floor => isAtLeast(newestPatch, floor.sinceRelease) && floor.targetSeries === before,
       );
       const lowest = floors
         .map(floor => floor.lowestRelease)

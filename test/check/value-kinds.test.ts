@@ -37,8 +37,10 @@ it('every cluster.yaml key declares its value type: give it an `x-kind`', () => 
 
 it('every CLI option declares its value type: name it in its placeholder', () => {
   expect(() => programOf(COMMANDS)).not.toThrow();
-  const options: CommandDefinition['options'] = command => command.option('--speed <knots>');
-  expect(() => programOf([{ name: 'sail', summary: '', group: 'hidden', options, run: () => 0 }])).toThrow('<knots>');
+  const options: CommandDefinition['declareOptions'] = command => command.option('--speed <knots>');
+  expect(() =>
+    programOf([{ name: 'sail', summary: '', group: 'hidden', declareOptions: options, run: () => 0 }]),
+  ).toThrow('<knots>');
 });
 
 it('every input of the Action declares its value type: add it to INPUT_KINDS', () => {

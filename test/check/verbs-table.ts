@@ -10,7 +10,7 @@ export const CHOICES: readonly string[] = [...IN_WORKFLOWS, 'destroy'];
 const linkTo = (text: string, page: string | undefined): string => (page === undefined ? text : `[${text}](${page})`);
 
 const isCommand = (verb: string): boolean =>
-  COMMANDS.some(({ name, npmScript }) => name === verb && npmScript !== undefined);
+  COMMANDS.some(({ name, npmScriptDocs }) => name === verb && npmScriptDocs !== undefined);
 
 /** Returns the verbs. Those that are also commands have their rows on the page of the commands. */
 export function verbsTable(): string {

@@ -45,21 +45,24 @@ describe('a deploy that waited for its approval', () => {
     ['allows outages', () => wanted('allow_outage: true\n')],
     ['takes what is refused', () => wanted().replaceAll('3.3.18', '3.5.6')],
     ['waits shorter', () => wanted('timeouts: { drain: 10 }\n')],
-  ])('is superseded when main meanwhile %s, which no file of a machine shows', async (_what, after) => {
-    project.compile(wanted());
-    const approved = await approve();
-    project.compile(after());
-    const before = containers();
-    const report = await project.run('deploy', { approved });
-    expect([report.outcome, codes(report)]).toEqual(['superseded', []]);
-    expect(report.steps.map(step => step.outcome)).not.toContain('done');
-    expect(containers()).toEqual(before);
-  });
+  ])(
+    "is superseded and runs no step if main meanwhile %s, even when no machine's files change",
+    async (_what, after) => {
+      project.compile(wanted());
+      const approved = await approve();
+      project.compile(after());
+      const before = containers();
+      const report = await project.run('deploy', { encodedApproval: approved });
+      expect([report.outcome, codes(report)]).toEqual(['superseded', []]);
+      expect(report.steps.map(step => step.outcome)).not.toContain('done');
+      expect(containers()).toEqual(before);
+    },
+  );
 
   it('is refused and changes nothing when the approval output was lost between the jobs', async () => {
     project.compile(wanted());
     const before = containers();
-    await expect(project.run('deploy', { approved: 'lost' })).rejects.toMatchObject({
+    await expect(project.run('deploy', { encodedApproval: 'lost' })).rejects.toMatchObject({
       problem: { code: 'E_APPROVAL' },
     });
     expect(containers()).toEqual(before);
@@ -71,7 +74,7 @@ describe('a deploy that waited for its approval', () => {
     const [, , third] = sandbox.hosts;
     await third?.engine.containers.find(one => one.service.name === 'starrocks-be')?.stop();
     const before = containers();
-    const report = await project.run('deploy', { approved });
+    const report = await project.run('deploy', { encodedApproval: approved });
     expect([report.outcome, codes(report)]).toEqual(['refused', ['E_NOT_APPROVED']]);
     expect(report.problems[0]?.detail).toEqual([
       'approved: restart starrocks-be on 127.0.0.172',
@@ -84,7 +87,7 @@ describe('a deploy that waited for its approval', () => {
     const [, , third] = sandbox.hosts;
     third?.engine.containers.find(one => one.service.name === 'starrocks-be')?.start();
     await expect.poll(async () => (await project.run('status')).outcome, { timeout: 60_000 }).toBe('differs');
-    const report = await project.run('deploy', { approved: await approve() });
+    const report = await project.run('deploy', { encodedApproval: await approve() });
     expect([report.outcome, codes(report)]).toEqual(['changed', []]);
     expect(report.steps.filter(step => step.outcome === 'done').map(step => step.title)).toEqual([
       'prepare 127.0.0.172',

@@ -35,7 +35,10 @@ export class BackupCommands {
     const { code, stdout, stderr } = await this.#start(line, incident).ended;
     if (!stdout.startsWith('{')) throw new Error(`${line} printed no report:\n${stdout}${stderr}`);
     const report: RunReport = JSON.parse(stdout);
-    const screen = renderRunAsPlainText(report, 'never', { columns: Number.POSITIVE_INFINITY, wide: false });
+    const screen = renderRunAsPlainText(report, 'never', {
+      terminalWidth: Number.POSITIVE_INFINITY,
+      showsAllColumns: false,
+    });
     // A run on real StarRocks is too long to repeat for a look at its output.
     if (isReal) process.stdout.write(`\n$ ${line}\n${stderr}${screen}[exit ${code}]\n`);
     return { code, report, screen };

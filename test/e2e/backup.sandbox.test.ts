@@ -121,8 +121,8 @@ it('a backup is verified by a trial restore that is dropped afterwards, and Prom
 it('a backup survives a restart of the leader during the upload, and uses a new snapshot', async () => {
   const leader = await cluster.leader();
   let struck: Promise<unknown> | null = null;
-  const report = await cluster.project.run('backup', {}, ({ doing }) => {
-    if (doing?.endsWith('uploading')) struck ??= leader.run('docker restart starrocks-fe');
+  const report = await cluster.project.run('backup', {}, ({ activity }) => {
+    if (activity?.endsWith('uploading')) struck ??= leader.run('docker restart starrocks-fe');
   });
   expect([struck === null, report.outcome, problemsOf(report)]).toEqual([false, 'changed', []]);
   const names = (await listed()).map(({ databases }) => Object.values(databases).map(({ snapshot }) => snapshot));

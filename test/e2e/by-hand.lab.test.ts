@@ -61,11 +61,11 @@ describeInLab('a cluster of three machines that was made by hand', () => {
     await cluster.client();
 
     const before = await cluster.containers();
-    const { text, notes } = await imported(cluster, lab.knownHosts);
+    const { clusterYaml, notes } = await imported(cluster, lab.knownHosts);
     expect(notes).toEqual([]);
     // The image sets it, not a person.
-    expect(text).not.toContain('STANDIN_SPEED');
-    cluster.project.compile(text.replace('cluster: starrocks', 'cluster: lab'));
+    expect(clusterYaml).not.toContain('STANDIN_SPEED');
+    cluster.project.compile(clusterYaml.replace('cluster: starrocks', 'cluster: lab'));
     cluster.project.commit('from hand to git');
     const report = await cluster.run('adopt', { reason: 'from hand to git' });
     expect([report.problems, report.outcome]).toEqual([[], 'changed']);

@@ -68,10 +68,10 @@ function story(): void {
 
     const before = await cluster.containers();
     const known = lab.hosts.map(host => `${nameOf(host)} ${host.hostKey}\n`).join('');
-    const { text, notes } = await imported(cluster, known);
+    const { clusterYaml, notes } = await imported(cluster, known);
     expect(notes).toEqual([]);
-    expect(text).toContain(`master_host: ${nameOf(first)}\n`);
-    yaml = text.replace('cluster: starrocks', 'cluster: lab');
+    expect(clusterYaml).toContain(`master_host: ${nameOf(first)}\n`);
+    yaml = clusterYaml.replace('cluster: starrocks', 'cluster: lab');
     declare(yaml);
     const report = await cluster.run('adopt', { reason: 'from hand to git' });
     expect([report.problems, report.outcome]).toEqual([[], 'changed']);

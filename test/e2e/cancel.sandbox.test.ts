@@ -139,8 +139,8 @@ describe('a deploy that is cancelled while a machine is busy', () => {
   it('holds up the next deploy, which waits for the lock and then finds the work done', async () => {
     const [before] = host(1).engine.containers.map(container => container.id);
     let waited = false;
-    const next = project.run('deploy', {}, ({ doing }) => {
-      if (doing?.startsWith('waiting for the lock of https://github.com/acme/infra/actions/runs/7') !== true) return;
+    const next = project.run('deploy', {}, ({ activity }) => {
+      if (activity?.startsWith('waiting for the lock of https://github.com/acme/infra/actions/runs/7') !== true) return;
       waited = true;
       docker.letGo();
     });

@@ -95,7 +95,8 @@ export class Cluster<Host extends Machine = Machine> {
   async deployWith(title: RegExp, fault: (host: Host) => Promise<unknown>): Promise<RunReport> {
     let struck: Promise<unknown> | null = null;
     const doing: ProgressCallback = event => {
-      if (struck === null && event.host !== null && title.test(event.doing ?? '')) struck = fault(this.at(event.host));
+      if (struck === null && event.host !== null && title.test(event.activity ?? ''))
+        struck = fault(this.at(event.host));
     };
     const report = await this.project.run('deploy', {}, doing);
     if (struck === null) throw new Error(`no step ${title} began: ${problemsOf(report).join('; ')}`);

@@ -149,7 +149,7 @@ interface Check {
   readonly level: string;
 }
 
-describe('before anything is deployed', () => {
+describe('the command line, before anything is deployed', () => {
   independentTests();
 
   it('history says that no run has changed anything yet', async () => {
@@ -573,7 +573,7 @@ describe('logs', () => {
   });
 });
 
-describe('unlock', () => {
+describe('the `unlock` command', () => {
   const free = () => command('unlock', [...files(), '--reason', 'its run is gone']);
   const lock = (index: number) => join(host(index).deployDir, '.lock');
   const isFree = (index: number): boolean => {
@@ -705,7 +705,7 @@ function processFile(pid: string, name: string): string {
   }
 }
 
-describe('destroy', () => {
+describe('the `destroy` command', () => {
   independentTests();
 
   /**
@@ -720,7 +720,7 @@ describe('destroy', () => {
       }),
     );
 
-  it('prints what a person would run, and touches nothing: it needs neither key nor machine', async () => {
+  it('prints the commands that remove the cluster, runs none of them, and needs no SSH access', async () => {
     const before = { folders: folders(), containers: containers() };
     const { code, stdout, stderr } = await command(
       'destroy',

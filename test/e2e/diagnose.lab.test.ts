@@ -226,14 +226,14 @@ describeInLab('diagnosing real machines', () => {
     await well();
   });
 
-  it('happens after a failed deploy too, and names ulimits that Docker may not raise', async () => {
+  it('runs automatically after a failed deploy, and names ulimits that Docker may not raise', async () => {
     cluster.declare({ defaults: { ulimits: { nofile: 655_350, nproc: 4096 } } });
     const report = await cluster.run('deploy');
     expect(codesOf(report)).toEqual(['E_ULIMIT']);
     expect(report.diagnoses.map(one => one.code)).toContain('D_ULIMIT');
   });
 
-  it('is supported by `logs`, which returns the FE container log of every machine', async () => {
+  it('with `logs` returns the FE container log of every machine', async () => {
     const { logs } = await cluster.run('logs');
     for (const one of lab.hosts) {
       const { text = '' } = logs.find(({ name }) => name === `${one.address}/starrocks-fe/container.log`) ?? {};

@@ -72,7 +72,7 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that starrocks-h
   // 0.2.0 wrote the same files for this cluster as this release.
   if (old.release !== '0.1.0') return;
 
-  it('gets all of its nodes restarted once, in the usual order, if generated/ is made anew', async () => {
+  it('restarts each node once (BEs, followers, then the leader) if generated/ is deleted and compiled again', async () => {
     rmSync(project.generated, { recursive: true });
     project.compile(sandbox.clusterYaml());
     const before = await project.run('status');

@@ -175,6 +175,6 @@ describe("each operation changes the machines and the node list as the planner's
 
   it('when root gets its password', async () => {
     declare([0, 1, 2], labelled, kafka, 'version: 3.4.10, password: true');
-    expect(await deployed({ password: 'of-a-test' })).toContain('setRootPassword');
+    expect(await deployed({ starrocksPassword: 'of-a-test' })).toContain('setRootPassword');
   });
 });

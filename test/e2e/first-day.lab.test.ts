@@ -25,7 +25,7 @@ const SYSTEMCTL = `#!/bin/sh
 exec /usr/bin/systemctl "$@"
 `;
 
-describeInLab('the first day on real machines whose Docker is stopped', () => {
+describeInLab('setting up a first cluster on real machines whose Docker is stopped', () => {
   let lab: Lab;
   let home: string;
 

@@ -14,7 +14,7 @@ import { LabCluster } from './lab-cluster.ts';
 const version = storyRelease('3.3.18');
 const PASSWORD = 'a long "secret" \\ of root';
 
-describeInLab('the first cluster on real machines', () => {
+describeInLab('the first deploy of a cluster on real machines', () => {
   let lab: Lab;
   let cluster: Cluster<LabHost>;
 
@@ -28,7 +28,7 @@ describeInLab('the first cluster on real machines', () => {
     await importStarRocks(lab, version);
   };
 
-  describe('that are new in each test', () => {
+  describe('that are wiped between tests', () => {
     independentTests();
 
     beforeAll(() => startMachines());
@@ -57,7 +57,7 @@ describeInLab('the first cluster on real machines', () => {
       expect((await cluster.run('deploy')).outcome).toBe('unchanged');
     });
 
-    it('can be started by hand with the bootstrap machine last, and a deploy then restarts nothing', async () => {
+    it('restarts nothing if the nodes were already started by hand, with the bootstrap machine last', async () => {
       const { hosts } = cluster;
       cluster.declare();
       for (const host of hosts.toReversed()) await startByHand(cluster, host);
@@ -80,7 +80,7 @@ describeInLab('the first cluster on real machines', () => {
       await lab?.stop();
     });
 
-    it('gets its root password although the run is killed at that step, and runs two BEs on one machine', async () => {
+    it('sets the root password although the run is killed at that step, and runs two BEs on one machine', async () => {
       const { project, hosts } = cluster;
       const [first, second] = hosts;
       project.env = { STARROCKS_PASSWORD: PASSWORD };
@@ -100,7 +100,7 @@ describeInLab('the first cluster on real machines', () => {
       await expect(cluster.run('plan')).rejects.toMatchObject({ problem: { code: 'E_PASSWORD_MISSING' } });
     });
 
-    it('has the root password in no file, process argument or container log on its machines', async () => {
+    it('leaves the root password in no file, process argument or container log on the machines', async () => {
       const found = await Promise.all(
         lab.hosts.map(host =>
           host.run(

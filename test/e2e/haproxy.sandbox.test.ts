@@ -170,7 +170,7 @@ describe.skipIf(!canRun)('HAProxy, for Stream Loads,', () => {
     expect([(await send({}, '1')).body.at, (await send({}, '1')).body.at]).toEqual([at(2), '::1']);
   });
 
-  it('follows a transaction to the leader and its BE, and lets the leader do each step once', async () => {
+  it("follows a transaction's redirects to the leader and its BE, and the leader gets begin, load and commit once", async () => {
     await startBe(at(11));
     const steps: string[] = [];
     await startFeThat(at(1), redirectTo(`${at(2)}:8030`));

@@ -101,9 +101,9 @@ describeInLab('a rolling deploy under faults', () => {
       return relieved;
     };
     const during: string[] = [];
-    const follow: ProgressCallback = ({ doing }) => {
-      if (doing?.startsWith('restart ') && relieved === undefined) during.push(doing);
-      if (doing?.startsWith('waiting ') && doing.includes(`${until.address}/starrocks-fe`)) void relieve();
+    const follow: ProgressCallback = ({ activity }) => {
+      if (activity?.startsWith('restart ') && relieved === undefined) during.push(activity);
+      if (activity?.startsWith('waiting ') && activity.includes(`${until.address}/starrocks-fe`)) void relieve();
     };
     const start = async () => {
       relief = await begin();
@@ -193,8 +193,8 @@ describeInLab('a rolling deploy under faults', () => {
 
     const unhealthy: Promise<string | undefined>[] = [];
     const count = async () => (await ask(leader.address, "SHOW PROC '/statistic'"))?.at(-1)?.['UnhealthyTabletNum'];
-    const report = await cluster.project.run('deploy', {}, ({ doing }) => {
-      if (doing?.startsWith('restart ')) unhealthy.push(count());
+    const report = await cluster.project.run('deploy', {}, ({ activity }) => {
+      if (activity?.startsWith('restart ')) unhealthy.push(count());
     });
     expect([report.outcome, codesOf(report)]).toEqual(['changed', []]);
     expect(titlesOf(report).filter(title => !title.startsWith('prepare '))).toEqual([

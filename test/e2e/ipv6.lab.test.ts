@@ -95,9 +95,9 @@ function story(): void {
     await cluster.client();
 
     const before = await cluster.containers();
-    const { text } = await imported(cluster, lab.knownHosts);
-    expect(text).toContain(`master_host: ${host.address}\n`);
-    cluster.project.compile(text);
+    const { clusterYaml } = await imported(cluster, lab.knownHosts);
+    expect(clusterYaml).toContain(`master_host: ${host.address}\n`);
+    cluster.project.compile(clusterYaml);
     cluster.project.commit('imported');
     const report = await cluster.run('adopt', { reason: 'from hand to git' });
     expect([report.problems, report.outcome]).toEqual([[], 'changed']);

@@ -28,9 +28,9 @@ async function runDuring(job: string, last: string) {
   const timer = setInterval(begin, 1000);
   const waits = new Set<string>();
   const report = await cluster.project
-    .run('deploy', {}, ({ doing }) => {
-      if (doing?.startsWith('waiting until these')) waits.add(doing);
-      if (doing?.startsWith(last)) clearInterval(timer);
+    .run('deploy', {}, ({ activity }) => {
+      if (activity?.startsWith('waiting until these')) waits.add(activity);
+      if (activity?.startsWith(last)) clearInterval(timer);
     })
     .finally(() => clearInterval(timer));
   return { report, begun, waits: [...waits] };

@@ -59,7 +59,7 @@ describe('a cluster with two replicas of each tablet', () => {
     );
   });
 
-  it('fails for a machine with too little memory, after it has changed all others', async () => {
+  it('fails a deploy with E_MEMORY for a machine with too little memory, after changing all other machines', async () => {
     const small = cluster.host(3);
     cluster.declare({
       defaults: { be_conf: { load_process_max_memory_limit_percent: '30' } },

@@ -181,9 +181,9 @@ describe('a cluster of several machines', () => {
     const awaited = `waiting until the leader shows ${other?.address}/starrocks-fe alive`;
     const told = new Set<string | null>();
     signal('SIGSTOP');
-    const report = await cluster.project.run('deploy', { timeouts: 'query=3' }, ({ doing }) => {
-      if (doing === awaited && !told.has(doing)) signal('SIGCONT');
-      told.add(doing);
+    const report = await cluster.project.run('deploy', { timeoutOverrides: 'query=3' }, ({ activity }) => {
+      if (activity === awaited && !told.has(activity)) signal('SIGCONT');
+      told.add(activity);
     });
     expect([problemsOf(report), report.findings, titlesOf(report), report.outcome]).toEqual([[], [], [], 'unchanged']);
     expect(told).toContain(awaited);

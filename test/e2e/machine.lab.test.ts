@@ -183,9 +183,9 @@ describeInLab('a real machine', () => {
 
     it('is imported into a complete cluster.yaml, with which it can be adopted', async () => {
       const before = await cluster.containers();
-      const { text, notes } = await imported(cluster, lab.knownHosts);
+      const { clusterYaml, notes } = await imported(cluster, lab.knownHosts);
       expect(notes).toEqual([]);
-      cluster.project.compile(text.replace('cluster: starrocks', 'cluster: lab'));
+      cluster.project.compile(clusterYaml.replace('cluster: starrocks', 'cluster: lab'));
       const report = await cluster.run('adopt', { dryRun: true, reason: 'a test' });
       expect([report.problems, report.waves.at(-1)?.steps.length]).toEqual([[], 2]);
       expect(await cluster.containers()).toEqual(before);

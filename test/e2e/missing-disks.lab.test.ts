@@ -101,8 +101,8 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
     ofFirstLeader = { be_conf: { load_process_max_memory_limit_percent: 25 } };
     declare(followers, {}, { disks_lost: true });
     const atRestarts: ReturnType<typeof rowOfLast>[] = [];
-    const report = await cluster.project.run('deploy', {}, ({ doing }) => {
-      if (doing?.startsWith('restart ')) atRestarts.push(rowOfLast());
+    const report = await cluster.project.run('deploy', {}, ({ activity }) => {
+      if (activity?.startsWith('restart ')) atRestarts.push(rowOfLast());
     });
     expect([codesOf(report), titlesOf(report).at(-1)]).toEqual([[], `restart starrocks-be on ${leader.address}`]);
     const { LastStartTime = '', Status = '' } = (await atRestarts[0]) ?? {};

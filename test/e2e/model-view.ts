@@ -13,11 +13,13 @@ export function modelView(desired: ClusterJson, world: World, before: World): Re
     answers: sorted(
       Object.entries(world.node_answers).map(([key, answer]) => [key, answer.known ? answer.value : null]),
     ),
-    blacklisted: Object.entries(world.blacklists ?? {})
-      .flatMap(([frontend, list]) => (list.known ? list.value.map(({ id }) => `${frontend} ${id}`) : []))
+    blacklisted: Object.entries(world.blacklists_by_fe ?? {})
+      .flatMap(([frontend, list]) =>
+        list.known ? list.value.map(({ backend_id }) => `${frontend} ${backend_id}`) : [],
+      )
       .sort(),
     // A run reads the switches only during a release change.
-    switches: releaseChanges(desired, world) ? world.upgrade_overrides : {},
+    switches: releaseChanges(desired, world) ? world.upgrade_overrides_by_fe : {},
     hosts: sorted(
       Object.entries(world.hosts).map(([address, answer]) => {
         const then = before.hosts[address];
@@ -83,7 +85,7 @@ function machineOf(machine: ObservedMachine, before: ObservedMachine | null, id:
   return {
     file_hashes: machine.file_hashes,
     staged_digests: [...new Set(machine.staged_digests)].sort(),
-    images: sorted(Object.entries(machine.images).map(([image, there]) => [image, there !== null])),
+    images: sorted(Object.entries(machine.image_ids_by_reference).map(([image, there]) => [image, there !== null])),
     containers: sorted(machine.containers.map(one => [one.service, containerOf(one, before)])),
     hand_made_containers: machine.hand_made_containers.map(one => one.service).sort(),
     fe:
@@ -92,7 +94,7 @@ function machineOf(machine: ObservedMachine, before: ObservedMachine | null, id:
         : {
             meta: fe.metadata,
             cluster: ours(fe.cluster_id),
-            member: ours(fe.state.member_of_cluster),
+            member: ours(fe.state.joined_cluster_id),
             joining: fe.state.joining,
             founding: fe.state.founding,
             refused: fe.state.metadata_refused,
@@ -108,7 +110,7 @@ function machineOf(machine: ObservedMachine, before: ObservedMachine | null, id:
                 {
                   storage: data.storage,
                   cluster: ours(data.cluster_id),
-                  member: ours(data.member_of_cluster),
+                  member: ours(data.joined_cluster_id),
                   blacklisted_on_fes: data.blacklisted_on_fes,
                 },
               ] as const,
@@ -122,7 +124,9 @@ function containerOf(container: Container, before: ObservedMachine | null): unkn
   const { service, digest, image, state } = container;
   // The planner uses only these mounts, not the env file, scripts and logs.
   const mounts = sorted(
-    Object.entries(container.mounts).filter(([path]) => /\/(meta|storage(-\d+)?|state-copy)$/.test(path)),
+    Object.entries(container.mount_sources_by_target).filter(([path]) =>
+      /\/(meta|storage(-\d+)?|state-copy)$/.test(path),
+    ),
   );
   const then = before?.containers.find(one => one.service === service);
   return { digest, image, state, mounts, started: container.started_at !== then?.started_at };

@@ -54,7 +54,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
   function writeMonitoring(machines: readonly Machine[]): void {
     const hosts = machines.map(({ address }) => `  - ${address}\n`).join('');
     const text = `cluster: sandbox\nstarrocks: { version: 4.1.8 }\nmaster_host: ${machines[0]?.address}\nhosts:\n${hosts}`;
-    const { files } = compile({ file: 'cluster.yaml', text, previous: null });
+    const { files } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
     for (const path of Object.values(MONITORING_PATHS)) {
       mkdirSync(dirname(join(folder, path)), { recursive: true });
       writeFileSync(join(folder, path), hastened(files?.get(path)?.text ?? ''));
@@ -99,7 +99,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
     await expect.poll(firing).toEqual([]);
   });
 
-  it('fires for full and broken disks, failing loads, a follower behind, lost heartbeats and a stuck drain', async () => {
+  it('fires alerts for full and broken disks, failing loads, a lagging follower, lost heartbeats and a stuck drain', async () => {
     // A BE without tablets is drained at once.
     await until('the fourth BE has tablets', async () =>
       (await one.sql('SHOW BACKENDS')).some(row => row['IP'] === leaving.address && Number(row['TabletNum']) > 0),
@@ -130,7 +130,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
     );
   });
 
-  it('fires for a checkpoint that stands still, a full heap, scarce connections and too many versions', async () => {
+  it('fires alerts for a stalled checkpoint, a full FE heap, few free connections and too many tablet versions', async () => {
     play(one, 'fe', { starrocks_fe_meta_log_count: 9e6 });
     play(two, 'fe', { 'jvm_heap_size_bytes{type="used"}': 0.98 * 2 ** 30 });
     play(three, 'fe', { starrocks_fe_connection_total: 4000 });

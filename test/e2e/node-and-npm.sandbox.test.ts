@@ -70,7 +70,7 @@ const found = required ? await pairs() : [];
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-describe.skipIf(!required)('the commands (LAB=required downloads each Node and npm for them)', () => {
+describe.skipIf(!required)('the CLI under different Node and npm versions (downloaded when LAB=required)', () => {
   independentTests();
 
   let sandbox: Sandbox;

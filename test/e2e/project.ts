@@ -28,7 +28,7 @@ export class Project {
   compile(text: string): void {
     const file = join(this.folder, 'cluster.yaml');
     writeFileSync(file, text);
-    const { files, diagnostics } = compile({ file, text, previous: this.#previous() });
+    const { files, diagnostics } = compile({ file, text, previousClusterJson: this.#previous() });
     if (files === null) throw new Error(renderForTerminal(diagnostics, text, 'never'));
     rmSync(this.generated, { recursive: true, force: true });
     for (const [path, file] of files) {
@@ -86,20 +86,20 @@ export class Project {
   #input(mode: RunInput['mode'], input: Partial<ClusterCommandInput>): ClusterCommandInput {
     return {
       mode,
-      generated: this.generated,
+      generatedFolder: this.generated,
       clusterFile: join(this.folder, 'cluster.yaml'),
-      knownHosts: join(this.folder, 'known_hosts'),
+      knownHostsFile: join(this.folder, 'known_hosts'),
       credentials: { privateKey: this.#privateKey, passphrase: null },
-      password: null,
-      token: null,
+      starrocksPassword: null,
+      githubToken: null,
       hosts: [],
       service: '',
       reason: '',
-      approved: '',
+      encodedApproval: '',
       dryRun: false,
       checkWrites: false,
       parallelism: 32,
-      timeouts: '',
+      timeoutOverrides: '',
       ...input,
     };
   }

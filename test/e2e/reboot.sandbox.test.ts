@@ -36,7 +36,7 @@ describe('a reboot of machines', () => {
 
   it('reboots the chosen machine, waits until its nodes are back, and touches no other machine', async () => {
     const [before, containers, second] = [boots(), await cluster.containers(), cluster.host(1)];
-    const report = await reboot({ hosts: [second.address], before: `printf %s "it's $HOME" >patched` });
+    const report = await reboot({ hosts: [second.address], beforeRebootCommand: `printf %s "it's $HOME" >patched` });
     expect([report.problems, report.outcome]).toEqual([[], 'changed']);
     expect(rebootedSince(before)).toEqual([false, true, false]);
     expect(readFileSync(join(second.folder, 'patched'), 'utf8')).toBe(`it's ${second.folder}`);
@@ -52,7 +52,7 @@ describe('a reboot of machines', () => {
     const leader = (await cluster.leader()).address;
     const [first, then] = addresses().filter(address => address !== leader);
     const command = `[ "\${HOME##*/}" != ${then} ] || { echo 'no such package'; exit 100; }`;
-    const report = await reboot({ before: command });
+    const report = await reboot({ beforeRebootCommand: command });
     expect(codesOf(report)).toEqual(['E_COMMAND']);
     expect(report.problems[0]).toMatchObject({ host: then, detail: ['no such package'] });
     expect(rebootedSince(before)).toEqual(addresses().map(address => address === first));

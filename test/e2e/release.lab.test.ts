@@ -59,10 +59,10 @@ describeInLab('a StarRocks upgrade on real machines', () => {
   describe('to the next minor version', () => {
     independentTests();
 
-    describeSideBySide('whose first upgraded BE is cut off', () => {
+    describeSideBySide('whose BEs are cut off from the network', () => {
       const own = olderCluster();
 
-      it('stops at that machine, and tablets are balanced again on the others', async () => {
+      it('stops at the machine of its first BE when that is cut off, and tablet balancing resumes on the others', async () => {
         const cluster = own();
         cluster.declare({ version: newer });
         const before = await cluster.containers(cluster.hosts.slice(1));
@@ -73,7 +73,7 @@ describeInLab('a StarRocks upgrade on real machines', () => {
         await host.heal();
       });
 
-      it('downgrades that BE again when the version change is reverted midway', async () => {
+      it('downgrades the already upgraded BE when the version change is reverted midway', async () => {
         const cluster = own();
         cluster.declare({ version: older });
         const report = await cluster.deploy();
@@ -132,7 +132,7 @@ describeInLab('a StarRocks upgrade on real machines', () => {
       });
     });
 
-    describeSideBySide('whose leader is in trouble', () => {
+    describeSideBySide('whose machines are cut off or reboot late in the run', () => {
       const own = olderCluster();
 
       it('stops when the machine of its third BE is cut off', async () => {

@@ -121,9 +121,9 @@ describeInLab('a deploy of live settings and global variables', () => {
     const follower_query_forward_mode = 'leader';
     declare({ query_timeout: 700, time_zone: 'Europe/Berlin', enable_profile: 'on', follower_query_forward_mode });
     await cluster.deploy();
-    const { text } = await imported(cluster, knownHosts());
-    expect(text).toMatch(/tablet_create_timeout_second: "?120/);
-    expect(parse(text ?? '').variables).toEqual({
+    const { clusterYaml } = await imported(cluster, knownHosts());
+    expect(clusterYaml).toMatch(/tablet_create_timeout_second: "?120/);
+    expect(parse(clusterYaml ?? '').variables).toEqual({
       enable_profile: true,
       follower_query_forward_mode,
       query_timeout: 700,

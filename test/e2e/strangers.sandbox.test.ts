@@ -32,7 +32,7 @@ const host = (index: number): SandboxHost => sandbox.host(index);
 const address = (index: number): string => host(index).address;
 
 const run = (mode: RunInput['mode'], input: Partial<RunInput> = {}): Promise<RunReport> =>
-  project.run(mode, { password: PASSWORD, reason: 'a test', ...input });
+  project.run(mode, { starrocksPassword: PASSWORD, reason: 'a test', ...input });
 
 /** The fourth machine carries an observer. */
 function declare(names: readonly number[], release = '3.3.18', last = ''): void {
@@ -73,7 +73,7 @@ async function startUndeclared(index: number): Promise<void> {
 }
 
 const told = (all: readonly DriftRow[], where: string): string[] =>
-  all.filter(one => one.where === where).map(one => one.what);
+  all.filter(one => one.place === where).map(one => one.description);
 
 const containers = (): string[] =>
   sandbox.hosts.flatMap(one => one.engine.containers.map(c => `${one.address} ${c.id} ${c.startedAt} ${c.status}`));
@@ -207,7 +207,7 @@ describe('drift', () => {
   });
 });
 
-describe('drop', () => {
+describe('the `drop` command', () => {
   it('is refused for a machine that cluster.yaml names', async () => {
     const { outcome, problems } = await run('drop', { hosts: [address(1)] });
     expect([outcome, problems.map(one => [one.code, one.host])]).toEqual(['refused', [['E_DECLARED', address(1)]]]);
@@ -243,7 +243,7 @@ describe('a compute node that is not in cluster.yaml', () => {
 });
 
 describe('a BE that somebody renamed with MODIFY BACKEND HOST', () => {
-  it('is recognised, left alone, and gets its address back by the statement that the plan proposes', async () => {
+  it('makes deploys refuse with E_RENAMED until the statement that `status` proposes restores its address', async () => {
     await sql(`ALTER SYSTEM MODIFY BACKEND HOST "${address(1)}" TO "be2.example"`);
     const before = containers();
     for (const mode of ['deploy', 'register', 'drop'] as const) {
@@ -283,7 +283,7 @@ describe('a machine of another cluster', () => {
   });
 });
 
-describe('register', () => {
+describe('the `register` command', () => {
   it('adds an observer and a BE that were started by hand and may not register themselves', async () => {
     declare([0, 1, 2, 3]);
     // Start by hand as the README says. Root has a password that this machine does not know.
@@ -310,8 +310,8 @@ describe('two deploys at once', () => {
     const waits: string[] = [];
     const both = await Promise.all(
       ['first', 'second'].map(reason =>
-        project.run('deploy', { password: PASSWORD, reason }, ({ doing }) => {
-          if (doing?.startsWith('waiting for the lock of ') === true) waits.push(doing);
+        project.run('deploy', { starrocksPassword: PASSWORD, reason }, ({ activity }) => {
+          if (activity?.startsWith('waiting for the lock of ') === true) waits.push(activity);
         }),
       ),
     );

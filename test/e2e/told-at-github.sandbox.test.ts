@@ -122,7 +122,7 @@ describe('an edit of cluster.yaml that a deploy refuses', () => {
       // Ports that were assigned once stay, so start from the same cluster.json.
       writeFileSync(compiled(), JSON.stringify(base));
       project.compile(edit(alone()));
-      const review = reviewChange({ base, head: cluster(), baseFiles: new Map(), headFiles: new Map() });
+      const review = reviewChange({ base, head: cluster(), baseTextsByPath: new Map(), headTextsByPath: new Map() });
       expect(review.problems).not.toEqual([]);
       // The machine knows the repository by name, but this test has none.
       const expected = review.problems.map(one => ({ ...one, message: one.message.replace('this repo', 'no repo') }));

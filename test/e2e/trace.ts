@@ -84,9 +84,9 @@ async function lookAtAll(options: RunOptions, again = 3): Promise<World> {
   try {
     const seen = await machines.connect();
     if (again > 0 && Object.values(seen.hosts).some(answer => !answer.known)) return lookAtAll(options, again - 1);
-    const old_locations = await findRemovedLocationLabels(options.generated, options.desired.cluster, seen);
-    const leaving = await findHostsAwaitingRemoval(options.generated, options.desired.cluster, seen);
-    return await machines.follow({ ...seen, old_locations }, leaving);
+    const old_locations = await findRemovedLocationLabels(options.generatedFolder, options.desired.cluster, seen);
+    const leaving = await findHostsAwaitingRemoval(options.generatedFolder, options.desired.cluster, seen);
+    return await machines.follow({ ...seen, old_locations_by_host: old_locations }, leaving);
   } finally {
     await machines.close();
   }

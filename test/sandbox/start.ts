@@ -23,7 +23,10 @@ const colour = stdout.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
 const write = (text: string) => void stdout.write(text);
 const heading = (text: string) => write(`\n${colour === 'always' ? styleText('bold', text) : text}\n`);
 
-const room = () => ({ columns: stdout.isTTY ? stdout.columns || 80 : Number.POSITIVE_INFINITY, wide: false });
+const room = () => ({
+  terminalWidth: stdout.isTTY ? stdout.columns || 80 : Number.POSITIVE_INFINITY,
+  showsAllColumns: false,
+});
 
 function view(): ProgressView {
   if (!stdout.isTTY) return createLogProgressView({ write });
@@ -40,13 +43,13 @@ async function deploy(project: Project): Promise<RunReport> {
     const report = await project.run('deploy', {}, event => {
       // Steps stay on the screen; waits disappear when they are over.
       if (
-        event.doing !== null &&
+        event.activity !== null &&
         event.service !== null &&
-        !event.doing.startsWith('waiting') &&
-        !shown.has(event.doing)
+        !event.activity.startsWith('waiting') &&
+        !shown.has(event.activity)
       ) {
-        shown.add(event.doing);
-        if (stdout.isTTY) progress.print(`  ${event.doing}`);
+        shown.add(event.activity);
+        if (stdout.isTTY) progress.print(`  ${event.activity}`);
       }
       tell(event);
     });

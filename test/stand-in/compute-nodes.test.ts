@@ -223,7 +223,7 @@ describe('a single simulated compute node', () => {
     await node.install('3.3.15');
   });
 
-  it('writes no cluster id into its storage, and passes for a BE on 3.3, which does not check the node type', async () => {
+  it('writes no cluster id into its storage, and is accepted as a BE by 3.3, which does not check the node type', async () => {
     await bootstrap(site, 1);
     node.start('cn');
     await fe.sql(`ALTER SYSTEM ADD BACKEND "${node.heartbeat}"`);

@@ -53,8 +53,8 @@ export const knowsOperation = (release: string, type: number): boolean =>
 /** Returns whether an FE of this release can read the metadata of a leader of `writer` (release notes, downgrade). */
 export const readsMetadataOf = (release: string, writer: string): boolean =>
   DOWNGRADE_LIMITS.every(
-    ({ since, targetSeries, lowestRelease }) =>
-      !isAtLeast(writer, since) || seriesOf(release) !== targetSeries || isAtLeast(release, lowestRelease),
+    ({ sinceRelease, targetSeries, lowestRelease }) =>
+      !isAtLeast(writer, sinceRelease) || seriesOf(release) !== targetSeries || isAtLeast(release, lowestRelease),
   );
 
 /** 4.1 prints the times of rows in its own zone and ignores the session's (SHOW FRONTENDS, BACKENDS, COMPUTE NODES). */

@@ -12,6 +12,9 @@ it.each([
   ['lacks a column that the program does not read', answer('BackendId Alive'), true],
   ['lacks a column that the program reads', answer('Alive DataCacheMetrics'), false],
   ['shows another value', answer('BackendId Alive DataCacheMetrics', 'Alive=1'), false],
-])('the contract check, given a StarRocks release that %s, finds it compatible: $2', (_, real, keeps) => {
-  expect(partsThatProgramReads(real, model) === partsThatProgramReads(model, model)).toBe(keeps);
-});
+])(
+  'the check of SQL answers against the simulator, for a StarRocks release that %s, gives compatible = $2',
+  (_, real, keeps) => {
+    expect(partsThatProgramReads(real, model) === partsThatProgramReads(model, model)).toBe(keeps);
+  },
+);

@@ -28,7 +28,7 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')(
       repository.tool('jq', 'echo haproxy:3.4.8');
     };
 
-    it('run with the newest Node, and with the oldest on real hosts', async () => {
+    it('run on a push to main, both as `npm test` and as .ci/run in a container', async () => {
       playTools();
       const payload = { ref: 'refs/heads/main', after: repository.head, repository: { is_template: true } };
       const { jobs, log } = await repository.act('push', 'ci.yml', payload);

@@ -45,7 +45,7 @@ const isNamed = (place: string, all: readonly { readonly node: string | null }[]
 /** Findings of `status` that say that a node does not do its work. */
 const OUT_OF_ORDER: ReadonlySet<string> = new Set([
   ...['dead', 'silent', 'data-lost'],
-  ...HEALTH_CHECKS.flatMap(({ name, costsFrontend }) => (costsFrontend === undefined ? [] : name)),
+  ...HEALTH_CHECKS.flatMap(({ name, frontendLoses }) => (frontendLoses === undefined ? [] : name)),
 ]);
 
 const faultsOf = ({ status }: Opinions): Deviation[] =>

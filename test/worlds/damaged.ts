@@ -49,7 +49,7 @@ export function damaged(
     case 'joins-just-now':
       return onFrontend(truth, at, (world, host) =>
         // The FE has already asked for the name in its row.
-        unready(world, host, ({ name: _old, ...fe }) => ({
+        unready(world, host, ({ node_name: _old, ...fe }) => ({
           ...fe,
           metadata: at % 2 === 0 ? 'partial' : 'whole',
           state: { ...fe.state, joining: true },
@@ -83,7 +83,7 @@ export function damaged(
       const rows = truth.world.cluster.known ? truth.world.cluster.value : null;
       const [row, fe] = [pick(rows?.backends ?? [], at), pick(rows?.frontends ?? [], at)];
       if (row === null || fe === null) return truth;
-      const entry = { id: row.id, automatic: at % 4 === 0 };
+      const entry = { backend_id: row.id, automatic: at % 4 === 0 };
       return { ...truth, world: withBlacklistEntry(truth.world, [fe.host], row.id, entry) };
     }
     case 'switches-left-off':
@@ -266,7 +266,11 @@ export function newDiskUnmounted(
 ): SimulatedClusterState {
   const machines = new Map(machinesOf(truth.world));
   const lacking = hosts.flatMap(({ address, fe, be }) => {
-    const used = new Set(machines.get(address)?.containers.flatMap(({ mounts }) => Object.values(mounts)));
+    const used = new Set(
+      machines
+        .get(address)
+        ?.containers.flatMap(({ mount_sources_by_target }) => Object.values(mount_sources_by_target)),
+    );
     const named = [fe, ...be].flatMap(one => one?.folders.map(folder => folder.host) ?? []);
     const unmounted = named.filter(path => path.startsWith('/data1/') && !used.has(path));
     return unmounted.length === 0 ? [] : [{ address, unmounted }];
@@ -285,8 +289,8 @@ export function newDiskUnmounted(
 
 const withVacantDisks = (machine: ObservedMachine): ObservedMachine => ({
   ...machine,
-  undeclared_empty_folders: machine.containers.flatMap(({ mounts }) =>
-    Object.entries(mounts).flatMap(([path, disk]) => (isStoragePath(path) ? [disk] : [])),
+  undeclared_empty_folders: machine.containers.flatMap(({ mount_sources_by_target }) =>
+    Object.entries(mount_sources_by_target).flatMap(([path, disk]) => (isStoragePath(path) ? [disk] : [])),
   ),
 });
 
@@ -378,16 +382,16 @@ export function quiet(world: World, host: string, service: string): World {
 }
 
 /** Plays a machine that cannot be reached; the leader's rows about its nodes stay. */
-function unreachable({ world, downMachines }: SimulatedClusterState, at: number): SimulatedClusterState {
+function unreachable({ world, downMachinesByAddress }: SimulatedClusterState, at: number): SimulatedClusterState {
   const found = pick(machinesOf(world), at);
-  if (found === null) return { world, downMachines };
+  if (found === null) return { world, downMachinesByAddress };
   const [host, machine] = found;
   const silent = Object.keys(world.node_answers).filter(key => key.startsWith(`${host}/`));
   const answers = Object.fromEntries(silent.map(key => [key, unknownWithReason('its machine does not answer')]));
   const hosts = { ...world.hosts, [host]: unknownWithReason('it does not answer') };
   return {
     world: { ...world, hosts, node_answers: { ...world.node_answers, ...answers } },
-    downMachines: { ...downMachines, [host]: machine },
+    downMachinesByAddress: { ...downMachinesByAddress, [host]: machine },
   };
 }
 
@@ -401,16 +405,16 @@ const OFF: SettingsOverriddenForUpgrade = {
 
 /** Plays a killed version change: the switches are off on every FE, and their former values are on its machine. */
 function withSwitchesOff(world: World): World {
-  const before = Object.values(world.upgrade_overrides)[0];
+  const before = Object.values(world.upgrade_overrides_by_fe)[0];
   const noted = machinesOf(world).some(([, machine]) => machine.fe.state.settings_before_upgrade != null);
   if (before === undefined || noted || UPGRADE_SETTING_NAMES.every(name => before[name] === OFF[name])) return world;
-  const off = Object.fromEntries(Object.keys(world.upgrade_overrides).map(address => [address, OFF]));
-  return Object.keys(world.upgrade_overrides).reduce(
+  const off = Object.fromEntries(Object.keys(world.upgrade_overrides_by_fe).map(address => [address, OFF]));
+  return Object.keys(world.upgrade_overrides_by_fe).reduce(
     (at, host) =>
       updateMachine(at, host, machine =>
         updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, settings_before_upgrade: before } })),
       ),
-    { ...world, upgrade_overrides: off },
+    { ...world, upgrade_overrides_by_fe: off },
   );
 }
 

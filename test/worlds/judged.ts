@@ -110,7 +110,7 @@ function unsafe({ desired, truth }: Triple, waves: Waves): string | null {
 /** Checks that the proof can tell the world after each wave from the one before it. */
 function unseen({ desired }: Triple, waves: Waves, end: World): string | null {
   const keys = [...waves.map(({ worldBefore }) => worldBefore), end].map(world =>
-    stateKey(desired, { world, downMachines: {} }),
+    stateKey(desired, { world, downMachinesByAddress: {} }),
   );
   const wave = waves.find((_, at) => keys[at] === keys[at + 1]);
   return wave === undefined ? null : `the proof sees no effect of this: ${wave.title}`;
@@ -145,7 +145,7 @@ function atItsEnd({ desired, was, truth }: Triple, end: World, waiting: readonly
   const first = undone(desired, was, end).find(what => !named.some(host => new RegExp(`^${host}[/: ]`).test(what)));
   if (first !== undefined) return `it says that it is done, and ${first}`;
   const away = Object.values(truth.world.hosts).some(host => !host.known);
-  const held = Object.values(end.upgrade_overrides).some(one => one.tablet_sched_disable_balance === 'true');
+  const held = Object.values(end.upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance === 'true');
   if (held && !away) return 'it says that it is done, and tablets are not balanced as before';
   const again = simulateRun(desired, end, FULL_DEPLOY);
   const [wave] = again.waves;

@@ -37,11 +37,11 @@ export function triple(recipe: Recipe): Triple {
   const { was, now } = declared(recipe);
   if (recipe.fresh) {
     const world = inMaintenance(now, emptyWorld(now));
-    return { was: now, desired: now, truth: { world, downMachines: {} }, halfDone: false };
+    return { was: now, desired: now, truth: { world, downMachinesByAddress: {} }, halfDone: false };
   }
   let truth: SimulatedClusterState = {
-    world: filled(simulateRun(was, { ...emptyWorld(was), blacklists: {} }, FULL_DEPLOY).worldAfter),
-    downMachines: {},
+    world: filled(simulateRun(was, { ...emptyWorld(was), blacklists_by_fe: {} }, FULL_DEPLOY).worldAfter),
+    downMachinesByAddress: {},
   };
   for (const damage of recipe.before) truth = damaged(was, truth, damage);
   truth = { ...truth, world: readdressed(was, now, towards(now, was, truth.world, recipe.live)) };
@@ -77,7 +77,7 @@ function towards(desired: ClusterJson, was: ClusterJson, world: World, live: boo
     ...world,
     hosts: { ...world.hosts, ...Object.fromEntries(added) },
     leaving_hosts: removedServicesByHost(was, desired),
-    live_setting_changes: live ? liveBetween(was, desired, world) : {},
+    live_changes_by_node: live ? liveBetween(was, desired, world) : {},
   };
 }
 
@@ -86,7 +86,7 @@ function liveBetween(
   was: ClusterJson,
   { hosts }: ClusterJson,
   world: World,
-): NonNullable<World['live_setting_changes']> {
+): NonNullable<World['live_changes_by_node']> {
   const old = new Map(
     was.hosts.flatMap(host => nodeServicesOf(host).map(one => [nodeKey(host.address, one.name), one])),
   );
@@ -102,7 +102,7 @@ function liveBetween(
       const change = {
         from_digest: from,
         to_digest: service.digest,
-        path: `${service.name}.env`,
+        conf_path: `${service.name}.env`,
         settings: { a: '1' },
       };
       return [[key, change] as const];

@@ -19,7 +19,7 @@ const request = (more: Partial<ClusterCommandInput>) =>
     hosts: [],
     service: '',
     reason: 'why',
-    approved: '',
+    encodedApproval: '',
     dryRun: true,
     ...more,
   }) as ClusterCommandInput;
@@ -63,7 +63,7 @@ describe('a request for an approval', () => {
 
   it('shows the whole shell command to the reviewer, with long lines wrapped and control characters escaped', () => {
     const command = `apt-get -y upgrade${' '.repeat(3000)}; echo \`\`\` \u202e\r the end`;
-    const lines = approvalRequestSummary(request({ before: command }), 'ada').split('\n');
+    const lines = approvalRequestSummary(request({ beforeRebootCommand: command }), 'ada').split('\n');
     const fenced = lines.slice(lines.indexOf('````sh') + 1, lines.lastIndexOf('````'));
     expect(fenced.join('')).toBe(command.replace('\u202e\r', '\\u202e\\x0d'));
     expect(Math.max(...fenced.map(line => line.length))).toBe(100);
@@ -80,7 +80,7 @@ describe('an approved restore', () => {
     });
   const approved = encodeApproval(approvalOfDryRun(dryRun('20261224T012300Z')));
   const check = (newest: string) =>
-    checkTaskIsApproved(request({ mode: 'restore', dryRun: false, approved }), async input => {
+    checkTaskIsApproved(request({ mode: 'restore', dryRun: false, encodedApproval: approved }), async input => {
       expect(input.dryRun).toBe(true);
       return dryRun(newest);
     });

@@ -50,7 +50,9 @@ async function touched(more: Readonly<Record<string, string>> = {}): Promise<str
     GITHUB_WORKFLOW_REF: 'acme/infra/.github/workflows/deploy.yml@refs/heads/main',
     ...more,
   };
-  return (await clustersChangedSinceLastSuccess(findClusters('.'), 'token', env)).map(cluster => cluster.folder ?? '');
+  return (await clustersChangedSinceLastSuccess(findClusters('.'), 'token', env)).map(
+    cluster => cluster.folderName ?? '',
+  );
 }
 
 const ALL = ['', 'staging', 'staging-eu'];
@@ -134,12 +136,12 @@ starrocks: { version: 4.1.8 }
 master_host: 10.0.0.1
 hosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]
 `;
-  const json = (text: string) => compile({ file: 'cluster.yaml', text, previous: null }).clusterJson;
+  const json = (text: string) => compile({ file: 'cluster.yaml', text, previousClusterJson: null }).clusterJson;
   const compiled = { one: json(declared), two: json(`${declared}${bucket}`), three: 'broken' };
   for (const [name, content] of Object.entries(compiled)) {
     mkdirSync(name);
     writeFileSync(join(name, 'cluster.json'), JSON.stringify(content));
   }
   const names = [...Object.keys(compiled), 'never-compiled'];
-  expect(names.filter(generated => hasBackupConfigured({ generated }))).toEqual(['two', 'three']);
+  expect(names.filter(generated => hasBackupConfigured({ generatedFolder: generated }))).toEqual(['two', 'three']);
 });

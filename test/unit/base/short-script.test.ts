@@ -7,7 +7,7 @@ it('minifyScript removes indentation, empty lines and comment-only lines', () =>
   expect(minifyScript("# a\n\nif x; then\n  # b\n  echo '#c' # d\nfi\n")).toBe("if x; then\necho '#c' # d\nfi\n");
 });
 
-it('both scripts of a session fit into one command of a small SSH server, with 2500 bytes of arguments', () => {
+it('the minified session and observe scripts stay under 32,500 bytes, to fit the command limit of small SSH servers', () => {
   const scripts = [SESSION_SCRIPT, minifyScript(observeScript)].map(shellQuote).join(' ');
   expect(Buffer.byteLength(scripts)).toBeLessThan(32_500);
 });

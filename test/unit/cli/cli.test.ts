@@ -111,7 +111,7 @@ describe('a machine that is down', () => {
     ['deploy', 1],
     // It differs from what is declared, and that was the question.
     ['drift', 2],
-  ])('makes %s exit with %i, and is named', (mode, exit) => {
+  ])('makes `%s` exit with %i and name that machine', (mode, exit) => {
     const { private: key, public: hostKey } = keyPair();
     project.compile(`cluster: analytics
 starrocks: { version: 3.3.18 }

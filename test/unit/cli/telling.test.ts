@@ -19,18 +19,18 @@ function screen() {
 
 it('the live progress view removes the line of a finished activity', () => {
   const { doing, names } = screen();
-  doing({ host: null, service: null, doing: 'observing' });
+  doing({ host: null, service: null, activity: 'observing' });
   expect(names()).toEqual(['cluster']);
-  doing({ host: null, service: null, doing: null });
-  doing({ host: 'a', service: 'starrocks-be', doing: 'restart starrocks-be on a' });
-  doing({ host: 'b', service: 'starrocks-be', doing: 'restart starrocks-be on b' });
-  doing({ host: 'a', service: 'starrocks-be', doing: null });
+  doing({ host: null, service: null, activity: null });
+  doing({ host: 'a', service: 'starrocks-be', activity: 'restart starrocks-be on a' });
+  doing({ host: 'b', service: 'starrocks-be', activity: 'restart starrocks-be on b' });
+  doing({ host: 'a', service: 'starrocks-be', activity: null });
   expect(names()).toEqual(['b']);
-  doing({ host: 'b', service: 'starrocks-be', doing: null });
-  for (const host of ['a', 'b']) doing({ host, service: null, doing: 'waiting until both are alive' });
+  doing({ host: 'b', service: 'starrocks-be', activity: null });
+  for (const host of ['a', 'b']) doing({ host, service: null, activity: 'waiting until both are alive' });
   expect(names()).toEqual(['a', 'b']);
-  doing({ host: 'c', service: null, doing: 'waiting until c has joined' });
+  doing({ host: 'c', service: null, activity: 'waiting until c has joined' });
   expect(names()).toEqual(['c']);
-  doing({ host: null, service: null, doing: null });
+  doing({ host: null, service: null, activity: null });
   expect(names()).toEqual([]);
 });

@@ -157,9 +157,9 @@ describe('finding SSH keys in ssh-agent and ~/.ssh', () => {
     // Adds the key and its certificate.
     execFileSync('ssh-add', ['-q', own]);
     keyFile('.ssh/id_ed25519_sk', '');
-    const { keys, unusableKeys } = await foundKeys();
+    const { keys, unusableKeyDescriptions } = await foundKeys();
     expect(keys).toMatchObject([{ file: null }]);
-    expect(unusableKeys).toEqual([
+    expect(unusableKeyDescriptions).toEqual([
       'the certificate in ssh-agent',
       `the certificate ${own}-cert.pub`,
       `the security key ${own}_sk`,

@@ -25,7 +25,7 @@ function declared(keys: object = {}): ClusterJson {
     hosts: ['10.0.0.1', { address: SICK, ...keys }, '10.0.0.3'],
     defaults: { resources: { memory: '48G' } },
   });
-  const { files, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
+  const { files, diagnostics } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
   expect(diagnostics.map(one => `${one.code} ${one.message}`)).toEqual([]);
   return JSON.parse(files?.get('cluster.json')?.text ?? '');
 }
@@ -139,8 +139,8 @@ function allAdvice(): (readonly [code: string, advice: string])[] {
     ...HEALTH_CHECKS.flatMap(({ name, code, failsWhen, judge, wayOut }) =>
       failsWhen === undefined || judge === undefined ? [] : [[code ?? name, wayOut] as const],
     ),
-    ...KNOWN_CAUSES.flatMap(({ code, todo }) =>
-      evidence.map(one => [code, typeof todo === 'string' ? todo : todo(one)] as const),
+    ...KNOWN_CAUSES.flatMap(({ code, advice }) =>
+      evidence.map(one => [code, typeof advice === 'string' ? advice : advice(one)] as const),
     ),
     ...[...source.matchAll(/code: '(D_\w+)',(?:(?!code:).)*?todo: '([^\n]+)',/gs)].map(
       ([, code = '', todo = '']) => [code, todo] as const,

@@ -69,8 +69,8 @@ const stops = (name: string): Deed => ({ byHand: world => stopped(world, SICK, n
 const withoutBeImage = (machine: ObservedMachine): ObservedMachine => ({
   ...machine,
   containers: machine.containers.filter(({ service }) => service !== 'starrocks-be'),
-  images: Object.fromEntries(
-    Object.entries(machine.images).map(([name, id]) => [name, name.includes('/be-') ? null : id]),
+  image_ids_by_reference: Object.fromEntries(
+    Object.entries(machine.image_ids_by_reference).map(([name, id]) => [name, name.includes('/be-') ? null : id]),
   ),
 });
 
@@ -93,30 +93,30 @@ const withBe = (data: NonNullable<ObservedMachine['be']['starrocks-be']>) => (ma
 });
 
 const [META, STORAGE] = ['/opt/starrocks-ha/data/fe/meta', '/opt/starrocks-ha/data/be/storage'];
-const DISK = { total: 100e9, access: 'writable' } as const;
+const DISK = { total_bytes: 100e9, access: 'writable' } as const;
 
 const withFullDisk = (path: string) => (machine: ObservedMachine) => ({
   ...machine,
-  disks: [{ ...DISK, path, free: 1e6, mount: '/' }],
+  disks: [{ ...DISK, path, free_bytes: 1e6, mount_point: '/' }],
 });
 
 /** A run observes the disks that cluster.yaml names. The model moves no data between them, so the full one is left out. */
 const withNewDisk = (path: string) => (machine: ObservedMachine) => ({
   ...machine,
-  disks: [{ ...DISK, path, free: 90e9, mount: '/data1' }],
+  disks: [{ ...DISK, path, free_bytes: 90e9, mount_point: '/data1' }],
 });
 
-const FOREIGN_FE = withFe({ cluster_id: '42' }, { member_of_cluster: '42' });
-const FOREIGN_BE = withBe({ storage: 'whole', cluster_id: '42', member_of_cluster: '42' });
-const EMPTIED_BE = withBe({ storage: 'empty', cluster_id: null, member_of_cluster: 'new' });
+const FOREIGN_FE = withFe({ cluster_id: '42' }, { joined_cluster_id: '42' });
+const FOREIGN_BE = withBe({ storage: 'whole', cluster_id: '42', joined_cluster_id: '42' });
+const EMPTIED_BE = withBe({ storage: 'empty', cluster_id: null, joined_cluster_id: 'new' });
 
 /** The machine also remembers the other cluster in the files `member`. A person moves them only if the advice says so. */
 const memberAfter = (advice: string): string | null => (advice.includes('member') ? null : '42');
 const MOVES_METADATA = onMachine((machine, advice) =>
-  withFe({ ...EMPTY_FE_DATA }, { member_of_cluster: memberAfter(advice) })(machine),
+  withFe({ ...EMPTY_FE_DATA }, { joined_cluster_id: memberAfter(advice) })(machine),
 );
 const MOVES_STORAGE = onMachine((machine, advice) =>
-  withBe({ storage: 'empty', cluster_id: null, member_of_cluster: memberAfter(advice) })(machine),
+  withBe({ storage: 'empty', cluster_id: null, joined_cluster_id: memberAfter(advice) })(machine),
 );
 
 /** The sick BE has tablets, and so have both others. */
@@ -127,7 +127,7 @@ function withTablets(world: World): World {
   const holding = withBackends(world, SICK, { tablet_num: 30 });
   return withRows(holding, rows => ({
     ...rows,
-    other_replicas: { [own]: [{ table: 'shop.orders', healthy_backend_ids: on }] },
+    other_replicas_by_backend_id: { [own]: [{ table: 'shop.orders', healthy_backend_ids: on }] },
   }));
 }
 

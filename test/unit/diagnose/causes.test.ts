@@ -12,7 +12,7 @@ import { answersWith, BE, desired, diagnosed, FE, first, healthy, type Sickness,
 const GB = 1e9;
 const disk = (path: string, free: number) => (machine: ObservedMachine) => ({
   ...machine,
-  disks: [{ path, free, total: 100 * GB, access: 'writable' as const }],
+  disks: [{ path, free_bytes: free, total_bytes: 100 * GB, access: 'writable' as const }],
 });
 const cursed = (log: string) => ({ log });
 
@@ -21,7 +21,11 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'an image that is not there',
     FE,
-    { row: null, container: null, machine: one => ({ ...one, images: { 'starrocks/fe-ubuntu:3.3.18': null } }) },
+    {
+      row: null,
+      container: null,
+      machine: one => ({ ...one, image_ids_by_reference: { 'starrocks/fe-ubuntu:3.3.18': null } }),
+    },
     'D_IMAGE',
     /fe-ubuntu:3\.3\.18 is not on the machine/,
   ],
@@ -72,7 +76,7 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
   [
     'a port that somebody else has',
     BE,
-    { machine: one => ({ ...one, listeners: [{ port: 9050, owner: 'nginx (812)', service: null }] }) },
+    { machine: one => ({ ...one, listeners: [{ port: 9050, owner_process: 'nginx (812)', service: null }] }) },
     'D_PORT_TAKEN',
     /9050 is held by nginx \(812\)/,
   ],
@@ -300,7 +304,7 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
       row: { err_msg: '' },
       machine: one => ({
         ...one,
-        be: { 'starrocks-be': { storage: 'whole', cluster_id: '42', member_of_cluster: null } },
+        be: { 'starrocks-be': { storage: 'whole', cluster_id: '42', joined_cluster_id: null } },
       }),
     },
     'D_CLUSTER_ID',
@@ -760,7 +764,7 @@ describe('a lost majority of FEs', () => {
       hosts: Object.fromEntries(hosts),
       cluster: unknownWithReason('no FE brought the rows'),
       leaving_hosts: [],
-      upgrade_overrides: {},
+      upgrade_overrides_by_fe: {},
       node_answers: { ...healthy.node_answers, [FE]: knownValue(false), '10.0.0.1/starrocks-fe': knownValue(false) },
     };
   };

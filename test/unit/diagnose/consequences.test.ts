@@ -30,7 +30,7 @@ const logs = (...addresses: readonly string[]): Map<string, ProbeAnswer> =>
       address,
       {
         containers: {},
-        connectResults: {},
+        connectResultsByTarget: {},
         machineFacts: {},
         logs: [{ name: 'starrocks-fe/container.log', text: LOG }],
       },

@@ -23,12 +23,12 @@ const handMade = {
   image: 'y',
   state: 'running' as const,
   started_at: '',
-  mounts: {},
+  mount_sources_by_target: {},
   network: 'host',
   restart_policy: 'always',
   env: {},
-  env_of_image: ['JAVA_HOME', 'TZ'],
-  conf: null,
+  image_env_names: ['JAVA_HOME', 'TZ'],
+  conf_text: null,
   conf_differences: [],
 };
 
@@ -38,14 +38,14 @@ function differences(
   service = 'starrocks-fe',
   mounts = {},
 ): readonly string[] {
-  const hand = { ...handMade, service, env: given, conf, mounts };
+  const hand = { ...handMade, service, env: given, conf_text: conf, mount_sources_by_target: mounts };
   const machine = { ...emptyObservedMachine(1), hand_made_containers: [hand] };
   const world = {
     hosts: { '10.0.0.1': knownValue(machine) },
     cluster: unknownWithReason(''),
     leaving_hosts: [],
     node_answers: {},
-    upgrade_overrides: {},
+    upgrade_overrides_by_fe: {},
   };
   const answer = compareUnmanagedContainersWithConfig(desired, world).hosts['10.0.0.1'];
   return answer?.known === true ? (answer.value.hand_made_containers[0]?.conf_differences ?? []) : [];
@@ -119,12 +119,14 @@ describe('comparing a manually started FE container with the compiled one', () =
 
   it('lists resource limits that differ, each with its cluster.yaml key', () => {
     const compose = 'services: { starrocks-fe: { cpu_quota: 400000, ulimits: { core: { soft: 0, hard: 0 } } } }';
-    expect(containerDifferences({ ...handMade, cpus: 4, limits: { core: 0 } }, compose)).toEqual([]);
-    expect(containerDifferences({ ...handMade, cpus: 8 }, compose)).toEqual([
+    expect(containerDifferences({ ...handMade, cpu_limit: 4, ulimits_by_name: { core: 0 } }, compose)).toEqual([]);
+    expect(containerDifferences({ ...handMade, cpu_limit: 8 }, compose)).toEqual([
       'its CPU limit (`resources.fe_cpus`) is 8 instead of 4',
       'its limit on core files (`ulimits.core`) is unset instead of 0',
     ]);
-    expect(containerDifferences({ ...handMade, cpus: 8, cpuset: '0-7', limits: { memlock: -1 } }, '')).toEqual([
+    expect(
+      containerDifferences({ ...handMade, cpu_limit: 8, cpuset: '0-7', ulimits_by_name: { memlock: -1 } }, ''),
+    ).toEqual([
       'its CPU limit (`resources.fe_cpus`) is 8 instead of unset',
       'its limit on locked memory (`ulimits.memlock`) is -1 instead of unset',
     ]);
@@ -169,7 +171,10 @@ describe('comparing a manually started FE container with the compiled one', () =
     const volumes = ['./files/fe/conf/hdfs-site.xml:/opt/starrocks/fe/conf/hdfs-site.xml:ro'];
     const krb5 = { type: 'bind', source: '/etc/krb5.conf', target: '/etc/krb5.conf' };
     const told = (all: unknown[]) =>
-      containerDifferences({ ...handMade, mounts }, JSON.stringify({ services: { 'starrocks-fe': { volumes: all } } }));
+      containerDifferences(
+        { ...handMade, mount_sources_by_target: mounts },
+        JSON.stringify({ services: { 'starrocks-fe': { volumes: all } } }),
+      );
     expect(told([...volumes, krb5])).toEqual([]);
     expect(told([])).toEqual([
       'it would lose /opt/starrocks/fe/conf/hdfs-site.xml; keep it with `fe_files: { hdfs-site.xml: /a/hdfs-site.xml }`',
@@ -245,7 +250,7 @@ describe('comparing a manually started BE container with the compiled one', () =
     expect(differences(conf, given, 'starrocks-be', mounts)).toEqual([
       'it spills to /disk3/spill; keep that with `folders.be_spill`',
     ]);
-    const hand = { ...handMade, service: 'starrocks-be', mounts };
+    const hand = { ...handMade, service: 'starrocks-be', mount_sources_by_target: mounts };
     const compose = 'services: { starrocks-be: { volumes: ["/disk3/spill:/opt/starrocks/be/spill"] } }';
     expect(describeSpillFolderMismatch(hand, compose, '/nvme/spill')).toEqual([]);
   });

@@ -9,7 +9,7 @@ import { good, wellMachine } from '../planner/conditions/examined.ts';
 import { cluster, deployed, emptyWorld, everything, holding, MOVING, stopped } from '../planner/plan/worlds.ts';
 
 const desired = cluster([{}, {}, { fe: null }]);
-const compiled = { cluster: desired, files: new Map() };
+const compiled = { cluster: desired, filesByHost: new Map() };
 const world: World = {
   ...emptyWorld(desired),
   hosts: Object.fromEntries(desired.hosts.map(host => [host.address, knownValue(wellMachine())])),
@@ -22,7 +22,7 @@ const answer = (
   containers: {},
   logs: [],
   machineFacts: { ...good, ...facts },
-  connectResults,
+  connectResultsByTarget: connectResults,
 });
 
 const answers = (changed: Record<string, ProbeAnswer> = {}) =>
@@ -133,7 +133,7 @@ describe('the preflight check of a deploy', () => {
     const limited = answers({ '10.0.0.1': answer({ docker_nofile: '20000', docker_caps: '00000000a80425fb' }) });
     const lowered = new Map([['10.0.0.1', new Map([['.env', Buffer.from('NOFILE=20000\n')]])]]);
     expect(evaluatePreflight(compiled, world, limited).warnings).toEqual([expect.stringContaining('20000 open files')]);
-    expect(evaluatePreflight({ cluster: desired, files: lowered }, world, limited).warnings).toEqual([]);
+    expect(evaluatePreflight({ cluster: desired, filesByHost: lowered }, world, limited).warnings).toEqual([]);
   });
 
   it('neither refuses nor warns when the probes got no answer', () => {
@@ -159,7 +159,7 @@ describe('the preflight check of a deploy', () => {
       { '10.0.0.1:8040': 'timeout', '10.0.0.2:8030': 'unreachable', '10.0.0.2:8041': 'refused' },
     );
     expect(
-      evaluatePreflight({ cluster: watched, files: new Map() }, world, answers({ '10.0.0.3': blind })),
+      evaluatePreflight({ cluster: watched, filesByHost: new Map() }, world, answers({ '10.0.0.3': blind })),
     ).toMatchSnapshot({
       problems: [],
     });
@@ -174,7 +174,7 @@ describe('the preflight check of a deploy', () => {
         ?.map(one => 'port' in one && one.port),
     ).toEqual([9030, 8030]);
     expect(
-      evaluatePreflight({ cluster: behind, files: new Map() }, world, answers({ '10.0.0.2': blind })).warnings,
+      evaluatePreflight({ cluster: behind, filesByHost: new Map() }, world, answers({ '10.0.0.2': blind })).warnings,
     ).toMatchSnapshot();
   });
 
@@ -183,7 +183,7 @@ describe('the preflight check of a deploy', () => {
     const behind = cluster([{}, front, front]);
     const refusals = (reach: Record<string, ConnectResult>, from: World = world) =>
       evaluatePreflight(
-        { cluster: behind, files: new Map() },
+        { cluster: behind, filesByHost: new Map() },
         from,
         answers({ '10.0.0.2': answer({}, reach) }),
       ).problems.map(({ code, message }) => `${code} ${message}`);
@@ -201,7 +201,7 @@ describe('the preflight check of a deploy', () => {
       expect(refusals({ [`${MOVING}:3306`]: 'timeout', [`${MOVING}:22`]: 'unreachable' })).toEqual([]);
     });
 
-    it("may answer once the cluster's own keepalived has started with it", () => {
+    it("is neither probed nor refused as in use once the cluster's own keepalived runs with it", () => {
       expect(tried(holding(world, '10.0.0.3'))).toEqual([]);
       expect(refusals({ [`${MOVING}:3306`]: 'open' }, holding(world, '10.0.0.3'))).toEqual([]);
     });
@@ -243,7 +243,7 @@ describe('the preflight check of a deploy', () => {
     expect(probesForPreflightChecks(desired, down, plan.waves).size).toBe(0);
   });
 
-  it('warns and refuses correctly from the few facts that it probes before a restart', () => {
+  it('before a restart, warns of few inodes and a hanging name lookup, and refuses a machine without flock', () => {
     const machineFacts = { missing_tools: '', reverse_lookup: 'hangs', inodes_free: '17' };
     const brief = { ...answer(), machineFacts };
     const told = evaluatePreflight(compiled, world, new Map([['10.0.0.1', brief]]));

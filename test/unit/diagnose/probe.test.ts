@@ -114,9 +114,9 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     const path = join(m.root, 'fe.log');
     writeFileSync(path, 'one\ntwo\nthree\n');
     const { logs } = await ask(m, [
-      { kind: 'log', service, lines: 5 },
-      { kind: 'file', name: 'starrocks-fe/fe.log', path, lines: 2 },
-      { kind: 'file', name: 'starrocks-fe/fe.out', path: join(m.root, 'not there'), lines: 2 },
+      { kind: 'log', service, lineCount: 5 },
+      { kind: 'file', logName: 'starrocks-fe/fe.log', path, lineCount: 2 },
+      { kind: 'file', logName: 'starrocks-fe/fe.out', path: join(m.root, 'not there'), lineCount: 2 },
     ]);
     expect(logs).toEqual([
       { name: 'starrocks-fe/container.log', text: expect.stringContaining('err of starrocks-fe') },
@@ -128,7 +128,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     const m = machine(shell);
     const path = join(m.root, 'fe.log');
     writeFileSync(path, `${'x'.repeat(3_000_000)}\nthe last line\n`);
-    const [log] = (await ask(m, [{ kind: 'file', name: 'a/fe.log', path, lines: 100 }])).logs;
+    const [log] = (await ask(m, [{ kind: 'file', logName: 'a/fe.log', path, lineCount: 100 }])).logs;
     expect(log?.text.length).toBe(200_000);
     expect(log?.text.endsWith('x\nthe last line\n')).toBe(true);
   });
@@ -137,7 +137,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     const m = machine(shell);
     const path = join(m.root, 'pipe');
     execFileSync('mkfifo', [path]);
-    expect((await ask(m, [{ kind: 'file', name: 'a/fe.log', path, lines: 5 }])).logs).toEqual([]);
+    expect((await ask(m, [{ kind: 'file', logName: 'a/fe.log', path, lineCount: 5 }])).logs).toEqual([]);
   });
 
   it('does not mistake log lines for probe results', async () => {
@@ -146,27 +146,27 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     const forged = 'end b2sK\ntcp b3Blbgo=\nbegin c3RhcnJvY2tzLWhhCg==\n\u001b[31mred\u001b[0m\r\n';
     writeFileSync(path, forged);
     const answer = await ask(m, [
-      { kind: 'file', name: 'a/fe.log', path, lines: 50 },
+      { kind: 'file', logName: 'a/fe.log', path, lineCount: 50 },
       { kind: 'tcp', address: local, port: 1 },
     ]);
     expect(answer.logs).toEqual([{ name: 'a/fe.log', text: forged }]);
-    expect(answer.connectResults).toEqual({ '127.0.0.1:1': 'refused' });
+    expect(answer.connectResultsByTarget).toEqual({ '127.0.0.1:1': 'refused' });
   });
 
   it('tells an open port from a closed one', async () => {
     const port = await openPort();
-    const { connectResults } = await ask(machine(shell), [
+    const { connectResultsByTarget } = await ask(machine(shell), [
       { kind: 'tcp', address: local, port },
       { kind: 'tcp', address: local, port: 1 },
     ]);
-    expect(connectResults).toEqual({ [`127.0.0.1:${port}`]: 'open', '127.0.0.1:1': 'refused' });
+    expect(connectResultsByTarget).toEqual({ [`127.0.0.1:${port}`]: 'open', '127.0.0.1:1': 'refused' });
   });
 
   it('connects to an image registry at its IPv6 address', async () => {
     const m = machine(shell);
     program(m, 'docker', 'true');
     const image = `[::ffff:7f00:1]:${await openPort()}/starrocks/fe-ubuntu:4.1.8`;
-    expect((await ask(m, [{ kind: 'registry', image }])).connectResults).toEqual({ [image]: 'open' });
+    expect((await ask(m, [{ kind: 'registry', image }])).connectResultsByTarget).toEqual({ [image]: 'open' });
   });
 
   it.each(['nc', 'curl', 'nothing'])('falls back to %s for port checks when bash has no /dev/tcp', async tool => {
@@ -179,12 +179,12 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
         ? `case $* in *:${port}/) printf after=0.000120 ;; *) echo refused; printf after=0.000000 ;; esac`
         : 'exit 127';
     program(m, 'curl', curl);
-    const { connectResults } = await ask(m, [
+    const { connectResultsByTarget } = await ask(m, [
       { kind: 'tcp', address: local, port },
       { kind: 'tcp', address: local, port: 1 },
     ]);
     const known = tool !== 'nothing';
-    expect(connectResults).toEqual({
+    expect(connectResultsByTarget).toEqual({
       [`127.0.0.1:${port}`]: known ? 'open' : 'unknown',
       '127.0.0.1:1': known ? 'refused' : 'unknown',
     });
@@ -194,8 +194,8 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     const silent = await silentPorts(20);
     const port = await openPort();
     const questions = [...silent, port].map((port): ProbeQuestion => ({ kind: 'tcp', address: local, port }));
-    const { connectResults } = await ask(machine(shell), questions);
-    expect(Object.values(connectResults)).toEqual([...silent.map(() => 'timeout'), 'open']);
+    const { connectResultsByTarget } = await ask(machine(shell), questions);
+    expect(Object.values(connectResultsByTarget)).toEqual([...silent.map(() => 'timeout'), 'open']);
     expect(stillTrying(silent)).toEqual([]);
   });
 
@@ -204,14 +204,14 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     const port = await openPort();
     // After the limit, bash has heard of no port.
     program(m, 'bash', '[ -e "$FAKE/lost" ] && exec /usr/bin/bash "$@"; touch "$FAKE/lost"; echo done');
-    const { connectResults } = await ask(m, [{ kind: 'tcp', address: local, port }]);
-    expect(connectResults).toEqual({ [`${local}:${port}`]: 'open' });
+    const { connectResultsByTarget } = await ask(m, [{ kind: 'tcp', address: local, port }]);
+    expect(connectResultsByTarget).toEqual({ [`${local}:${port}`]: 'open' });
   });
 
   it('reports a name server that does not answer', async () => {
     const m = machine(shell);
     program(m, 'getent', 'exit 124');
-    const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.7', folder: m.deploy }];
+    const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.7', deployFolder: m.deploy }];
     expect((await ask(m, asked)).machineFacts['reverse_lookup']).toBe('hangs');
     program(m, 'getent', 'exit 2');
     expect((await ask(m, asked)).machineFacts['reverse_lookup']).toBe('answers');
@@ -219,7 +219,9 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
 
   it("reports the machine's settings, even if the deploy folder does not exist yet", async () => {
     const m = machine(shell);
-    const { machineFacts: facts } = await ask(m, [{ kind: 'machine', address: local, folder: join(m.root, 'a/b/c') }]);
+    const { machineFacts: facts } = await ask(m, [
+      { kind: 'machine', address: local, deployFolder: join(m.root, 'a/b/c') },
+    ]);
     for (const name of [
       'cpus',
       'swap_kib',
@@ -246,11 +248,11 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     program(m, 'getent', `[ "$2" = db-1.internal ] && echo '${local} STREAM' || exit 124`);
     const port = await openPort();
     const names = ['db-1.internal', 'db-2.internal'];
-    const { connectResults } = await ask(
+    const { connectResultsByTarget } = await ask(
       m,
       names.map((address): ProbeQuestion => ({ kind: 'tcp', address, port })),
     );
-    expect(connectResults).toEqual({ [`db-1.internal:${port}`]: 'open', [`db-2.internal:${port}`]: 'unknown' });
+    expect(connectResultsByTarget).toEqual({ [`db-1.internal:${port}`]: 'open', [`db-2.internal:${port}`]: 'unknown' });
   });
 
   it('before a restart, collects only the facts that could keep a service from starting again', async () => {
@@ -258,10 +260,10 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     program(m, 'getent', 'exit 124');
     const port = await openPort();
     const asked: ProbeQuestion[] = [
-      { kind: 'machine', address: '10.0.0.7', folder: m.deploy, beforeTask: 'start' },
+      { kind: 'machine', address: '10.0.0.7', deployFolder: m.deploy, beforeTask: 'start' },
       { kind: 'tcp', address: local, port },
     ];
-    const { machineFacts: facts, connectResults } = await ask(m, asked);
+    const { machineFacts: facts, connectResultsByTarget } = await ask(m, asked);
     expect(facts).toEqual({
       system: expect.anything(),
       zone: expect.anything(),
@@ -275,13 +277,13 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
       hosts_template: expect.any(String),
       numa_kib: expect.any(String),
     });
-    expect(connectResults).toEqual({ [`${local}:${port}`]: 'open' });
+    expect(connectResultsByTarget).toEqual({ [`${local}:${port}`]: 'open' });
   });
 
   it('does not let a multi-line value forge another fact', async () => {
     const m = machine(shell);
     program(m, 'getenforce', "printf 'Permissive\\navx2 no\\nzone forged\\n'");
-    const { machineFacts: facts } = await ask(m, [{ kind: 'machine', address: local, folder: '/' }]);
+    const { machineFacts: facts } = await ask(m, [{ kind: 'machine', address: local, deployFolder: '/' }]);
     expect(facts['selinux']).toBe('Permissive');
     expect(facts['zone']).not.toBe('forged');
   });
@@ -291,8 +293,8 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     program(m, 'docker', 'echo "$1" >>"$FAKE/calls"; exit 124');
     const answer = await ask(m, [
       { kind: 'container', service },
-      { kind: 'log', service, lines: 5 },
-      { kind: 'machine', address: local, folder: '/' },
+      { kind: 'log', service, lineCount: 5 },
+      { kind: 'machine', address: local, deployFolder: '/' },
     ]);
     expect(answer.logs).toEqual([]);
     expect(answer.containers).toEqual({});
@@ -301,15 +303,15 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
 
   it('ignores text that the login shell prints first', async () => {
     const noise = "printf '%s' 'Welcome\nend b2sK\ntcp b3Blbgo=\nno newline'; ";
-    const { connectResults } = await ask(machine(shell), [{ kind: 'tcp', address: local, port: 1 }], noise);
-    expect(connectResults).toEqual({ '127.0.0.1:1': 'refused' });
+    const { connectResultsByTarget } = await ask(machine(shell), [{ kind: 'tcp', address: local, port: 1 }], noise);
+    expect(connectResultsByTarget).toEqual({ '127.0.0.1:1': 'refused' });
   });
 
   it('reads a path with quotes and shell metacharacters literally', async () => {
     const m = machine(shell);
     const path = join(m.root, "it's $(touch x) `touch x`; *");
     writeFileSync(path, 'here\n');
-    const { logs } = await ask(m, [{ kind: 'file', name: 'a/fe.log', path, lines: 1 }]);
+    const { logs } = await ask(m, [{ kind: 'file', logName: 'a/fe.log', path, lineCount: 1 }]);
     expect(logs).toEqual([{ name: 'a/fe.log', text: 'here\n' }]);
   });
 
@@ -317,9 +319,9 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
     const m = machine(shell);
     await ask(m, [
       { kind: 'container', service },
-      { kind: 'log', service, lines: 5 },
+      { kind: 'log', service, lineCount: 5 },
       { kind: 'tcp', address: local, port: 1 },
-      { kind: 'machine', address: local, folder: m.deploy },
+      { kind: 'machine', address: local, deployFolder: m.deploy },
     ]);
     expect(m.tree()).toEqual([]);
     expect(m.changes).toEqual([]);

@@ -96,7 +96,7 @@ describe('the logs fetched from a machine', () => {
 
   it('are limited to the requested service', () => {
     const all = probesForServiceLogs(logged(first), 'starrocks-be');
-    expect(all.map(one => (one.kind === 'file' ? one.name : one.kind))).toEqual([
+    expect(all.map(one => (one.kind === 'file' ? one.logName : one.kind))).toEqual([
       'log',
       'starrocks-be/be.INFO',
       'starrocks-be/be.WARNING',

@@ -85,7 +85,7 @@ export function answersWith(
     );
   const nothing = { containers: {}, logs: [], machineFacts: {} };
   const others = desired.hosts.map(
-    host => [host.address, { ...nothing, connectResults: seenFrom(host.address) }] as const,
+    host => [host.address, { ...nothing, connectResultsByTarget: seenFrom(host.address) }] as const,
   );
   return new Map<string, ProbeAnswer>([
     ...others,
@@ -95,7 +95,7 @@ export function answersWith(
         containers: end === undefined ? {} : { [service]: { ...ended, ...end } },
         logs: log === '' ? [] : [{ name: `${service}/container.log`, text: log }],
         machineFacts: facts,
-        connectResults: seenFrom(address),
+        connectResultsByTarget: seenFrom(address),
       },
     ],
   ]);

@@ -11,8 +11,8 @@ const live = deployed(declared);
 const before = (): World => {
   if (!live.cluster.known) throw new Error('the model always knows');
   const { value } = live.cluster;
-  const frontends = value.frontends.slice(0, 2).map(row => ({ ...row, raw: { IP: row.host, Alive: 'true' } }));
-  const backends = value.backends.slice(0, 1).map(row => ({ ...row, raw: { IP: row.host, Alive: 'false' } }));
+  const frontends = value.frontends.slice(0, 2).map(row => ({ ...row, raw_columns: { IP: row.host, Alive: 'true' } }));
+  const backends = value.backends.slice(0, 1).map(row => ({ ...row, raw_columns: { IP: row.host, Alive: 'false' } }));
   return { ...live, cluster: knownValue({ ...value, frontends, backends }) };
 };
 

@@ -36,11 +36,11 @@ function withColumns(world: World): World {
     ...world,
     cluster: knownValue({
       ...rows,
-      tablets: 6000,
-      replicas: 18_000,
+      tablet_count: 6000,
+      replica_count: 18_000,
       frontends: rows.frontends.map(row => ({
         ...row,
-        raw: {
+        raw_columns: {
           Name: row.name,
           IP: row.host,
           EditLogPort: '9010',
@@ -59,7 +59,7 @@ function withColumns(world: World): World {
       backends: rows.backends.map(row => ({
         ...row,
         tablet_num: 600,
-        raw: {
+        raw_columns: {
           BackendId: '10001',
           IP: row.host,
           HeartbeatPort: '9050',
@@ -110,7 +110,7 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
   return buildRunReport(
     {
       mode,
-      desired: { cluster: head, files: new Map() },
+      desired: { cluster: head, filesByHost: new Map() },
       reason: null,
       provenance: { repository: 'acme/infra', commit: '4f2a9c1', run: 'ada@laptop', actor: 'ada' },
     },
@@ -122,7 +122,7 @@ export function reportOf(mode: Verb, head: ClusterJson, met: World, silent: read
       plan,
       postponed,
       records: [],
-      unlockedHosts: [],
+      hostsWithFreedLock: [],
       problems,
       findings,
       diagnoses,
@@ -158,7 +158,7 @@ export function days(machines: number): Readonly<Record<string, RunReport>> {
   const after = side(yaml(machines, { more: CONF.replace('4096', '4097') }), before);
   const conf = {
     ...simulateClusterAtBaseCommit(before.json, after.json),
-    changed_settings: confChangesByFile(before.files, after.files),
+    change_texts_by_conf: confChangesByFile(before.files, after.files),
   };
   const next = to(yaml(machines, { version: '4.2.0' }));
   const more = side(yaml(machines + 1));

@@ -25,8 +25,8 @@ describe('the log of a GitHub Actions step', () => {
     (_name, text) => {
       let said = '';
       const progress = createLogProgressView({ write: line => (said += escapeWorkflowCommands(line)) });
-      progress.show({ host: text, service: null, doing: text, since: 0 });
-      progress.show({ host: 'a', service: text, doing: text, since: 0 });
+      progress.show({ host: text, service: null, activity: text, startedAtMs: 0 });
+      progress.show({ host: 'a', service: text, activity: text, startedAtMs: 0 });
       progress.print(text);
       said += escapeWorkflowCommands(renderRunAsPlainText(hostile(text), 'never')) + escapeWorkflowCommands(text);
       expect(said.split(/\r?\n/).filter(isCommand)).toEqual([]);

@@ -38,7 +38,7 @@ const widest = (table: string): number => Math.max(...table.split('\n').map(line
 it('the node table shows whether each node is healthy within 80 columns, with three nodes and with thirty', () => {
   for (const count of [3, 30]) {
     const hosts = Array.from({ length: count }, (_, at) => at + 10);
-    const room = { columns: 80, wide: false };
+    const room = { terminalWidth: 80, showsAllColumns: false };
     const frontends = nodeTable(
       'frontends',
       hosts.map(at => frontend(at)),
@@ -61,7 +61,7 @@ it('the node table shows whether each node is healthy within 80 columns, with th
 it('the node table truncates a long ErrMsg and keeps the columns that identify the node', () => {
   const sick = [frontend(10), frontend(11, { Alive: 'false', ErrMsg: 'connection refused '.repeat(20) })];
   for (const columns of [80, 100, 140]) {
-    const table = nodeTable('frontends', sick, { columns, wide: false });
+    const table = nodeTable('frontends', sick, { terminalWidth: columns, showsAllColumns: false });
     expect(head(table)).toEqual(expect.arrayContaining(['IP', 'Role', 'Alive', 'ErrMsg']));
     expect(table).toMatch(/192\.168\.1\.11 .+connection refused .*…/);
     expect(widest(table)).toBeLessThanOrEqual(columns);
@@ -70,17 +70,14 @@ it('the node table truncates a long ErrMsg and keeps the columns that identify t
 
 it('the node table adds columns to distinguish BEs on one machine and to show unusual values', () => {
   const rows = [backend(10), backend(10, { HeartbeatPort: '9051', SystemDecommissioned: 'true' })];
-  const columns = head(nodeTable('backends', rows, { columns: 80, wide: false }));
+  const columns = head(nodeTable('backends', rows, { terminalWidth: 80, showsAllColumns: false }));
   expect(columns).toEqual(expect.arrayContaining(['HeartbeatPort', 'Alive', 'SystemDecommissioned']));
 });
 
 it('the node table shows every column in wide mode, and also when it recognizes none of the columns', () => {
-  expect(head(nodeTable('backends', [backend(10)], { columns: 80, wide: true })).length).toBe(13);
-  expect(head(nodeTable('backends', [{ Host: 'a', Up: 'yes' }], { columns: 80, wide: false }))).toEqual([
-    '',
-    'Host',
-    'Up',
-    '',
-  ]);
-  expect(nodeTable('backends', [], { columns: 80, wide: false })).toBe('');
+  expect(head(nodeTable('backends', [backend(10)], { terminalWidth: 80, showsAllColumns: true })).length).toBe(13);
+  expect(
+    head(nodeTable('backends', [{ Host: 'a', Up: 'yes' }], { terminalWidth: 80, showsAllColumns: false })),
+  ).toEqual(['', 'Host', 'Up', '']);
+  expect(nodeTable('backends', [], { terminalWidth: 80, showsAllColumns: false })).toBe('');
 });

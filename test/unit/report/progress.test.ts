@@ -25,8 +25,8 @@ function terminal(columns = 60, rows = 24) {
 const event = (host: string, doing: string, since = 0, service: string | null = null) => ({
   host,
   service,
-  doing,
-  since,
+  activity: doing,
+  startedAtMs: since,
 });
 
 test('the live progress has one line per host with its activity and elapsed time, redrawn in place', () => {

@@ -77,7 +77,7 @@ it('without an FE majority, the status screen counts unreachable machines and sh
 
 it('the phases of an upgrade add up to its total time, including the wait for a metadata image', () => {
   const { waves = [], timeline = [] } = reports[3]['an upgrade'] ?? {};
-  const inPhases = groupWavesIntoPhases(waves).reduce((sum, { seconds }) => sum + (seconds ?? 0), 0);
+  const inPhases = groupWavesIntoPhases(waves).reduce((sum, { expectedSeconds }) => sum + (expectedSeconds ?? 0), 0);
   expect(timeline.find(({ action }) => action === 'image')).toMatchObject({ from: 0, to: 35 });
   expect(inPhases).toBe(timeline.at(-1)?.to);
 });

@@ -2,8 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { jsonRowFormatter, resultTable, tabSeparatedLine, verticalTable } from '#deploy/report/sql-result.ts';
 
 const drawn = (names: readonly string[], rows: readonly (readonly (string | null)[])[], room = 80): string => {
-  const { head, rows: body, foot } = resultTable(names, rows, { isAll: true, room });
-  return head + body(rows) + foot;
+  const {
+    headerText,
+    formatRows: body,
+    footerText,
+  } = resultTable(names, rows, { hasAllRows: true, terminalWidth: room });
+  return headerText + body(rows) + footerText;
 };
 const widest = (text: string): number => Math.max(...text.split('\n').map(line => line.length));
 
@@ -72,7 +76,7 @@ describe('an SQL result in a terminal', () => {
     const all = [
       drawn(['a', evil], [['1', evil]]),
       drawn([evil], [[`${evil}\n${'x'.repeat(99)}`], ['']]),
-      verticalTable([evil]).rows([[evil]]),
+      verticalTable([evil]).formatRows([[evil]]),
       tabSeparatedLine([evil]),
       jsonRowFormatter([evil])([evil]),
     ].join('');

@@ -116,7 +116,7 @@ test('a deploy that postpones changes reports them with the reason, and whether 
     '> `E_OUTAGE` Restarting 10.88.0.11 causes an outage. The same on 10.88.0.12. Allow it.',
   );
   expect(runAnnotations(idle)).toMatchObject([{ level: 'warning', title: 'E_OUTAGE, left for later' }]);
-  expect(driftRows(idle).map(({ where, stableId }) => [where, stableId])).toEqual([
+  expect(driftRows(idle).map(({ place, stableId }) => [place, stableId])).toEqual([
     ['10.88.0.11', 'left for later: E_OUTAGE'],
     ['10.88.0.12', 'left for later: E_OUTAGE'],
   ]);

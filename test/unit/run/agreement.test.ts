@@ -15,7 +15,7 @@ const running = withRows(deployed(three), rows => ({
 describe('status, diagnose, plan and the safety checks before a step', () => {
   it.each(DAMAGES)('do not contradict each other on three machines, whichever one has this fault: %s', kind => {
     const found = [0, 1, 2, 3, 4, 5].flatMap(at => {
-      const { world } = damaged(three, { world: running, downMachines: {} }, { kind, at });
+      const { world } = damaged(three, { world: running, downMachinesByAddress: {} }, { kind, at });
       return contradictionsIn(opinionsOf(three, world));
     });
     expect(found).toEqual([]);
@@ -29,7 +29,7 @@ describe('status, diagnose, plan and the safety checks before a step', () => {
     fc.assert(agree, { numRuns: 200 });
   });
 
-  it('are flagged as contradictory if one of them misses a fault', () => {
+  it("are flagged by this test's contradiction check if one of them is made to miss a fault", () => {
     const well = opinionsOf(three, running);
     const sick = opinionsOf(three, withoutRoom(three, stopped(running, '10.0.0.3', 'starrocks-fe'), '10.0.0.3'));
     const firsts = [{ status: well.status }, { diagnoses: well.diagnoses }, { plan: well.plan }, { v: well.v }].map(

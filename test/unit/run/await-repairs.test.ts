@@ -24,7 +24,7 @@ async function waits(desired: ReturnType<typeof three>, counts: readonly number[
       pollMs: 5,
       signal: new AbortController().signal,
       observe: async before => torn(before, counts[Math.min(++looks, counts.length - 1)] ?? 0),
-      onProgress: ({ doing }) => void told.push(doing),
+      onProgress: ({ activity }) => void told.push(activity),
     },
   );
   return { told, left: after.cluster.known && after.cluster.value.unhealthy_tablets };

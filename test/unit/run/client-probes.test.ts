@@ -24,7 +24,14 @@ beforeEach(async () => {
     { address: SECOND, clock_skew_ms: 0, forward: () => second.connect() },
   ];
   proxies = [];
-  probes = new ClientProbes({ frontends, query_port: 9030, user: 'root', password: null, leader: FIRST, proxies });
+  probes = new ClientProbes({
+    frontends,
+    query_port: 9030,
+    user: 'root',
+    password: null,
+    leaderAddress: FIRST,
+    proxies,
+  });
   work = async () => undefined;
 });
 afterEach(async () => {

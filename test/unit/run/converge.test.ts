@@ -231,7 +231,7 @@ describe('the deploy loop', () => {
     const told: [string | null, string | null][] = [];
     const policy = {
       approved: null,
-      onProgress: ({ host, doing }: Parameters<ProgressCallback>[0]) => told.push([host, doing]),
+      onProgress: ({ host, activity }: Parameters<ProgressCallback>[0]) => told.push([host, activity]),
       signal: never,
     };
     const { problems } = await converge(desired, fleet, drained, everything, policy);
@@ -252,7 +252,7 @@ describe('the deploy loop', () => {
     const told: (string | null)[] = [];
     const { problems } = await converge(desired, fleet, fleet.world, everything, {
       approved: null,
-      onProgress: ({ doing }) => void told.push(doing),
+      onProgress: ({ activity }) => void told.push(activity),
       signal: never,
       tabletDetails: {
         describe: async () => 'shop.orders lags by 7 versions',
@@ -298,7 +298,7 @@ describe('the deploy loop', () => {
       return new Promise(() => undefined);
     };
     const { records, problems } = await go(desired, fleet, cancel.signal);
-    expect(records.map(({ title, outcome, ended }) => [title, outcome, ended === null])).toEqual([
+    expect(records.map(({ title, outcome, endedAtMs }) => [title, outcome, endedAtMs === null])).toEqual([
       ['prepare 10.0.0.1', 'done', false],
       ['restart starrocks-be on 10.0.0.1', 'running', true],
     ]);
@@ -509,7 +509,7 @@ describe('the deploy loop', () => {
     },
   );
 
-  describe('a node that crashes at every start', () => {
+  describe('a node that does not come up after its start', () => {
     const limit = 2;
     const desired = cluster([{}, {}, {}], {
       timeouts: { ssh: 1, query: 1, pull: 1, fe_ready: limit, be_ready: limit, image: 1, jobs: 1, drain: 1, lock: 1 },
@@ -535,7 +535,7 @@ describe('the deploy loop', () => {
       return { problem: problems[0] };
     };
 
-    it('is reported after a few restarts, with the cause and the lines that explain it', async () => {
+    it('is reported after a few crashes, with the cause and the log lines that explain it', async () => {
       const error = 'F20261201 08:00:03.881520 14035 storage_engine.cpp:73] No space left on device';
       const { problem } = await waits(`${error}\nI20261201 08:00:04.000000 14035 daemon.cpp:1] bye`, 1);
       expect(problem).toMatchObject({
@@ -574,7 +574,7 @@ describe('the deploy loop', () => {
     expect(fleet.done).toEqual([]);
   });
 
-  it('waits after a restart until the row shows a newer start, though Alive stays true', async () => {
+  it('does not count a restarted BE as ready until SHOW BACKENDS has a newer start time, even if Alive is true', async () => {
     const desired = cluster([{ be_conf: 'x' }, { be_conf: 'x' }, {}], {
       timeouts: { ssh: 1, query: 1, pull: 1, fe_ready: 1, be_ready: 1, image: 1800, jobs: 1, drain: 1, lock: 1 },
     });

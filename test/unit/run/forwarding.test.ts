@@ -23,7 +23,7 @@ describeWithSshd('the first connection to a machine with nothing deployed', () =
     const hosts = desired.hosts.map(host => ({ ...host, address: '127.0.0.1', ssh, deploy_dir: folder }));
     const options = runOptions({ ...desired, hosts });
     const credentials = { privateKey: sshds.key('client').private, passphrase: null };
-    const machines = new ClusterMachines({ ...options, connection: { ...options.connection, credentials } });
+    const machines = new ClusterMachines({ ...options, sshOptions: { ...options.sshOptions, credentials } });
     try {
       const world = await machines.connect();
       return { seen: world.hosts['127.0.0.1'], problem: machines.unreached.get('127.0.0.1')?.problem };

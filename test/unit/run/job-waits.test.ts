@@ -22,12 +22,12 @@ async function waits(
   const told: (string | null)[] = [];
   let asked = 0;
   const jobs = new RunningJobWaiter({
-    limitMs,
-    mayInterrupt,
+    totalWaitLimitMs: limitMs,
+    mayInterruptJobs: mayInterrupt,
     pollMs: 5,
     signal: new AbortController().signal,
     readRunningJobs: async () => answers[Math.min(asked++, answers.length - 1)] ?? none,
-    onProgress: ({ doing }) => void told.push(doing),
+    onProgress: ({ activity }) => void told.push(activity),
   });
   const progress = { started_nodes: {}, unhealthy_tablets_before: null };
   const v = buildView({ desired: after, world: wave.worldBefore, request: everything, progress });

@@ -114,7 +114,7 @@ it('a run does not lock an FE machine with a read-only disk, as long as the othe
   const fixed = (world: World, host: string) =>
     withMachine(world, host, machine => ({
       ...machine,
-      disks: [{ path: '/opt/starrocks-ha', free: 1e12, total: 1e12, access: 'read-only' }],
+      disks: [{ path: '/opt/starrocks-ha', free_bytes: 1e12, total_bytes: 1e12, access: 'read-only' }],
     }));
   const locks = new Locks();
   await lock(locks, three, fixed(deployed(three), '10.0.0.1'), []);
@@ -152,8 +152,8 @@ describe('when another run holds the lock of a machine', () => {
     const locks = new Locks();
     locks.held.set('10.0.0.2', 'other');
     const told: string[] = [];
-    const freed: ProgressCallback = ({ host, doing }) => {
-      told.push(`${host}: ${doing}`);
+    const freed: ProgressCallback = ({ host, activity }) => {
+      told.push(`${host}: ${activity}`);
       locks.held.delete('10.0.0.2');
     };
     await lockHosts({ ...patient(three, 60), onProgress: freed }, locks.of('mine'), deployed(three), []);

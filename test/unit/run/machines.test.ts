@@ -10,7 +10,7 @@ import { runOptions } from './run-options.ts';
 const machines = () => new ClusterMachines(runOptions(cluster([{}, {}, {}])));
 
 it('an SQL statement fails with E_NO_FE when no FE machine can be reached', async () => {
-  const running = machines().run({ kind: 'sql', statement: { kind: 'createImage', when: 'before' } }, 'more');
+  const running = machines().run({ kind: 'sql', statement: { kind: 'createImage', phase: 'before' } }, 'more');
   expect(await problemOf(running)).toMatchSnapshot({ code: 'E_NO_FE' });
 });
 

@@ -24,8 +24,8 @@ const record = (step: Step, outcome: StepRecord['outcome']): StepRecord => ({
   title: stepTitle(step),
   step,
   outcome,
-  started: 0,
-  ended: 1000,
+  startedAtMs: 0,
+  endedAtMs: 1000,
 });
 const remembered: Step = {
   action: 'remember',
@@ -71,7 +71,10 @@ function hosts(...given: Parameters<typeof reported>): string[] {
 describe('the report of a plan that restarts BEs', () => {
   const totals = (tablets: number, replicas: number): World => {
     if (!world.cluster.known) throw new Error(world.cluster.reason);
-    return { ...world, cluster: knownValue({ ...world.cluster.value, tablets, replicas }) };
+    return {
+      ...world,
+      cluster: knownValue({ ...world.cluster.value, tablet_count: tablets, replica_count: replicas }),
+    };
   };
 
   it('warns if some tables have fewer replicas than the cluster expects', () => {
@@ -129,13 +132,15 @@ it('the report of a successful run omits the steps that were not begun, and that
 });
 
 describe('a run that must skip one machine', () => {
-  const full = (at: World) => withMachine(at, '10.0.0.2', machine => ({ ...machine, memory: 2 ** 30 }));
+  const full = (at: World) => withMachine(at, '10.0.0.2', machine => ({ ...machine, memory_bytes: 2 ** 30 }));
   const moved = (at: World) =>
     withMachine(at, '10.0.0.2', machine => ({
       ...machine,
       occupied_new_folders: ['/opt/starrocks-ha/data/be-0/storage'],
       containers: machine.containers.map(one =>
-        one.service === 'starrocks-be' ? { ...one, mounts: { '/opt/starrocks/be/storage': '/old' } } : one,
+        one.service === 'starrocks-be'
+          ? { ...one, mount_sources_by_target: { '/opt/starrocks/be/storage': '/old' } }
+          : one,
       ),
     }));
   const ended = (met: World, does: 'nothing' | 'its steps') => {

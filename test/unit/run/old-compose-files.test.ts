@@ -3,7 +3,7 @@ import { obsoleteComposeFileWarnings } from '#deploy/run/make-report.ts';
 import { cluster, deployed } from '../planner/plan/worlds.ts';
 
 it('`adopt` warns about the old Compose files of the containers that it takes over, and `deploy` does not', () => {
-  const desired = { cluster: cluster([{}, {}, {}]), files: new Map() };
+  const desired = { cluster: cluster([{}, {}, {}]), filesByHost: new Map() };
   const world = deployed(desired.cluster);
   const file = '/data/starrocks/docker-compose.yml';
   const hosts = Object.fromEntries(
@@ -20,12 +20,12 @@ it('`adopt` warns about the old Compose files of the containers that it takes ov
                 image: one.image,
                 state: one.state,
                 started_at: one.started_at,
-                mounts: {},
+                mount_sources_by_target: {},
                 network: 'host',
                 restart_policy: 'always',
                 env: {},
-                env_of_image: [],
-                conf: null,
+                image_env_names: [],
+                conf_text: null,
                 compose_file: file,
                 conf_differences: [],
               })),

@@ -17,7 +17,7 @@ async function prepared(
     `cluster: test\nstarrocks: { version: 3.3.18, password: ${declared} }\nmaster_host: 10.0.0.1\nmonitoring: { host: 10.0.0.1 }\nhosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]\n`,
   );
   project.env = env;
-  return project.prepare('deploy', { password: given, ...more });
+  return project.prepare('deploy', { starrocksPassword: given, ...more });
 }
 
 describe('the --service option', () => {
@@ -62,7 +62,8 @@ describe("root's password", () => {
 });
 
 describe('timeouts given for one run', () => {
-  const limits = async (timeouts: string) => (await prepared('false', null, {}, { timeouts })).desired.cluster.timeouts;
+  const limits = async (timeouts: string) =>
+    (await prepared('false', null, {}, { timeoutOverrides: timeouts })).desired.cluster.timeouts;
 
   it('override the timeouts of the same name in cluster.yaml', async () => {
     const usual = await limits('');

@@ -99,7 +99,7 @@ describe.each(['status', 'drift', 'diagnose', 'plan'] as const)('the command %s'
   it.each([
     ['with', failing],
     ['without', { ...failing, cluster: leaderless.cluster }],
-  ])('quotes the error of an FE, %s a leader', async (_, world) => {
+  ])('quotes the error that an FE returns, in a cluster %s a leader', async (_, world) => {
     const report = await run(mode, world);
     expect(said(report)).toContain(text);
     expect(report.diagnoses).toContainEqual(expect.objectContaining({ code: 'D_ERROR_ANSWER', seen: text }));
@@ -161,7 +161,7 @@ describe('a deploy limited to some hosts or to one service', () => {
 it('a plan says that the deploy will stop a BE that lost its data and then fail, and still lets it begin', async () => {
   const emptied = withMachine(running, '10.0.0.2', machine => ({
     ...machine,
-    be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: 'new' } },
+    be: { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: 'new' } },
   }));
   const report = await run('plan', emptied);
   expect(runResultSentence(report)).toMatch(/^analytics: stops .*, and then fails on 10\.0\.0\.2: /);

@@ -49,8 +49,8 @@ describe('the reason that an operator gives for a run', () => {
   });
 
   it('is optional for an approved deploy and for a deploy from a terminal', async () => {
-    expect(await whyOf('deploy', { approved }, 'workflow_dispatch')).toBeNull();
-    expect(await whyOf('deploy', { approved }, 'push')).toBeNull();
+    expect(await whyOf('deploy', { encodedApproval: approved }, 'workflow_dispatch')).toBeNull();
+    expect(await whyOf('deploy', { encodedApproval: approved }, 'push')).toBeNull();
     expect(await whyOf('deploy', {})).toBeNull();
     expect(await whyOf('deploy', { reason: 'a new disk' })).toBe('a new disk');
   });

@@ -38,7 +38,12 @@ function commit(text: string): string {
   return git('rev-parse', 'HEAD');
 }
 
-const input = { clusterFile: 'cluster.yaml', generated: 'generated', knownHosts: '.github/known_hosts', base: '' };
+const input = {
+  clusterFile: 'cluster.yaml',
+  generatedFolder: 'generated',
+  knownHostsFile: '.github/known_hosts',
+  baseCommit: '',
+};
 
 function event(head: string, base: string) {
   const file = join(project.folder, '.git/event.json');
@@ -137,7 +142,10 @@ describe('the plan comment on a pull request', () => {
     mkdirSync('clusters/production', { recursive: true });
     for (const name of ['cluster.yaml', 'generated']) renameSync(name, join('clusters/production', name));
     project.commit('moved');
-    const places = { clusterFile: 'clusters/production/cluster.yaml', generated: 'clusters/production/generated' };
+    const places = {
+      clusterFile: 'clusters/production/cluster.yaml',
+      generatedFolder: 'clusters/production/generated',
+    };
     const found = await reviewPullRequest({ ...input, ...places }, event(git('rev-parse', 'HEAD'), opened));
     expect([found.headline, found.hasChanges]).toEqual(['changes nothing on any machine', false]);
     expect(await buildRemovedClusterComments(findClusters('.'), '', event('', opened))).toEqual([]);
@@ -146,7 +154,7 @@ describe('the plan comment on a pull request', () => {
   it('says that the machines keep running if a cluster is removed from the repository', async () => {
     const opened = commit(yaml(three));
     const removed = (file: string) =>
-      buildRemovedClusterComments([{ declaredName: null, file }], '', event('', opened));
+      buildRemovedClusterComments([{ declaredName: null, clusterYamlPath: file }], '', event('', opened));
     // Its file is there, and has an error.
     expect(await removed('cluster.yaml')).toEqual([]);
     const [told, ...more] = await removed('clusters/staging/cluster.yaml');
@@ -166,7 +174,7 @@ describe('the plan comment on a pull request', () => {
     const [old, forged] = keys;
     if (old === undefined || forged === undefined) throw new Error('two keys');
     mkdirSync(join(project.folder, '.github'));
-    const file = join(project.folder, input.knownHosts);
+    const file = join(project.folder, input.knownHostsFile);
     writeFileSync(file, `# written by trust\n${old.line}`);
     const opened = commit(yaml(three));
     expect((await reviewed(opened, opened)).hasChanges).toBe(false);
@@ -189,7 +197,7 @@ describe('the plan comment on a pull request', () => {
     expect((await reviewed(commit(yaml([...three, added])), elsewhere)).markdown).not.toContain('No host key');
     mkdirSync(join(project.folder, '.github'));
     const key = keyPair().public.trim().split(' ').slice(0, 2).join(' ');
-    writeFileSync(join(project.folder, input.knownHosts), three.map(name => `${name} ${key}\n`).join(''));
+    writeFileSync(join(project.folder, input.knownHostsFile), three.map(name => `${name} ${key}\n`).join(''));
     const opened = commit(yaml(three));
     expect((await reviewed(commit(yaml([...three, added])), opened)).markdown).toContain(
       `> No host key of ${added} is known here, so a deploy cannot log in there`,

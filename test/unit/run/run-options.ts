@@ -8,13 +8,13 @@ export function runOptions(cluster: ClusterJson, more: Partial<RunOptions> = {})
   const { signal = new AbortController().signal } = more;
   return {
     mode: 'deploy',
-    desired: { cluster, files: new Map() },
+    desired: { cluster, filesByHost: new Map() },
     provenance: { repository: 'us/here', commit: '', run: 'ada@laptop', actor: 'ada' },
-    generated: '',
+    generatedFolder: '',
     cloneFolder: '',
     headOfMain: async () => null,
     request: everything,
-    approved: null,
+    approval: null,
     reason: null,
     dryRun: false,
     checkWrites: false,
@@ -22,7 +22,7 @@ export function runOptions(cluster: ClusterJson, more: Partial<RunOptions> = {})
     parallelism: 1,
     onProgress: () => undefined,
     signal,
-    connection: {
+    sshOptions: {
       credentials: { privateKey: '', passphrase: null },
       knownHosts: [],
       counters: newSshCounters(),

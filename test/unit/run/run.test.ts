@@ -52,7 +52,7 @@ const changed = both('x', 'x');
 const met = (was: ClusterJson): World => meets(changed, deployed(was));
 
 const deploy = (doing: (string | null)[] = []): Promise<RunReport> =>
-  executeRun(runOptions(changed, { onProgress: event => void doing.push(event.doing) }), checkBackupStatus);
+  executeRun(runOptions(changed, { onProgress: event => void doing.push(event.activity) }), checkBackupStatus);
 
 /** Every machine gives its lock, and answers as in this world. */
 const lockable = (world: World) =>

@@ -30,8 +30,8 @@ function watching(answers: readonly Answer[], { limitMs = 60_000, policy = {}, s
   const watch = new UnhealthyTabletMonitor({
     readUnhealthyTablets: async () => answers[Math.min(asked++, answers.length - 1)] ?? knownValue([]),
     readCloneError: async () => says,
-    onProgress: ({ doing }) => void told.push(doing),
-    limitMs,
+    onProgress: ({ activity }) => void told.push(activity),
+    noProgressLimitMs: limitMs,
     pollMs: 0,
     describeEveryMs: 0,
   });

@@ -206,12 +206,15 @@ ${last}
         ['data whose last start lost power before it reached state/', { own: '101', kept: '100' }],
         ['data from before there were stamps', {}],
         ['a stamp that a loss of power has emptied', { own: '100', kept: '' }],
-      ])('accepts %s, and increases in both the data folder and the state folder', async (_, stamps) => {
-        ranBefore(stamps);
-        c.start(script);
-        await expect.poll(() => Number(c.read(kept)), { timeout: 5000 }).toBeGreaterThan(101);
-        expect([c.starts.length, c.read(own)]).toEqual([1, c.read(kept)]);
-      });
+      ])(
+        'allows a start with %s, and is then increased in both the data folder and the state folder',
+        async (_, stamps) => {
+          ranBefore(stamps);
+          c.start(script);
+          await expect.poll(() => Number(c.read(kept)), { timeout: 5000 }).toBeGreaterThan(101);
+          expect([c.starts.length, c.read(own)]).toEqual([1, c.read(kept)]);
+        },
+      );
 
       it('increases even if the clock was set back', async () => {
         ranBefore({ own: '9000000000', kept: '9000000000' });

@@ -93,7 +93,7 @@ describe('cluster.json', () => {
     ['{', 'It is not JSON.'],
     ['null', '`/` must be object.'],
     ['{"format":2}', 'It has format 2, and this program reads format 1.'],
-  ])('is refused with the reason if its content is %j', (text, problem) => {
+  ])('with the invalid content %j is refused with a message that says what is wrong', (text, problem) => {
     expect(readClusterJson(text)).toEqual({ cluster: null, problems: [problem] });
   });
 

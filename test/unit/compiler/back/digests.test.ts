@@ -65,7 +65,7 @@ describe('the config digest of a service, whose change triggers a restart,', () 
     expect(changed(cluster(), image)).toEqual([10, 11, 12].map(last => `192.168.1.${last} starrocks-fe`));
   });
 
-  it('changes with the FE’s query port for FEs only: a BE needs it to register, once', () => {
+  it("changes with the FE's query port for FEs, but not for BEs, which use that port only to register", () => {
     const moved = cluster({ fe_ports: { ...cluster().fe_ports, query_port: 19030 } });
     expect(changed(cluster(), moved)).toEqual([10, 11, 12].map(last => `192.168.1.${last} starrocks-fe`));
   });
@@ -121,7 +121,7 @@ hosts:
   - 10.0.0.3
   - { address: 10.0.0.4, fe: none, be: none, cn: { cache: [/ssd/cn] } }
 `;
-  const { files, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
+  const { files, diagnostics } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
   if (files === null) throw new Error(JSON.stringify(diagnostics));
   return new Map(
     [...files].flatMap(([path, { text: emitted }]) => {
@@ -134,7 +134,7 @@ hosts:
 const digestWith = (path: string, text: string): string =>
   serviceDigest({
     name: 'starrocks-fe',
-    definition: '{}',
+    definitionJson: '{}',
     env: {},
     deploy_dir: '/',
     cache: new RenderCache(),

@@ -23,6 +23,9 @@ test.each([
   ['http_worker_threads_num', '0', '4.1.8', true],
   ['a_key_of_another_build', '1', '4.1.8', null],
   ['toString', '1', '4.1.8', null],
-])('isFeDefault(%s = %s) on StarRocks %s returns %s', (name, value, release, wanted) => {
-  expect(isFeDefault(name, value, release)).toBe(wanted);
-});
+])(
+  'the check whether the FE setting %s = %s is the default of StarRocks %s returns %s',
+  (name, value, release, wanted) => {
+    expect(isFeDefault(name, value, release)).toBe(wanted);
+  },
+);

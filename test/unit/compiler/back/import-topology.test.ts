@@ -33,7 +33,11 @@ it.each([
   ['an inventory of Ansible', ansible, { query: 9030, http: 8040, port: 22, user: 'root' }],
 ])('importing %s gives a cluster.yaml that compiles', (_what, text, { query, http, port, user }) => {
   const imported = importTopology(text, '4.1.8');
-  const { cluster } = readCluster({ file: 'cluster.yaml', text: imported.text ?? '', previous: undefined });
+  const { cluster } = readCluster({
+    file: 'cluster.yaml',
+    text: imported.clusterYaml ?? '',
+    previousClusterJson: undefined,
+  });
   expect(cluster?.hosts.map(({ address, fe, be }) => [address, fe !== null, be.length])).toEqual([
     ['10.0.0.1', true, 1],
     ['10.0.0.2', false, 1],
@@ -51,8 +55,8 @@ be_servers:
 `;
   const { cluster } = readCluster({
     file: 'cluster.yaml',
-    text: importTopology(text, '4.1.8').text ?? '',
-    previous: undefined,
+    text: importTopology(text, '4.1.8').clusterYaml ?? '',
+    previousClusterJson: undefined,
   });
   const [host] = cluster?.hosts ?? [];
   expect(host?.folders).toMatchObject({ fe_meta: '/data/fe/meta', fe_log: '/data/fe/log' });
@@ -66,9 +70,13 @@ be_servers:
 
 const imported = (text: string) => {
   const found = importTopology(text, '4.1.8');
-  if (found.text === null) throw new Error(found.problems.join());
-  const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text: found.text, previous: undefined });
-  return { ...found, cluster, diagnostics, written: parse(found.text) };
+  if (found.clusterYaml === null) throw new Error(found.problems.join());
+  const { cluster, diagnostics } = readCluster({
+    file: 'cluster.yaml',
+    text: found.clusterYaml,
+    previousClusterJson: undefined,
+  });
+  return { ...found, cluster, diagnostics, written: parse(found.clusterYaml) };
 };
 
 /** `address role BE…` for each machine of the compiled file. */
@@ -158,9 +166,9 @@ describe('importing a StarGo topology or an Ansible inventory', () => {
 it('the import lists each machine with its nodes and the group or variable that they came from', () => {
   const text = '[fe]\na\nb role=observer\n[be:children]\nssd\n[ssd]\na\n[starrocks_cn]\nc';
   expect(imported(text).machines).toEqual([
-    { address: 'a', nodes: 'founding FE (group fe), BE (group ssd in be)' },
-    { address: 'b', nodes: 'observer FE (its variable for the role)' },
-    { address: 'c', nodes: 'CN (group starrocks_cn)' },
+    { address: 'a', nodesDescription: 'founding FE (group fe), BE (group ssd in be)' },
+    { address: 'b', nodesDescription: 'observer FE (its variable for the role)' },
+    { address: 'c', nodesDescription: 'CN (group starrocks_cn)' },
   ]);
 });
 
@@ -233,15 +241,15 @@ cn_servers: [{ host: a, thrift_port: 9160 }]`);
   });
 
   it('replaces a secret with the name of an environment variable', () => {
-    const { text, notes, cluster } = imported(topology('config: { ssl_key_password: hunter2 }'));
+    const { clusterYaml, notes, cluster } = imported(topology('config: { ssl_key_password: hunter2 }'));
     expect(cluster?.hosts[0]?.fe?.secrets).toEqual({ SECRET_SSL_KEY_PASSWORD: 'SSL_KEY_PASSWORD' });
     expect(notes).toContain('Give the deploy the secrets of the FEs as SSL_KEY_PASSWORD.');
-    expect(text + notes.join()).not.toContain('hunter2');
+    expect(clusterYaml + notes.join()).not.toContain('hunter2');
   });
 
   it('fails on run_mode: shared_data instead of writing a cluster with BEs', () => {
     expect(importTopology(topology('config: { run_mode: shared_data }'), null)).toEqual({
-      text: null,
+      clusterYaml: null,
       problems: [expect.stringContaining('under `shared_data`')],
       uncompilableText: expect.stringContaining('master_host: 10.0.0.1\n'),
     });
@@ -275,7 +283,7 @@ describe('a setting that is not imported', () => {
     ],
     [`${groups}a motd="hunter2 # 2" ansible_user="{{ x }}"`, 'Not imported from the machines (a): motd, ansible_user.'],
   ])('is named in a note, without its value: %j', (text, note) => {
-    const { text: written, notes } = imported(text);
+    const { clusterYaml: written, notes } = imported(text);
     expect(notes).toContainEqual(note);
     expect(written + notes.join()).not.toContain('hunter2');
   });
@@ -311,7 +319,7 @@ it.each([
   ['fe_servers: [a]\nfe_servers: [b]', 'Line 2 is not valid YAML'],
   ['fe_servers: [*a]', 'An alias cannot be resolved'],
 ])('importing %j is refused with: %s', (text, problem) => {
-  expect(importTopology(text, null)).toMatchObject({ text: null, problems: [expect.stringContaining(problem)] });
+  expect(importTopology(text, null)).toMatchObject({ clusterYaml: null, problems: [expect.stringContaining(problem)] });
 });
 
 it.each([
@@ -319,6 +327,9 @@ it.each([
   ['comment sign', ini, ini.replace('; the second', '＃ 第二台')],
 ])('a full-width %s in an imported file is read as its ASCII form, as in cluster.yaml', (_sign, plain, typed) => {
   expect(typed).not.toBe(plain);
-  expect(importTopology(typed, '4.1.8')).toEqual({ ...importTopology(plain, '4.1.8'), text: expect.any(String) });
-  expect(importTopology(typed, '4.1.8').text).toBe(importTopology(plain, '4.1.8').text);
+  expect(importTopology(typed, '4.1.8')).toEqual({
+    ...importTopology(plain, '4.1.8'),
+    clusterYaml: expect.any(String),
+  });
+  expect(importTopology(typed, '4.1.8').clusterYaml).toBe(importTopology(plain, '4.1.8').clusterYaml);
 });

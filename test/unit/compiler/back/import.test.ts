@@ -21,8 +21,8 @@ const three = (...more: HostEnvFiles[]): HostEnvFiles[] => [
 ];
 
 describe('importing env files', () => {
-  it('makes the short cluster.yaml of three plain hosts', () => {
-    expect(importEnvFiles(three()).text?.replace(/^#.*\n/gm, '')).toBe(`
+  it('writes a minimal cluster.yaml for three hosts with default settings', () => {
+    expect(importEnvFiles(three()).clusterYaml?.replace(/^#.*\n/gm, '')).toBe(`
 cluster: starrocks
 starrocks:
   version: 4.1.8
@@ -35,13 +35,15 @@ hosts:
   });
 
   it('takes over a variable with a name in lower case', () => {
-    const { text } = importEnvFiles(three(machine('h3', app('192.168.1.12'), { be: 'http_proxy=http://proxy:3128' })));
-    expect(text).toContain('be_env:\n      http_proxy: http://proxy:3128\n');
+    const { clusterYaml } = importEnvFiles(
+      three(machine('h3', app('192.168.1.12'), { be: 'http_proxy=http://proxy:3128' })),
+    );
+    expect(clusterYaml).toContain('be_env:\n      http_proxy: http://proxy:3128\n');
   });
 
   it('refuses an fe.conf and says that its lines belong in `fe_conf`', () => {
     expect(importEnvFiles([{ appEnv: { file: 'fe.conf', text: 'http_port = 8030\n' }, serviceEnvs: [] }])).toEqual({
-      text: null,
+      clusterYaml: null,
       problems: [expect.stringMatching(/^fe\.conf is a conf file .*--from ADDRESS.*`fe_conf`/)],
     });
   });
@@ -50,11 +52,11 @@ hosts:
     const other = (address: string) =>
       `KAFKA_HOST=192.168.1.50\nDEFAULT_REPLICATION_NUM=2\nMASTER_HOST=192.168.1.10\nLOCAL_HOST=${address}\n`;
     const services = { fe: 'HTTP_PORT=18030\nFE_QUERY_PORT=9030\n', be: 'BE_HTTP_PORT=8040\n' };
-    const { text } = importEnvFiles([
+    const { clusterYaml } = importEnvFiles([
       machine('h1', other('192.168.1.10'), services),
       machine('h2', other('192.168.1.11'), { ...services, be: 'BE_HTTP_PORT="18040" # taken\n' }),
     ]);
-    expect(text?.replace(/^#.*\n/gm, '')).toBe(`
+    expect(clusterYaml?.replace(/^#.*\n/gm, '')).toBe(`
 cluster: starrocks
 starrocks:
   version: 4.1.8
@@ -119,7 +121,7 @@ hosts:
   ])('refuses %s, and names the files and the values', (_what, hosts, files) => {
     const imported = importEnvFiles(hosts);
     expect([...new Set(imported.problems?.join().match(/h\d\/[\w-]+\.env/g))]).toEqual(files);
-    expect(imported).toMatchSnapshot({ text: null });
+    expect(imported).toMatchSnapshot({ clusterYaml: null });
   });
 
   it('reports all conflicts between the files at once', () => {
@@ -127,9 +129,9 @@ hosts:
     expect(importEnvFiles(hosts).problems).toHaveLength(2);
   });
 
-  it('quotes what YAML would read as something else', () => {
+  it('quotes values that contain YAML syntax', () => {
     const hosts = [machine('h1', app('192.168.1.10'), { be: 'MOTD=yes: [\n', fe: '' })];
-    expect(importEnvFiles(hosts).text).toContain(' MOTD: "yes: ["\n');
+    expect(importEnvFiles(hosts).clusterYaml).toContain(' MOTD: "yes: ["\n');
   });
 
   it('names each line that it did not take over, without its value', () => {
@@ -147,40 +149,40 @@ hosts:
 
   it('takes over environment variables, once where all machines have the same', () => {
     const hosts = ['192.168.1.10', '192.168.1.11', '192.168.1.12'];
-    expect(importEnvFiles(hosts.map(address => zoned(address, 'Asia/Shanghai'))).text).toContain(
+    expect(importEnvFiles(hosts.map(address => zoned(address, 'Asia/Shanghai'))).clusterYaml).toContain(
       '\ndefaults:\n  fe_env:\n    TZ: Asia/Shanghai\nhosts:\n  - 192.168.1.10\n',
     );
-    const { text } = importEnvFiles(
+    const { clusterYaml } = importEnvFiles(
       hosts.map((address, index) => zoned(address, index === 2 ? 'UTC' : 'Asia/Shanghai')),
     );
-    expect(text).toContain('\n  - address: 192.168.1.12\n    fe_env:\n      TZ: UTC\n');
-    expect(text).not.toContain('defaults:');
+    expect(clusterYaml).toContain('\n  - address: 192.168.1.12\n    fe_env:\n      TZ: UTC\n');
+    expect(clusterYaml).not.toContain('defaults:');
   });
 
   it('replaces secrets with variable names, and drops variables that differ between the BEs of a machine', () => {
     const secrets = 'AWS_SECRET_ACCESS_KEY=hunter2\nAWS_SESSION_TOKEN=hunter2\nMYSQL_PWD=hunter2\n';
-    const { text, notes } = importEnvFiles([
+    const { clusterYaml, notes } = importEnvFiles([
       zoned('192.168.1.10', 'UTC', secrets),
       machine('h2', app('192.168.1.11'), { be: 'TZ=UTC\nAWS_REGION=a\n', 'be-1': 'TZ=UTC\nAWS_REGION=b\n' }),
     ]);
-    expect(text).not.toContain('hunter2');
-    expect(text).toContain('\n    be_env:\n      TZ: UTC\n');
+    expect(clusterYaml).not.toContain('hunter2');
+    expect(clusterYaml).toContain('\n    be_env:\n      TZ: UTC\n');
     expect(notes).toMatchSnapshot();
   });
 
   it.each(['http://ops:hunter2#1@proxy:3128', 'AKIAHUNTER2HUNTER2HU'])(
     'keeps the secret-looking value %s out of cluster.yaml, whatever its variable is called',
     value => {
-      const { text, notes } = importEnvFiles([zoned('192.168.1.10', 'UTC', `LOGIN=${value}\n`)]);
-      expect(text).toContain('    fe_env:\n      TZ: UTC\n    fe_secrets:\n      LOGIN: LOGIN\n');
-      expect(`${text}${notes}`).not.toMatch(/hunter2/i);
+      const { clusterYaml, notes } = importEnvFiles([zoned('192.168.1.10', 'UTC', `LOGIN=${value}\n`)]);
+      expect(clusterYaml).toContain('    fe_env:\n      TZ: UTC\n    fe_secrets:\n      LOGIN: LOGIN\n');
+      expect(`${clusterYaml}${notes}`).not.toMatch(/hunter2/i);
       expect(notes).toContain('Give the deploy the secrets of the FEs as LOGIN.');
     },
   );
 
   it('preserves non-ASCII text in the value of a variable', () => {
-    const { text } = importEnvFiles([zoned('192.168.1.10', 'UTC', 'OWNER=数据 – 平台\n')]);
-    const { files } = compile({ file: 'cluster.yaml', text: text ?? '', previous: null });
+    const { clusterYaml } = importEnvFiles([zoned('192.168.1.10', 'UTC', 'OWNER=数据 – 平台\n')]);
+    const { files } = compile({ file: 'cluster.yaml', text: clusterYaml ?? '', previousClusterJson: null });
     expect([...(files?.values() ?? [])].map(file => file.text).join()).toContain('数据 – 平台');
   });
 
@@ -192,7 +194,7 @@ hosts:
   it('reads FE_ROLE in upper or lower case, and refuses an unknown role', () => {
     const role = (word: string) =>
       importEnvFiles(three(machine('h3', app('192.168.1.12'), { fe: `FE_ROLE=${word}\n` })));
-    expect(role('OBSERVER').text).toContain('fe: observer');
+    expect(role('OBSERVER').clusterYaml).toContain('fe: observer');
     expect(role('leader').problems).toMatchSnapshot();
   });
 
@@ -263,7 +265,7 @@ hosts:
             );
           const of = cluster({ fe_ports, default_replication_num: 1, hosts: [host('192.168.1.10'), ...others] });
           const imported = importEnvFiles(generated(of));
-          const again = compile({ file: 'cluster.yaml', text: imported.text ?? '', previous: null });
+          const again = compile({ file: 'cluster.yaml', text: imported.clusterYaml ?? '', previousClusterJson: null });
           expect(again.diagnostics.filter(({ severity }) => severity === 'error')).toEqual([]);
           const facts = (json: typeof again.clusterJson) => ({
             ports: json?.fe_ports,

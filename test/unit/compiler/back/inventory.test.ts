@@ -43,14 +43,14 @@ function ofImport(name: string) {
   const inventory = parseInventoryOrTopology(textOf(name), new ImportedKeyTracker(), 'cluster.yaml');
   if (!(inventory instanceof AnsibleInventory)) throw new Error(`${name} was taken for a topology of StarGo.`);
   return Object.fromEntries(
-    [...inventory.machines].map(([address, machine]) => {
+    [...inventory.machinesByName].map(([address, machine]) => {
       const groups = inventory.groupsOf(machine);
       const variables = [machine, ...groups].flatMap(one => one.variables).toReversed();
       return [
         address,
         {
           groups: groups.flatMap(group => (group.name === 'ungrouped' ? [] : [group.name])).sort(),
-          variables: Object.fromEntries(variables.map(one => [one.name, one.items ?? one.text])),
+          variables: Object.fromEntries(variables.map(one => [one.name, one.listItems ?? one.valueText])),
         },
       ];
     }),
@@ -58,12 +58,15 @@ function ofImport(name: string) {
 }
 
 it.each(recorded.filter(({ answer }) => answer !== null))(
-  'each machine of $name has the groups and variables that Ansible gives it',
+  'importing the inventory $name gives each machine the same groups and variables as Ansible does',
   ({ name, answer: { _meta, ...groups } }) => {
     expect(ofImport(name)).toEqual(ofAnsible(groups, _meta.hostvars));
   },
 );
 
-it.each(recorded.filter(({ answer }) => answer === null))('$name is refused, as by Ansible', ({ name }) => {
-  expect(() => ofImport(name)).toThrow(ImportError);
-});
+it.each(recorded.filter(({ answer }) => answer === null))(
+  'importing the inventory $name fails, because Ansible refuses it too',
+  ({ name }) => {
+    expect(() => ofImport(name)).toThrow(ImportError);
+  },
+);

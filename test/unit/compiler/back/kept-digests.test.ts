@@ -27,8 +27,8 @@ function compiled(text: string, before: Generated | null = null): Generated {
   const { files, diagnostics } = compile({
     file: 'cluster.yaml',
     text,
-    previous: before?.['cluster.json'] ?? null,
-    digests: before?.['digests.txt'] ?? null,
+    previousClusterJson: before?.['cluster.json'] ?? null,
+    digestsFileText: before?.['digests.txt'] ?? null,
   });
   const of = (path: string): string => files?.get(path)?.text ?? JSON.stringify(diagnostics);
   return { 'cluster.json': of('cluster.json'), 'digests.txt': of('digests.txt') };

@@ -104,7 +104,7 @@ describe('an interrupted compile', () => {
     },
   );
 
-  it('is followed by a refusal, not data loss, if generated/ was recreated and the old copy has a user file', () => {
+  it("makes the next compile refuse to delete a user's file in .generated.previous if generated/ was recreated", () => {
     const project = aboutToChange();
     renameSync(project.path('generated'), project.path('.generated.previous'));
     mkdirSync(project.path('generated'));

@@ -85,13 +85,13 @@ compiled for 2 machines of analytics
     expect(complaint).not.toContain('EPIPE');
   });
 
-  it('compiles another file into another folder', () => {
+  it('compiles the file given with --cluster into the folder given with --out', () => {
     renameSync(project.path('cluster.yaml'), project.path('other.yaml'));
     expect(project.run(['compile', '--cluster', 'other.yaml', '--out', 'out']).code).toBe(0);
     expect(snapshot(project.path('out'))).toHaveProperty(['hosts/192.168.1.10/app.env']);
   });
 
-  it('leaves the old folder whole when the file is invalid, and shows where', () => {
+  it('leaves generated/ unchanged if cluster.yaml is invalid, and shows the position of the error', () => {
     project.run();
     const before = tree();
     project.write('cluster.yaml', project.read('cluster.yaml').replace('master_host:', 'masterhost:'));
@@ -229,7 +229,7 @@ describe('npm run compile -- --check', () => {
     );
   });
 
-  it('finds everything missing where nothing was ever compiled', () => {
+  it('exits with 2 and reports every file as stale if generated/ does not exist', () => {
     const { code, stdout } = project.run(['--check']);
     expect(code).toBe(2);
     expect(stdout).toContain('generated is stale: 28 files.');

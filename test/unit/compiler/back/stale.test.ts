@@ -89,7 +89,7 @@ describe('comparing generated/ with a fresh compile', () => {
 });
 
 describe('the output of `compile --check`', () => {
-  const names = { out: 'generated', cluster: 'cluster.yaml' };
+  const names = { outFolder: 'generated', clusterYamlPath: 'cluster.yaml' };
 
   it('shows a unified diff from the file on disk to the compiled one, and how to fix it', () => {
     const text = before.get(appEnv)?.text ?? '';

@@ -76,7 +76,7 @@ describe('monitoring/targets.yml', () => {
     ]);
   });
 
-  it('is the only one of the files that grows with the cluster, by two lines for a node', () => {
+  it('grows by two lines per node, while the Prometheus config, alerts and dashboards stay the same', () => {
     for (const file of ['config', 'alerts', 'overview', 'nodes'] as const)
       expect(textOf(file, thirty)).toBe(textOf(file));
     expect(textOf('targets', thirty).trimEnd().split('\n')).toHaveLength(2 + 2 * 33);

@@ -65,7 +65,7 @@ describe('the monitoring host', () => {
     expect(after).toEqual(before);
   });
 
-  it('restarts nothing for a new machine or a new label: its targets, rules and dashboards are read again', () => {
+  it('restarts no tool for a new machine or label, because targets, rules and dashboards are reloaded', () => {
     const [first, ...rest] = cluster().hosts;
     const grown = cluster({
       hosts: [{ ...(first ?? host('')), labels: { location: 'rack:r1' } }, ...rest, host('192.168.1.13')],

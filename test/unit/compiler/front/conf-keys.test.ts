@@ -124,7 +124,7 @@ describe('JVM options', () => {
     '-Da=b#',
     'Xmx1g',
     '@file',
-  ])('%s is refused, for both services', option => {
+  ])('%s is refused as malformed in both fe_java_options and be_java_options', option => {
     for (const key of ['fe_java_options', 'be_java_options'])
       expect(said('4.1.8', `${key}: "-Dx=y ${option}"`)).toEqual([
         expect.stringContaining(`E_CHARACTER \`${option}\` is not a JVM option`),

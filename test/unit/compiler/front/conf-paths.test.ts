@@ -24,13 +24,13 @@ describe('a path in a conf file', () => {
     'be_conf: { x: /opt/starrocks/cn/storage/x }',
     'fe_conf: { x: a/b, y: "hdfs://ns/a" }',
     'fe_conf: { small_file_dir: "${STARROCKS_HOME}/small_files" }, be_conf: { user_function_dir: "${STARROCKS_HOME}/lib/udf" }',
-  ])('that is mounted, or part of the image, passes: %s', conf => {
+  ])('causes no diagnostic if it is mounted or part of the image: %s', conf => {
     expect(saidOf(conf)).toEqual([]);
   });
 });
 
 it.each(['brokers: []', 'defaults: { broker: {} }'])(
-  'a key for StarRocks brokers is refused with the reason: %s',
+  'a cluster.yaml key for StarRocks brokers is refused with an explanation: %s',
   line => {
     expect(diagnose(withLine(line))).toEqual([
       expect.stringMatching(

@@ -64,7 +64,7 @@ describe('an extra file in fe_files or be_files', () => {
     ['a.xml: ./a.xml', '8:32 E_FILE_CONTENT'],
     ['a.xml: /etc/../a.xml', '8:32 E_FILE_CONTENT'],
     ['a.xml: "/etc/a b:c"', '8:32 E_FILE_CONTENT'],
-  ])('is refused, and says what to write instead: %s', (line, expected) => {
+  ])('is refused if its entry is invalid, with a hint at what to write instead: %s', (line, expected) => {
     expectDiagnostics(saidOf(`fe_files: { ${line} }`), [expected]);
   });
 

@@ -84,7 +84,7 @@ describe("the schema's edit class (x-edit), which says what changing a key does,
   );
 
   it.each(byPath(({ changeImpact }) => changeImpact.redistributesMemory))(
-    'is right that an edit of %s restarts other services by redistributing memory',
+    'correctly declares that an edit of %s restarts other services by redistributing memory',
     (_path, key) => {
       const own = key.changeImpact.services;
       const restarted = editsOf(key).map(edited => changeOf(edited).services);

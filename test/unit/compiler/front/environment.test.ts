@@ -6,7 +6,7 @@ import { diagnose, saidOf, withHost, withLine } from './diagnose.ts';
 import { expectDiagnostics } from './expect-diagnostics.ts';
 import { clusterOf } from './reading.ts';
 
-describe('environment variables', () => {
+describe('environment variables in fe_env or be_env', () => {
   it('go to their own service, and those of a host are merged with those of `defaults`', () => {
     const hosts = clusterOf(
       `${withHost('be_env: { TZ: UTC, EMPTY: "" }')}defaults: { fe_env: { TZ: Asia/Shanghai }, be_env: { TZ: Asia/Shanghai, AWS_REGION: eu-central-1 } }\n`,
@@ -39,7 +39,7 @@ describe('environment variables', () => {
     'MYSQL_PWD',
     'PATH',
     '"A B"',
-  ])('%s is refused, and says why', name => {
+  ])('are refused with an explanation if their name is reserved or invalid: %s', name => {
     expectDiagnostics(saidOf(`fe_env: { ${name}: a }`), ['8:23 E_ENVIRONMENT']);
   });
 

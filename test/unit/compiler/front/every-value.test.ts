@@ -94,7 +94,7 @@ describe.each([
   const text = file.toString({ lineWidth: 0 });
   const rounds = Array.from({ length: Math.max(...values.map(({ forms }) => forms.length)) }, (_, round) => round);
 
-  it('are found in sufficient number for this test', () => {
+  it('include at least the expected number with alternative spellings to test', () => {
     expect(values.length).toBeGreaterThanOrEqual(least);
   });
 

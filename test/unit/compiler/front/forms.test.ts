@@ -90,7 +90,7 @@ describe('an ambiguous or malformed value is refused', () => {
   });
 });
 
-describe('format', () => {
+describe('the `format` command', () => {
   it('touches neither comments nor layout', () => {
     const before = `# größe
 cluster:   Analytics   # the name

@@ -12,7 +12,7 @@ it('conf values such as true, NONE and 0 keep their meaning in the compiled conf
   expect(clusterOf(text).hosts[0]?.fe?.conf).toEqual({ a: 'true', b: 'false', c: 'NONE', d: 'true', e: '0' });
 });
 
-describe('`password`', () => {
+describe('the `starrocks.password` key of cluster.yaml', () => {
   it.each(['ANALYTICS_ROOT_PASSWORD', 'MYSQL_PWD', 'ROOT_PW', 'DB_PASS', 'ROOT_SECRET', 'STARROCKS_PASSWORD2'])(
     'accepts the variable name %s without a warning',
     name => {

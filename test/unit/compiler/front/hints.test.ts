@@ -71,7 +71,7 @@ it.each([
     withBackup('').replace('region: eu-central-1', 'endpoint: "http://minio.internal:9001/browser"'),
     'is a page of the console',
   ],
-])('the message about %s names the cause', (_what, text, said) => {
+])("the compiler's diagnostic for %s in cluster.yaml names the cause", (_what, text, said) => {
   expect(diagnose(text)).toEqual([expect.stringContaining(said)]);
 });
 

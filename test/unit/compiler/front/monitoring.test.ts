@@ -12,7 +12,7 @@ const quiet = (text: string) => {
   return cluster;
 };
 
-describe('monitoring', () => {
+describe('the `monitoring` setting of cluster.yaml', () => {
   it('needs only the address of a host, which need not run an FE or BE', () => {
     const watched = quiet(withHost(alone) + WATCHED);
     expect(watched?.images).toMatchObject({
@@ -32,7 +32,7 @@ describe('monitoring', () => {
     ]);
   });
 
-  it('takes images of a mirror', () => {
+  it('uses a Grafana image from a mirror registry if `images.grafana` names one', () => {
     const file = `${withLine('images: { grafana: "mirror:5000/grafana:13.4.0" }')}monitoring: { host: 192.168.1.12 }\n`;
     expect(quiet(file)?.images.grafana).toBe('mirror:5000/grafana:13.4.0');
   });

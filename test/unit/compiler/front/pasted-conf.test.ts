@@ -62,7 +62,7 @@ it.each([
   ['fe_conf:', 'ssl_key_password: = hunter2'],
   ['fe_conf:', '{ ssl_key_password: a,hunter2 }'],
   ['fe_env:', 'HTTPS_PROXY=http://ops:hunter2@proxy'],
-])('a pasted secret is masked: %s %s', (head, line) => {
+])('a secret in a pasted conf or env line is masked in the diagnostics: %s %s', (head, line) => {
   const text = below(head, line);
   const shown = renderForTerminal(read(text).diagnostics, text, 'never');
   expect(shown).toContain('holds a secret');

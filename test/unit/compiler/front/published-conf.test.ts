@@ -160,18 +160,21 @@ describe('a file that a JVM option names', () => {
     ['be', '-Djava.security.auth.login.config==/etc/jaas.conf -Djava.security.krb5.conf=/etc/krb5.conf'],
     ['fe', '-Djavax.net.ssl.trustStore=/opt/starrocks/fe/conf/trust.jks'],
     ['fe', '-javaagent:/opt/agent.jar=8080:x'],
-  ])('is a warning until it is mounted: %s %s', (kind, options) => {
+  ])('causes a warning unless it is mounted into the container: %s %s', (kind, options) => {
     const line = `${kind}_java_options: ${options}`;
     expect(said(line)).toEqual([expect.stringContaining('W_CONF_PATH')]);
     expect(said(`${line}, ${proposed(said(line)[0])}`)).toEqual([]);
   });
 
-  it.each(['fe', 'be'])('is a warning for a heap dump of the %s, until it goes where the hint says', kind => {
-    const [warning = ''] = said(`${kind}_java_options: -XX:HeapDumpPath=/data/dumps/a.hprof`);
-    const proposal = `-XX:HeapDumpPath=/opt/starrocks/${kind}/log`;
-    expect([warning.includes('W_CONF_PATH'), warning.includes(proposal)]).toEqual([true, true]);
-    expect(said(`${kind}_java_options: ${proposal}`)).toEqual([]);
-  });
+  it.each(['fe', 'be'])(
+    'causes a warning if it is an unmounted heap dump path of the %s, and the suggested log folder causes none',
+    kind => {
+      const [warning = ''] = said(`${kind}_java_options: -XX:HeapDumpPath=/data/dumps/a.hprof`);
+      const proposal = `-XX:HeapDumpPath=/opt/starrocks/${kind}/log`;
+      expect([warning.includes('W_CONF_PATH'), warning.includes(proposal)]).toEqual([true, true]);
+      expect(said(`${kind}_java_options: ${proposal}`)).toEqual([]);
+    },
+  );
 
   it.each(['-Djavax.net.ssl.trustStore=/etc/ssl/certs/java/cacerts', '-Dzookeeper.root=/hbase'])(
     'causes no warning if the image has it or the value is not a file: %s',

@@ -54,7 +54,7 @@ const plainHost = (address: string) => ({
 });
 
 describe('a minimal cluster.yaml with three addresses', () => {
-  it('is a cluster with every default', () => {
+  it('gets the default value for every setting that it leaves out', () => {
     expect(clusterOf(three)).toMatchObject({
       name: 'analytics',
       version: '3.3.18',
@@ -101,7 +101,7 @@ describe('a minimal cluster.yaml with three addresses', () => {
     ],
     ['with a comment behind a tab', three.replace('analytics', 'analytics\t# a comment')],
     ['with an alias', three.replace('192.168.1.10\n', '&master 192.168.1.10\n').replace('- 192.168.1.10', '- *master')],
-  ])('reads the same %s', (_name, text) => {
+  ])('yields the same cluster as its plain form when it is given %s', (_name, text) => {
     expect(clusterOf(text)).toEqual(clusterOf(three));
   });
 
@@ -122,7 +122,11 @@ describe('the positions of diagnostics', () => {
   });
 
   it('end where the value ends, and never beyond the line', () => {
-    const { diagnostics } = readCluster({ file: 'x.yaml', text: `${withHosts('db-2')}zzz:\n  a: 1\n`, previous: null });
+    const { diagnostics } = readCluster({
+      file: 'x.yaml',
+      text: `${withHosts('db-2')}zzz:\n  a: 1\n`,
+      previousClusterJson: null,
+    });
     const ranges = diagnostics.map(({ file, code, line, column, endLine, endColumn }) => [
       file,
       code,
@@ -179,7 +183,7 @@ describe('the `defaults` of cluster.yaml', () => {
   });
 });
 
-describe('the long form of a host', () => {
+describe('a host entry written as a mapping', () => {
   it('may have BE instances with their own folders, limits and ports', () => {
     const host = fourth(
       'be: { mem_limit: 30%, instances: [{ storage: [{ path: /d1/be, medium: SSD, capacity: 2T }, { path: /d2/be }] }, { storage: [{ path: /d3/be }], mem_limit: 20G, ports: { be_port: 19060 } }] }, ports: { be_port: 9160 }',
@@ -200,7 +204,7 @@ describe('the long form of a host', () => {
     ]);
   });
 
-  it('keeps the digits of conf numbers', () => {
+  it('keeps numbers in be_conf exactly as written, such as 1.10 and 64-bit integers', () => {
     const host = fourth('be_conf: { a: 1.10, b: 9223372036854775807, c: true, d: x=1;y }');
     expect(host?.be[0]?.conf).toEqual({ a: '1.10', b: '9223372036854775807', c: 'true', d: 'x=1;y' });
   });

@@ -6,7 +6,7 @@ import { read } from './reading.ts';
 
 const rewritten = (text: string, wanted: Partial<PortsToWrite>): string => {
   const result = rewritePorts(text, { fe: {}, be: [], ...wanted });
-  expect(result.unplaced).toEqual([]);
+  expect(result.unplacedAddresses).toEqual([]);
   return result.text;
 };
 
@@ -113,11 +113,11 @@ describe('ports written into cluster.yaml', () => {
       '{ address: 192.168.1.11, ports: *p }',
     );
     const wanted = { fe: {}, be: [be('192.168.1.11', { be_port: 9061 }), be('192.168.1.99', { be_port: 9061 })] };
-    expect(rewritePorts(shared, wanted)).toEqual({ text: shared, unplaced: ['192.168.1.11', '192.168.1.99'] });
+    expect(rewritePorts(shared, wanted)).toEqual({ text: shared, unplacedAddresses: ['192.168.1.11', '192.168.1.99'] });
     const defaults = `${three}defaults: { be: { instances: [{ storage: [{ path: /d1 }] }, {}] } }\n`;
-    expect(rewritePorts(defaults, { fe: {}, be: [be('192.168.1.10', { be_port: 9062 }, 1)] }).unplaced).toEqual([
-      '192.168.1.10',
-    ]);
+    expect(
+      rewritePorts(defaults, { fe: {}, be: [be('192.168.1.10', { be_port: 9062 }, 1)] }).unplacedAddresses,
+    ).toEqual(['192.168.1.10']);
   });
 
   it('are read back by the compiler, and nothing else changes', () => {

@@ -12,7 +12,7 @@ const storing = (...paths: readonly string[]): string =>
   ]);
 
 const errors = (text: string): string[] =>
-  compile({ file: 'cluster.yaml', text, previous: null })
+  compile({ file: 'cluster.yaml', text, previousClusterJson: null })
     .diagnostics.filter(({ severity }) => severity === 'error')
     .map(({ code }) => code);
 
@@ -40,7 +40,7 @@ describe('the default storage folder of a BE', () => {
   });
 
   it.each(['data/be', 'data/be/state', 'data/be/state/a', 'data/be-1/storage', 'data/fe/meta', 'conf/be'])(
-    'is an exception inside deploy_dir: deploy_dir/%s is refused as storage',
+    'does not make other folders in deploy_dir usable: deploy_dir/%s is refused as storage',
     path => expect(errors(storing(`/opt/starrocks-ha/${path}`))).toEqual(['E_STORAGE_SHARED']),
   );
 });

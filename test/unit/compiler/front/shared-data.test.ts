@@ -45,13 +45,13 @@ it('with `shared_data`, BE ports are refused, because compute nodes have their o
 it.each([
   ['aws.s3.enable_ssl', '4.1.8'],
   ['aws.s3.something_new', '4.2.0'],
-])('the property %s passes with StarRocks %s', (name, release) => {
+])('a cluster.yaml with the storage volume property %s compiles without errors for StarRocks %s', (name, release) => {
   const text = file(volume.replace('{ aws.s3.region', `{ ${name}: true, aws.s3.region`));
   expect(diagnose(text.replace(/\d\.\d\.\d+(?= \})/, release)).filter(said => / E_/.test(said))).toEqual([]);
 });
 
-describe('a cluster on object storage', () => {
-  it('has a compute node on every host and no BE', () => {
+describe('the cluster.yaml of a shared-data cluster', () => {
+  it('gives every host a compute node and no BE', () => {
     const { clusterJson: cluster } = compiledQuietly(file());
     for (const host of cluster.hosts) expect(host.be.map(({ index }) => index)).toEqual(['cn']);
     expect(cluster.hosts).toHaveLength(3);
@@ -108,7 +108,7 @@ describe('a cluster on object storage', () => {
       '5:63 E_SHARED_DATA',
     ],
     ['another protocol', '{ location: "ftp://a/b" }', '4.1.8', '5:26 E_FORMAT'],
-  ])('refuses %s', (_, shared, version, expected) => {
+  ])('is refused if `shared_data` is unusable: %s', (_, shared, version, expected) => {
     expectDiagnostics(diagnose(file(shared, '', version)), [expected]);
   });
 
@@ -117,7 +117,7 @@ describe('a cluster on object storage', () => {
     ['a second description', 'defaults: { fe_conf: { aws_s3_path: lake/b } }', '6:24 E_SHARED_DATA'],
     ['replicas', 'default_replication_num: 3', '6:26 E_SHARED_DATA'],
     ['no compute node at all', 'defaults: { cn: none }', '4:1 E_NO_BE'],
-  ])('refuses %s', (_, more, expected) => {
+  ])('is refused if another setting conflicts with `shared_data`: %s', (_, more, expected) => {
     expectDiagnostics(diagnose(file(volume, more)), [expected]);
   });
 

@@ -37,7 +37,7 @@ const errorsIn = (text: string): number => meaningOf(text).errors.length;
 /** Follows the hints about lines and entries; `followHint` knows those about keys. */
 function inLines(text: string, { code, line, column, hint }: Diagnostic): string[] {
   if (hint.includes('`npm run format` does it')) return [formatClusterYamlWithoutVerifying(text)];
-  if (hint.includes('`npm run import -- ')) return [importTopology(text, null).text ?? text];
+  if (hint.includes('`npm run import -- ')) return [importTopology(text, null).clusterYaml ?? text];
   const lines = text.split('\n');
   const [, numbers] = /^Delete it \(lines? ([\d, ]+)\)/.exec(hint) ?? [];
   if (numbers !== undefined) {

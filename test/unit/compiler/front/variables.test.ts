@@ -99,7 +99,7 @@ describe('the value of a StarRocks system variable', () => {
   });
 });
 
-describe('variables in the form of SQL', () => {
+describe('system variables written as SQL SET statements in cluster.yaml', () => {
   it.each([
     'variables:\n  query_timeout = 600\n  time_zone = UTC',
     "variables:\n  query_timeout = 600\n  time_zone = 'UTC'",
@@ -111,11 +111,11 @@ describe('variables in the form of SQL', () => {
     expect(underlined(withLine(lines))).toEqual([]);
   });
 
-  it('no hint proposes a global variable for SET SESSION', () => {
+  it('get no hint to make them global if they use SET SESSION', () => {
     expect(diagnose(withVariable('SET SESSION wait_timeout = 5;'))).toEqual([expect.stringContaining('| For example')]);
   });
 
-  it('the hint for a name with `global` before it proposes the name alone', () => {
+  it('get a hint with the bare name if `global` precedes the name in a YAML key', () => {
     expect(diagnose(withLine('variables: { global query_timeout: 5 }'))).toEqual([
       expect.stringContaining('Did you mean `query_timeout`?'),
     ]);

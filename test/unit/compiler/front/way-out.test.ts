@@ -74,7 +74,7 @@ describe('a host entry that cannot be parsed', () => {
     expect(diagnostics.filter(({ message, hint }) => counts.test(message + hint))).toEqual([]);
   });
 
-  it('is the only reason to hold back the replica error: two valid hosts do get E_REPLICATION', () => {
+  it('is needed to suppress E_REPLICATION: a file with only two hosts, both valid, still gets that error', () => {
     const { diagnostics } = read(withHosts('192.168.1.10', '192.168.1.11'));
     expect(diagnostics.map(({ code }) => code)).toContain('E_REPLICATION');
   });
@@ -97,7 +97,7 @@ describe("another tool's file saved as cluster.yaml", () => {
     ],
     ['an inventory of Ansible', 'starrocks:\n  hosts:\n    10.0.0.1:\n'],
   ])('(%s) causes one error that suggests `npm run import`', (name, text) => {
-    const { diagnostics } = readCluster({ file: 'clusters/eu/cluster.yaml', text, previous: undefined });
+    const { diagnostics } = readCluster({ file: 'clusters/eu/cluster.yaml', text, previousClusterJson: undefined });
     expect(diagnostics.map(({ message }) => message)).toEqual([`This is ${name}, not a cluster.yaml.`]);
     expect(diagnostics[0]?.hint).toMatch(/`npm run import -- .*--out clusters\/eu\/cluster\.yaml/);
   });

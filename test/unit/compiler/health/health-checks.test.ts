@@ -112,7 +112,7 @@ const judge = (subject: string, facts: object) =>
 
 describe('the health checks', () => {
   it.each(cases.map(([subject, what, facts, found]) => [subject, what, found || 'nothing', facts, found] as const))(
-    'report for the %s %s: %s',
+    'for the %s (%s) report %s',
     (subject, _what, _title, facts, found) => {
       expect(
         judge(subject, facts)
@@ -123,7 +123,9 @@ describe('the health checks', () => {
   );
 
   it('have messages that name the affected node or disk and say how much is left', () => {
-    expect(cases.flatMap(([subject, , facts]) => judge(subject, facts).map(({ says }) => says))).toMatchSnapshot();
+    expect(
+      cases.flatMap(([subject, , facts]) => judge(subject, facts).map(({ message }) => message)),
+    ).toMatchSnapshot();
   });
 
   it('have a test case for each documented warning and failure level, and for no other', () => {
@@ -147,7 +149,7 @@ describe('cluster.yaml', () => {
     compile({
       file: 'cluster.yaml',
       text: `cluster: a\nstarrocks: { version: 4.1.8 }\nmaster_host: 10.0.0.1\nhosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]\n${lines}\n`,
-      previous: null,
+      previousClusterJson: null,
     });
   const alerts = (lines: string) => compiled(lines).files?.get('monitoring/alerts.yml')?.text ?? '';
 

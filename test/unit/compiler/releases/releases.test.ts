@@ -33,17 +33,17 @@ describe('the table of StarRocks releases', () => {
   });
 
   it('replaces each unusable release with a later, usable release of the same series', () => {
-    for (const [release, { replacement }] of UNUSABLE_RELEASES) {
-      expect(seriesOf(replacement), release).toBe(seriesOf(release));
-      expect(compareReleases(release, replacement), release).toBeLessThan(0);
-      expect(UNUSABLE_RELEASES.has(replacement), release).toBe(false);
+    for (const [release, { replacementRelease }] of UNUSABLE_RELEASES) {
+      expect(seriesOf(replacementRelease), release).toBe(seriesOf(release));
+      expect(compareReleases(release, replacementRelease), release).toBeLessThan(0);
+      expect(UNUSABLE_RELEASES.has(replacementRelease), release).toBe(false);
     }
   });
 
   it('has downgrade limits and upgrade prerequisites that name releases of the right series', () => {
-    for (const { since, targetSeries, lowestRelease } of DOWNGRADE_LIMITS) {
+    for (const { sinceRelease, targetSeries, lowestRelease } of DOWNGRADE_LIMITS) {
       expect(seriesOf(lowestRelease)).toBe(targetSeries);
-      expect(names.indexOf(seriesOf(since)) - names.indexOf(targetSeries)).toBeOneOf([0, 1]);
+      expect(names.indexOf(seriesOf(sinceRelease)) - names.indexOf(targetSeries)).toBeOneOf([0, 1]);
     }
     for (const { targetSeries, lowestRelease } of UPGRADE_PREREQUISITES)
       expect(names.indexOf(targetSeries) - names.indexOf(seriesOf(lowestRelease))).toBe(1);

@@ -92,12 +92,14 @@ describe('a new backup', () => {
     ['its data files', DATA, 'in sales.orders, the data files of the partition p1 are missing'],
     ['the files of its generated columns', 'dcgs_snapshot', '.dcgs_snapshot is missing'],
     ['its tablets', '__idx_', 'in sales.orders, the tablet'],
-  ])('that lost %s before they were listed fails, and no older backup is deleted', async (_, files, why) => {
+  ])('fails and deletes no older backup if it loses %s before its files are listed', async (_, files, why) => {
     play.keep = 1;
     const good = await backUp();
     const lose = () =>
       s3.lose(new RegExp(`${play.folder}/.*__ss_(?!${good.databases['sales']?.snapshot})sales.*${files}`));
-    const report = await run({ onProgress: ({ doing }) => void (doing === 'listing the files of sales' && lose()) });
+    const report = await run({
+      onProgress: ({ activity }) => void (activity === 'listing the files of sales' && lose()),
+    });
     expect(report).toMatchObject({ outcome: 'failed', problems: [{ message: expect.stringContaining(why) }] });
     expect((await manifests()).map(({ damaged }) => damaged?.by)).toEqual(['check', undefined]);
   });
@@ -114,7 +116,9 @@ describe('a new backup', () => {
       const snapshot = starrocks.jobs.get('sales')?.SnapshotName;
       s3.lose(new RegExp(`${play.folder}/.*__ss_${snapshot}/.*${DATA}`));
     };
-    const report = await run({ onProgress: ({ doing }) => void (doing === 'listing the files of sales' && lose()) });
+    const report = await run({
+      onProgress: ({ activity }) => void (activity === 'listing the files of sales' && lose()),
+    });
     expect([report.outcome, report.dangers]).toEqual([
       'differs',
       [expect.stringContaining('may lack rows of sales.orders')],
@@ -123,10 +127,12 @@ describe('a new backup', () => {
   });
 
   it.each([DATA, '__idx_'])(
-    'that loses files matching %s right before its test restore fails without a RESTORE',
+    'fails with E_ROWS_LOST and runs no RESTORE if it loses files matching %s right before its test restore',
     async files => {
       const lose = () => s3.lose(new RegExp(`${play.folder}/.*${files}`));
-      const report = await run({ onProgress: ({ doing }) => void (doing?.startsWith('choosing tables') && lose()) });
+      const report = await run({
+        onProgress: ({ activity }) => void (activity?.startsWith('choosing tables') && lose()),
+      });
       expect([report.outcome, report.problems, restores()]).toMatchObject(['failed', [{ code: 'E_ROWS_LOST' }], []]);
       expect(await manifests()).toMatchObject([{ proven: false, damaged: { by: 'check' } }]);
     },
@@ -160,18 +166,18 @@ describe('the file check before a restore', () => {
     const [good, spoilt] = [await backUp(), await backUp()];
     s3.lose(inSales(spoilt, String.raw`\.dcgs_snapshot`));
     fe.statements.length = 0;
-    const report = await restored({ what: 'sales.orders' });
+    const report = await restored({ scopeText: 'sales.orders' });
     expect([report.problems, restores()]).toMatchObject([
       [{ code: 'E_ROWS_LOST', hint: expect.stringContaining(`sales.orders --from ${good.name}`) }],
       [],
     ]);
     expect((await manifests())[0]?.damaged?.why).toMatch(/^in sales\.orders, \d+\.dcgs_snapshot is missing$/);
-    expect((await restored({ what: 'sales.orders', from: good.name })).problems).toEqual([]);
+    expect((await restored({ scopeText: 'sales.orders', backupName: good.name })).problems).toEqual([]);
   });
 
   it('marks the table as not compared and offers no swap if the file list is unreadable', async () => {
     s3.overwrite(inFolder(await backUp(), 'files/hr'));
-    const { results, beside } = await restored({ what: 'hr.people' });
+    const { results, beside } = await restored({ scopeText: 'hr.people' });
     const message = 'hr.people_restored may differ from the backup: the list of the files of hr cannot be read.';
     expect(results?.find(({ item }) => item === 'table')).toMatchObject({ kind: 'not-compared', message });
     expect(beside).toBeUndefined();
@@ -180,7 +186,7 @@ describe('the file check before a restore', () => {
   it('refuses a damaged database, and suggests the newest backup that has it intact', async () => {
     const [good, spoilt] = [await backUp(), await backUp()];
     s3.lose(inSales(spoilt, DATA));
-    expect((await restored({ what: 'sales' })).problems).toMatchObject([
+    expect((await restored({ scopeText: 'sales' })).problems).toMatchObject([
       {
         message: expect.stringMatching(/^The backup \w+ is damaged: in sales\.orders, /),
         hint: expect.stringContaining(`npm run restore -- sales --from ${good.name}`),
@@ -190,14 +196,14 @@ describe('the file check before a restore', () => {
 
   it('allows restoring a table although another table is damaged', async () => {
     s3.lose(inSales(await backUp(), DATA));
-    expect((await restored({ what: 'sales.items' })).problems).toEqual([]);
-    expect((await restored({ what: 'sales' })).problems).toMatchObject([{ code: 'E_ROWS_LOST' }]);
+    expect((await restored({ scopeText: 'sales.items' })).problems).toEqual([]);
+    expect((await restored({ scopeText: 'sales' })).problems).toMatchObject([{ code: 'E_ROWS_LOST' }]);
   });
 
   it('uses the copy of a lost manifest, and warns about it', async () => {
     const backup = await backUp();
     s3.lose(inFolder(backup, String.raw`manifest\.json`));
-    expect(await restored({ what: 'hr.people', from: backup.name })).toMatchObject({
+    expect(await restored({ scopeText: 'hr.people', backupName: backup.name })).toMatchObject({
       outcome: 'differs',
       problems: [],
       dangers: expect.arrayContaining([expect.stringContaining('is damaged: manifest.json is missing')]),
@@ -207,7 +213,7 @@ describe('the file check before a restore', () => {
   it('warns when `all` is restored from a backup of only some databases', async () => {
     await run({ databases: ['hr'] });
     starrocks.databases = {};
-    expect(await restored({ what: 'all' })).toMatchObject({
+    expect(await restored({ scopeText: 'all' })).toMatchObject({
       outcome: 'differs',
       problems: [],
       dangers: expect.arrayContaining([expect.stringMatching(/was made of hr only\.$/)]),
@@ -220,8 +226,8 @@ describe('the file check before a restore', () => {
     s3.overwrite(inSales(backup, ''));
     const listed = {
       bucket: bucketFor(desired.cluster),
-      backup: backup.name,
-      snapshot: backup.databases['sales']?.snapshot ?? '',
+      backupName: backup.name,
+      snapshotName: backup.databases['sales']?.snapshot ?? '',
     };
     expect(files && (await checkSnapshotFiles(listed, files, null))).toEqual({ losses: [], unreadListParts: [] });
   });

@@ -91,7 +91,7 @@ export function clusterWithBucket(): void {
     vi.spyOn(MachineConnections.prototype, 'observe').mockImplementation(async ({ address }) => disks.seen(address));
     restoreRecords.clear();
     vi.spyOn(MachineConnections.prototype, 'exec').mockImplementation(async ({ address }) => ({
-      code: 0,
+      exitCode: 0,
       stdout: `Welcome\nstarrocks-ha restores\n${restoreRecords.get(address) ?? ''}`,
       stderr: '',
     }));
@@ -155,7 +155,7 @@ export function restored(wanted: Partial<RestoreRequest>, { dryRun = false, ...m
   const options = { ...optionsOf(new AbortController().signal, dryRun, nobody), mode: 'restore' as const, ...more };
   return runRestore(
     options,
-    { what: '', from: '', ...wanted },
+    { scopeText: '', backupName: '', ...wanted },
     { polling: quick, access: new BackupConnections(options, gap) },
   );
 }

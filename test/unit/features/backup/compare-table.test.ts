@@ -25,19 +25,19 @@ const live: LiveTable = { name: 't', id: 20, partitions: partitionsOf(VERSIONS),
 const compare = (now: Partial<LiveTable>, counts: RowCounts[string] = COUNTS, before: Partial<SavedTable> = {}) =>
   compareTable({ ...saved, ...before }, { ...live, ...now }, { counts, failure: undefined });
 
-describe('a restored table', () => {
+describe('a restored table, compared with its backup,', () => {
   it('is verified if each partition has the version and the rows of the backup', () => {
-    expect(compare({})).toEqual({ kind: 'verified', why: '', equalPartitions: 3, rowsInEqualPartitions: 108 });
+    expect(compare({})).toEqual({ kind: 'verified', why: '', equalPartitionCount: 3, rowsInEqualPartitions: 108 });
   });
 
-  it('is lost if a partition has fewer rows', () => {
+  it('gets the verdict "lost" if a partition has fewer rows', () => {
     expect(compare({}, { ...COUNTS, p1: [5, 97] })).toMatchObject({
       kind: 'lost',
       why: 'partition p1 has 97 of 100 rows',
     });
   });
 
-  it('has failed if a partition is gone, which does not blame the backup', () => {
+  it('gets the verdict "failed", not "lost", if a partition is missing', () => {
     const partitions = partitionsOf({ p1: 5, p2: 2 });
     expect(compare({ partitions })).toMatchObject({ kind: 'failed', why: 'partition p3 is missing' });
   });
@@ -46,12 +46,12 @@ describe('a restored table', () => {
     const rowCounts = { p1: [4, 90], p2: COUNTS.p2 } as const;
     expect(compare({}, COUNTS, { rowCounts })).toMatchObject({
       kind: 'uncounted',
-      equalPartitions: 1,
+      equalPartitionCount: 1,
       rowsInEqualPartitions: 7,
     });
   });
 
-  it('is not compared if a count of the backup could not be taken again', () => {
+  it('gets the verdict "not-compared" if counting its rows fails', () => {
     const counted = { counts: { p1: COUNTS.p1 }, failure: 'counting failed' };
     expect(compareTable(saved, live, counted)).toMatchObject({ kind: 'not-compared', why: 'counting failed' });
   });
@@ -60,7 +60,7 @@ describe('a restored table', () => {
     ['a partition has another version', { partitions: partitionsOf({ ...VERSIONS, p1: 6 }) }],
     ['it has a further partition with rows', { partitions: partitionsOf({ ...VERSIONS, p4: 2 }) }],
     ['it has other columns', { schema: ['b', 3] as const }],
-  ])('is not compared if %s', (_, now) => expect(compare(now).kind).toBe('not-compared'));
+  ])('gets the verdict "not-compared" if %s', (_, now) => expect(compare(now).kind).toBe('not-compared'));
 
   it('is verified even if it has an extra empty partition', () => {
     expect(compare({ partitions: partitionsOf({ ...VERSIONS, tomorrow: 1 }) }).kind).toBe('verified');
@@ -74,10 +74,10 @@ describe('a restored table', () => {
 });
 
 describe('after a killed restore, a table', () => {
-  const job = { id: 10, snapshot: 's', state: 'finished', finishedAt: '2026-12-24 02:00:00' } as const;
+  const job = { id: 10, snapshotName: 's', state: 'finished', finishedAt: '2026-12-24 02:00:00' } as const;
   const byJob = (now: Partial<LiveTable>) => isAsRestored({ ...live, ...now }, saved, { kind: 'job', job });
   const byRecord = (now: Partial<LiveTable>) =>
-    isAsRestored({ ...live, ...now }, saved, { kind: 'recorded', digests: { t: tableDigest(live) } });
+    isAsRestored({ ...live, ...now }, saved, { kind: 'recorded', digestsByTable: { t: tableDigest(live) } });
 
   it('is recognised as the restored table if it is unchanged', () =>
     expect([byJob({}), byRecord({})]).toEqual([true, true]));

@@ -31,7 +31,7 @@ const days = async () => (await manifests()).map(({ name }) => name.slice(0, 11)
 function backUp(hear: (doing: string, stop: () => void) => void = () => undefined, more: Partial<RunOptions> = {}) {
   const cancel = new AbortController();
   const options = {
-    ...optionsOf(cancel.signal, false, ({ doing }) => hear(doing ?? '', () => cancel.abort())),
+    ...optionsOf(cancel.signal, false, ({ activity }) => hear(activity ?? '', () => cancel.abort())),
     ...more,
   };
   return runBackup(options, { polling: pace, access: new BackupConnections(options, gap) });
@@ -122,11 +122,11 @@ describe('an interrupted backup run', () => {
   it('has its files protected from cleanup for four days', async () => {
     await interrupted();
     const needed = async (hours: number) => {
-      const { names, snapshots } = await filesOfResumableBackups(
+      const { backupNames, snapshotNames } = await filesOfResumableBackups(
         bucketFor(desired.cluster),
         new Date(Date.now() + hours * HOUR),
       );
-      return [names.size, snapshots.size];
+      return [backupNames.size, snapshotNames.size];
     };
     expect([await needed(95), await needed(97)]).toEqual([
       [1, 2],
@@ -151,7 +151,7 @@ it('if a copy takes 20 hours, each nightly run completes one backup and starts t
   expect([await days(), begun()]).toEqual([['20261225T01', '20261224T01'], 6]);
 });
 
-it("after an interrupted night, a fast cluster's next run completes the old backup and makes a new one", async () => {
+it('a day after an interrupted backup, the next run completes it and also makes a new one if copying is fast', async () => {
   await interrupted();
   later(24);
   expect((await backUp()).headline).toMatch(/ as 20261225T01\w+$/);

@@ -78,7 +78,7 @@ describe('the FE metadata in a backup', () => {
   });
 
   it('is rejected if its objects were replaced by those of another backup', async () => {
-    const place = { bucket: bucketFor(desired.cluster), name: 'a/metadata', encryptionKey: 'k' };
+    const place = { bucket: bucketFor(desired.cluster), objectNamePrefix: 'a/metadata', encryptionKey: 'k' };
     const archive = async function* (text: string) {
       yield Buffer.from(text);
     };

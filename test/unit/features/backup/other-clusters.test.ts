@@ -36,7 +36,7 @@ describe('clusters with the same name that share a backup folder', () => {
     const [proven, , drill] = [await backUpAs('2'), await backUpAs('2'), await backUpAs('2')];
     expect((await manifests()).map(({ name }) => name)).toEqual([drill, proven, production]);
     play.id = '1';
-    expect((await restored({ what: 'hr.people' }, { dryRun: true })).headline).toContain(production);
+    expect((await restored({ scopeText: 'hr.people' }, { dryRun: true })).headline).toContain(production);
   });
 
   it('a recreated cluster reports no backup of its own, and can restore that of the lost cluster', async () => {
@@ -44,7 +44,7 @@ describe('clusters with the same name that share a backup folder', () => {
     play.id = '2';
     const { findings } = await checkBackupStatus({ ...options(), mode: 'status' }, new ClusterMachines(options()));
     expect(findings).toMatchObject([{ kind: 'no-new-backup', found: 'none' }]);
-    expect(await restored({ what: 'hr.people' })).toMatchObject({
+    expect(await restored({ scopeText: 'hr.people' })).toMatchObject({
       problems: [],
       dangers: expect.arrayContaining([expect.stringMatching(`^Another cluster of this name.* ${lost}`)]),
     });
@@ -54,10 +54,10 @@ describe('clusters with the same name that share a backup folder', () => {
     const production = await backUpAs('1');
     await backUpAs('2');
     play.id = '3';
-    expect((await restored({ what: 'hr.people' })).problems).toMatchObject([
+    expect((await restored({ scopeText: 'hr.people' })).problems).toMatchObject([
       { code: 'E_RESTORE', detail: expect.arrayContaining([`  npm run restore -- hr.people --from ${production}`]) },
     ]);
-    expect((await restored({ what: 'hr.people', from: production })).problems).toEqual([]);
+    expect((await restored({ scopeText: 'hr.people', backupName: production })).problems).toEqual([]);
   });
 });
 
@@ -86,7 +86,10 @@ describe('the backups of another cluster', () => {
     const externalBackups = parseExternalBackupSource(from, staging, { ...keys(), RESTORE_ENDPOINT: s3.endpoint });
     [play.id, starrocks.databases, starrocks.repository, fe.statements.length] = ['2', {}, null, 0];
     const more = { desired: { ...options().desired, cluster: staging }, service_secrets: {} };
-    const report = await restored({ what: 'hr', from }, { ...more, ...(externalBackups && { externalBackups }) });
+    const report = await restored(
+      { scopeText: 'hr', backupName: from },
+      { ...more, ...(externalBackups && { externalBackups }) },
+    );
     expect([report.problems, starrocks.databases]).toEqual([[], { hr: { people: 7 } }]);
     expect(report.dangers.join()).not.toContain('bucket');
     expect(fe.statements.filter(sql => sql.includes('REPOSITORY '))).toEqual([
@@ -108,12 +111,12 @@ describe('the backups of another cluster', () => {
     expect(parseExternalBackupSource('s3://backups/a/b/shop/20261224T010000Z/', cluster, keys())).toMatchObject({
       location: 's3://backups/a/b',
       cluster: 'shop',
-      name: '20261224T010000Z',
+      backupName: '20261224T010000Z',
       properties: { 'aws.s3.endpoint': s3.endpoint },
     });
     expect(parseExternalBackupSource('s3://backups/shop', cluster, keys())).toMatchObject({
       location: 's3://backups',
-      name: '',
+      backupName: '',
     });
     expect(() => parseExternalBackupSource('s3://backups', cluster, keys())).toThrow('is neither the name of a backup');
     expect(() => parseExternalBackupSource('s3://backups/shop', cluster, {})).toThrow(

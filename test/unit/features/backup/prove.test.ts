@@ -113,8 +113,8 @@ describe('the scratch database of a test restore', () => {
     await leave(['orders'], 3);
     starrocks.databases[abandoned] = { orders: 3 };
     let told: Promise<void> | null = null;
-    const onProgress: ProgressCallback = ({ doing }) => {
-      if (doing?.startsWith('looking whether another run') === true) told ??= leave(['orders'], 4);
+    const onProgress: ProgressCallback = ({ activity }) => {
+      if (activity?.startsWith('looking whether another run') === true) told ??= leave(['orders'], 4);
     };
     const options = optionsOf(new AbortController().signal, false, onProgress);
     // Time enough for the other run to say that it lives.

@@ -198,7 +198,7 @@ describe('a restore reports every privilege that it grants', () => {
     expect(named).toEqual(['the role analyst', "the user 'ann'@'%'", ...sent(/^(GRANT|SET DEFAULT)/)]);
   });
 
-  it('beforehand, without any change', async () => {
+  it('in a preview that changes nothing', async () => {
     const saved = parseSavedDefinitions(2, await backUp());
     lose([]);
     expect(await describeRightsToRestore(catalog, saved, targetOf('all'))).toEqual(
@@ -407,7 +407,7 @@ describe('definitions.json', () => {
   });
 });
 
-describe('a backup of format 1', () => {
+describe('restoring definitions from an old backup that stores them as SQL text (format 1)', () => {
   const TEXT = `-- roles and users
 
 CREATE ROLE IF NOT EXISTS \`analyst\`;
@@ -457,7 +457,7 @@ FROM KAFKA
 
   beforeEach(() => lose());
 
-  it('is restored except for its routine loads, and every new privilege is reported', async () => {
+  it('brings back everything except routine loads, and reports every new privilege', async () => {
     const saved = parseSavedDefinitions(1, TEXT);
     expect(await describeRightsToRestore(catalog, saved, targetOf('all'))).toContain(
       "The restore would give 'ann'@'%': SELECT ON TABLE sales.gone; analyst as default roles; the role analyst.",

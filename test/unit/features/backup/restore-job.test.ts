@@ -39,7 +39,7 @@ beforeEach(async () => {
     timeoutMs: 10_000,
     retry: { limitMs: 0, pauseMs: 0 },
     frontends: () => asks,
-    leader: async () => `${leader.port}`,
+    findLeaderAddress: async () => `${leader.port}`,
     reconnect: async () => true,
   });
   // The session is with the follower at first.

@@ -56,19 +56,19 @@ const plan = (
   }
 };
 
-describe('a restore plan puts data', () => {
-  it('under its original name if nothing is there', () => {
+describe('a restore plan', () => {
+  it('restores data under its original name if nothing has that name', () => {
     expect(plan('all')).toEqual(['sales → sales', 'hr → hr']);
     expect(plan('sales', { hr: ['people'], sales: [] })).toEqual(['sales → sales']);
     expect(plan('sales.a.b', { sales: ['orders'] })).toEqual(['sales → sales: a.b → a.b']);
   });
 
-  it('under a _restored name if the table or database already has data', () => {
+  it('restores data under a _restored name if the table or database already has data', () => {
     expect(plan('sales.orders', { sales: ['orders'] })).toEqual(['sales → sales: orders → orders_restored']);
     expect(plan('sales', { sales: ['new'] })).toEqual(['sales → sales_restored: orders → orders, a.b → a.b']);
   });
 
-  it('never over existing tables, not even those of an earlier restore', () => {
+  it('never overwrites existing tables, not even those of an earlier restore', () => {
     const there = { sales: ['orders', 'orders_restored'], sales_restored: ['orders'] };
     expect(plan('sales.orders', there)).toEqual([expect.stringContaining('sales.orders_restored is there already')]);
     expect(plan('sales', there)).toEqual([expect.stringContaining('sales_restored is there already')]);
@@ -177,7 +177,7 @@ const entry = (more: Partial<RecordedRestore> = {}): RecordedRestore => ({
 
 describe('an interrupted restore', () => {
   const job = (more: Partial<RestoreJob> = {}) =>
-    new Map([['hr', { id: 8, snapshot: 's', state: 'finished', finishedAt: '', ...more } as const]]);
+    new Map([['hr', { id: 8, snapshotName: 's', state: 'finished', finishedAt: '', ...more } as const]]);
   const goesOn = (world: Partial<RestoreWorld>) =>
     decide('hr', { tables: tablesOf({ hr: ['people'] }), restores: [entry()], lastJobByDatabase: job(), ...world })
       .steps[0]?.restoreToResume !== null;
@@ -194,7 +194,7 @@ describe('an interrupted restore', () => {
     ['there is no record', { restores: [] }],
     ['the record calls it finished', { restores: [entry({ todo: [] })] }],
     ['the job is the one from before the record', { lastJobByDatabase: job({ id: 7 }) }],
-    ['the job is of another snapshot', { lastJobByDatabase: job({ snapshot: 'other' }) }],
+    ['the job is of another snapshot', { lastJobByDatabase: job({ snapshotName: 'other' }) }],
     ['the job was cancelled', { lastJobByDatabase: job({ state: 'cancelled' }) }],
     ['StarRocks has forgotten the job', { lastJobByDatabase: new Map() }],
     ['its tables were dropped', { tables: tablesOf({ hr: [] }) }],

@@ -17,7 +17,8 @@ beforeEach(() => {
   catalog = new PlayedCatalog();
 });
 
-const restore = (what: string, from = '', dryRun = false) => restored({ what, from }, { dryRun });
+const restore = (what: string, from = '', dryRun = false) =>
+  restored({ scopeText: what, backupName: from }, { dryRun });
 const restores = () => fe.statements.filter(sql => sql.startsWith('RESTORE'));
 /** Leaves a backup that has not proven itself. */
 const backUp = async () => {

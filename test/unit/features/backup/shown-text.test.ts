@@ -132,7 +132,7 @@ describe('a saved routine load', () => {
   it.each([
     ['older releases show it', String.raw`["$.id","$.a\\b"]`],
     ['releases since July 2026 show it', String.raw`[\"$.id\",\"$.a\\\\b\"]`],
-  ])('is printed with its own jsonpaths, as %s', (_, jsonpaths) => {
+  ])('is printed with correctly escaped jsonpaths if it was saved as %s', (_, jsonpaths) => {
     expect(printed('', { jsonpaths })).toContain(String.raw`'jsonpaths' = '[\"$.id\",\"$.a\\\\b\"]'`);
   });
 

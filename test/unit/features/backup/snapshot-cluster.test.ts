@@ -63,7 +63,7 @@ it('a restore from a cluster snapshot is refused, since it holds only the whole 
   starrocks.snapshots = [snapshot('2026-12-24T01:00:00Z')];
   const of = options();
   await runBackup(of, means(of));
-  const report = await runRestore({ ...of, mode: 'restore' }, { what: 'all', from: '' }, means(of));
+  const report = await runRestore({ ...of, mode: 'restore' }, { scopeText: 'all', backupName: '' }, means(of));
   expect(report).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_RESTORE' }] });
   expect(report.problems[0]?.message).toContain('only a snapshot of the whole cluster');
 });

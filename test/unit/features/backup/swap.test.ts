@@ -14,12 +14,12 @@ beforeEach(async () => {
 });
 
 async function restoreBeside() {
-  const report = await restored({ what: 'sales.orders' });
+  const report = await restored({ scopeText: 'sales.orders' });
   fe.statements.length = 0;
   return report;
 }
 
-const swap = (what = 'sales.orders', dryRun = false) => restored({ what, task: 'swap' }, { dryRun });
+const swap = (what = 'sales.orders', dryRun = false) => restored({ scopeText: what, task: 'swap' }, { dryRun });
 const changes = () => fe.statements.filter(sql => /^(ALTER|GRANT|DROP)/.test(sql));
 const refuseCounts = (sql: string) => (sql.startsWith('SELECT 0 AS part') ? 'in the blacklist' : undefined);
 const SWAPPED = { sales: { orders: 3, orders_replaced: 5 } };

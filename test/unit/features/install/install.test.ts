@@ -20,7 +20,7 @@ describe('a new repository', () => {
   it.each([1, 2, 3, 30])('gets a cluster.yaml for %i machines that compiles', count => {
     const hosts = Array.from({ length: count }, (_, at) => `10.0.0.${at + 1}`);
     const text = newClusterYaml({ name: 'analytics', hosts, version: '4.1.8' });
-    const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
+    const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
     expect(diagnostics.filter(one => one.severity === 'error')).toEqual([]);
     expect(clusterJson?.hosts).toHaveLength(count);
   });
@@ -66,7 +66,7 @@ const release = (
   workflows,
 });
 
-describe('an update', () => {
+describe('an update of this tool', () => {
   const old = release('1.0.0', { 'a.yml': 'one', 'b.yml': 'one', 'c.yml': 'one', 'd.yml': 'one' }, { 'gone.md': 'x' });
   const next = release('1.1.0', { 'a.yml': 'two', 'b.yml': 'two', 'c.yml': 'two', 'd.yml': 'one', 'e.yml': 'new' });
   const there = new Map([

@@ -6,7 +6,7 @@ import type { InventoryByAddress, MachineInventory, RunningNode } from '#deploy/
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, disk, frontend, node } from './seen.ts';
 
-const machine = (...nodes: RunningNode[]): MachineInventory => ({ facts: {}, nodes, ranAsRoot: true });
+const machine = (...nodes: RunningNode[]): MachineInventory => ({ probeFactsByName: {}, nodes, ranAsRoot: true });
 
 /** The same nodes on each machine of the cluster. */
 const everywhere = (seen: ClusterSurvey, ...nodes: RunningNode[]): InventoryByAddress =>
@@ -22,7 +22,7 @@ const inContainers = (seen: ClusterSurvey): ClusterSurvey => ({
 /** Without the comments at the top. */
 const body = (text: string): string => text.replace(/^(#.*\n)+\n/, '');
 const errors = (text: string): string[] =>
-  compile({ file: 'cluster.yaml', text, previous: null })
+  compile({ file: 'cluster.yaml', text, previousClusterJson: null })
     .diagnostics.filter(({ severity }) => severity === 'error')
     .map(({ message }) => message);
 
@@ -43,12 +43,16 @@ test('importing three machines with containers gives a complete cluster.yaml tha
     backends: seen.backends.map((row, at) => ({ ...row, location: `rack:r${at}` })),
   };
   const conf = 'JAVA_OPTS="-Xmx16384m"\nqe_slow_log_ms = 777\naudit_log_modules = query\nqe_max_connection = 4096\n';
-  const { text, notes } = importRunningCluster(changed, everywhere(seen, node('fe', { conf }), node('be')), {
-    user: 'deploy',
-    port: 2222,
-  });
+  const { clusterYaml, notes } = importRunningCluster(
+    changed,
+    everywhere(seen, node('fe', { confText: conf }), node('be')),
+    {
+      user: 'deploy',
+      port: 2222,
+    },
+  );
   expect(notes).toEqual([]);
-  expect(body(text)).toBe(`cluster: starrocks
+  expect(body(clusterYaml)).toBe(`cluster: starrocks
 starrocks:
   version: 4.1.8
   password: true
@@ -80,12 +84,12 @@ hosts:
     labels:
       location: rack:r2
 `);
-  expect(errors(text)).toEqual([]);
+  expect(errors(clusterYaml)).toEqual([]);
 });
 
 test('importing over SQL alone gives a cluster.yaml that compiles, with notes on what it could not see', () => {
-  const { text, notes } = importRunningCluster(cluster(3, { logs_in_without_password: true }), {}, null);
-  expect(body(text)).toBe(`cluster: starrocks
+  const { clusterYaml, notes } = importRunningCluster(cluster(3, { logs_in_without_password: true }), {}, null);
+  expect(body(clusterYaml)).toBe(`cluster: starrocks
 starrocks:
   version: 4.1.8
 master_host: 10.0.0.11
@@ -99,27 +103,31 @@ hosts:
 `);
   expect(notes).toHaveLength(4);
   expect(notes.at(-1)).toMatch(/^Nobody looked at the machines over SSH: /);
-  for (const one of notes) expect(text).toContain(`# - ${one}`);
-  expect(errors(text)).toEqual([]);
+  for (const one of notes) expect(clusterYaml).toContain(`# - ${one}`);
+  expect(errors(clusterYaml)).toEqual([]);
 });
 
 test('importing thirty machines defaults to `fe: none`, and lists the three with an FE explicitly', () => {
-  const { text } = importRunningCluster(cluster(30), {}, null);
-  expect(body(text)).toContain('defaults:\n  fe: none\nhosts:\n');
-  expect(body(text)).toContain(
+  const { clusterYaml } = importRunningCluster(cluster(30), {}, null);
+  expect(body(clusterYaml)).toContain('defaults:\n  fe: none\nhosts:\n');
+  expect(body(clusterYaml)).toContain(
     '  - address: 10.0.0.13\n    fe: follower\n    be:\n      mem_limit: 90%\n  - 10.0.0.14\n',
   );
-  expect(errors(text)).toEqual([]);
+  expect(errors(clusterYaml)).toEqual([]);
 });
 
 test('import keeps custom ports, an observer, and two BEs on one machine', () => {
   const seen = cluster(3);
   const ports = { be_port: 9061, http_port: 8041, brpc_port: 8061, heartbeat_port: 9051 };
-  const { text } = importRunningCluster(
+  const { clusterYaml } = importRunningCluster(
     {
       ...seen,
       frontends: [
-        ...seen.frontends.map(row => ({ ...row, query_port: 19030, raw: { HttpPort: '18030', RpcPort: '9020' } })),
+        ...seen.frontends.map(row => ({
+          ...row,
+          query_port: 19030,
+          raw_columns: { HttpPort: '18030', RpcPort: '9020' },
+        })),
         frontend('10.0.0.14', { role: 'OBSERVER' }),
       ],
       backends: [...seen.backends, backend('10.0.0.13', { id: '9', ...ports })],
@@ -129,10 +137,10 @@ test('import keeps custom ports, an observer, and two BEs on one machine', () =>
     {},
     null,
   );
-  expect(body(text)).toContain('  ports:\n    http_port: 18030\n    query_port: 19030\n');
-  expect(body(text)).toContain('  - address: 10.0.0.14\n    fe: observer\n    be: none\n');
-  expect(body(text)).toContain('        - mem_limit: 35%\n          ports:\n            be_port: 9061\n');
-  expect(errors(text)).toEqual([]);
+  expect(body(clusterYaml)).toContain('  ports:\n    http_port: 18030\n    query_port: 19030\n');
+  expect(body(clusterYaml)).toContain('  - address: 10.0.0.14\n    fe: observer\n    be: none\n');
+  expect(body(clusterYaml)).toContain('        - mem_limit: 35%\n          ports:\n            be_port: 9061\n');
+  expect(errors(clusterYaml)).toEqual([]);
 });
 
 test('import leaves out what StarRocks does not read, and writes settings common to all machines once', () => {
@@ -140,28 +148,32 @@ test('import leaves out what StarRocks does not read, and writes settings common
   const env = { LOCAL_HOST: '10.0.0.11', KAFKA_HOST: '10.0.0.9', TZ: 'UTC' };
   const byHand = (kind: 'fe' | 'be') => {
     const { container: usual } = node(kind);
-    const mounts = { ...usual?.mounts, [`/opt/starrocks/${kind}_entrypoint.sh`]: '/srv/scripts/start.sh' };
-    return node(kind, { container: container({ ...usual, mounts, env }) });
+    const mounts = {
+      ...usual?.mount_sources_by_target,
+      [`/opt/starrocks/${kind}_entrypoint.sh`]: '/srv/scripts/start.sh',
+    };
+    return node(kind, { container: container({ ...usual, mount_sources_by_target: mounts, env }) });
   };
   const backends = seen.backends.map(row => ({ ...row, http_port: 18040 }));
-  const { text, notes } = importRunningCluster(
+  const { clusterYaml, notes } = importRunningCluster(
     { ...seen, backends },
     everywhere(seen, byHand('fe'), byHand('be')),
     null,
   );
   expect(notes).toEqual([]);
-  expect(text).not.toMatch(/_HOST|\.sh/);
-  expect(body(text)).toMatch(/^ {2}ports:\n {4}be_http_port: 18040\n/m);
-  expect(body(text)).toMatch(/hosts:\n {2}- 10\.0\.0\.11\n {2}- 10\.0\.0\.12\n {2}- 10\.0\.0\.13\n$/);
-  expect(errors(text)).toEqual([]);
+  expect(clusterYaml).not.toMatch(/_HOST|\.sh/);
+  expect(body(clusterYaml)).toMatch(/^ {2}ports:\n {4}be_http_port: 18040\n/m);
+  expect(body(clusterYaml)).toMatch(/hosts:\n {2}- 10\.0\.0\.11\n {2}- 10\.0\.0\.12\n {2}- 10\.0\.0\.13\n$/);
+  expect(errors(clusterYaml)).toEqual([]);
 });
 
 test('import keeps secrets out of cluster.yaml, and notes settings that cluster.yaml has no key for', () => {
   const seen = inContainers(cluster(1, {}, 1));
   const fe = node('fe', {
-    conf: 'JAVA_OPTS="-Xmx4096m -Djava.security.krb5.conf=/etc/krb5.conf -Djavax.net.ssl.trustStorePassword=hunter2"\nssl_keystore_password = hunter2\n',
+    confText:
+      'JAVA_OPTS="-Xmx4096m -Djava.security.krb5.conf=/etc/krb5.conf -Djavax.net.ssl.trustStorePassword=hunter2"\nssl_keystore_password = hunter2\n',
     container: container({
-      mounts: {
+      mount_sources_by_target: {
         '/data/fe': '/data/fe',
         '/etc/krb5.conf': '/etc/krb5.conf',
         '/opt/starrocks/fe/conf/hdfs-site.xml': '/etc/hadoop/hdfs-site.xml',
@@ -169,9 +181,9 @@ test('import keeps secrets out of cluster.yaml, and notes settings that cluster.
       },
       env: { TZ: 'Asia/Shanghai', AWS_SECRET_ACCESS_KEY: 'hunter2', HOST_TYPE: 'IP' },
     }),
-    metadataFolder: { path: '/data/fe/meta', free: 5e10, total: 1e11 },
+    metadataFolder: { path: '/data/fe/meta', free_bytes: 5e10, total_bytes: 1e11 },
   });
-  const { text, notes } = importRunningCluster(
+  const { clusterYaml, notes } = importRunningCluster(
     {
       ...seen,
       fe_settings: { '10.0.0.11': knownValue({ ssl_keystore_password: 'hunter2', default_replication_num: '3' }) },
@@ -179,19 +191,19 @@ test('import keeps secrets out of cluster.yaml, and notes settings that cluster.
     everywhere(seen, fe, node('be', { container: container({ image: 'starrocks/be-ubuntu:latest' }) })),
     { user: 'root', port: 22 },
   );
-  expect(text).not.toContain('hunter2');
-  expect(body(text)).toContain('    fe_java_options: -Djava.security.krb5.conf=/etc/krb5.conf\n');
-  expect(body(text)).toContain('    fe_env:\n      TZ: Asia/Shanghai\n');
-  expect(body(text)).toContain(
+  expect(clusterYaml).not.toContain('hunter2');
+  expect(body(clusterYaml)).toContain('    fe_java_options: -Djava.security.krb5.conf=/etc/krb5.conf\n');
+  expect(body(clusterYaml)).toContain('    fe_env:\n      TZ: Asia/Shanghai\n');
+  expect(body(clusterYaml)).toContain(
     '    fe_secrets:\n      ssl_keystore_password: SSL_KEYSTORE_PASSWORD\n      AWS_SECRET_ACCESS_KEY: AWS_SECRET_ACCESS_KEY\n',
   );
-  expect(body(text)).toContain(
+  expect(body(clusterYaml)).toContain(
     '    fe_files:\n      /etc/krb5.conf: /etc/krb5.conf\n      hdfs-site.xml: /etc/hadoop/hdfs-site.xml\n',
   );
-  expect(body(text)).toContain('default_replication_num: 1\n');
-  expect(body(text)).toContain('    folders:\n      fe_meta: /data/fe/meta\n');
+  expect(body(clusterYaml)).toContain('default_replication_num: 1\n');
+  expect(body(clusterYaml)).toContain('    folders:\n      fe_meta: /data/fe/meta\n');
   expect(notes).toMatchSnapshot();
-  expect(errors(text)).toEqual([]);
+  expect(errors(clusterYaml)).toEqual([]);
 });
 
 test("import leaves out JVM options that the image's Java lacks, and notes them", () => {
@@ -199,28 +211,32 @@ test("import leaves out JVM options that the image's Java lacks, and notes them"
   const options =
     '-Xmx4096m -XX:SurvivorRatio=8 -XX:+UseConcMarkSweepGC -XX:+PrintGCDateStamps -XX:CMSInitiatingOccupancyFraction=80';
   const conf = `JAVA_OPTS="${options} -XX:MaxDirectMemorySize=8GB"\n`;
-  const { text, notes } = importRunningCluster(seen, everywhere(seen, node('fe', { conf }), node('be')), null);
-  expect(body(text)).toContain('    fe_java_options: -XX:SurvivorRatio=8 -XX:MaxDirectMemorySize=8G\n');
+  const { clusterYaml, notes } = importRunningCluster(
+    seen,
+    everywhere(seen, node('fe', { confText: conf }), node('be')),
+    null,
+  );
+  expect(body(clusterYaml)).toContain('    fe_java_options: -XX:SurvivorRatio=8 -XX:MaxDirectMemorySize=8G\n');
   expect(notes).toEqual([
     'JVM options of the FE on 10.0.0.11 were left out, because Java 17 does not have them: -XX:+PrintGCDateStamps -XX:CMSInitiatingOccupancyFraction=80.',
     '`default_replication_num` is 1, because only 1 machine has a BE.',
   ]);
-  expect(errors(text)).toEqual([]);
+  expect(errors(clusterYaml)).toEqual([]);
 });
 
 test("import keeps a BE's CPU set, NUMA memory node and user", () => {
   const seen = inContainers(cluster(1, { be_settings: knownValue({ '10011': { mem_limit: '240G' } }) }, 1));
   const settings = { user: '998:998', cpuset: '0-71', memory_nodes: '0' };
-  const { text } = importRunningCluster(
+  const { clusterYaml } = importRunningCluster(
     seen,
     everywhere(seen, node('fe', { user: '998:998' }), node('be', settings)),
     null,
   );
-  expect(body(text)).toContain('      mem_limit: 240G\n      cpuset: 0-71\n      memory_nodes: "0"\n');
-  expect(body(text)).toContain('    run_as: "998"\n');
-  expect(errors(text)).toEqual([]);
+  expect(body(clusterYaml)).toContain('      mem_limit: 240G\n      cpuset: 0-71\n      memory_nodes: "0"\n');
+  expect(body(clusterYaml)).toContain('    run_as: "998"\n');
+  expect(errors(clusterYaml)).toEqual([]);
   const mixed = importRunningCluster(seen, everywhere(seen, node('fe'), node('be', settings)), null);
-  expect(mixed.text).not.toContain('run_as:');
+  expect(mixed.clusterYaml).not.toContain('run_as:');
   expect(mixed.notes).toContain('The nodes on 10.0.0.11 run as different users, and `run_as` holds for all.');
 });
 
@@ -233,20 +249,20 @@ test('import takes a setting that this program does not know only if the conf fi
     'The FEs may have their own brand_new, enable_http_auth: this program does not know the defaults of 4.1.8.',
   );
   const conf = 'JAVA_OPTS="-Xmx4096m"\nbrand_new = 7\n';
-  const { text } = described({ '10.0.0.11': knownValue(machine(node('fe', { conf }))) });
-  expect(body(text)).toContain('    fe_conf:\n      brand_new: 7\n');
-  expect(text).not.toContain('enable_http_auth');
+  const { clusterYaml } = described({ '10.0.0.11': knownValue(machine(node('fe', { confText: conf }))) });
+  expect(body(clusterYaml)).toContain('    fe_conf:\n      brand_new: 7\n');
+  expect(clusterYaml).not.toContain('enable_http_auth');
 });
 
 test("import keeps a setting's older name from the conf file, and notes settings that exist only in memory", () => {
   const seen = cluster(3, {}, 1);
   const running = { tablet_sched_disable_balance: 'true', qe_slow_log_ms: '777' };
-  const { text, notes } = importRunningCluster(
+  const { clusterYaml, notes } = importRunningCluster(
     { ...seen, fe_settings: { '10.0.0.11': knownValue(running) } },
-    { '10.0.0.11': knownValue(machine(node('fe', { conf: 'disable_balance = true\n' }))) },
+    { '10.0.0.11': knownValue(machine(node('fe', { confText: 'disable_balance = true\n' }))) },
     null,
   );
-  expect(body(text)).toContain('    fe_conf:\n      disable_balance: true\n');
+  expect(body(clusterYaml)).toContain('    fe_conf:\n      disable_balance: true\n');
   expect(notes).toContain(
     'The FE on 10.0.0.11 runs with qe_slow_log_ms = 777, which fe.conf lacks: unless that is the default of 4.1.8, its next restart forgets it.',
   );
@@ -278,8 +294,8 @@ test('importing a shared-data cluster writes its storage volume, and turns its s
       },
     }),
   });
-  const { text, notes } = importRunningCluster(seen, {}, null);
-  expect(body(text)).toBe(`cluster: starrocks
+  const { clusterYaml, notes } = importRunningCluster(seen, {}, null);
+  expect(body(clusterYaml)).toBe(`cluster: starrocks
 starrocks:
   version: 4.1.8
   password: true
@@ -298,7 +314,7 @@ hosts:
     cn: none
 `);
   expect(notes).toContain('Give the run the secrets of the storage volume as AWS_S3_ACCESS_KEY and AWS_S3_SECRET_KEY.');
-  expect(errors(text)).toEqual([]);
+  expect(errors(clusterYaml)).toEqual([]);
 });
 
 test('import notes the machines and FEs that it could not inspect', () => {
@@ -326,10 +342,10 @@ test('import notes the machines and FEs that it could not inspect', () => {
 test('import keeps host names, and refuses a cluster that mixes names and IP addresses', () => {
   const names = ['db-1.internal', 'db-2.internal', 'db-10.internal'];
   const [frontends, backends] = [names.map(host => ({ ...frontend(host) })), names.map(host => backend(host))];
-  const { text } = importRunningCluster(cluster(3, { frontends, backends }), {}, null);
-  expect(text).toContain('master_host: db-1.internal\n');
-  expect(body(text)).toMatch(/hosts:\n {2}- db-1\.internal\n {2}- db-2\.internal\n {2}- db-10\.internal\n$/);
-  const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
+  const { clusterYaml } = importRunningCluster(cluster(3, { frontends, backends }), {}, null);
+  expect(clusterYaml).toContain('master_host: db-1.internal\n');
+  expect(body(clusterYaml)).toMatch(/hosts:\n {2}- db-1\.internal\n {2}- db-2\.internal\n {2}- db-10\.internal\n$/);
+  const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text: clusterYaml, previousClusterJson: null });
   expect([diagnostics.filter(({ severity }) => severity === 'error'), clusterJson?.master_host]).toEqual([
     [],
     'db-1.internal',
@@ -352,7 +368,7 @@ test('importing a cluster that cluster.yaml cannot describe is refused with the 
 test("import leaves out an FE's ulimit that would keep the BE beside it from starting, and notes it", () => {
   const seen = inContainers(cluster(1, {}, 1));
   const fe = node('fe', { limits: { nofile: '4096', nproc: '65535' } });
-  const { text, notes } = importRunningCluster(seen, everywhere(seen, fe, node('be')), null);
+  const { clusterYaml, notes } = importRunningCluster(seen, everywhere(seen, fe, node('be')), null);
   expect(notes).toContainEqual(expect.stringMatching(/^Not imported: ulimits\.nofile of 10\.0\.0\.11\. /));
-  expect(errors(text)).toEqual([]);
+  expect(errors(clusterYaml)).toEqual([]);
 });

@@ -5,10 +5,16 @@ import type { MachineInventory, RunningNode } from '#deploy/remote/machine/inven
 import { node } from './seen.ts';
 
 const fe = (more: Partial<RunningNode> = {}): RunningNode =>
-  node('fe', { conf: 'JAVA_OPTS = "-Xmx8192m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n', ...more });
+  node('fe', { confText: 'JAVA_OPTS = "-Xmx8192m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n', ...more });
 
 const machine = (nodes: readonly RunningNode[], facts: Record<string, string> = {}): MachineInventory => ({
-  facts: { last_oom_kill: '', swap_kib: '0', huge_pages: 'always [madvise] never', swappiness: '0', ...facts },
+  probeFactsByName: {
+    last_oom_kill: '',
+    swap_kib: '0',
+    huge_pages: 'always [madvise] never',
+    swappiness: '0',
+    ...facts,
+  },
   nodes,
   ranAsRoot: true,
 });
@@ -24,7 +30,8 @@ test('identical, well-configured machines have no findings', () => {
 });
 
 test('a nearly full FE metadata disk is reported as a warning or an error, depending on free space', () => {
-  const meta = (free: number) => machine([fe({ metadataFolder: { path: '/data/fe/meta', free, total: 100e9 } })]);
+  const meta = (free: number) =>
+    machine([fe({ metadataFolder: { path: '/data/fe/meta', free_bytes: free, total_bytes: 100e9 } })]);
   expect(told(meta(5.3e9), meta(9e9), meta(11e9))).toEqual([
     'bad meta-disk: The disk of /data/fe/meta on 10.0.0.11 has 5.3 GB free.',
     'warning meta-disk: The disk of /data/fe/meta on 10.0.0.12 has 9.0 GB free.',
@@ -41,7 +48,8 @@ test('swap and huge pages are each reported once for all affected machines', () 
 
 test('differences in JVM options, limits and kernel settings are reported without showing secrets', () => {
   const other = fe({
-    conf: 'JAVA_OPTS="-Xmx4096m -XX:+UseG1GC -Dsun.security.krb5.debug=true -Djavax.net.ssl.trustStorePassword=hunter2"',
+    confText:
+      'JAVA_OPTS="-Xmx4096m -XX:+UseG1GC -Dsun.security.krb5.debug=true -Djavax.net.ssl.trustStorePassword=hunter2"',
     limits: { nofile: '1024', nproc: '65535' },
   });
   expect(told(machine([fe()]), machine([fe()]), machine([other], { swappiness: '60' }))).toEqual([
@@ -54,7 +62,7 @@ test('differences in JVM options, limits and kernel settings are reported withou
 
 test('the JVM options that are compared are those that the start script uses', () => {
   const later = fe({
-    conf: `${fe().conf}JAVA_OPTS_FOR_JDK_11 = "-Xmx4096m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n`,
+    confText: `${fe().confText}JAVA_OPTS_FOR_JDK_11 = "-Xmx4096m -XX:+UseG1GC -Dsun.security.krb5.debug=true"\n`,
   });
   expect(told(machine([fe()]), machine([fe()]), machine([later]))).toEqual([
     'warning fe-settings: FEs differ in -Xmx: 8192m, but 4096m on 10.0.0.13.',
@@ -62,7 +70,7 @@ test('the JVM options that are compared are those that the start script uses', (
 });
 
 test('StarRocks running outside containers is reported with the systemd unit that started it', () => {
-  const plain = { container: null, home: '/home/sr/fe' };
+  const plain = { container: null, starRocksHome: '/home/sr/fe' };
   expect(told(machine([fe({ ...plain, systemdUnit: 'starrocks-fe.service' })]), machine([fe(plain)]))).toEqual([
     'warning no-container: 2 nodes run without a container on 10.0.0.11–12, such as /home/sr/fe (by starrocks-fe.service).',
   ]);

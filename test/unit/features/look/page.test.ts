@@ -18,9 +18,9 @@ test('the assessment explains how to move StarRocks from plain processes into co
   const node = (kind: 'fe' | 'be', systemdUnit: string): RunningNode => ({
     kind,
     systemdUnit,
-    home: `/home/sr/${kind}`,
+    starRocksHome: `/home/sr/${kind}`,
     container: null,
-    conf: null,
+    confText: null,
     env: {},
     metadataFolder: null,
     limits: { nofile: '655350', nproc: '65535' },
@@ -29,7 +29,11 @@ test('the assessment explains how to move StarRocks from plain processes into co
     memory_nodes: '',
   });
   const machine = (unit: string) =>
-    knownValue({ facts: {}, ranAsRoot: true, nodes: [node('fe', unit), node('be', '')] } satisfies MachineInventory);
+    knownValue({
+      probeFactsByName: {},
+      ranAsRoot: true,
+      nodes: [node('fe', unit), node('be', '')],
+    } satisfies MachineInventory);
   const machines = { '10.0.0.11': machine('starrocks-fe.service'), '10.0.0.12': machine('starrocks-fe.service') };
   const text = renderClusterAssessment(assessCluster(cluster(3), machines), 'never');
   expect(text.slice(text.indexOf('From processes'))).toMatchSnapshot();

@@ -22,15 +22,16 @@ it.each(['/data2/be', '/srv/sr/data/be/storage2', '/srv/sr/disk2'])(
       })),
     );
     const nodes = [
-      node('fe', { container: container({ mounts: { [META]: '/srv/sr/data/fe/meta' } }) }),
-      node('be', { container: container({ mounts }) }),
+      node('fe', { container: container({ mount_sources_by_target: { [META]: '/srv/sr/data/fe/meta' } }) }),
+      node('be', { container: container({ mount_sources_by_target: mounts }) }),
     ];
-    const { text } = importRunningCluster(
+    const { clusterYaml } = importRunningCluster(
       { ...seen, disks: Object.fromEntries(seen.backends.map(({ id }) => [id, disks])) },
-      { '10.0.0.11': knownValue({ facts: {}, ranAsRoot: true, nodes }) },
+      { '10.0.0.11': knownValue({ probeFactsByName: {}, ranAsRoot: true, nodes }) },
       null,
     );
-    const [host] = compile({ file: 'cluster.yaml', text, previous: null }).clusterJson?.hosts ?? [];
+    const [host] =
+      compile({ file: 'cluster.yaml', text: clusterYaml, previousClusterJson: null }).clusterJson?.hosts ?? [];
     const data = [...(host?.fe?.folders ?? []), ...(host?.be[0]?.folders ?? [])].filter(({ use }) =>
       ['meta', 'storage'].includes(use),
     );

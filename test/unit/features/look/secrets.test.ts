@@ -10,16 +10,16 @@ import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, node } from './seen.ts';
 
 const codes = (text: string): string[] =>
-  compile({ file: 'cluster.yaml', text, previous: null })
+  compile({ file: 'cluster.yaml', text, previousClusterJson: null })
     .diagnostics.filter(({ severity, code }) => severity === 'error' || code.endsWith('_SECRET'))
     .map(({ code }) => code);
 
 const imported = (fe: Partial<RunningNode>, more: Partial<ClusterSurvey> = {}): string =>
   importRunningCluster(
     cluster(1, more, 1),
-    { '10.0.0.11': knownValue({ facts: {}, ranAsRoot: true, nodes: [node('fe', fe), node('be')] }) },
+    { '10.0.0.11': knownValue({ probeFactsByName: {}, ranAsRoot: true, nodes: [node('fe', fe), node('be')] }) },
     null,
-  ).text;
+  ).clusterYaml;
 
 describe.each([
   ['a login in a URL', 'https://ldap:hunter2@sso.example/keys'],
@@ -29,14 +29,14 @@ describe.each([
   const told = { fe_settings: { '10.0.0.11': knownValue({ jwt_jwks_url: url }) } };
 
   test('in a conf file becomes a secret variable', () => {
-    const text = imported({ conf: `jwt_jwks_url = ${url}\n` });
+    const text = imported({ confText: `jwt_jwks_url = ${url}\n` });
     expect(text).not.toContain('hunter2');
     expect(text).toContain('fe_secrets:\n      jwt_jwks_url: JWT_JWKS_URL\n');
     expect(codes(text)).toEqual([]);
   });
 
   test('in a setting that the FE reports becomes a secret variable', () => {
-    expect(imported({ conf: null }, told)).toContain('fe_secrets:\n      jwt_jwks_url: JWT_JWKS_URL\n');
+    expect(imported({ confText: null }, told)).toContain('fe_secrets:\n      jwt_jwks_url: JWT_JWKS_URL\n');
   });
 
   test("in the container's environment becomes a secret variable", () => {
@@ -51,9 +51,9 @@ describe.each([
       properties: { 'aws.s3.endpoint': url, 'aws.s3.region': 'eu-central-1', 'aws.s3.use_instance_profile': 'true' },
     });
     const compute_nodes = [backend('10.0.0.11', { is_compute_node: true })];
-    const { text } = importRunningCluster(cluster(1, { backends: [], compute_nodes, volume }, 1), {}, null);
-    expect(text).not.toContain('hunter2');
-    expect(text).toContain('secrets:\n    aws.s3.endpoint: AWS_S3_ENDPOINT\n');
+    const { clusterYaml } = importRunningCluster(cluster(1, { backends: [], compute_nodes, volume }, 1), {}, null);
+    expect(clusterYaml).not.toContain('hunter2');
+    expect(clusterYaml).toContain('secrets:\n    aws.s3.endpoint: AWS_S3_ENDPOINT\n');
   });
 
   test('that was set at run time is named in a note without its value', () => {
@@ -63,7 +63,7 @@ describe.each([
   });
 
   test('in a JVM option is left out', () => {
-    const text = imported({ conf: `JAVA_OPTS="-Xmx4096m -Dkeys.url=${url} -Duser.timezone=UTC"\n` });
+    const text = imported({ confText: `JAVA_OPTS="-Xmx4096m -Dkeys.url=${url} -Duser.timezone=UTC"\n` });
     expect(text).not.toContain('hunter2');
     expect(text).toContain('fe_java_options: -Duser.timezone=UTC\n');
   });
@@ -92,7 +92,7 @@ test.each([
   ['JAVA_OPTS', '-Djava.security.krb5.conf=/etc/krb5.conf', false],
   ['location', 'abfss://container@account.dfs.core.windows.net/a', false],
   ['jwt_jwks_url', 'https://sso.example:8443/users/a@b', false],
-])('whether %s = %s is detected as a secret: %s', (name, value, expected) => {
+])('secret detection for the setting %s = %s returns %s', (name, value, expected) => {
   expect(holdsSecret(name, value)).toBe(expected);
 });
 
@@ -114,7 +114,7 @@ test.each(['jwt_jwks_url: https://sr:hunter2@sso.example', 'aws_s3_secret_key: h
   'a YAML syntax error does not quote the secret in the line %s',
   line => {
     const text = `defaults:\n  fe_conf:\n    ${line}\n    - qe_max_connection: 1\n`;
-    const [first] = compile({ file: 'cluster.yaml', text, previous: null }).diagnostics;
+    const [first] = compile({ file: 'cluster.yaml', text, previousClusterJson: null }).diagnostics;
     expect(first?.message).toContain(`\`${line.split(' ')[0]} …\` above it`);
   },
 );

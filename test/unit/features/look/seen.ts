@@ -17,7 +17,7 @@ export const frontend = (host: string, more: Partial<FrontendRow> = {}): Fronten
   err_msg: '',
   start_time: '2026-12-18 03:00:00',
   version: '4.1.8-70d1c24',
-  raw: {},
+  raw_columns: {},
   ...more,
 });
 
@@ -37,7 +37,7 @@ export const backend = (host: string, more: Partial<BackendRow> = {}): BackendRo
   err_msg: '',
   version: '4.1.8-70d1c24',
   location: '',
-  raw: { MaxDiskUsedPct: '41.20 %' },
+  raw_columns: { MaxDiskUsedPct: '41.20 %' },
   ...more,
 });
 
@@ -55,7 +55,7 @@ export const container = (more: Partial<InventoryContainer> = {}): InventoryCont
   name: 'sr',
   image: 'starrocks/fe-ubuntu:4.1.8',
   network: 'host',
-  mounts: {},
+  mount_sources_by_target: {},
   env: {},
   extra_hosts: [],
   ...more,
@@ -64,22 +64,22 @@ export const container = (more: Partial<InventoryContainer> = {}): InventoryCont
 /** A node in a container that a person has started. */
 export const node = (kind: 'fe' | 'be', more: Partial<RunningNode> = {}): RunningNode => ({
   kind,
-  home: `/opt/starrocks/${kind}`,
+  starRocksHome: `/opt/starrocks/${kind}`,
   container: container({
     image: `starrocks/${kind}-ubuntu:4.1.8`,
-    mounts:
+    mount_sources_by_target:
       kind === 'fe'
         ? { '/opt/starrocks/fe/meta': '/srv/starrocks/data/fe/meta' }
         : { '/opt/starrocks/be/storage': '/data1/starrocks' },
   }),
   systemdUnit: '',
-  conf: kind === 'fe' ? 'JAVA_OPTS="-Xmx16384m -XX:+UseG1GC"\n' : 'mem_limit = 60%\n',
+  confText: kind === 'fe' ? 'JAVA_OPTS="-Xmx16384m -XX:+UseG1GC"\n' : 'mem_limit = 60%\n',
   env: {},
   limits: { nofile: '655350', nproc: '65535' },
   user: '0:0',
   cpuset: '',
   memory_nodes: '',
-  metadataFolder: kind === 'fe' ? { path: '/opt/starrocks/fe/meta', free: 5e10, total: 1e11 } : null,
+  metadataFolder: kind === 'fe' ? { path: '/opt/starrocks/fe/meta', free_bytes: 5e10, total_bytes: 1e11 } : null,
   ...more,
 });
 

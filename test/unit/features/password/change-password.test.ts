@@ -15,8 +15,8 @@ import { runOptions } from '../../run/run-options.ts';
 const [OLD, NEW] = ['the old "one"', 'the new\\one'] as const;
 const change: PasswordChangeRequest = {
   user: 'root',
-  old: OLD,
-  wanted: NEW,
+  oldPassword: OLD,
+  newPassword: NEW,
   oldPasswordEnvName: 'STARROCKS_PASSWORD',
   newPasswordEnvName: 'STARROCKS_PASSWORD_NEW',
 };
@@ -123,14 +123,14 @@ describe("changing root's password", () => {
     const report = await run();
     expect(report).toMatchObject({ outcome: 'converged', problems: [], steps: [] });
     expect(report.todo).toMatch(/^Now put it into STARROCKS_PASSWORD, /);
-    expect((await run({ old: NEW })).todo).toBe('STARROCKS_PASSWORD holds it too, so nothing is left to do.');
+    expect((await run({ oldPassword: NEW })).todo).toBe('STARROCKS_PASSWORD holds it too, so nothing is left to do.');
     expect([statements('SET PASSWORD'), locked, records]).toEqual([[], [], []]);
   });
 
   it('works if root has no password yet', async () => {
     for (const one of fes.values()) one.password = '';
     for (const old of [null, OLD]) {
-      const report = await run({ old });
+      const report = await run({ oldPassword: old });
       expect([report.outcome, fe(LEADER).password]).toEqual(['changed', NEW]);
       for (const one of fes.values()) one.password = '';
     }
@@ -206,7 +206,10 @@ describe('the password change is refused', () => {
       'refused',
       'E_PASSWORD_WRONG The StarRocks user root has neither the password in STARROCKS_PASSWORD nor the one in STARROCKS_PASSWORD_NEW.',
     ]);
-    expect(await problems({ old: null })).toEqual(['refused', expect.stringContaining('STARROCKS_PASSWORD is empty')]);
+    expect(await problems({ oldPassword: null })).toEqual([
+      'refused',
+      expect.stringContaining('STARROCKS_PASSWORD is empty'),
+    ]);
   });
 
   it('if somebody else has just changed it, and followers do not know yet', async () => {
@@ -237,7 +240,7 @@ describe('the password change is refused', () => {
     ['long but no digit', 'lacks a digit'],
   ])("if StarRocks' password policy would reject %s", async (wanted, why) => {
     validates = 'true';
-    expect(await problems({ wanted })).toEqual(['refused', expect.stringContaining(why)]);
+    expect(await problems({ newPassword: wanted })).toEqual(['refused', expect.stringContaining(why)]);
   });
 });
 

@@ -16,9 +16,12 @@ describe('a new password', () => {
     ['one\ntwo', 'NEW has several lines or a control character'],
     ['one\ttwo', 'NEW has several lines or a control character'],
     [' one', 'NEW begins or ends with a blank'],
-  ])('is refused with the reason: %j', (value, why) => {
-    expect(() => readNewPassword(value, 'NEW')).toThrow(`The password was not changed: ${why}.`);
-  });
+  ])(
+    'is refused with an explanation if it is empty, has a control character, or begins with a space: %j',
+    (value, why) => {
+      expect(() => readNewPassword(value, 'NEW')).toThrow(`The password was not changed: ${why}.`);
+    },
+  );
 });
 
 describe('a change of the password', () => {
@@ -34,18 +37,18 @@ describe('a change of the password', () => {
     project.compile(yaml(three).replace('3.3.18', `3.3.18, password: ${password}`));
     const input: RunInput = {
       mode: 'password',
-      generated: project.generated,
+      generatedFolder: project.generated,
       clusterFile: null,
-      knownHosts: '',
+      knownHostsFile: '',
       parallelism: 1,
       credentials: { privateKey, passphrase: null },
-      password: null,
-      token: null,
+      starrocksPassword: null,
+      githubToken: null,
       hosts: [],
       service: '',
       reason: '',
-      approved: '',
-      timeouts: '',
+      encodedApproval: '',
+      timeoutOverrides: '',
       dryRun: true,
       checkWrites: false,
       ...more,
@@ -65,7 +68,7 @@ describe('a change of the password', () => {
     expect(await refused('true', {}, 'NEXT_PASSWORD')).toContain('NEXT_PASSWORD is empty');
   });
 
-  it('is refused where cluster.yaml knows no password, as every deploy after it would fail', async () => {
+  it('is refused if cluster.yaml says that root has no password, because every later deploy would fail', async () => {
     expect(await refused('false')).toBe('E_PASSWORD_MISSING cluster.yaml does not say that root has a password.');
   });
 

@@ -40,11 +40,14 @@ function machineWith(lacks: readonly Lack[]) {
     containers: {},
     logs: [],
     machineFacts: Object.assign({}, good, ...lacks.map(one => one.facts)),
-    connectResults: Object.assign({}, ...lacks.map(one => one.reach)),
+    connectResultsByTarget: Object.assign({}, ...lacks.map(one => one.reach)),
   };
   const world: World = {
     ...emptyWorld(two),
-    hosts: { '10.0.0.1': knownValue(machine), '10.0.0.2': knownValue({ ...wellMachine(), images }) },
+    hosts: {
+      '10.0.0.1': knownValue(machine),
+      '10.0.0.2': knownValue({ ...wellMachine(), image_ids_by_reference: images }),
+    },
   };
   return { answer, world };
 }
@@ -53,7 +56,7 @@ function machineWith(lacks: readonly Lack[]) {
 function foundOnBoth(lacks: readonly Lack[]): MachineCheck[] {
   const { answer, world } = machineWith(lacks);
   const fleet = { desired: two, machines: reachedMachines(world.hosts) };
-  const answers = [answer, { machineFacts: good, connectResults: {} }];
+  const answers = [answer, { machineFacts: good, connectResultsByTarget: {} }];
   return two.hosts
     .flatMap((host, at) => {
       const machine = fleet.machines.get(host.address) ?? wellMachine();
@@ -68,7 +71,7 @@ const found = (lacks: readonly Lack[]) => foundOnBoth(lacks).filter(({ host }) =
 function told(lacks: readonly Lack[]): string[] {
   const { answer, world } = machineWith(lacks);
   const { problems } = makePlan(two, world, everything);
-  const asked = evaluatePreflight({ cluster: two, files: new Map() }, world, new Map([['10.0.0.1', answer]]));
+  const asked = evaluatePreflight({ cluster: two, filesByHost: new Map() }, world, new Map([['10.0.0.1', answer]]));
   const { warnings } = problems.length > 0 ? { warnings: [] } : asked;
   return [
     ...(problems.length > 0 ? problems : asked.problems).map(({ message, hint }) => `${message} ${hint}`),
@@ -147,7 +150,7 @@ describe('in `doctor`, a machine', () => {
   });
 
   it('that belongs to another cluster gets only that finding', () => {
-    const lacks = [{ machine: { last_deploy: other, foreign_starrocks: ['the container x'], memory: 1 } }];
+    const lacks = [{ machine: { last_deploy: other, foreign_starrocks: ['the container x'], memory_bytes: 1 } }];
     expect(found(lacks).map(({ check }) => check)).toEqual(['belongs to no other cluster']);
   });
 
@@ -168,7 +171,7 @@ describe('in `doctor`, a machine', () => {
 
   it('that only runs monitoring needs Docker, but not the memory or kernel settings of a node', () => {
     const idle = cluster([{ fe: null, be: 0, tools: '' }]);
-    const small = { ...wellMachine(), memory: 2 ** 30 };
+    const small = { ...wellMachine(), memory_bytes: 2 ** 30 };
     const checked = checksOf({ cpus: '1', swap_kib: '99', swappiness: '60', huge_pages: '[always]' }, small, idle);
     expect(checked.filter(({ level }) => level !== 'ok').map(({ check, seen }) => [check, seen])).toEqual([
       ['images', expect.stringContaining('prometheus:13.3.3, alertmanager:13.3.3, grafana:13.3.3')],
@@ -192,11 +195,16 @@ describe("the check of Docker's ulimits", () => {
 
 describe("the free-space check of a BE's disk", () => {
   const used = (version: string, free: number) => {
-    const disk = { path: '/opt/starrocks-ha/data/be-0/storage', free, total: 100 * 1e9, access: 'writable' as const };
+    const disk = {
+      path: '/opt/starrocks-ha/data/be-0/storage',
+      free_bytes: free,
+      total_bytes: 100 * 1e9,
+      access: 'writable' as const,
+    };
     const machine: ObservedMachine = {
       ...wellMachine(),
       disks: [...wellMachine().disks.filter(one => one.path !== disk.path), disk],
-      be: { 'starrocks-be': { storage: 'whole', cluster_id: '7', member_of_cluster: '7' } },
+      be: { 'starrocks-be': { storage: 'whole', cluster_id: '7', joined_cluster_id: '7' } },
     };
     const from = { ...desired, version };
     return checksOf({}, machine, from).find(one => one.check === 'disks of the BE storage')?.level;
@@ -302,7 +310,7 @@ describe('the fix command that `doctor` prints', () => {
     const [host] = cluster([{}]).hosts;
     if (host === undefined) throw new Error('there is a host');
     const hostile = { ...host, deploy_dir: "/srv/$(reboot)'; x", ssh: { ...host.ssh, user: 'a; reboot' } };
-    const disks = [{ path: hostile.deploy_dir, free: 1, total: 1, access: 'forbidden' as const }];
+    const disks = [{ path: hostile.deploy_dir, free_bytes: 1, total_bytes: 1, access: 'forbidden' as const }];
     const from: ClusterJson = { ...desired, hosts: [hostile] };
     const facts = { inodes_free: '1', mount_options: 'noexec', selinux: 'Enforcing', sudo: 'no' };
     const mendOf = (name: string, machine: ObservedMachine) =>

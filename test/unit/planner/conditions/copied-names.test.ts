@@ -46,7 +46,9 @@ describe('the copy of /etc/hosts in a running container', () => {
     const there = machines.get('db-1');
     if (host === undefined || there === undefined) throw new Error('there is a machine');
     const hostNames = named.hosts.map(({ address }) => address);
-    const asked: ProbeQuestion[] = [{ kind: 'machine', address: 'db-1', folder: '/', beforeTask: 'change', hostNames }];
+    const asked: ProbeQuestion[] = [
+      { kind: 'machine', address: 'db-1', deployFolder: '/', beforeTask: 'change', hostNames },
+    ];
     const probeAnswer = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout);
     const files = new Map([['docker-compose.yml', Buffer.from(compose)]]);
     return evaluateCondition(CONTAINER_HOSTS_FILE_IS_CURRENT, {

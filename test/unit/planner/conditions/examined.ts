@@ -59,13 +59,13 @@ export const good: Readonly<Record<string, string>> = {
 };
 
 const GB = 1e9;
-const disk = (path: string) => ({ path, free: 500 * GB, total: 1000 * GB, access: 'writable' as const });
+const disk = (path: string) => ({ path, free_bytes: 500 * GB, total_bytes: 1000 * GB, access: 'writable' as const });
 
 /** A machine with all that it needs. */
 export const wellMachine = (): ObservedMachine => ({
   ...emptyMachine(),
   disks: ['/opt/starrocks-ha', '/opt/starrocks-ha/data/fe/meta', '/opt/starrocks-ha/data/be-0/storage'].map(disk),
-  images: { 'starrocks/fe-ubuntu:3.3.18': 'sha256:a', 'starrocks/be-ubuntu:3.3.18': 'sha256:b' },
+  image_ids_by_reference: { 'starrocks/fe-ubuntu:3.3.18': 'sha256:a', 'starrocks/be-ubuntu:3.3.18': 'sha256:b' },
 });
 
 /** What one machine lacks. */
@@ -83,7 +83,7 @@ export const other = { cluster: 'billing', repository: 'a/b', commit: '', run: '
 /** Of an SSH user who does not see whose ports are open. */
 export const withoutRights: Partial<ObservedMachine> = {
   is_without_root: true,
-  listeners: [{ port: 22, owner: '?', service: null }],
+  listeners: [{ port: 22, owner_process: '?', service: null }],
 };
 
 /** Check, what the machine lacks, how bad that is, a part of what is seen, and a part of what fixes it. */
@@ -117,7 +117,7 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   ],
   [
     'Compose v2',
-    { machine: { docker: { known: true, value: { engine: '28', compose: '1.29.2' } } } },
+    { machine: { docker: { known: true, value: { engine_version: '28', compose_version: '1.29.2' } } } },
     ...(['fail', '1.29.2', 'docker-compose-plugin'] as const),
   ],
   ['Docker starts at boot', { facts: { docker_restarts_at_boot: 'disabled' } }, 'warn', 'disabled', 'enable docker'],
@@ -129,7 +129,7 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   ],
   [
     'images',
-    { machine: { images: {} } },
+    { machine: { image_ids_by_reference: {} } },
     ...(['warn', 'starrocks/fe-ubuntu:3.3.18', "docker pull 'starrocks/be-ubuntu:3.3.18'"] as const),
   ],
   ['space for images', { facts: { docker_root_free_kib: '1000000' } }, 'warn', '1.0 GB', 'docker image prune'],
@@ -147,7 +147,7 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   [
     'data is not on a small root disk',
     {
-      ...withDisk('/opt/starrocks-ha/data/be-0/storage', { free: 30e9, mount: '/' }),
+      ...withDisk('/opt/starrocks-ha/data/be-0/storage', { free_bytes: 30e9, mount_point: '/' }),
       facts: { data_disks: '/dev/sda1 30000000 /;/dev/sdb 900000000 /data;tmpfs 999999999 /run;' },
     },
     ...([
@@ -164,12 +164,12 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   ['deploy_dir allows programs', { facts: { mount_options: 'rw,noexec' } }, 'warn', 'noexec', 'remount,exec'],
   [
     'disk of the FE metadata',
-    withDisk('/opt/starrocks-ha/data/fe/meta', { free: 5.3e9 }),
+    withDisk('/opt/starrocks-ha/data/fe/meta', { free_bytes: 5.3e9 }),
     ...(['fail', '5.3 GB', 'du -xh'] as const),
   ],
   [
     'disks of the BE storage',
-    withDisk('/opt/starrocks-ha/data/be-0/storage', { free: 1e9 }),
+    withDisk('/opt/starrocks-ha/data/be-0/storage', { free_bytes: 1e9 }),
     ...(['warn', '1.0 GB', 'df -h'] as const),
   ],
   ['inodes', { facts: { inodes_free: '12' } }, 'warn', '12', 'df -i'],
@@ -186,8 +186,8 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     { facts: { numa_kib: '1 67108864 ' } },
     ...(['fail', 'no memory on NUMA node 0, which starrocks-be', 'numactl --hardware'] as const),
   ],
-  ['memory for FEs and BEs', { machine: { memory: 2 ** 31 } }, 'fail', 'need 3.0 GiB', 'mem_limit'],
-  ['memory', { machine: { memory: 2 ** 32 } }, 'warn', '4.0 GiB', 'free -h'],
+  ['memory for FEs and BEs', { machine: { memory_bytes: 2 ** 31 } }, 'fail', 'need 3.0 GiB', 'mem_limit'],
+  ['memory', { machine: { memory_bytes: 2 ** 32 } }, 'warn', '4.0 GiB', 'free -h'],
   [
     'memory kills',
     { facts: { last_oom_kill: 'Out of memory: Killed process 7 (java)' } },
@@ -233,7 +233,7 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   ['firewall', { facts: { firewall: 'firewalld ' } }, 'warn', 'firewalld', '9010'],
   [
     'ports are free',
-    { machine: { listeners: [{ port: 9030, owner: 'mysqld (9)', service: null }] } },
+    { machine: { listeners: [{ port: 9030, owner_process: 'mysqld (9)', service: null }] } },
     ...(['fail', 'query_port 9030 of starrocks-fe on 10.0.0.1 is in use by mysqld (9).', 'Stop that program'] as const),
   ],
   [
@@ -265,7 +265,13 @@ export function examined(
   const [host] = from.hosts;
   if (host === undefined) throw new Error('there is a host');
   const fleet = { desired: from, machines: new Map([[host.address, machine]]) };
-  return { host, machine, fleet, probeAnswer: { machineFacts: { ...good, ...facts }, connectResults: {} }, files };
+  return {
+    host,
+    machine,
+    fleet,
+    probeAnswer: { machineFacts: { ...good, ...facts }, connectResultsByTarget: {} },
+    files,
+  };
 }
 
 export const checksOf = (...what: Parameters<typeof examined>): MachineCheck[] => runMachineChecks(examined(...what));

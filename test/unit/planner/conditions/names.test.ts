@@ -33,7 +33,7 @@ it.each([
   ['db-1=127.0.1.1=db-1 db-2=10.0.0.2=db-2', 'db-1 is 127.0.1.1 on that machine itself', '10.0.0.1 db-1'],
   ['db-1=10.0.0.1=db-1 db-2=?=? db-3=?=?', 'db-1 knows no address of db-2, db-3', "10.0.0.2 db-2' '10.0.0.3 db-3"],
   ['db-1=10.0.0.1=db-1 db-2=10.0.0.7=db-2', 'On db-1, db-2 is 10.0.0.7, but that machine has 10.0.0.2', ''],
-])('a deploy is refused where a look-up gives %s', (known, says, lines) => {
+])('a deploy is refused if a host name lookup gives %s', (known, says, lines) => {
   const { level, refused, ...one } = found(known);
   expect([level, refused.map(({ code }) => code)]).toEqual(['fail', ['E_NAMES']]);
   expect(one.says).toContain(says);
@@ -53,7 +53,7 @@ it("a machine's IP is taken from its own lookup of its name, unless that gives D
   const of = (at: number, known_names: string) => {
     const { hosts } = named;
     const one = examined({ known_names }, wellMachine(), { ...named, hosts: hosts.slice(at) });
-    return { ...one, probeAnswer: { machineFacts: { ...good, known_names }, connectResults: {} } };
+    return { ...one, probeAnswer: { machineFacts: { ...good, known_names }, connectResultsByTarget: {} } };
   };
   expect(formatSelfResolvedIps([of(0, 'db-1=10.0.0.1=db-1 db-2=9.9.9.9=?'), of(1, 'db-2=127.0.1.1=db-2')])).toBe(
     'db-1=10.0.0.1',

@@ -24,7 +24,9 @@ function write(path: string, text: string): string {
 
 /** What `doctor` finds on a machine that has these files, and lacks nothing else but what `facts` say. */
 async function found(facts: Readonly<Record<string, string>> = {}) {
-  const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.1', folder: '/', hostNames: ['db-1', 'db-2'] }];
+  const asked: ProbeQuestion[] = [
+    { kind: 'machine', address: '10.0.0.1', deployFolder: '/', hostNames: ['db-1', 'db-2'] },
+  ];
   machine.fakeCommand('getent', 'exit 2');
   const told = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout).machineFacts;
   const { late_settings = '?', hosts_template = '?', passing_lines = '?' } = told;
@@ -35,12 +37,15 @@ async function found(facts: Readonly<Record<string, string>> = {}) {
 describe.each([
   ['`doctor --fix`', machineFixCommand],
   ['the printed command', (change: MachineChange) => shellCommandOfChanges([change]).replace('sudo ', '')],
-])('%s', (_, command) => {
-  it.each(['10.0.0.1 db-1', '10.0.0.1 db-1\n'])('adds whole lines to a file with the text %j', async text => {
-    const path = write('hosts', text);
-    await machine.exec(command({ kind: 'add', path, lines: ['10.0.0.2 db-2', '10.0.0.3 %s\\n'] }));
-    expect(readFileSync(path, 'utf8').split(/\n+/)).toEqual(['10.0.0.1 db-1', '10.0.0.2 db-2', '10.0.0.3 %s\\n', '']);
-  });
+])('fixing a machine with %s', (_, command) => {
+  it.each(['10.0.0.1 db-1', '10.0.0.1 db-1\n'])(
+    'appends each new entry on its own line to a hosts file that contains %j',
+    async text => {
+      const path = write('hosts', text);
+      await machine.exec(command({ kind: 'add', path, lines: ['10.0.0.2 db-2', '10.0.0.3 %s\\n'] }));
+      expect(readFileSync(path, 'utf8').split(/\n+/)).toEqual(['10.0.0.1 db-1', '10.0.0.2 db-2', '10.0.0.3 %s\\n', '']);
+    },
+  );
 });
 
 describe('`doctor`, on a kernel setting that may be overridden at the next boot,', () => {

@@ -15,19 +15,25 @@ const MOMENTS: readonly Partial<Container>[] = [
   { state: 'running', health: 'starting', restarts: 9 },
 ];
 
-it.each(MOMENTS)('BEs that crash again and again start together with the corrected file (%j)', container => {
-  const corrected = cluster(HOSTS.map(() => ({ be_conf: 'x' })));
-  expect(story(corrected, meets(corrected, crashing('starrocks-be', container)))).toEqual([
-    prepared(1, 2, 3),
-    HOSTS.map(host => `start starrocks-be on ${host}`),
-  ]);
-});
+it.each(MOMENTS)(
+  'BEs in a crash loop are all started at once with the corrected be.conf (container state %j)',
+  container => {
+    const corrected = cluster(HOSTS.map(() => ({ be_conf: 'x' })));
+    expect(story(corrected, meets(corrected, crashing('starrocks-be', container)))).toEqual([
+      prepared(1, 2, 3),
+      HOSTS.map(host => `start starrocks-be on ${host}`),
+    ]);
+  },
+);
 
-it.each(MOMENTS)('FEs that crash again and again start together with the corrected file (%j)', container => {
-  const corrected = cluster(HOSTS.map(() => ({ fe_conf: 'x' })));
-  const dark = { ...crashing('starrocks-fe', container), cluster: unknownWithReason('no FE answers') };
-  expect(story(corrected, meets(corrected, dark))).toEqual([
-    prepared(1, 2, 3),
-    HOSTS.map(host => `start starrocks-fe on ${host}`),
-  ]);
-});
+it.each(MOMENTS)(
+  'FEs in a crash loop are all started at once with the corrected fe.conf (container state %j)',
+  container => {
+    const corrected = cluster(HOSTS.map(() => ({ fe_conf: 'x' })));
+    const dark = { ...crashing('starrocks-fe', container), cluster: unknownWithReason('no FE answers') };
+    expect(story(corrected, meets(corrected, dark))).toEqual([
+      prepared(1, 2, 3),
+      HOSTS.map(host => `start starrocks-fe on ${host}`),
+    ]);
+  },
+);

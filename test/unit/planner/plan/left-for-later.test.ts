@@ -125,7 +125,7 @@ describe('a machine with a local problem, such as too little memory,', () => {
   const four = [{}, {}, {}, {}];
   const changed = { be_conf: 'x' };
   const withoutRoom = (world: World, host: string) =>
-    withMachine(world, host, machine => ({ ...machine, memory: 2 ** 30 }));
+    withMachine(world, host, machine => ({ ...machine, memory_bytes: 2 ** 30 }));
 
   it('is left alone, and the others start, join and restart', () => {
     const desired = cluster([{}, changed, changed, {}, {}]);

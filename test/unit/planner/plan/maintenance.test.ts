@@ -79,7 +79,7 @@ describe('a machine in maintenance', () => {
   it.each([
     ['is waited for, and not in the way once it is empty', 4, [], ['restart BEs']],
     ['is not waited for where the others cannot take what it holds', 3, ['E_GATE'], []],
-  ])('whose BE somebody drains %s', (_, count, codes, titles) => {
+  ])('with a BE that is being decommissioned: before other BEs restart, that BE %s', (_, count, codes, titles) => {
     const plain = Array.from({ length: count }, () => ({}));
     const last = `10.0.0.${count}`;
     const desired = cluster(away(plain.map((_, index) => (index === 0 ? { be_conf: 'y' } : {}))));

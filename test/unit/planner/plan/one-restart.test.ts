@@ -35,7 +35,7 @@ const each = (...services: readonly string[]) =>
     ['192.168.1.10', '192.168.1.11', '192.168.1.12'].flatMap(host => services.map(name => [`${host} ${name}`, 1])),
   );
 
-it('a new release, an update that cannot wait and settings restart each node once', () => {
+it('each node restarts only once if a deploy combines an upgrade, a restart forced by this tool, and new settings', () => {
   const before = new Compiled('', { version: '4.1.8' });
   const reason = 'they leak passwords into their logs';
   changes.unshift(
@@ -46,7 +46,7 @@ it('a new release, an update that cannot wait and settings restart each node onc
   expect(restarts(after, after.runningAs(before))).toEqual(each('starrocks-fe', 'starrocks-be'));
 });
 
-it('settings that need a restart and others that do not restart each node once', () => {
+it('each node restarts only once if a deploy changes both dynamic settings and settings that need a restart', () => {
   const before = new Compiled();
   const after = new Compiled(SETTINGS);
   const world = after.runningAs(before);

@@ -38,7 +38,7 @@ const container = (service: string, state: Container['state']): Container => ({
   health: 'starting',
   started_at: '',
   restarts: 0,
-  mounts: {},
+  mount_sources_by_target: {},
 });
 
 describe('the plan for a new cluster', () => {
@@ -89,7 +89,7 @@ describe('the plan for a new cluster', () => {
           image_journal_id: null,
           cluster_id: '7',
           state: {
-            member_of_cluster: null,
+            joined_cluster_id: null,
             joining: false,
             founding: false,
             metadata_refused: false,
@@ -108,7 +108,7 @@ describe('the plan for a new cluster', () => {
           image_journal_id: null,
           cluster_id: null,
           state: {
-            member_of_cluster: '7',
+            joined_cluster_id: '7',
             joining: false,
             founding: false,
             metadata_refused: false,
@@ -127,7 +127,7 @@ describe('the plan for a new cluster', () => {
           image_journal_id: null,
           cluster_id: null,
           state: {
-            member_of_cluster: null,
+            joined_cluster_id: null,
             joining: true,
             founding: false,
             metadata_refused: false,
@@ -146,7 +146,7 @@ describe('the plan for a new cluster', () => {
           image_journal_id: null,
           cluster_id: null,
           state: {
-            member_of_cluster: null,
+            joined_cluster_id: null,
             joining: false,
             founding: false,
             metadata_refused: false,
@@ -160,14 +160,14 @@ describe('the plan for a new cluster', () => {
       'BE storage with a cluster id',
       machine => ({
         ...machine,
-        be: { 'starrocks-be': { storage: 'whole', cluster_id: '7', member_of_cluster: null } },
+        be: { 'starrocks-be': { storage: 'whole', cluster_id: '7', joined_cluster_id: null } },
       }),
     ],
     [
       'a member BE whose disk is not mounted',
       machine => ({
         ...machine,
-        be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: '7' } },
+        be: { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: '7' } },
       }),
     ],
   ];
@@ -196,12 +196,12 @@ describe('the plan for a new cluster', () => {
             image: '',
             state: 'running',
             started_at: '',
-            mounts: {},
+            mount_sources_by_target: {},
             network: 'host',
             restart_policy: 'no',
             env: {},
-            env_of_image: [],
-            conf: null,
+            image_env_names: [],
+            conf_text: null,
             conf_differences: [],
           },
         ],
@@ -219,7 +219,7 @@ describe('the plan for a new cluster', () => {
 
   const founding = (desired: ClusterJson, more: Partial<ObservedMachine>, refused: boolean): World => {
     const state = {
-      member_of_cluster: null,
+      joined_cluster_id: null,
       joining: false,
       founding: true,
       metadata_refused: refused,
@@ -326,7 +326,7 @@ describe('a deployed cluster', () => {
     const desired = cluster(three);
     const world = withBackends(deployed(desired), '10.0.0.2', { location: 'rack:r2' });
     expect(makePlan(desired, world, everything).waves).toEqual([]);
-    const { waves } = makePlan(desired, { ...world, old_locations: { '10.0.0.2': 'rack:r2' } }, everything);
+    const { waves } = makePlan(desired, { ...world, old_locations_by_host: { '10.0.0.2': 'rack:r2' } }, everything);
     expect(waves.flatMap(wave => wave.steps.map(step => [step.host, step.reason, step.operations]))).toEqual([
       [
         '10.0.0.2',
@@ -360,7 +360,7 @@ describe('a deployed cluster', () => {
 it("removing a BE's disk that holds data is postponed, with a hint to drain the BE first", () => {
   const desired = cluster(three);
   const mounts = { '/opt/starrocks/be/storage-1': '/data/disk2' };
-  const world = withContainer(deployed(desired), '10.0.0.3', 'starrocks-be', { mounts });
+  const world = withContainer(deployed(desired), '10.0.0.3', 'starrocks-be', { mount_sources_by_target: mounts });
   const { waves, postponed } = makePlan(desired, world, everything);
   expect([waves, postponed.map(({ code, host }) => [code, host])]).toEqual([[], [['E_DATA_MOVED', '10.0.0.3']]]);
   expect(postponed[0]?.message).toContain('keeps data in /data/disk2, but cluster.yaml says nothing about that folder');
@@ -372,7 +372,9 @@ it("a BE's disk without tablets is removed with a restart", () => {
   const world = withMachine(deployed(cluster(three)), '10.0.0.3', machine => ({
     ...machine,
     undeclared_empty_folders: ['/data/disk2'],
-    containers: machine.containers.map(one => (one.service === 'starrocks-be' ? { ...one, mounts } : one)),
+    containers: machine.containers.map(one =>
+      one.service === 'starrocks-be' ? { ...one, mount_sources_by_target: mounts } : one,
+    ),
   }));
   const desired = cluster([{}, {}, { be_conf: 'of one disk' }]);
   expect(story(desired, world)).toEqual([['prepare 10.0.0.3'], ['restart starrocks-be on 10.0.0.3']]);
@@ -474,7 +476,7 @@ describe('a node that is down', () => {
         image_journal_id: null,
         cluster_id: null,
         state: {
-          member_of_cluster: null,
+          joined_cluster_id: null,
           joining: false,
           founding: false,
           metadata_refused: false,
@@ -521,7 +523,7 @@ describe('a node that is down', () => {
         image_journal_id: null,
         cluster_id: 'new',
         state: {
-          member_of_cluster: null,
+          joined_cluster_id: null,
           joining: true,
           founding: false,
           metadata_refused: refused,
@@ -611,14 +613,17 @@ describe('before touching anything, the planner', () => {
     [
       'a taken port',
       'E_PORT_TAKEN',
-      withMachine(base, '10.0.0.1', m => ({ ...m, listeners: [{ port: 9010, owner: 'nginx (812)', service: null }] })),
+      withMachine(base, '10.0.0.1', m => ({
+        ...m,
+        listeners: [{ port: 9010, owner_process: 'nginx (812)', service: null }],
+      })),
     ],
     [
       'no docker',
       'E_DOCKER',
       withMachine(base, '10.0.0.1', m => ({ ...m, docker: unknownWithReason('docker: not found') })),
     ],
-    ['too little memory', 'E_MEMORY', withMachine(base, '10.0.0.1', m => ({ ...m, memory: 2 ** 30 }))],
+    ['too little memory', 'E_MEMORY', withMachine(base, '10.0.0.1', m => ({ ...m, memory_bytes: 2 ** 30 }))],
     ['clocks apart', 'E_CLOCK', withMachine(base, '10.0.0.1', m => ({ ...m, clock_skew_ms: 61_000 }))],
     [
       'moved data',
@@ -626,7 +631,9 @@ describe('before touching anything, the planner', () => {
       withMachine(base, '10.0.0.1', m => ({
         ...m,
         containers: m.containers.map(one =>
-          one.service === 'starrocks-fe' ? { ...one, mounts: { '/opt/starrocks/fe/meta': '/elsewhere' } } : one,
+          one.service === 'starrocks-fe'
+            ? { ...one, mount_sources_by_target: { '/opt/starrocks/fe/meta': '/elsewhere' } }
+            : one,
         ),
       })),
     ],
@@ -635,7 +642,7 @@ describe('before touching anything, the planner', () => {
       'E_FOREIGN_CLUSTER_ID',
       withMachine(base, '10.0.0.1', m => ({
         ...m,
-        be: { 'starrocks-be': { storage: 'whole', cluster_id: '99', member_of_cluster: null } },
+        be: { 'starrocks-be': { storage: 'whole', cluster_id: '99', joined_cluster_id: null } },
       })),
     ],
     [
@@ -647,7 +654,7 @@ describe('before touching anything, the planner', () => {
           'starrocks-be': {
             storage: 'empty',
             cluster_id: null,
-            member_of_cluster: rows.frontends[0]?.cluster_id ?? '',
+            joined_cluster_id: rows.frontends[0]?.cluster_id ?? '',
           },
         },
       })),
@@ -725,7 +732,10 @@ describe('before touching anything, the planner', () => {
     const taken = (world: World, port: number, owner = 'nginx (812)') =>
       undone(
         three,
-        withMachine(world, '10.0.0.3', machine => ({ ...machine, listeners: [{ port, owner, service: null }] })),
+        withMachine(world, '10.0.0.3', machine => ({
+          ...machine,
+          listeners: [{ port, owner_process: owner, service: null }],
+        })),
       ).map(({ code, hint }) => [code, hint]);
     const whole = deployed(three);
     const last = withMachine(whole, '10.0.0.3', () => emptyMachine());
@@ -751,7 +761,7 @@ describe('before touching anything, the planner', () => {
 
   it('refuses a non-root SSH user once for all machines, without follow-up errors', () => {
     const hosts = desired.hosts.map(host => ({ ...host, ssh: { ...host.ssh, user: 'deployer' } }));
-    const unseen = [9010, 9020, 9030].map(port => ({ port, owner: '?', service: null }));
+    const unseen = [9010, 9020, 9030].map(port => ({ port, owner_process: '?', service: null }));
     const world = ['10.0.0.1', '10.0.0.2'].reduce(
       (at, address) => withMachine(at, address, machine => ({ ...machine, is_without_root: true, listeners: unseen })),
       base,
@@ -770,7 +780,7 @@ describe('before touching anything, the planner', () => {
       ...host,
       fe: host.fe === null ? null : { ...host.fe, conf_ports: { arrow_flight_port: 9408 } },
     }));
-    const listeners = [{ port: 9408, owner: 'nginx (812)', service: null }];
+    const listeners = [{ port: 9408, owner_process: 'nginx (812)', service: null }];
     const world = withMachine(base, '10.0.0.1', machine => ({ ...machine, listeners }));
     expect(undone({ ...desired, hosts }, world).map(({ code, message, hint }) => [code, message, hint])).toEqual([
       [
@@ -785,7 +795,7 @@ describe('before touching anything, the planner', () => {
     ['read-only', 'mounted read-only', 'mount it read-write'],
     ['forbidden', 'The SSH user cannot write', 'Log in as root'],
   ] as const)('refuses a deploy folder that is %s, and says so', (access, message, hint) => {
-    const disks = [{ path: '/opt/starrocks-ha', free: 1e12, total: 1e12, access }];
+    const disks = [{ path: '/opt/starrocks-ha', free_bytes: 1e12, total_bytes: 1e12, access }];
     const world = withMachine(base, '10.0.0.1', machine => ({ ...machine, disks }));
     expect(undone(cluster([{ be_conf: 'x' }, {}, {}]), world)).toEqual([
       expect.objectContaining({
@@ -801,7 +811,7 @@ describe('before touching anything, the planner', () => {
     const closed = (path: string) =>
       withMachine(down, '10.0.0.1', one => ({
         ...one,
-        disks: [{ path, free: 1e12, total: 1e12, access: 'read-only' }],
+        disks: [{ path, free_bytes: 1e12, total_bytes: 1e12, access: 'read-only' }],
       }));
     expect(story(desired, closed('/opt/starrocks-ha/data/be-0/storage')).flat()).toEqual([
       'start starrocks-fe on 10.0.0.1',

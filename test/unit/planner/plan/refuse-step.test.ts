@@ -39,7 +39,7 @@ function refusal(step: Step, { locked = [host], allow_outage = false, world = is
 const outage = { ...restart, outage: 'the whole cluster' };
 const another = (world: World): World => stopped(world, '10.0.0.3', service);
 
-describe('a step right before it starts', () => {
+describe('in the last safety check before it runs, a plan step', () => {
   it.each<[what: string, Step, Given, expected: unknown]>([
     ['may start while its gates hold and its machine is locked', restart, {}, null],
     [

@@ -41,7 +41,7 @@ describe('a new machine at the address of one that died', () => {
   });
 
   it('gets no BE if only some of its disks are mounted', () => {
-    const partial = { 'starrocks-be': { storage: 'partial', cluster_id: 'new', member_of_cluster: null } } as const;
+    const partial = { 'starrocks-be': { storage: 'partial', cluster_id: 'new', joined_cluster_id: null } } as const;
     const world = withMachine(replaced(), '10.0.0.3', machine => ({ ...machine, be: partial }));
     expect(story(declared, world).at(-1)).toEqual(['E_STORAGE_LOST']);
   });
@@ -51,7 +51,7 @@ describe('a new machine at the address of one that died', () => {
     expect(story(declared, world)).toContainEqual(['add starrocks-be on 10.0.0.3']);
   });
 
-  it('is not assumed when an existing BE has only just got its first tablets', () => {
+  it('is not wrongly detected when an existing BE has only just got its first tablets', () => {
     const world = withMachine(withBackends(before, '10.0.0.3', { tablet_num: 30 }), '10.0.0.3', machine => ({
       ...machine,
       be: {},

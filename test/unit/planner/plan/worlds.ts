@@ -187,7 +187,7 @@ export function deployed(desired: ClusterJson): World {
 
 /** The same world as a run sees it that reads the blacklists of the FEs. */
 export const withBlacklists = (desired: ClusterJson, world: World): World =>
-  worldAfterHeartbeats(desired, { ...world, blacklists: {} });
+  worldAfterHeartbeats(desired, { ...world, blacklists_by_fe: {} });
 
 /** The same for a cluster that was declared as `was`: what `desired` no longer names leaves. */
 export const becomes = (desired: ClusterJson, was: ClusterJson, before = deployed(was)): World => {
@@ -333,7 +333,7 @@ export const plannedStatements = (desired: ClusterJson, world: World, request = 
 export const holding = (world: World, address: string): World =>
   withMachine(world, address, machine => ({
     ...machine,
-    keepalived: { address: MOVING, ready: true, holds_address: true },
+    keepalived: { virtual_ip: MOVING, ready: true, holds_virtual_ip: true },
   }));
 
 /** The same cluster after somebody wrote `disks_lost: true` at these machines. */
@@ -345,8 +345,10 @@ export const withDisksLost = (desired: ClusterJson, ...addresses: readonly strin
 /** The folder that the FE of this machine uses has 4 GB free, so that the FE runs on but could not start again. */
 export const withoutRoom = ({ hosts }: ClusterJson, world: World, address: string): World =>
   withMachine(world, address, machine => {
-    const path = machine.containers.find(one => one.service === 'starrocks-fe')?.mounts['/opt/starrocks/fe/meta'];
-    const disks = path === undefined ? [] : [{ path, free: 4e9, total: 8e9, access: 'writable' } as const];
+    const path = machine.containers.find(one => one.service === 'starrocks-fe')?.mount_sources_by_target[
+      '/opt/starrocks/fe/meta'
+    ];
+    const disks = path === undefined ? [] : [{ path, free_bytes: 4e9, total_bytes: 8e9, access: 'writable' } as const];
     const isDeclared = hosts.some(host => host.address === address && host.fe?.folders[0]?.host === path);
     return isDeclared ? { ...machine, disks } : { ...machine, disks_of_old_folders: disks };
   });

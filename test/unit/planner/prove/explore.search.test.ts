@@ -52,7 +52,7 @@ const off = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].reduce(
 const withoutStorage = (world: World, host: string): World =>
   withMachine(world, host, machine => ({
     ...machine,
-    be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: 'new' } },
+    be: { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: 'new' } },
   }));
 
 /** FEs without BEs and BEs without FEs, each with this conf. */

@@ -64,7 +64,7 @@ describe('the safety proof of a plan', () => {
   it('reports restarting followers together as a lost majority', () => {
     const steps = plannedSteps(changed, world);
     const frontends = steps.filter(step => step.action === 'restart' && step.service === 'starrocks-fe');
-    expect(invariantViolations(changed, { world, downMachines: {} }, frontends)).toEqual([
+    expect(invariantViolations(changed, { world, downMachinesByAddress: {} }, frontends)).toEqual([
       'the majority of followers is lost: 0 of 3 would be up, and 2 are needed',
     ]);
   });
@@ -80,7 +80,7 @@ describe('the safety proof of a plan', () => {
     const found = (tablets: number, some: readonly Step[]) =>
       invariantViolations(
         three,
-        { world: withRows(first.worldBefore, rows => ({ ...rows, tablets })), downMachines: {} },
+        { world: withRows(first.worldBefore, rows => ({ ...rows, tablet_count: tablets })), downMachinesByAddress: {} },
         some,
       );
     expect([found(0, steps), found(1, steps.slice(1)), found(1, steps)]).toEqual([
@@ -97,7 +97,7 @@ describe('the safety proof of a plan', () => {
       fe: { ...machine.fe, metadata: 'empty', cluster_id: null },
     }));
     const steps = plannedSteps(alone, emptyWorld(alone));
-    const met = { world: { ...lost, cluster: unknownWithReason('no FE answers') }, downMachines: {} };
+    const met = { world: { ...lost, cluster: unknownWithReason('no FE answers') }, downMachinesByAddress: {} };
     expect(
       invariantViolations(
         alone,
@@ -137,7 +137,7 @@ describe('the safety proof', () => {
       everything,
     ],
     ['that drops rows of machines which nobody declares', three, withStrangers, { ...everything, intent: 'drop' }],
-  ])('checks every step of a plan, also %s', (_, desired, met, request) => {
+  ])('does not end early, but checks every step of a plan %s', (_, desired, met, request) => {
     const { waves } = makePlan(desired, met, request);
     expect(waves.length).toBeGreaterThan(2);
     expect(exploreStates(desired, met, request, { maxFaults: 0, maxStates: 100, safetyOnly: true })).toEqual({

@@ -14,7 +14,7 @@ describe('the planner, on randomly generated clusters,', () => {
     expect(Object.entries(counts).filter(([, count]) => count === 0)).toEqual([]);
   });
 
-  it("keeps the same safety rules with this test run's seed", () => {
+  it("breaks no safety rule on the clusters generated from this test run's seed", () => {
     const { failure } = checkWorlds(SEED, RUNS / 2);
     expect(failure, failure?.what).toBeNull();
   });

@@ -79,7 +79,7 @@ describe('the plan safety checker finds nothing wrong', () => {
         if (decision.kind !== 'wave') return [];
         const wrong = invariantViolations(
           newer,
-          { world: at, downMachines: {}, unhealthy_tablets_before: 2 },
+          { world: at, downMachinesByAddress: {}, unhealthy_tablets_before: 2 },
           decision.steps,
         );
         if (wrong.length > 0) return wrong;
@@ -110,7 +110,7 @@ describe('the plan safety checker reports', () => {
   );
 
   it('two BEs that are the first to upgrade at the same time', () => {
-    expect(invariantViolations(newer, { world: world(), downMachines: {} }, both)).toContain(
+    expect(invariantViolations(newer, { world: world(), downMachinesByAddress: {} }, both)).toContain(
       '2 BEs try 3.4.10 at once, and none has run it yet',
     );
   });
@@ -118,7 +118,11 @@ describe('the plan safety checker reports', () => {
   it('a BE that is stopped while tablets are unhealthy', () => {
     const torn = withUnhealthy(world(), 7);
     expect(
-      invariantViolations(newer, { world: torn, downMachines: {}, unhealthy_tablets_before: 2 }, both.slice(0, 1)),
+      invariantViolations(
+        newer,
+        { world: torn, downMachinesByAddress: {}, unhealthy_tablets_before: 2 },
+        both.slice(0, 1),
+      ),
     ).toContain('replicas are lost: 7 tablets are not whole, 2 were before');
   });
 });
@@ -130,6 +134,8 @@ it('the plan safety checker does not count an FE that timed out towards the majo
   const steps: Step[] = [{ action: 'stop', ...fe, reason: '', gates: [], outage: null, operations }];
   const answers = { ...world.node_answers, '10.0.0.3/starrocks-fe': timedOutAnswer(20_000) };
   const lostQuorum = (at: World) =>
-    invariantViolations(five, { world: at, downMachines: {} }, steps).filter(one => /majority|quorum/.test(one));
+    invariantViolations(five, { world: at, downMachinesByAddress: {} }, steps).filter(one =>
+      /majority|quorum/.test(one),
+    );
   expect([lostQuorum(world).length, lostQuorum({ ...world, node_answers: answers }).length]).toEqual([0, 1]);
 });

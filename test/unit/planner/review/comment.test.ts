@@ -6,7 +6,7 @@ import { failedPlanComment, planComment, planCommentMarker } from '#deploy/repor
 import { hostileReview, hostileTexts } from './hostile.ts';
 import { sides, three, yaml } from './sides.ts';
 
-const context = { commit: 'a'.repeat(40), base: 'b'.repeat(40) };
+const context = { commit: 'a'.repeat(40), baseCommit: 'b'.repeat(40) };
 const grown = reviewChange(
   sides(
     yaml(three),
@@ -127,7 +127,7 @@ describe('the plan comment on a pull request', () => {
       hosts: ['10.0.0.1'],
       diff: `+${'x'.repeat(at === 0 ? 100_000 : 100)}`,
     }));
-    const text = planComment({ ...grown, changes }, context);
+    const text = planComment({ ...grown, fileChanges: changes }, context);
     expect(text.length).toBeLessThanOrEqual(65_536);
     const shown = text.match(/<details><summary><code>/g)?.length ?? 0;
     expect(shown).toBeGreaterThan(200);

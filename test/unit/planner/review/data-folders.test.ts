@@ -6,10 +6,10 @@ const on = (mount: string | undefined, gb: number) => (_: string) => ({
   ...emptyMachine(),
   disks: ['/opt/starrocks-ha/data/be-0/storage', '/data1/be-0/storage'].map(path => ({
     path,
-    free: gb * 1e9,
-    total: 2 ** 42,
+    free_bytes: gb * 1e9,
+    total_bytes: 2 ** 42,
     access: 'writable' as const,
-    ...(mount !== undefined && { mount }),
+    ...(mount !== undefined && { mount_point: mount }),
   })),
 });
 const later = 'Another disk later means a copy of all data.';

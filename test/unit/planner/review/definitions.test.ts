@@ -21,8 +21,10 @@ describe('a review where an environment variable changes from `true` to `True`',
   const change = sides(withFlag('"true"'), withFlag('True'));
 
   it('suggests the line that avoids the restart if an update from 0.2.0 caused the change', () => {
-    const baseFiles = new Map([...change.baseFiles].filter(([path]) => path !== 'digests.txt'));
-    expect(reviewChange({ ...change, baseFiles }).dangers.filter(text => text.includes('FLAG'))).toEqual([
+    const baseFiles = new Map([...change.baseTextsByPath].filter(([path]) => path !== 'digests.txt'));
+    expect(
+      reviewChange({ ...change, baseTextsByPath: baseFiles }).dangers.filter(text => text.includes('FLAG')),
+    ).toEqual([
       'The earlier release read `FLAG: True` as `true`. To avoid the restart, write `FLAG: "true"` in cluster.yaml and compile again.',
     ]);
   });
@@ -44,11 +46,14 @@ it.each([
     { '192.168.1.10/starrocks-fe': 'FLAG true → True' },
   ],
   ['is no YAML', 'services: {', {}],
-])('the expected container changes are reported when the Compose file on a machine %s', (_how, compose, changes) => {
-  const { json, files } = side(yaml(three, 'defaults: { fe_env: { FLAG: "True", TZ: UTC } }\n'));
-  const wanted = (address: string, path: string) => files.get(`hosts/${address}/${path}`);
-  const now = (address: string, path: string) => (path === '.env' ? wanted(address, path) : compose);
-  expect(
-    describeContainerDefinitionChanges(json.hosts.slice(0, 1), { deployedText: now, declaredText: wanted }),
-  ).toEqual(changes);
-});
+])(
+  'a review lists only real container changes (none if unreadable) when the deployed Compose file %s',
+  (_how, compose, changes) => {
+    const { json, files } = side(yaml(three, 'defaults: { fe_env: { FLAG: "True", TZ: UTC } }\n'));
+    const wanted = (address: string, path: string) => files.get(`hosts/${address}/${path}`);
+    const now = (address: string, path: string) => (path === '.env' ? wanted(address, path) : compose);
+    expect(
+      describeContainerDefinitionChanges(json.hosts.slice(0, 1), { deployedText: now, declaredText: wanted }),
+    ).toEqual(changes);
+  },
+);

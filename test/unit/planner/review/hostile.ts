@@ -34,7 +34,7 @@ export const hostileTexts: readonly string[] = [
 export const hostileReview = (grown: Review, text: string): Review => ({
   ...grown,
   headline: text,
-  hosts: grown.hosts.map(host => ({ ...host, address: text, role: text, ports: text, stepClauses: [text] })),
+  hosts: grown.hosts.map(host => ({ ...host, address: text, rolesText: text, portsText: text, stepClauses: [text] })),
   waves: grown.waves.map(wave => ({
     ...wave,
     title: 'restart BEs',
@@ -46,6 +46,6 @@ export const hostileReview = (grown: Review, text: string): Review => ({
   dangers: [text],
   problems: [{ code: 'E_OUTAGE', host: text, step: text, message: text, hint: text }],
   postponed: [{ code: 'E_OUTAGE', host: text, step: text, message: text, hint: text }],
-  changes: [{ path: text, hosts: [text], diff: text }],
-  digest: text,
+  fileChanges: [{ path: text, hosts: [text], diff: text }],
+  planDigest: text,
 });

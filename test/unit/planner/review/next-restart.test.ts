@@ -10,7 +10,7 @@ afterEach(() => void changes.splice(0, changes.length, ...real));
 /** An update of the program, from a release that knew no change but `knew`. */
 function updated(knew: string, ...added: readonly ReleaseChangeNeedingNewContainer[]): BaseAndHeadConfigs {
   const before = sides(null, yaml(three));
-  const older = [...before.headFiles].map(([path, text]): [string, string] => [
+  const older = [...before.headTextsByPath].map(([path, text]): [string, string] => [
     path,
     text
       .replace(/(with the changes of starrocks-ha ).*/, `$1${knew}`)
@@ -18,7 +18,7 @@ function updated(knew: string, ...added: readonly ReleaseChangeNeedingNewContain
   ]);
   changes.unshift(...added);
   const after = sides(null, yaml(three));
-  return { ...after, base: before.head, baseFiles: new Map(older) };
+  return { ...after, base: before.head, baseTextsByPath: new Map(older) };
 }
 
 describe('after an update of the program, a review', () => {
@@ -28,7 +28,7 @@ describe('after an update of the program, a review', () => {
     expect(headline).toBe(`changes nothing on any machine; 3 FEs take over ${benefit} at their next restart`);
   });
 
-  it('says nothing of releases that the repository had already', () => {
+  it('reports no change for improvements from releases that were already installed', () => {
     expect(reviewChange(updated(real[0]?.release ?? '')).headline).toBe('changes nothing on any machine');
   });
 

@@ -153,13 +153,19 @@ describe('cluster.yaml settings that change no file on a machine', () => {
     '%s: the review of a pull request that changes only this setting shows the old and new value',
     (name, before, after, hosts, was, is, danger) => {
       const found = reviewChange(sides(before, after));
-      expect(found.settings).toEqual([
-        { name, hosts, before: was, after: is, danger: danger === null ? null : expect.stringMatching(danger) },
+      expect(found.settingChanges).toEqual([
+        {
+          name,
+          hosts,
+          oldValue: was,
+          newValue: is,
+          dangerWarning: danger === null ? null : expect.stringMatching(danger),
+        },
       ]);
-      expect([found.changesNothing, found.waves, found.changes]).toEqual([false, [], []]);
+      expect([found.changesNothing, found.waves, found.fileChanges]).toEqual([false, [], []]);
       expect(found.headline).toBe('changes 1 setting of the deploy; restarts no node');
       expect(found.dangers.length).toBe(danger === null ? 0 : 1);
-      const text = planComment(found, { commit: 'a'.repeat(40), base: 'b'.repeat(40) });
+      const text = planComment(found, { commit: 'a'.repeat(40), baseCommit: 'b'.repeat(40) });
       expect(text).not.toContain('✅');
       expect(text).toContain(
         `| \`${name}\` | ${hosts.length === 0 ? 'all' : hosts.join()} | ${escapeMarkdown(was)} | ${escapeMarkdown(is)} |`,
@@ -170,14 +176,14 @@ describe('cluster.yaml settings that change no file on a machine', () => {
 
   it('are listed once when they change for many machines', () => {
     const all = (user: string) => yaml(three, `defaults: { ssh: { user: ${user} } }\n`);
-    expect(reviewChange(sides(all('ada'), all('bob'))).settings.map(({ name, hosts }) => [name, hosts])).toEqual([
+    expect(reviewChange(sides(all('ada'), all('bob'))).settingChanges.map(({ name, hosts }) => [name, hosts])).toEqual([
       ['ssh.user', three],
     ]);
   });
 
   it('are not listed as changes for a new machine or a new cluster', () => {
-    expect(reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13']))).settings).toEqual([]);
-    expect(reviewChange(sides(null, yaml(three, 'allow_outage: true\n'))).settings).toEqual([]);
+    expect(reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13']))).settingChanges).toEqual([]);
+    expect(reviewChange(sides(null, yaml(three, 'allow_outage: true\n'))).settingChanges).toEqual([]);
   });
 });
 
@@ -199,7 +205,7 @@ describe('a plan review', () => {
   it('says for each machine what happens, and which are unchanged', () => {
     const { hosts } = reviewChange(sides(yaml(three), yaml([...three, '192.168.1.13'])));
     const ports = 'FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070';
-    expect(hosts.map(one => [one.address, one.change, one.role, one.ports, one.stepClauses])).toEqual([
+    expect(hosts.map(one => [one.address, one.change, one.rolesText, one.portsText, one.stepClauses])).toEqual([
       ['192.168.1.10', 'unchanged', 'FE follower, BE', ports, []],
       ['192.168.1.11', 'unchanged', 'FE follower, BE', ports, []],
       ['192.168.1.12', 'unchanged', 'FE follower, BE', ports, []],
@@ -283,10 +289,10 @@ describe('a plan review', () => {
     const many = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);
     const text = (conf: string) =>
       `cluster: analytics\nstarrocks: { version: 3.3.18 }\nmaster_host: 10.0.0.1\ndefaults: { fe: none${conf} }\nhosts:\n${many.map((host, at) => (at < 3 ? `  - { address: ${host}, fe: follower }\n` : `  - ${host}\n`)).join('')}`;
-    const { changes, waves } = reviewChange(
+    const { fileChanges, waves } = reviewChange(
       sides(text(''), text(', be_conf: { load_process_max_memory_limit_percent: "5" }')),
     );
-    expect(changes.map(({ path, hosts }) => [path, hosts.length])).toEqual([['conf/be/be.conf', 30]]);
+    expect(fileChanges.map(({ path, hosts }) => [path, hosts.length])).toEqual([['conf/be/be.conf', 30]]);
     expect(waves.filter(wave => wave.title === 'restart BEs').length).toBe(30);
   });
 });

@@ -11,7 +11,12 @@ export function side(text: string, before: Side | null = null): Side {
   const previous = before?.files.get('cluster.json') ?? null;
   // As if its secrets had been in git for long.
   const conf = (): string => text.replaceAll(/([\w.]+): /g, '\n$1 = ');
-  const { files, clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous, conf });
+  const { files, clusterJson, diagnostics } = compile({
+    file: 'cluster.yaml',
+    text,
+    previousClusterJson: previous,
+    readPreviousConf: conf,
+  });
   if (files === null || clusterJson === null) throw new Error(JSON.stringify(diagnostics));
   return { json: clusterJson, files: new Map([...files].map(([path, file]) => [path, file.text])) };
 }
@@ -23,8 +28,8 @@ export function sides(base: string | null, head: string): BaseAndHeadConfigs {
   return {
     base: before?.json ?? null,
     head: after.json,
-    baseFiles: before?.files ?? new Map(),
-    headFiles: after.files,
+    baseTextsByPath: before?.files ?? new Map(),
+    headTextsByPath: after.files,
   };
 }
 

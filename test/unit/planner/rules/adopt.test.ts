@@ -28,12 +28,12 @@ function byHand(change: (hand: HandMadeContainer) => HandMadeContainer = hand =>
           image: one.image,
           state: one.state,
           started_at: one.started_at,
-          mounts: one.mounts,
+          mount_sources_by_target: one.mount_sources_by_target,
           network: 'host',
           restart_policy: 'always',
           env: {},
-          env_of_image: [],
-          conf: '',
+          image_env_names: [],
+          conf_text: '',
           conf_differences: [],
         }),
       ),
@@ -71,11 +71,11 @@ describe('`adopt`', () => {
   it.each<[string, string, (hand: HandMadeContainer) => HandMadeContainer]>([
     ['its image', 'its image is other:1', hand => ({ ...hand, image: 'other:1' })],
     ['its network', 'its network is bridge', hand => ({ ...hand, network: 'bridge' })],
-    ['where its data lies', 'instead of /opt/starrocks-ha/data', hand => ({ ...hand, mounts: {} })],
+    ['where its data lies', 'instead of /opt/starrocks-ha/data', hand => ({ ...hand, mount_sources_by_target: {} })],
     [
       'a further data folder',
       'its data lies in ',
-      hand => ({ ...hand, data_folders: [...Object.values(hand.mounts), null] }),
+      hand => ({ ...hand, data_folders: [...Object.values(hand.mount_sources_by_target), null] }),
     ],
     ['that it stands still', 'it is exited', hand => ({ ...hand, state: 'exited' })],
     ['that it would not come back', 'its restart policy is no', hand => ({ ...hand, restart_policy: 'no' })],
@@ -91,7 +91,7 @@ describe('`adopt`', () => {
   it('takes over nothing if data belongs to another cluster, or a node is registered under another name', () => {
     const other = withMachine(byHand(), '10.0.0.3', machine => ({
       ...machine,
-      be: { 'starrocks-be': { storage: 'whole', cluster_id: '999', member_of_cluster: null } },
+      be: { 'starrocks-be': { storage: 'whole', cluster_id: '999', joined_cluster_id: null } },
     }));
     expect(makePlan(desired, other, adopt).waves).toEqual([]);
     const world = byHand();
@@ -143,7 +143,7 @@ describe('StarRocks that ran without containers', () => {
         ...machine,
         hand_made_containers: [],
         foreign_starrocks: address === moved ? [] : ['the process java (7)'],
-        fe: { ...machine.fe, state: { ...machine.fe.state, member_of_cluster: null, peers: [] } },
+        fe: { ...machine.fe, state: { ...machine.fe.state, joined_cluster_id: null, peers: [] } },
       })),
     ['starrocks-fe', 'starrocks-be'].reduce((at, service) => stopped(at, moved, service), before),
   );

@@ -45,12 +45,12 @@ const running = withBlacklists(plain, deployed(plain));
 const due = uploaded(changed, meets(changed, running));
 
 const listed = (world: World, host: string, frontends: string[], automatic = false): World =>
-  withBlacklistEntry(world, frontends, `${host}:9050`, { id: `${host}:9050`, automatic });
+  withBlacklistEntry(world, frontends, `${host}:9050`, { backend_id: `${host}:9050`, automatic });
 
 const noted = (world: World, host: string, blacklisted_on_fes: string[]): World =>
   withMachine(world, host, machine => ({
     ...machine,
-    be: { 'starrocks-be': { storage: 'whole', cluster_id: 'new', member_of_cluster: 'new', blacklisted_on_fes } },
+    be: { 'starrocks-be': { storage: 'whole', cluster_id: 'new', joined_cluster_id: 'new', blacklisted_on_fes } },
   }));
 
 /** A run was killed after it had taken this BE out. */
@@ -59,8 +59,10 @@ const leftOut = (world: World, host: string): World => listed(noted(world, host,
 const kindOf = (operation: Operation): string => (operation.kind === 'sql' ? operation.statement.kind : operation.kind);
 const kindsOf = (desired: ClusterJson, world: World, request = everything) =>
   plannedSteps(desired, world, request).map(({ operations }) => operations.map(kindOf));
-const entriesOf = ({ blacklists = {} }: World) =>
-  Object.entries(blacklists).flatMap(([fe, list]) => (list.known ? list.value.map(({ id }) => `${fe} ${id}`) : []));
+const entriesOf = ({ blacklists_by_fe = {} }: World) =>
+  Object.entries(blacklists_by_fe).flatMap(([fe, list]) =>
+    list.known ? list.value.map(({ backend_id }) => `${fe} ${backend_id}`) : [],
+  );
 const asking = (intent: RunRequest['intent']): RunRequest => ({ ...everything, intent });
 const decision = (desired: ClusterJson, world: World) =>
   decideNext(buildView({ desired, world, request: everything, progress: initialRunProgress(world) }));
@@ -70,7 +72,7 @@ const clientsOf = (desired: ClusterJson, world: World) =>
 const LEAVES = ['writeBlacklisted', 'addToBlacklist', 'awaitLoads'];
 const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
 
-describe('before a planned stop, a BE', () => {
+describe('before its planned stop, a BE or compute node', () => {
   it('is blacklisted, and is taken off the blacklist before the next BE stops', () => {
     expect(story(changed, due)).toEqual(
       all.flatMap(host => [[`restart starrocks-be on ${host}`], [`take starrocks-be on ${host} off the blacklist`]]),
@@ -103,7 +105,11 @@ describe('before a planned stop, a BE', () => {
   it.each<[string, Partial<World>, string]>([
     ['a table has fewer than three replicas', { low_replica_tables: knownValue(['shop.notes']) }, 'shop.notes'],
     ['the replicas of the tables are unknown', { low_replica_tables: unknownWithReason('too slow') }, 'too slow'],
-    ['the user lacks the privilege', { lacks_blacklist_privilege: true, blacklists: {} }, 'GRANT BLACKLIST ON SYSTEM'],
+    [
+      'the user lacks the privilege',
+      { lacks_blacklist_privilege: true, blacklists_by_fe: {} },
+      'GRANT BLACKLIST ON SYSTEM',
+    ],
   ])('is not blacklisted if %s, and the plan says so', (_why, facts, named) => {
     const world = { ...due, ...facts };
     expect(kindsOf(changed, world)).toEqual([['activate'], ['activate'], ['activate']]);
@@ -113,24 +119,30 @@ describe('before a planned stop, a BE', () => {
   it.each([
     ['3.5.6', false],
     ['4.0.4', true],
-  ])('that is a shared-data compute node is blacklisted on StarRocks %s: %s', (version, leaves) => {
-    const shared_data = { location: 's3://lake', properties: {}, secrets: {} };
-    const lake = (cn: string) => declared({ be: 0, cn }, { version, shared_data, default_replication_num: 1 });
-    const world = meets(lake('x'), withBlacklists(lake(''), deployed(lake(''))));
-    expect(kindsOf(lake('x'), world).flat().includes('addToBlacklist')).toBe(leaves);
-    // With shared data, the blacklist keeps no write away.
-    expect(clientsOf(lake('x'), world)).toContainEqual(expect.stringMatching(/^Writes can fail when a compute node/));
-  });
+  ])(
+    'in a shared-data cluster is blacklisted only if the release supports it (StarRocks %s: %s)',
+    (version, leaves) => {
+      const shared_data = { location: 's3://lake', properties: {}, secrets: {} };
+      const lake = (cn: string) => declared({ be: 0, cn }, { version, shared_data, default_replication_num: 1 });
+      const world = meets(lake('x'), withBlacklists(lake(''), deployed(lake(''))));
+      expect(kindsOf(lake('x'), world).flat().includes('addToBlacklist')).toBe(leaves);
+      // With shared data, the blacklist keeps no write away.
+      expect(clientsOf(lake('x'), world)).toContainEqual(expect.stringMatching(/^Writes can fail when a compute node/));
+    },
+  );
 
   it.each([
     ['3.5.6', true],
     ['4.0.4', false],
-  ])('that is a compute node beside BEs gets a warning that StarRocks %s cannot blacklist it: %s', (version, says) => {
-    const mixed = (cn: string) => declared({ cn }, { version });
-    const world = meets(mixed('x'), withBlacklists(mixed(''), deployed(mixed(''))));
-    const told = clientsOf(mixed('x'), world).filter(text => text.startsWith('Writes can fail'));
-    expect(told).toEqual(says ? expect.arrayContaining([expect.stringContaining('before 4.0.0')]) : []);
-  });
+  ])(
+    'gets a plan warning only if it is a compute node that StarRocks %s cannot blacklist (warning: %s)',
+    (version, says) => {
+      const mixed = (cn: string) => declared({ cn }, { version });
+      const world = meets(mixed('x'), withBlacklists(mixed(''), deployed(mixed(''))));
+      const told = clientsOf(mixed('x'), world).filter(text => text.startsWith('Writes can fail'));
+      expect(told).toEqual(says ? expect.arrayContaining([expect.stringContaining('before 4.0.0')]) : []);
+    },
+  );
 });
 
 describe('a blacklist entry that a killed run has left', () => {
@@ -188,8 +200,8 @@ describe('a deploy report', () => {
         step,
         title: stepTitle(step),
         outcome: at === steps.length - 1 ? 'failed' : 'done',
-        started: 0,
-        ended: 1,
+        startedAtMs: 0,
+        endedAtMs: 1,
       };
     });
     const shown = withoutBlacklistRemovalSteps({ ...newRunState(), plan, records });
@@ -230,7 +242,10 @@ describe('before it restarts a BE, a run waits', () => {
   });
 
   it('for an FE that has not returned its blacklist', () => {
-    const world = { ...first, blacklists: { ...first.blacklists, [two]: unknownWithReason('no answer within 20 s') } };
+    const world = {
+      ...first,
+      blacklists_by_fe: { ...first.blacklists_by_fe, [two]: unknownWithReason('no answer within 20 s') },
+    };
     expect(decision(changed, world).kind).toBe('wait');
   });
 });
@@ -239,7 +254,9 @@ describe('the plan safety checker', () => {
   const [restart] = plannedSteps(changed, due);
   const judged = (world: World, change: (operations: readonly Operation[]) => readonly Operation[] = all => all) =>
     restart &&
-    invariantViolations(changed, { world, downMachines: {} }, [{ ...restart, operations: change(restart.operations) }]);
+    invariantViolations(changed, { world, downMachinesByAddress: {} }, [
+      { ...restart, operations: change(restart.operations) },
+    ]);
 
   it('counts a blacklisted BE as down', () => {
     expect(judged(due)).toEqual([]);

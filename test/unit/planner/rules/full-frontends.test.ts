@@ -34,13 +34,13 @@ describe('while every FE is at its connection limit', () => {
     expect(provePlan(three, full, restart, makePlan(three, full, restart)).problem).toBeNull();
   });
 
-  it('a deploy that changes the FEs gets through', () => {
+  it('a deploy that changes the FEs still restarts them one by one, the leader last', () => {
     const world = meets(raised, full);
     expect(story(raised, world)).toEqual([prepared(1, 2, 3), ...restarts(2, 3, 1)]);
     expect(provePlan(raised, world, everything, makePlan(raised, world, everything)).problem).toBeNull();
   });
 
-  it('an observer goes first, and the leader only if it alone is chosen', () => {
+  it('an observer restarts first, and the leader restarts first only if no other FE is selected', () => {
     const four = cluster([{}, {}, {}, { fe: 'observer' }]);
     expect(story(four, allFull(deployed(four)), restart)[0]).toEqual(restarts(4)[0]);
     expect(story(three, full, { ...restart, hosts: new Set(['10.0.0.1']) })).toEqual(restarts(1));
@@ -62,12 +62,14 @@ describe('while every FE is at its connection limit', () => {
   ])('no FE restarts if another follower %s', (_, world) => {
     expect(refusals(three, world)).toEqual(['E_GATE 1 of 3 followers would remain, but a majority needs 2.']);
     const step = plannedSteps(three, full, restart).slice(0, 1);
-    expect(invariantViolations(three, { world, downMachines: {} }, step)).toEqual([expect.stringMatching(/majority/)]);
+    expect(invariantViolations(three, { world, downMachinesByAddress: {} }, step)).toEqual([
+      expect.stringMatching(/majority/),
+    ]);
   });
 
   it('an FE without room for its metadata neither restarts nor counts for the majority', () => {
     const path = three.hosts[1]?.fe?.folders.find(({ use }) => use === 'meta')?.host ?? '';
-    const disks = [{ path, free: 1e9, total: 1e11, access: 'writable' as const }];
+    const disks = [{ path, free_bytes: 1e9, total_bytes: 1e11, access: 'writable' as const }];
     const world = withMachine(full, '10.0.0.2', machine => ({ ...machine, disks }));
     const chosen = (host: string) => plannedSteps(three, world, { ...restart, hosts: new Set([host]) });
     expect([chosen('10.0.0.2'), chosen('10.0.0.3')]).toEqual([[], []]);

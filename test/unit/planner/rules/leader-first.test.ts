@@ -80,7 +80,7 @@ describe('in a cluster of two FE followers, the leader', () => {
     if (halt === undefined || restart === undefined || wake === undefined) throw new Error('three steps are needed');
     const { waitsForEarlierSteps: _, ...together } = restart;
     const wrong = [[restart], [halt, together, wake], [halt, wake, restart]];
-    expect(wrong.map(one => invariantViolations(changed, { world, downMachines: {} }, one))).toEqual(
+    expect(wrong.map(one => invariantViolations(changed, { world, downMachinesByAddress: {} }, one))).toEqual(
       wrong.map(() => ['the leader loses its majority while it runs']),
     );
   });

@@ -30,7 +30,7 @@ describe('a BE whose storage is gone', () => {
     const dead = withTablets(stopped(world, '10.0.0.4', 'starrocks-be'), '10.0.0.4', tablets);
     const emptied = withMachine(dead, '10.0.0.4', machine => ({
       ...machine,
-      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: 'new' } },
+      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: 'new' } },
     }));
     return withRows(emptied, rows => ({ ...rows, unhealthy_tablets: unhealthy }));
   };
@@ -111,7 +111,7 @@ describe('a BE that is removed from cluster.yaml', () => {
         withRows(becomes(two, cluster([{}, {}, {}])), rows => ({ ...rows, tables_needing_more_bes })),
         everything,
       ).postponed;
-    const orders: TableWithTooManyReplicas = { database: 'sales', table: 'orders', replicas: 3, kind: 'whole' };
+    const orders: TableWithTooManyReplicas = { database: 'sales', table: 'orders', replica_count: 3, kind: 'whole' };
 
     it('is kept, and the plan names the statement that lowers the replica count', () => {
       expect(keptBy()).toEqual([]);
@@ -140,7 +140,7 @@ describe('a BE that is removed from cluster.yaml', () => {
         ...rows,
         backends: rows.backends.map(row => ({
           ...row,
-          raw: { DataUsedCapacity: row.host === '10.0.0.4' ? used : '1.000 TB', AvailCapacity: '100.000 GB' },
+          raw_columns: { DataUsedCapacity: row.host === '10.0.0.4' ? used : '1.000 TB', AvailCapacity: '100.000 GB' },
         })),
       }));
     const { postponed } = makePlan(three, sized('301.000 GB'), everything);

@@ -69,7 +69,7 @@ describe('changed settings that StarRocks can apply without a restart', () => {
   it.each([
     ['enable_safe_mode: true', 'restart'],
     ['default_mv_refresh_immediate: no', 'set'],
-  ])('the line %s is planned as the action "%s"', (line, action) => {
+  ])('are told apart from those that need a restart: the line %s is planned as "%s"', (line, action) => {
     const to = slow(5001, `, ${line}`);
     expect(plannedSteps(to.desired.cluster, meets(to), FULL_DEPLOY).at(-1)?.action).toBe(action);
   });
@@ -128,7 +128,7 @@ describe('changed settings that StarRocks can apply without a restart', () => {
 
   it('may be set live if a restart was approved, but never the other way round', () => {
     const live = makePlan(cluster, meets(after), FULL_DEPLOY);
-    const restarts = makePlan(cluster, { ...meets(after), live_setting_changes: {} }, FULL_DEPLOY);
+    const restarts = makePlan(cluster, { ...meets(after), live_changes_by_node: {} }, FULL_DEPLOY);
     const all = (plan: typeof live) => plan.waves.flatMap(wave => wave.steps);
     expect(unapprovedSteps(approvalForPlan(cluster, restarts), cluster, all(live))).toEqual([]);
     expect(unapprovedSteps(approvalForPlan(cluster, live), cluster, all(restarts)).length).toBe(3);
@@ -140,7 +140,7 @@ describe('changed settings that StarRocks can apply without a restart', () => {
     ).toBeNull();
     const wave = steps().filter(({ action }) => action === 'set');
     const judged = (change: (step: Step) => Step) =>
-      invariantViolations(cluster, { world: meets(after), downMachines: {} }, wave.slice(0, 1).map(change));
+      invariantViolations(cluster, { world: meets(after), downMachinesByAddress: {} }, wave.slice(0, 1).map(change));
     expect(judged(step => step)).toEqual([]);
     const without = (kind: string) =>
       judged(step => ({ ...step, operations: step.operations.filter(one => one.kind !== kind) }));

@@ -48,7 +48,7 @@ function without(world: World, host: string, { disks = [1], scarce = 0, unmounte
       'starrocks-be': {
         storage: disks.length === 3 ? 'empty' : 'partial',
         cluster_id: disks.length === 3 ? null : 'new',
-        member_of_cluster: 'new',
+        joined_cluster_id: 'new',
         lost_folders: disks.map(disk => ({ path: folder(disk), unmounted })),
       },
     },
@@ -57,10 +57,10 @@ function without(world: World, host: string, { disks = [1], scarce = 0, unmounte
     const id = rows.backends.find(row => row.host === host)?.id ?? '';
     const backends = rows.backends.map(row => (row.host === host ? { ...row, tablet_num: 30 } : row));
     const tablets_at_risk_without_be = {
-      ...rows.tablets_at_risk_without_be,
+      ...rows.at_risk_tablets_by_backend_id,
       ...(scarce === null ? {} : { [id]: scarce }),
     };
-    return { ...rows, backends, unhealthy_tablets: 30, tablets_at_risk_without_be };
+    return { ...rows, backends, unhealthy_tablets: 30, at_risk_tablets_by_backend_id: tablets_at_risk_without_be };
   });
 }
 
@@ -104,7 +104,7 @@ describe.each([
     expect(problemsOf(withDisksLost(desired, '10.0.0.2'), unmounted).map(([code]) => code)).toEqual(['E_DISK_LOST']);
   });
 
-  it('is refused with all disks lost, until cluster.yaml says that the data is lost', () => {
+  it('is not started if all its disks are lost, until cluster.yaml declares the data lost', () => {
     const world = without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] });
     expect(problemsOf(desired, world).map(([code]) => code)).toEqual(['E_STORAGE_LOST']);
     const { waves, worldAfter } = simulateRun(withDisksLost(desired, '10.0.0.2'), world, everything);
@@ -171,8 +171,8 @@ describe('a BE that keeps running after it has lost a disk', () => {
   );
 
   it.each([
-    ['a new disk', { storage: 'partial', cluster_id: 'new', member_of_cluster: 'new' }],
-    ['a first start', { storage: 'empty', cluster_id: null, member_of_cluster: null }],
+    ['a new disk', { storage: 'partial', cluster_id: 'new', joined_cluster_id: 'new' }],
+    ['a first start', { storage: 'empty', cluster_id: null, joined_cluster_id: null }],
   ] as const)('is not confused with %s that is still empty', (_, data) => {
     const met = withMachine(deployed(four), '10.0.0.2', machine => ({ ...machine, be: { 'starrocks-be': data } }));
     expect([
@@ -237,7 +237,7 @@ describe('a BE that keeps running after it has lost a disk', () => {
       ['later: E_GATE 10.0.0.3'],
     ]);
     const restart = plannedSteps(changed, meets(changed, deployed(four))).slice(1);
-    expect(invariantViolations(changed, { world: met, downMachines: {} }, restart)).toEqual([
+    expect(invariantViolations(changed, { world: met, downMachinesByAddress: {} }, restart)).toEqual([
       'replicas are lost: 2 BEs would be away, and replication allows 1',
     ]);
   });
@@ -339,7 +339,7 @@ describe('a run that starts a BE without its lost disk', () => {
   ])('is rejected by the safety check if %s', (_, world, says) => {
     const [step] = makePlan(three, without(deployed(three), '10.0.0.2'), everything).waves[0]?.steps ?? [];
     if (step === undefined) throw new Error('nothing is planned');
-    const found = invariantViolations(three, { world, downMachines: {} }, [step]);
+    const found = invariantViolations(three, { world, downMachinesByAddress: {} }, [step]);
     expect(found).toEqual([expect.stringContaining(says)]);
   });
 });

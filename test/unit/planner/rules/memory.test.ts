@@ -43,14 +43,14 @@ const LEAVES = ['drain starrocks-be: it is no longer in cluster.yaml', 'remove s
 
 describe('the FE of a machine whose BE is removed', () => {
   it('gets the memory of that BE once it is gone, without a restart', () => {
-    expect(change(FIVE, `${FIVE}, be: none`, { memory: 2 * GB })).toEqual([
+    expect(change(FIVE, `${FIVE}, be: none`, { memory_limit_bytes: 2 * GB })).toEqual([
       ...LEAVES,
       'change settings of starrocks-fe live: memory limit 2G → 5G',
     ]);
   });
 
   it('gets its lower memory limit back before a BE is added again', () => {
-    expect(change(`${FIVE}, be: none`, FIVE, { memory: 5 * GB })).toEqual([
+    expect(change(`${FIVE}, be: none`, FIVE, { memory_limit_bytes: 5 * GB })).toEqual([
       'change settings of starrocks-fe live: memory limit 5G → 2G',
       'add starrocks-be: it is not registered',
     ]);
@@ -71,21 +71,21 @@ describe('the FE of a machine whose BE is removed', () => {
 
 describe('a node whose memory limit changes is restarted', () => {
   it('if another container setting changes too', () => {
-    const steps = change(FIVE, `be: none, ${FIVE}, ulimits: { nofile: 70000 }`, { memory: 2 * GB });
+    const steps = change(FIVE, `be: none, ${FIVE}, ulimits: { nofile: 70000 }`, { memory_limit_bytes: 2 * GB });
     expect(steps.at(-1)).toBe('restart starrocks-fe: nofile 655350 → 70000');
   });
 
   it('if its container has refused the new limit, and the plan says why', () => {
     const now = `${FIVE}, be: none`;
     const declines = new Compiled('', { hosts: hosts(now) }).desired.cluster.hosts[2]?.fe?.digest ?? '';
-    expect(change(FIVE, now, { memory: 2 * GB, digest_needing_restart: declines }).at(-1)).toBe(
+    expect(change(FIVE, now, { memory_limit_bytes: 2 * GB, digest_needing_restart: declines }).at(-1)).toBe(
       'restart starrocks-fe: memory limit 2G → 5G',
     );
   });
 
   it('if the limit is removed, which Docker cannot do on a running container', () => {
     const heap = 'be: none, resources: { fe_heap: 1G';
-    expect(change(`${heap}, memory: 5G }`, `${heap} }`, { memory: 5 * GB })).toEqual([
+    expect(change(`${heap}, memory: 5G }`, `${heap} }`, { memory_limit_bytes: 5 * GB })).toEqual([
       'restart starrocks-fe: memory limit 5G → none',
     ]);
   });

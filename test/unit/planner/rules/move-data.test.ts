@@ -37,7 +37,7 @@ const before = meets(
   moved,
   withRows(deployed(three), rows => ({
     ...rows,
-    backends: rows.backends.map(row => ({ ...row, tablet_num: 100, raw: { DataUsedCapacity: '40.000 GB' } })),
+    backends: rows.backends.map(row => ({ ...row, tablet_num: 100, raw_columns: { DataUsedCapacity: '40.000 GB' } })),
   })),
 );
 
@@ -46,14 +46,14 @@ const copy = (state: DataFolderCopy['state']): DataFolderCopy => ({
   old_folder: FROM,
   old_folder_renamed_to: `${FROM}.moved`,
   state,
-  tablets: 100,
+  tablet_count: 100,
 });
 const on = (world: World, host: string, change: Partial<ObservedMachine>): World =>
   withMachine(world, host, machine => ({ ...machine, ...change }));
 
 /** Where the disk of the new folder is mounted. */
 const onDisks = (mount: string): Partial<ObservedMachine> => ({
-  disks: [{ path: TO, free: 2 ** 40, total: 2 ** 41, access: 'writable', mount }],
+  disks: [{ path: TO, free_bytes: 2 ** 40, total_bytes: 2 ** 41, access: 'writable', mount_point: mount }],
 });
 
 /** The same machines with these folders for the data of each BE. */
@@ -118,7 +118,7 @@ describe('moving the data of BEs to another disk', () => {
     const move = steps.find(({ action }) => action === 'move');
     if (move === undefined) throw new Error('nothing moves');
     const careless = { ...move, operations: move.operations.slice(1) };
-    const says = (world: World) => invariantViolations(moved, { world, downMachines: {} }, [careless]);
+    const says = (world: World) => invariantViolations(moved, { world, downMachinesByAddress: {} }, [careless]);
     const wrong = [`${stepTitle(move)}: a node starts in ${TO}, which lacks data of its old folder`];
     expect([says(before), says(on(before, '10.0.0.1', { data_copies: [copy('near')] }))]).toEqual([wrong, wrong]);
   });
@@ -128,7 +128,7 @@ describe('moving the data of BEs to another disk', () => {
     const absent = on(before, '10.0.0.1', { unmounted_folders: [TO] });
     const wrong = steps
       .filter(({ host, service }) => host === '10.0.0.1' && service === be)
-      .map(step => invariantViolations(moved, { world: absent, downMachines: {} }, [step]).join());
+      .map(step => invariantViolations(moved, { world: absent, downMachinesByAddress: {} }, [step]).join());
     expect(wrong.map(text => text.includes('whose disk is not mounted'))).toEqual([true, true, false]);
   });
 
@@ -136,7 +136,7 @@ describe('moving the data of BEs to another disk', () => {
     const steps = plannedSteps(moved, before);
     const rename = steps.filter(({ action }) => action === 'rename').slice(0, 1);
     const early = on(before, '10.0.0.1', { data_copies: [copy('near')] });
-    expect(invariantViolations(moved, { world: early, downMachines: {} }, rename)).toEqual([
+    expect(invariantViolations(moved, { world: early, downMachinesByAddress: {} }, rename)).toEqual([
       expect.stringContaining('a data folder gets another name while its node uses it'),
     ]);
   });
@@ -194,7 +194,7 @@ describe('moving the data of BEs to another disk', () => {
     ],
     [
       'the disk is too small',
-      { disks: [{ path: TO, free: 30 * 2 ** 30, total: 2 ** 40, access: 'writable' }] },
+      { disks: [{ path: TO, free_bytes: 30 * 2 ** 30, total_bytes: 2 ** 40, access: 'writable' }] },
       '40 GB must go there',
     ],
   ])('is postponed on one machine, and continues on the others, when %s', (_, change, reason) => {
@@ -241,12 +241,12 @@ describe('moving the data of BEs to another disk', () => {
     const copies = makePlan(after, world, everything).waves.flatMap(wave =>
       wave.steps.flatMap(step => step.operations.flatMap(one => (one.kind === 'copyData' ? one.folders : []))),
     );
-    expect(copies).toEqual(Array.from({ length: 3 }, () => ({ from: '/data2', to: '/data9' })));
+    expect(copies).toEqual(Array.from({ length: 3 }, () => ({ oldFolder: '/data2', newFolder: '/data9' })));
   });
 
   it('is refused while a part of the data is missing', () => {
     const lost = [{ path: TO, unmounted: true }];
-    const data = { storage: 'partial', cluster_id: 'new', member_of_cluster: 'new', lost_folders: lost } as const;
+    const data = { storage: 'partial', cluster_id: 'new', joined_cluster_id: 'new', lost_folders: lost } as const;
     const { problems } = makePlan(moved, on(before, '10.0.0.3', { be: { [be]: data } }), everything);
     expect(problems.map(({ code }) => code)).toContain('E_DATA_MOVED');
   });
@@ -297,7 +297,7 @@ describe('data that somebody has moved by hand', () => {
   });
 
   it('is not reported as lost while the new folder holds unknown files, which may be that data', () => {
-    const lost = { storage: 'empty', cluster_id: null, member_of_cluster: 'new' } as const;
+    const lost = { storage: 'empty', cluster_id: null, joined_cluster_id: 'new' } as const;
     const { problems, postponed } = makePlan(
       one,
       on(halted, '10.0.0.1', { occupied_new_folders: [TO], be: { [be]: lost } }),

@@ -72,7 +72,7 @@ describe('a machine with a new address', () => {
   it('keeps its BE with its tablets, and its FE joins anew', () => {
     expect(planOf(moved()).problems).toEqual([]);
     expect(statements(moved())).toEqual([
-      { kind: 'moveBackend', host: OLD, port: 9050, to: NEW },
+      { kind: 'moveBackend', host: OLD, port: 9050, new_address: NEW },
       { kind: 'addFollower', host: NEW, port: 9010 },
       { kind: 'dropFollower', host: OLD, port: 9010 },
     ]);
@@ -102,9 +102,9 @@ describe('a machine with a new address', () => {
       .filter(one => one.action === 'readdress');
     if (step === undefined) throw new Error('there is such a step');
     const anew = { kind: 'sql', statement: { kind: 'addBackend', host: NEW, port: 9050 } } as const;
-    expect(invariantViolations(desired, { world, downMachines: {} }, [{ ...step, operations: [anew] }])).toEqual([
-      expect.stringContaining('a BE with data is registered anew'),
-    ]);
+    expect(
+      invariantViolations(desired, { world, downMachinesByAddress: {} }, [{ ...step, operations: [anew] }]),
+    ).toEqual([expect.stringContaining('a BE with data is registered anew')]);
   });
 
   it('is still recognised after a run was killed between the two MODIFY BACKEND HOST statements', () => {
@@ -112,7 +112,7 @@ describe('a machine with a new address', () => {
       const backends = rows.backends.map(row => (row.host === OLD ? { ...row, host: `::ffff:${NEW}` } : row));
       return withBackendAddressesFromConfig({ ...rows, backends }, desired.hosts);
     });
-    const statement = { kind: 'moveBackend', host: NEW, port: 9050, to: NEW } as const;
+    const statement = { kind: 'moveBackend', host: NEW, port: 9050, new_address: NEW } as const;
     expect(statements(halfway)[0]).toEqual(statement);
     expect(statementWithRegisteredAddress(statement, rowsOf(halfway)).host).toBe(`::ffff:${NEW}`);
   });
@@ -164,7 +164,7 @@ describe("a change of a machine's address is refused", () => {
   });
 
   it('if the machine holds data of another cluster', () => {
-    const foreign = { 'starrocks-be': { storage: 'whole' as const, cluster_id: '7', member_of_cluster: '7' } };
+    const foreign = { 'starrocks-be': { storage: 'whole' as const, cluster_id: '7', joined_cluster_id: '7' } };
     expect(refused(moved({ machine: one => ({ ...one, be: foreign }) }))).toEqual([0, `E_FOREIGN_CLUSTER_ID ${NEW}`]);
   });
 
@@ -199,7 +199,7 @@ it('the only FE starts at its new address once a person has recovered its metada
   const recovered = moved({
     before: one,
     old: '10.0.0.1',
-    machine: machine => ({ ...machine, fe: { ...machine.fe, name: `${NEW}_9010_1798268720626` } }),
+    machine: machine => ({ ...machine, fe: { ...machine.fe, node_name: `${NEW}_9010_1798268720626` } }),
   });
   const { waves, problems } = planOf(
     { ...recovered, cluster: unknownWithReason('no FE answers') },

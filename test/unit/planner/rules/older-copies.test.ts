@@ -33,7 +33,7 @@ describe.each([
       const data = {
         storage: 'whole',
         cluster_id: 'new',
-        member_of_cluster: 'new',
+        joined_cluster_id: 'new',
         possibly_older_folders: doubtful,
       } as const;
       return service === 'starrocks-fe'
@@ -84,7 +84,11 @@ describe.each([
   });
 
   it('makes the safety check reject a plan that starts the node', () => {
-    const violations = invariantViolations(three, { world: byStamp, downMachines: {} }, plannedSteps(three, down));
+    const violations = invariantViolations(
+      three,
+      { world: byStamp, downMachinesByAddress: {} },
+      plannedSteps(three, down),
+    );
     expect(violations).toEqual([expect.stringContaining('older copy')]);
   });
 });

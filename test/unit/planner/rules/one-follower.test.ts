@@ -71,7 +71,9 @@ describe('the safety check for dropping a running follower', () => {
   const two = becomes(one, pair);
   const [step] = plannedSteps(one, two).filter(({ action }) => action === 'remove');
   const judged = (met: typeof two, operations: readonly Operation[] = step?.operations ?? []) =>
-    step === undefined ? null : invariantViolations(one, { world: met, downMachines: {} }, [{ ...step, operations }]);
+    step === undefined
+      ? null
+      : invariantViolations(one, { world: met, downMachinesByAddress: {} }, [{ ...step, operations }]);
 
   it('allows the drop only if exactly two followers are left', () => {
     expect(judged(two)).toEqual([]);

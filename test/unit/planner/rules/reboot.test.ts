@@ -18,8 +18,8 @@ function told(of: ClusterJson, world: World, request: RunRequest): string[] {
   return [...steps.map(stepTitle), ...problems.map(problem => problem.code)];
 }
 
-const reached = (world: World, host: number, reboot: NonNullable<ObservedMachine['reboot']>): World =>
-  withMachine(world, `10.0.0.${host}`, machine => ({ ...machine, reboot }));
+const reached = (world: World, host: number, reboot: NonNullable<ObservedMachine['reboot_phase']>): World =>
+  withMachine(world, `10.0.0.${host}`, machine => ({ ...machine, reboot_phase: reboot }));
 
 /** The steps of one reboot: the machine with its nodes, which the run starts again. */
 const whole = (host: number) => [
@@ -92,8 +92,8 @@ describe('a reboot of machines', () => {
   });
 });
 
-describe("a reboot run that executes on one of the cluster's machines", () => {
-  const world = withMachine(deployed(three), '10.0.0.2', machine => ({ ...machine, hosts_this_run: true }));
+describe("a run that executes on one of the cluster's machines", () => {
+  const world = withMachine(deployed(three), '10.0.0.2', machine => ({ ...machine, is_runner_machine: true }));
 
   it('refuses to reboot its own machine, and says how to reboot the others', () => {
     expect(told(three, world, all)).toEqual(['E_OWN_MACHINE']);
@@ -109,7 +109,7 @@ describe("a reboot run that executes on one of the cluster's machines", () => {
     expect(told(three, done, all)).toEqual(['E_OWN_MACHINE']);
   });
 
-  it('is the only special case: a deploy treats its own machine like any other', () => {
+  it('starts a stopped BE on its own machine as usual if the run is a deploy, not a reboot', () => {
     const down = stopped(world, '10.0.0.2', 'starrocks-be');
     expect(told(three, down, { ...all, intent: 'converge' })).toEqual(['start starrocks-be on 10.0.0.2']);
   });
@@ -119,12 +119,12 @@ describe('the safety check of a reboot', () => {
   it('rejects rebooting two machines at once, and rebooting a machine whose nodes still run', () => {
     const world = [2, 3].reduce((at, host) => reached(at, host, 'due'), deployed(three));
     const steps = [2, 3].flatMap(host => plannedSteps(three, world, only(host)).filter(one => one.action === 'reboot'));
-    expect(invariantViolations(three, { world, downMachines: {} }, steps)).toEqual([
+    expect(invariantViolations(three, { world, downMachinesByAddress: {} }, steps)).toEqual([
       'the majority of followers is lost: 1 of 3 would be up, and 2 are needed',
       'replicas are lost: 2 BEs would be away, and replication allows 1',
     ]);
     const cut = steps.slice(0, 1).map(step => ({ ...step, operations: step.operations.slice(-1) }));
-    expect(invariantViolations(three, { world, downMachines: {} }, cut)).toEqual([
+    expect(invariantViolations(three, { world, downMachinesByAddress: {} }, cut)).toEqual([
       'reboot 10.0.0.2: a reboot cuts off a node that runs',
     ]);
   });

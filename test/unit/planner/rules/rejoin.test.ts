@@ -46,7 +46,7 @@ const idOf = (host: string): string => rowsOf(healthy).backends.find(row => row.
 function brokenBe(tables: Readonly<Record<string, readonly string[]>> = { 'shop.orders': [A, C] }): World {
   const others = Object.entries(tables).map(([table, hosts]) => ({ table, healthy_backend_ids: hosts.map(idOf) }));
   const world = withBackends(crashing(healthy, B, 'starrocks-be'), B, { tablet_num: 30 });
-  return withRows(world, rows => ({ ...rows, other_replicas: { [idOf(B)]: others } }));
+  return withRows(world, rows => ({ ...rows, other_replicas_by_backend_id: { [idOf(B)]: others } }));
 }
 const brokenFe = crashing(healthy, B, 'starrocks-fe');
 
@@ -98,7 +98,7 @@ describe('rejoin', () => {
   it.each([
     ['FE', brokenFe, FE, META],
     ['BE', brokenBe(), BE, STORAGE],
-  ])('starts no %s below a disk that is not mounted', (_, world, request, folder) => {
+  ])('refuses to start the %s if the disk of its data folder is not mounted', (_, world, request, folder) => {
     const absent = withMachine(world, B, machine => ({ ...machine, unmounted_folders: [folder] }));
     expect(refusal(absent, request)?.code).toBe('E_NOT_MOUNTED');
   });
@@ -147,19 +147,19 @@ describe('rejoin of an FE', () => {
   });
 
   it('is refused while the disk of another follower is full', () => {
-    const disks = [{ path: META, free: 4 * GB, total: 100 * GB, access: 'writable' as const }];
+    const disks = [{ path: META, free_bytes: 4 * GB, total_bytes: 100 * GB, access: 'writable' as const }];
     const world = withMachine(brokenFe, C, machine => ({ ...machine, disks }));
     expect(refusal(world, FE)).toMatchSnapshot({ code: 'E_QUORUM' });
   });
 
   it('is refused without disk space for new metadata', () => {
-    const full = withDisk(brokenFe, { path: META, free: 4 * GB, total: 100 * GB });
+    const full = withDisk(brokenFe, { path: META, free_bytes: 4 * GB, total_bytes: 100 * GB });
     expect(refusal(full, FE)?.code).toBe('E_DISK_FULL');
     expect(refusal(full, FE, cluster([{}, { fe_conf: 'new' }, {}]))).toMatchSnapshot({ code: 'E_REJOIN' });
   });
 
   it('is refused if its folder cannot be renamed', () => {
-    const mounted = withDisk(brokenFe, { path: META, mount: META, free: 50 * GB, total: 100 * GB });
+    const mounted = withDisk(brokenFe, { path: META, mount_point: META, free_bytes: 50 * GB, total_bytes: 100 * GB });
     expect(refusal(mounted, FE)).toMatchSnapshot({ code: 'E_REJOIN' });
   });
 
@@ -191,7 +191,7 @@ describe('rejoin of a BE', () => {
   });
 
   it('is refused while the other replicas of its tablets are unknown', () => {
-    const world = withRows(brokenBe(), ({ other_replicas: _, ...rows }) => rows);
+    const world = withRows(brokenBe(), ({ other_replicas_by_backend_id: _, ...rows }) => rows);
     expect(refusal(world, BE)).toMatchSnapshot({ code: ONLY });
   });
 
@@ -213,19 +213,19 @@ describe('rejoin of a BE', () => {
   });
 
   it('needs disk space for its tablets in addition to the old data', () => {
-    const sized = withBackends(brokenBe(), B, { raw: { DataUsedCapacity: '40.000 GB' } });
+    const sized = withBackends(brokenBe(), B, { raw_columns: { DataUsedCapacity: '40.000 GB' } });
     const free = (gigabytes: number, world = sized) =>
-      withDisk(world, { path: STORAGE, free: gigabytes * GB, total: 100 * GB });
+      withDisk(world, { path: STORAGE, free_bytes: gigabytes * GB, total_bytes: 100 * GB });
     expect(refusal(free(44), BE)).toMatchSnapshot({ code: 'E_DISK_FULL' });
     expect(story(three, free(46), BE)).toHaveLength(1);
-    const unreported = withBackends(brokenBe(), A, { raw: { DataUsedCapacity: '40.000 GB' } });
+    const unreported = withBackends(brokenBe(), A, { raw_columns: { DataUsedCapacity: '40.000 GB' } });
     expect(refusal(free(44, unreported), BE)?.code).toBe('E_DISK_FULL');
   });
 
   it('does not move aside what a BE has written since a killed run started it', () => {
     const empty = withMachine(withContainer(brokenBe(), B, 'starrocks-be', { state: 'running' }), B, machine => ({
       ...machine,
-      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: null } },
+      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: null } },
     }));
     expect(next(empty, BE).kind).toBe('wait');
   });
@@ -238,7 +238,7 @@ describe('rejoin of a BE', () => {
 
   it('fails the safety check if it would move aside data that no healthy BE has', () => {
     const steps = plannedSteps(three, brokenBe(), BE);
-    const wrong = (world: World) => invariantViolations(three, { world, downMachines: {} }, steps);
+    const wrong = (world: World) => invariantViolations(three, { world, downMachinesByAddress: {} }, steps);
     expect(wrong(brokenBe())).toEqual([]);
     const needed = [`rejoin starrocks-be on ${B}: data moves aside that no other BE is known to have`];
     expect(wrong(brokenBe({ 'shop.notes': [] }))).toEqual(needed);

@@ -47,7 +47,7 @@ function meets(
   const running = Object.fromEntries(hosts.map(host => [`${host}/starrocks-${kind}`, knownValue(settings)]));
   return {
     ...world,
-    setting_drift: findSettingDrift(
+    setting_drift_by_node: findSettingDrift(
       to.desired.cluster,
       world,
       desiredAndDeployedFileReaders(to.desired, world),
@@ -123,7 +123,7 @@ describe('a setting that was changed at runtime and is not in cluster.yaml', () 
   });
 
   it('is not reported as drift if the FE has logged no change of it since its start', () => {
-    expect(meets(declared, shown, { logged: ['qe_slow_log_ms'] }).setting_drift).toEqual({});
+    expect(meets(declared, shown, { logged: ['qe_slow_log_ms'] }).setting_drift_by_node).toEqual({});
   });
 
   it('is reported also if it was changed under its old name', () => {
@@ -166,13 +166,13 @@ it.each([
   ['a line of the compiler that waits for a restart', '', shows('drop_backend_after_decommission', 'true')],
   ['a value that the FE adjusts itself', '', shows('publish_version_max_threads', '7')],
 ])('%s is not reported as setting drift', (_, lines, shown) => {
-  expect(meets(withFeConf(lines), [shown]).setting_drift).toEqual({});
+  expect(meets(withFeConf(lines), [shown]).setting_drift_by_node).toEqual({});
 });
 
 it('a run names the nodes whose runtime settings it could not read', () => {
   const world = {
     ...meets(declared, []),
-    setting_drift: { '192.168.1.11/starrocks-be': unknownWithReason('no FE answers') },
+    setting_drift_by_node: { '192.168.1.11/starrocks-be': unknownWithReason('no FE answers') },
   };
   expect(unreadableSettingDeviations(readOnlyView(declared.desired.cluster, world))).toMatchObject([
     { node: '192.168.1.11/starrocks-be', found: 'none, because no FE answers' },

@@ -87,7 +87,11 @@ describe('a cluster on object storage', () => {
     const old = withImages(deployed(desired), 7, 5);
     const images = { before: { '10.0.0.1': [7, 5], '10.0.0.2': [7, 5], '10.0.0.3': [7, 5] } };
     const decided = (world: World, spared: string[] = []) => {
-      const progress = { ...initialRunProgress(old), images_before_checkpoint: images, given_up_work: spared };
+      const progress = {
+        ...initialRunProgress(old),
+        images_before_checkpoint: images,
+        abandoned_waits_and_tools: spared,
+      };
       return decideNext(buildView({ desired: newer, world: staged(newer, world), request: everything, progress }));
     };
     expect(decided(withImages(old, 7, 6))).toMatchObject({ kind: 'wait', reason: expect.stringContaining('metadata') });
@@ -116,7 +120,9 @@ const staged = (newer: typeof desired, world: World): World =>
       withMachine(at, address, machine => ({
         ...machine,
         staged_digests: [digest],
-        images: Object.fromEntries([...(fe === null ? [] : [fe]), ...be].map(({ image }) => [image, 'there'])),
+        image_ids_by_reference: Object.fromEntries(
+          [...(fe === null ? [] : [fe]), ...be].map(({ image }) => [image, 'there']),
+        ),
       })),
     world,
   );

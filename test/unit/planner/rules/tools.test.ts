@@ -164,12 +164,12 @@ describe('the HAProxy instances for clients', () => {
     const silent = { ...half, node_answers: { ...half.node_answers, '10.0.0.1/starrocks-haproxy': knownValue(false) } };
     const reason = 'the proxy of clients answers';
     expect(nextStep(proxied(), silent)).toMatchObject({ kind: 'wait', reason, hosts_to_observe: ['10.0.0.1'] });
-    expect(nextStep(proxied(), silent, { given_up_work: [reason] }).kind).toBe('done');
+    expect(nextStep(proxied(), silent, { abandoned_waits_and_tools: [reason] }).kind).toBe('done');
     const lost = withMachine(silent, '10.0.0.1', machine => ({
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-haproxy'),
     }));
-    expect(nextStep(proxied(), lost, { given_up_work: ['10.0.0.1/starrocks-haproxy'] }).kind).toBe('done');
+    expect(nextStep(proxied(), lost, { abandoned_waits_and_tools: ['10.0.0.1/starrocks-haproxy'] }).kind).toBe('done');
   });
 
   it('are removed only after their replacements have started, and their data stays', () => {
@@ -184,7 +184,7 @@ describe('the HAProxy instances for clients', () => {
   it('are not removed while an instance that should take over their clients does not answer', () => {
     const now = cluster([{ proxy: '' }, {}, {}]);
     const world = becomes(now, proxied());
-    const done = { given_up_work: ['the proxy of clients answers'] };
+    const done = { abandoned_waits_and_tools: ['the proxy of clients answers'] };
     expect(nextStep(now, world, done)).toMatchObject({ kind: 'wave' });
     const silent = {
       ...world,
@@ -216,7 +216,7 @@ describe('the virtual IP of keepalived', () => {
     ['keepalived', front('', 'x')],
   ])('blocks replacing %s on its machine while no other machine could take the address over', (_, changed) => {
     const [desired, world] = [behind(changed, front()), holding(deployed(usual), '10.0.0.4')];
-    const waited = { given_up_work: ['the proxy of clients answers'] };
+    const waited = { abandoned_waits_and_tools: ['the proxy of clients answers'] };
     expect(nextStep(desired, world, waited)).toMatchObject({ title: 'replace the proxy of clients' });
     expect(nextStep(desired, cannotTakeIt(world), waited)).not.toMatchObject({ title: 'replace the proxy of clients' });
   });
@@ -225,7 +225,7 @@ describe('the virtual IP of keepalived', () => {
     const [desired, world] = [behind(front('x'), front()), cannotTakeIt(deployed(usual))];
     expect(nextStep(desired, world)).toMatchObject({ kind: 'wait', hosts_to_observe: ['10.0.0.5'] });
     // The only proxy that works must still learn of new FEs.
-    const waited = { given_up_work: ['the proxy of clients answers'] };
+    const waited = { abandoned_waits_and_tools: ['the proxy of clients answers'] };
     expect(nextStep(desired, world, waited)).toMatchObject({ title: 'refresh files without a restart' });
   });
 
@@ -257,8 +257,8 @@ describe('the virtual IP of keepalived', () => {
   it('delays a reboot until the other machine could take the address over', () => {
     const world = deployed(usual);
     const request: RunRequest = { hosts: new Set(['10.0.0.4', '10.0.0.5']), service: null, intent: 'reboot' };
-    const due = withMachine(world, '10.0.0.4', machine => ({ ...machine, reboot: 'due' }));
-    const back = withMachine(due, '10.0.0.5', machine => ({ ...machine, reboot: 'back' }));
+    const due = withMachine(world, '10.0.0.4', machine => ({ ...machine, reboot_phase: 'due' }));
+    const back = withMachine(due, '10.0.0.5', machine => ({ ...machine, reboot_phase: 'back' }));
     const progress: RunProgress = { ...initialRunProgress(world), hosts_prepared_for_reboot: ['10.0.0.4', '10.0.0.5'] };
     const decision = decideNext(buildView({ desired: usual, world: cannotTakeIt(back), request, progress }));
     expect(decision).toMatchObject({

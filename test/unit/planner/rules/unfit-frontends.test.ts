@@ -34,7 +34,7 @@ const codesOf = (desired: ClusterJson, world: World, request: RunRequest): strin
 const violationsOf = (world: World, request: RunRequest): string[] =>
   invariantViolations(
     three,
-    { world, downMachines: {} },
+    { world, downMachinesByAddress: {} },
     plannedSteps(three, running, request).filter(({ action }) => action === request.intent),
   );
 
@@ -136,7 +136,7 @@ describe('a running BE whose data folder may be an outdated copy', () => {
       'starrocks-be': {
         storage: 'whole',
         cluster_id: 'new',
-        member_of_cluster: 'new',
+        joined_cluster_id: 'new',
         possibly_older_folders: doubtful,
       },
     } as const;

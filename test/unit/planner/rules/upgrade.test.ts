@@ -58,7 +58,9 @@ const none: SettingsOverriddenForUpgrade = {
 
 const withSwitches = (world: World, switches: SettingsOverriddenForUpgrade): World => ({
   ...world,
-  upgrade_overrides: Object.fromEntries(Object.keys(world.upgrade_overrides).map(address => [address, switches])),
+  upgrade_overrides_by_fe: Object.fromEntries(
+    Object.keys(world.upgrade_overrides_by_fe).map(address => [address, switches]),
+  ),
 });
 
 /** A run that was killed has written them down. */
@@ -127,7 +129,7 @@ describe('an upgrade', () => {
     expect(written.slice(3).map(one => one.switches)).toEqual([null, null, null]);
     expect(switched(world).at(0)).toEqual(none);
     expect(switched(world).at(-1)).toEqual(usual);
-    expect(Object.values(simulateRun(newer, world, everything).worldAfter.upgrade_overrides)).toEqual([
+    expect(Object.values(simulateRun(newer, world, everything).worldAfter.upgrade_overrides_by_fe)).toEqual([
       usual,
       usual,
       usual,
@@ -246,20 +248,26 @@ describe('an upgrade', () => {
   });
 
   it('that was interrupted waits for a leader before it restores balancing, and keeps the saved settings', () => {
-    const killed = { ...withSaved(running, usual), cluster: unknownWithReason('an election'), upgrade_overrides: {} };
+    const killed = {
+      ...withSaved(running, usual),
+      cluster: unknownWithReason('an election'),
+      upgrade_overrides_by_fe: {},
+    };
     expect(rebalancing(killed)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });
-    expect(rebalancing({ ...killed, ...withSaved(running, usual), upgrade_overrides: {} })).toEqual({ kind: 'done' });
+    expect(rebalancing({ ...killed, ...withSaved(running, usual), upgrade_overrides_by_fe: {} })).toEqual({
+      kind: 'done',
+    });
   });
 
   it('that was interrupted keeps the saved settings of a running FE that does not report its balancing settings', () => {
     const world = withSaved(withSwitches(running, usual), usual);
-    const { '10.0.0.3': _silent, ...switches } = world.upgrade_overrides;
+    const { '10.0.0.3': _silent, ...switches } = world.upgrade_overrides_by_fe;
     const forgets = (at: World) => {
       const decision = rebalancing(at);
       return decision.kind === 'wave' ? decision.steps.map(step => step.host) : decision;
     };
-    expect(forgets({ ...world, upgrade_overrides: switches })).toEqual(['10.0.0.1', '10.0.0.2']);
-    expect(forgets({ ...stopped(world, '10.0.0.3', 'starrocks-fe'), upgrade_overrides: switches })).toEqual([
+    expect(forgets({ ...world, upgrade_overrides_by_fe: switches })).toEqual(['10.0.0.1', '10.0.0.2']);
+    expect(forgets({ ...stopped(world, '10.0.0.3', 'starrocks-fe'), upgrade_overrides_by_fe: switches })).toEqual([
       '10.0.0.1',
       '10.0.0.2',
       '10.0.0.3',
@@ -273,11 +281,13 @@ describe('an upgrade', () => {
     const progress = { started_nodes: {}, unhealthy_tablets_before: 0, images_before_checkpoint: images };
     const decide = (world: World) => decideNext(buildView({ desired: newer, world, request: everything, progress }));
     expect(decide(rolling)).toMatchObject({ kind: 'wave', steps: [{ service: 'starrocks-be' }] });
-    const { '10.0.0.1': _silent, ...switches } = rolling.upgrade_overrides;
+    const { '10.0.0.1': _silent, ...switches } = rolling.upgrade_overrides_by_fe;
     const reason = '10.0.0.1 report their tablet balancing settings';
-    expect(decide({ ...rolling, upgrade_overrides: switches })).toMatchObject({ kind: 'wait', reason });
+    expect(decide({ ...rolling, upgrade_overrides_by_fe: switches })).toMatchObject({ kind: 'wait', reason });
     // One that is down has forgotten them, and waits for nobody.
-    expect(decide({ ...stopped(rolling, '10.0.0.1', 'starrocks-fe'), upgrade_overrides: switches })).not.toMatchObject({
+    expect(
+      decide({ ...stopped(rolling, '10.0.0.1', 'starrocks-fe'), upgrade_overrides_by_fe: switches }),
+    ).not.toMatchObject({
       reason,
     });
   });
@@ -324,7 +334,7 @@ describe('an upgrade', () => {
   });
 
   it('does not mistake FEs that have just lost their majority, and still listen, for a changed FE port', () => {
-    const listeners = [{ port: 9030, owner: 'java (7)', service: 'starrocks-fe' }];
+    const listeners = [{ port: 9030, owner_process: 'java (7)', service: 'starrocks-fe' }];
     const silent = [1, 2, 3].map(at => [`10.0.0.${at}/starrocks-fe`, knownValue(false)] as const);
     const led = [1, 2, 3].reduce(
       (world, at) => withMachine(world, `10.0.0.${at}`, machine => ({ ...machine, listeners })),
@@ -435,7 +445,9 @@ describe('a BE setting that writes data which the older release series cannot re
 
 describe('a downgrade to an older series', () => {
   const written = (world: World, desired = three) =>
-    operations(meets(desired, world), desired).flatMap(one => (one.kind === 'writeSwitches' ? [one.reads_newer] : []));
+    operations(meets(desired, world), desired).flatMap(one =>
+      one.kind === 'writeSwitches' ? [one.reads_newer_journal] : [],
+    );
 
   it('makes the FEs ignore unknown journal entries until they have written a new checkpoint', () => {
     expect(written(deployed(newer))).toEqual([true, true, true, false, false, false]);

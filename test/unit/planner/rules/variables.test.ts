@@ -16,14 +16,22 @@ const declared = (variables: string) =>
 
 function headline(before: string, after: string): string {
   const [base, head] = [declared(before), declared(after)];
-  return reviewChange({ base: base.json, baseFiles: base.files, head: head.json, headFiles: head.files }).headline;
+  return reviewChange({ base: base.json, baseTextsByPath: base.files, head: head.json, headTextsByPath: head.files })
+    .headline;
 }
 
-function reasons(lines: string, found: Record<string, GlobalVariable>, old_variables: World['old_variables'] = {}) {
+function reasons(
+  lines: string,
+  found: Record<string, GlobalVariable>,
+  old_variables: World['old_values_by_variable'] = {},
+) {
   const { json } = declared(lines);
-  const world = updateClusterRows({ ...simulateClusterAtBaseCommit(json, json), old_variables }, () => ({
-    variables: found,
-  }));
+  const world = updateClusterRows(
+    { ...simulateClusterAtBaseCommit(json, json), old_values_by_variable: old_variables },
+    () => ({
+      variables: found,
+    }),
+  );
   expect(exploreStates(json, world, FULL_DEPLOY, { maxFaults: 1, maxStates: 10_000 }).counterexample).toBeNull();
   return plannedSteps(json, world, FULL_DEPLOY).map(({ reason }) => reason);
 }

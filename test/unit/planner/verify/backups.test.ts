@@ -3,7 +3,7 @@ import { describeBackupAge, lateBackupDeviations, type ObservedBackup } from '#d
 
 const now = new Date('2026-12-24T12:00:00Z');
 const backup = (hours: number, passedTestRestore = false): ObservedBackup => ({
-  begun: new Date(now.getTime() - hours * 3_600_000),
+  startedAt: new Date(now.getTime() - hours * 3_600_000),
   passedTestRestore,
 });
 const declared = { location: '', properties: {}, secrets: {}, every: '1d', prove: '1w', keep: 14 };

@@ -70,7 +70,7 @@ export const feRow = (address: string, changes: Partial<FrontendRow> = {}): Fron
   last_heartbeat: '2026-11-23 12:43:45',
   start_time: '2026-11-23 12:28:07',
   version: '3.3.18-b2be47ac9d',
-  raw: {},
+  raw_columns: {},
   ...changes,
 });
 
@@ -90,7 +90,7 @@ export const beRow = (address: string, changes: Partial<BackendRow> = {}): Backe
   version: '3.3.18-b2be47a',
   err_msg: '',
   location: '',
-  raw: {},
+  raw_columns: {},
   ...changes,
 });
 
@@ -109,6 +109,6 @@ export const world = (cluster: ClusterStatusRows, changes: Partial<World> = {}):
   cluster: knownValue(cluster),
   leaving_hosts: [],
   node_answers: {},
-  upgrade_overrides: {},
+  upgrade_overrides_by_fe: {},
   ...changes,
 });

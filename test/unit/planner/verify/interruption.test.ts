@@ -31,7 +31,7 @@ class Probes {
 
   #ask(kind: 'read' | 'write', fe: string, isAnswered: boolean): void {
     if (isAnswered) this.meter.answered(kind, fe, this.now);
-    else this.meter.failed(kind, fe, { begin: this.now - STEP, end: this.now });
+    else this.meter.failed(kind, fe, { beginMs: this.now - STEP, endMs: this.now });
   }
 
   get result(): ClientInterruption {
@@ -135,7 +135,7 @@ it('the downtime meter ignores a probe that timed out because the runner itself 
   const begin = probes.now;
   probes.now += 5000;
   // Its time limit is over, though the answer has been there for long.
-  probes.meter.failed('read', A, { begin, end: probes.now });
+  probes.meter.failed('read', A, { beginMs: begin, endMs: probes.now });
   expect(probes.pass(1000).result).toMatchObject({ failed: {}, reads: none, writes: none });
 });
 

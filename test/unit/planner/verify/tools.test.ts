@@ -43,7 +43,7 @@ describe('verifying the monitoring stack', () => {
       'port 3000 is in use by nginx (812)',
       withMachine(well, '10.0.0.3', machine => ({
         ...machine,
-        listeners: [{ port: 3000, owner: 'nginx (812)', service: null }],
+        listeners: [{ port: 3000, owner_process: 'nginx (812)', service: null }],
       })),
     ],
   ] as const)('reports an error for Grafana: %s', (what, world) => {

@@ -118,7 +118,7 @@ test("a BE's location label is reported as wrong only if cluster.yaml declares o
   const wanted = desired([host(one, { location: 'rack:r1' }), host(two), host(three, { location: 'rack:r3' })]);
   const backends = [beRow(one), beRow(two, { location: 'rack:r9' }), beRow(three, { location: 'rack:r3' })];
   expect(look({ backends }, wanted)).toEqual([['wrong-location', `${one}/starrocks-be`, 'no location']]);
-  const after = { ...world(rows({ backends })), old_locations: { [two]: 'rack:r9' } };
+  const after = { ...world(rows({ backends })), old_locations_by_host: { [two]: 'rack:r9' } };
   expect(brief(verifyCluster(wanted, null, after, nobody))).toContainEqual([
     'wrong-location',
     `${two}/starrocks-be`,
@@ -161,7 +161,7 @@ const machine = (fe: string | null, be: string | null, clock_skew_ms = 0) =>
       metadata: 'whole',
       cluster_id: fe,
       state: {
-        member_of_cluster: fe,
+        joined_cluster_id: fe,
         joining: false,
         founding: false,
         metadata_refused: false,
@@ -169,7 +169,7 @@ const machine = (fe: string | null, be: string | null, clock_skew_ms = 0) =>
         settings_before_upgrade: null,
       },
     },
-    be: { 'starrocks-be': { storage: 'whole', cluster_id: be, member_of_cluster: be } },
+    be: { 'starrocks-be': { storage: 'whole', cluster_id: be, joined_cluster_id: be } },
     containers: [],
   } as unknown as ObservedMachine);
 
@@ -206,7 +206,7 @@ test('balancing settings that an interrupted upgrade never restored are reported
     fe: {
       metadata: 'whole',
       cluster_id: null,
-      state: { member_of_cluster: null, settings_before_upgrade: { tablet_sched_disable_balance: 'false' } },
+      state: { joined_cluster_id: null, settings_before_upgrade: { tablet_sched_disable_balance: 'false' } },
     },
     be: {},
     containers: [],
@@ -346,7 +346,7 @@ const withContainer = (
   state: 'exited' | 'running' | 'restarting',
 ): Record<string, ReturnType<typeof knownValue<ObservedMachine>>> => {
   const container = { service: 'starrocks-be', digest: 'd', image: 'starrocks:3.3.18', image_id: '', health: 'none' };
-  const rest = { started_at: '', restarts: 0, mounts: {} };
+  const rest = { started_at: '', restarts: 0, mount_sources_by_target: {} };
   return {
     [three]: knownValue({
       ...emptyMachine(),
@@ -385,7 +385,9 @@ test.each([
   (reboot, lock, found, hint) => {
     const dead = rows({ backends: [beRow(one), beRow(two), beRow(three, { alive: false })] });
     const [machine] = Object.values(withContainer('exited'));
-    const rebooted = { [three]: knownValue({ ...(machine?.known && machine.value), reboot, lock } as ObservedMachine) };
+    const rebooted = {
+      [three]: knownValue({ ...(machine?.known && machine.value), reboot_phase: reboot, lock } as ObservedMachine),
+    };
     expect(verifyCluster(desired(), null, world(dead, { hosts: rebooted }), nobody)).toMatchObject([
       { kind: 'dead', found: expect.stringMatching(found), hint: expect.stringMatching(hint) },
     ]);

@@ -47,7 +47,7 @@ describe('the health check of a cluster', () => {
   });
 
   it('reports unreadable metrics once, however many checks need them', () => {
-    const seen = world(rows(), { vitals: { [key]: { metrics: unknownWithReason('no answer within 10 s') } } });
+    const seen = world(rows(), { vitals_by_node: { [key]: { metrics: unknownWithReason('no answer within 10 s') } } });
     expect(found(seen)).toEqual([['health-unread', 'warning', key]]);
   });
 

@@ -19,11 +19,15 @@ export class Compiled {
       );
       return [address, new Map(texts)] as const;
     });
-    this.desired = { cluster: json, files: new Map(ofHosts), digests: parseDigestsFile(files.get(DIGESTS_FILE) ?? '') };
+    this.desired = {
+      cluster: json,
+      filesByHost: new Map(ofHosts),
+      digests: parseDigestsFile(files.get(DIGESTS_FILE) ?? ''),
+    };
   }
 
   text(address: string, path: string): string {
-    return this.desired.files.get(address)?.get(path)?.toString() ?? '';
+    return this.desired.filesByHost.get(address)?.get(path)?.toString() ?? '';
   }
 
   /** The world in which this deploy finds the machines as another one has left them. */

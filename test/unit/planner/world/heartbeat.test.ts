@@ -79,7 +79,7 @@ describe('a node that misses heartbeats, but is still shown alive and answers pr
     const cutOff = met(desired, late('10.0.0.3/starrocks-fe', '10.0.0.3/starrocks-be'));
     const restart = (service: 'starrocks-fe' | 'starrocks-be') =>
       [world, cutOff].flatMap(at =>
-        invariantViolations(desired, { world: at, downMachines: {} }, [
+        invariantViolations(desired, { world: at, downMachinesByAddress: {} }, [
           {
             action: 'restart',
             host: '10.0.0.2',

@@ -7,7 +7,7 @@ const FE = '192.168.1.10/starrocks-fe';
 /** What the nodes can take over when cluster.yaml goes from one text to the other, by node key. */
 function live(before: string, after: string, versions: readonly [string, string] = ['4.1.8', '4.1.8']) {
   const [from, to] = [new Compiled(before, { version: versions[0] }), new Compiled(after, { version: versions[1] })];
-  const changes = diffSettingsAgainstMachines(to.desired, to.runningAs(from)).live_setting_changes ?? {};
+  const changes = diffSettingsAgainstMachines(to.desired, to.runningAs(from)).live_changes_by_node ?? {};
   return Object.fromEntries(Object.entries(changes).map(([key, { settings }]) => [key, settings]));
 }
 const fe = (conf: string) => `defaults: { fe_conf: { ${conf} } }\n`;
@@ -71,6 +71,6 @@ describe('a node needs a restart', () => {
         hosts: ['{ address: 192.168.1.10, fe_conf: { qe_slow_log_ms: 3000 } }', '192.168.1.11', '192.168.1.12'],
       }),
     ];
-    expect(diffSettingsAgainstMachines(to.desired, to.runningAs(from)).live_setting_changes).toEqual({});
+    expect(diffSettingsAgainstMachines(to.desired, to.runningAs(from)).live_changes_by_node).toEqual({});
   });
 });

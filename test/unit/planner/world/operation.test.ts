@@ -28,7 +28,7 @@ describe("the planner's simulation of a cluster", () => {
   });
 });
 
-describe('an operation', () => {
+describe('each operation that is planned', () => {
   const three = cluster([{}, {}, {}]);
   const next = cluster([{}, {}, {}], { version: '3.4.10' });
   const reboot: RunRequest = { ...FULL_DEPLOY, intent: 'reboot' };
@@ -38,7 +38,7 @@ describe('an operation', () => {
     ['when a machine leaves', three, becomes(three, cluster([{}, {}, {}, {}])), FULL_DEPLOY],
     ['in a reboot', three, deployed(three), reboot],
   ])('%s may be repeated after a broken connection: the second time changes nothing', (_, desired, world, request) => {
-    const key = (at: World) => stateKey(desired, { world: at, downMachines: {} });
+    const key = (at: World) => stateKey(desired, { world: at, downMachinesByAddress: {} });
     const changed = makePlan(desired, world, request).waves.flatMap(({ worldBefore, steps }) => {
       let at = worldBefore;
       return steps
@@ -58,7 +58,7 @@ describe("an interrupted statement, in the planner's simulation,", () => {
   it('may have switched tablet balancing off on some FEs only', () => {
     const three = cluster([{}, {}, {}]);
     const world = deployed(three);
-    const [before] = Object.values(world.upgrade_overrides);
+    const [before] = Object.values(world.upgrade_overrides_by_fe);
     if (before === undefined) throw new Error('no FE has switches');
     const switches = { ...before, tablet_sched_disable_balance: 'true' };
     const { statesIfCutOff } = operationOutcomes(
@@ -67,7 +67,7 @@ describe("an interrupted statement, in the planner's simulation,", () => {
       world,
     );
     const off = statesIfCutOff.map(one =>
-      Object.values(one.upgrade_overrides).filter(it => it.tablet_sched_disable_balance === 'true'),
+      Object.values(one.upgrade_overrides_by_fe).filter(it => it.tablet_sched_disable_balance === 'true'),
     );
     expect(off.map(all => all.length)).toEqual([0, 1, 2]);
   });

@@ -43,7 +43,7 @@ describe('a BE that is registered by a host name that resolves to its machine', 
   it('is not started without data, because its start script would register it a second time', () => {
     const answer = world.hosts['10.0.0.2'];
     if (answer?.known !== true) throw new Error('the machine answers');
-    const be = { 'starrocks-be': { storage: 'empty' as const, cluster_id: null, member_of_cluster: null } };
+    const be = { 'starrocks-be': { storage: 'empty' as const, cluster_id: null, joined_cluster_id: null } };
     const containers = answer.value.containers.filter(({ service }) => service !== 'starrocks-be');
     const empty = { ...world, hosts: { ...world.hosts, '10.0.0.2': knownValue({ ...answer.value, be, containers }) } };
     const { waves, problems } = makePlan(desired, empty, everything);

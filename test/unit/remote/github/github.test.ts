@@ -91,7 +91,7 @@ describe("the GitHub issue that reports a cluster's drift", () => {
     expect(server.comments.map(comment => comment.body)).toEqual(['All is well.']);
   });
 
-  it('passes its previous body to the function that writes the new one', async () => {
+  it("is rewritten by a callback that receives the issue's previous body", async () => {
     await sync('one');
     let before: string | null = null;
     const noted = (said: string | null) => {

@@ -41,7 +41,7 @@ test.each([
   ['default_replication_num', undefined, '2', fe, false],
   ['default_replication_num', undefined, '2', { ...fe, backendCount: 2 }, true],
 ])(
-  "decides whether a hand-made node's setting is equivalent to the declared one: %s is %s instead of %s",
+  "a hand-made node's setting %s = %s matches the declared value %s only if both have the same effect",
   (key, found, wanted, place, same) => {
     expect(isEquivalentSetting(key, found, wanted, place)).toBe(same);
   },

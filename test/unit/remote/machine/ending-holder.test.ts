@@ -36,7 +36,7 @@ async function ownersWith(search: string): Promise<string[]> {
     await machine.exec(readMachineStateCommand(host)),
     Date.now(),
   );
-  return listeners.filter(one => one.port === port).map(({ owner }) => owner);
+  return listeners.filter(one => one.port === port).map(({ owner_process }) => owner_process);
 }
 
 it("a port is reported free if its process exits before the search for the port's owner", async () => {

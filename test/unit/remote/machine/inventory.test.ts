@@ -79,7 +79,8 @@ function look(): MachineInventory | null {
   );
 }
 
-const own = (seen: MachineInventory | null) => seen?.nodes.filter(({ home }) => home.startsWith(folder));
+const own = (seen: MachineInventory | null) =>
+  seen?.nodes.filter(({ starRocksHome }) => starRocksHome.startsWith(folder));
 
 test.each(['fe', 'be'] as const)(
   'the inventory reads the mounted conf file of a deployed %s, which has the live changes',
@@ -87,7 +88,7 @@ test.each(['fe', 'be'] as const)(
     docker(start(kind, 'at_the_start = 1\n'));
     mkdirSync(join(folder, 'run/conf', kind), { recursive: true });
     writeFileSync(join(folder, 'run/conf', kind, `${kind}.conf`), 'changed_live = 1\n');
-    expect(own(look())?.map(({ conf }) => conf)).toEqual(['changed_live = 1\n']);
+    expect(own(look())?.map(({ confText }) => confText)).toEqual(['changed_live = 1\n']);
   },
 );
 
@@ -97,34 +98,40 @@ test('the inventory finds an FE in a container of any name, with its conf, mount
   expect(own(seen)).toEqual([
     {
       kind: 'fe',
-      home: join(folder, 'fe'),
+      starRocksHome: join(folder, 'fe'),
       container: {
         name: 'sr',
         image: 'registry.example.com/starrocks/fe-ubuntu:3.5.7',
         network: 'host',
-        mounts: { '/data/fe': '/data/fe' },
+        mount_sources_by_target: { '/data/fe': '/data/fe' },
         // The image has another LANG.
         env: { TZ: 'Asia/Tokyo', LANG: 'C' },
         extra_hosts: [['hive-1', '10.0.0.7']],
       },
       systemdUnit: expect.any(String),
-      conf: 'meta_dir = ${STARROCKS_HOME}/meta\nqe_slow_log_ms = 777\n',
+      confText: 'meta_dir = ${STARROCKS_HOME}/meta\nqe_slow_log_ms = 777\n',
       env: expect.objectContaining({ TZ: 'Asia/Tokyo' }),
       limits: { nofile: expect.stringMatching(/^\d+$/), nproc: expect.any(String) },
       user: `${process.getuid?.()}:${process.getgid?.()}`,
       cpuset: '',
       memory_nodes: '',
-      metadataFolder: { path: join(folder, 'fe', 'meta'), free: expect.any(Number), total: expect.any(Number) },
+      metadataFolder: {
+        path: join(folder, 'fe', 'meta'),
+        free_bytes: expect.any(Number),
+        total_bytes: expect.any(Number),
+      },
     },
   ]);
-  expect(seen?.facts['cpus']).toMatch(/^\d+$/);
+  expect(seen?.probeFactsByName['cpus']).toMatch(/^\d+$/);
 });
 
 test('the inventory finds a BE without a container by its executable', () => {
   // A process with the name of a BE would look like a stranger to other tests on this machine.
   const pid = start('be', 'mem_limit = 50%\n');
   program('grep', `case "$*" in *starrocks_b*) echo /proc/${pid}/cmdline ;; *) exec ${real('grep')} "$@" ;; esac`);
-  expect(own(look())).toMatchObject([{ kind: 'be', container: null, conf: 'mem_limit = 50%\n', metadataFolder: null }]);
+  expect(own(look())).toMatchObject([
+    { kind: 'be', container: null, confText: 'mem_limit = 50%\n', metadataFolder: null },
+  ]);
 });
 
 test('a BE process inside a container is not listed as running without one, whatever the cgroup parent', () => {

@@ -149,7 +149,7 @@ export class Machine {
     });
     child.stdin.end();
     const [code] = await once(child, 'close');
-    return { code, stdout, stderr };
+    return { exitCode: code, stdout, stderr };
   }
 
   #spawn(command: string) {

@@ -54,12 +54,12 @@ class Moving {
   async session(): Promise<MachineSession> {
     const session = await openMachineSession(this.m.connection(), this.m.host, {
       cluster,
-      files: this.m.files,
+      filesByPath: this.m.files,
       lockOwner: { run: '', actor: '', commit: '' },
       repository: '',
       secrets: [],
       counters: newSshCounters(),
-      cachedFacts: { docker: knownValue({ engine: '28', compose: '2' }), images: {} },
+      cachedFacts: { docker: knownValue({ engine_version: '28', compose_version: '2' }), image_ids_by_reference: {} },
     });
     this.sessions.push(session);
     expect(await session.lock()).toMatchObject({ locked: true });
@@ -67,10 +67,10 @@ class Moving {
   }
 
   get folders() {
-    return [{ from: this.from, to: this.to }];
+    return [{ oldFolder: this.from, newFolder: this.to }];
   }
   get copy(): SessionOperation {
-    return { kind: 'copyData', host, service, folders: this.folders, tablets: 7, bytes: null };
+    return { kind: 'copyData', host, service, folders: this.folders, tablet_count: 7, bytes: null };
   }
   get move(): SessionOperation {
     return { kind: 'moveData', host, service, expected_digest: old, folders: this.folders };
@@ -116,11 +116,17 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     expect(one.m.changes).toEqual([]);
     expect(files(one.to)).toEqual(['.starrocks-ha-copy', 'data/7/10042/0.dat', 'meta/CURRENT']);
     expect((await session.observe()).data_copies).toEqual([
-      { path: one.to, old_folder: one.from, old_folder_renamed_to: `${one.from}.moved`, state: 'near', tablets: 7 },
+      {
+        path: one.to,
+        old_folder: one.from,
+        old_folder_renamed_to: `${one.from}.moved`,
+        state: 'near',
+        tablet_count: 7,
+      },
     ]);
   });
 
-  it('is identical in the new folder, with hidden files, modes, times and links, and without deleted files', async () => {
+  it('arrives as an exact copy, with hidden files, modes, times and links, and without files deleted meanwhile', async () => {
     const one = moving(shell);
     const session = await one.session();
     one.write('data/7/10043/gone.dat', 'x');
@@ -145,7 +151,7 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     expect(readFileSync(join(one.from, 'data/7/10042/0.dat'), 'utf8')).toBe('ROWS');
   });
 
-  it('is used by the restarted BE, and the old folder is then renamed and kept', async () => {
+  it('is used from the new folder after the BE restarts, and the old folder is then renamed and kept', async () => {
     const one = moving(shell);
     const session = await one.session();
     for (const operation of [stage, one.copy, one.move, activate]) await session.run(operation);
@@ -188,7 +194,7 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     expect(one.m.changes.filter(call => call.startsWith('compose'))).toEqual([]);
   });
 
-  it('is not mounted when the BE has run since it was copied', async () => {
+  it('is not mounted from the new folder if the BE has run again since the final copy', async () => {
     const one = moving(shell);
     const session = await one.session();
     for (const operation of [stage, one.copy, one.move]) await session.run(operation);
@@ -198,7 +204,7 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     expect(one.m.changes.filter(call => call.startsWith('compose'))).toEqual([]);
   });
 
-  it('is not mounted when the container is gone and the copy is incomplete', async () => {
+  it('is not mounted from the new folder if the container is gone and the copy is incomplete', async () => {
     const one = moving(shell);
     const session = await one.session();
     for (const operation of [stage, one.copy]) await session.run(operation);
@@ -337,7 +343,7 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
     });
   });
 
-  it('is copied in a single step if it is the metadata of an FE', async () => {
+  it("the same move operation also copies all of an FE's metadata, in a single step", async () => {
     const one = moving(shell);
     const meta = join(one.m.root, 'disk1/meta');
     const to = join(one.m.deploy, 'data/fe/meta');
@@ -356,7 +362,7 @@ describeOnMachines(shells, 'BE data that moves to another disk, on a machine wit
       host,
       service: 'starrocks-fe',
       expected_digest: old,
-      folders: [{ from: meta, to }],
+      folders: [{ oldFolder: meta, newFolder: to }],
     });
     expect(files(to)).toEqual([...files(meta), '.starrocks-ha-copy'].sort());
   });
@@ -394,7 +400,7 @@ describeOnMachines(shells, 'BE data that somebody has moved by hand, on a machin
   it.each<[string, (one: Moving) => void]>([
     ['a part of it is still in the old folder', one => one.write('data/8/10043/0.dat', 'rows')],
     ['the new folder lacks the cluster id', one => rmSync(join(one.to, 'cluster_id'))],
-  ])('is refused if %s', async (_, damage) => {
+  ])("blocks the BE's start with E_DATA_MOVED if %s", async (_, damage) => {
     expect((await problemOf(activated(damage))).code).toBe('E_DATA_MOVED');
   });
 });

@@ -100,7 +100,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const m = machine(shell);
     const world = await look(m);
     expect(world).toMatchObject({
-      docker: { known: true, value: { engine: '28.5.2', compose: '2.40.0' } },
+      docker: { known: true, value: { engine_version: '28.5.2', compose_version: '2.40.0' } },
       last_deploy: null,
       file_hashes: {},
       staged_digests: [],
@@ -109,13 +109,13 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       fe: {
         metadata: 'empty',
         cluster_id: null,
-        state: { member_of_cluster: null, joining: false, founding: false, metadata_refused: false, peers: [] },
+        state: { joined_cluster_id: null, joining: false, founding: false, metadata_refused: false, peers: [] },
       },
-      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, member_of_cluster: null } },
-      images: { 'starrocks/fe-ubuntu:3.3.18': null, 'starrocks/be-ubuntu:3.3.18': null },
+      be: { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: null } },
+      image_ids_by_reference: { 'starrocks/fe-ubuntu:3.3.18': null, 'starrocks/be-ubuntu:3.3.18': null },
       lock: null,
     });
-    expect(world.memory).toBeGreaterThan(2 ** 28);
+    expect(world.memory_bytes).toBeGreaterThan(2 ** 28);
     expect(world.disks.map(disk => disk.path)).toEqual([
       m.deploy,
       `${m.deploy}/data/fe/meta`,
@@ -123,7 +123,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       `${m.deploy}/data/be/second`,
     ]);
     for (const disk of world.disks) {
-      expect(disk.total).toBeGreaterThan(disk.free);
+      expect(disk.total_bytes).toBeGreaterThan(disk.free_bytes);
       expect(disk.access).toBe('writable');
     }
     expect(Math.abs(world.clock_skew_ms)).toBeLessThan(60_000);
@@ -138,7 +138,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     expect(fe).toMatchObject({
       metadata: 'partial',
       cluster_id: '12345',
-      state: { member_of_cluster: '12345', peers: ['10.0.0.9'] },
+      state: { joined_cluster_id: '12345', peers: ['10.0.0.9'] },
     });
   });
 
@@ -185,7 +185,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const found = inspected(4711, ours).map(one => ({ Name: '/starrocks-fe', ...one, Mounts }));
     m.set('inspect', JSON.stringify(found, null, 4));
     const [former] = (await look(m)).disks_of_old_folders ?? [];
-    expect([former?.path, Number(former?.total) > 0]).toEqual([m.root, true]);
+    expect([former?.path, Number(former?.total_bytes) > 0]).toEqual([m.root, true]);
   });
 
   it('reads the deployed files, the deploy marker, staged uploads, node state and data folders', async () => {
@@ -219,11 +219,11 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       metadata: 'whole',
       image_journal_id: 112,
       cluster_id: '12345',
-      name: '10.0.0.2_9010_1764',
+      node_name: '10.0.0.2_9010_1764',
       role: 'FOLLOWER',
       possibly_older_folders: [expect.objectContaining({ evidence: 'write' })],
       state: {
-        member_of_cluster: '12345',
+        joined_cluster_id: '12345',
         joining: true,
         founding: false,
         metadata_refused: true,
@@ -234,9 +234,9 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       },
     });
     expect(world.be).toEqual({
-      'starrocks-be': { storage: 'partial', cluster_id: '12345', member_of_cluster: '12345' },
+      'starrocks-be': { storage: 'partial', cluster_id: '12345', joined_cluster_id: '12345' },
     });
-    expect(world.images['starrocks/fe-ubuntu:3.3.18']).toBe('sha256:starrocks/fe-ubuntu:3.3.18');
+    expect(world.image_ids_by_reference['starrocks/fe-ubuntu:3.3.18']).toBe('sha256:starrocks/fe-ubuntu:3.3.18');
   });
 
   it('flags data as possibly outdated if state/ has a newer timestamp or no record of it', async () => {
@@ -270,7 +270,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     write(m, 'data/fe/meta/image/VERSION', 'clusterId=7\n');
     write(m, 'data/fe/meta/bdb/1.jdb', 'x');
     write(m, 'state/fe/peers', 'fd00::3\n');
-    expect((await look(m)).fe).toMatchObject({ name: 'fd00::2_9010_1764', state: { peers: ['fd00::3'] } });
+    expect((await look(m)).fe).toMatchObject({ node_name: 'fd00::2_9010_1764', state: { peers: ['fd00::3'] } });
   });
 
   it('finds both metadata checkpoints (FE and StarMgr) of a cluster on object storage', async () => {
@@ -306,7 +306,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     m.variables['LIBMOUNT_FSTAB'] = join(m.root, 'fstab');
     writeFileSync(join(m.root, 'fstab'), `/dev/sdb ${m.deploy}/data ext4\n`);
     const { disks, unmounted_folders } = await look(m);
-    const mounts = disks.map(({ mount = '' }) => mount);
+    const mounts = disks.map(({ mount_point = '' }) => mount_point);
     expect(mounts.filter(mount => !`${m.deploy}/`.startsWith(mount === '/' ? '/' : `${mount}/`))).toEqual([]);
     expect(unmounted_folders).toContain(`${m.deploy}/data/fe/meta`);
     expect(unmounted_folders).not.toContain(`${m.deploy}/data/be/storage`);
@@ -329,7 +329,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       cluster_id: '7',
       role: 'FOLLOWER',
       state: {
-        member_of_cluster: '7',
+        joined_cluster_id: '7',
         joining: false,
         founding: false,
         metadata_refused: false,
@@ -344,7 +344,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const [fe, be] = ['starrocks/fe-ubuntu:3.3.18', 'starrocks/be-ubuntu:3.3.18'] as const;
     m.set('pulled', '');
     m.set('not-pulled', `${fe}\n`);
-    expect((await look(m)).images).toEqual({ [fe]: null, [be]: `sha256:${be}` });
+    expect((await look(m)).image_ids_by_reference).toEqual({ [fe]: null, [be]: `sha256:${be}` });
   });
 
   it('reports the disk size of the other folders if df fails for one of them', async () => {
@@ -352,7 +352,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     m.fakeCommand('df', 'case "$*" in *second*) exit 1 ;; esac; exec /usr/bin/df "$@"');
     mkdirSync(join(m.deploy, 'data/be/second'), { recursive: true });
     const { disks } = await look(m);
-    expect(disks.map(({ path, total }) => [path.replace(m.deploy, ''), total > 0])).toEqual([
+    expect(disks.map(({ path, total_bytes }) => [path.replace(m.deploy, ''), total_bytes > 0])).toEqual([
       ['', true],
       ['/data/fe/meta', true],
       ['/data/be/storage', true],
@@ -368,7 +368,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     if (fe === null) throw new Error('no FE');
     const folders = fe.folders.map(folder => (folder.use === 'meta' ? { ...folder, host: '/proc/meta' } : folder));
     const { disks } = await look(m, { ...m.host, fe: { ...fe, folders } });
-    expect(disks.filter(({ total }) => total === 0).map(({ path }) => path)).toEqual(['/proc/meta']);
+    expect(disks.filter(({ total_bytes }) => total_bytes === 0).map(({ path }) => path)).toEqual(['/proc/meta']);
   });
 
   it("lists a hand-made container separately, and as one of the cluster's once it is adopted", async () => {
@@ -394,10 +394,10 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
         started_at: '2026-01-01T00:00:00Z',
         network: 'host',
         restart_policy: 'always',
-        mounts: { '/opt/starrocks/fe/meta': '/data/fe' },
+        mount_sources_by_target: { '/opt/starrocks/fe/meta': '/data/fe' },
         env: { HTTP_PORT: '8030', A: 'b=c', B: '1', C: '2' },
-        env_of_image: ['B'],
-        conf: 'http_port = 8030\n',
+        image_env_names: ['B'],
+        conf_text: 'http_port = 8030\n',
         conf_differences: [],
         data_folders: ['/data/fe'],
       },
@@ -434,8 +434,8 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       HostConfig: config,
     };
     m.set('inspect', JSON.stringify([made]));
-    const [{ cpus, cpuset, limits } = {}] = (await look(m)).hand_made_containers;
-    expect({ cpus, cpuset, limits }).toEqual(expected);
+    const [{ cpu_limit, cpuset, ulimits_by_name } = {}] = (await look(m)).hand_made_containers;
+    expect({ cpus: cpu_limit, cpuset, limits: ulimits_by_name }).toEqual(expected);
   });
 
   it("searches the FE's metadata folder also on a machine that declares no FE", () => {
@@ -495,7 +495,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
         health: 'healthy',
         started_at: '2026-01-01T00:00:00Z',
         restarts: 2,
-        mounts: { '/opt/starrocks/fe/meta': '/data/fe' },
+        mount_sources_by_target: { '/opt/starrocks/fe/meta': '/data/fe' },
       },
     ]);
     expect(world.foreign_starrocks).toEqual([
@@ -589,7 +589,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const changed = facts.replace('docker 13\n28.5.2\n2.40.0\n', `docker-error ${reason.length}\n${reason}\n`);
     expect(changed).not.toBe(facts);
     const without = `seen ${Buffer.from(changed).toString('base64')}\n`;
-    const world = parseObservedMachine(m.host, cluster, { stdout: without, stderr: '', code: 0 }, 0);
+    const world = parseObservedMachine(m.host, cluster, { stdout: without, stderr: '', exitCode: 0 }, 0);
     expect(world.docker).toEqual({ known: false, reason: 'docker is not installed' });
   });
 
@@ -646,7 +646,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const m = machine(shell);
     const port = await listener('127.0.0.77');
     expect(on(port, await look(m, wanting(m, port)))).toEqual([
-      { port, owner: expect.stringContaining(`(${process.pid})`), service: null },
+      { port, owner_process: expect.stringContaining(`(${process.pid})`), service: null },
     ]);
   });
 
@@ -709,7 +709,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const noise = 'Welcome!\nseen b2sK\nseen ZW5kIDAKCg==\nno newline at the end';
     const answer = await m.exec(`printf '%s' '${noise}'; ${readMachineStateCommand(m.host)}`);
     const world = parseObservedMachine(m.host, cluster, answer, 0);
-    expect(world.memory).toBeGreaterThan(2 ** 28);
+    expect(world.memory_bytes).toBeGreaterThan(2 ** 28);
     expect(world.docker.known).toBe(true);
   });
 
@@ -725,7 +725,7 @@ describe("the script that reads a machine's state", () => {
   const m = new Machine('dash');
   machines.push(m);
   const said = (stdout: string, stderr = '', code: number | null = 0) =>
-    problem(() => parseObservedMachine(m.host, cluster, { stdout, stderr, code }, 0));
+    problem(() => parseObservedMachine(m.host, cluster, { stdout, stderr, exitCode: code }, 0));
 
   it('fails with E_OBSERVE if its output is truncated', async () => {
     const whole = new Machine('dash');

@@ -41,7 +41,7 @@ describe.skipIf(!installed && process.env['LAB'] !== 'required')(
   },
 );
 
-it.each(onHosts)('%s holds no here-document', file => {
+it.each(onHosts)('the host script %s uses no here-document, which older bash reads as empty on a full disk', file => {
   // bash before 5.1 writes each of them to a file: on a full disk it would read nothing, and go on.
   expect(readFileSync(file, 'utf8')).not.toContain('<<');
 });

@@ -79,7 +79,7 @@ const connectionTo = (place: Place): SshConnection => ({
       child.stdout.on('data', chunk => {
         stdout += chunk;
       });
-      child.on('close', code => resolve({ code, stdout, stderr: '' }));
+      child.on('close', code => resolve({ exitCode: code, stdout, stderr: '' }));
     }),
   open: async command => {
     const child = shellOf(place, command);
@@ -105,7 +105,7 @@ const shellOf = (place: Place, command: string) =>
   spawn('sh', ['-c', command], { env: { ...process.env, STORE: join(folder, place) } });
 
 const send = (sender = new ImageSender(), place: Place = 'there') =>
-  sender.send(IMAGE, { connection: connectionTo(place), sudo: false, limitSeconds: 20 }).then(
+  sender.send(IMAGE, { connection: connectionTo(place), useSudo: false, limitSeconds: 20 }).then(
     () => null,
     error => error.problem.message,
   );

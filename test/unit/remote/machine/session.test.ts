@@ -36,12 +36,15 @@ import { hostileTexts } from '../../planner/review/hostile.ts';
 import { problemOf } from '../../problem-of.ts';
 import { BE_DIGEST, cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from './machine.ts';
 
-const seenBefore: CachedMachineFacts = { docker: knownValue({ engine: '28.5.2', compose: '2.40.0' }), images: {} };
+const seenBefore: CachedMachineFacts = {
+  docker: knownValue({ engine_version: '28.5.2', compose_version: '2.40.0' }),
+  image_ids_by_reference: {},
+};
 
 /** What a run that no test asks about brings along. */
 const nobodys = (files: Machine['files']) => ({
   cluster,
-  files,
+  filesByPath: files,
   lockOwner: { run: '', actor: '', commit: '' },
   repository: '',
   secrets: [],
@@ -83,7 +86,7 @@ async function session(
 ): Promise<MachineSession> {
   const opened = await openMachineSession(on.connection(), host, {
     cluster,
-    files: on.files,
+    filesByPath: on.files,
     lockOwner: { run: more.run ?? 'run 1', actor: 'me', commit: 'abc' },
     repository: 'us/here',
     secrets: ['hunter22'],
@@ -176,7 +179,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const asked = () => m.calls.filter(call => /^version|^compose.version/.test(call)).length;
       expect((await (await session(m)).observe()).docker).toEqual(seenBefore.docker);
       expect(asked()).toBe(0);
-      const unseen = await session(m, { before: { docker: unknownWithReason('its daemon does not run'), images: {} } });
+      const unseen = await session(m, {
+        before: { docker: unknownWithReason('its daemon does not run'), image_ids_by_reference: {} },
+      });
       expect((await unseen.observe()).docker).toEqual(seenBefore.docker);
       expect(asked()).toBe(2);
     });
@@ -185,15 +190,17 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const m = machine(shell);
       m.set('pulled', '');
       const [fe, be] = ['starrocks/fe-ubuntu:3.3.18', 'starrocks/be-ubuntu:3.3.18'] as const;
-      const s = await session(m, { before: { ...seenBefore, images: { [fe]: 'sha256:seen', [be]: null } } });
-      expect((await s.observe()).images).toEqual({ [fe]: 'sha256:seen', [be]: `sha256:${be}` });
+      const s = await session(m, {
+        before: { ...seenBefore, image_ids_by_reference: { [fe]: 'sha256:seen', [be]: null } },
+      });
+      expect((await s.observe()).image_ids_by_reference).toEqual({ [fe]: 'sha256:seen', [be]: `sha256:${be}` });
       expect(m.calls.filter(call => call.startsWith('image'))).toEqual([`image|inspect|--format|{{.Id}}|${be}|`]);
     });
 
     it.each([
       ['clears those of earlier deploys away when there are many, but not young ones', 6, 3],
       ['leaves a few where they are', 5, 5],
-    ])('given earlier staged uploads, %s', async (_, there, stay) => {
+    ])('checks for old staging folders, and %s', async (_, there, stay) => {
       const m = machine(shell);
       const names = Array.from({ length: there }, (_one, at) => sha256(`upload ${at}`));
       for (const name of names) mkdirSync(join(m.deploy, '.staged', name), { recursive: true });
@@ -577,24 +584,36 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     const switches = Object.fromEntries(
       UPGRADE_SETTING_NAMES.map((key, at) => [key, at < 2 ? '500' : 'false']),
     ) as SettingsOverriddenForUpgrade;
-    await s.run({ kind: 'writeSwitches', host: at, switches, unhealthy: 3, reads_newer: true });
+    await s.run({ kind: 'writeSwitches', host: at, switches, unhealthy_tablets_before: 3, reads_newer_journal: true });
     expect(m.read('state/fe/switches')).toBe(
       'tablet_sched_max_scheduling_tablets 500\ntablet_sched_max_balancing_tablets 500\n' +
         'tablet_sched_disable_balance false\ntablet_sched_disable_colocate_balance false\n' +
         'metadata_ignore_unknown_operation_type false\nunhealthy 3\nreads_newer true\n',
     );
-    await s.run({ kind: 'writeSwitches', host: at, switches: null, unhealthy: null, reads_newer: false });
-    await s.run({ kind: 'writeSwitches', host: at, switches: null, unhealthy: null, reads_newer: false });
+    await s.run({
+      kind: 'writeSwitches',
+      host: at,
+      switches: null,
+      unhealthy_tablets_before: null,
+      reads_newer_journal: false,
+    });
+    await s.run({
+      kind: 'writeSwitches',
+      host: at,
+      switches: null,
+      unhealthy_tablets_before: null,
+      reads_newer_journal: false,
+    });
     expect(m.read('state/fe/switches')).toBeNull();
   });
 
   it('records the start time and tablet count of a decommission, and deletes the record again', async () => {
     const m = machine(shell);
     const s = await locked(m);
-    await s.run({ kind: 'writeDrain', host: at, service: 'starrocks-be', tablets: 120 });
+    await s.run({ kind: 'writeDrain', host: at, service: 'starrocks-be', tablet_count: 120 });
     expect(m.read('state/be/draining')).toMatch(/^120 \d{10}\n$/);
-    expect((await s.observe()).be['starrocks-be']?.drain).toMatchObject({ tablets: 120 });
-    await s.run({ kind: 'writeDrain', host: at, service: 'starrocks-be', tablets: null });
+    expect((await s.observe()).be['starrocks-be']?.drain).toMatchObject({ initial_tablet_count: 120 });
+    await s.run({ kind: 'writeDrain', host: at, service: 'starrocks-be', tablet_count: null });
     expect(m.read('state/be/draining')).toBeNull();
     expect((await s.observe()).be['starrocks-be']?.drain).toBeUndefined();
   });
@@ -627,7 +646,7 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       expect(listed(m)).toEqual(['lost+found', DATED]);
       expect(listed(m, listed(m)[1])).toEqual(['.hidden', 'cluster_id', 'data']);
       expect(members.map(file => m.read(file))).toEqual([null, null]);
-      expect((await s.observe()).be['starrocks-be']).toMatchObject({ storage: 'empty', member_of_cluster: null });
+      expect((await s.observe()).be['starrocks-be']).toMatchObject({ storage: 'empty', joined_cluster_id: null });
     });
 
     it('finishes a move that a power loss has cut off, in the same folder', async () => {
@@ -936,7 +955,7 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       kind: 'adopt',
       host: at,
       service: 'starrocks-be',
-      container,
+      container_id: container,
       digest: BE_DIGEST,
     });
     expect((await problemOf(s.run(adopt('f'.repeat(64))))).code).toBe('E_SWAP');
@@ -989,15 +1008,15 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     it("is tracked as due, back and done by the kernel's boot id, and the record expires later", async () => {
       const { m, boots } = bootable();
       const s = await locked(m);
-      expect((await s.observe()).reboot).toBeUndefined();
+      expect((await s.observe()).reboot_phase).toBeUndefined();
       await s.run(plan);
-      expect((await s.observe()).reboot).toBe('due');
+      expect((await s.observe()).reboot_phase).toBe('due');
       boots('two');
-      expect((await s.observe()).reboot).toBe('back');
+      expect((await s.observe()).reboot_phase).toBe('back');
       await s.run({ kind: 'endReboot', host: at });
-      expect((await s.observe()).reboot).toBe('done');
+      expect((await s.observe()).reboot_phase).toBe('done');
       writeFileSync(join(m.deploy, 'state/reboot'), 'done 1700000000\n');
-      expect((await s.observe()).reboot).toBeUndefined();
+      expect((await s.observe()).reboot_phase).toBeUndefined();
     });
 
     it('happens only if a reboot is due, and starts the services again if the machine does not go down', async () => {
@@ -1021,20 +1040,20 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const stop: OnHost = { kind: 'stop', host: at, service: 'starrocks-fe', expected_digest: FE_DIGEST };
       await s.run(plan);
       await s.run(stop);
-      expect((await s.observe()).reboot).toBe('due');
+      expect((await s.observe()).reboot_phase).toBe('due');
       boots('two');
       m.container('starrocks-fe', FE_DIGEST);
-      expect((await s.observe()).reboot).toBe('back');
+      expect((await s.observe()).reboot_phase).toBe('back');
       await s.run(stop);
-      expect((await s.observe()).reboot).toBe('done');
+      expect((await s.observe()).reboot_phase).toBe('done');
     });
 
     it('detects by the boot id that the run itself executes on that machine', async () => {
       const { m } = bootable();
       const s = await locked(m);
-      expect((await s.observe()).hosts_this_run).toBeUndefined();
+      expect((await s.observe()).is_runner_machine).toBeUndefined();
       vi.stubEnv('BOOT_ID_FILE', m.variables['BOOT_ID_FILE']);
-      expect((await s.observe()).hosts_this_run).toBe(true);
+      expect((await s.observe()).is_runner_machine).toBe(true);
       vi.unstubAllEnvs();
     });
 
@@ -1384,7 +1403,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     const { port } = server.address() as AddressInfo;
     const fe = m.host.fe && { ...m.host.fe, ports: { ...m.host.fe.ports, query_port: port } };
     const s = await session(m, {}, { ...m.host, fe });
-    const owner = async () => (await s.observe()).listeners.find(one => one.port === port)?.owner;
+    const owner = async () => (await s.observe()).listeners.find(one => one.port === port)?.owner_process;
     const owners = [await owner(), await owner()];
     server.close();
     const other = spawn(process.execPath, [

@@ -32,12 +32,15 @@ describeOnMachines(shells, 'an FE whose settings change without a restart, on a 
     const { host } = machine;
     const session = await openMachineSession(machine.connection(), host, {
       cluster,
-      files: machine.files,
+      filesByPath: machine.files,
       lockOwner: { run: '', actor: '', commit: '' },
       repository: '',
       secrets: [],
       counters: newSshCounters(),
-      cachedFacts: { docker: knownValue({ engine: '28.5.2', compose: '2.40.0' }), images: {} },
+      cachedFacts: {
+        docker: knownValue({ engine_version: '28.5.2', compose_version: '2.40.0' }),
+        image_ids_by_reference: {},
+      },
     });
     open.push({ machine, session });
     await session.lock();
@@ -49,7 +52,7 @@ describeOnMachines(shells, 'an FE whose settings change without a restart, on a 
       expected_digest: LABEL,
       digest: FE_DIGEST,
       started_at: STARTED,
-      path: CONF,
+      conf_path: CONF,
     };
     return { machine, session, seen, settle };
   }
@@ -74,7 +77,13 @@ describeOnMachines(shells, 'an FE whose settings change without a restart, on a 
   it('records which settings are being changed live until the conf file is saved', async () => {
     const { machine, session, settle, seen } = await running();
     const settings = ['qe_slow_log_ms', 'max_running_txn_num_per_db'];
-    await session.run({ kind: 'announce', ...seen, expected_digest: LABEL, started_at: STARTED, settings });
+    await session.run({
+      kind: 'announce',
+      ...seen,
+      expected_digest: LABEL,
+      started_at: STARTED,
+      setting_names: settings,
+    });
     expect(machine.read('state/changing')).toBe(`starrocks-fe ${STARTED} ${settings}\n`);
     await session.run(settle);
     expect(machine.read('state/changing')).toBe('');
@@ -120,7 +129,7 @@ it('the observed machine state includes the content of conf files that differ', 
   ];
   const answer = facts.map(([name, text = '']) => `${name} ${text.length}\n${text}\n`).join('');
   const machine = new Machine('dash');
-  const seen = { stdout: Buffer.from(`\nseen\n${answer}`), stderr: '', code: 0 };
+  const seen = { stdout: Buffer.from(`\nseen\n${answer}`), stderr: '', exitCode: 0 };
   expect(parseObservedMachine(machine.host, cluster, seen, Date.now()).differing_file_texts).toEqual({
     [CONF]: 'qe_slow_log_ms = 1\n',
   });

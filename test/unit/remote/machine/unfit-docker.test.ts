@@ -7,9 +7,9 @@ if (host === undefined) throw new Error('there is a host');
 
 const at = (folder: string) => JSON.parse(JSON.stringify(host).replaceAll('/opt/starrocks-ha', folder)) as typeof host;
 const snap = {
-  info: '/var/snap/docker/common/var-lib-docker\n',
+  dockerInfoOutput: '/var/snap/docker/common/var-lib-docker\n',
   hostname: 'db-1',
-  endpoint: 'unix:///var/run/docker.sock',
+  daemonEndpoint: 'unix:///var/run/docker.sock',
   hasRunStarRocks: false,
 };
 
@@ -33,13 +33,18 @@ it('an ordinary Docker is accepted, and so is one whose `docker info` is empty',
   const info =
     '/var/lib/docker\nname db-1\nsystem Ubuntu 24.04.3 LTS\n["name=apparmor","name=seccomp,profile=builtin","name=cgroupns"]';
   expect(
-    whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint: 'unix:///var/run/docker.sock', hasRunStarRocks: false }),
+    whyDockerIsUnfit(host, {
+      dockerInfoOutput: info,
+      hostname: 'db-1',
+      daemonEndpoint: 'unix:///var/run/docker.sock',
+      hasRunStarRocks: false,
+    }),
   ).toBeNull();
   expect(
     whyDockerIsUnfit(host, {
-      info: '',
+      dockerInfoOutput: '',
       hostname: 'db-1',
-      endpoint: 'unix:///var/run/docker.sock',
+      daemonEndpoint: 'unix:///var/run/docker.sock',
       hasRunStarRocks: false,
     }),
   ).toBeNull();
@@ -51,5 +56,12 @@ it.each([
   ['unix:///var/run/docker.sock', 'name-before-a-change', undefined],
 ])('Docker at %s with the host name %s is rejected only if it runs on another machine', (endpoint, name, reason) => {
   const info = `/var/lib/docker\nname ${name}\nsystem Debian\n[]`;
-  expect(whyDockerIsUnfit(host, { info, hostname: 'db-1', endpoint, hasRunStarRocks: true })?.reason).toBe(reason);
+  expect(
+    whyDockerIsUnfit(host, {
+      dockerInfoOutput: info,
+      hostname: 'db-1',
+      daemonEndpoint: endpoint,
+      hasRunStarRocks: true,
+    })?.reason,
+  ).toBe(reason);
 });

@@ -17,5 +17,8 @@ JAVA_OPTS = "-Xmx8g -Djavax.net.ssl.trustStorePassword=Trust-me-1"
       ]),
     ],
   ]);
-  expect(secretValuesToMask({ cluster: cluster([{}]), files }, {})).toEqual(['abcd/EFGH+1234=', 'Trust-me-1']);
+  expect(secretValuesToMask({ cluster: cluster([{}]), filesByHost: files }, {})).toEqual([
+    'abcd/EFGH+1234=',
+    'Trust-me-1',
+  ]);
 });

@@ -52,8 +52,8 @@ const left = (commit: string, repository = 'acme/analytics'): DeployMarker => ({
 const check = (by: RunProvenance, marker: DeployMarker, head: string | null = null) =>
   assertSameRepoAndNewerCommit(clone, by, '10.0.0.1', marker, async () => head);
 
-describe('a machine', () => {
-  it('that another repository deployed is refused, with a hint on how to proceed', async () => {
+describe('the git history check before a deploy', () => {
+  it('refuses a machine that another repository deployed, with a hint on how to proceed', async () => {
     expect(await problemOf(check(ours(commits.second, 'acme/copy'), left(commits.first)))).toMatchSnapshot({
       code: 'E_OTHER_REPOSITORY',
       host: '10.0.0.1',
@@ -61,7 +61,7 @@ describe('a machine', () => {
     });
   });
 
-  it('that runs the same commit or an ancestor of it may be deployed', async () => {
+  it('accepts a machine that runs the commit being deployed, or an ancestor of it', async () => {
     await check(ours(commits.second), left(commits.second));
     await expect(check(ours(commits.second), left(commits.first))).resolves.toBeUndefined();
   });
@@ -72,7 +72,7 @@ describe('a machine', () => {
     ['a commit of another branch', () => commits.second, () => commits.aside, onlyHead],
     ['a commit that this clone lacks', () => commits.second, () => 'f'.repeat(40), 'Fetch the whole history'],
   ])(
-    'that runs %s is refused, because the deployed commit does not descend from it',
+    'refuses a machine that runs %s, because the commit being deployed does not descend from it',
     async (_what, here, there, hint) => {
       await expect(check(ours(here()), left(there()))).rejects.toMatchObject({
         problem: {
@@ -101,12 +101,12 @@ describe('a machine', () => {
     });
   });
 
-  it('that runs an ancestor commit is accepted without looking up the head of main', async () => {
+  it('accepts a machine that runs an ancestor commit without looking up the head of main', async () => {
     const never = () => Promise.reject(new Error('asked'));
     await assertSameRepoAndNewerCommit(clone, ours(commits.second), '10.0.0.1', left(commits.first), never);
   });
 
-  it('is accepted without a history check if its last deploy or this one has no git commit', async () => {
+  it("is skipped if the machine's last deploy or this one has no git commit", async () => {
     await check(ours(''), left(commits.second));
     await expect(check(ours(commits.first, ''), left('', ''))).resolves.toBeUndefined();
   });

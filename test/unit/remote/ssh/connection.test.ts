@@ -49,7 +49,7 @@ describeWithSshd('a connection to a real sshd', () => {
     knownHosts: [],
     counters: newSshCounters(),
     signal: new AbortController().signal,
-    bastions: new Map(),
+    bastionConnections: new Map(),
     limitSeconds: 10,
     ...more,
   });
@@ -73,7 +73,7 @@ describeWithSshd('a connection to a real sshd', () => {
   it('runs a command and returns its exit code, stdout and stderr', async () => {
     const connection = await connected();
     expect(await connection.exec('echo out; echo é 漢 >&2; exit 7', limits)).toEqual({
-      code: 7,
+      exitCode: 7,
       stdout: 'out\n',
       stderr: 'é 漢\n',
     });
@@ -87,7 +87,7 @@ describeWithSshd('a connection to a real sshd', () => {
 
   it('returns no exit code for a command that a signal killed', async () => {
     const connection = await connected();
-    expect((await connection.exec('kill -KILL $$', limits)).code).toBeNull();
+    expect((await connection.exec('kill -KILL $$', limits)).exitCode).toBeNull();
   });
 
   it('counts connections, commands and forwards', async () => {
@@ -96,7 +96,7 @@ describeWithSshd('a connection to a real sshd', () => {
     await connection.exec('true', limits);
     await connection.exec('true', limits);
     (await connection.forward('127.0.0.1', there.port)).destroy();
-    expect(counters).toEqual({ connections: 1, exchanges: 2, forwards: 1, operations: {} });
+    expect(counters).toEqual({ connections: 1, exchanges: 2, forwards: 1, requestsByOperation: {} });
   });
 
   it("runs many commands without Node's warning about leaking listeners", async () => {
@@ -295,7 +295,7 @@ describeWithSshd('a connection to a real sshd', () => {
     const { blob } = await fetchHostKey({ host: '127.0.0.1', port: there.port }, 10);
     expect(blob.toString('base64')).toBe(there.hostKey.split(' ')[1]);
     const connection = await connected({ host_key: keyFingerprint(blob) });
-    expect((await connection.exec('true', limits)).code).toBe(0);
+    expect((await connection.exec('true', limits)).exitCode).toBe(0);
   });
 
   it('retries a closed port, and then reports the machine as unreachable', async () => {
@@ -503,7 +503,9 @@ describeWithSshd('a connection to a real sshd', () => {
       const counters = newSshCounters();
       const bastions = new Map();
       const through = { bastion: bastion(gate.port, { host_key: gate.hostKey }) };
-      const hosts = await Promise.all([1, 2, 3].map(() => connected(through, { counters, bastions })));
+      const hosts = await Promise.all(
+        [1, 2, 3].map(() => connected(through, { counters, bastionConnections: bastions })),
+      );
       const said = await Promise.all(hosts.map(host => host.exec('echo there', limits)));
       expect(said.map(one => one.stdout)).toEqual(['there\n', 'there\n', 'there\n']);
       expect(counters.connections).toBe(4);
@@ -515,11 +517,11 @@ describeWithSshd('a connection to a real sshd', () => {
       const way = await proxyTo(gate.port);
       const bastions = new Map();
       const through = { bastion: bastion(way.port, { host_key: gate.hostKey }) };
-      const first = await connected(through, { bastions });
+      const first = await connected(through, { bastionConnections: bastions });
       const running = problemOf(first.exec('sleep 30', limits));
       way.cut();
       expect((await running).code).toBe('E_CONNECTION_LOST');
-      const second = await connected(through, { bastions });
+      const second = await connected(through, { bastionConnections: bastions });
       expect((await second.exec('echo again', limits)).stdout).toBe('again\n');
       way.stop();
     });
@@ -527,12 +529,12 @@ describeWithSshd('a connection to a real sshd', () => {
     it('names the machine and the bastion if the bastion fails, and does not cache the failure', async () => {
       const bastions = new Map();
       const gate = await sshds.start('locked', 'AllowTcpForwarding no');
-      const untrusted = await problemOf(connected({ bastion: bastion(gate.port) }, { bastions }));
+      const untrusted = await problemOf(connected({ bastion: bastion(gate.port) }, { bastionConnections: bastions }));
       expect(untrusted).toMatchObject({ code: 'E_HOST_KEY_UNKNOWN', host: '10.0.0.1' });
       expect(untrusted.message).toContain(`bastion [127.0.0.1]:${gate.port}`);
       expect(bastions.size).toBe(0);
       const through = { bastion: bastion(gate.port, { host_key: gate.hostKey }) };
-      const forbidden = await problemOf(connected(through, { bastions }));
+      const forbidden = await problemOf(connected(through, { bastionConnections: bastions }));
       expect(forbidden).toMatchObject({ code: 'E_UNREACHABLE', host: '10.0.0.1' });
       expect(forbidden.hint).toContain('AllowTcpForwarding');
     });
@@ -542,8 +544,8 @@ describeWithSshd('a connection to a real sshd', () => {
       const silent = await tcpServer(() => undefined);
       const through = { port: silent.port, bastion: bastion(gate.port, { host_key: gate.hostKey }) };
       const bastions = new Map();
-      await connected({ bastion: through.bastion }, { bastions });
-      const refused = await problemOf(connected(through, { bastions, limitSeconds: 0.3 }));
+      await connected({ bastion: through.bastion }, { bastionConnections: bastions });
+      const refused = await problemOf(connected(through, { bastionConnections: bastions, limitSeconds: 0.3 }));
       expect(refused).toMatchObject({ code: 'E_SSH_TIMEOUT', host: '10.0.0.1' });
       silent.stop();
     });
@@ -555,7 +557,7 @@ describeWithSshd('a connection to a real sshd', () => {
     const hosts = await Promise.all(
       [1, 2].map(() => connected({ port: narrow.port, host_key: narrow.hostKey }, { counters })),
     );
-    for (const host of hosts) expect((await host.exec('true', limits)).code).toBe(0);
+    for (const host of hosts) expect((await host.exec('true', limits)).exitCode).toBe(0);
     expect(counters.connections).toBeGreaterThanOrEqual(2);
   });
 

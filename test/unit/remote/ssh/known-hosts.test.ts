@@ -123,7 +123,7 @@ describe('known_hosts', () => {
       return places.map(({ host, port }) => knownKeysOf(known, host, port));
     };
     const all = found([]);
-    expect(all.map(({ keys, revoked }) => [keys.length, revoked.length])).toEqual([
+    expect(all.map(({ keys, revokedKeys }) => [keys.length, revokedKeys.length])).toEqual([
       [3, 1],
       [1, 0],
       [3, 0],
@@ -143,9 +143,9 @@ describe('known_hosts', () => {
   });
 
   it('lists revoked keys separately from trusted keys', () => {
-    const { keys, revoked } = knownKeysOf(parseKnownHosts(`@revoked a ${one.text}\na ${other.text}`), 'a', 22);
+    const { keys, revokedKeys } = knownKeysOf(parseKnownHosts(`@revoked a ${one.text}\na ${other.text}`), 'a', 22);
     expect(keys.map(key => key.blob)).toEqual([other.blob]);
-    expect(revoked.map(key => key.blob)).toEqual([one.blob]);
+    expect(revokedKeys.map(key => key.blob)).toEqual([one.blob]);
   });
 
   it.each([

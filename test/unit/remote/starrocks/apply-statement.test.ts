@@ -79,13 +79,16 @@ test('an ADD statement that returns OK is a failure if SHOW does not list the no
 test.each([
   ['an observer where a follower is wanted', { Role: 'OBSERVER' }, 'registered as OBSERVER'],
   ['another edit_log_port', { EditLogPort: '9011' }, 'registered with edit_log_port 9011'],
-])('%s is a conflict, and nothing is sent', async (_, values, message) => {
-  rows.frontends.push({ ...added, ...values });
-  await expect(applyStatement(access(), addFollower, patient)).rejects.toMatchObject({
-    problem: { code: 'E_SQL_CONFLICT', message: expect.stringContaining(message) },
-  });
-  expect(altered()).toEqual([]);
-});
+])(
+  'adding an FE fails with E_SQL_CONFLICT and sends no ALTER SYSTEM if SHOW FRONTENDS has %s',
+  async (_, values, message) => {
+    rows.frontends.push({ ...added, ...values });
+    await expect(applyStatement(access(), addFollower, patient)).rejects.toMatchObject({
+      problem: { code: 'E_SQL_CONFLICT', message: expect.stringContaining(message) },
+    });
+    expect(altered()).toEqual([]);
+  },
+);
 
 test('a statement is retried after a busy metadata lock, an election and a lost answer', async () => {
   troubles = [

@@ -25,7 +25,7 @@ async function failureOf(work: Promise<unknown>): Promise<SqlFailure> {
   throw new Error(`no SqlFailure: ${error}`);
 }
 
-test('rows come as text, columns in their order', async () => {
+test('the SQL client returns values as text, and keeps the order of the columns', async () => {
   const rows = transcript('3.5/show-frontends.tsv');
   fe.answer = () => rows;
   const sql = await session();

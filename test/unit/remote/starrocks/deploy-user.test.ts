@@ -79,16 +79,16 @@ async function created(statements: readonly string[]): Promise<Rights> {
   return rights;
 }
 
-describe('the user for deploys', () => {
+describe('the StarRocks user for deploys', () => {
   it('may do everything that a deploy does', async () => {
     await deployAs(USER, await created(STATEMENTS));
   });
 
-  it.each(GRANTS)('needs $privilege $on', async ({ privilege, statements }) => {
+  it.each(GRANTS)('cannot deploy without the privilege $privilege $on', async ({ privilege, statements }) => {
     await expect(deployAs(USER, await created(statements))).rejects.toThrow(`the ${privilege} privilege(s)`);
   });
 
-  it('needs the role cluster_admin', async () => {
+  it('cannot add or remove nodes without the role cluster_admin', async () => {
     const statements = STATEMENTS.map(statement => statement.replace('cluster_admin, ', ''));
     await expect(deployAs(USER, await created(statements))).rejects.toThrow('deployer may not add or remove nodes');
   });

@@ -38,7 +38,7 @@ test.each([
   async (wrong, message, hint) => {
     const { sql, values } = cluster();
     const problem = await problemOf(
-      setGlobalVariables(sql, { kind: 'setVariables', values: { query_timeout: '600', ...wrong } }),
+      setGlobalVariables(sql, { kind: 'setVariables', valuesByName: { query_timeout: '600', ...wrong } }),
     );
     expect(problem).toMatchObject({
       code: 'E_VARIABLE',
@@ -53,7 +53,7 @@ test('a variable is reset to its value in a new cluster, even if StarRocks shows
   const { sql, values } = cluster();
   await setGlobalVariables(sql, {
     kind: 'setVariables',
-    values: { enable_adaptive_sink_dop: 'false', query_timeout: '600' },
+    valuesByName: { enable_adaptive_sink_dop: 'false', query_timeout: '600' },
   });
   expect((await readGlobalVariables(sql)).get('enable_adaptive_sink_dop')).toEqual({
     value: 'false',
@@ -61,7 +61,7 @@ test('a variable is reset to its value in a new cluster, even if StarRocks shows
   });
   await setGlobalVariables(sql, {
     kind: 'setVariables',
-    values: { enable_adaptive_sink_dop: null, query_timeout: null },
+    valuesByName: { enable_adaptive_sink_dop: null, query_timeout: null },
   });
   expect(values).toEqual(cluster().values);
 });
@@ -69,7 +69,7 @@ test('a variable is reset to its value in a new cluster, even if StarRocks shows
 test('a variable whose empty default StarRocks refuses is reset, also after a failure, and then counts as the default', async () => {
   const { sql, values } = cluster();
   const set = (follower_query_forward_mode: string | null, more = {}) =>
-    setGlobalVariables(sql, { kind: 'setVariables', values: { follower_query_forward_mode, ...more } });
+    setGlobalVariables(sql, { kind: 'setVariables', valuesByName: { follower_query_forward_mode, ...more } });
   expect((await problemOf(set('leader', { time_zone: 'utc' }))).code).toBe('E_VARIABLE');
   expect(values['follower_query_forward_mode']).toBe('DEFAULT');
   await set('leader');

@@ -16,10 +16,9 @@ it('a statement puts an IPv6 address in brackets, and refuses other text with co
 });
 
 it('a BE moves to another IPv6 address without an intermediate address', () => {
-  expect(addressSequenceForBeMove({ kind: 'moveBackend', host: 'fd00::1', port: 9050, to: 'fd00::2' })).toEqual([
-    'fd00::1',
-    'fd00::2',
-  ]);
+  expect(
+    addressSequenceForBeMove({ kind: 'moveBackend', host: 'fd00::1', port: 9050, new_address: 'fd00::2' }),
+  ).toEqual(['fd00::1', 'fd00::2']);
 });
 
 it.each([
@@ -45,10 +44,13 @@ it.each([
   ['0.0.0.0/0', false],
   ['fd01::/wide', false],
   [undefined, false],
-])('whether priority_networks %s makes a hand-made node use fd00:0:0:1::a: %s', (networks, takes) => {
-  const place = { kind: 'be', release: '4.1.8', address: 'fd00:0:0:1::a', backendCount: 3 } as const;
-  expect(isEquivalentSetting('priority_networks', networks, 'fd00:0:0:1::a/128', place)).toBe(takes);
-});
+])(
+  "a hand-made node's priority_networks %s is accepted only if it selects fd00:0:0:1::a (accepted: %s)",
+  (networks, takes) => {
+    const place = { kind: 'be', release: '4.1.8', address: 'fd00:0:0:1::a', backendCount: 3 } as const;
+    expect(isEquivalentSetting('priority_networks', networks, 'fd00:0:0:1::a/128', place)).toBe(takes);
+  },
+);
 
 it('messages shorten consecutive IPv6 addresses to a range, and keep Markdown from showing them as emoji', () => {
   expect(addressRangeText(['fd00::9', 'fd00::a', 'fd00::b', 'fd00::10'])).toBe('fd00::9–b, fd00::10');

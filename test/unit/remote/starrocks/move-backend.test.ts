@@ -5,7 +5,7 @@ import { type Answer, type FakeFe, fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
 
 const [OLD, NEW] = ['10.88.0.11', '10.88.0.19'];
-const move = { kind: 'moveBackend', host: OLD, port: 9050, to: NEW } as const;
+const move = { kind: 'moveBackend', host: OLD, port: 9050, new_address: NEW } as const;
 
 let fe: FakeFe;
 let rows: SqlRow[];
@@ -80,6 +80,6 @@ describe('changing the address of a BE', () => {
 });
 
 it("a BE's host name changes without an intermediate address, and a malformed address is refused", () => {
-  expect(addressSequenceForBeMove({ ...move, host: 'db-2', to: 'db-9' })).toEqual(['db-2', 'db-9']);
-  expect(() => addressSequenceForBeMove({ ...move, to: 'x" y' })).toThrow('is not the address');
+  expect(addressSequenceForBeMove({ ...move, host: 'db-2', new_address: 'db-9' })).toEqual(['db-2', 'db-9']);
+  expect(() => addressSequenceForBeMove({ ...move, new_address: 'x" y' })).toThrow('is not the address');
 });

@@ -36,7 +36,7 @@ describe('the virtual IP for clients', () => {
     const asks = ({ hosts }: World) => tried(live => live.probes.probeKeepalived(desired.hosts, hosts));
     const earlier = withMachine(held, '10.0.0.1', machine => ({
       ...machine,
-      keepalived: { address: '10.0.0.99', ready: true, holds_address: true },
+      keepalived: { virtual_ip: '10.0.0.99', ready: true, holds_virtual_ip: true },
     }));
     expect(await asks(earlier)).toEqual([]);
     expect(await tried(probes(earlier))).toEqual(['10.0.0.1 → 10.0.0.1:3306', '10.0.0.2 → 10.0.0.2:3306']);

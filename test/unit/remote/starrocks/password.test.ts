@@ -32,17 +32,20 @@ test('a missing root password is not reported if none is configured', async () =
 test.each([
   ['with the same password', 'wanted', false],
   ['without one on a new cluster', '', true],
-])('root logs in %s while the user for deploys does not exist', async (_, password, root_lacks_password) => {
-  Object.assign(fe, { password, missing: 'starrocks_ha' });
-  const { sql, ...told } = await logInToFe({ ...access('wanted'), user: 'starrocks_ha' });
-  expect(told).toEqual({ root_lacks_password, deploy_user_missing: true });
-  sql.close();
-  fe.missing = '';
-  fe.password = 'wanted';
-  const own = await logInToFe({ ...access('wanted'), user: 'starrocks_ha' });
-  expect(own.deploy_user_missing).toBe(false);
-  own.sql.close();
-});
+])(
+  'while the deploy user does not exist, the login falls back to root (password: %s)',
+  async (_, password, root_lacks_password) => {
+    Object.assign(fe, { password, missing: 'starrocks_ha' });
+    const { sql, ...told } = await logInToFe({ ...access('wanted'), user: 'starrocks_ha' });
+    expect(told).toEqual({ root_lacks_password, deploy_user_missing: true });
+    sql.close();
+    fe.missing = '';
+    fe.password = 'wanted';
+    const own = await logInToFe({ ...access('wanted'), user: 'starrocks_ha' });
+    expect(own.deploy_user_missing).toBe(false);
+    own.sql.close();
+  },
+);
 
 test('a wrong password fails with an error that does not contain the password', async () => {
   fe.password = 'another';

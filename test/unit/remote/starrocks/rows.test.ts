@@ -37,7 +37,7 @@ test('the FEs of 3.3 are read: leader, followers and their times', () => {
 test('SHOW FRONTENDS of 3.5 is parsed correctly despite its new first column Id', () => {
   const [leader, added] = parseFrontendRows(transcript('3.5/show-frontends.tsv'));
   expect(leader).toMatchObject({ host: '10.88.0.14', role: 'LEADER', version: '3.5.1-7e63e32' });
-  expect(Object.keys(leader?.raw ?? {}).slice(0, 3)).toEqual(['Id', 'Name', 'IP']);
+  expect(Object.keys(leader?.raw_columns ?? {}).slice(0, 3)).toEqual(['Id', 'Name', 'IP']);
   expect(added).toMatchObject({ host: '10.88.0.96', alive: false, join: false, query_port: 0 });
 });
 
@@ -110,13 +110,13 @@ test('unhealthy and inconsistent tablets are counted in the row Total', () => {
     { DbId: 'Total', DbName: '1', TabletNum: '12', UnhealthyTabletNum: '7', InconsistentTabletNum: '2' },
   ];
   expect(parseTabletTotals(rows)).toMatchObject({ unhealthy_tablets: 7, inconsistent_tablets: 2 });
-  const none = { unhealthy_tablets: null, inconsistent_tablets: null, tablets: null, replicas: null };
+  const none = { unhealthy_tablets: null, inconsistent_tablets: null, tablet_count: null, replica_count: null };
   expect(parseTabletTotals([])).toEqual(none);
   expect(parseTabletTotals([{ DbId: 'Total' }])).toEqual(none);
   expect(parseTabletTotals([{ DbId: 'Total', tabletnum: '60', ReplicaNum: '180', UnhealthyTabletNum: 'x' }])).toEqual({
     unhealthy_tablets: null,
     inconsistent_tablets: null,
-    tablets: 60,
-    replicas: 180,
+    tablet_count: 60,
+    replica_count: 180,
   });
 });

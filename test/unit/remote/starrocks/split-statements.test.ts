@@ -7,10 +7,10 @@ describe('SQL that a user types', () => {
   it('is split at semicolons and \\G, over as many lines as it takes', () => {
     expect(splitStatements('SHOW\nFRONTENDS;\nSHOW BACKENDS\\G SELECT')).toEqual({
       statements: [
-        { sql: 'SHOW\nFRONTENDS', vertical: false },
-        { sql: 'SHOW BACKENDS', vertical: true },
+        { sql: 'SHOW\nFRONTENDS', hasVerticalOutput: false },
+        { sql: 'SHOW BACKENDS', hasVerticalOutput: true },
       ],
-      rest: ' SELECT',
+      unfinishedText: ' SELECT',
     });
   });
 
@@ -21,18 +21,21 @@ describe('SQL that a user types', () => {
     'SELECT /* ; */ 1 - 1 / 2',
     'SELECT /*+ SET_VAR(query_timeout = 1) */ 1',
   ])('stays one statement despite quotes and comments: %s', text => {
-    expect(splitStatements(`${text};`)).toEqual({ statements: [{ sql: text, vertical: false }], rest: '' });
+    expect(splitStatements(`${text};`)).toEqual({
+      statements: [{ sql: text, hasVerticalOutput: false }],
+      unfinishedText: '',
+    });
   });
 
   it.each([`SELECT 'a;`, `SELECT "a\\";`, 'SELECT `a;', 'SELECT 1 /* ; ', `SELECT 'a'';`, `SELECT 'a\\`])(
     'continues on the next line after an unclosed quote or comment: %s',
     text => {
-      expect(splitStatements(text)).toEqual({ statements: [], rest: text });
+      expect(splitStatements(text)).toEqual({ statements: [], unfinishedText: text });
     },
   );
 
   it('yields no statement if it has only blanks, comments and semicolons', () => {
-    expect(splitStatements(' ;; -- a comment\n/* another */ ;\n  ')).toEqual({ statements: [], rest: '' });
+    expect(splitStatements(' ;; -- a comment\n/* another */ ;\n  ')).toEqual({ statements: [], unfinishedText: '' });
     expect(sqlOf('-- first\nSELECT 1;')).toEqual(['-- first\nSELECT 1']);
   });
 

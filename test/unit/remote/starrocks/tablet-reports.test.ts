@@ -6,7 +6,7 @@ const now = Date.parse('2026-01-01T12:00:30Z');
 const row = (host: string, time: string) => ({
   ...newBackendRow(host, 9050),
   alive: true,
-  raw: { Status: JSON.stringify({ lastSuccessReportTabletsTime: time, isActive: true }) },
+  raw_columns: { Status: JSON.stringify({ lastSuccessReportTabletsTime: time, isActive: true }) },
 });
 
 it.each([

@@ -19,7 +19,7 @@ beforeEach(async () => {
 afterEach(() => fe.close());
 
 const well = (heartbeat: number, change: Partial<FrontendRow> = {}): NodeHealth => ({
-  answers: true,
+  answersRequests: true,
   row: {
     ...newFrontendRow('10.0.0.1', 9010, 'LEADER', '1'),
     alive: true,
@@ -66,10 +66,10 @@ test('a new setting is tried on one FE only, and kept after three healthy heartb
 });
 
 test.each([
-  ['stopped answering', { ...well(2), answers: false }],
+  ['stopped answering', { ...well(2), answersRequests: false }],
   ['missed its heartbeats', well(2, { alive: false })],
   ['ended and started again', well(2, { start_time: 'today' })],
-])('a node that has %s gets its old values back', async (harm, health) => {
+])('a live setting change is rolled back if the node has %s after the change', async (harm, health) => {
   const { code, message } = await problemOf(tried(look => (look === 2 ? health : well(look))));
   expect([code, message, value]).toEqual([
     'E_SETTING_HARMS',
@@ -78,7 +78,7 @@ test.each([
   ]);
 });
 
-const failsOnce = (look: number): NodeHealth => (look === 2 ? { ...well(2), answers: false } : well(look));
+const failsOnce = (look: number): NodeHealth => (look === 2 ? { ...well(2), answersRequests: false } : well(look));
 
 test.each(['1', '2'])(
   "a rollback restores the conf file's value, not the value %s that a killed run left",
@@ -112,7 +112,7 @@ test('a value that crashes the node before it answers is not sent again', async 
   let isDown = true;
   fe.answer = sql => (value === '1' && isDown ? 'cut' : answer(sql));
   const health = (look: number): NodeHealth => {
-    if (look === 1) return { ...well(1), answers: false };
+    if (look === 1) return { ...well(1), answersRequests: false };
     if (look === 2) [value, isDown] = ['5000', false];
     return well(look);
   };
@@ -127,6 +127,6 @@ test('a healthy node gets the values again if the first attempt was interrupted'
 });
 
 test("trying a setting fails if the node's health cannot be read afterwards", async () => {
-  const { message } = await problemOf(tried(() => ({ row: null, answers: null }), 10));
+  const { message } = await problemOf(tried(() => ({ row: null, answersRequests: null }), 10));
   expect(message).toMatch(/was not seen well for 3 heartbeats .* It has not recovered yet/);
 });

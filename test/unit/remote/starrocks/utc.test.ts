@@ -21,7 +21,7 @@ test('node times that 4.1 prints in UTC+8 are converted to UTC', () => {
     name: '10.88.0.11_9010_1797537215440',
     start_time: '2026-12-17 19:53:36',
     last_heartbeat: '2026-12-17 19:54:31',
-    raw: { StartTime: '2026-12-17 19:53:36', LastHeartbeat: '2026-12-17 19:54:31', Role: 'LEADER' },
+    raw_columns: { StartTime: '2026-12-17 19:53:36', LastHeartbeat: '2026-12-17 19:54:31', Role: 'LEADER' },
   });
   const [be] = parseBackendRows(rowsInUtc(transcript('4.1/show-backends.tsv'), 8 * HOUR));
   expect(be).toMatchObject({ last_start_time: '2026-12-17 19:54:24', last_heartbeat: '2026-12-17 19:54:31' });

@@ -33,8 +33,8 @@ it('finds tables with a partition that needs more BEs than there will be, withou
     "SHOW PROC '/dbs/11/30/partitions'": [partition(3)],
   };
   expect(await observe()).toEqual([
-    { database: 'shop', table: 'days', replicas: 3, kind: 'partitioned' },
-    { database: 'shop', table: 'orders', replicas: 3, kind: 'whole' },
+    { database: 'shop', table: 'days', replica_count: 3, kind: 'partitioned' },
+    { database: 'shop', table: 'orders', replica_count: 3, kind: 'whole' },
   ]);
 });
 

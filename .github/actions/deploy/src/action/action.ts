@@ -75,13 +75,13 @@ async function checkGeneratedFoldersInWorkflow(): Promise<void> {
 const isStale = ({ differences }: GeneratedFolderDiff): boolean => differences.length > 0;
 const isInvalid = ({ diagnostics }: GeneratedFolderDiff): boolean => diagnostics.some(one => one.severity === 'error');
 
-async function checkCluster({ file, generated }: ClusterFiles): Promise<GeneratedFolderDiff> {
-  const found = await diffGeneratedFolder(file, generated);
-  annotateJob(checkAnnotations(found, file));
-  await appendJobSummary(checkSummary(found, file, generated));
-  if (isInvalid(found)) failJob(`${file} has errors; see the annotations.`);
+async function checkCluster({ clusterYamlPath, generatedFolder }: ClusterFiles): Promise<GeneratedFolderDiff> {
+  const found = await diffGeneratedFolder(clusterYamlPath, generatedFolder);
+  annotateJob(checkAnnotations(found, clusterYamlPath));
+  await appendJobSummary(checkSummary(found, clusterYamlPath, generatedFolder));
+  if (isInvalid(found)) failJob(`${clusterYamlPath} has errors; see the annotations.`);
   else if (isStale(found))
-    failJob(`${generated} is not what ${file} compiles to. Run \`npm run compile\` and commit it.`);
+    failJob(`${generatedFolder} is not what ${clusterYamlPath} compiles to. Run \`npm run compile\` and commit it.`);
   return found;
 }
 
@@ -138,20 +138,20 @@ async function reportMissingKey(): Promise<void> {
       : error;
   });
   if (wasSetUp) throw missingKeyError('Earlier runs have reached this cluster.');
-  const { file, generated } = clusterFromStepInputs();
+  const { clusterYamlPath, generatedFolder } = clusterFromStepInputs();
   const steps = await missingSetupSteps(github, {
     clusterFolder: folder,
-    generatedFolder: generated,
+    generatedFolder,
     knownHostsFile: readKnownHostsPathInput(),
     hasPassword: secretInput('starrocks-password') !== null,
     isSelfHosted: env['RUNNER_ENVIRONMENT'] === 'self-hosted',
   });
-  await appendJobSummary(notSetUpSummary(file, steps));
+  await appendJobSummary(notSetUpSummary(clusterYamlPath, steps));
   annotateJob([
     {
       level: 'notice',
       title: 'Not set up yet',
-      message: `The cluster of ${file} is not set up yet. The summary has the steps.`,
+      message: `The cluster of ${clusterYamlPath} is not set up yet. The summary has the steps.`,
     },
   ]);
   setOutputs({ changed: false, 'not-set-up': true });
@@ -161,7 +161,7 @@ async function reportMissingKey(): Promise<void> {
 async function showBackups(input: ClusterCommandInput): Promise<void> {
   if (!input.dryRun || asksForApproval(input.mode))
     throw invalidInputError('what', 'is empty: name a database, a table as sales.orders, or all');
-  const text = backupContentsText(await listBackups(input, process.env), input.from ?? '');
+  const text = backupContentsText(await listBackups(input, process.env), input.restoreSource ?? '');
   printToJobLog(`${text}\n`);
   await appendJobSummary(codeFence(text.split('\n')).join('\n'));
 }
@@ -227,7 +227,7 @@ async function keepDriftIssue(report: RunReport): Promise<void> {
 async function outputTouchedClusters(): Promise<void> {
   const declared = repositoryClusters('.');
   const all = await clustersChangedSinceLastSuccess(declared, secretInput('github-token'), process.env);
-  const names = (some: typeof all) => JSON.stringify(some.map(({ folder }) => folder ?? ''));
+  const names = (some: typeof all) => JSON.stringify(some.map(({ folderName }) => folderName ?? ''));
   setOutputs({ clusters: names(all), 'backed-up': names(all.filter(hasBackupConfigured)) });
   printToJobLog(all.length === 0 ? 'No cluster has changed.\n' : `${clusterListText(all)}\n`);
   const unchanged = declared.filter(one => !all.includes(one));
@@ -261,7 +261,7 @@ async function runUpdate(): Promise<void> {
 }
 
 async function printDestroyCommands(): Promise<void> {
-  const { cluster } = await readDesiredState(clusterFromStepInputs().generated);
+  const { cluster } = await readDesiredState(clusterFromStepInputs().generatedFolder);
   printToJobLog(destroyCommands(cluster, readHostsInput()));
 }
 

@@ -21,21 +21,27 @@ import { invalidInputError } from './job.ts';
 export function checkApprovalRequest(input: ClusterCommandInput, folder: string, env: ProcessEnvironment): void {
   if (!input.dryRun) throw invalidInputError('for-approval', 'needs dry-run');
   // Any other name of the same cluster would lead to an environment that GitHub creates at once, without reviewers.
-  if (folder !== '' && repositoryClusters('.').every(cluster => cluster.folder !== folder))
+  if (folder !== '' && repositoryClusters('.').every(cluster => cluster.folderName !== folder))
     throw invalidInputError('cluster-name', 'must be a folder in clusters/, or empty for the cluster at the top');
   requireReasonIfManualRun({ ...input, dryRun: false }, env);
 }
 
 /** Returns the beginning of the job summary, which shows the approver all that was asked for. */
 export function approvalRequestSummary(input: ClusterCommandInput, actor: string): string {
-  const { mode, hosts, service, what = '', from = '', databases = '', before = '' } = input;
-  const given = Object.entries({ hosts: hosts.join(', '), service, what, from, databases });
+  const { mode, hosts, service, what = '', restoreSource = '', databaseNames = '', beforeRebootCommand = '' } = input;
+  const given = Object.entries({
+    hosts: hosts.join(', '),
+    service,
+    what,
+    from: restoreSource,
+    databases: databaseNames,
+  });
   const lines = given.flatMap(([name, value]) => (value === '' ? [] : [`${name}: ${value}`]));
   return [
     `## ${escapeMarkdown(actor)} asks for an approval of \`${mode}\``,
     ...codeFence(wrapWithoutLoss(lines)),
-    ...(before === '' ? [] : ['', '**This command runs as root on each machine before it reboots:**']),
-    ...codeFence(wrapWithoutLoss(before === '' ? [] : before.split('\n')), 'sh'),
+    ...(beforeRebootCommand === '' ? [] : ['', '**This command runs as root on each machine before it reboots:**']),
+    ...codeFence(wrapWithoutLoss(beforeRebootCommand === '' ? [] : beforeRebootCommand.split('\n')), 'sh'),
     '',
     '',
   ].join('\n');
@@ -66,7 +72,7 @@ export async function checkTaskIsApproved(
   input: ClusterCommandInput,
   run: (input: ClusterCommandInput) => Promise<RunReport>,
 ): Promise<void> {
-  const approved = decodeApproval(input.approved);
+  const approved = decodeApproval(input.encodedApproval);
   if (approved?.tree !== NOT_PLANNED) return;
   const now = await run({ ...input, dryRun: true });
   if (approvalOfDryRun(now).digest === approved.digest) return;

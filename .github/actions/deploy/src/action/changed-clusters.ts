@@ -28,9 +28,9 @@ export async function clustersChangedSinceLastSuccess(
  * Whether a change of this file affects the cluster. Files in .github/, such as host keys, affect every cluster.
  * @param path relative to the repository
  */
-export function changedFileAffectsCluster(path: string, { folder }: Pick<ClusterLocation, 'folder'>): boolean {
+export function changedFileAffectsCluster(path: string, { folderName }: Pick<ClusterLocation, 'folderName'>): boolean {
   if (path.startsWith('.github/')) return true;
-  if (folder !== null) return path.startsWith(`clusters/${folder}/`);
+  if (folderName !== null) return path.startsWith(`clusters/${folderName}/`);
   return path.startsWith('generated/') || (isClusterFile(path) && !path.startsWith('clusters/'));
 }
 
@@ -38,8 +38,8 @@ export function changedFileAffectsCluster(path: string, { folder }: Pick<Cluster
  * Whether the cluster has backups configured. An unreadable cluster.json counts as yes, so that the backup job runs and
  * reports the error.
  */
-export function hasBackupConfigured({ generated }: Pick<ClusterLocation, 'generated'>): boolean {
-  const file = join(generated, 'cluster.json');
+export function hasBackupConfigured({ generatedFolder }: Pick<ClusterLocation, 'generatedFolder'>): boolean {
+  const file = join(generatedFolder, 'cluster.json');
   if (!existsSync(file)) return false;
   const { cluster } = readClusterJson(readFileSync(file, 'utf8'));
   return cluster === null || cluster.backup !== undefined;

@@ -10,14 +10,17 @@ import { clusterNamed, repositoryClusters } from '../remote/repository/repositor
 import { booleanInput, secretInput, stepInput } from './job.ts';
 
 /** The files of a cluster in the checkout. */
-export type ClusterFiles = Pick<ClusterLocation, 'file' | 'generated'>;
+export type ClusterFiles = Pick<ClusterLocation, 'clusterYamlPath' | 'generatedFolder'>;
 
-const atTop = (): ClusterFiles => ({ file: clusterLocation('.', null).file, generated: 'generated' });
+const atTop = (): ClusterFiles => ({
+  clusterYamlPath: clusterLocation('.', null).clusterYamlPath,
+  generatedFolder: 'generated',
+});
 
 /** Returns the files that the step's inputs name. The default is the cluster in the repository's root folder. */
 const namedFiles = (): ClusterFiles => ({
-  file: stepInput('cluster') || atTop().file,
-  generated: stepInput('generated') || atTop().generated,
+  clusterYamlPath: stepInput('cluster') || atTop().clusterYamlPath,
+  generatedFolder: stepInput('generated') || atTop().generatedFolder,
 });
 
 /** Returns the one cluster that the step is about. */
@@ -25,7 +28,8 @@ export function clusterFromStepInputs(): ClusterFiles {
   const [files, name] = [namedFiles(), stepInput('cluster-name')];
   // If the repository has clusters only in subfolders, call `clusterNamed` even without a name, because its error lists
   // the clusters to choose from.
-  const isNone = isDeepStrictEqual(files, atTop()) && !existsSync(files.file) && findClusters('.').length > 0;
+  const isNone =
+    isDeepStrictEqual(files, atTop()) && !existsSync(files.clusterYamlPath) && findClusters('.').length > 0;
   return name !== '' || isNone ? clusterNamed(name, repositoryClusters('.')) : files;
 }
 
@@ -51,26 +55,26 @@ export const missingKeyError = (why = ''): DeployError =>
 export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
   const privateKey = secretInput('ssh-key');
   if (privateKey === null) throw missingKeyError();
-  const { file, generated } = clusterFromStepInputs();
+  const { clusterYamlPath, generatedFolder } = clusterFromStepInputs();
   return {
     mode,
-    generated,
-    clusterFile: file,
-    knownHosts: readKnownHostsPathInput(),
+    generatedFolder,
+    clusterFile: clusterYamlPath,
+    knownHostsFile: readKnownHostsPathInput(),
     credentials: { privateKey, passphrase: secretInput('ssh-passphrase') },
-    password: secretInput('starrocks-password'),
-    token: secretInput('github-token'),
+    starrocksPassword: secretInput('starrocks-password'),
+    githubToken: secretInput('github-token'),
     hosts: readHostsInput(),
     service: stepInput('service'),
     reason: stepInput('reason'),
-    approved: stepInput('approved'),
+    encodedApproval: stepInput('approved'),
     dryRun: booleanInput('dry-run'),
     checkWrites: booleanInput('check-writes'),
     parallelism: Math.max(1, Number(stepInput('parallelism') || 32)),
-    timeouts: stepInput('timeouts'),
-    before: stepInput('before'),
-    databases: stepInput('databases'),
-    from: stepInput('from'),
+    timeoutOverrides: stepInput('timeouts'),
+    beforeRebootCommand: stepInput('before'),
+    databaseNames: stepInput('databases'),
+    restoreSource: stepInput('from'),
     what: stepInput('what'),
     getNewPassword: async () => ({ envName: null, value: secretInput('starrocks-password-new') }),
   };

@@ -59,7 +59,7 @@ export async function runReviewMode(): Promise<void> {
   const refused = reviewed.some(({ problems }) => problems.length > 0);
   setOutputs({
     changed,
-    'plan-digest': digestOf(reviewed.map(({ digest }) => digest)),
+    'plan-digest': digestOf(reviewed.map(({ planDigest }) => planDigest)),
     outcome: refused ? 'refused' : changed ? 'differs' : 'converged',
     report: folder.path,
   });
@@ -73,15 +73,15 @@ const digestOf = (all: readonly string[]): string => (all.length === 1 ? (all[0]
  * @returns [] if planning failed; the summary and the comment then show the error
  */
 async function reviewCluster(
-  { file, generated }: ClusterFiles,
+  { clusterYamlPath, generatedFolder }: ClusterFiles,
   count: number,
   token: string | null,
 ): Promise<ClusterReview[]> {
   const review = {
-    clusterFile: file,
-    generated,
-    knownHosts: readKnownHostsPathInput(),
-    base: stepInput('base'),
+    clusterFile: clusterYamlPath,
+    generatedFolder,
+    knownHostsFile: readKnownHostsPathInput(),
+    baseCommit: stepInput('base'),
     clusterCount: count,
   };
   try {
@@ -122,18 +122,18 @@ async function commentOn(text: ReviewComment, token: string | null): Promise<voi
 
 export interface ReviewInput {
   readonly clusterFile: string;
-  readonly generated: string;
+  readonly generatedFolder: string;
   /** The file of trusted host keys, relative to the clone. */
-  readonly knownHosts: string;
+  readonly knownHostsFile: string;
   /** The full hash of the commit to compare with; '' means the base commit of the pull request. */
-  readonly base: string;
+  readonly baseCommit: string;
   /** How many clusters share the job summary; 1 if not given. */
   readonly clusterCount?: number;
 }
 
 /** A comment to post on a pull request. */
 interface ReviewComment {
-  readonly marker: string;
+  readonly hiddenMarker: string;
   /** The markdown of the comment, cut to GitHub's length limit. */
   readonly markdown: string;
   /** Number of the pull request, or null. */
@@ -149,7 +149,7 @@ interface ClusterReview extends ReviewComment {
   /** The text for the job summary, cut only at GitHub's limit. */
   readonly summaryMarkdown: string;
   readonly hasChanges: boolean;
-  readonly digest: string;
+  readonly planDigest: string;
   readonly problems: readonly Problem[];
 }
 
@@ -166,20 +166,20 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
     ...withoutKey(
       untrustedHostNames(head, parseKnownHosts(keys.after)),
       before === null ? [] : untrustedHostNames(before, parseKnownHosts(keys.before)),
-      input.knownHosts,
+      input.knownHostsFile,
     ),
   ];
-  const context = { commit: event.head || (env['GITHUB_SHA'] ?? ''), base, warnings: warned };
+  const context = { commit: event.headCommit || (env['GITHUB_SHA'] ?? ''), baseCommit: base, warnings: warned };
   return {
     headline: found.headline,
     summaryMarkdown: planComment(found, context, Math.floor(JOB_SUMMARY_LIMIT / (input.clusterCount ?? 1))),
     hasChanges: !found.changesNothing,
-    digest: found.digest,
+    planDigest: found.planDigest,
     problems: found.problems,
-    marker: planCommentMarker(found.cluster),
+    hiddenMarker: planCommentMarker(found.clusterName),
     markdown: planComment(found, context),
     pullNumber: event.pullNumber,
-    commit: event.head,
+    commit: event.headCommit,
     deservesNewComment: !found.changesNothing || warned.length > 0,
   };
 }
@@ -190,21 +190,23 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
  * @param all the clusters in this checkout
  */
 export async function buildRemovedClusterComments(
-  all: readonly Pick<ClusterLocation, 'declaredName' | 'file'>[],
+  all: readonly Pick<ClusterLocation, 'declaredName' | 'clusterYamlPath'>[],
   base: string,
   env: ProcessEnvironment,
 ): Promise<ReviewComment[]> {
   const event = await eventOf(env);
-  const { pullNumber, head: commit } = event;
-  const before = await clustersOfCommit(process.cwd(), await baseOf({ base }, event));
+  const { pullNumber, headCommit: commit } = event;
+  const before = await clustersOfCommit(process.cwd(), await baseOf({ baseCommit: base }, event));
   return (
     before
       // A cluster counts as removed only if both its name and its file are gone. A file that still exists may declare a
       // new name, or no name while it has errors.
-      .filter(({ name, file }) => all.every(one => one.declaredName !== name && one.file !== file))
-      .map(({ name, file }) => ({
-        marker: planCommentMarker(name),
-        markdown: removedClusterComment(name, file, commit),
+      .filter(({ name, clusterFile }) =>
+        all.every(one => one.declaredName !== name && one.clusterYamlPath !== clusterFile),
+      )
+      .map(({ name, clusterFile }) => ({
+        hiddenMarker: planCommentMarker(name),
+        markdown: removedClusterComment(name, clusterFile, commit),
         pullNumber,
         commit,
         deservesNewComment: true,
@@ -222,12 +224,12 @@ export async function buildFailedReviewComment(
   env: ProcessEnvironment,
 ): Promise<ReviewComment | null> {
   const event = await eventOf(env);
-  const { pullNumber, head: commit } = event;
+  const { pullNumber, headCommit: commit } = event;
   const files = [
-    await readGeneratedFilesAtCommit(process.cwd(), await baseOf(input, event), input.generated).catch(
+    await readGeneratedFilesAtCommit(process.cwd(), await baseOf(input, event), input.generatedFolder).catch(
       () => new Map<string, string>(),
     ),
-    await readGeneratedTree(input.generated).then(fileTextsByPath, () => new Map<string, string>()),
+    await readGeneratedTree(input.generatedFolder).then(fileTextsByPath, () => new Map<string, string>()),
   ];
   const declared = await readFile(input.clusterFile, 'utf8').catch(() => '');
   const [cluster] = [...files.map(one => one.get('cluster.json') ?? ''), declared].flatMap(
@@ -235,7 +237,7 @@ export async function buildFailedReviewComment(
   );
   if (cluster === undefined) return null;
   const markdown = failedPlanComment(cluster, problem, commit);
-  return { marker: planCommentMarker(cluster), markdown, pullNumber, commit, deservesNewComment: true };
+  return { hiddenMarker: planCommentMarker(cluster), markdown, pullNumber, commit, deservesNewComment: true };
 }
 
 /**
@@ -250,17 +252,17 @@ const withoutKey = (now: readonly string[], before: readonly string[], knownHost
         `No host key of ${now.join(', ')} is known here, so a deploy cannot log in there: run npm run trust and commit ${knownHosts}.`,
       ];
 
-async function warnings({ clusterFile, generated }: ReviewInput): Promise<string[]> {
-  const { diagnostics, differences } = await diffGeneratedFolder(clusterFile, generated);
+async function warnings({ clusterFile, generatedFolder }: ReviewInput): Promise<string[]> {
+  const { diagnostics, differences } = await diffGeneratedFolder(clusterFile, generatedFolder);
   const errors = diagnostics.filter(({ severity }) => severity === 'error');
   if (errors.length > 0) {
     return [
-      `${clusterFile} does not compile (${errors.length} errors). This is the plan of the committed ${generated}/.`,
+      `${clusterFile} does not compile (${errors.length} errors). This is the plan of the committed ${generatedFolder}/.`,
     ];
   }
   if (differences.length === 0) return [];
   return [
-    `${generated}/ is not up to date with ${clusterFile}: run npm run compile and commit it. This is the plan of the committed ${generated}/.`,
+    `${generatedFolder}/ is not up to date with ${clusterFile}: run npm run compile and commit it. This is the plan of the committed ${generatedFolder}/.`,
   ];
 }
 
@@ -277,7 +279,7 @@ const RESULT_SENTENCES: Record<CommentUpsertResult | 'left out', string> = {
  * @throws DeployError E_OLD_PLAN if a failure may have left an outdated plan on the pull request; otherwise E_GITHUB…
  */
 export async function publishReviewComment(
-  { markdown: body, marker, pullNumber, commit, deservesNewComment }: ReviewComment,
+  { markdown: body, hiddenMarker, pullNumber, commit, deservesNewComment }: ReviewComment,
   token: string | null,
   env: ProcessEnvironment,
 ): Promise<string> {
@@ -289,8 +291,8 @@ export async function publishReviewComment(
   const newest = await headOf(github, pullNumber);
   if (newest !== null && newest !== commit)
     return 'The comment was not updated, because the pull request has a newer commit.';
-  if (deservesNewComment) return RESULT_SENTENCES[await upsertComment(github, pullNumber, marker, body)];
-  return RESULT_SENTENCES[(await updateComment(github, pullNumber, marker, body)) ?? 'left out'];
+  if (deservesNewComment) return RESULT_SENTENCES[await upsertComment(github, pullNumber, hiddenMarker, body)];
+  return RESULT_SENTENCES[(await updateComment(github, pullNumber, hiddenMarker, body)) ?? 'left out'];
 }
 
 /** Returns the newest commit of a pull request; null if the token may not ask. */
@@ -307,16 +309,18 @@ interface PullRequestEvent {
   /** Number of the pull request, or null. */
   readonly pullNumber: number | null;
   /** The hashes of the head and base commits; '' if the GitHub event does not name them. */
-  readonly head: string;
-  readonly base: string;
+  readonly headCommit: string;
+  readonly baseCommit: string;
 }
 
 /**
  * Returns the commit to compare a pull request with. Prefers the commit of main on which GitHub built its test merge,
  * because the base in the event payload is only as new as the last change to the pull request.
  */
-const baseOf = async (input: Pick<ReviewInput, 'base'>, { head, base }: PullRequestEvent): Promise<string> =>
-  input.base || (await baseOfPullRequestMergeCommit(process.cwd(), head)) || base;
+const baseOf = async (
+  input: Pick<ReviewInput, 'baseCommit'>,
+  { headCommit, baseCommit }: PullRequestEvent,
+): Promise<string> => input.baseCommit || (await baseOfPullRequestMergeCommit(process.cwd(), headCommit)) || baseCommit;
 
 /** @throws DeployError E_INPUT */
 function parsedEvent(saved: string | Uint8Array, file: string) {
@@ -339,7 +343,7 @@ async function eventOf(env: ProcessEnvironment): Promise<PullRequestEvent> {
   const text = (value: unknown): string => (typeof value === 'string' ? value : '');
   return {
     pullNumber: Number.isInteger(number) ? number : null,
-    head: text(event?.pull_request?.head?.sha ?? event?.merge_group?.head_sha),
-    base: text(event?.pull_request?.base?.sha ?? event?.merge_group?.base_sha),
+    headCommit: text(event?.pull_request?.head?.sha ?? event?.merge_group?.head_sha),
+    baseCommit: text(event?.pull_request?.base?.sha ?? event?.merge_group?.base_sha),
   };
 }

@@ -28,7 +28,7 @@ export async function openSelfUpdatePullRequest(
   env: ProcessEnvironment,
 ): Promise<string> {
   const repository = env['GITHUB_REPOSITORY'] ?? '';
-  const from = { folder: '.', source: '', sha256: null, mayWriteWorkflows: false };
+  const from = { repositoryFolder: '.', source: '', sha256: null, mayWriteWorkflows: false };
   if (isUnmigratedTemplateRepository('.'))
     return 'This repository was made from the template. To get newer releases, run `starrocks-ha migrate` in it once.';
   const found = await prepareUpdate(from, { ...env, GITHUB_TOKEN: token });
@@ -49,13 +49,13 @@ export async function openSelfUpdatePullRequest(
       return `Pull request #${last.number} was closed, so ${found.toVersion} is left out.`;
     const parent = (await git('rev-parse', 'HEAD')).trim();
     await found.apply();
-    const clusters = repositoryClusters('.').map(({ generated }) =>
-      reviewChangesSinceCommit(parent, { generated, knownHosts }),
+    const clusters = repositoryClusters('.').map(({ generatedFolder }) =>
+      reviewChangesSinceCommit(parent, { generatedFolder, knownHostsFile: knownHosts }),
     );
     const reviews = (await Promise.all(clusters)).map(compared => compared.found);
     const workflowPatches = found.plan.manualWorkflowChanges.map(workflowPatch);
-    const body = selfUpdatePullRequestBody({ ...found, workflowPatches, reviews, base: parent });
-    await commitToBranch(github, { branch: BRANCH, parent, message: title, files: await changedFiles() });
+    const body = selfUpdatePullRequestBody({ ...found, workflowPatches, reviews, baseCommit: parent });
+    await commitToBranch(github, { branch: BRANCH, parentSha: parent, message: title, files: await changedFiles() });
     if (last?.state === 'open') {
       await github.patch(`pulls/${last.number}`, { title, body });
       return `Pull request #${last.number} was updated: ${title}.`;

@@ -45,7 +45,7 @@ export function withDeadline<T>(
 /** Runs no more than `width` tasks at the same time; the others start in the order in which they came. */
 export class Semaphore {
   #freeSlots: number;
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiterCallbacks: (() => void)[] = [];
 
   constructor(width: number) {
     this.#freeSlots = Math.max(1, width);
@@ -53,11 +53,11 @@ export class Semaphore {
 
   async run<T>(work: () => Promise<T>): Promise<T> {
     if (this.#freeSlots > 0) this.#freeSlots -= 1;
-    else await new Promise<void>(resolve => this.#waiting.push(resolve));
+    else await new Promise<void>(resolve => this.#waiterCallbacks.push(resolve));
     try {
       return await work();
     } finally {
-      const next = this.#waiting.shift();
+      const next = this.#waiterCallbacks.shift();
       if (next === undefined) this.#freeSlots += 1;
       else next();
     }

@@ -12,12 +12,12 @@ import { splitList } from './split-list.ts';
 
 interface InputKind {
   /** Completes the message "… is not". */
-  readonly what: string;
+  readonly description: string;
   readonly hint: string;
   /** Returns the clean form of a value, or of one item of a list; undefined if the text is not of this kind. */
-  readonly read: (text: string) => string | undefined;
+  readonly parseValue: (text: string) => string | undefined;
   /** Splits a list. An option of such a kind adds up if it is given twice. */
-  readonly split?: (text: string) => string[];
+  readonly splitList?: (text: string) => string[];
   /** An empty value means the same as none. For other kinds it would widen a choice: `--hosts "$HOST"` to all hosts. */
   readonly mayBeEmpty?: true;
   /** The text may be a secret that was typed in the wrong place, so no message repeats it. */
@@ -25,7 +25,7 @@ interface InputKind {
 }
 
 /** Any text, exactly as it is typed. */
-const FREE_TEXT: InputKind = { what: 'a text', hint: '', read: text => text };
+const FREE_TEXT: InputKind = { description: 'a text', hint: '', parseValue: text => text };
 
 /** Splits a list that may be in brackets, as in cluster.yaml and in the outputs of the Action. */
 const itemsOf = (text: string): string[] =>
@@ -73,32 +73,32 @@ const KINDS = {
   /** The name of something that is looked up, such as a service, a user or a commit. An unknown one is refused there. */
   name: FREE_TEXT,
   /** One FE. `parseFeAddress` reads it. */
-  address: { ...FREE_TEXT, read: normalizeToAscii },
+  address: { ...FREE_TEXT, parseValue: normalizeToAscii },
   /** The machines of a new cluster. They go into cluster.yaml, and the compiler reads them there. */
-  machines: { ...FREE_TEXT, split: itemsOf },
+  machines: { ...FREE_TEXT, splitList: itemsOf },
   addresses: {
-    what: 'the address of a machine',
+    description: 'the address of a machine',
     hint: 'Write each address as cluster.yaml has it, without a port, and with commas between them.',
-    read: readMachine,
-    split: itemsOf,
+    parseValue: readMachine,
+    splitList: itemsOf,
   },
   databases: {
-    what: 'the name of a database',
+    description: 'the name of a database',
     hint: 'Write whole names with commas between them: no patterns, and no tables.',
-    read: text => parseAsSchemaValue(text, topLevelSchemas.backup.properties.databases.items)?.toString(),
-    split: itemsOf,
+    parseValue: text => parseAsSchemaValue(text, topLevelSchemas.backup.properties.databases.items)?.toString(),
+    splitList: itemsOf,
   },
   limits: {
-    what: 'a valid limit',
+    description: 'a valid limit',
     hint: `Write NAME=TIME, for example \`lock=60,fe_ready=15m\`. The limit is one day, and the names are ${Object.keys(TIMEOUTS).join(', ')}.`,
-    read: readLimit,
-    split: limitsOf,
+    parseValue: readLimit,
+    splitList: limitsOf,
     mayBeEmpty: true,
   },
   backup: {
-    what: 'a backup',
+    description: 'a backup',
     hint: 'Write its name, or its day or time in UTC, as `npm run backup -- --list` prints them. For the newest, leave it out.',
-    read(written) {
+    parseValue(written) {
       const text = trimQuotesAndSeparators(normalizeToAscii(written));
       if (written.includes('://')) return normalizeValueOfKind('location', written);
       return backupNamePrefix(text) === undefined ? undefined : text;
@@ -106,30 +106,30 @@ const KINDS = {
     mayBeEmpty: true,
   },
   port: {
-    what: 'a port',
+    description: 'a port',
     hint: 'Write a number from 1 to 65535.',
-    read: text => parseAsSchemaValue(text, schemaDefinitions.port)?.toString(),
+    parseValue: text => parseAsSchemaValue(text, schemaDefinitions.port)?.toString(),
   },
   release: {
-    what: 'a release',
+    description: 'a release',
     hint: `Write its three numbers, such as ${RECOMMENDED_RELEASE}.`,
-    read: text => normalizeValueOfKind('version', normalizeToAscii(text)),
+    parseValue: text => normalizeValueOfKind('version', normalizeToAscii(text)),
   },
   variable: {
-    what: 'the name of an environment variable',
+    description: 'the name of an environment variable',
     hint: 'Write the name without `$`, and never the password itself.',
-    read: text => normalizeValueOfKind('variable', text) ?? /^[a-z_]\w*$/i.exec(text)?.[0],
+    parseValue: text => normalizeValueOfKind('variable', text) ?? /^[a-z_]\w*$/i.exec(text)?.[0],
     isPrivate: true,
   },
   count: {
-    what: 'a whole number',
+    description: 'a whole number',
     hint: 'Write digits.',
-    read: text => normalizeValueOfKind('whole', text, clean => clean !== '-1'),
+    parseValue: text => normalizeValueOfKind('whole', text, clean => clean !== '-1'),
   },
   truth: {
-    what: '`true` or `false`',
+    description: '`true` or `false`',
     hint: 'Write one of the two.',
-    read: text => normalizeValueOfKind('truth', text),
+    parseValue: text => normalizeValueOfKind('truth', text),
   },
 } satisfies Readonly<Record<string, InputKind>>;
 
@@ -144,7 +144,7 @@ export const isInputKind = (name: string): name is InputKindName => Object.hasOw
  * @throws DeployError E_INPUT if the text is not of this kind, or contradicts `before`
  */
 export function readInputValue(kindName: InputKindName, text: string, place: string, before?: string): string {
-  const { what, hint, read, split, mayBeEmpty, isPrivate }: InputKind = KINDS[kindName];
+  const { description, hint, parseValue, splitList: split, mayBeEmpty, isPrivate }: InputKind = KINDS[kindName];
   const refuse = (why: string, way: string): never => {
     throw new DeployError({ code: 'E_INPUT', message: `${place}: ${why}.`, hint: way });
   };
@@ -152,7 +152,7 @@ export function readInputValue(kindName: InputKindName, text: string, place: str
   if (items.length === 0 && mayBeEmpty !== true)
     refuse('The value is empty. Check for a variable that is not set', 'Give it a value, or leave it out.');
   const clean = items.map(
-    item => read(item) ?? refuse(`${isPrivate ? 'The value' : JSON.stringify(item)} is not ${what}`, hint),
+    item => parseValue(item) ?? refuse(`${isPrivate ? 'The value' : JSON.stringify(item)} is not ${description}`, hint),
   );
   if (split === undefined) {
     const [value = ''] = clean;

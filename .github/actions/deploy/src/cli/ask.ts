@@ -30,14 +30,24 @@ export async function askLine(question: string, option = '--yes'): Promise<strin
   const output = process.stderr.isTTY ? process.stderr : process.stdout;
   // Use `terminal: false`, so that the terminal edits the line and not readline. Ctrl-C then ends the program, and a
   // Ctrl-D that was typed before the question is still noticed.
-  const line = await readAnswer(question, { option, output, echoStream: output, readlineHandlesKeys: false });
+  const line = await readAnswer(question, {
+    suggestedOption: option,
+    output,
+    echoStream: output,
+    readlineHandlesKeys: false,
+  });
   return line?.trim() ?? null;
 }
 
 /** Asks for a secret, without showing what is typed. @returns null if nobody answers */
 export function promptForSecret(question: string, option: string): Promise<string | null> {
   const echoStream = new Writable({ write: (_text, _encoding, done) => done() });
-  return readAnswer(question, { option, output: process.stderr, echoStream, readlineHandlesKeys: true });
+  return readAnswer(question, {
+    suggestedOption: option,
+    output: process.stderr,
+    echoStream,
+    readlineHandlesKeys: true,
+  });
 }
 
 /**
@@ -61,7 +71,7 @@ export const confirmFileWrites = async (
 ): Promise<boolean> => yes === true || !canPromptUser() || askYesNo(question, enter);
 
 interface PromptSettings {
-  readonly option: string;
+  readonly suggestedOption: string;
   readonly output: NodeJS.WritableStream;
   /** Where typed text appears. */
   readonly echoStream: NodeJS.WritableStream;
@@ -74,7 +84,7 @@ let isUnattended = false;
 
 async function readAnswer(
   question: string,
-  { option, output, echoStream, readlineHandlesKeys }: PromptSettings,
+  { suggestedOption, output, echoStream, readlineHandlesKeys }: PromptSettings,
 ): Promise<string | null> {
   if (isUnattended || process.stdin.readableEnded) return null;
   const show = hide();
@@ -105,7 +115,7 @@ async function readAnswer(
   process.stdin.off('data', watch);
   reader.close();
   if (line === null || readlineHandlesKeys) output.write('\n');
-  if (line === null && missing !== '') output.write(`${missing} Give ${option} where nobody can answer.\n`);
+  if (line === null && missing !== '') output.write(`${missing} Give ${suggestedOption} where nobody can answer.\n`);
   show();
   return line;
 }

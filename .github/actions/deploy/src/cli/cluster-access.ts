@@ -35,7 +35,7 @@ export interface ClusterAccessOptions {
 type KeyOptions = Pick<ClusterAccessOptions, 'address' | 'knownHosts' | 'identity'>;
 
 export interface TargetMachine {
-  readonly access: SshTarget;
+  readonly sshTarget: SshTarget;
   /** The machine's entry in the compiled cluster.yaml; null for a machine that was found with `--address`. */
   readonly host: CompiledHost | null;
 }
@@ -62,7 +62,7 @@ export async function findTargetMachines(options: ClusterAccessOptions): Promise
     const desired = await readDesiredState(options.generated);
     const machines = selectHostsByAddress(desired.cluster, wanted)
       .filter(({ address, maintenance }) => !maintenance || wanted.includes(address))
-      .map(host => ({ host, access: { ...host.ssh, address: host.address } }));
+      .map(host => ({ host, sshTarget: { ...host.ssh, address: host.address } }));
     return { machines, desired };
   }
   const { sshUser: user, sshPort: port } = options;
@@ -76,7 +76,7 @@ export async function findTargetMachines(options: ClusterAccessOptions): Promise
     .filter(address => wanted.length === 0 || wanted.includes(address))
     .map(address => ({
       host: null,
-      access: { address, host: address, port, user, sudo: false, bastion: null, host_key: null },
+      sshTarget: { address, host: address, port, user, sudo: false, bastion: null, host_key: null },
     }));
   return { machines, desired: null };
 }

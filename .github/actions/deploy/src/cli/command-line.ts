@@ -63,10 +63,10 @@ const SINGLE_CLUSTER_OPTIONS: ReadonlySet<string> = new Set(['json', 'hosts', 's
 /** Maps the default of a file option, such as `cluster.yaml`, to the path of that file for the chosen cluster. */
 type Files = ReadonlyMap<unknown, string>;
 
-const filesOf = (top: string, { file, generated }: ClusterLocation): Files =>
+const filesOf = (top: string, { clusterYamlPath, generatedFolder }: ClusterLocation): Files =>
   new Map([
-    ['cluster.yaml', file],
-    ['generated', generated],
+    ['cluster.yaml', clusterYamlPath],
+    ['generated', generatedFolder],
     [KNOWN_HOSTS_FILE, relative('.', resolve(top, KNOWN_HOSTS_FILE))],
   ]);
 
@@ -98,7 +98,7 @@ export async function runForClusters(
     if (process.listenerCount('SIGINT') === 1) process.exit(130);
   };
   program.hook('preAction', (_, command) => {
-    runs.all ??= chosenClusters(command, definitions.find(({ name }) => name === command.name())?.clusters);
+    runs.all ??= chosenClusters(command, definitions.find(({ name }) => name === command.name())?.clusterSelection);
     const files = runs.all[runs.begun++];
     if (files === undefined) return;
     if (runs.all.length > 1) {
@@ -121,7 +121,7 @@ export async function runForClusters(
 }
 
 /** Returns the file paths of each cluster that the command is to run for; [] to leave its file options as they are. */
-function chosenClusters(command: Command, clusters: CommandDefinition['clusters']): Files[] {
+function chosenClusters(command: Command, clusters: CommandDefinition['clusterSelection']): Files[] {
   if (!namesCluster(command)) return [];
   const name: string | undefined = command.opts()['clusterName'];
   const typed = command.options.filter(option => command.getOptionValueSource(option.attributeName()) === 'cli');
@@ -131,11 +131,11 @@ function chosenClusters(command: Command, clusters: CommandDefinition['clusters'
     (command.registeredArguments[0]?.name() === 'address' && command.args.length > 0);
   if (name === undefined && (files || isElsewhere)) return [];
   const here = enclosingClusterFolder(invocationFolder());
-  const top = here?.top ?? resolve('.');
+  const top = here?.repositoryRoot ?? resolve('.');
   const all = repositoryClusters(top);
   if (name !== undefined)
     return [filesOf(top, clusters === 'new' ? existingOrNew(name, all, top) : clusterNamed(name, all))];
-  const own = all.filter(({ folder }) => here !== null && folder === here.folder);
+  const own = all.filter(({ folderName }) => here !== null && folderName === here.folderName);
   const meant = own.length > 0 ? own : all;
   // A command that writes a new cluster file must not default to the only existing cluster, and overwrite its file.
   if (clusters === 'new' && own.length === 0 && all.length < 2) return [];

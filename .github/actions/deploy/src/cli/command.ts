@@ -20,7 +20,7 @@ export interface CommandDocsRow {
   /** The words after `npm run NAME --`, such as `--from ADDRESS`. */
   readonly args?: string;
   /** The manual's description of the command, in markdown with links relative to docs/. */
-  readonly does: string;
+  readonly description: string;
 }
 
 /**
@@ -37,15 +37,15 @@ export interface CommandDefinition {
    * If set, package.json gets the script `npm run NAME`, also in users' repositories, and the manual lists the command
    * with these rows. Commands without it are started with `npm run repair -- NAME`.
    */
-  readonly npmScript?: readonly [CommandDocsRow, ...CommandDocsRow[]];
+  readonly npmScriptDocs?: readonly [CommandDocsRow, ...CommandDocsRow[]];
   /**
    * If the repository has several clusters and none is chosen, a command normally fails and asks for a choice. `each`:
    * it runs once for each cluster, which is only for commands that change no machine. `new`: it writes a cluster file,
    * so the chosen cluster need not exist yet.
    */
-  readonly clusters?: 'each' | 'new';
+  readonly clusterSelection?: 'each' | 'new';
   /** Declares the arguments and options. The placeholder of an option, such as `<addresses>`, names its kind of value. */
-  readonly options?: (command: Command) => Command;
+  readonly declareOptions?: (command: Command) => Command;
   /**
    * Runs the command. The commander library passes each argument, then the options, then the `Command` object.
    * @returns the exit code: 0 for success, 1 for failure, 2 if the command found differences
@@ -53,10 +53,10 @@ export interface CommandDefinition {
   readonly run: (...parsed: never[]) => number | Promise<number>;
 }
 
-export function addCommand(program: Command, { name, summary, group, options, run }: CommandDefinition): void {
+export function addCommand(program: Command, { name, summary, group, declareOptions, run }: CommandDefinition): void {
   const command = program.command(name, { hidden: group === 'hidden' }).description(summary);
   if (group !== 'hidden') command.helpGroup(GROUP_HEADINGS[group]);
-  options?.(command);
+  declareOptions?.(command);
   command.action((...parsed) => runAndSetExitCode(() => run(...(parsed as never[]))));
 }
 

@@ -189,43 +189,47 @@ const getOrNull = <T>(github: GitHub, path: string): Promise<T | null> =>
   });
 
 interface Command {
-  readonly of: string;
-  readonly text: string;
+  readonly settingName: string;
+  readonly commandLine: string;
 }
 
 /** Returns the `gh` commands that set up GitHub. Arguments are quoted, so that no shell expands brackets or braces. */
 const commands = (environment: string): readonly Command[] => [
   {
-    of: 'environment',
-    text: `gh api -X PUT 'repos/{owner}/{repo}/environments/${environment}' -F 'deployment_branch_policy[protected_branches]=false' -F 'deployment_branch_policy[custom_branch_policies]=true' && gh api -X POST 'repos/{owner}/{repo}/environments/${environment}/deployment-branch-policies' -f name=main`,
-  },
-  { of: 'SSH_PRIVATE_KEY', text: `gh secret set SSH_PRIVATE_KEY --env ${environment} < ~/.ssh/id_ed25519` },
-  {
-    of: 'SSH_PASSPHRASE',
-    text: `gh secret set SSH_PASSPHRASE --env ${environment}   # asks; only when the key has one`,
+    settingName: 'environment',
+    commandLine: `gh api -X PUT 'repos/{owner}/{repo}/environments/${environment}' -F 'deployment_branch_policy[protected_branches]=false' -F 'deployment_branch_policy[custom_branch_policies]=true' && gh api -X POST 'repos/{owner}/{repo}/environments/${environment}/deployment-branch-policies' -f name=main`,
   },
   {
-    of: 'STARROCKS_PASSWORD',
-    text: `gh secret set STARROCKS_PASSWORD --env ${environment}   # asks; only with starrocks.password`,
+    settingName: 'SSH_PRIVATE_KEY',
+    commandLine: `gh secret set SSH_PRIVATE_KEY --env ${environment} < ~/.ssh/id_ed25519`,
   },
   {
-    of: 'approval',
-    text: `gh api -X PUT 'repos/{owner}/{repo}/environments/${environment}-approval' -F 'reviewers[][type]=User' -F "reviewers[][id]=$(gh api user --jq .id)"`,
+    settingName: 'SSH_PASSPHRASE',
+    commandLine: `gh secret set SSH_PASSPHRASE --env ${environment}   # asks; only when the key has one`,
   },
   {
-    of: 'runner',
-    text: 'gh variable set STARROCKS_RUNNER --body self-hosted   # the label of a runner that reaches the machines',
+    settingName: 'STARROCKS_PASSWORD',
+    commandLine: `gh secret set STARROCKS_PASSWORD --env ${environment}   # asks; only with starrocks.password`,
+  },
+  {
+    settingName: 'approval',
+    commandLine: `gh api -X PUT 'repos/{owner}/{repo}/environments/${environment}-approval' -F 'reviewers[][type]=User' -F "reviewers[][id]=$(gh api user --jq .id)"`,
+  },
+  {
+    settingName: 'runner',
+    commandLine:
+      'gh variable set STARROCKS_RUNNER --body self-hosted   # the label of a runner that reaches the machines',
   },
 ];
 
 /** Returns one of these commands, such as that for `runner` or `SSH_PRIVATE_KEY`. */
 export const gitHubSetupCommand = (environment: string, of: string): string =>
-  commands(environment).find(one => one.of === of)?.text ?? '';
+  commands(environment).find(one => one.settingName === of)?.commandLine ?? '';
 
 /** Returns the instructions that set up GitHub from scratch, as lines. */
 export const gitHubSetupSteps = (environment: string): string[] => [
   'On GitHub, once, for the workflows (with gh, in a clone):',
-  ...commands(environment).map(({ text }) => `  ${text}`),
+  ...commands(environment).map(({ commandLine }) => `  ${commandLine}`),
   '  Do it before the first merge: GitHub makes a missing environment without reviewers, and then every merge deploys.',
   '  A private repository has environments with GitHub Pro, Team or Enterprise, and required reviewers with Enterprise.',
   '  No environment may have a protection rule of a GitHub App: the jobs that set `deployment: false` fail with it.',

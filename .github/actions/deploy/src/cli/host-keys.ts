@@ -29,7 +29,7 @@ interface ConfirmedHostKeys {
    */
   readonly confirmation: 'yes' | 'only shown' | 'refused';
   /** False if some machine did not show its key. */
-  readonly isComplete: boolean;
+  readonly hasAllKeys: boolean;
 }
 
 /**
@@ -53,7 +53,7 @@ export async function scanAndConfirmHostKeys<P extends SshAddress>(
   for (const one of shown) if ('error' in one) process.stderr.write(`${problemText(one.error.problem)}\n`);
   const open = judged.filter(({ known }) => known !== 'same');
   const confirmation = yes || open.length === 0 ? 'yes' : await confirmFingerprints(open);
-  return { keys, confirmation, isComplete: keys.length === shown.length };
+  return { keys, confirmation, hasAllKeys: keys.length === shown.length };
 }
 
 const MATCH_LABELS: Record<HostKeyMatch, string> = {
@@ -101,9 +101,9 @@ export interface ScannedHostKey {
 type HostKeyMatch = 'same' | 'other' | 'none';
 
 function matchHostKey(known: KnownHosts, { host, port, key }: ScannedHostKey): HostKeyMatch {
-  const { keys, revoked } = knownKeysOf(known, host, port);
+  const { keys, revokedKeys } = knownKeysOf(known, host, port);
   const holds = (all: readonly HostKey[]) => all.some(one => one.blob.equals(key.blob));
-  if (holds(revoked)) return 'other';
+  if (holds(revokedKeys)) return 'other';
   if (holds(keys)) return 'same';
   return keys.some(({ type }) => type === key.type) ? 'other' : 'none';
 }

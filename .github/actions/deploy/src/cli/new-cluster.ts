@@ -51,22 +51,22 @@ const DEFAULT_DATA_FOLDER = '/opt/starrocks-ha';
 export async function askForNewCluster(options: NewClusterOptions, folder: string): Promise<NewClusterAnswers> {
   const name =
     options.name ?? (nameFrom(folder) || (await askRequired('Name of the cluster, such as analytics: ', '--name')));
-  const { typed, hosts } = await askAddresses(options.hosts);
-  const common = { name, hosts, version: options.version ?? RECOMMENDED_RELEASE };
+  const { typedHosts, addresses } = await askAddresses(options.hosts);
+  const common = { name, hosts: addresses, version: options.version ?? RECOMMENDED_RELEASE };
   const { sshUser, data } = options;
   if (!canPromptUser() || (sshUser !== undefined && data !== undefined))
     return {
       cluster: { ...common, ...sshSettings(sshUser ?? 'root'), ...folderOf(data ?? DEFAULT_DATA_FOLDER) },
       hostKeys: [],
     };
-  const ssh = await resolveSshConfig(typed[0] ?? '');
+  const ssh = await resolveSshConfig(typedHosts[0] ?? '');
   // If ~/.ssh/config names no user for the machine, `ssh -G` prints the local user name.
   const likely = ssh.user === userInfo().username ? 'root' : ssh.user;
-  const hostKeys = await keysOf(hosts, ssh.port);
+  const hostKeys = await keysOf(addresses, ssh.port);
   let seen = await probeNewMachines(hostKeys, sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser]);
   const user = sshUser ?? (await askWithDefault('SSH user', '--ssh-user', seen.user ?? likely));
   if (user !== seen.user) seen = await probeNewMachines(hostKeys, [user]);
-  printAccessProblems(user, hosts, seen);
+  printAccessProblems(user, addresses, seen);
   const port = ssh.port === 22 ? {} : { port: ssh.port };
   return {
     cluster: { ...common, ...sshSettings(user, port), ...folderOf(data ?? (await dataFolder(seen))) },
@@ -100,14 +100,14 @@ async function askWithDefault(question: string, option: string, proposal: string
 /** Resolves host names that the person types, and asks again if one has no address. */
 async function askAddresses(
   given: string | undefined,
-): Promise<{ readonly typed: string[]; readonly hosts: string[] }> {
+): Promise<{ readonly typedHosts: string[]; readonly addresses: string[] }> {
   if (given !== undefined)
-    return { typed: splitList(given), hosts: splitList(given).map(one => shortIpv6(one) ?? one) };
+    return { typedHosts: splitList(given), addresses: splitList(given).map(one => shortIpv6(one) ?? one) };
   for (;;) {
     const typed = splitList(await askRequired('Addresses of its machines, the founding one first: ', '--hosts'));
     const found = await Promise.all(typed.map(addressOf));
     const unknown = typed.filter((_, at) => found[at] === null);
-    if (unknown.length === 0) return { typed, hosts: found.flatMap(address => address ?? []) };
+    if (unknown.length === 0) return { typedHosts: typed, addresses: found.flatMap(address => address ?? []) };
     printNotice(`${unknown.join(', ')}: no IPv4 address was found.`);
   }
 }
@@ -149,14 +149,14 @@ const sshSettings = (user: string, more: { readonly port?: number } = {}): Pick<
 const folderOf = (data: string): Pick<NewClusterSettings, 'deploy_dir'> =>
   data === DEFAULT_DATA_FOLDER ? {} : { deploy_dir: data };
 
-function printAccessProblems(user: string, hosts: readonly string[], { machines }: NewMachinesProbe): void {
-  if (machines.size === 0) {
+function printAccessProblems(user: string, hosts: readonly string[], { factsByAddress }: NewMachinesProbe): void {
+  if (factsByAddress.size === 0) {
     printNotice('No machine could be looked at, so the proposals are the usual answers.');
     return;
   }
-  const closed = hosts.filter(host => !machines.has(host));
+  const closed = hosts.filter(host => !factsByAddress.has(host));
   if (closed.length > 0) printNotice(`${user} cannot log in to ${closed.join(', ')} yet.`);
-  const weak = [...machines].flatMap(([host, { isRoot, hasPasswordlessSudo }]) =>
+  const weak = [...factsByAddress].flatMap(([host, { isRoot, hasPasswordlessSudo }]) =>
     isRoot || hasPasswordlessSudo ? [] : [host],
   );
   if (weak.length > 0)
@@ -165,9 +165,9 @@ function printAccessProblems(user: string, hosts: readonly string[], { machines 
 
 const gb = (bytes: number): string => `${Math.floor(bytes / 1e9)} GB`;
 
-async function dataFolder({ machines }: NewMachinesProbe): Promise<string> {
-  const disks = disksPresentOnAllMachines([...machines.values()]);
-  const free = disks.map(({ mount, freeBytes }) => `${mount} ${gb(freeBytes)}`).join(', ');
+async function dataFolder({ factsByAddress }: NewMachinesProbe): Promise<string> {
+  const disks = disksPresentOnAllMachines([...factsByAddress.values()]);
+  const free = disks.map(({ mountPoint, freeBytes }) => `${mountPoint} ${gb(freeBytes)}`).join(', ');
   printNotice(
     `Choose a large disk: to move the data later, a deploy copies all of it.${free === '' ? '' : ` Free on every machine: ${free}.`}`,
   );
@@ -184,13 +184,13 @@ async function dataFolder({ machines }: NewMachinesProbe): Promise<string> {
 /** Says on which disk the folder is, and whether another one has much more room. */
 function printDiskOfFolder(folder: string, disks: readonly Disk[]): void {
   const [own] = disks
-    .filter(({ mount }) => `${folder}/`.startsWith(mount === '/' ? '/' : `${mount}/`))
-    .toSorted((a, b) => b.mount.length - a.mount.length);
+    .filter(({ mountPoint }) => `${folder}/`.startsWith(mountPoint === '/' ? '/' : `${mountPoint}/`))
+    .toSorted((a, b) => b.mountPoint.length - a.mountPoint.length);
   if (own === undefined) return;
-  const where = own.mount === '/' ? 'the root disk' : `the disk of ${own.mount}`;
+  const where = own.mountPoint === '/' ? 'the root disk' : `the disk of ${own.mountPoint}`;
   const [best] = disks;
   const other =
-    best !== undefined && best.freeBytes >= 2 * own.freeBytes ? ` ${best.mount} has ${gb(best.freeBytes)}.` : '';
+    best !== undefined && best.freeBytes >= 2 * own.freeBytes ? ` ${best.mountPoint} has ${gb(best.freeBytes)}.` : '';
   printNotice(`Data goes to ${folder}, on ${where}, with ${gb(own.freeBytes)} free.${other}`);
 }
 
@@ -198,7 +198,7 @@ function printDiskOfFolder(folder: string, disks: readonly Disk[]): void {
 const MIN_DISK_BYTES = 20e9;
 
 interface Disk {
-  readonly mount: string;
+  readonly mountPoint: string;
   /** Free bytes on the machine that has the fewest. */
   readonly freeBytes: number;
 }
@@ -209,10 +209,10 @@ export function disksPresentOnAllMachines(machines: readonly NewMachineFacts[]):
   return [...(first?.freeBytesByMount ?? [])]
     .filter(([mount]) => others.every(({ freeBytesByMount }) => freeBytesByMount.has(mount)))
     .map(([mount]) => ({
-      mount,
+      mountPoint: mount,
       freeBytes: Math.min(...machines.map(({ freeBytesByMount }) => freeBytesByMount.get(mount) ?? 0)),
     }))
-    .filter(({ mount, freeBytes }) => mount === '/' || freeBytes >= MIN_DISK_BYTES)
+    .filter(({ mountPoint, freeBytes }) => mountPoint === '/' || freeBytes >= MIN_DISK_BYTES)
     .sort((a, b) => b.freeBytes - a.freeBytes)
     .slice(0, 4);
 }
@@ -220,10 +220,16 @@ export function disksPresentOnAllMachines(machines: readonly NewMachineFacts[]):
 /** Proposes the default data folder, or a folder on another disk if that disk has much more free space. */
 export function suggestDataFolder(disks: readonly Disk[]): string {
   const [best] = disks;
-  const usual = disks.find(({ mount }) => mount === '/opt') ?? disks.find(({ mount }) => mount === '/');
-  if (best === undefined || best.mount === '/opt' || best.freeBytes < 2 * (usual?.freeBytes ?? 0) || best === usual)
+  const usual =
+    disks.find(({ mountPoint }) => mountPoint === '/opt') ?? disks.find(({ mountPoint }) => mountPoint === '/');
+  if (
+    best === undefined ||
+    best.mountPoint === '/opt' ||
+    best.freeBytes < 2 * (usual?.freeBytes ?? 0) ||
+    best === usual
+  )
     return DEFAULT_DATA_FOLDER;
-  return `${best.mount}/starrocks-ha`;
+  return `${best.mountPoint}/starrocks-ha`;
 }
 
 /** The timeout for first contacting a new machine. It is short, so that a machine that is off does not delay `init`. */
@@ -239,7 +245,7 @@ interface NewMachinesProbe {
   /** A user who can log in to every machine that answered; null if none was found. */
   readonly user: string | null;
   /** The machines that let this user in, by address. */
-  readonly machines: ReadonlyMap<string, NewMachineFacts>;
+  readonly factsByAddress: ReadonlyMap<string, NewMachineFacts>;
 }
 
 /**
@@ -263,7 +269,7 @@ async function resolveSshConfig(host: string): Promise<SshConfig> {
 async function probeNewMachines(keys: readonly ScannedHostKey[], users: readonly string[]): Promise<NewMachinesProbe> {
   const credentials = await loadUserSshKeys(undefined).catch(() => null);
   const [first] = keys;
-  if (credentials === null || first === undefined) return { user: null, machines: new Map() };
+  if (credentials === null || first === undefined) return { user: null, factsByAddress: new Map() };
   const wanted = [...users];
   for (const user of wanted) {
     const said = await probeNewMachine(first, user, credentials);
@@ -273,9 +279,12 @@ async function probeNewMachines(keys: readonly ScannedHostKey[], users: readonly
     const all = await Promise.all(
       keys.map(async key => [key.host, parseNewMachineFacts(await probeNewMachine(key, user, credentials))] as const),
     );
-    return { user, machines: new Map(all.flatMap(([host, seen]) => (seen === null ? [] : [[host, seen] as const]))) };
+    return {
+      user,
+      factsByAddress: new Map(all.flatMap(([host, seen]) => (seen === null ? [] : [[host, seen] as const]))),
+    };
   }
-  return { user: null, machines: new Map() };
+  return { user: null, factsByAddress: new Map() };
 }
 
 /**

@@ -42,7 +42,9 @@ export async function prepareMachines(
   if (!yes && !(canPromptUser() && (await askYesNo(`Make these changes on ${machines}, as root?`)))) return null;
   printNotice('Working. Packages may take some minutes …');
   const failures = new Map<string, string[]>();
-  const done = await Promise.all(seen.machines.map(one => prepareOne(examiner, one, { lacking, failures })));
+  const done = await Promise.all(
+    seen.machines.map(one => prepareOne(examiner, one, { fixableChecks: lacking, hostsByError: failures })),
+  );
   const notes = [...failures].map(([message, places]) => newNote({ severity: 'error', places, message }));
   for (const line of notes.flatMap(note => renderNoteForTerminal(note, 'never'))) printNotice(line);
   return examineUntilSettled(examiner, new Set(done.flat()));
@@ -58,15 +60,18 @@ const key = (host: string, check: string): string => `${host} ${check}`;
 async function prepareOne(
   examiner: Preparer,
   machine: ExaminedMachine,
-  { lacking, failures }: { readonly lacking: readonly AutoFixableCheck[]; readonly failures: Map<string, string[]> },
+  {
+    fixableChecks,
+    hostsByError,
+  }: { readonly fixableChecks: readonly AutoFixableCheck[]; readonly hostsByError: Map<string, string[]> },
 ): Promise<string[]> {
   const { address } = machine.host;
   const done: string[] = [];
-  for (const { result } of lacking.filter(({ host }) => host === address)) {
+  for (const { result } of fixableChecks.filter(({ host }) => host === address)) {
     const error = await examiner.make(machine, result.changes);
     const text = `${result.todo}: ${error?.split('\n').slice(-3).join(' ')}`;
     if (error === null) done.push(key(address, result.name));
-    else failures.set(text, [...(failures.get(text) ?? []), address]);
+    else hostsByError.set(text, [...(hostsByError.get(text) ?? []), address]);
   }
   return done;
 }

@@ -72,8 +72,8 @@ const reportText = (report: RunReport, { details, wide }: TerminalOptions): stri
     ? renderRunSummaryScreen(report, terminalColour())
     : renderRunAsPlainText(report, terminalColour(), {
         // A terminal that does not know its size says 0.
-        columns: process.stdout.isTTY ? process.stdout.columns || 80 : Number.POSITIVE_INFINITY,
-        wide: wide === true,
+        terminalWidth: process.stdout.isTTY ? process.stdout.columns || 80 : Number.POSITIVE_INFINITY,
+        showsAllColumns: wide === true,
       });
 
 /** Whether the run may go ahead. `shownPlan` is the dry run that the user decided on; null if nobody was asked. */
@@ -158,8 +158,8 @@ export async function runWithProgress(mode: Verb, options: TerminalOptions, appr
   try {
     const input = {
       ...(await runInputFromCliOptions(mode, options)),
-      approved,
-      password: await askStarRocksPassword(mode, options),
+      encodedApproval: approved,
+      starrocksPassword: await askStarRocksPassword(mode, options),
     };
     return await dispatchClusterCommand(input, {
       env: process.env,
@@ -177,23 +177,23 @@ export async function runWithProgress(mode: Verb, options: TerminalOptions, appr
 export async function runInputFromCliOptions(mode: Verb, options: TerminalOptions): Promise<ClusterCommandInput> {
   return {
     mode,
-    generated: options.generated,
+    generatedFolder: options.generated,
     clusterFile: options.cluster,
-    knownHosts: options.knownHosts,
+    knownHostsFile: options.knownHosts,
     credentials: await loadUserSshKeys(options.identity),
-    password: null,
-    token: null,
+    starrocksPassword: null,
+    githubToken: null,
     hosts: parseHostsOption(options),
     service: options.service ?? '',
     reason: options.reason ?? '',
-    approved: '',
+    encodedApproval: '',
     dryRun: options.dryRun === true,
     checkWrites: options.checkWrites === true,
     parallelism: 32,
-    timeouts: options.timeouts ?? '',
-    before: options.before ?? '',
-    databases: options.databases ?? '',
-    from: options.from ?? '',
+    timeoutOverrides: options.timeouts ?? '',
+    beforeRebootCommand: options.before ?? '',
+    databaseNames: options.databases ?? '',
+    restoreSource: options.from ?? '',
     what: options.what ?? '',
     task: options.task,
     prove: options.prove === true,
@@ -216,7 +216,8 @@ function progressView(colour: ColourMode): ProgressView {
   return createLiveProgressView({ write, size, now: () => performance.now(), colour });
 }
 
-type OwnParts = Pick<CommandDefinition, 'group'> & Partial<Pick<CommandDefinition, 'npmScript' | 'options' | 'run'>>;
+type OwnParts = Pick<CommandDefinition, 'group'> &
+  Partial<Pick<CommandDefinition, 'npmScriptDocs' | 'declareOptions' | 'run'>>;
 
 /**
  * Defines the CLI command for one of the cluster operations in `VERB_DESCRIPTIONS`, such as `deploy` or `status`. The
@@ -228,15 +229,15 @@ export function defineClusterCommand(verb: Verb, own: OwnParts): CommandDefiniti
     return {
       name: verb,
       summary,
-      options: addMutatingCommandOptions,
+      declareOptions: addMutatingCommandOptions,
       run: (options: TerminalOptions) => runClusterCommandInTerminal(verb, options),
       ...own,
     };
   return {
     name: verb,
     summary,
-    clusters: 'each',
-    options: command =>
+    clusterSelection: 'each',
+    declareOptions: command =>
       withReportOptions(command).addOption(new Option('--dry-run', 'changes nothing as it is').hideHelp()),
     run: (options: TerminalOptions) => runClusterCommandInTerminal(verb, { ...options, dryRun: false }),
     ...own,

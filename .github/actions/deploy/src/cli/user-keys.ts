@@ -19,7 +19,7 @@ import { canPromptUser, promptForSecret } from './ask.ts';
 /** The default file names of ssh-keygen. */
 const DEFAULTS = ['id_ed25519', 'id_ecdsa', 'id_rsa'];
 
-let last: { readonly identity: string | undefined; readonly keys: Promise<Keyring> } | null = null;
+let last: { readonly identityFile: string | undefined; readonly keys: Promise<Keyring> } | null = null;
 
 /**
  * Finds the SSH keys of the person at the terminal: the file `identity`, else SSH_PRIVATE_KEY, else those in ssh-agent
@@ -27,7 +27,7 @@ let last: { readonly identity: string | undefined; readonly keys: Promise<Keyrin
  * @throws DeployError E_NO_KEY, E_KEY_FORMAT
  */
 export function loadUserSshKeys(identity: string | undefined): Promise<Keyring> {
-  if (last === null || last.identity !== identity) last = { identity, keys: findKeys(identity) };
+  if (last === null || last.identityFile !== identity) last = { identityFile: identity, keys: findKeys(identity) };
   return last.keys;
 }
 
@@ -35,28 +35,28 @@ async function findKeys(identity: string | undefined): Promise<Keyring> {
   const given = process.env['SSH_PRIVATE_KEY'];
   if (identity === undefined && given) return new Keyring([await unlockKey(given, 'SSH_PRIVATE_KEY')]);
   const socket = process.env['SSH_AUTH_SOCK'];
-  const agent: Agent = { socket: socket ?? '', keys: socket ? await listAgentKeys(socket) : [] };
+  const agent: Agent = { socketPath: socket ?? '', publicKeys: socket ? await listAgentKeys(socket) : [] };
   return identity === undefined ? loadDefaultKeys(agent) : loadIdentity(identity, agent);
 }
 
 interface Agent {
-  readonly socket: string;
+  readonly socketPath: string;
   /** The public keys that ssh-agent offers, including those of types that this program does not support. */
-  readonly keys: readonly Buffer[];
+  readonly publicKeys: readonly Buffer[];
 }
 
 /**
  * Loads the key that `--identity` names. If that file is a public key or is encrypted, and ssh-agent has the same key,
  * the agent signs, so no passphrase is needed.
  */
-async function loadIdentity(file: string, { socket, keys }: Agent): Promise<Keyring> {
+async function loadIdentity(file: string, { socketPath, publicKeys }: Agent): Promise<Keyring> {
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     throw noKey(`The private key ${file} cannot be read: ${error.code ?? error}.`);
   });
   const publicKey = publicKeyOf(text) ?? (await publicFile(file)) ?? publicLine(text);
-  const held = keys.find(key => publicKey?.equals(key) === true && isSupportedKey(key));
+  const held = publicKeys.find(key => publicKey?.equals(key) === true && isSupportedKey(key));
   const locked = publicLine(text) !== null || needsPassphrase(text, null);
-  const key = held !== undefined && locked ? loginKeyFromSshAgent(socket, held) : await unlockKey(text, file);
+  const key = held !== undefined && locked ? loginKeyFromSshAgent(socketPath, held) : await unlockKey(text, file);
   return new Keyring([key], unsupportedKeysBeside([file]));
 }
 
@@ -64,7 +64,7 @@ async function loadIdentity(file: string, { socket, keys }: Agent): Promise<Keyr
  * Loads the user's keys in OpenSSH's order: those in both ssh-agent and ~/.ssh, then the agent's other keys, then those
  * that only ~/.ssh has.
  */
-async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
+async function loadDefaultKeys({ socketPath, publicKeys: keys }: Agent): Promise<Keyring> {
   const paths = DEFAULTS.map(name => join(homedir(), '.ssh', name));
   const read = await Promise.all(paths.map(path => fileKey(path).catch((error: unknown) => error)));
   const files = read.filter(one => one instanceof PrivateKeyFile);
@@ -76,7 +76,7 @@ async function loadDefaultKeys({ socket, keys }: Agent): Promise<Keyring> {
     [...publicKeys, ...files.map(file => file.publicKey)].some(own => own?.equals(key)),
   );
   const ordered = [
-    ...[...inBoth, ...usable.filter(key => !inBoth.includes(key))].map(key => loginKeyFromSshAgent(socket, key)),
+    ...[...inBoth, ...usable.filter(key => !inBoth.includes(key))].map(key => loginKeyFromSshAgent(socketPath, key)),
     ...files
       .filter(file => !usable.some(key => holds(file, key)))
       // Try key files with an unknown public key last, because offering one means asking for its passphrase first.

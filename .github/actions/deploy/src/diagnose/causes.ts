@@ -53,7 +53,7 @@ export interface KnownCause {
   readonly code: Diagnosis['code'];
   readonly symptom: Symptom;
   readonly cause: string;
-  readonly todo: string | ((evidence: NodeEvidence) => string);
+  readonly advice: string | ((evidence: NodeEvidence) => string);
 }
 
 /**
@@ -69,7 +69,7 @@ const causeFromCondition = (
   code,
   symptom,
   cause,
-  todo: evidence => {
+  advice: evidence => {
     const examined = machineEvidenceOf(evidence);
     return examined === null ? 'Run `npm run doctor`.' : formatFixAdvice(fixForCondition(condition, examined));
   },
@@ -120,12 +120,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_IMAGE',
     symptom: anySymptom(dockerErrorSymptom(NO_IMAGE), ({ node }) =>
-      node.machine?.images[node.service.image] === null && node.container === null
+      node.machine?.image_ids_by_reference[node.service.image] === null && node.container === null
         ? `${node.service.image} is not on the machine, and there is no container`
         : null,
     ),
     cause: 'There is no container: the image could not be pulled, or no deploy has reached this machine yet.',
-    todo: 'Deploy. If the pull fails, run `docker pull` for that image on the machine: the error shows whether the registry, the name or the login is wrong.',
+    advice:
+      'Deploy. If the pull fails, run `docker pull` for that image on the machine: the error shows whether the registry, the name or the login is wrong.',
   },
   causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', dockerErrorSymptom(NO_LIMITS)),
   {
@@ -135,13 +136,14 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
         ? dockerErrorSymptom(/\S/)(evidence)
         : null,
     cause: 'Docker could not start its container.',
-    todo: 'Fix the error that Docker reports on that machine, then deploy.',
+    advice: 'Fix the error that Docker reports on that machine, then deploy.',
   },
   {
     code: 'D_OPEN_FILES',
     symptom: symptomOnlyForNodeKind('be', logLineSymptom(/File descriptor number is less than/)),
     cause: 'Its container may open fewer files than a BE demands.',
-    todo: 'Raise `ulimits.nofile` in cluster.yaml to `min_file_descriptor_number` or more: 60000, unless `be_conf` sets it.',
+    advice:
+      'Raise `ulimits.nofile` in cluster.yaml to `min_file_descriptor_number` or more: 60000, unless `be_conf` sets it.',
   },
   causeFromCondition(
     HAS_ENOUGH_MEMORY,
@@ -158,7 +160,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_OTHER_PROCESSOR',
     symptom: logLineSymptom(/exec format error/i),
     cause: 'Its image is for another kind of processor.',
-    todo: 'Delete the container and its image on that machine (`docker rm -f`, `docker image rm -f`), then deploy.',
+    advice: 'Delete the container and its image on that machine (`docker rm -f`, `docker image rm -f`), then deploy.',
   },
   causeFromCondition(
     PORTS_ARE_FREE,
@@ -180,7 +182,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       /Permission denied(?!: user=)|java\.nio\.file\.AccessDeniedException|\/(?:meta|storage|log|state)\b.*Operation not permitted|Operation not permitted, .*\/(?:meta|storage|log|state)\b/i,
     ),
     cause: 'The process may not write to one of its folders.',
-    todo: 'Check owner, mode and attributes (`lsattr`) of the data and log folders on the machine; SELinux needs the label container_file_t.',
+    advice:
+      'Check owner, mode and attributes (`lsattr`) of the data and log folders on the machine; SELinux needs the label container_file_t.',
   },
   causeFromCondition(
     META_DISK_HAS_SPACE,
@@ -204,13 +207,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'A storage disk of the BE is full.',
-    todo: DISK_FULL.wayOut,
+    advice: DISK_FULL.wayOut,
   },
   {
     code: 'D_STORAGE_UNWRITABLE',
     symptom: symptomOnlyForNodeKind('be', logLineSymptom(/read write test file failed/)),
     cause: 'The BE cannot write to a storage folder: its disk is full, read-only or broken.',
-    todo: 'Look at that disk with `df -h` and `dmesg` on the machine.',
+    advice: 'Look at that disk with `df -h` and `dmesg` on the machine.',
   },
   causeFromCondition(DOCKER_HAS_SPACE, 'D_ENGINE_DISK', fullDockerDiskSymptom),
   {
@@ -224,7 +227,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       stillWaitingLogSymptom(/is not KEY=value|must be (?:a port|an IPv[46] address|0 or 1)/),
     ),
     cause: 'The process does not understand a line of its conf.',
-    todo: 'Correct `fe_conf` or `be_conf` in cluster.yaml.',
+    advice: 'Correct `fe_conf` or `be_conf` in cluster.yaml.',
   },
   {
     code: 'D_JVM',
@@ -233,7 +236,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(/Unrecognized VM option|Could not create the Java Virtual Machine|OutOfMemoryError/),
     ),
     cause: 'The JVM does not start with these options, or its heap is too small.',
-    todo: 'Correct `fe_java_options`, or give the FE more `fe_heap`.',
+    advice: 'Correct `fe_java_options`, or give the FE more `fe_heap`.',
   },
   // --- Causes in a node's metadata, or in the cluster id and token that it has stored
   {
@@ -245,7 +248,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'This FE was dropped from the cluster and still has the metadata of its old identity.',
-    todo: 'Deploy: it moves that metadata aside and lets the FE join again.',
+    advice: 'Deploy: it moves that metadata aside and lets the FE join again.',
   },
   {
     code: 'D_META_PARTIAL',
@@ -259,25 +262,26 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'Its metadata is incomplete: a join was interrupted, or files were lost.',
-    todo: 'Deploy: it moves the broken metadata aside and lets the FE join again from the others.',
+    advice: 'Deploy: it moves the broken metadata aside and lets the FE join again from the others.',
   },
   {
     code: 'D_NEWER_META',
     symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/UNKNOWN Operation Type/)),
     cause: 'A newer release wrote a journal entry that the release of this FE cannot read.',
-    todo: 'Go back to the newer release. Or set `metadata_ignore_unknown_operation_type: true` in `fe_conf`, deploy, and remove it once all FEs run.',
+    advice:
+      'Go back to the newer release. Or set `metadata_ignore_unknown_operation_type: true` in `fe_conf`, deploy, and remove it once all FEs run.',
   },
   {
     code: 'D_META_UNREADABLE',
     symptom: symptomOnlyForNodeKind('fe', evidence =>
-      evidence.log.includes('UNKNOWN Operation Type')
+      evidence.logSinceLastUp.includes('UNKNOWN Operation Type')
         ? null
         : logLineSymptom(/load meta block\b.*failed|failed to load journal type|fail to read journal entity/i)(
             evidence,
           ),
     ),
     cause: 'It cannot read its own metadata: a file is damaged, or another release wrote it.',
-    todo: evidence =>
+    advice: evidence =>
       `If its release has just changed, go back to the one that it last ran. ${rejoinAdvice(evidence).replace('Run', 'Otherwise run')}`,
   },
   {
@@ -292,28 +296,28 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'Its copy of the journal is damaged, for example by a power loss or a failing disk.',
-    todo: rejoinAdvice,
+    advice: rejoinAdvice,
   },
   {
     code: 'D_TABLETS_DAMAGED',
     symptom: symptomOnlyForNodeKind('be', logLineSymptom(/init path failed, error=Corruption/)),
     cause: 'The headers of its tablets are damaged, for example by a power loss or a failing disk.',
-    todo: rejoinAdvice,
+    advice: rejoinAdvice,
   },
   {
     code: 'D_OLDER_COPY',
     symptom: anySymptom(
-      ({ node }) => findOlderCopy(node)?.says ?? null,
+      ({ node }) => findOlderCopy(node)?.message ?? null,
       stillWaitingLogSymptom(/NOT STARTED: .* holds an older copy/),
     ),
     cause: 'It does not start with older data than it last ran with.',
-    todo: ({ node }) => findOlderCopy(node)?.todo ?? 'If a disk is not mounted, mount it.',
+    advice: ({ node }) => findOlderCopy(node)?.hint ?? 'If a disk is not mounted, mount it.',
   },
   {
     code: 'D_DATA_LOST',
     symptom: evidence => (isRunningWithLostData(evidence.node) ? emptyFolders(evidence) : null),
     cause: 'It runs without the data that it had in a folder, so queries that read there may fail.',
-    todo: evidence =>
+    advice: evidence =>
       `If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.${keepsSomeData(evidence) ? '' : ` If it stays down, ${startEmpty(evidence)}.`}`,
   },
   {
@@ -326,7 +330,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
             emptyFolders,
           )(evidence),
     cause: 'It was part of this cluster, but a data folder of it is empty now.',
-    todo: evidence =>
+    advice: evidence =>
       `If a disk is not mounted, mount it and restart the container. If the data is lost for good, ${keepsSomeData(evidence) ? 'deploy' : startEmpty(evidence)}: the node starts without that data if the other nodes have it.`,
   },
   {
@@ -336,13 +340,14 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(/current node role is \S+ not match|role.*not match with frontend recorded role/i),
     ),
     cause: 'Its metadata has another role than its row in SHOW FRONTENDS.',
-    todo: rejoinAdvice,
+    advice: rejoinAdvice,
   },
   {
     code: 'D_WRONG_MODE',
     symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/The FQDN of the parsed address/i)),
     cause: 'It was started with another host type (IP or FQDN) than the one in its metadata.',
-    todo: 'Write its `address` in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.',
+    advice:
+      'Write its `address` in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.',
   },
   {
     code: 'D_SECOND_CLUSTER',
@@ -353,7 +358,8 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     ),
     cause:
       'Two clusters exist: an FE of this one was once started with empty metadata and no helper, and founded its own.',
-    todo: 'Stop that FE with `docker stop starrocks-fe`. Move its metadata folder aside by hand, and both files `member`: in state/fe, and in the state folder beside the metadata. Then deploy: it joins again.',
+    advice:
+      'Stop that FE with `docker stop starrocks-fe`. Move its metadata folder aside by hand, and both files `member`: in state/fe, and in the state folder beside the metadata. Then deploy: it joins again.',
   },
   {
     code: 'D_CLUSTER_ID',
@@ -366,7 +372,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       clusterIdMismatchSymptom,
     ),
     cause: 'Its data belongs to another cluster.',
-    todo: foreignDataAdvice,
+    advice: foreignDataAdvice,
   },
   {
     code: 'D_TOKEN',
@@ -375,7 +381,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(/token is not equal with helper node|Unmatched run mode with helper node|Unmatched token/i),
     ),
     cause: 'Its token differs from that of this cluster: its metadata or storage comes from another cluster.',
-    todo: foreignDataAdvice,
+    advice: foreignDataAdvice,
   },
   // --- Causes in a node's address, registration, ports or clock
   {
@@ -390,19 +396,20 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       addressMismatchSymptom,
     ),
     cause: 'It uses another address of the machine than the one it is registered with.',
-    todo: 'Run `ip address` on that machine: the address in cluster.yaml must be on one of its interfaces.',
+    advice: 'Run `ip address` on that machine: the address in cluster.yaml must be on one of its interfaces.',
   },
   {
     code: 'D_OLD_ADDRESS',
     symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/Conflicting hostnames for replica id/)),
     cause: 'Its metadata is that of an FE with another address.',
-    todo: 'If the machine has a new address, deploy: the FE joins again under that one, or the deploy says what to do if no other FE can lead.',
+    advice:
+      'If the machine has a new address, deploy: the FE joins again under that one, or the deploy says what to do if no other FE can lead.',
   },
   {
     code: 'D_NODE_TYPE',
     symptom: errMsgColumnSymptom(/Unmatched node type/i),
     cause: 'It is registered as a BE and runs as a compute node, or the other way round.',
-    todo: 'Drop the row that was added by hand, and deploy: that registers the node as what it is.',
+    advice: 'Drop the row that was added by hand, and deploy: that registers the node as what it is.',
   },
   {
     code: 'D_FE_PORTS_DIFFER',
@@ -411,7 +418,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       return ports.size > 1 ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}` : null;
     }),
     cause: 'FEs of one cluster have different ports: they ask each other on their own http_port and edit_log_port.',
-    todo: 'Stop the FE with the other port, remove its row with `npm run repair -- drop --reason port`, and deploy.',
+    advice: 'Stop the FE with the other port, remove its row with `npm run repair -- drop --reason port`, and deploy.',
   },
   causeFromCondition(
     CLOCK_MATCHES_FRONTENDS,
@@ -438,21 +445,25 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'No majority of followers is up, so none of them opens its ports.',
-    todo: 'Run `npm run repair -- start`: it starts all FEs together. If a majority is lost for good, follow StarRocks’ guide to metadata recovery.',
+    advice:
+      'Run `npm run repair -- start`: it starts all FEs together. If a majority is lost for good, follow StarRocks’ guide to metadata recovery.',
   },
   {
     code: 'D_LOST_LEADERSHIP',
     symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/transfer FE type from LEADER to \w+\. exit/)),
     cause: 'It lost the leadership. An FE exits then, and Docker restarts it.',
-    todo: 'Look again in a minute. If it happens often, look for a slow metadata disk, long pauses of the JVM, or a bad network.',
+    advice:
+      'Look again in a minute. If it happens often, look for a slow metadata disk, long pauses of the JVM, or a bad network.',
   },
   causeFromCondition(REACHES_OTHER_MACHINES, 'D_BLOCKED', blockedConnectionsSymptom),
   {
     code: 'D_NO_ROUTE',
     symptom: evidence =>
-      evidence.node.answers === true ? errMsgColumnSymptom(/No route to host|Connect timed out/)(evidence) : null,
+      evidence.node.answersRequests === true
+        ? errMsgColumnSymptom(/No route to host|Connect timed out/)(evidence)
+        : null,
     cause: 'It answers on its machine, but the leader does not reach it.',
-    todo: 'Run `npm run doctor`: the network may be cut, or the leader may know an old address for its name.',
+    advice: 'Run `npm run doctor`: the network may be cut, or the leader may know an old address for its name.',
   },
   {
     code: 'D_WAITS_TO_BE_ADDED',
@@ -464,7 +475,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
           : null,
     ),
     cause: 'It runs and waits to be registered.',
-    todo: 'Run `register`, or deploy.',
+    advice: 'Run `register`, or deploy.',
   },
   {
     code: 'D_WRONG_HELPER',
@@ -479,7 +490,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'Its helper is not an FE of this cluster, is down, or is missing from its own metadata.',
-    todo: editedFilesAdvice,
+    advice: editedFilesAdvice,
   },
   {
     code: 'D_LEADER_NOT_UP',
@@ -490,20 +501,20 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'It waits for an FE to join, and none of the FEs that it knows is ready.',
-    todo: 'Start one of those FEs first; `diagnose` shows why it is down.',
+    advice: 'Start one of those FEs first; `diagnose` shows why it is down.',
   },
   {
     code: 'D_LEADER_UNREACHABLE',
     symptom: symptomOnlyForNodeKind('fe', refusedConnectionSymptom),
     cause: 'The FE that it wants to join is not up yet.',
-    todo: 'Start that FE first; `diagnose` shows why it is down.',
+    advice: 'Start that FE first; `diagnose` shows why it is down.',
   },
   // --- a BE cannot register
   {
     code: 'D_WRONG_FE_HOST',
     symptom: symptomOnlyForNodeKind('be', wrongFeHostSymptom),
     cause: 'FE_HOST or FE_QUERY_PORT in its starrocks-be.env names no FE of this cluster.',
-    todo: editedFilesAdvice,
+    advice: editedFilesAdvice,
   },
   {
     code: 'D_FE_NOT_READY',
@@ -512,55 +523,57 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       stillWaitingLogSymptom(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
     ),
     cause: 'The BE waits for an FE to register it, and no FE answers.',
-    todo: 'Start the FEs first. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.',
+    advice: 'Start the FEs first. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.',
   },
   {
     code: 'D_ERROR_ANSWER',
     symptom: ({ view: v, node }) => errorAnswerOf(v.world, node.key)?.text ?? null,
     cause: 'The FE runs, but answers with an error.',
-    todo: 'Look for that error in its log (`logs`).',
+    advice: 'Look for that error in its log (`logs`).',
   },
   {
     code: 'D_STOPPING',
     symptom: evidence => (isContainerRunning(evidence.node) ? errMsgColumnSymptom(/is shutting down/)(evidence) : null),
     cause: 'It has told the leader that it stops, and has not come back yet.',
-    todo: 'Look again in a minute.',
+    advice: 'Look again in a minute.',
   },
   {
     code: 'D_NOT_LISTENING',
     symptom: portNotListeningSymptom,
     cause: 'The container runs, but its process does not listen: it is starting, or it hangs.',
-    todo: 'Wait a minute; then read its log (`logs`).',
+    advice: 'Wait a minute; then read its log (`logs`).',
   },
   {
     code: 'D_CRASHES',
     symptom: crashLoopSymptom,
     cause: 'The process exits soon after each start.',
-    todo: 'Read its log (`logs`) from the end: the reason is among the errors of its last start.',
+    advice: 'Read its log (`logs`) from the end: the reason is among the errors of its last start.',
   },
   {
     code: 'D_SLOW',
     symptom: healthCheckTimeoutSymptom,
     cause: 'The node did not answer in time: it is busy, waits for a machine that is off, or hangs.',
-    todo: 'Look again in a minute. If it stays silent, read its `logs`, and restart it.',
+    advice: 'Look again in a minute. If it stays silent, read its `logs`, and restart it.',
   },
   {
     code: 'D_STOPPED',
     symptom: containerStoppedSymptom,
     cause: 'Somebody stopped it, or the machine was restarted while it was stopped.',
-    todo: 'Run `npm run repair -- start`, or deploy.',
+    advice: 'Run `npm run repair -- start`, or deploy.',
   },
   {
     code: 'D_NOT_DEPLOYED',
     symptom: ({ node }) => (node.machine !== null && node.container === null ? 'there is no container' : null),
     cause: 'It was never deployed to this machine, or its container was removed.',
-    todo: 'Deploy.',
+    advice: 'Deploy.',
   },
   {
     code: 'D_STARTING',
-    symptom: ({ node, error }) =>
-      isContainerRunning(node) && node.container?.health === 'starting' ? `health: starting. ${error}`.trim() : null,
+    symptom: ({ node, statusRowError }) =>
+      isContainerRunning(node) && node.container?.health === 'starting'
+        ? `health: starting. ${statusRowError}`.trim()
+        : null,
     cause: 'It was started a short while ago.',
-    todo: 'Look again in a minute.',
+    advice: 'Look again in a minute.',
   },
 ];

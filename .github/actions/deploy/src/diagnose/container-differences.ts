@@ -45,7 +45,7 @@ export function compareUnmanagedContainersWithConfig(desired: DesiredState, worl
   const backendCount = desired.cluster.hosts.flatMap(({ be }) => be.filter(one => !isComputeService(one))).length;
   const hosts = Object.entries(world.hosts).map(([address, answer]) => {
     if (!answer.known || answer.value.hand_made_containers.length === 0) return [address, answer] as const;
-    const files = desired.files.get(address) ?? new Map<string, Buffer>();
+    const files = desired.filesByHost.get(address) ?? new Map<string, Buffer>();
     const hand_made_containers = answer.value.hand_made_containers.map(hand => ({
       ...hand,
       conf_differences: [
@@ -78,10 +78,10 @@ function confDifferences(
   const kind = name.startsWith('fe') ? 'fe' : 'be';
   const text = files.get(`conf/${name}/${name.replace(/-\d+$/, '')}.conf`)?.toString('utf8');
   if (text === undefined) return [];
-  if (hand.conf === null) return [`its ${kind}.conf could not be read`];
+  if (hand.conf_text === null) return [`its ${kind}.conf could not be read`];
   const env = parseCompiledConf(files.get(`${service}.env`)?.toString('utf8') ?? '', {});
   const wanted = parseCompiledConf(text, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...Object.fromEntries(env) });
-  const found = parseHandWrittenConf(kind, hand.conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
+  const found = parseHandWrittenConf(kind, hand.conf_text, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
   const kept = (key: string): boolean => kind === 'fe' && LOG_RETENTION_KEY.test(key) && found.has(key);
   const ours = (key: string): boolean => (IGNORED_KEY.test(key) && !kept(key)) || key === SPILL_KEY;
   const spill = found.get(SPILL_KEY) ?? '';
@@ -239,8 +239,8 @@ export function containerDifferences(
   const cpus = service.cpu_quota === undefined ? undefined : service.cpu_quota / 100_000;
   return [
     ...userDifference(hand.user, service.command ?? []),
-    ...environmentDifferences(hand, service, { kind, secrets }),
-    ...limitDifference('CPU limit', `resources.${kind}_cpus`, hand.cpus, cpus),
+    ...environmentDifferences(hand, service, { kind, secretEnvNames: secrets }),
+    ...limitDifference('CPU limit', `resources.${kind}_cpus`, hand.cpu_limit, cpus),
     ...(kind === 'be' ? limitDifference('set of CPUs', 'be.cpuset', hand.cpuset, service.cpuset) : []),
     ...limitDifference(
       'set of NUMA nodes',
@@ -249,7 +249,7 @@ export function containerDifferences(
       service['x-memory-nodes'],
     ),
     ...Object.entries(LIMITS).flatMap(([name, words]) =>
-      limitDifference(words, `ulimits.${name}`, hand.limits?.[name], service.ulimits?.[name]?.hard),
+      limitDifference(words, `ulimits.${name}`, hand.ulimits_by_name?.[name], service.ulimits?.[name]?.hard),
     ),
     ...lostHostNames(hand.extra_hosts ?? [], service.command ?? []),
     ...lostMounts(hand, mountsOf(service), kind),
@@ -285,15 +285,15 @@ const MANAGED_MOUNT =
   /^\/opt\/starrocks\/(fe|be|cn)(\/(meta|log|plugins|spill|storage(-\d+)?|conf(\/(fe|be|cn)\.conf)?))?$|^\/etc\/hosts$/;
 
 function lostMounts(
-  { mounts, conf, env }: HandMadeContainer,
+  { mount_sources_by_target, conf_text, env }: HandMadeContainer,
   wanted: ReadonlyMap<string, string>,
   kind: 'fe' | 'be',
 ): string[] {
   // Mounts of the data, log and spill folders that the conf names are not lost: cluster.yaml has separate keys for
   // them.
-  const folders = (conf ?? '').match(/^\s*(storage_root_path|\w+_dir)\s*=.*$/gm)?.join('\n') ?? '';
-  const named = [conf ?? '', ...Object.values(env)].join('\n');
-  const lost = Object.entries(mounts).filter(
+  const folders = (conf_text ?? '').match(/^\s*(storage_root_path|\w+_dir)\s*=.*$/gm)?.join('\n') ?? '';
+  const named = [conf_text ?? '', ...Object.values(env)].join('\n');
+  const lost = Object.entries(mount_sources_by_target).filter(
     ([target]) =>
       !isUnusedScript(target, named) && !MANAGED_MOUNT.test(target) && !wanted.has(target) && !folders.includes(target),
   );
@@ -329,18 +329,20 @@ const SPILL_PATH = '/opt/starrocks/be/spill';
  * @param folder what the conf file of the running BE names
  */
 export function describeSpillFolderMismatch(hand: HandMadeContainer, compose: string, folder: string): string[] {
-  const at = Object.keys(hand.mounts).find(mount => folder === mount || folder.startsWith(`${mount}/`));
+  const at = Object.keys(hand.mount_sources_by_target).find(
+    mount => folder === mount || folder.startsWith(`${mount}/`),
+  );
   if (at === undefined) return [];
-  const is = `${hand.mounts[at]}${folder.slice(at.length)}`;
+  const is = `${hand.mount_sources_by_target[at]}${folder.slice(at.length)}`;
   return mountsOf(serviceOf(hand.service, compose)).get(SPILL_PATH) === is
     ? []
     : [`it spills to ${is}; keep that with \`folders.be_spill\``];
 }
 
 function environmentDifferences(
-  { env, env_of_image }: HandMadeContainer,
+  { env, image_env_names }: HandMadeContainer,
   service: ComposeService,
-  { kind, secrets }: { readonly kind: 'fe' | 'be'; readonly secrets: readonly string[] },
+  { kind, secretEnvNames }: { readonly kind: 'fe' | 'be'; readonly secretEnvNames: readonly string[] },
 ): string[] {
   const key = `${kind}_env`;
   const wanted = new Map(
@@ -353,10 +355,10 @@ function environmentDifferences(
     // Skip the variables that come from the image: the new container gets them too.
     name =>
       !isReservedEnvName(name) &&
-      !secrets.includes(name) &&
+      !secretEnvNames.includes(name) &&
       (wanted.has(name) || !isAppEnvVariable(name)) &&
       env[name] !== wanted.get(name) &&
-      (wanted.has(name) || !env_of_image.includes(name)),
+      (wanted.has(name) || !image_env_names.includes(name)),
   );
   return names.map(name => {
     const keeps = holdsSecret(name, env[name] ?? '') ? `${kind}_secrets` : key;

@@ -75,20 +75,22 @@ export function diagnoseCluster(
 
 /** Adds the failures of health checks, which also nodes have that answer, unless a node's diagnosis names them already. */
 function withHealthFailures(v: ClusterView, found: readonly Diagnosis[]): Diagnosis[] {
-  const failures = healthFindingsOf(v).flatMap(({ check, level, node, says }): Diagnosis[] => {
-    const { name, code = 'D_HEALTH', why: cause, wayOut: todo } = check;
+  const failures = healthFindingsOf(v).flatMap(({ check, level, node, message }): Diagnosis[] => {
+    const { name, code = 'D_HEALTH', whyItMatters: cause, wayOut: todo } = check;
     const isTold = found.some(one => one.code === code && (one.node === node || one.node.startsWith(`${node}/`)));
-    return level !== 'fail' || isTold ? [] : [{ node: node ?? 'cluster', code, check: name, seen: says, cause, todo }];
+    return level !== 'fail' || isTold
+      ? []
+      : [{ node: node ?? 'cluster', code, check: name, seen: message, cause, todo }];
   });
   return [...failures, ...found];
 }
 
-const diagnoseRenamedRow = ({ row, candidateNodes, message: cause, hint: todo }: UndeclaredMember): Diagnosis => ({
+const diagnoseRenamedRow = ({ row, candidateNodes, message: cause, hint }: UndeclaredMember): Diagnosis => ({
   node: candidateNodes.length === 1 ? (candidateNodes[0]?.key ?? '') : memberEndpoint(row),
   code: 'D_RENAMED',
   seen: `the row ${memberEndpoint(row)}, Alive=${row.alive}`,
   cause,
-  todo,
+  todo: hint,
 });
 
 /**
@@ -117,11 +119,11 @@ function diagnoseBlockedRoutes(
   const known = told.map(({ seen }) => seen).join('\n');
   const shut = routesBetweenNodes(v).filter(
     way =>
-      isBlockedConnection(answers.get(way.from)?.connectResults[hostPort(way.to, way.port)]) &&
+      isBlockedConnection(answers.get(way.fromAddress)?.connectResultsByTarget[hostPort(way.toAddress, way.port)]) &&
       !known.includes(describeBlockedRoute(way)),
   );
-  return [...new Set(shut.map(({ from }) => from))].map(node => {
-    const seen = shut.filter(({ from }) => from === node).map(describeBlockedRoute);
+  return [...new Set(shut.map(({ fromAddress }) => fromAddress))].map(node => {
+    const seen = shut.filter(({ fromAddress }) => fromAddress === node).map(describeBlockedRoute);
     return {
       node,
       code: 'D_BLOCKED',
@@ -152,7 +154,7 @@ const ASK_FOR_PATIENCE: ReadonlySet<Diagnosis['code']> = new Set(['D_NOT_LISTENI
  */
 export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string): Diagnosis | null {
   const logs = [{ name: `${node.service.name}/container.log`, text: log }];
-  const answer: ProbeAnswer = { containers: {}, logs, connectResults: {}, machineFacts: {} };
+  const answer: ProbeAnswer = { containers: {}, logs, connectResultsByTarget: {}, machineFacts: {} };
   const found = diagnoseNode(collectNodeEvidence(v, node, new Map([[node.host.address, answer]])));
   return found.find(({ code }) => !VAGUE.has(code)) ?? null;
 }
@@ -164,10 +166,10 @@ export function diagnoseFromLog(v: ClusterView, node: ClusterNode, log: string):
 function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   const { node } = evidence;
   if (wasNodeNeverDeployed(node)) return [{ node: node.key, ...NOT_DEPLOYED }];
-  const matching = KNOWN_CAUSES.flatMap(({ code, symptom, cause, todo }): Diagnosis[] => {
+  const matching = KNOWN_CAUSES.flatMap(({ code, symptom, cause, advice }): Diagnosis[] => {
     const seen = symptom(evidence);
     if (seen === null) return [];
-    return [{ node: node.key, code, seen, cause, todo: typeof todo === 'string' ? todo : todo(evidence) }];
+    return [{ node: node.key, code, seen, cause, todo: typeof advice === 'string' ? advice : advice(evidence) }];
   });
   const isBroken = matching.some(({ code }) => code === 'D_CRASHES' || !(VAGUE.has(code) || CONSEQUENCES.has(code)));
   const found = isBroken ? matching.filter(({ code }) => !ASK_FOR_PATIENCE.has(code)) : matching;
@@ -191,9 +193,12 @@ const afterChange = (one: Diagnosis, change: string): Diagnosis => ({
   todo: `Take that change back and deploy, or correct it: ${one.todo.charAt(0).toLowerCase()}${one.todo.slice(1)}`,
 });
 
-function unknownCause({ node, error, log }: NodeEvidence): Diagnosis {
-  const row = node.row === null ? 'no row' : `Alive=${node.row.alive}${error === '' ? '' : `, ErrMsg: ${error}`}`;
-  const line = firstLogError(log) ?? '';
+function unknownCause({ node, statusRowError, logSinceLastUp }: NodeEvidence): Diagnosis {
+  const row =
+    node.row === null
+      ? 'no row'
+      : `Alive=${node.row.alive}${statusRowError === '' ? '' : `, ErrMsg: ${statusRowError}`}`;
+  const line = firstLogError(logSinceLastUp) ?? '';
   return {
     node: node.key,
     code: 'D_UNKNOWN',
@@ -210,7 +215,7 @@ interface UnreachedCause {
   readonly errorPattern: RegExp;
   readonly code: Diagnosis['code'];
   readonly cause: string;
-  readonly todo: string;
+  readonly advice: string;
 }
 
 /**
@@ -222,62 +227,63 @@ const UNREACHED: readonly UnreachedCause[] = [
     errorPattern: /through the bastion/,
     code: 'D_BASTION',
     cause: 'The bastion in front of the machine cannot be used, so nobody asked the machine itself.',
-    todo: 'Fix the way to the bastion, or correct `ssh.bastion` in cluster.yaml.',
+    advice: 'Fix the way to the bastion, or correct `ssh.bastion` in cluster.yaml.',
   },
   {
     errorPattern: /another machine answers/,
     code: 'D_HOST_KEY',
     cause: 'The machine shows another host key than before: it was reinstalled, or another machine answers.',
-    todo: 'Compare the fingerprint at the machine’s own console. If it was reinstalled, delete its old key (its lines in known_hosts, or `host_key` in cluster.yaml), then run `npm run trust`.',
+    advice:
+      'Compare the fingerprint at the machine’s own console. If it was reinstalled, delete its old key (its lines in known_hosts, or `host_key` in cluster.yaml), then run `npm run trust`.',
   },
   {
     errorPattern: /known_hosts revokes/,
     code: 'D_HOST_KEY',
     cause: 'Somebody has revoked the host key that the machine shows.',
-    todo: 'Give the machine a new host key, then run `npm run trust`.',
+    advice: 'Give the machine a new host key, then run `npm run trust`.',
   },
   {
     errorPattern: /shows the \S+ key/,
     code: 'D_HOST_KEY',
     cause: 'Nobody has confirmed the host key of the machine yet.',
-    todo: 'Compare the fingerprint at the machine’s own console, then run `npm run trust`.',
+    advice: 'Compare the fingerprint at the machine’s own console, then run `npm run trust`.',
   },
   {
     errorPattern: /does not let \S+ in with the /,
     code: 'D_LOGIN',
     cause: 'The SSH server of the machine refuses the key of this run.',
-    todo: 'Put the public key into ~/.ssh/authorized_keys of that user there, or correct `ssh.user`.',
+    advice: 'Put the public key into ~/.ssh/authorized_keys of that user there, or correct `ssh.user`.',
   },
   {
     errorPattern: /ECONNREFUSED|connection refused/i,
     code: 'D_SSH_REFUSED',
     cause: 'The machine is up, but nothing listens on its SSH port.',
-    todo: 'Start the SSH server at the machine’s console (`systemctl start ssh` or `sshd`), or correct `ssh.port`.',
+    advice: 'Start the SSH server at the machine’s console (`systemctl start ssh` or `sshd`), or correct `ssh.port`.',
   },
   {
     errorPattern: /forwards no ports/,
     code: 'D_NO_FORWARDING',
     cause: SSH_FORWARDS_PORTS.whyItMatters,
-    todo: formatFixAdvice(SSH_FORWARDING_FIX),
+    advice: formatFixAdvice(SSH_FORWARDING_FIX),
   },
   {
     errorPattern: /^sudo on /,
     code: 'D_SUDO',
     cause: 'The SSH user may not run commands as root without a password.',
-    todo: 'Add a file with NOPASSWD to /etc/sudoers.d there, or remove `sudo: true` from cluster.yaml.',
+    advice: 'Add a file with NOPASSWD to /etc/sudoers.d there, or remove `sudo: true` from cluster.yaml.',
   },
   {
     errorPattern: /may not look into/,
     code: 'D_PERMISSION',
     cause: 'The SSH user may not read the data folders, so their content is unknown.',
-    todo: 'Set `ssh: { sudo: true }` in cluster.yaml, or let that user read them.',
+    advice: 'Set `ssh: { sudo: true }` in cluster.yaml, or let that user read them.',
   },
 ];
 
 const SILENT: Omit<UnreachedCause, 'errorPattern'> = {
   code: 'D_UNREACHABLE',
   cause: 'The machine does not answer over SSH: it is down, or its network is.',
-  todo: 'Look at the machine’s console; set `maintenance: true` for it while it is away.',
+  advice: 'Look at the machine’s console; set `maintenance: true` for it while it is away.',
 };
 
 /**
@@ -299,8 +305,8 @@ function diagnoseMachine(
   const { address: node } = host;
   if (answer?.known !== true) {
     const seen = answer?.reason ?? 'it was not asked';
-    const { code, cause, todo } = UNREACHED.find(({ errorPattern }) => errorPattern.test(seen)) ?? SILENT;
-    return { node, code, seen: seen.slice(0, 300), cause, todo };
+    const { code, cause, advice } = UNREACHED.find(({ errorPattern }) => errorPattern.test(seen)) ?? SILENT;
+    return { node, code, seen: seen.slice(0, 300), cause, todo: advice };
   }
   const examined = { host, machine: answer.value, fleet };
   for (const [code, condition] of HIDING) {

@@ -22,17 +22,17 @@ export interface NodeEvidence {
   readonly view: ClusterView;
   readonly node: ClusterNode;
   /** The node's ErrMsg in SHOW FRONTENDS or SHOW BACKENDS; '' if there is none. */
-  readonly error: string;
+  readonly statusRowError: string;
   /** The machine's answer to the diagnostic probe; null if it was not probed or did not answer. */
   readonly probeAnswer: ProbeAnswer | null;
   /** Log lines of the service since it was last up, newest last. */
-  readonly log: string;
+  readonly logSinceLastUp: string;
   /**
-   * The lines of `log` since the node last finished waiting for other nodes. A wait that is logged here still lasts.
+   * The lines of `logSinceLastUp` since the node last finished waiting for other nodes. A wait that is logged here still lasts.
    */
   readonly logOfCurrentWait: string;
   /** The connections that the node needs, each with the result of a test. */
-  readonly routes: readonly (Route & { readonly found: ConnectResult })[];
+  readonly routes: readonly (Route & { readonly connectResult: ConnectResult })[];
 }
 
 export function collectNodeEvidence(
@@ -50,13 +50,14 @@ export function collectNodeEvidence(
   return {
     view: v,
     node,
-    error: shortenText(node.row?.err_msg ?? '', 300),
+    statusRowError: shortenText(node.row?.err_msg ?? '', 300),
     probeAnswer,
-    log: lines.flat().join('\n'),
+    logSinceLastUp: lines.flat().join('\n'),
     logOfCurrentWait: lines.flatMap(all => linesAfterLastMatch(WAIT_ENDED, all)).join('\n'),
     routes: routesOfNode(v, node).map(route => ({
       ...route,
-      found: answers.get(route.from)?.connectResults[hostPort(route.to, route.port)] ?? 'unknown',
+      connectResult:
+        answers.get(route.fromAddress)?.connectResultsByTarget[hostPort(route.toAddress, route.port)] ?? 'unknown',
     })),
   };
 }
@@ -112,7 +113,9 @@ export const unhealthyNodes = (v: ClusterView): ClusterNode[] =>
  * data, or an FE that only lacks a free connection, which a health check reports.
  */
 const isWellAlone = ({ world }: ClusterView, node: ClusterNode): boolean =>
-  node.service.kind === 'be' ? node.answers === true && !hasLostData(node) : isAtConnectionLimit(world, node.key);
+  node.service.kind === 'be'
+    ? node.answersRequests === true && !hasLostData(node)
+    : isAtConnectionLimit(world, node.key);
 
 /**
  * The log files to read for each kind of node. The container's own log repeats fe.log and all lines of a BE, but these
@@ -129,9 +132,14 @@ function logsOf(node: Pick<ClusterNode, 'service'>, lines: number): ProbeQuestio
   const folder = node.service.folders.find(({ use }) => use === 'log')?.host;
   const files = folder === undefined ? [] : FILES[name === beServiceName('cn') ? 'cn' : kind];
   return [
-    { kind: 'log', service: name, lines },
+    { kind: 'log', service: name, lineCount: lines },
     ...files.map(
-      (file): ProbeQuestion => ({ kind: 'file', name: `${name}/${file}`, path: `${folder}/${file}`, lines }),
+      (file): ProbeQuestion => ({
+        kind: 'file',
+        logName: `${name}/${file}`,
+        path: `${folder}/${file}`,
+        lineCount: lines,
+      }),
     ),
   ];
 }
@@ -144,7 +152,9 @@ export const probesForServiceLogs = (host: CompiledHost, service: ServiceName | 
   allServicesOf(host)
     .filter(one => service === null || one.name === service)
     .flatMap(one =>
-      'data' in one ? { kind: 'log', service: one.name, lines: WANTED_LINES } : logsOf({ service: one }, WANTED_LINES),
+      'data' in one
+        ? { kind: 'log', service: one.name, lineCount: WANTED_LINES }
+        : logsOf({ service: one }, WANTED_LINES),
     );
 
 /**
@@ -161,11 +171,13 @@ export function probesForDiagnosis(desired: ClusterJson, world: World): Map<stri
   };
   for (const node of unhealthyNodes(v)) {
     const { address, deploy_dir } = node.host;
-    ask(address, { kind: 'machine', address, folder: deploy_dir });
+    ask(address, { kind: 'machine', address, deployFolder: deploy_dir });
     ask(address, { kind: 'container', service: node.service.name }, ...logsOf(node, LINES));
-    for (const { from, to, port } of routesOfNode(v, node)) ask(from, { kind: 'tcp', address: to, port });
+    for (const { fromAddress, toAddress, port } of routesOfNode(v, node))
+      ask(fromAddress, { kind: 'tcp', address: toAddress, port });
   }
-  for (const { from, to, port } of routesBetweenNodes(v)) ask(from, { kind: 'tcp', address: to, port });
+  for (const { fromAddress: from, toAddress: to, port } of routesBetweenNodes(v))
+    ask(from, { kind: 'tcp', address: to, port });
   return asked;
 }
 

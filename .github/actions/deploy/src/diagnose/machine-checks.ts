@@ -32,7 +32,9 @@ export interface MachineCheck {
 }
 
 const routeQuestions = (ways: readonly Route[], { address }: CompiledHost): ProbeQuestion[] =>
-  ways.filter(({ from }) => from === address).map(({ to, port }) => ({ kind: 'tcp', address: to, port }));
+  ways
+    .filter(({ fromAddress }) => fromAddress === address)
+    .map(({ toAddress, port }) => ({ kind: 'tcp', address: toAddress, port }));
 
 /** Returns the host names that a machine's probe should resolve; {} if the cluster uses only IP addresses. */
 const hostNamesToResolve = ({
@@ -44,7 +46,7 @@ const hostNamesToResolve = ({
 
 /** Returns the probe requests that collect the extra facts that `runMachineChecks` needs about one machine. */
 export const probesForMachineChecks = (host: CompiledHost, fleet: MachineCheckInput['fleet']): ProbeQuestion[] => [
-  { kind: 'machine', address: host.address, folder: host.deploy_dir, ...hostNamesToResolve(fleet.desired) },
+  { kind: 'machine', address: host.address, deployFolder: host.deploy_dir, ...hostNamesToResolve(fleet.desired) },
   ...routeQuestions([...routesBetweenNodes(fleet), ...routesFromProxiesAndMonitoring(fleet)], host),
 ];
 
@@ -85,7 +87,7 @@ export interface PreflightResult {
 interface CompiledCluster {
   readonly cluster: ClusterJson;
   /** The compiled files' contents, by machine address and then by path. */
-  readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
+  readonly filesByHost: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
 }
 
 function reached(desired: ClusterJson, { hosts }: World): MachineCheckInput[] {
@@ -119,7 +121,7 @@ export function probesForPreflightChecks(
   const asked = all.map(({ host, machine, fleet }): [string, ProbeQuestion[]] => {
     const { address, deploy_dir: folder } = host;
     const facts = (beforeTask: DeployTaskOnMachine | null): ProbeQuestion[] =>
-      beforeTask === null ? [] : [{ kind: 'machine', address, folder, beforeTask, ...names }];
+      beforeTask === null ? [] : [{ kind: 'machine', address, deployFolder: folder, beforeTask, ...names }];
     const steps = actions.get(address);
     const before = steps === undefined || hasNoNodes(host) ? null : taskOf(steps, machine);
     const targets = steps === undefined ? [] : routeQuestions(routesFromProxiesAndMonitoring(fleet), host);
@@ -147,7 +149,7 @@ function taskOf(steps: ReadonlySet<StepAction>, machine: ObservedMachine): Deplo
  * @param answers the machines' answers to `probesForPreflightChecks`, by address; a machine without one is skipped
  */
 export function evaluatePreflight(
-  { cluster: desired, files }: CompiledCluster,
+  { cluster: desired, filesByHost }: CompiledCluster,
   world: World,
   answers: ReadonlyMap<string, ProbeAnswer>,
 ): PreflightResult {
@@ -157,7 +159,7 @@ export function evaluatePreflight(
     const { address } = one.host;
     const probeAnswer = answers.get(address);
     if (probeAnswer === undefined) return [];
-    const examined = { ...one, probeAnswer, files: files.get(address) ?? new Map() };
+    const examined = { ...one, probeAnswer, files: filesByHost.get(address) ?? new Map() };
     const found = needed.flatMap(condition => evaluateCondition(condition, examined) ?? []);
     const problems = blockingConditionProblems(
       address,

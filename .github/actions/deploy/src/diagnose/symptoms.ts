@@ -18,8 +18,8 @@ export type Symptom = (evidence: NodeEvidence) => string | null;
 
 export const logLineSymptom =
   (sign: RegExp): Symptom =>
-  ({ log }) =>
-    lastMatchingLine(log, sign);
+  ({ logSinceLastUp }) =>
+    lastMatchingLine(logSinceLastUp, sign);
 
 /**
  * Returns a symptom that looks for a log line about a wait for other nodes. It skips waits that have ended, because
@@ -36,14 +36,16 @@ export const stillWaitingLogSymptom =
  */
 export const stackTraceSymptom =
   (exception: string, method: string): Symptom =>
-  ({ log }) =>
-    new RegExp(`^.*${exception}.*(?=(?:\\n\\s+at .*){1,5}\\.${method}\\()`, 'm').exec(log)?.[0].trim().slice(0, 300) ??
-    null;
+  ({ logSinceLastUp }) =>
+    new RegExp(`^.*${exception}.*(?=(?:\\n\\s+at .*){1,5}\\.${method}\\()`, 'm')
+      .exec(logSinceLastUp)?.[0]
+      .trim()
+      .slice(0, 300) ?? null;
 
 export const errMsgColumnSymptom =
   (sign: RegExp): Symptom =>
-  ({ error }) =>
-    sign.test(error) ? `ErrMsg: ${error}` : null;
+  ({ statusRowError }) =>
+    sign.test(statusRowError) ? `ErrMsg: ${statusRowError}` : null;
 
 export const anySymptom =
   (...signs: readonly Symptom[]): Symptom =>
@@ -109,15 +111,19 @@ export function outOfMemorySymptom(evidence: NodeEvidence): string | null {
 
 /** Finds a crash from missing AVX2 in the log. Skips processors other than x86-64, which need no AVX2. */
 export const illegalInstructionSymptom: Symptom = evidence =>
-  machineProbeValue(evidence, 'avx2') === '-' ? null : lastMatchingLine(evidence.log, /SIGILL|Illegal instruction/);
+  machineProbeValue(evidence, 'avx2') === '-'
+    ? null
+    : lastMatchingLine(evidence.logSinceLastUp, /SIGILL|Illegal instruction/);
 
 export function portInUseSymptom({ node }: NodeEvidence): string | null {
   const strangers = node.machine?.listeners.filter(
     one => one.service !== node.service.name && Object.values(openedPorts(node.service)).includes(one.port),
   );
   // Prefer a listener whose process is known. The owner is `?` while a process is exiting.
-  const stranger = strangers?.find(one => one.owner !== '?') ?? strangers?.[0];
-  return stranger === undefined ? null : `port ${stranger.port} is held by ${stranger.service ?? stranger.owner}`;
+  const stranger = strangers?.find(one => one.owner_process !== '?') ?? strangers?.[0];
+  return stranger === undefined
+    ? null
+    : `port ${stranger.port} is held by ${stranger.service ?? stranger.owner_process}`;
 }
 
 /**
@@ -138,7 +144,7 @@ export function crashLoopSymptom(evidence: NodeEvidence): string | null {
   const young = status === 'running' && restarts > MANY_RESTARTS && isYoung;
   if (status !== 'restarting' && !young) return null;
   const code = status === 'restarting' && state !== undefined ? `, exit code ${state.exit_code}` : '';
-  const error = firstLogError(evidence.log);
+  const error = firstLogError(evidence.logSinceLastUp);
   return `${restarts} restarts${code}${error === null ? '' : `: ${error}`}`;
 }
 
@@ -147,14 +153,17 @@ export function crashLoopSymptom(evidence: NodeEvidence): string | null {
  * FE without a majority, do not count.
  */
 export const isInPersistentCrashLoop = (evidence: NodeEvidence): boolean =>
-  crashLoopSymptom(evidence) !== null && !exitMayBeTransient(evidence.log);
+  crashLoopSymptom(evidence) !== null && !exitMayBeTransient(evidence.logSinceLastUp);
 
 /** Returns the cluster ids on the node's disk and in SHOW FRONTENDS; null if they agree or one is unknown. */
-function clusterIds({ view: v, node }: NodeEvidence): { readonly disk: string; readonly rows: string } | null {
+function clusterIds({
+  view: v,
+  node,
+}: NodeEvidence): { readonly idOnDisk: string; readonly idInStatusRows: string } | null {
   const rows = v.rows?.frontends[0]?.cluster_id;
   const data = node.service.kind === 'fe' ? node.machine?.fe : node.machine?.be[node.service.name];
   const disk = data?.cluster_id ?? null;
-  return rows === undefined || disk === null || disk === rows ? null : { disk, rows };
+  return rows === undefined || disk === null || disk === rows ? null : { idOnDisk: disk, idInStatusRows: rows };
 }
 
 const frontendsOf = ({ view: v }: NodeEvidence, id: string): number =>
@@ -168,9 +177,9 @@ const frontendsOf = ({ view: v }: NodeEvidence, id: string): number =>
 export function answerFromOtherClusterSymptom(evidence: NodeEvidence): string | null {
   const ids = clusterIds(evidence);
   if (ids === null) return null;
-  const [ours, theirs] = [frontendsOf(evidence, ids.disk), frontendsOf(evidence, ids.rows)];
+  const [ours, theirs] = [frontendsOf(evidence, ids.idOnDisk), frontendsOf(evidence, ids.idInStatusRows)];
   return ours > theirs
-    ? `${evidence.view.rows?.answering_fe} shows the cluster ${ids.rows}, and ${ours} of ${evidence.view.frontends.length} FEs carry ${ids.disk}`
+    ? `${evidence.view.rows?.answering_fe} shows the cluster ${ids.idInStatusRows}, and ${ours} of ${evidence.view.frontends.length} FEs carry ${ids.idOnDisk}`
     : null;
 }
 
@@ -182,12 +191,12 @@ export function clusterIdMismatchSymptom(evidence: NodeEvidence): string | null 
   const ids = clusterIds(evidence);
   return ids === null || answerFromOtherClusterSymptom(evidence) !== null
     ? null
-    : `cluster id ${ids.disk} on the disk, and ${ids.rows} in SHOW FRONTENDS`;
+    : `cluster id ${ids.idOnDisk} on the disk, and ${ids.idInStatusRows} in SHOW FRONTENDS`;
 }
 
 /** Detects an FE that chose another IP than the declared one. FrontendOptions.initAddrUseIp logs the choice. */
-export function addressMismatchSymptom({ node, log }: NodeEvidence): string | null {
-  const line = lastMatchingLine(log, /Use IP init local addr, IP: /);
+export function addressMismatchSymptom({ node, logSinceLastUp }: NodeEvidence): string | null {
+  const line = lastMatchingLine(logSinceLastUp, /Use IP init local addr, IP: /);
   const [, logged] = /IP: \S*\/(\d+\.\d+\.\d+\.\d+|[\da-f]+:[\da-f:]+)/.exec(line ?? '') ?? [];
   const taken = shortIpv6(logged ?? '') ?? logged;
   return line === null ||
@@ -210,7 +219,7 @@ export function lostQuorumSymptom({ view: v }: NodeEvidence): string | null {
 }
 
 export function blockedConnectionsSymptom({ routes }: NodeEvidence): string | null {
-  const shut = routes.filter(route => isBlockedConnection(route.found));
+  const shut = routes.filter(route => isBlockedConnection(route.connectResult));
   return shut.length === 0 ? null : shut.map(describeBlockedRoute).join(', ');
 }
 
@@ -234,16 +243,18 @@ export function wrongFeHostSymptom({ view: v, logOfCurrentWait }: NodeEvidence):
 export function refusedConnectionSymptom({ view: v, routes }: NodeEvidence): string | null {
   if (v.rows !== null) return null;
   const deployed = new Set(v.frontends.filter(fe => fe.container !== null).map(fe => fe.host.address));
-  const refused = routes.find(route => route.found === 'refused' && deployed.has(route.to));
-  return refused === undefined ? null : `${refused.from} is refused by ${hostPort(refused.to, refused.port)}`;
+  const refused = routes.find(route => route.connectResult === 'refused' && deployed.has(route.toAddress));
+  return refused === undefined
+    ? null
+    : `${refused.fromAddress} is refused by ${hostPort(refused.toAddress, refused.port)}`;
 }
 
-export function portNotListeningSymptom({ error, node, routes }: NodeEvidence): string | null {
+export function portNotListeningSymptom({ statusRowError, node, routes }: NodeEvidence): string | null {
   if (!isContainerRunning(node)) return null;
-  const refused = routes.find(route => route.to === node.host.address && route.found === 'refused');
+  const refused = routes.find(route => route.toAddress === node.host.address && route.connectResult === 'refused');
   if (refused !== undefined)
-    return `${hostPort(refused.to, refused.port)} (${refused.portName}) refuses ${refused.from}`;
-  return /Connection refused/i.test(error) ? `ErrMsg: ${error}` : null;
+    return `${hostPort(refused.toAddress, refused.port)} (${refused.portName}) refuses ${refused.fromAddress}`;
+  return /Connection refused/i.test(statusRowError) ? `ErrMsg: ${statusRowError}` : null;
 }
 
 export function healthCheckTimeoutSymptom({ view: v, node }: NodeEvidence): string | null {

@@ -44,10 +44,10 @@ export async function dispatchClusterCommand(
   switch (input.mode) {
     case 'backup':
     case 'restore': {
-      const { mode, what = '', from = '', task = 'data' } = input;
+      const { mode, what = '', restoreSource = '', task = 'data' } = input;
       rejectHostOrServiceFilter(input, `A ${mode} is of the whole cluster, and not of some hosts.`);
       const options = await prepareRun(input, env, onProgress, signal);
-      if (mode === 'restore') return runRestore(options, { what, from, task });
+      if (mode === 'restore') return runRestore(options, { scopeText: what, backupName: restoreSource, task });
       return input.prove === true ? runTestRestore(options) : runBackup(options);
     }
     case 'password': {

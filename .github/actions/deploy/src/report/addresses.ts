@@ -37,7 +37,9 @@ export function addressRangeText(addresses: readonly string[]): string {
 }
 
 /** Groups consecutive addresses into ranges, and returns the text and the size of each range. */
-export function addressRanges(addresses: readonly string[]): { readonly text: string; readonly count: number }[] {
+export function addressRanges(
+  addresses: readonly string[],
+): { readonly text: string; readonly addressCount: number }[] {
   const ranges: string[][] = [];
   for (const address of new Set(addresses)) {
     const range = ranges.at(-1);
@@ -46,7 +48,7 @@ export function addressRanges(addresses: readonly string[]): { readonly text: st
   }
   return ranges.map(range => {
     const last = range.length === 1 ? '' : `–${ADDRESS_PARTS.exec(range.at(-1) ?? '')?.[2]}`;
-    return { text: `${range[0]}${last}`, count: range.length };
+    return { text: `${range[0]}${last}`, addressCount: range.length };
   });
 }
 

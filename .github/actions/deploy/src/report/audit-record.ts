@@ -28,8 +28,9 @@ export function auditRecord(report: RunReport, repository: string, before: World
     ],
     ...(report.interruption === undefined ? {} : { interruption: report.interruption }),
     before: {
-      frontends: rows?.frontends.map(row => row.raw) ?? [],
-      backends: rows?.backends.filter(({ is_compute_node }) => is_compute_node !== true).map(row => row.raw) ?? [],
+      frontends: rows?.frontends.map(row => row.raw_columns) ?? [],
+      backends:
+        rows?.backends.filter(({ is_compute_node }) => is_compute_node !== true).map(row => row.raw_columns) ?? [],
     },
     after: { frontends: report.frontends, backends: report.backends },
   };

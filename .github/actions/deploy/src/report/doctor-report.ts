@@ -49,7 +49,7 @@ interface CheckGroup {
   readonly firstCheck: DoctorCheck;
   readonly hosts: readonly string[];
   /** The result as a sentence. It is prefixed with the name of the check, unless the sentence mentions the machine. */
-  readonly text: string;
+  readonly resultSentence: string;
 }
 
 function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
@@ -57,7 +57,7 @@ function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
   return [...same.values()].map(([one, ...more]) => {
     const seen = more.length === 0 ? one.seen : seenWithoutAddress(one);
     const text = seenWithoutAddress(one) === one.seen ? `${one.check}: ${seen}` : seen;
-    return { firstCheck: one, hosts: [one, ...more].map(({ host }) => host), text };
+    return { firstCheck: one, hosts: [one, ...more].map(({ host }) => host), resultSentence: text };
   });
 }
 
@@ -68,8 +68,8 @@ function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
 export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
   const told = all.filter(({ level, host }) => level !== 'ok' || host === HERE || host === GITHUB);
   const settings = new Map<string, MachineChange[]>();
-  const found = groupChecks(told).flatMap(({ firstCheck: one, hosts, text }) => {
-    const head = checkLine(one.level, hosts, text);
+  const found = groupChecks(told).flatMap(({ firstCheck: one, hosts, resultSentence }) => {
+    const head = checkLine(one.level, hosts, resultSentence);
     const { changes = [], mend } = one;
     if (mend === '') return [head];
     if (changes.some(({ kind }) => kind !== 'setting') || changes.length === 0)
@@ -119,10 +119,10 @@ export function renderDoctorSummary(all: readonly DoctorCheck[], next: readonly 
   const notes = told
     .toSorted((a, b) => Number(b.firstCheck.level === 'fail') - Number(a.firstCheck.level === 'fail'))
     .map(result => renderNoteForTerminal(checkNote(result), colour, MESSAGE_LINES));
-  const { lines, omitted } = fitNotesToScreen(notes, RESULT_LINES);
+  const { lines, omissionNotice } = fitNotesToScreen(notes, RESULT_LINES);
   const needed = wrong.filter(({ firstCheck: one }) => one.level === 'fail').length;
   const answer = needed === 0 ? 'A deploy has all that it needs.' : `A deploy needs ${plural(needed, 'thing')} first.`;
-  const more = `${omitted}--details shows all ${all.length} checks, with commands.`;
+  const more = `${omissionNotice}--details shows all ${all.length} checks, with commands.`;
   return [
     ...wrapText(answer, 0).map(line => styledText(colour, needed === 0 ? 'bold' : 'red', line)),
     ...(lines.length === 0 ? [] : ['', ...lines]),
@@ -133,11 +133,11 @@ export function renderDoctorSummary(all: readonly DoctorCheck[], next: readonly 
 }
 
 /** Turns a check into a note. Includes the repair command only for a failed check that `--fix` cannot repair. */
-const checkNote = ({ firstCheck: one, hosts, text }: CheckGroup): Note =>
+const checkNote = ({ firstCheck: one, hosts, resultSentence }: CheckGroup): Note =>
   newNote({
     severity: one.level === 'fail' ? 'error' : 'warning',
     places: one.host === HERE ? [] : hosts,
-    message: text,
+    message: resultSentence,
     command: one.level === 'fail' && one.changes === undefined ? one.mend : '',
   });
 

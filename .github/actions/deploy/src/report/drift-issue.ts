@@ -23,15 +23,15 @@ export const driftIssueHtmlMarker = (cluster: string): string => htmlCommentMark
 
 /** A row of the issue's table: one difference from cluster.yaml. */
 export interface DriftRow {
-  readonly where: string;
-  readonly what: string;
+  readonly place: string;
+  readonly description: string;
   /** Identifies this difference from one drift check to the next. It has no reasons or counts, because those change. */
   readonly stableId: string;
 }
 
 const driftRow = ({ places, kind, message, hint }: Note, stableId: string): DriftRow => ({
-  where: places[0] ?? 'cluster',
-  what: `${colonSeparatedPrefix(kind)}${message} ${hint}`.trimEnd(),
+  place: places[0] ?? 'cluster',
+  description: `${colonSeparatedPrefix(kind)}${message} ${hint}`.trimEnd(),
   stableId,
 });
 
@@ -44,15 +44,15 @@ const findingRow = (finding: Deviation): DriftRow => driftRow(noteFromDeviation(
 export function driftRows(report: RunReport): DriftRow[] {
   if (report.outcome === 'converged') return report.findings.filter(isHealthTrouble).map(findingRow);
   const problems = report.problems.map(problem => driftRow({ ...problemNote(problem), hint: '' }, problem.code));
-  const told = new Set(problems.map(one => one.where));
+  const told = new Set(problems.map(one => one.place));
   const unreached = report.hosts
     .filter(({ outcome, address }) => outcome === 'failed' && !told.has(address))
-    .map(host => ({ where: host.address, what: host.why, stableId: 'not reached' }));
+    .map(host => ({ place: host.address, description: host.why, stableId: 'not reached' }));
   const steps = report.steps
     .filter(step => !step.title.startsWith('prepare '))
     .map(({ host, title, reason }) => {
       const stableId = `a deploy would ${title}`;
-      return { where: host ?? 'cluster', what: `${stableId}: ${reason}`, stableId };
+      return { place: host ?? 'cluster', description: `${stableId}: ${reason}`, stableId };
     });
   const later = (report.waiting ?? []).map(problem =>
     driftRow(problemNote(problem), `left for later: ${problem.code}`),
@@ -62,10 +62,10 @@ export function driftRows(report: RunReport): DriftRow[] {
     .filter(({ kind, severity }) => kind !== 'dead' || severity === 'error')
     .map(findingRow);
   const all = [...unreached, ...problems, ...steps, ...later, ...findings];
-  return [...new Map(all.map(drift => [`${drift.where} ${drift.what}`, drift])).values()];
+  return [...new Map(all.map(drift => [`${drift.place} ${drift.description}`, drift])).values()];
 }
 
-const driftKey = ({ where, stableId }: DriftRow): string => `${where} ${stableId}`.slice(0, 160);
+const driftKey = ({ place, stableId }: DriftRow): string => `${place} ${stableId}`.slice(0, 160);
 
 /** Whether a difference with this key may still be there, unseen because of this unread fact. */
 const mayHide = (unread: DriftRow, key: string): boolean =>
@@ -130,11 +130,11 @@ export function driftIssue(
       body: mergeRows(
         all.map(drift => ({
           ...drift,
-          since: (since[driftKey(drift)] ?? now).slice(0, 16).replace('T', ' '),
+          firstSeenAt: (since[driftKey(drift)] ?? now).slice(0, 16).replace('T', ' '),
           isNew: before !== null && seen[driftKey(drift)] === undefined,
         })),
-      ).map(({ where, what, since, isNew }) =>
-        markdownRow([`${isNew ? '🆕 ' : ''}${where}`, escapeMarkdown(what), escapeMarkdown(since)]),
+      ).map(({ place, description, firstSeenAt, isNew }) =>
+        markdownRow([`${isNew ? '🆕 ' : ''}${place}`, escapeMarkdown(description), escapeMarkdown(firstSeenAt)]),
       ),
       linesAfter: [''],
     },
@@ -161,19 +161,19 @@ const DEPLOY_HINT =
   'A deploy fixes each line with "a deploy would": run the workflow **repair** with the verb `deploy`, or `npm run deploy` in a clone.';
 
 interface DatedDriftRow extends DriftRow {
-  readonly since: string;
+  readonly firstSeenAt: string;
   readonly isNew: boolean;
 }
 
-/** Puts machines with the same difference into one row, and turns `where` into markdown. */
+/** Puts machines with the same difference into one row, and turns `place` into markdown. */
 function mergeRows(all: readonly DatedDriftRow[]): DatedDriftRow[] {
-  const groups = groupBy(all, ({ where, what, since, isNew }) =>
-    JSON.stringify([removeAddressFromText(what, where), since, isNew]),
+  const groups = groupBy(all, ({ place, description, firstSeenAt, isNew }) =>
+    JSON.stringify([removeAddressFromText(description, place), firstSeenAt, isNew]),
   );
   return [...groups.values()].map(([drift, ...others]) => ({
     ...drift,
-    where: addressRangesAsMarkdown([drift, ...others].map(({ where }) => where)),
-    what: others.length === 0 ? drift.what : drift.what.replaceAll(` on ${drift.where}`, ''),
+    place: addressRangesAsMarkdown([drift, ...others].map(({ place }) => place)),
+    description: others.length === 0 ? drift.description : drift.description.replaceAll(` on ${drift.place}`, ''),
   }));
 }
 

@@ -91,7 +91,7 @@ export const machineStates = (seen: ClusterMembers): MachineState[] =>
     // Count only living BEs: SHOW BACKENDS keeps the last disk usage of a dead one, which may be out of date.
     const used = backends
       .filter(({ alive }) => alive)
-      .map(({ raw }) => Number.parseFloat(raw['MaxDiskUsedPct'] ?? ''))
+      .map(({ raw_columns }) => Number.parseFloat(raw_columns['MaxDiskUsedPct'] ?? ''))
       .filter(Number.isFinite);
     const [bes, cns] = [countNodes('BE', backends, seen), countNodes('CN', compute_nodes, seen)];
     return {
@@ -119,17 +119,17 @@ function countNodes(kind: NodeCount['kind'], rows: readonly BackendRow[], seen: 
 }
 
 /**
- * Whether the leader shows the node alive. Checks `raw` too, because this program sets `alive` to false for an FE that
+ * Whether the leader shows the node alive. Checks `raw_columns` too, because this program sets `alive` to false for an FE that
  * did not confirm the leader in time.
  */
 const isAliveForLeader = (row: ClusterMemberRow | null): boolean =>
-  row !== null && (row.alive || row.raw['Alive'] === 'true');
+  row !== null && (row.alive || row.raw_columns['Alive'] === 'true');
 
 /**
  * Whether it is known if the node runs: it has been deployed, and the leader lists it or a direct probe has a result.
  */
 const hasKnownState = (node: ClusterNode): boolean =>
-  !wasNodeNeverDeployed(node) && (node.row !== null || node.answers !== null);
+  !wasNodeNeverDeployed(node) && (node.row !== null || node.answersRequests !== null);
 
 /** Returns the state of each machine in cluster.yaml, even if no FE is the leader. Leaves out nodes that never ran. */
 export function statesOfConfiguredMachines(
@@ -145,8 +145,8 @@ export function statesOfConfiguredMachines(
   const unansweringNodes = new Set<ClusterMemberRow>();
   const errors = new Map<ClusterMemberRow, ErrorAnswer>();
   const asItAnswers = <R extends ClusterMemberRow>(node: ClusterNode, row: R): R => {
-    const shown = { ...row, alive: node.answers ?? isAliveForLeader(node.row) };
-    if (node.row === null ? node.answers === null : shown.alive && isLate(node)) unansweringNodes.add(shown);
+    const shown = { ...row, alive: node.answersRequests ?? isAliveForLeader(node.row) };
+    if (node.row === null ? node.answersRequests === null : shown.alive && isLate(node)) unansweringNodes.add(shown);
     const error = errorAnswerOf(world, node.key);
     if (error !== null) errors.set(shown, error);
     return shown;

@@ -124,6 +124,6 @@ function countText({ kind, count, alive, silent }: NodeCount): string {
 /** Formats addresses as their first range and a count of the rest: `10.0.0.14–20 and 5 more`. */
 function addressesText(addresses: readonly string[]): string {
   const [first] = addressRanges(addresses);
-  const more = addresses.length - (first?.count ?? 0);
+  const more = addresses.length - (first?.addressCount ?? 0);
   return `${first?.text ?? ''}${more === 0 ? '' : ` and ${more} more`}`;
 }

@@ -102,14 +102,14 @@ const byteCount = (lines: readonly string[]): number =>
  */
 export function markdownPage(given: readonly PageSection[], limit: number, whole: string): string {
   const sections = given.filter(({ linesBefore, body }) => linesBefore.length + body.length > 0);
-  const all = sections.map((section): CutSection => ({ section, keptLines: section.body.length }));
+  const all = sections.map((section): CutSection => ({ section, keptLineCount: section.body.length }));
   if (byteCount(pageLines(all, whole)) <= limit) return joined(pageLines(all, whole));
   // Reserve space for the longest possible last line, which names every section.
   let room =
     limit -
     byteCount(
       cutNotice(
-        all.map(({ section }) => ({ section, keptLines: DROPPED })),
+        all.map(({ section }) => ({ section, keptLineCount: DROPPED })),
         whole,
       ),
     );
@@ -121,7 +121,7 @@ export function markdownPage(given: readonly PageSection[], limit: number, whole
   }
   return joined(
     pageLines(
-      sections.map(section => ({ section, keptLines: kept.get(section) ?? DROPPED })),
+      sections.map(section => ({ section, keptLineCount: kept.get(section) ?? DROPPED })),
       whole,
     ),
   );
@@ -130,7 +130,7 @@ export function markdownPage(given: readonly PageSection[], limit: number, whole
 interface CutSection {
   readonly section: PageSection;
   /** The number of lines of its body that are kept, or `DROPPED`. */
-  readonly keptLines: number;
+  readonly keptLineCount: number;
 }
 
 const DROPPED = -1;
@@ -156,15 +156,15 @@ function linesOf(section: PageSection, kept: number): readonly string[] {
 }
 
 const pageLines = (cuts: readonly CutSection[], whole: string): string[] => [
-  ...cuts.flatMap(({ section, keptLines }) => linesOf(section, keptLines)),
+  ...cuts.flatMap(({ section, keptLineCount }) => linesOf(section, keptLineCount)),
   ...cutNotice(cuts, whole),
 ];
 
 /** Returns one line about everything that was cut; [] if nothing was. */
 function cutNotice(cuts: readonly CutSection[], whole: string): string[] {
   const missing = new Map<string, number>();
-  for (const { section, keptLines } of cuts) {
-    const count = section.body.length - Math.max(0, keptLines);
+  for (const { section, keptLineCount } of cuts) {
+    const count = section.body.length - Math.max(0, keptLineCount);
     if (count > 0) missing.set(section.nounForLines, (missing.get(section.nounForLines) ?? 0) + count);
   }
   if (missing.size === 0) return [];

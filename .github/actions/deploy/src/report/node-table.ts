@@ -5,13 +5,16 @@ type Row = Readonly<Record<string, string>>;
 /** Limits how wide the tables of SHOW FRONTENDS and SHOW BACKENDS are printed. */
 export interface TableWidthLimit {
   /** Width of the terminal in characters; infinite for a file. */
-  readonly columns: number;
+  readonly terminalWidth: number;
   /** Show all columns of StarRocks, even if they do not fit. */
-  readonly wide: boolean;
+  readonly showsAllColumns: boolean;
 }
 
 /** Shows every column at full width, for reports that go into files. */
-export const UNLIMITED_TABLE_WIDTH: TableWidthLimit = { columns: Number.POSITIVE_INFINITY, wide: true };
+export const UNLIMITED_TABLE_WIDTH: TableWidthLimit = {
+  terminalWidth: Number.POSITIVE_INFINITY,
+  showsAllColumns: true,
+};
 
 /** The columns to show of each SHOW statement, the most important first. A narrow terminal drops the last ones. */
 const PREFERRED_COLUMNS = {
@@ -34,11 +37,11 @@ const longestCell = (columns: number): number => Math.min(60, Math.max(20, colum
 export function nodeTable(
   kind: keyof typeof PREFERRED_COLUMNS,
   rows: readonly Row[],
-  { columns, wide }: TableWidthLimit,
+  { terminalWidth, showsAllColumns }: TableWidthLimit,
 ): string {
   const names = [...new Set(rows.flatMap(row => Object.keys(row)))];
-  if (wide || !names.includes('IP')) return mysqlTable(rows);
-  const limit = longestCell(columns);
+  if (showsAllColumns || !names.includes('IP')) return mysqlTable(rows);
+  const limit = longestCell(terminalWidth);
   const cells = (shown: readonly string[]): Row[] =>
     rows.map(row => Object.fromEntries(shown.map(name => [name, truncateToWidth(row[name] ?? '', limit)])));
   const several = new Set(rows.map(row => row['IP'])).size < rows.length;
@@ -49,7 +52,7 @@ export function nodeTable(
   let chosen = ['IP'];
   for (const name of [...(several ? ['HeartbeatPort'] : []), ...wanted].filter(one => names.includes(one))) {
     const more = names.filter(one => one === name || chosen.includes(one));
-    if (tableWidth(cells(more)) <= columns) chosen = more;
+    if (tableWidth(cells(more)) <= terminalWidth) chosen = more;
   }
   return mysqlTable(cells(chosen));
 }

@@ -72,15 +72,15 @@ export function renderNoteForTerminal(
 /**
  * Keeps the first notes that fit into `room` lines. The very first note is always kept, and cut if it is too long.
  * @param notes the rendered lines of each note
- * @returns the kept lines, and in `omitted` a sentence that counts the other notes and ends with a space; '' if all fit
+ * @returns the kept lines, and in `omissionNotice` a sentence that counts the other notes and ends with a space; '' if all fit
  */
 export function fitNotesToScreen(
   notes: readonly (readonly string[])[],
   room: number,
-): { readonly lines: string[]; readonly omitted: string } {
+): { readonly lines: string[]; readonly omissionNotice: string } {
   const shown = notes.filter((_, at) => at === 0 || notes.slice(0, at + 1).flat().length <= room);
   const count = notes.length - shown.length;
-  return { lines: shown.flat().slice(0, room), omitted: count === 0 ? '' : `${count} more to know. ` };
+  return { lines: shown.flat().slice(0, room), omissionNotice: count === 0 ? '' : `${count} more to know. ` };
 }
 
 /**

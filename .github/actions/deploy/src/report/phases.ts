@@ -26,7 +26,7 @@ interface PlanPhase {
   readonly stepsBefore: readonly string[];
   readonly stepsAfter: readonly string[];
   /** Expected time on nodes with little data; null if it may take days. */
-  readonly seconds: number | null;
+  readonly expectedSeconds: number | null;
 }
 
 /** Steps that the plan does not show, because they stop no node and occur in every phase. */
@@ -35,7 +35,7 @@ const HIDDEN_ACTIONS: ReadonlySet<StepAction> = new Set(['prepare', 'remember', 
 const SUPPORTING_ACTIONS: ReadonlySet<StepAction> = new Set(['note', 'hold', 'resume', 'image', 'copy', 'rename']);
 
 interface WaveGroup {
-  readonly key: string;
+  readonly phaseKey: string;
   readonly waves: WaveReport[];
   readonly stepsBefore: Set<string>;
   readonly stepsAfter: Set<string>;
@@ -59,9 +59,15 @@ export function groupWavesIntoPhases(all: readonly WaveReport[]): PlanPhase[] {
     const key = phaseKey(wave);
     const last = groups.at(-1);
     const group =
-      last?.key === key
+      last?.phaseKey === key
         ? last
-        : { key, waves: [], stepsBefore: new Set<string>(), stepsAfter: new Set<string>(), supportingStepSeconds: 0 };
+        : {
+            phaseKey: key,
+            waves: [],
+            stepsBefore: new Set<string>(),
+            stepsAfter: new Set<string>(),
+            supportingStepSeconds: 0,
+          };
     if (group !== last) groups.push(group);
     group.waves.push(wave);
     group.supportingStepSeconds += supportSeconds;
@@ -103,7 +109,7 @@ function phaseOf({ waves, stepsBefore, stepsAfter, supportingStepSeconds }: Wave
     availabilityPhrases: remainingCapacity(waves),
     stepsBefore: [...stepsBefore],
     stepsAfter: [...stepsAfter],
-    seconds: steps.some(({ action }) => action === 'drain') ? null : seconds,
+    expectedSeconds: steps.some(({ action }) => action === 'drain') ? null : seconds,
   };
 }
 
@@ -200,7 +206,7 @@ export function phaseTable(waves: readonly WaveReport[], steps: readonly StepRep
         whatCell(phase),
         addressRangesAsMarkdown(phase.hosts),
         phase.availabilityPhrases.map(escapeMarkdown).join('<br>'),
-        outcomes.size === 0 ? durationCell(phase.seconds) : outcomeCell(phase, outcomes),
+        outcomes.size === 0 ? durationCell(phase.expectedSeconds) : outcomeCell(phase, outcomes),
       ]),
     ),
     linesAfter: ['', ...(outcomes.size === 0 ? [UPLOAD_NOTICE, '', ...clientEffectLines(waves)] : [])],

@@ -27,9 +27,9 @@ import { phaseTable, toPlannedStepReport } from './phases.ts';
 export const planCommentMarker = (cluster: string): string => htmlCommentMarker('plan', cluster);
 
 export interface PlanCommentContext {
-  /** The full hash of the commit under review, which is compared with `base`; '' if that commit does not exist yet. */
+  /** The full hash of the commit under review, which is compared with `baseCommit`; '' if that commit does not exist yet. */
   readonly commit: string;
-  readonly base: string;
+  readonly baseCommit: string;
   /** Warnings that must come first, for example that generated/ is stale. */
   readonly warnings?: readonly string[];
 }
@@ -42,11 +42,13 @@ export interface PlanCommentContext {
 export function planComment(review: Review, context: PlanCommentContext, limit = GITHUB_TEXT_LIMIT): string {
   const warnings = context.warnings ?? [];
   if (review.changesNothing && warnings.length === 0) {
-    return [planCommentMarker(review.cluster), `✅ **${headingText(review)}** ${forCommit(context)}`, ''].join('\n');
+    return [planCommentMarker(review.clusterName), `✅ **${headingText(review)}** ${forCommit(context)}`, ''].join(
+      '\n',
+    );
   }
   const sections = [
     allOrNothingPageSection(0, [
-      planCommentMarker(review.cluster),
+      planCommentMarker(review.clusterName),
       `## ${headingEmoji(review)} ${headingText(review)}`,
       '',
       comparedCommits(context),
@@ -58,7 +60,7 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
     alertBox('WARNING', 2, review.dangers),
     phasesSection(review.waves),
     machinesSection(review.hosts),
-    settingsSection(review.settings),
+    settingsSection(review.settingChanges),
     memberChangesTable(review.memberChanges),
     drawingSection(
       clusterDrawing(review.hosts),
@@ -66,7 +68,7 @@ export function planComment(review: Review, context: PlanCommentContext, limit =
       `${review.hosts.length} machines are too many for a drawing.`,
     ),
     drawingSection(ganttDrawing(review.timeline), 'Expected time', ''),
-    diffsSection(review.changes),
+    diffsSection(review.fileChanges),
     allOrNothingPageSection(1, [footer(review), '']),
   ];
   return markdownPage(
@@ -109,8 +111,8 @@ export const removedClusterComment = (cluster: string, file: string, commit: str
 const headingEmoji = ({ problems, postponed, dangers }: Review): string =>
   problems.length > 0 ? '❌' : postponed.length + dangers.length > 0 ? '⚠️' : '📝';
 
-const headingText = ({ cluster, headline }: Review): string =>
-  `${escapeMarkdown(cluster)}: ${escapeMarkdown(headline)}`;
+const headingText = ({ clusterName, headline }: Review): string =>
+  `${escapeMarkdown(clusterName)}: ${escapeMarkdown(headline)}`;
 
 function refusalBox(all: readonly Problem[]): PageSection {
   if (all.length === 0) return EMPTY_PAGE_SECTION;
@@ -157,8 +159,8 @@ function machinesSection(all: readonly HostTableRow[]): PageSection {
       markdownRow([
         addressRangesAsMarkdown([host, ...others].map(({ address }) => address)),
         CHANGE_LABELS[host.change],
-        escapeMarkdown(host.role),
-        ...(come ? [escapeMarkdown(host.ports)] : []),
+        escapeMarkdown(host.rolesText),
+        ...(come ? [escapeMarkdown(host.portsText)] : []),
         host.stepClauses.map(escapeMarkdown).join('<br>'),
       ]),
     ),
@@ -174,12 +176,12 @@ const settingsSection = (all: readonly DeploySettingChange[]): PageSection =>
         cutPriority: 3,
         nounForLines: 'settings',
         linesBefore: ['### Settings of the deploy', '', ...markdownHeader(['Setting', 'Machines', 'Before', 'After'])],
-        body: all.map(({ name, hosts, before, after }) =>
+        body: all.map(({ name, hosts, oldValue, newValue }) =>
           markdownRow([
             `\`${name}\``,
             hosts.length === 0 ? 'all' : escapedAddresses(hosts),
-            escapeMarkdown(before),
-            escapeMarkdown(after),
+            escapeMarkdown(oldValue),
+            escapeMarkdown(newValue),
           ]),
         ),
         linesAfter: [''],
@@ -225,11 +227,11 @@ const forCommit = ({ commit }: Pick<PlanCommentContext, 'commit'>): string =>
   `<sub>For commit ${escapeMarkdown(commit.slice(0, 12))}.</sub>`;
 
 /** Returns the line that names the compared commits. Readers need it, because a newer commit may have another plan. */
-const comparedCommits = ({ commit, base }: PlanCommentContext): string =>
-  `<sub>${commit === '' ? 'Compared' : `For commit ${escapeMarkdown(commit.slice(0, 12))}, compared`} with ${escapeMarkdown(base.slice(0, 12) || 'nothing')}.</sub>`;
+const comparedCommits = ({ commit, baseCommit }: PlanCommentContext): string =>
+  `<sub>${commit === '' ? 'Compared' : `For commit ${escapeMarkdown(commit.slice(0, 12))}, compared`} with ${escapeMarkdown(baseCommit.slice(0, 12) || 'nothing')}.</sub>`;
 
-const footer = ({ digest }: Review): string =>
-  `<sub>Assumes that the machines match the base; the deploy makes a new plan from their real state. Plan digest ${escapeMarkdown(digest.slice(0, 16))}.</sub>`;
+const footer = ({ planDigest }: Review): string =>
+  `<sub>Assumes that the machines match the base; the deploy makes a new plan from their real state. Plan digest ${escapeMarkdown(planDigest.slice(0, 16))}.</sub>`;
 
 /** A cluster with more machines than this is not drawn, because the drawing would be unreadable. */
 const MAX_DRAWN_MACHINES = 50;
@@ -253,7 +255,7 @@ function clusterDrawing(hosts: readonly HostTableRow[]): string[] | null {
       const kind = MERMAID_CLASSES[host.change];
       const mark = kind === undefined ? '' : `:::${kind}`;
       const word = host.change === 'unchanged' ? '' : `<br/>${host.change}`;
-      return `  h${at}["${mermaidLabel(host.address)}<br/>${mermaidLabel(host.role)}${word}"]${mark}`;
+      return `  h${at}["${mermaidLabel(host.address)}<br/>${mermaidLabel(host.rolesText)}${word}"]${mark}`;
     }),
     ...rowLinks(hosts.length),
     '  classDef fresh stroke:#1a7f37,stroke-width:3px',

@@ -2,14 +2,14 @@ import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { type ColourMode, padToWidth, styledText, textWidth, truncateToWidth } from './terminal-text.ts';
 import { durationText } from './verdict.ts';
 
-/** A host starts a task. `doing` is '' when the host has finished. */
+/** A host starts a task. `activity` is '' when the host has finished. */
 export interface ProgressEvent {
   readonly host: string;
   readonly service: string | null;
   /** The host's current activity, such as `pulling starrocks/be-ubuntu:3.3.18` or `waiting for a heartbeat`. */
-  readonly doing: string;
+  readonly activity: string;
   /** When the activity began, in milliseconds on the clock of `ProgressScreen.now`. */
-  readonly since: number;
+  readonly startedAtMs: number;
 }
 
 export interface ProgressView {
@@ -34,8 +34,8 @@ export interface ProgressScreen {
   readonly colour: ColourMode;
 }
 
-const taskText = ({ service, doing }: ProgressEvent): string =>
-  escapeControlCharacters(service === null ? doing : `${service}: ${doing}`);
+const taskText = ({ service, activity }: ProgressEvent): string =>
+  escapeControlCharacters(service === null ? activity : `${service}: ${activity}`);
 
 /** Returns one line for each busy host. If there are too many for the screen, the longest tasks stay. */
 export function renderProgressLines(
@@ -43,13 +43,13 @@ export function renderProgressLines(
   { size, now, colour }: Omit<ProgressScreen, 'write'>,
 ): string[] {
   const { columns, rows } = size();
-  const busy = events.filter(event => event.doing !== '');
+  const busy = events.filter(event => event.activity !== '');
   const room = Math.max(1, rows - 2);
-  const shown = busy.length <= room ? busy : busy.toSorted((a, b) => a.since - b.since).slice(0, room - 1);
+  const shown = busy.length <= room ? busy : busy.toSorted((a, b) => a.startedAtMs - b.startedAtMs).slice(0, room - 1);
   const longest = Math.max(0, ...shown.map(event => textWidth(escapeControlCharacters(event.host))));
   const lines = shown.map(event => {
     const head = `${padToWidth(escapeControlCharacters(event.host), longest)}  `;
-    const time = ` ${durationText(now() - event.since)}`;
+    const time = ` ${durationText(now() - event.startedAtMs)}`;
     const doing = truncateToWidth(taskText(event), Math.max(1, columns - textWidth(head) - textWidth(time) - 1));
     return `${head}${doing}${styledText(colour, 'dim', time)}`;
   });
@@ -108,7 +108,7 @@ export function createLogProgressView({ write }: Pick<ProgressScreen, 'write'>):
       // A long wait sends the same event again and again.
       if (last.get(event.host) === line) return;
       last.set(event.host, line);
-      if (event.doing !== '') write(`${escapeControlCharacters(event.host)}: ${line}\n`);
+      if (event.activity !== '') write(`${escapeControlCharacters(event.host)}: ${line}\n`);
     },
     tick: () => undefined,
     print: line => write(`${line}\n`),

@@ -66,7 +66,7 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
 }
 
 /** Renders the result of `review`, a plan that is made without contacting any machine, for an 80 × 24 terminal. */
-export function renderReviewSummaryScreen({ cluster, headline, ...review }: Review, colour: ColourMode): string {
+export function renderReviewSummaryScreen({ clusterName, headline, ...review }: Review, colour: ColourMode): string {
   const waves = review.waves.map(wave => ({ ...wave, steps: wave.steps.map(toPlannedStepReport) }));
   const notes = [
     ...mergedProblemNotes(review.problems),
@@ -74,7 +74,7 @@ export function renderReviewSummaryScreen({ cluster, headline, ...review }: Revi
     ...review.dangers.map(warningNote),
     ...effectNotes(waves),
   ];
-  const page = { headline: `${cluster}: ${headline}.`, waves, machines: [], notes, whereToFindMore: '' };
+  const page = { headline: `${clusterName}: ${headline}.`, waves, machines: [], notes, whereToFindMore: '' };
   return renderScreen(page, review.problems.length > 0 ? 'red' : 'bold', colour);
 }
 
@@ -152,7 +152,7 @@ function renderScreen(
     notes.map(note => renderNoteForTerminal(note, colour)),
     room,
   );
-  const footer = `${shown.omitted}${whereToFindMore}`;
+  const footer = `${shown.omissionNotice}${whereToFindMore}`;
   return `${[...fixed, shown.lines, footer === '' ? [] : [paint('dim', footer)]]
     .filter(lines => lines.length > 0)
     .map(lines => lines.join('\n'))
@@ -172,7 +172,7 @@ function phaseLines(waves: readonly WaveReport[]): string[] {
 function durationSentence(waves: readonly WaveReport[]): string {
   const all = groupWavesIntoPhases(waves);
   if (all.length === 0) return '';
-  const seconds = all.map(phase => phase.seconds);
+  const seconds = all.map(phase => phase.expectedSeconds);
   // A step without an estimate makes the sum unknown.
   if (seconds.includes(null)) return '';
   const sum = seconds.reduce<number>((all, one) => all + (one ?? 0), 0);

@@ -7,13 +7,13 @@ export interface SelfUpdateDetails {
   readonly toVersion: string;
   /** The changelog between the two releases. */
   readonly changelog: string;
-  readonly source: string;
+  readonly releaseSource: string;
   readonly checksumSentence: string;
   /** One patch for each workflow that a person has to change. */
   readonly workflowPatches: readonly string[];
   /** For each cluster of the repository, what a deploy with the new release would do. */
   readonly reviews: readonly Review[];
-  readonly base: string;
+  readonly baseCommit: string;
 }
 
 export const selfUpdatePullRequestTitle = (to: string): string => `Update starrocks-ha to ${to}`;
@@ -25,11 +25,11 @@ export function selfUpdatePullRequestBody({
   fromVersion,
   toVersion,
   changelog,
-  source,
+  releaseSource,
   checksumSentence,
   workflowPatches,
   reviews,
-  base,
+  baseCommit,
 }: SelfUpdateDetails): string {
   const byHand =
     workflowPatches.length === 0
@@ -44,16 +44,16 @@ export function selfUpdatePullRequestBody({
   const head = [
     `This updates the program that deploys this repository from ${fromVersion} to ${toVersion}. What a deploy of it does:`,
     '',
-    ...reviews.map(({ cluster, headline }) => `- ${escapeMarkdown(cluster)}: **${escapeMarkdown(headline)}**`),
+    ...reviews.map(({ clusterName, headline }) => `- ${escapeMarkdown(clusterName)}: **${escapeMarkdown(headline)}**`),
     '',
     'Its workflow runs wait until somebody approves them, because a workflow has opened this pull request.',
     '',
-    `<sub>From ${escapeMarkdown(source)}: ${escapeMarkdown(checksumSentence)}.</sub>`,
+    `<sub>From ${escapeMarkdown(releaseSource)}: ${escapeMarkdown(checksumSentence)}.</sub>`,
     '',
     ...(changelog === '' ? [] : [changelog.replace(/^## /gm, '### '), '']),
     ...byHand,
     '',
   ].join('\n');
   const room = Math.floor((GITHUB_TEXT_LIMIT - Buffer.byteLength(head)) / reviews.length);
-  return [head, ...reviews.map(review => planComment(review, { commit: '', base }, room))].join('');
+  return [head, ...reviews.map(review => planComment(review, { commit: '', baseCommit }, room))].join('');
 }

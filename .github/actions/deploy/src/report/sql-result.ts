@@ -12,9 +12,9 @@ const MIN_COLUMN_WIDTH = 16;
  * The layout of a query result that is printed in batches: a header, a formatter for each batch of rows, and a footer.
  */
 export interface ResultTable {
-  readonly head: string;
-  readonly rows: (rows: readonly Row[]) => string;
-  readonly foot: string;
+  readonly headerText: string;
+  readonly formatRows: (rows: readonly Row[]) => string;
+  readonly footerText: string;
 }
 
 const cellText = (value: string | null): string => escapeControlCharacters(value ?? 'NULL');
@@ -28,13 +28,13 @@ const cellText = (value: string | null): string => escapeControlCharacters(value
 export function resultTable(
   names: readonly string[],
   first: readonly Row[],
-  { isAll, room }: { readonly isAll: boolean; readonly room: number },
+  { hasAllRows, terminalWidth }: { readonly hasAllRows: boolean; readonly terminalWidth: number },
 ): ResultTable {
   const natural = widthsOf(names, first);
-  const isNarrow = totalWidth(natural) <= room && !first.some(row => row.some(value => value?.includes('\n')));
-  if (!isNarrow && isAll && first.length === 1) return verticalTable(names);
+  const isNarrow = totalWidth(natural) <= terminalWidth && !first.some(row => row.some(value => value?.includes('\n')));
+  if (!isNarrow && hasAllRows && first.length === 1) return verticalTable(names);
   if (!isNarrow && names.length === 1) return plainTable(names);
-  return (isAll ? nodesTable(names, first, room) : null) ?? framedTable(names, natural, room);
+  return (hasAllRows ? nodesTable(names, first, terminalWidth) : null) ?? framedTable(names, natural, terminalWidth);
 }
 
 function framedTable(names: readonly string[], natural: readonly number[], room: number): ResultTable {
@@ -52,9 +52,9 @@ function framedTable(names: readonly string[], natural: readonly number[], room:
   ];
   const rule = `${tableBorder(widths)}\n`;
   return {
-    head: `${rule}${line(names)}${rule}`,
-    rows: rows => rows.map(line).join(''),
-    foot: `${rule}${more.length === 0 ? '' : `\\G instead of ; shows ${more.join(' and ')}.\n`}`,
+    headerText: `${rule}${line(names)}${rule}`,
+    formatRows: rows => rows.map(line).join(''),
+    footerText: `${rule}${more.length === 0 ? '' : `\\G instead of ; shows ${more.join(' and ')}.\n`}`,
   };
 }
 
@@ -75,14 +75,15 @@ export function verticalTable(names: readonly string[]): ResultTable {
     );
     return `*** row ${number} ***\n${lines.join('')}`;
   };
-  return { head: '', rows: rows => rows.map(one).join(''), foot: '' };
+  return { headerText: '', formatRows: rows => rows.map(one).join(''), footerText: '' };
 }
 
 /** Returns a layout without borders, for a result with a single wide column, such as that of EXPLAIN. */
 const plainTable = (names: readonly string[]): ResultTable => ({
-  head: `${names.map(escapeControlCharacters).join('')}\n`,
-  rows: rows => rows.map(([value]) => `${(value ?? 'NULL').split('\n').map(escapeOutputLine).join('\n')}\n`).join(''),
-  foot: '',
+  headerText: `${names.map(escapeControlCharacters).join('')}\n`,
+  formatRows: rows =>
+    rows.map(([value]) => `${(value ?? 'NULL').split('\n').map(escapeOutputLine).join('\n')}\n`).join(''),
+  footerText: '',
 });
 
 const totalWidth = (widths: readonly number[]): number => widths.reduce((sum, columns) => sum + columns + 3, 1);
@@ -125,8 +126,12 @@ function nodesTable(names: readonly string[], rows: readonly Row[], room: number
     Object.entries(NODE_TABLE_BY_COLUMN).find(([name]) => names.includes(name) && names.includes('Alive')) ?? [];
   const records = rows.map(row => Object.fromEntries(names.map((name, at) => [name, row[at] ?? 'NULL'])));
   if (kind === undefined || tableWidth(records) <= room) return null;
-  const table = nodeTable(kind, records, { columns: room, wide: false });
-  return { head: '', rows: () => `${table}\n`, foot: `\\G instead of ; shows all ${names.length} columns.\n` };
+  const table = nodeTable(kind, records, { terminalWidth: room, showsAllColumns: false });
+  return {
+    headerText: '',
+    formatRows: () => `${table}\n`,
+    footerText: `\\G instead of ; shows all ${names.length} columns.\n`,
+  };
 }
 
 /** The escapes that the mysql client uses in tab-separated output. */

@@ -32,15 +32,15 @@ export async function applyPlan(
   world: World,
   { waves, postponed }: Plan,
 ): Promise<ApplyResult> {
-  const { approved, onProgress, signal, request } = options;
+  const { approval, onProgress, signal, request } = options;
   const { cluster } = options.desired;
-  onProgress({ host: null, service: null, doing: null });
+  onProgress({ host: null, service: null, activity: null });
   const { timeouts, interrupt_jobs: mayInterrupt = true } = cluster;
   const { liveCluster } = machines;
   const tabletDetails = new UnhealthyTabletMonitor({
     readUnhealthyTablets: leader => liveCluster.replicas.unhealthyTablets(leader),
     readCloneError: leader => liveCluster.replicas.cloneError(leader),
-    limitMs: timeouts.be_ready * 1000,
+    noProgressLimitMs: timeouts.be_ready * 1000,
     onProgress,
   });
   const start = await waitForTabletRepairs(
@@ -59,15 +59,15 @@ export async function applyPlan(
     readRunningJobs,
     onProgress,
     signal,
-    limitMs: timeouts.jobs * 1000,
-    mayInterrupt,
+    totalWaitLimitMs: timeouts.jobs * 1000,
+    mayInterruptJobs: mayInterrupt,
   });
   const waitBeforeSteps = async (steps: readonly Step[], v: ClusterView) =>
     (await jobs.waitBeforeSteps(steps, v)) ||
     (await tabletDetails.waitBeforeSteps(steps, v)) ||
     (await prepareBeforeSteps(steps));
   const done = await converge(cluster, fleet, start, request, {
-    approved,
+    approved: approval,
     onProgress,
     signal,
     waitBeforeSteps,

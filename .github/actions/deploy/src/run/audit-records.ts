@@ -34,12 +34,14 @@ export async function recordRun(
   state: RunState,
   report: () => RunReport,
 ): Promise<{ readonly record?: AuditRecord }> {
-  const { unlockedHosts } = state;
+  const { hostsWithFreedLock } = state;
   const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
-  if (unlockedHosts.length === 0 && begun.length === 0) return {};
+  if (hostsWithFreedLock.length === 0 && begun.length === 0) return {};
   const record = redactData(auditRecord(report(), provenance.repository, state.worldBefore), secrets);
   // Writing a record needs the machine's lock, so lock the machines whose stale locks `unlock` has just freed.
-  const locking = unlockedHosts.map(host => nullOnDeployError(machines.open(host).then(session => session.lock())));
+  const locking = hostsWithFreedLock.map(host =>
+    nullOnDeployError(machines.open(host).then(session => session.lock())),
+  );
   await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.record, Promise.all(locking));
   const stays = (address: string | null): boolean =>
     address !== null && machines.lockedHosts.has(address) && cluster.hosts.some(host => host.address === address);
@@ -47,7 +49,7 @@ export async function recordRun(
   const keepers = new Set([
     ...begun.flatMap(({ step }) => step.host ?? []),
     ...(isCertain ? [] : machines.lockedHosts),
-    ...unlockedHosts.map(host => host.address),
+    ...hostsWithFreedLock.map(host => host.address),
   ]);
   updateRunState(state, { notes: await writeAuditRecord(machines, keepers, record, signal) });
   return { record };

@@ -6,13 +6,13 @@ import type { ClusterMachines } from './cluster-machines.ts';
  * the run must have reported where it stopped. Each signal has one instance, so all parts count from the same moment.
  */
 export class GracePeriod {
-  static readonly #bySignal = new WeakMap<AbortSignal, GracePeriod>();
+  static readonly #periodsBySignal = new WeakMap<AbortSignal, GracePeriod>();
   readonly #timersToStart = new Set<() => void>();
-  #cancelledAt: number | null = null;
+  #cancelledAtMs: number | null = null;
 
   private constructor(signal: AbortSignal) {
     const begin = () => {
-      this.#cancelledAt = performance.now();
+      this.#cancelledAtMs = performance.now();
       for (const arm of this.#timersToStart) arm();
       this.#timersToStart.clear();
     };
@@ -21,8 +21,8 @@ export class GracePeriod {
   }
 
   static of(signal: AbortSignal): GracePeriod {
-    const there = GracePeriod.#bySignal.get(signal) ?? new GracePeriod(signal);
-    GracePeriod.#bySignal.set(signal, there);
+    const there = GracePeriod.#periodsBySignal.get(signal) ?? new GracePeriod(signal);
+    GracePeriod.#periodsBySignal.set(signal, there);
     return there;
   }
 
@@ -33,10 +33,10 @@ export class GracePeriod {
     return new Promise((resolve, reject) => {
       let timer: NodeJS.Timeout | undefined;
       const arm = () => {
-        const left = (this.#cancelledAt ?? 0) + ms - performance.now();
+        const left = (this.#cancelledAtMs ?? 0) + ms - performance.now();
         timer = setTimeout(() => resolve(null), Math.max(0, left));
       };
-      if (this.#cancelledAt === null) this.#timersToStart.add(arm);
+      if (this.#cancelledAtMs === null) this.#timersToStart.add(arm);
       else arm();
       const over = () => {
         clearTimeout(timer);

@@ -18,7 +18,7 @@ import type { FleetOperations } from './converge-types.ts';
 
 interface ProbesOptions extends FrontendConnectionSettings {
   /** Address of the FE that leads now. */
-  readonly leader: string;
+  readonly leaderAddress: string;
   /** The proxies in front of the FEs, in the order in which a simulated client tries them. */
   readonly proxies: readonly ClientEndpoint[];
 }
@@ -39,7 +39,7 @@ const CONNECT_MS = 500;
  * operation that stops or starts a node. No step waits for a probe, and no probe keeps the process alive.
  */
 export class ClientProbes {
-  readonly #leader: string;
+  readonly #leaderAddress: string;
   readonly #clients: readonly ProbeClient[];
   readonly #readSession: ClientSession;
   #pendingRead: Promise<unknown> | null = null;
@@ -49,7 +49,7 @@ export class ClientProbes {
   #result: ClientInterruption | null = null;
 
   constructor(options: ProbesOptions) {
-    this.#leader = options.leader;
+    this.#leaderAddress = options.leaderAddress;
     this.#options = options;
     const kinds = ['read', 'write'] as const;
     this.#clients = options.frontends.flatMap(fe => kinds.map(kind => new ProbeClient(kind, fe, options)));
@@ -117,7 +117,7 @@ export class ClientProbes {
 
   #begun(): InterruptionMeter {
     if (this.#meter !== null) return this.#meter;
-    const meter = new InterruptionMeter(performance.now(), this.#leader);
+    const meter = new InterruptionMeter(performance.now(), this.#leaderAddress);
     this.#meter = meter;
     let turn = 0;
     const pause = Math.max(LEAST_PAUSE_MS, PROBE_INTERVAL_MS / this.#clients.length);
@@ -143,7 +143,7 @@ export class ClientProbes {
   async #connect(meter: InterruptionMeter): Promise<void> {
     const begin = performance.now();
     const isAnswered = await isServed(this.#options);
-    if (this.#result === null) meter.connected(isAnswered, { begin, end: performance.now() });
+    if (this.#result === null) meter.connected(isAnswered, { beginMs: begin, endMs: performance.now() });
   }
 
   async #ask(client: ProbeClient, meter: InterruptionMeter): Promise<void> {
@@ -154,7 +154,7 @@ export class ClientProbes {
     const end = performance.now();
     if (this.#result !== null) return;
     if (isAnswered) meter.answered(client.kind, client.fe, end);
-    else meter.failed(client.kind, client.fe, { begin, end });
+    else meter.failed(client.kind, client.fe, { beginMs: begin, endMs: end });
   }
 }
 

@@ -26,7 +26,7 @@ import type { FleetOperations, ObservationScope } from './converge-types.ts';
 export interface ClusterMachinesOptions {
   readonly desired: DesiredState;
   readonly provenance: RunProvenance;
-  readonly connection: Omit<SshLoginOptions, 'limitSeconds'>;
+  readonly sshOptions: Omit<SshLoginOptions, 'limitSeconds'>;
   readonly password: string | null;
   /** Number of machines to connect to, and to upload to, at the same time. */
   readonly parallelism: number;
@@ -52,8 +52,8 @@ export class ClusterMachines implements FleetOperations {
   /** The statements that have changed settings of running nodes since the last observation. */
   readonly #settingsSentSinceObservation: SetSettingsStatement[] = [];
 
-  constructor({ desired, provenance, connection, password, parallelism, secrets, ...rest }: ClusterMachinesOptions) {
-    const { cluster, files } = desired;
+  constructor({ desired, provenance, sshOptions, password, parallelism, secrets, ...rest }: ClusterMachinesOptions) {
+    const { cluster, filesByHost } = desired;
     const { service_secrets = {}, request } = rest;
     const { run, actor, commit, repository } = provenance;
     this.#declaredHosts = cluster.hosts;
@@ -61,18 +61,18 @@ export class ClusterMachines implements FleetOperations {
       request?.intent === 'rejoin'
         ? backendToRejoin(buildView({ desired: cluster, world, request, progress: EMPTY_RUN_PROGRESS }))
         : null;
-    this.#signal = connection.signal;
+    this.#signal = sshOptions.signal;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
-    this.connections = new MachineConnections({ cluster, connection, parallelism });
+    this.connections = new MachineConnections({ cluster, sshLogin: sshOptions, parallelism });
     this.#sessions = new MachineSessions(this.connections, {
       cluster,
-      files,
+      filesByHost,
       lockOwner: { run, actor, commit },
       repository,
       secrets,
       service_secrets,
-      counters: connection.counters,
-      signal: connection.signal,
+      counters: sshOptions.counters,
+      signal: sshOptions.signal,
     });
     const volume = cluster.shared_data && volumeSettings(cluster.shared_data, service_secrets);
     this.liveCluster = new LiveCluster(cluster, this.connections, sqlAccountOf(cluster, password), volume);
@@ -92,7 +92,7 @@ export class ClusterMachines implements FleetOperations {
    * @param history facts from git about earlier deploys, which decide what else is read
    * @returns the first observation of the machines and the cluster
    */
-  async connect(history: Pick<World, 'old_variables'> = {}): Promise<World> {
+  async connect(history: Pick<World, 'old_values_by_variable'> = {}): Promise<World> {
     const hosts = await this.observeMachines();
     // `observe` opens no tunnel to machines without containers, so test their port forwarding here.
     const bare = [...this.#hosts.values()].filter(({ address }) => {
@@ -173,7 +173,7 @@ export class ClusterMachines implements FleetOperations {
     // No step starts from a partial observation, so only a whole one needs to ask every table.
     const rejoining = of === 'all' ? this.#findRejoiningBackend(world) : null;
     const told = rejoining === null ? cluster : await this.liveCluster.replicas.withOtherReplicas(cluster, rejoining);
-    return { ...world, cluster: told, upgrade_overrides: switches, ...blacklists };
+    return { ...world, cluster: told, upgrade_overrides_by_fe: switches, ...blacklists };
   }
 
   /**
@@ -257,7 +257,7 @@ export function clusterMachinesForHosts(
  */
 export function initialObservedState(hosts: World['hosts'], rows: ClusterStatusRows | null): World {
   const cluster = rows === null ? unknownWithReason('not asked yet') : knownValue(rows);
-  return { hosts, cluster, leaving_hosts: [], node_answers: {}, upgrade_overrides: {} };
+  return { hosts, cluster, leaving_hosts: [], node_answers: {}, upgrade_overrides_by_fe: {} };
 }
 
 /** Merges the services that leave a machine with those that stay on it. */

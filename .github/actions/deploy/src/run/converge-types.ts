@@ -37,15 +37,15 @@ export interface StepRecord {
   readonly step: Step;
   readonly outcome: StepRecordOutcome;
   /** Milliseconds since the epoch; null for a step that has not begun, or not ended. */
-  readonly started: number | null;
-  readonly ended: number | null;
+  readonly startedAtMs: number | null;
+  readonly endedAtMs: number | null;
 }
 
 /** Receives the current activity of a host, or null when it ends. */
 export type ProgressCallback = (event: {
   readonly host: string | null;
   readonly service: ServiceName | null;
-  readonly doing: string | null;
+  readonly activity: string | null;
 }) => void;
 
 export interface ConvergeOptions {

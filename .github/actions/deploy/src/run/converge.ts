@@ -102,7 +102,7 @@ class ConvergeLoop {
     if (decision.kind === 'wait') return this.#wait(decision, v);
     if (!onlyTogglesRepair(decision)) this.#waitTimer.end();
     if (!this.#isWorldFullyObserved) {
-      this.#options.onProgress({ host: null, service: null, doing: null });
+      this.#options.onProgress({ host: null, service: null, activity: null });
       await this.#look({ machines: this.#world.cluster.known ? [] : 'all', probedHosts: 'all' });
       this.#isWorldFullyObserved = true;
       return null;
@@ -145,7 +145,7 @@ class ConvergeLoop {
       ? null
       : await this.#crashLoops.findCrashingNode(this.#fleet, nodesBeingWaitedFor(decision, v), decision.limit_seconds);
     if (loop !== null) return this.#ended([await addNodeDiagnosisToProblem(this.#fleet, loop.problem, [loop.node], v)]);
-    const waiting = { service: decision.service, doing: `waiting until ${decision.reason}${lag && `: ${lag}`}` };
+    const waiting = { service: decision.service, activity: `waiting until ${decision.reason}${lag && `: ${lag}`}` };
     // A wait for the cluster as a whole names no machine.
     for (const host of decision.hosts_to_observe.length > 0 ? decision.hosts_to_observe : [null])
       onProgress({ host, ...waiting });
@@ -212,12 +212,12 @@ class ConvergeLoop {
 
   /** Tells the planner to skip these optional waits or nodes from now on. */
   #spare(what: readonly string[]): null {
-    this.#progress.given_up_work = [...(this.#progress.given_up_work ?? []), ...what];
+    this.#progress.abandoned_waits_and_tools = [...(this.#progress.abandoned_waits_and_tools ?? []), ...what];
     return null;
   }
 
   #notBegun(steps: readonly Step[], why: Problem): ConvergeResult {
-    const unbegun = { outcome: 'not-begun', started: null, ended: null } as const;
+    const unbegun = { outcome: 'not-begun', startedAtMs: null, endedAtMs: null } as const;
     this.#records.push(...steps.map(step => ({ title: stepTitle(step), step, ...unbegun })));
     return this.#ended([why]);
   }
@@ -289,15 +289,15 @@ const onlyTogglesRepair = (decision: PlannerDecision): boolean =>
 class RepeatDetector {
   readonly #startedWaves = new Set<string>();
   /** How often each wave (group of parallel steps) has started. The counts are reset whenever a new wave appears. */
-  readonly #startsByWave = new Map<string, { readonly wave: Wave; readonly times: number }>();
+  readonly #startsByWave = new Map<string, { readonly wave: Wave; readonly startCount: number }>();
 
   /** Counts a wave of steps that is about to start. Returns a problem if it has repeated too often; otherwise null. */
   begin(wave: Wave): Problem | null {
     const key = JSON.stringify(wave.steps);
     if (!this.#startedWaves.has(key)) this.#startsByWave.clear();
     this.#startedWaves.add(key);
-    const times = (this.#startsByWave.get(key)?.times ?? 0) + 1;
-    this.#startsByWave.set(key, { wave, times });
+    const times = (this.#startsByWave.get(key)?.startCount ?? 0) + 1;
+    this.#startsByWave.set(key, { wave, startCount: times });
     return times > MAX_REPEATS ? withoutEffect(wave.title) : null;
   }
 

@@ -58,18 +58,19 @@ export async function lockHosts(
   world: World,
   touched: readonly string[],
 ): Promise<World['hosts']> {
-  const { arbiters, rest } = hostsToLock(cluster, world, touched);
+  const { majorityFeHosts, otherHosts } = hostsToLock(cluster, world, touched);
   const limitSeconds = cluster.timeouts.lock;
   const end = performance.now() + limitSeconds * 1000;
   for (;;) {
     const seen: Record<string, KnownOrUnknown<ObservedMachine>> = {};
     let busy: LockedByOtherRun | null = null;
-    for (const host of arbiters) busy ??= await lockOne(machines, host, seen);
-    busy ??= (await Promise.all(rest.map(host => lockOne(machines, host, seen)))).find(one => one !== null) ?? null;
+    for (const host of majorityFeHosts) busy ??= await lockOne(machines, host, seen);
+    busy ??=
+      (await Promise.all(otherHosts.map(host => lockOne(machines, host, seen)))).find(one => one !== null) ?? null;
     if (busy === null) return seen;
-    await Promise.all([...arbiters, ...rest].map(host => machines.release(host.address)));
+    await Promise.all([...majorityFeHosts, ...otherHosts].map(host => machines.release(host.address)));
     const by = busy.owner === null ? 'another run' : `${busy.owner.run} (${busy.owner.actor})`;
-    onProgress({ host: busy.host.address, service: null, doing: `waiting for the lock of ${by}` });
+    onProgress({ host: busy.host.address, service: null, activity: `waiting for the lock of ${by}` });
     if (performance.now() >= end || signal.aborted) throw lockedError(busy, limitSeconds);
     // The pause is random, because two runs that gave way to each other must not do so for ever.
     await sleep(PAUSE_MS * (0.5 + Math.random()));
@@ -87,7 +88,7 @@ function hostsToLock(
   cluster: ClusterJson,
   world: World,
   touched: readonly string[],
-): { arbiters: CompiledHost[]; rest: CompiledHost[] } {
+): { majorityFeHosts: CompiledHost[]; otherHosts: CompiledHost[] } {
   const frontends = cluster.hosts.filter(host => host.fe !== null).sort(byAddress);
   const reached = frontends.filter(host => world.hosts[host.address]?.known === true);
   const needed = majority(frontends.length);
@@ -109,14 +110,14 @@ function hostsToLock(
   const rest = [...cluster.hosts, ...leaving]
     .filter(host => touched.includes(host.address) && !arbiters.includes(host))
     .sort(byAddress);
-  return { arbiters, rest };
+  return { majorityFeHosts: arbiters, otherHosts: rest };
 }
 
 /** Whether the machine can take the lock. The lock is a file, so a full or read-only disk prevents that. */
 function takesLock({ address, deploy_dir }: CompiledHost, { hosts }: World): boolean {
   const machine = hosts[address];
   const disk = machine?.known === true ? machine.value.disks.find(({ path }) => path === deploy_dir) : undefined;
-  return disk === undefined || (disk.access === 'writable' && disk.free > 0);
+  return disk === undefined || (disk.access === 'writable' && disk.free_bytes > 0);
 }
 
 async function lockOne(
@@ -158,7 +159,7 @@ export async function freeLocksOfDeadRuns(
   options: RunOptions,
   machines: ClusterMachines,
   { hosts }: World,
-): Promise<Pick<RunState, 'unlockedHosts' | 'notes' | 'problems' | 'explicitOutcome'>> {
+): Promise<Pick<RunState, 'hostsWithFreedLock' | 'notes' | 'problems' | 'explicitOutcome'>> {
   const { dryRun } = options;
   const locked = requestedHosts(options).flatMap(host => {
     const answer = hosts[host.address];
@@ -178,7 +179,7 @@ export async function freeLocksOfDeadRuns(
   const unlockedHosts = answers.flatMap(({ host, state }) => (state === 'freed' ? [host] : []));
   const isFree = answers.every(({ state }) => state === 'free');
   return {
-    unlockedHosts,
+    hostsWithFreedLock: unlockedHosts,
     notes,
     problems,
     explicitOutcome: unlockedHosts.length > 0 ? 'changed' : isFree ? 'converged' : 'differs',

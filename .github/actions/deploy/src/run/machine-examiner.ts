@@ -31,7 +31,7 @@ type Answered = MachineCheckInput & Required<Pick<MachineCheckInput, 'probeAnswe
 function withWhatOthersKnow(all: readonly Answered[]): Answered[] {
   if (all.length < 2) return [...all];
   const own = formatSelfResolvedIps(all);
-  const ways = all.flatMap(({ probeAnswer }) => Object.entries(probeAnswer.connectResults));
+  const ways = all.flatMap(({ probeAnswer }) => Object.entries(probeAnswer.connectResultsByTarget));
   const shut = new Set(ways.flatMap(([to, found]) => (isBlockedConnection(found) ? [to.replace(/:\d+$/, '')] : [])));
   return all.map(one => {
     const machineFacts = {
@@ -92,12 +92,12 @@ export class MachineExaminer {
       connections.exec(host, probeCommand(asked)),
       connections.forwards(host),
     ]);
-    const { machineFacts, connectResults } = parseProbeAnswer(asked, stdout);
+    const { machineFacts, connectResultsByTarget } = parseProbeAnswer(asked, stdout);
     const probeAnswer = {
       machineFacts: { ...machineFacts, forwards: forwards === null ? '?' : forwards ? 'yes' : 'no' },
-      connectResults,
+      connectResultsByTarget,
     };
-    return { ...one, probeAnswer, files: this.#options.desired.files.get(host.address) ?? new Map() };
+    return { ...one, probeAnswer, files: this.#options.desired.filesByHost.get(host.address) ?? new Map() };
   }
 
   /**
@@ -112,10 +112,10 @@ export class MachineExaminer {
     const sudo = host.ssh.sudo || machine.is_without_root === true ? 'sudo -n ' : '';
     const limits = { timeoutMs: CHANGE_MS, maxBytes: 2 ** 20 };
     for (const change of changes) {
-      const { code, stdout, stderr } = await connections
+      const { exitCode, stdout, stderr } = await connections
         .reached(host.address)
         .exec(`${sudo}${machineFixCommand(change)}`, limits);
-      if (code !== 0 && change.kind !== 'try') return `${stdout}${stderr}`.trim() || `exit code ${code}`;
+      if (exitCode !== 0 && change.kind !== 'try') return `${stdout}${stderr}`.trim() || `exit code ${exitCode}`;
     }
     return null;
   }

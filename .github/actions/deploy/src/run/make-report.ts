@@ -35,7 +35,8 @@ export function buildRunReport(
   const state = withoutBlacklistRemovalSteps(whole);
   const { cluster } = options.desired;
   const rows = state.world?.cluster.known === true ? state.world.cluster.value : null;
-  const computing = rows?.backends.filter(({ is_compute_node }) => is_compute_node === true).map(row => row.raw) ?? [];
+  const computing =
+    rows?.backends.filter(({ is_compute_node }) => is_compute_node === true).map(row => row.raw_columns) ?? [];
   const tools = state.world === null ? [] : monitoringTableRows(cluster, state.world);
   const proxies = state.world === null ? [] : proxyTableRows(cluster, state.world);
   const waiting = state.postponed.filter(({ broken }) => broken !== true);
@@ -59,7 +60,7 @@ export function buildRunReport(
     outcome: outcome(options, state),
     ...(failsAfterSteps(state) && { partial: true }),
     ...(plan !== null && { headline: plan.headline }),
-    ...(plan?.from !== undefined && { from_version: plan.from }),
+    ...(plan?.fromVersion !== undefined && { from_version: plan.fromVersion }),
     ...(VERB_DESCRIPTIONS[options.mode].kind === 'observe' &&
       state.world !== null && { machines: statesOfConfiguredMachines(cluster, state.world, state.low_replica_tables) }),
     waves: waves(options, state),
@@ -86,8 +87,9 @@ export function buildRunReport(
         ? newerPatchOrEndOfLifeNotice(cluster.version)
         : []),
     ],
-    frontends: rows?.frontends.map(row => row.raw) ?? [],
-    backends: rows?.backends.filter(({ is_compute_node }) => is_compute_node !== true).map(row => row.raw) ?? [],
+    frontends: rows?.frontends.map(row => row.raw_columns) ?? [],
+    backends:
+      rows?.backends.filter(({ is_compute_node }) => is_compute_node !== true).map(row => row.raw_columns) ?? [],
     ...(computing.length > 0 && { compute_nodes: computing }),
     ...(tools.length > 0 && { tools }),
     ...(proxies.length > 0 && { proxies }),
@@ -169,7 +171,9 @@ function stepReports({ plan, records, problems }: RunState): StepReport[] {
   const open = (plan?.waves ?? []).filter(wave => !ran || problems.length > 0 || wave.isLeftToLaterRun === true);
   const rest = open.flatMap(wave => wave.steps).filter(step => !begun.has(stepTitle(step)));
   return [
-    ...records.map(({ step, outcome, started, ended }) => stepReport(step, outcome, iso(started), iso(ended))),
+    ...records.map(({ step, outcome, startedAtMs, endedAtMs }) =>
+      stepReport(step, outcome, iso(startedAtMs), iso(endedAtMs)),
+    ),
     ...rest.map(step => stepReport(step, ran ? 'not-begun' : 'planned', null, null)),
   ];
 }
@@ -205,10 +209,10 @@ function fewReplicas(steps: readonly Step[], world: World | null, desired: Clust
     ({ service, action }) => service?.startsWith('starrocks-be') && (RESTART_ACTIONS.has(action) || action === 'stop'),
   );
   // Give no warning while tablets are unhealthy: their replicas are missing only for now, which is reported elsewhere.
-  if (!hit || rows?.tablets == null || rows.replicas == null || rows.unhealthy_tablets !== 0) return [];
-  if (rows.replicas >= rows.tablets * wanted) return [];
+  if (!hit || rows?.tablet_count == null || rows.replica_count == null || rows.unhealthy_tablets !== 0) return [];
+  if (rows.replica_count >= rows.tablet_count * wanted) return [];
   return [
-    `${rows.tablets} tablets have only ${rows.replicas} replicas, fewer than ${wanted} each: a table with one replica is unavailable while its BE is down.`,
+    `${rows.tablet_count} tablets have only ${rows.replica_count} replicas, fewer than ${wanted} each: a table with one replica is unavailable while its BE is down.`,
   ];
 }
 

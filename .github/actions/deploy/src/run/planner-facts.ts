@@ -28,13 +28,13 @@ export async function gatherFactsForPlanner(
   machines: ClusterMachines,
   seen: World,
 ): Promise<{ readonly world: World; readonly notes: readonly string[] }> {
-  const { desired, generated } = options;
+  const { desired, generatedFolder } = options;
   const { cluster } = desired;
-  const [known, back, old_locations, irreversible_settings, thin, low] = await Promise.all([
-    findHostsAwaitingRemoval(generated, cluster, seen),
+  const [known, back, old_locations_by_host, irreversible_settings, thin, low] = await Promise.all([
+    findHostsAwaitingRemoval(generatedFolder, cluster, seen),
     findRemovedHostsRunningAgain(options, seen),
-    findRemovedLocationLabels(generated, cluster, seen),
-    findDowngradeBlockers(generated, cluster, seen, names => machines.liveCluster.settings.beSettings(names)),
+    findRemovedLocationLabels(generatedFolder, cluster, seen),
+    findDowngradeBlockers(generatedFolder, cluster, seen, names => machines.liveCluster.settings.beSettings(names)),
     singleReplicas(cluster, machines, seen),
     lowReplicas(options, machines, seen),
   ]);
@@ -44,7 +44,7 @@ export async function gatherFactsForPlanner(
     {
       ...seen,
       ...diffSettingsAgainstMachines(desired, seen),
-      old_locations,
+      old_locations_by_host,
       irreversible_settings,
       ...thin,
       ...low,
@@ -111,11 +111,11 @@ export const hasLeader = ({ cluster }: World): boolean => cluster.known && clust
  * leader cannot know them all.
  */
 export async function hasDiscoveredMoreHostsToRemove(
-  { generated, desired, signal }: RunOptions,
+  { generatedFolder, desired, signal }: RunOptions,
   world: World | null,
 ): Promise<boolean> {
   if (signal.aborted || world === null || !hasLeader(world)) return false;
-  const leaving = await findHostsAwaitingRemoval(generated, desired.cluster, world);
+  const leaving = await findHostsAwaitingRemoval(generatedFolder, desired.cluster, world);
   return leaving.some(host => world.leaving_hosts.every(({ address }) => address !== host.address));
 }
 
@@ -141,8 +141,10 @@ export async function addFactsOfRunningNodes(
   return {
     ...world,
     ...measured,
-    ...(running !== null && { setting_drift: findSettingDrift(cluster, world, texts, running) }),
-    vitals: Object.fromEntries(vitals.map(([key, own]) => [key, { ...own, ...measured?.vitals?.[key] }])),
+    ...(running !== null && { setting_drift_by_node: findSettingDrift(cluster, world, texts, running) }),
+    vitals_by_node: Object.fromEntries(
+      vitals.map(([key, own]) => [key, { ...own, ...measured?.vitals_by_node?.[key] }]),
+    ),
   };
 }
 
@@ -167,7 +169,7 @@ async function findRemovedHostsRunningAgain(options: RunOptions, { hosts }: Worl
     ),
   );
   if (unseen.size === 0) return [];
-  const removed = await findRemovedHosts(options.generated, options.desired.cluster);
+  const removed = await findRemovedHosts(options.generatedFolder, options.desired.cluster);
   const found = await Promise.all(
     removed
       .filter(({ address }) => unseen.has(address))
@@ -184,10 +186,10 @@ async function findRemovedHostsRunningAgain(options: RunOptions, { hosts }: Worl
 
 async function hasRunningContainers(
   { address, ssh }: CompiledHost,
-  { desired, connection }: RunOptions,
+  { desired, sshOptions }: RunOptions,
 ): Promise<boolean> {
   const { stdout } = await execOnce({ ...ssh, address }, `${ssh.sudo ? 'sudo -n ' : ''}${LIST_CONTAINERS}`, {
-    ...connection,
+    ...sshOptions,
     limitSeconds: LIMIT_MS / 1000,
     timeoutMs: LIMIT_MS,
     maxBytes: 2 ** 20,

@@ -41,20 +41,20 @@ async function checkMarkers(options: RunOptions, world: World): Promise<void> {
 export const compareConfWhenAdopting = ({ mode, desired }: RunOptions, world: World): World =>
   VERB_DESCRIPTIONS[mode].intent === 'adopt' ? compareUnmanagedContainersWithConfig(desired, world) : world;
 
-const hasChangedSinceApproval = ({ approved, desired }: RunOptions): boolean =>
-  approved !== null && desiredStateDigest(desired.cluster) !== approved.tree;
+const hasChangedSinceApproval = ({ approval, desired }: RunOptions): boolean =>
+  approval !== null && desiredStateDigest(desired.cluster) !== approval.tree;
 
 /** Returns true for a deploy if main has a newer commit than the approved one. No later run takes over a repair. */
 export const isSupersededByNewerCommit = (options: RunOptions): boolean =>
   VERB_DESCRIPTIONS[options.mode].appliesWholeClusterYaml === true && hasChangedSinceApproval(options);
 
 export function checkPlanIsApproved(options: RunOptions, { waves }: Plan): Problem | null {
-  const { approved, desired } = options;
-  if (approved === null) return null;
+  const { approval, desired } = options;
+  if (approval === null) return null;
   if (hasChangedSinceApproval(options)) return outdatedApprovalProblem('generated/ has changed since the approval.');
   const steps = waves.flatMap(wave => wave.steps);
-  const more = unapprovedSteps(approved, desired.cluster, steps);
-  return more.length === 0 ? null : unapprovedStepsProblem(more, approved);
+  const more = unapprovedSteps(approval, desired.cluster, steps);
+  return more.length === 0 ? null : unapprovedStepsProblem(more, approval);
 }
 
 export function checkPlanIsSafe(
@@ -64,7 +64,7 @@ export function checkPlanIsSafe(
 ): Problem | null {
   const { coverageText, problem } = provePlan(desired.cluster, world, request, plan);
   if (coverageText !== null && problem === null)
-    onProgress({ host: null, service: null, doing: `plan checked: ${coverageText}` });
+    onProgress({ host: null, service: null, activity: `plan checked: ${coverageText}` });
   return problem;
 }
 

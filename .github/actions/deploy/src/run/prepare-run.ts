@@ -24,15 +24,15 @@ import type { RunOptions } from './run-state.ts';
 /** The inputs of a run, from command-line options or from a workflow step, before they are validated. */
 export interface RunInput {
   readonly mode: Verb;
-  readonly generated: string;
-  /** The cluster file that `generated` must match; null if there is none (a copied folder). */
+  readonly generatedFolder: string;
+  /** The cluster file that `generatedFolder` must match; null if there is none (a copied folder). */
   readonly clusterFile: string | null;
-  readonly knownHosts: string;
+  readonly knownHostsFile: string;
   readonly credentials: SshCredentials;
   /** The StarRocks password; null to read it from the variable that cluster.yaml names. Ignored if it names none. */
-  readonly password: string | null;
+  readonly starrocksPassword: string | null;
   /** A token for GitHub's API, in a workflow. */
-  readonly token: string | null;
+  readonly githubToken: string | null;
   /** The addresses of the hosts to which the run is limited; [] for all hosts. */
   readonly hosts: readonly string[];
   /** Name of a service, or '' for all. */
@@ -40,19 +40,19 @@ export interface RunInput {
   /** Why the run was started, in the user's words, for the audit record; '' if no reason was given. */
   readonly reason: string;
   /** The output `approval` of a plan, or '' to allow every step that is necessary. */
-  readonly approved: string;
+  readonly encodedApproval: string;
   readonly dryRun: boolean;
   /** Write rows while nodes restart, and read them back at the end. */
   readonly checkWrites: boolean;
   readonly parallelism: number;
   /** Limits that replace those of cluster.yaml in this run: `lock=60 fe_ready=900`, or ''. */
-  readonly timeouts: string;
+  readonly timeoutOverrides: string;
   /** `reboot`: a shell command for each machine before it reboots; '' or absent for none. */
-  readonly before?: string;
+  readonly beforeRebootCommand?: string;
   /** `backup` and `restore`: names, separated by commas or blanks; '' or absent for the choice of cluster.yaml. */
-  readonly databases?: string;
+  readonly databaseNames?: string;
   /** `restore`: the name of a backup, or the folder of another cluster's backups; '' or absent for the newest. */
-  readonly from?: string;
+  readonly restoreSource?: string;
 }
 
 /** Reads everything that a run needs, and checks it. @throws DeployError for a problem that a person must fix first */
@@ -62,36 +62,36 @@ export async function prepareRun(
   onProgress: ProgressCallback,
   signal: AbortSignal,
 ): Promise<RunOptions> {
-  const desired = withTimeouts(await readDesiredState(input.generated), input.timeouts);
-  if (input.clusterFile !== null) await assertGeneratedIsFresh(input.clusterFile, input.generated);
+  const desired = withTimeouts(await readDesiredState(input.generatedFolder), input.timeoutOverrides);
+  if (input.clusterFile !== null) await assertGeneratedIsFresh(input.clusterFile, input.generatedFolder);
   const { credentials } = input;
   // Parse the SSH key now: if it is invalid, the run fails once here instead of once for every machine.
   const { keys } = keyringOf(credentials);
-  const cloneFolder = dirname(resolve(input.generated));
-  const password = passwordOf(desired.cluster, input.password, env);
+  const cloneFolder = dirname(resolve(input.generatedFolder));
+  const password = passwordOf(desired.cluster, input.starrocksPassword, env);
   const externalBackups =
-    input.mode === 'restore' ? parseExternalBackupSource(input.from ?? '', desired.cluster, env) : null;
+    input.mode === 'restore' ? parseExternalBackupSource(input.restoreSource ?? '', desired.cluster, env) : null;
   const service_secrets = externalBackups === null ? readServiceSecrets(desired.cluster, input, env) : {};
   const databases = databasesOf(input);
   const counters = newSshCounters();
-  const files = [input.generated, ...(input.clusterFile === null ? [] : [input.clusterFile])].map(file =>
+  const files = [input.generatedFolder, ...(input.clusterFile === null ? [] : [input.clusterFile])].map(file =>
     resolve(file),
   );
   return {
     mode: input.mode,
     desired,
     provenance: await readProvenance(cloneFolder, env, files),
-    generated: input.generated,
+    generatedFolder: input.generatedFolder,
     cloneFolder,
-    headOfMain: () => headOfMain(cloneFolder, env, input.token),
+    headOfMain: () => headOfMain(cloneFolder, env, input.githubToken),
     request: requestOf(input, desired),
-    approved: decodeApproval(input.approved),
+    approval: decodeApproval(input.encodedApproval),
     reason: requireReasonIfManualRun(input, env),
     dryRun: input.dryRun,
     checkWrites: input.checkWrites,
-    connection: {
+    sshOptions: {
       credentials,
-      knownHosts: parseClusterKnownHosts(desired.cluster, await readFile(input.knownHosts, 'utf8').catch(() => '')),
+      knownHosts: parseClusterKnownHosts(desired.cluster, await readFile(input.knownHostsFile, 'utf8').catch(() => '')),
       counters,
       signal,
     },
@@ -104,23 +104,23 @@ export async function prepareRun(
     signal,
     secrets: [
       ...keys.flatMap(key => key.secrets),
-      ...[input.password, password, input.token].flatMap(one => (one ? [one] : [])),
+      ...[input.starrocksPassword, password, input.githubToken].flatMap(one => (one ? [one] : [])),
       ...secretValuesToMask(desired, env),
       ...Object.values(externalBackups?.secrets ?? {}),
     ],
     counters: () => {
-      const { operations, ...totals } = counters;
-      return { ...totals, ...operations };
+      const { requestsByOperation, ...totals } = counters;
+      return { ...totals, ...requestsByOperation };
     },
   };
 }
 
 /** Prepares a run that sends no SQL, and so needs no password, and that shows no progress. */
 export const prepareRunWithoutSql = (input: RunInput, env: ProcessEnvironment): Promise<RunOptions> =>
-  prepareRun({ ...input, password: '' }, env, () => undefined, new AbortController().signal);
+  prepareRun({ ...input, starrocksPassword: '' }, env, () => undefined, new AbortController().signal);
 
-function databasesOf({ mode, databases = '' }: RunInput): string[] {
-  const names = splitList(databases);
+function databasesOf({ mode, databaseNames = '' }: RunInput): string[] {
+  const names = splitList(databaseNames);
   if (names.length === 0 || VERB_DESCRIPTIONS[mode].usesBucket) return names;
   throw new DeployError({
     code: 'E_INPUT',
@@ -161,7 +161,10 @@ function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvi
   });
 }
 
-function requestOf({ mode, hosts, service, before = '' }: RunInput, { cluster }: DesiredState): RunRequest {
+function requestOf(
+  { mode, hosts, service, beforeRebootCommand = '' }: RunInput,
+  { cluster }: DesiredState,
+): RunRequest {
   const { intent } = VERB_DESCRIPTIONS[mode];
   // A host to drop is no longer in cluster.yaml.
   if (intent !== 'drop') selectHostsByAddress(cluster, hosts);
@@ -170,13 +173,13 @@ function requestOf({ mode, hosts, service, before = '' }: RunInput, { cluster }:
     throw refuse('A machine reboots with all its services.', 'Leave `service` out.');
   if (intent !== 'converge' && isProxyOrMonitoringService(service))
     throw refuse(`${service} is no node of the cluster, so ${mode} does not know it.`, 'Deploy: that starts it.');
-  if (intent !== 'reboot' && before.trim() !== '')
+  if (intent !== 'reboot' && beforeRebootCommand.trim() !== '')
     throw refuse(`${mode} runs no command on the machines.`, 'Leave `before` out: it is for `reboot`.');
   return {
     hosts: hosts.length === 0 ? null : new Set(hosts),
     service: serviceOf(service, cluster),
     intent,
-    ...(before.trim() !== '' && { commandBeforeReboot: before }),
+    ...(beforeRebootCommand.trim() !== '' && { commandBeforeReboot: beforeRebootCommand }),
   };
 }
 
@@ -194,7 +197,7 @@ function serviceOf(wanted: string, { hosts }: ClusterJson): ServiceName | null {
 
 /** Returns the reason for this run; null if it needs none. @throws DeployError E_NO_REASON */
 export function requireReasonIfManualRun(
-  { mode, reason, dryRun, approved }: RunInput,
+  { mode, reason, dryRun, encodedApproval }: RunInput,
   env: ProcessEnvironment,
 ): string | null {
   const why = reason.trim();
@@ -203,7 +206,7 @@ export function requireReasonIfManualRun(
   // workflow, without an approved plan, is a repair and needs one.
   const byHand =
     VERB_DESCRIPTIONS[mode].appliesWholeClusterYaml &&
-    approved === '' &&
+    encodedApproval === '' &&
     env['GITHUB_EVENT_NAME'] === 'workflow_dispatch';
   if (dryRun || !(byHand || VERB_DESCRIPTIONS[mode].needsReason)) return null;
   throw new DeployError({

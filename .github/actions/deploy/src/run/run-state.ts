@@ -19,14 +19,14 @@ import type { ProgressCallback, StepRecord } from './converge-types.ts';
 export interface RunOptions extends ClusterMachinesOptions {
   readonly mode: Verb;
   /** The path of the generated/ folder, which holds the compiled cluster.yaml. */
-  readonly generated: string;
+  readonly generatedFolder: string;
   /** The folder of the git clone. */
   readonly cloneFolder: string;
   /** Returns the newest commit of main; null if it cannot be read. */
   readonly headOfMain: () => Promise<string | null>;
   readonly request: RunRequest;
   /** The steps that this run may do; null allows every step that is necessary. */
-  readonly approved: Approval | null;
+  readonly approval: Approval | null;
   readonly reason: string | null;
   readonly dryRun: boolean;
   readonly checkWrites: boolean;
@@ -51,7 +51,7 @@ export interface RunState {
   plan: Plan | null;
   records: readonly StepRecord[];
   /** Machines whose lock was freed. */
-  unlockedHosts: readonly CompiledHost[];
+  hostsWithFreedLock: readonly CompiledHost[];
   problems: readonly Problem[];
   /** Changes that are left for a later run, each with the reason and with what would allow it. */
   postponed: readonly PostponedChange[];
@@ -76,7 +76,7 @@ export const newRunState = (): RunState => ({
   world: null,
   plan: null,
   records: [],
-  unlockedHosts: [],
+  hostsWithFreedLock: [],
   problems: [],
   postponed: [],
   findings: [],

@@ -85,8 +85,8 @@ export async function executeRun(options: RunOptions, checkBackups: CheckBackups
 async function carryOut(run: Run): Promise<void> {
   const { options, machines, state } = run;
   const { mode, desired, request, onProgress } = options;
-  onProgress({ host: null, service: null, doing: 'observing' });
-  const seen = await machines.connect(await findRemovedGlobalVariables(options.generated, desired.cluster));
+  onProgress({ host: null, service: null, activity: 'observing' });
+  const seen = await machines.connect(await findRemovedGlobalVariables(options.generatedFolder, desired.cluster));
   updateRunState(state, { problems: unreachedMachineProblems(machines.unreached, request.hosts) });
   const { world: observed, notes } = await gatherFactsForPlanner(options, machines, seen);
   updateRunState(state, { worldBefore: observed, world: observed, notes });

@@ -67,7 +67,11 @@ export function startSimulatedClients(
     query_port: cluster.fe_ports.query_port,
     ...sqlAccountOf(cluster, options.password),
   };
-  const probes = new ClientProbes({ ...access, leader, proxies: machines.liveCluster.probes.proxies(world.hosts) });
+  const probes = new ClientProbes({
+    ...access,
+    leaderAddress: leader,
+    proxies: machines.liveCluster.probes.proxies(world.hosts),
+  });
   clients.probes = probes;
   let isBegun = false;
   const prepareBeforeSteps = async (steps: readonly Step[]): Promise<boolean> => {
@@ -146,8 +150,8 @@ export class TestRowWriter {
   readonly #acknowledgedRows: Record<TestWriteMethod, number> = { inserts: 0, loads: 0 };
   readonly #runningWrites = new Map<TestWriteMethod, Promise<void>>();
   #timer: NodeJS.Timeout | undefined;
-  #hasTables = false;
-  #failure = 'there was no time for it';
+  #hasTestTables = false;
+  #lastFailureReason = 'there was no time for it';
 
   constructor(options: WriterOptions) {
     const isAway = (fe: string): boolean => options.probes.isAway(fe);
@@ -158,7 +162,7 @@ export class TestRowWriter {
 
   /** Why the last attempt failed, as a clause. */
   get failure(): string {
-    return this.#failure;
+    return this.#lastFailureReason;
   }
 
   /** Starts writing. Resolves once the first row is written or has failed. */
@@ -176,14 +180,14 @@ export class TestRowWriter {
   }
 
   async #write(kind: TestWriteMethod): Promise<void> {
-    if (!this.#hasTables && kind === 'inserts') await this.#ask(sql => this.#makeTables(sql));
-    if (!this.#hasTables) return;
+    if (!this.#hasTestTables && kind === 'inserts') await this.#ask(sql => this.#makeTables(sql));
+    if (!this.#hasTestTables) return;
     const number = this.#acknowledgedRows[kind] + 1;
     const failure = await this.#options.probes.measure(kind, () =>
       kind === 'inserts' ? this.#insert(number) : this.#load(number),
     );
     if (failure === null) this.#acknowledgedRows[kind] = number;
-    else this.#failure = failure;
+    else this.#lastFailureReason = failure;
   }
 
   async #makeTables(sql: SqlConnection): Promise<void> {
@@ -191,7 +195,7 @@ export class TestRowWriter {
     // A killed run may have left its tables behind.
     await sendWriteCheckStatement(sql, { kind: 'dropRows' }, user);
     await sendWriteCheckStatement(sql, { kind: 'createRows', replicas, backends }, user);
-    this.#hasTables = true;
+    this.#hasTestTables = true;
   }
 
   #insert(rowNumber: number): Promise<void> {
@@ -252,7 +256,7 @@ export class TestRowWriter {
   /** Runs `work` on the SQL session. If it fails, stores the error message in `failure` and returns null. */
   #ask<T>(work: (sql: SqlConnection) => Promise<T>): Promise<T | null> {
     return this.#session.ask(work).catch(error => {
-      this.#failure = errorHeadline(error);
+      this.#lastFailureReason = errorHeadline(error);
       return null;
     });
   }

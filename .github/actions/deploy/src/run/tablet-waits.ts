@@ -15,7 +15,7 @@ interface Options extends Pick<ConvergeOptions, 'onProgress'> {
   /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
   readonly readCloneError: (leader: string) => Promise<string | null>;
   /** How long the stop of a BE may be delayed while no further tablet becomes healthy. */
-  readonly limitMs: number;
+  readonly noProgressLimitMs: number;
   readonly pollMs?: number;
   /** How long `describe` reuses its last text before it queries the leader FE again. */
   readonly describeEveryMs?: number;
@@ -28,9 +28,12 @@ const TABLES_SHOWN = 2;
  */
 export class UnhealthyTabletMonitor {
   readonly #options: Options;
-  #lastReading: { readonly at: number; readonly tablets: readonly UnhealthyTablet[]; readonly text: string } | null =
-    null;
-  #currentDelay: { readonly since: number; readonly fewestTabletsSeen: number } | null = null;
+  #lastReading: {
+    readonly readAtMs: number;
+    readonly tablets: readonly UnhealthyTablet[];
+    readonly description: string;
+  } | null = null;
+  #currentDelay: { readonly lastProgressAtMs: number; readonly fewestTabletsSeen: number } | null = null;
 
   constructor(options: Options) {
     this.#options = options;
@@ -42,16 +45,16 @@ export class UnhealthyTabletMonitor {
    */
   async describe(v: ClusterView): Promise<string> {
     const { describeEveryMs = 5000 } = this.#options;
-    if (this.#lastReading === null || performance.now() - this.#lastReading.at >= describeEveryMs) {
+    if (this.#lastReading === null || performance.now() - this.#lastReading.readAtMs >= describeEveryMs) {
       const found = await this.#read(v);
       this.#remember(found.known ? found.value : []);
     }
-    return this.#lastReading?.text ?? '';
+    return this.#lastReading?.description ?? '';
   }
 
   /** Extends the problem of a timed-out wait for tablets: names the affected tables, and says what to do. */
   async explain(problem: Problem, v: ClusterView): Promise<Problem> {
-    const { tablets = [], text = '' } = this.#lastReading ?? {};
+    const { tablets = [], description = '' } = this.#lastReading ?? {};
     const error = v.rows?.leader == null ? null : await this.#options.readCloneError(v.rows.leader);
     const lagging = [...new Set(tablets.filter(one => one.versions_behind > 0).map(({ table }) => table))];
     const help =
@@ -60,7 +63,7 @@ export class UnhealthyTabletMonitor {
         : problem.hint;
     return {
       ...problem,
-      message: text === '' ? problem.message : `${problem.message} Of the tables, ${text}.`,
+      message: description === '' ? problem.message : `${problem.message} Of the tables, ${description}.`,
       hint: error === null ? help : `StarRocks' tablet scheduler says: "${error}". ${help}`,
     };
   }
@@ -72,7 +75,7 @@ export class UnhealthyTabletMonitor {
    * start
    */
   readonly waitBeforeSteps = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
-    const { onProgress, limitMs, pollMs = 1000 } = this.#options;
+    const { onProgress, noProgressLimitMs, pollMs = 1000 } = this.#options;
     const keys = [
       ...new Set(
         steps.flatMap(({ gates }) => gates.flatMap(gate => (gate.kind === 'replicas-without' ? gate.nodes : []))),
@@ -88,18 +91,18 @@ export class UnhealthyTabletMonitor {
     }
     const count = found?.known === true ? losing.length : Number.POSITIVE_INFINITY;
     if (this.#currentDelay === null || count < this.#currentDelay.fewestTabletsSeen)
-      this.#currentDelay = { since: performance.now(), fewestTabletsSeen: count };
+      this.#currentDelay = { lastProgressAtMs: performance.now(), fewestTabletsSeen: count };
     this.#remember(losing);
     const why =
       found?.known === false
         ? `the leader has not shown the unhealthy tablets (${found.reason})`
         : `${plural(count, 'tablet')} would lose the majority of their replicas`;
-    if (performance.now() - this.#currentDelay.since >= limitMs)
-      return this.explain(notStopped(keys, why, limitMs / 1000), v);
+    if (performance.now() - this.#currentDelay.lastProgressAtMs >= noProgressLimitMs)
+      return this.explain(notStopped(keys, why, noProgressLimitMs / 1000), v);
     onProgress({
       host: null,
       service: null,
-      doing: `waiting until ${joinWithAnd(keys)} may stop: ${this.#lastReading?.text || why}`,
+      activity: `waiting until ${joinWithAnd(keys)} may stop: ${this.#lastReading?.description || why}`,
     });
     await sleep(pollMs);
     return true;
@@ -112,7 +115,11 @@ export class UnhealthyTabletMonitor {
   }
 
   #remember(tablets: readonly UnhealthyTablet[]): void {
-    this.#lastReading = { at: performance.now(), tablets, text: lagText(tablets, this.#lastReading?.tablets ?? []) };
+    this.#lastReading = {
+      readAtMs: performance.now(),
+      tablets,
+      description: lagText(tablets, this.#lastReading?.tablets ?? []),
+    };
   }
 }
 
@@ -171,7 +178,7 @@ export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOp
     onProgress({
       host: null,
       service: null,
-      doing: `waiting while StarRocks repairs ${plural(left, 'tablet')}${lag && `: ${lag}`}`,
+      activity: `waiting while StarRocks repairs ${plural(left, 'tablet')}${lag && `: ${lag}`}`,
     });
     await sleep(pollMs);
     world = await observe(world);
@@ -189,6 +196,6 @@ function repairable({ desired, progress, rows, frontends }: ClusterView): number
   const isHeld = frontends.some(node => node.machine?.fe.state.unhealthy_tablets_before !== undefined);
   const isShort =
     countBackendsAcceptingTablets(rows?.backends ?? []) < desired.default_replication_num ||
-    (progress.dead_backends_before?.size ?? 0) > 0;
+    (progress.initially_dead_backend_ids?.size ?? 0) > 0;
   return isHeld || isShort ? 0 : (progress.unhealthy_tablets_before ?? 0);
 }

@@ -6,22 +6,22 @@ import type { ProgressCallback } from './converge-types.ts';
  * thing at a time, so a wait ends when the next one begins, or when the cluster is observed again.
  */
 export function trackProgress(view: ProgressView): ProgressCallback {
-  const since = new Map<string, { doing: string; at: number }>();
+  const since = new Map<string, { activity: string; startedAtMs: number }>();
   const end = (name: string, service: string | null): void => {
     since.delete(name);
-    view.show({ host: name, service, doing: '', since: performance.now() });
+    view.show({ host: name, service, activity: '', startedAtMs: performance.now() });
   };
-  return ({ host, service, doing }) => {
+  return ({ host, service, activity }) => {
     const name = host ?? 'cluster';
-    if (doing?.startsWith(WAITING_PREFIX) === true || (host === null && doing === null)) {
-      for (const [other, { doing: was }] of [...since])
-        if (other !== name && was !== doing && was.startsWith(WAITING_PREFIX)) end(other, null);
+    if (activity?.startsWith(WAITING_PREFIX) === true || (host === null && activity === null)) {
+      for (const [other, { activity: was }] of [...since])
+        if (other !== name && was !== activity && was.startsWith(WAITING_PREFIX)) end(other, null);
     }
-    if (doing === null) return end(name, service);
+    if (activity === null) return end(name, service);
     const before = since.get(name);
-    const at = before?.doing === doing ? before.at : performance.now();
-    since.set(name, { doing, at });
-    view.show({ host: name, service, doing, since: at });
+    const at = before?.activity === activity ? before.startedAtMs : performance.now();
+    since.set(name, { activity, startedAtMs: at });
+    view.show({ host: name, service, activity, startedAtMs: at });
   };
 }
 

@@ -23,10 +23,10 @@ const MACHINE_POLL_MS = 2000;
 
 /** Measures how long a wait has made no progress. */
 export class WaitTimer {
-  #reason = '';
+  #waitReason = '';
   #tabletsLeft = 0;
-  #since = 0;
-  #machinesObservedAt = 0;
+  #lastProgressAtMs = 0;
+  #machinesObservedAtMs = 0;
 
   timeoutProblem({
     reason,
@@ -35,12 +35,12 @@ export class WaitTimer {
     hosts_to_observe,
   }: Extract<PlannerDecision, { kind: 'wait' }>): Problem | null {
     const now = performance.now();
-    if (reason !== this.#reason || left < this.#tabletsLeft) {
-      this.#reason = reason;
+    if (reason !== this.#waitReason || left < this.#tabletsLeft) {
+      this.#waitReason = reason;
       this.#tabletsLeft = left;
-      this.#since = now;
+      this.#lastProgressAtMs = now;
     }
-    if (now - this.#since < limit_seconds * 1000) return null;
+    if (now - this.#lastProgressAtMs < limit_seconds * 1000) return null;
     const onlyTablets = left > 0 && hosts_to_observe.length === 0;
     return {
       code: 'E_NOT_READY',
@@ -54,7 +54,7 @@ export class WaitTimer {
   }
 
   end(): void {
-    this.#reason = '';
+    this.#waitReason = '';
   }
 
   /**
@@ -66,8 +66,8 @@ export class WaitTimer {
     { hosts_to_observe }: Extract<PlannerDecision, { kind: 'wait' }>,
   ): 'all' | readonly string[] {
     const now = performance.now();
-    if (now - this.#machinesObservedAt < MACHINE_POLL_MS) return [];
-    this.#machinesObservedAt = now;
+    if (now - this.#machinesObservedAtMs < MACHINE_POLL_MS) return [];
+    this.#machinesObservedAtMs = now;
     return world.cluster.known ? hosts_to_observe : 'all';
   }
 }
@@ -82,7 +82,7 @@ const MIN_SHARE_OF_TIMEOUT = 0.1;
 
 interface RestartCountReading {
   readonly restarts: number;
-  readonly at: number;
+  readonly readAtMs: number;
 }
 
 /** Detects nodes that exit after every start, so that a run does not wait for them until the timeout. */
@@ -113,11 +113,11 @@ export class CrashLoopDetector {
     const first = this.#firstReadings.get(key);
     // Start counting anew if Docker's restart count has dropped: the container was recreated or started by hand.
     if (first === undefined || container.restarts < first.restarts) {
-      this.#firstReadings.set(key, { restarts: container.restarts, at: now });
+      this.#firstReadings.set(key, { restarts: container.restarts, readAtMs: now });
       return 0;
     }
     const ends = container.restarts - first.restarts;
-    return ends >= MIN_RESTARTS && now - first.at >= limitSeconds * 1000 * MIN_SHARE_OF_TIMEOUT ? ends : 0;
+    return ends >= MIN_RESTARTS && now - first.readAtMs >= limitSeconds * 1000 * MIN_SHARE_OF_TIMEOUT ? ends : 0;
   }
 }
 
@@ -173,9 +173,9 @@ export async function addNodeDiagnosisToProblem(
 interface Options extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
   readonly readRunningJobs: (leader: string) => Promise<RunningJobs>;
   /** The total time that one run may spend waiting for StarRocks jobs. */
-  readonly limitMs: number;
-  /** Whether the run may restart nodes once `limitMs` is used up, even if jobs still run. */
-  readonly mayInterrupt: boolean;
+  readonly totalWaitLimitMs: number;
+  /** Whether the run may restart nodes once `totalWaitLimitMs` is used up, even if jobs still run. */
+  readonly mayInterruptJobs: boolean;
   readonly pollMs?: number;
 }
 
@@ -185,12 +185,12 @@ interface Options extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
  */
 export class RunningJobWaiter {
   readonly #options: Options;
-  #leftMs: number;
+  #remainingWaitMs: number;
   #disturbedJobs: RunningJobs = new Map();
 
   constructor(options: Options) {
     this.#options = options;
-    this.#leftMs = options.limitMs;
+    this.#remainingWaitMs = options.totalWaitLimitMs;
   }
 
   /**
@@ -198,22 +198,22 @@ export class RunningJobWaiter {
    * the cluster again. Returns a problem if the steps must not start.
    */
   readonly waitBeforeSteps = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
-    const { readRunningJobs, onProgress, signal, limitMs, mayInterrupt, pollMs = 2000 } = this.#options;
+    const { readRunningJobs, onProgress, signal, totalWaitLimitMs, mayInterruptJobs, pollMs = 2000 } = this.#options;
     const leader = v.rows?.leader ?? null;
     if (leader === null || !disturbsJobs(steps, v)) return false;
     let jobs = await readRunningJobs(leader);
     if (jobs.size === 0) return false;
-    if (this.#leftMs <= 0) {
-      if (!mayInterrupt) return jobsRunningProblem(jobs, limitMs / 1000);
+    if (this.#remainingWaitMs <= 0) {
+      if (!mayInterruptJobs) return jobsRunningProblem(jobs, totalWaitLimitMs / 1000);
       this.#disturbedJobs = jobs;
       return false;
     }
-    while (jobs.size > 0 && this.#leftMs > 0 && !signal.aborted) {
-      onProgress({ host: null, service: null, doing: `waiting until these have finished: ${listed(jobs)}` });
+    while (jobs.size > 0 && this.#remainingWaitMs > 0 && !signal.aborted) {
+      onProgress({ host: null, service: null, activity: `waiting until these have finished: ${listed(jobs)}` });
       const began = performance.now();
-      await sleep(Math.min(pollMs, this.#leftMs));
+      await sleep(Math.min(pollMs, this.#remainingWaitMs));
       jobs = await readRunningJobs(leader);
-      this.#leftMs -= performance.now() - began;
+      this.#remainingWaitMs -= performance.now() - began;
     }
     return true;
   };

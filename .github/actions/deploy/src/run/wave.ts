@@ -53,11 +53,11 @@ export async function runWave({ steps, view: v, fleet, progress: memory, records
   async function recorded(step: Step): Promise<StepRecord> {
     const title = stepTitle(step);
     const started = Date.now();
-    onProgress({ host: step.host, service: step.service, doing: title });
+    onProgress({ host: step.host, service: step.service, activity: title });
     const outcome = await runStep(step);
-    onProgress({ host: step.host, service: step.service, doing: null });
-    if (outcome === 'not-begun') return { title, step, outcome, started: null, ended: null };
-    return { title, step, outcome, started, ended: outcome === 'running' ? null : Date.now() };
+    onProgress({ host: step.host, service: step.service, activity: null });
+    if (outcome === 'not-begun') return { title, step, outcome, startedAtMs: null, endedAtMs: null };
+    return { title, step, outcome, startedAtMs: started, endedAtMs: outcome === 'running' ? null : Date.now() };
   }
 
   async function runStep(step: Step): Promise<StepRecordOutcome> {
@@ -72,7 +72,7 @@ export async function runWave({ steps, view: v, fleet, progress: memory, records
       remember(operation);
       try {
         const told = (progress: string) =>
-          onProgress({ host: step.host, service: step.service, doing: `${operationText(operation)}: ${progress}` });
+          onProgress({ host: step.host, service: step.service, activity: `${operationText(operation)}: ${progress}` });
         const done = fleet.run(operation, operation === last ? 'observe' : 'more', told).then(() => true);
         if ((await grace.within(CANCELLATION_DEADLINES_MS.operation, done)) === null) {
           problems.push(leftRunning(step, operation));

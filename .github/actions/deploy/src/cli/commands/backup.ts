@@ -12,12 +12,13 @@ import {
 
 export const BACKUP_COMMAND = defineClusterCommand('backup', {
   group: 'data',
-  npmScript: [
+  npmScriptDocs: [
     {
-      does: '[copies all data into a bucket](backup.md), with users, grants and views, and tests a restore every week; `-- --list` shows the backups',
+      description:
+        '[copies all data into a bucket](backup.md), with users, grants and views, and tests a restore every week; `-- --list` shows the backups',
     },
   ],
-  options: command =>
+  declareOptions: command =>
     withClusterOptions(command)
       .option('--list', 'show the backups in the bucket, and make none')
       .addOption(

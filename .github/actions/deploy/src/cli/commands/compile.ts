@@ -6,9 +6,9 @@ export const COMPILE_COMMAND: CommandDefinition = {
   name: 'compile',
   summary: 'cluster.yaml → generated/',
   group: 'describe',
-  npmScript: [{ does: '[compiles](cluster-yaml.md#compile) `cluster.yaml` to `generated/`' }],
-  clusters: 'each',
-  options: command =>
+  npmScriptDocs: [{ description: '[compiles](cluster-yaml.md#compile) `cluster.yaml` to `generated/`' }],
+  clusterSelection: 'each',
+  declareOptions: command =>
     command
       .option(...SHARED_OPTIONS.cluster)
       .option('--out <folder>', 'the compiled folder', 'generated')

@@ -31,14 +31,15 @@ import { trustHostKeys } from './trust.ts';
 
 export const PLAN_COMMAND = defineClusterCommand('plan', {
   group: 'deploy',
-  npmScript: [{ does: 'shows what a deploy would do now' }],
+  npmScriptDocs: [{ description: 'shows what a deploy would do now' }],
 });
 
 export const DEPLOY_COMMAND = defineClusterCommand('deploy', {
   group: 'deploy',
-  npmScript: [
+  npmScriptDocs: [
     {
-      does: 'shows the plan, asks, and [deploys](deploy.md) with a live view; `-- --hosts A,B` deploys some machines, and `-- --dry-run` changes nothing',
+      description:
+        'shows the plan, asks, and [deploys](deploy.md) with a live view; `-- --hosts A,B` deploys some machines, and `-- --dry-run` changes nothing',
     },
   ],
   run: (options: TerminalOptions) =>
@@ -153,7 +154,7 @@ async function commit(
   subject: string,
   isNew: boolean,
 ): Promise<string | null> {
-  const top = isNew ? (enclosingClusterFolder(folder)?.top ?? folder) : folder;
+  const top = isNew ? (enclosingClusterFolder(folder)?.repositoryRoot ?? folder) : folder;
   // Let git inherit standard input, because a signing key or a commit hook may prompt the user.
   const git = $({ cwd: top, nothrow: true, quiet: true, stdio: ['inherit', 'pipe', 'pipe'] });
   const own = isNew

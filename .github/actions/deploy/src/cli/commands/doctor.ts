@@ -38,13 +38,14 @@ export const DOCTOR_COMMAND: CommandDefinition = {
   name: 'doctor',
   summary: 'what is missing for the first deploy, and the command that fixes it',
   group: 'deploy',
-  npmScript: [
+  npmScriptDocs: [
     {
-      does: 'lists what the first deploy still needs; `-- --fix` [prepares the machines](prepare-machines.md), and `-- --github` checks the [settings on GitHub](github.md#set-up-github)',
+      description:
+        'lists what the first deploy still needs; `-- --fix` [prepares the machines](prepare-machines.md), and `-- --github` checks the [settings on GitHub](github.md#set-up-github)',
     },
   ],
-  clusters: 'each',
-  options: command =>
+  clusterSelection: 'each',
+  declareOptions: command =>
     withReportOptions(command)
       .option('--fix', 'prepare the machines: Docker, settings, clock; lists everything, and asks once')
       .option('--yes', 'do not ask, because you agree to what --fix lists')
@@ -179,7 +180,7 @@ async function gitHubSummary(options: DoctorOptions) {
 
 /** Returns the name of the GitHub environment that the workflows use for this cluster. */
 function environmentOf({ cluster }: TerminalOptions): string {
-  const folder = enclosingClusterFolder(dirname(resolve(cluster)))?.folder;
+  const folder = enclosingClusterFolder(dirname(resolve(cluster)))?.folderName;
   return folder === undefined ? 'starrocks' : `starrocks-${folder}`;
 }
 

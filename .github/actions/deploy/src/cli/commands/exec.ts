@@ -23,13 +23,14 @@ export const EXEC_COMMAND: CommandDefinition = {
   name: 'exec',
   summary: 'run a command on machines at once, with their names before the lines',
   group: 'byHand',
-  npmScript: [
+  npmScriptDocs: [
     {
       args: 'COMMAND',
-      does: 'runs a command on all machines at once; `-- --hosts A,B COMMAND` runs it on some, and `--service starrocks-fe` in their containers',
+      description:
+        'runs a command on all machines at once; `-- --hosts A,B COMMAND` runs it on some, and `--service starrocks-fe` in their containers',
     },
   ],
-  options: command =>
+  declareOptions: command =>
     addLoginOptionsForAddressFlag(
       command
         .argument('<command...>', 'a text for the remote shell in quotes, or a program and its arguments')
@@ -70,7 +71,7 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
     for (const one of runningCommands) stopStreamedCommand(one);
   };
   process.once('SIGINT', stop);
-  const columns = Math.max(...machines.map(({ access }) => access.address.length));
+  const columns = Math.max(...machines.map(({ sshTarget }) => sshTarget.address.length));
   try {
     const outcomes = await Promise.all(
       machines.map(async (machine): Promise<[string, Outcome]> => {
@@ -78,10 +79,10 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
           options.service === undefined
             ? command
             : `docker exec ${shellQuote(options.service)} sh -c ${shellQuote(command)}`;
-        const name = machine.access.address.padEnd(columns);
+        const name = machine.sshTarget.address.padEnd(columns);
         return [
-          machine.access.address,
-          await outcomeOn(machine, { connections, runningCommands, name, command: text }),
+          machine.sshTarget.address,
+          await outcomeOn(machine, { connections, runningCommands, linePrefix: name, command: text }),
         ];
       }),
     );
@@ -99,21 +100,25 @@ const carries = ({ host }: TargetMachine, service: string): boolean =>
 interface ExecTask {
   readonly connections: ConnectionPool;
   readonly runningCommands: Set<StreamedCommand>;
-  readonly name: string;
+  readonly linePrefix: string;
   readonly command: string;
 }
 
 async function outcomeOn(
-  { access }: TargetMachine,
-  { connections, runningCommands, name, command }: ExecTask,
+  { sshTarget }: TargetMachine,
+  { connections, runningCommands, linePrefix, command }: ExecTask,
 ): Promise<Outcome> {
-  const out = new LineSplitter(line => writeWithBackpressure(process.stdout, `${name}  ${escapeOutputLine(line)}\n`));
-  const err = new LineSplitter(line => writeWithBackpressure(process.stderr, `${name}  ${escapeOutputLine(line)}\n`));
+  const out = new LineSplitter(line =>
+    writeWithBackpressure(process.stdout, `${linePrefix}  ${escapeOutputLine(line)}\n`),
+  );
+  const err = new LineSplitter(line =>
+    writeWithBackpressure(process.stderr, `${linePrefix}  ${escapeOutputLine(line)}\n`),
+  );
   try {
-    const connection = await connections.connect(access);
+    const connection = await connections.connect(sshTarget);
     const begun = await runStreamedCommand(
       connection,
-      { command, sudo: access.sudo, lifetime: 'free' },
+      { command, sudo: sshTarget.sudo, lifetime: 'free' },
       { stdout: out, stderr: err },
     );
     runningCommands.add(begun);

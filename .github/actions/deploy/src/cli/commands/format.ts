@@ -6,13 +6,14 @@ export const FORMAT_COMMAND: CommandDefinition = {
   name: 'format',
   summary: 'write values of cluster.yaml in their clean form; comments and layout stay',
   group: 'describe',
-  npmScript: [
+  npmScriptDocs: [
     {
-      does: 'rewrites the values of `cluster.yaml` in their [clean form](values.md#format-the-file), such as `64G` for `64 GiB`',
+      description:
+        'rewrites the values of `cluster.yaml` in their [clean form](values.md#format-the-file), such as `64G` for `64 GiB`',
     },
   ],
-  clusters: 'each',
-  options: command =>
+  clusterSelection: 'each',
+  declareOptions: command =>
     command
       .option(...SHARED_OPTIONS.cluster)
       .option('--check', 'write nothing; show what would change, exit 2 when something would'),

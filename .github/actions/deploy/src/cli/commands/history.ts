@@ -10,9 +10,9 @@ export const HISTORY_COMMAND: CommandDefinition = {
   name: 'history',
   summary: 'the last runs that changed something, from the machines',
   group: 'look',
-  npmScript: [{ does: 'shows the last runs that changed something' }],
-  clusters: 'each',
-  options: withReportOptions,
+  npmScriptDocs: [{ description: 'shows the last runs that changed something' }],
+  clusterSelection: 'each',
+  declareOptions: withReportOptions,
   run: history,
 };
 

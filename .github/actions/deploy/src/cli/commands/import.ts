@@ -25,15 +25,15 @@ export const IMPORT_COMMAND: CommandDefinition = {
   name: 'import',
   summary: 'hand-kept app.env files, or a running cluster → cluster.yaml',
   group: 'describe',
-  npmScript: [
+  npmScriptDocs: [
     {
       args: '--from ADDRESS',
-      does: '[writes `cluster.yaml`](import.md) from a running cluster, also one made by hand',
+      description: '[writes `cluster.yaml`](import.md) from a running cluster, also one made by hand',
     },
-    { args: 'FILE …', does: 'writes it from `app.env` files, a StarGo topology or an Ansible inventory' },
+    { args: 'FILE …', description: 'writes it from `app.env` files, a StarGo topology or an Ansible inventory' },
   ],
-  clusters: 'new',
-  options: command =>
+  clusterSelection: 'new',
+  declareOptions: command =>
     addSqlAndSshLoginOptions(
       command
         .argument('[files...]', 'app.env of each host; starrocks-fe.env and starrocks-be.env beside it give the ports')
@@ -65,10 +65,11 @@ async function importFrom(files: readonly string[], options: ImportFromOptions):
   const { cluster, machines } = await inspectCluster(from, options, confirmUnknownHostKeys);
   const written = importRunningCluster(cluster, machines, ssh ? { user, port } : null);
   writeImportedFile(written, options);
-  const { text } = written;
+  const { clusterYaml } = written;
   // Compile the imported file and print the warnings now: a running cluster may have settings that the compiler flags.
-  const { diagnostics } = compile({ file: options.out, text, previous: null });
-  if (diagnostics.length > 0) process.stderr.write(`\n${renderForTerminal(diagnostics, text, terminalColour())}`);
+  const { diagnostics } = compile({ file: options.out, text: clusterYaml, previousClusterJson: null });
+  if (diagnostics.length > 0)
+    process.stderr.write(`\n${renderForTerminal(diagnostics, clusterYaml, terminalColour())}`);
   return 0;
 }
 

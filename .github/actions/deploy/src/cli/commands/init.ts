@@ -47,7 +47,7 @@ export const INIT_COMMAND: CommandDefinition = {
   name: 'init',
   summary: 'write a repository for a cluster: cluster.yaml, workflows, and this program',
   group: 'describe',
-  options: command =>
+  declareOptions: command =>
     command
       .argument('[folder]', 'where to write it', '.')
       .option('--cluster <name>', 'only add clusters/NAME/cluster.yaml to the repository that is there')
@@ -130,7 +130,7 @@ function missingFiles(folder: string, files: TextsByPath): (readonly [string, st
  * @throws DeployError E_CLUSTER_FILE after printing its errors
  */
 function nameOf(text: string): string {
-  const { clusterJson, diagnostics } = compile({ file: CLUSTER, text, previous: null });
+  const { clusterJson, diagnostics } = compile({ file: CLUSTER, text, previousClusterJson: null });
   if (clusterJson !== null) return clusterJson.cluster;
   process.stderr.write(renderForTerminal(diagnostics, text, terminalColour()));
   throw new DeployError({
@@ -168,17 +168,17 @@ interface InitOptions extends NewClusterOptions {
  */
 export async function addClusterToRepository(folder: string, name: string, options: InitOptions): Promise<number> {
   checkClusterFolderName(name);
-  const top = enclosingClusterFolder(folder)?.top ?? resolve(folder);
+  const top = enclosingClusterFolder(folder)?.repositoryRoot ?? resolve(folder);
   const place = clusterLocation(top, name);
-  refuseWhatIsThere(top, place.file);
+  refuseWhatIsThere(top, place.clusterYamlPath);
   const { cluster, hostKeys } = await askForNewCluster({ ...options, name: options.name ?? name }, name);
   const text = schemaFrom(top, newClusterYaml(cluster));
   checkClusterNamesDistinct([...repositoryClusters(top), { ...place, declaredName: declaredClusterName(text) }]);
-  checkCompiles(place.file, text);
-  process.stdout.write(`${place.file}:\n\n${text.replace(/^(?=.)/gm, '  ')}\n`);
+  checkCompiles(place.clusterYamlPath, text);
+  process.stdout.write(`${place.clusterYamlPath}:\n\n${text.replace(/^(?=.)/gm, '  ')}\n`);
   if (options.dryRun === true) return 0;
   if (!(await confirmFileWrites(options, 'Write this file?'))) return 1;
-  writeFileAtomically(place.file, text);
+  writeFileAtomically(place.clusterYamlPath, text);
   if (hostKeys.length > 0) await addHostKeys(join(top, KNOWN_HOSTS_FILE), hostKeys);
   process.stdout.write(`Next:
   npm run deploy -- --cluster-name ${name}   # prepares the machines, shows the plan, and asks before each
@@ -214,7 +214,7 @@ function schemaFrom(top: string, text: string): string {
  * Throws if the new cluster file has errors. The check includes the other clusters, which may use the same machines.
  */
 function checkCompiles(file: string, text: string): void {
-  const { files, diagnostics } = compile({ file, text, previous: null, others: otherClusters(file) });
+  const { files, diagnostics } = compile({ file, text, previousClusterJson: null, others: otherClusters(file) });
   if (files !== null) return;
   process.stderr.write(renderForTerminal(diagnostics, text, terminalColour()));
   throw new DeployError({

@@ -45,7 +45,7 @@ const TRANSIENT_CODES = /^E_(UNREACHABLE|CONNECTION_LOST|CONNECTION_REFUSED_EARL
 interface LogSource {
   readonly machine: TargetMachine;
   /** The service name, such as `starrocks-fe`. For a cluster without a cluster.yaml, the kind of node, such as `fe`. */
-  readonly name: string;
+  readonly serviceName: string;
   /** Returns the shell command that follows the log. Its arguments set the start: `--tail LINES` or `--since TIME`. */
   readonly followCommand: (from: string, value: string) => string;
 }
@@ -59,7 +59,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
   const { machines, desired } = await findTargetMachines(options);
   const all = desired === null ? await discoverLogs(machines, options) : declaredLogs(machines);
   const { service } = options;
-  const sources = all.filter(({ name }) => service === undefined || name === service);
+  const sources = all.filter(({ serviceName }) => service === undefined || serviceName === service);
   if (sources.length === 0) throw noSource(all);
   const connections = await openSshPoolWithUserKeys(options, desired?.cluster);
   const ended = new AbortController();
@@ -72,7 +72,9 @@ async function followLogs(options: FollowOptions): Promise<number> {
   const redacted = createRedactor(desired === null ? [] : secretValuesToMask(desired, process.env));
   const text = options.grep?.toLowerCase() ?? '';
   const filterAndMaskLine = (line: string) => (line.toLowerCase().includes(text) ? redacted(line) : null);
-  const labels = sources.map(({ machine, name }) => `${machine.access.address} ${name.replace(/^starrocks-/, '')}`);
+  const labels = sources.map(
+    ({ machine, serviceName }) => `${machine.sshTarget.address} ${serviceName.replace(/^starrocks-/, '')}`,
+  );
   const columns = Math.max(...labels.map(({ length }) => length));
   try {
     const read = await Promise.all(
@@ -80,7 +82,7 @@ async function followLogs(options: FollowOptions): Promise<number> {
         follow(source, {
           connections,
           signal: ended.signal,
-          label: (labels[at] ?? '').padEnd(columns),
+          linePrefix: (labels[at] ?? '').padEnd(columns),
           filterAndMaskLine,
         }),
       ),
@@ -97,7 +99,7 @@ const declaredLogs = (machines: readonly TargetMachine[]): LogSource[] =>
   machines.flatMap(machine =>
     (machine.host === null ? [] : allServicesOf(machine.host)).map(({ name }) => ({
       machine,
-      name,
+      serviceName: name,
       followCommand: logOf(name),
     })),
   );
@@ -107,7 +109,7 @@ const logOf = (container: string) => (from: string, value: string) =>
 
 /** Finds the logs of a cluster that has no cluster.yaml, by asking each machine which nodes run on it. */
 async function discoverLogs(machines: readonly TargetMachine[], options: FollowOptions): Promise<LogSource[]> {
-  const addresses = machines.map(({ access }) => access.address);
+  const addresses = machines.map(({ sshTarget }) => sshTarget.address);
   const { sshUser: user, sshPort: port } = options;
   const ssh = {
     user,
@@ -117,15 +119,15 @@ async function discoverLogs(machines: readonly TargetMachine[], options: FollowO
   };
   const seen = await inventoryMachines(addresses, ssh);
   return machines.flatMap(machine => {
-    const answer = seen[machine.access.address];
+    const answer = seen[machine.sshTarget.address];
     if (answer?.known !== true) {
-      process.stderr.write(`${machine.access.address}: ${escapeControlCharacters(answer?.reason ?? 'not asked')}\n`);
+      process.stderr.write(`${machine.sshTarget.address}: ${escapeControlCharacters(answer?.reason ?? 'not asked')}\n`);
       return [];
     }
-    return answer.value.nodes.map(({ kind, container, home }) => {
-      const file = shellQuote(`${home}/log/${kind === 'fe' ? 'fe.log' : `${kind}.INFO`}`);
+    return answer.value.nodes.map(({ kind, container, starRocksHome }) => {
+      const file = shellQuote(`${starRocksHome}/log/${kind === 'fe' ? 'fe.log' : `${kind}.INFO`}`);
       const followCommand = container === null ? () => `tail -n ${INITIAL_LINES} -F ${file}` : logOf(container.name);
-      return { machine, name: kind, followCommand };
+      return { machine, serviceName: kind, followCommand };
     });
   });
 }
@@ -133,7 +135,7 @@ async function discoverLogs(machines: readonly TargetMachine[], options: FollowO
 interface LogFollowContext {
   readonly connections: ConnectionPool;
   readonly signal: AbortSignal;
-  readonly label: string;
+  readonly linePrefix: string;
   /** Returns a log line with its secrets masked; null if `--grep` filters the line out. */
   readonly filterAndMaskLine: (line: string) => string | null;
 }
@@ -149,12 +151,12 @@ const REMEMBERED_LINES = 20_000;
  */
 async function follow(
   source: LogSource,
-  { connections, signal, label, filterAndMaskLine }: LogFollowContext,
+  { connections, signal, linePrefix, filterAndMaskLine }: LogFollowContext,
 ): Promise<boolean> {
   const seen = new Set<string>();
   let last = '';
   let complaint = '';
-  const say = (text: string) => void process.stderr.write(`${label}  ${text}\n`);
+  const say = (text: string) => void process.stderr.write(`${linePrefix}  ${text}\n`);
   const take = (line: string) => {
     const [, at, text = line] = TIMED.exec(line) ?? [];
     if (at === undefined ? line === complaint : seen.has(at)) return;
@@ -165,18 +167,20 @@ async function follow(
       if (seen.size > REMEMBERED_LINES) for (const old of [...seen].slice(0, REMEMBERED_LINES / 2)) seen.delete(old);
     }
     const kept = filterAndMaskLine(text);
-    return kept === null ? undefined : writeWithBackpressure(process.stdout, `${label}  ${escapeOutputLine(kept)}\n`);
+    return kept === null
+      ? undefined
+      : writeWithBackpressure(process.stdout, `${linePrefix}  ${escapeOutputLine(kept)}\n`);
   };
   for (let isLost = false, hasRead = false; ; ) {
     const lines = new LineSplitter(take);
     try {
-      const { access } = source.machine;
+      const { sshTarget } = source.machine;
       const command =
         last === '' ? source.followCommand('--tail', String(INITIAL_LINES)) : source.followCommand('--since', last);
-      const connection = await connections.connect(access);
+      const connection = await connections.connect(sshTarget);
       const running = await runStreamedCommand(
         connection,
-        { command, sudo: access.sudo, lifetime: 'tied' },
+        { command, sudo: sshTarget.sudo, lifetime: 'tied' },
         { stdout: lines, stderr: lines },
       );
       if (isLost) say('connected again');
@@ -215,17 +219,18 @@ const noSource = (all: readonly LogSource[]): DeployError =>
     hint:
       all.length === 0
         ? 'Choose other machines.'
-        : `Choose among ${[...new Set(all.map(({ name }) => name))].join(', ')}.`,
+        : `Choose among ${[...new Set(all.map(({ serviceName }) => serviceName))].join(', ')}.`,
   });
 
 export const LOGS_COMMAND = defineClusterCommand('logs', {
   group: 'look',
-  npmScript: [
+  npmScriptDocs: [
     {
-      does: 'shows the last lines of all logs; `-- --follow` prints new ones until Ctrl-C, and `--grep TEXT` filters them',
+      description:
+        'shows the last lines of all logs; `-- --follow` prints new ones until Ctrl-C, and `--grep TEXT` filters them',
     },
   ],
-  options: command =>
+  declareOptions: command =>
     addLoginOptionsForAddressFlag(
       withReportOptions(command)
         .option('--service <name>', 'only this service')

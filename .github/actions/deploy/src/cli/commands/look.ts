@@ -19,14 +19,15 @@ export const LOOK_COMMAND: CommandDefinition = {
   name: 'look',
   summary: 'one page about any StarRocks cluster, also one that somebody made by hand; changes nothing',
   group: 'look',
-  npmScript: [
+  npmScriptDocs: [
     {
       args: 'ADDRESS',
-      does: 'describes any StarRocks cluster on one page, even one that is not in git: its health, which machine may fail, what differs between the nodes, and what the next release needs. It changes nothing',
+      description:
+        'describes any StarRocks cluster on one page, even one that is not in git: its health, which machine may fail, what differs between the nodes, and what the next release needs. It changes nothing',
     },
   ],
-  clusters: 'each',
-  options: command =>
+  clusterSelection: 'each',
+  declareOptions: command =>
     addSqlAndSshLoginOptions(command)
       .argument(
         '[address]',

@@ -41,7 +41,7 @@ export const MIGRATE_COMMAND: CommandDefinition = {
   name: 'migrate',
   summary: 'make a repository that was made from the template as small as one that init writes',
   group: 'program',
-  options: command => command.option('--dry-run', 'show what would change').option('--yes', 'do not ask first'),
+  declareOptions: command => command.option('--dry-run', 'show what would change').option('--yes', 'do not ask first'),
   run: migrate,
 };
 
@@ -81,10 +81,10 @@ async function migrate(options: MigrateOptions): Promise<number> {
   if (!(await confirmFileWrites(options, 'Do this?'))) return 1;
   await apply(plan);
   printLine(`\n${(await compileWithNewRelease(PROGRAM_PATH, '.')).trimEnd()}\n`);
-  const { said, refused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
-  printLine(said);
+  const { output, isDeployRefused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
+  printLine(output);
   printLine('\nNothing is committed or deployed yet. Look at it, then: git add --all && git commit');
-  return refused ? 1 : 0;
+  return isDeployRefused ? 1 : 0;
 }
 
 /** @throws DeployError E_NOT_A_TEMPLATE, E_NOT_COMMITTED */
@@ -110,14 +110,14 @@ async function checkRepository(): Promise<void> {
  * @throws DeployError E_CLUSTER_FILE, after printing the errors
  */
 function checkClusters(): string {
-  const names = findClusters('.').map(({ file, generated }) => {
-    const bytes = readFileSync(file);
-    const previous = textOf(`${generated}/cluster.json`);
+  const names = findClusters('.').map(({ clusterYamlPath, generatedFolder }) => {
+    const bytes = readFileSync(clusterYamlPath);
+    const previous = textOf(`${generatedFolder}/cluster.json`);
     const { clusterJson, diagnostics } = compile({
-      file,
+      file: clusterYamlPath,
       text: bytes,
-      previous,
-      conf: () => readCompiledConf(generated),
+      previousClusterJson: previous,
+      readPreviousConf: () => readCompiledConf(generatedFolder),
     });
     if (clusterJson !== null) return clusterJson.cluster;
     const errors = diagnostics.filter(({ severity }) => severity === 'error');
@@ -217,7 +217,8 @@ async function apply({ filesToRemove, filesToWrite, filesToKeepAsOrig }: Templat
   const origin = await detectInstallSource();
   if (origin !== null) writeFileAtomically(UPDATE_SOURCE_FILE_PATH, updateSourceFileText(origin));
   else printLine(`\n${UNKNOWN_UPDATE_SOURCE_HINT}`);
-  for (const path of [...findClusters('.').map(({ file }) => file), '.vscode/settings.json']) moveSchema(path);
+  for (const path of [...findClusters('.').map(({ clusterYamlPath }) => clusterYamlPath), '.vscode/settings.json'])
+    moveSchema(path);
   await lockPackages();
 }
 

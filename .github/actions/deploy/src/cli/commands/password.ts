@@ -3,8 +3,10 @@ import { defineClusterCommand } from '../run-in-terminal.ts';
 
 export const PASSWORD_COMMAND = defineClusterCommand('password', {
   group: 'byHand',
-  npmScript: [{ does: '[changes the password](passwords.md#change-the-password) of root on the running cluster' }],
-  options: command =>
+  npmScriptDocs: [
+    { description: '[changes the password](passwords.md#change-the-password) of root on the running cluster' },
+  ],
+  declareOptions: command =>
     withClusterOptions(command)
       .option(
         '--new-password-env <variable>',

@@ -27,12 +27,13 @@ export const PORTS_COMMAND: CommandDefinition = {
   name: 'ports',
   summary: 'find ports that are free on machines not deployed yet, and write them into the cluster file',
   group: 'describe',
-  npmScript: [
+  npmScriptDocs: [
     {
-      does: 'finds [free ports](cluster-yaml.md#ports) on machines that are not deployed yet, and writes them into `cluster.yaml`',
+      description:
+        'finds [free ports](cluster-yaml.md#ports) on machines that are not deployed yet, and writes them into `cluster.yaml`',
     },
   ],
-  options: command =>
+  declareOptions: command =>
     command
       .option(...SHARED_OPTIONS.generated)
       .option(...SHARED_OPTIONS.cluster)
@@ -215,19 +216,19 @@ export function withChangedPorts(
   before: ClusterJson,
   conf?: () => string,
 ): RewrittenClusterFile {
-  const { text: next, unplaced } = rewritePorts(formatClusterYamlWithoutVerifying(text), wanted);
+  const { text: next, unplacedAddresses } = rewritePorts(formatClusterYamlWithoutVerifying(text), wanted);
   const { clusterJson, diagnostics } = compile({
     file: 'cluster.yaml',
     text: next,
-    previous: JSON.stringify(before),
-    ...(conf === undefined ? {} : { conf }),
+    previousClusterJson: JSON.stringify(before),
+    ...(conf === undefined ? {} : { readPreviousConf: conf }),
   });
   const placed = {
-    fe: unplaced.includes('defaults') ? {} : wanted.fe,
-    be: wanted.be.filter(({ address }) => !unplaced.includes(address)),
+    fe: unplacedAddresses.includes('defaults') ? {} : wanted.fe,
+    be: wanted.be.filter(({ address }) => !unplacedAddresses.includes(address)),
   };
   const why = clusterJson === null ? diagnostics[0]?.message : difference(before, clusterJson, placed);
-  if (why === undefined) return { text: next, unwrittenPorts: unplaced };
+  if (why === undefined) return { text: next, unwrittenPorts: unplacedAddresses };
   throw new DeployError({
     code: 'E_NOT_WRITTEN',
     message: `The cluster file was not changed, because these ports cannot be written into it: ${why}`,

@@ -20,7 +20,7 @@ export const ADOPT_COMMAND = defineClusterCommand('adopt', { group: 'byHand' });
 
 export const REBOOT_COMMAND = defineClusterCommand('reboot', {
   group: 'byHand',
-  options: command =>
+  declareOptions: command =>
     addMutatingCommandOptions(command).option(
       '--before <command>',
       'a shell command that runs on each machine before it reboots; if it fails, the run stops there',

@@ -14,10 +14,13 @@ import {
 
 export const RESTORE_COMMAND = defineClusterCommand('restore', {
   group: 'data',
-  npmScript: [
-    { args: 'WHAT', does: '[restores a table, a database or everything](restore.md), and never overwrites data' },
+  npmScriptDocs: [
+    {
+      args: 'WHAT',
+      description: '[restores a table, a database or everything](restore.md), and never overwrites data',
+    },
   ],
-  options: command =>
+  declareOptions: command =>
     withClusterOptions(command)
       .argument('[what]', 'a database, a table as sales.orders, or all; without it, the backups are shown')
       .option(

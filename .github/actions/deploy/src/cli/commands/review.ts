@@ -9,9 +9,11 @@ export const REVIEW_COMMAND: CommandDefinition = {
   name: 'review',
   summary: 'what a deploy of generated/ would do, compared with a commit; looks at no machine',
   group: 'describe',
-  npmScript: [{ does: 'shows what a deploy would do since the last commit, without contacting any machine' }],
-  clusters: 'each',
-  options: command =>
+  npmScriptDocs: [
+    { description: 'shows what a deploy would do since the last commit, without contacting any machine' },
+  ],
+  clusterSelection: 'each',
+  declareOptions: command =>
     command
       .option('--base <name>', 'the commit whose generated/ the machines are taken to run', 'HEAD')
       .option(...SHARED_OPTIONS.generated)
@@ -32,7 +34,10 @@ interface ReviewOptions {
  */
 async function reviewInTerminal({ base, generated, knownHosts }: ReviewOptions): Promise<number> {
   const { stdout } = await runProgram('git', ['rev-parse', '--verify', '--quiet', `${base}^{commit}`]);
-  const { found } = await reviewChangesSinceCommit(stdout.trim() || base, { generated, knownHosts });
+  const { found } = await reviewChangesSinceCommit(stdout.trim() || base, {
+    generatedFolder: generated,
+    knownHostsFile: knownHosts,
+  });
   process.stdout.write(renderReviewSummaryScreen(found, terminalColour()));
   return found.problems.length > 0 ? 1 : found.changesNothing ? 0 : 2;
 }

@@ -37,8 +37,8 @@ export const SQL_COMMAND: CommandDefinition = {
   name: 'sql',
   summary: 'a prompt on the leader, or statements from the command line or standard input',
   group: 'look',
-  npmScript: [{ does: 'opens a [SQL prompt](#run-sql) on the leader' }],
-  options: command =>
+  npmScriptDocs: [{ description: 'opens a [SQL prompt](#run-sql) on the leader' }],
+  declareOptions: command =>
     takingCommentsForStatements(command)
       .argument('[statement...]', 'statements, separated by semicolons')
       .option('--json', 'rows as JSON: an array for each statement; otherwise tabs separate the values')
@@ -79,7 +79,7 @@ async function sql(words: readonly string[], options: SqlOptions): Promise<numbe
   const site = await siteOf(options);
   try {
     const session = await withPasswordPrompt(
-      { user: options.user ?? site.user, host: site.name },
+      { user: options.user ?? site.user, host: site.displayName },
       async account => {
         const opened = new LeaderSession({
           ...account,
@@ -95,7 +95,7 @@ async function sql(words: readonly string[], options: SqlOptions): Promise<numbe
       site.passwordEnvName,
     );
     try {
-      if (isPrompt) return await runSqlPrompt(session, site.name);
+      if (isPrompt) return await runSqlPrompt(session, site.displayName);
       return await runAll(session, script, options);
     } finally {
       session.close();
@@ -123,7 +123,7 @@ async function runAll(session: LeaderSession, all: readonly UserSqlStatement[], 
 }
 
 interface SqlTarget {
-  readonly name: string;
+  readonly displayName: string;
   readonly frontends: FeAddressesAndConnector;
   readonly user: string;
   /** The environment variable that holds the password; undefined means STARROCKS_PASSWORD. */
@@ -142,7 +142,7 @@ async function siteOf(options: SqlOptions): Promise<SqlTarget> {
     });
     const frontends = { addresses: [host], query_port, routeTo };
     return {
-      name: host,
+      displayName: host,
       frontends,
       user: ROOT_USER,
       passwordEnvName: undefined,
@@ -154,7 +154,7 @@ async function siteOf(options: SqlOptions): Promise<SqlTarget> {
   const { timeouts, user = ROOT_USER, password_env } = cluster;
   const connections = await openSshPoolWithUserKeys(options, cluster);
   return {
-    name: cluster.cluster,
+    displayName: cluster.cluster,
     frontends: sshTunnelsToFrontends(cluster, connections),
     user,
     passwordEnvName: password_env ?? undefined,
@@ -175,12 +175,16 @@ const LOST = '\ufffd';
  */
 export function parseSqlScript(script: Uint8Array | string): readonly UserSqlStatement[] {
   const text = `${typeof script === 'string' ? checkedWords(script) : decoded(script)}\n;`;
-  const { statements, rest } = splitStatements(text);
+  const { statements, unfinishedText } = splitStatements(text);
   const end = statements.findIndex(isExit);
-  if (end >= 0 || rest === '') return checkedCharacters(end < 0 ? statements : statements.slice(0, end), text);
-  const { sign, index } = findUnclosedQuoteOrComment(rest);
-  const line = lineNumberAt(text, text.length - rest.length + index);
-  throw refused(`The ${sign} in line ${line} is never closed.`, 'Close it, or look for one too many above it.');
+  if (end >= 0 || unfinishedText === '')
+    return checkedCharacters(end < 0 ? statements : statements.slice(0, end), text);
+  const { openingDelimiter, index } = findUnclosedQuoteOrComment(unfinishedText);
+  const line = lineNumberAt(text, text.length - unfinishedText.length + index);
+  throw refused(
+    `The ${openingDelimiter} in line ${line} is never closed.`,
+    'Close it, or look for one too many above it.',
+  );
 }
 
 const EXIT = /^\s*(exit|quit|\\q)\s*;?\s*$/i;
@@ -274,14 +278,16 @@ async function runAndPrintStatement(
     let part = await some();
     const isAll = part.length < BATCH_ROWS;
     const room = process.stdout.columns || 80;
-    const table = statement.vertical ? verticalTable(columns) : resultTable(columns, part, { isAll, room });
+    const table = statement.hasVerticalOutput
+      ? verticalTable(columns)
+      : resultTable(columns, part, { hasAllRows: isAll, terminalWidth: room });
     let count = 0;
-    await print(part.length === 0 ? '' : table.head);
+    await print(part.length === 0 ? '' : table.headerText);
     for (; part.length > 0; part = part.length < BATCH_ROWS ? [] : await some()) {
-      await print(table.rows(part));
+      await print(table.formatRows(part));
       count += part.length;
     }
-    await print(`${count === 0 ? '' : table.foot}${plural(count, 'row')} ${took()}`);
+    await print(`${count === 0 ? '' : table.footerText}${plural(count, 'row')} ${took()}`);
   }
 }
 
@@ -333,9 +339,9 @@ function runSqlPrompt(session: LeaderSession, name: string): Promise<number> {
     if (typed === '' && EXIT.test(line)) return reader.close();
     if (typed === '' && /^\s*(help|\\h|\?)\s*;?\s*$/i.test(line)) process.stdout.write(HELP);
     else {
-      const { statements, rest } = splitStatements(`${typed}${line}\n`);
-      typed = rest;
-      if (rest === '') memory.join();
+      const { statements, unfinishedText } = splitStatements(`${typed}${line}\n`);
+      typed = unfinishedText;
+      if (unfinishedText === '') memory.join();
       for (const statement of statements) {
         const cancelled = new AbortController();
         let cancelling: Promise<void> | undefined;
@@ -382,15 +388,15 @@ function runSqlPrompt(session: LeaderSession, name: string): Promise<number> {
 
 /** Makes the arrow keys recall whole statements instead of single lines. */
 class StatementHistory {
-  #lines: string[] = [];
+  #pendingLines: string[] = [];
   #statements: string[] = [];
-  #list: string[] = [];
+  #readlineHistory: string[] = [];
 
   constructor(reader: Interface) {
     // Keep a reference to readline's history array, which listeners of this event may edit in place.
     reader.on('history', list => {
-      this.#list = list;
-      this.#lines.unshift(list[0] ?? '');
+      this.#readlineHistory = list;
+      this.#pendingLines.unshift(list[0] ?? '');
       this.#show();
     });
   }
@@ -399,14 +405,18 @@ class StatementHistory {
   join(): void {
     // Keep the lines apart if they hold a comment or a `$$` body. Joined into one line, the comment would swallow the
     // rest of the statement, and the body would lose its line breaks.
-    const isOne = !this.#lines.some(line => /--|#|\$\$/.test(line));
-    const fresh = isOne ? [this.#lines.toReversed().join(' ')] : this.#lines;
+    const isOne = !this.#pendingLines.some(line => /--|#|\$\$/.test(line));
+    const fresh = isOne ? [this.#pendingLines.toReversed().join(' ')] : this.#pendingLines;
     this.#statements = [...fresh.filter(text => text !== '' && text !== this.#statements[0]), ...this.#statements];
-    this.#lines = [];
+    this.#pendingLines = [];
     this.#show();
   }
 
   #show(): void {
-    this.#list.splice(0, this.#list.length, ...[...this.#lines, ...this.#statements].slice(0, HISTORY));
+    this.#readlineHistory.splice(
+      0,
+      this.#readlineHistory.length,
+      ...[...this.#pendingLines, ...this.#statements].slice(0, HISTORY),
+    );
   }
 }

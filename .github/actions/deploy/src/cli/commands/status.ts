@@ -5,12 +5,14 @@ export const VERIFY_COMMAND = defineClusterCommand('verify', { group: 'look' });
 
 export const STATUS_COMMAND = defineClusterCommand('status', {
   group: 'look',
-  npmScript: [{ does: 'shows what runs on each machine, what stops if one fails, and how much is not deployed' }],
+  npmScriptDocs: [
+    { description: 'shows what runs on each machine, what stops if one fails, and how much is not deployed' },
+  ],
 });
 
 export const DRIFT_COMMAND = defineClusterCommand('drift', {
   group: 'look',
-  npmScript: [{ does: 'shows what differs from `cluster.yaml`, as the workflow `drift` sees it' }],
+  npmScriptDocs: [{ description: 'shows what differs from `cluster.yaml`, as the workflow `drift` sees it' }],
 });
 
 export const DIAGNOSE_COMMAND = defineClusterCommand('diagnose', { group: 'look' });

@@ -18,8 +18,8 @@ export const TRUST_COMMAND: CommandDefinition = {
   name: 'trust',
   summary: "learn the machines' host keys, after a look at their fingerprints",
   group: 'deploy',
-  npmScript: [{ does: "shows the machines' host keys, and saves those that you confirm" }],
-  options: command =>
+  npmScriptDocs: [{ description: "shows the machines' host keys, and saves those that you confirm" }],
+  declareOptions: command =>
     command
       .option(...SHARED_OPTIONS.generated)
       .option(...SHARED_OPTIONS.cluster)
@@ -117,12 +117,12 @@ async function learn(
   fetch: (place: SshServer) => Promise<HostKey>,
 ): Promise<Learnt> {
   if (asked.length === 0) return 'written';
-  const { keys, confirmation, isComplete } = await scanAndConfirmHostKeys(asked, fetch, options);
-  const complete = isComplete ? 'written' : 'incomplete';
+  const { keys, confirmation, hasAllKeys } = await scanAndConfirmHostKeys(asked, fetch, options);
+  const complete = hasAllKeys ? 'written' : 'incomplete';
   if (keys.length === 0) return complete;
   if (confirmation !== 'yes') {
     process.stdout.write(`Nothing was written${WHY_NOT[confirmation]}\n`);
-    return isComplete ? confirmation : complete;
+    return hasAllKeys ? confirmation : complete;
   }
   await addHostKeys(options.knownHosts, keys);
   process.stdout.write(`${keys.length} written to ${options.knownHosts}. Commit it.\n`);

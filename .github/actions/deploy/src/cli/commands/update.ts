@@ -15,8 +15,8 @@ export const UPDATE_COMMAND: CommandDefinition = {
   name: 'update',
   summary: 'bring a newer release of this program into the repository, and show what it would restart',
   group: 'program',
-  npmScript: [{ does: 'brings a [newer release of this program](update.md)' }],
-  options: command =>
+  npmScriptDocs: [{ description: 'brings a [newer release of this program](update.md)' }],
+  declareOptions: command =>
     command
       .argument(
         '[release]',
@@ -51,7 +51,7 @@ interface UpdateOptions {
 
 /** Brings a newer release of this program into the repository, and shows which nodes a deploy of it would restart. */
 async function update(source: string, options: UpdateOptions): Promise<number> {
-  const input = { folder: '.', source, sha256: options.sha256 ?? null, mayWriteWorkflows: true };
+  const input = { repositoryFolder: '.', source, sha256: options.sha256 ?? null, mayWriteWorkflows: true };
   const found = await prepareUpdate(input, process.env);
   if (found === null) {
     printLine('This repository has the newest release already.');
@@ -62,10 +62,10 @@ async function update(source: string, options: UpdateOptions): Promise<number> {
     if (options.dryRun === true) return 2;
     if (!(await confirmFileWrites(options, 'Update?'))) return 1;
     printLine(`\n${(await found.apply()).trimEnd()}\n`);
-    const { said, refused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
-    printLine(said);
+    const { output, isDeployRefused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
+    printLine(output);
     printLine('\nNothing is deployed yet. Look at `git diff`, and commit it.');
-    return refused ? 1 : 0;
+    return isDeployRefused ? 1 : 0;
   } finally {
     found.close();
   }

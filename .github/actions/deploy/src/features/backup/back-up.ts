@@ -81,12 +81,14 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
   const jobs = await run.openRepository();
   await cleanUpKilledTestRestores(run);
   for (const one of decision.backupsToAbandon) await deleteProgressRecord(access.bucket, one);
-  const { headline, copies } = await completeBackup(run, await beginBackup(run, decision, jobs));
+  const { headline, copiesByDatabase } = await completeBackup(run, await beginBackup(run, decision, jobs));
   if (backupToResume === null) return { headline };
   const moment = utcMinuteText(backupStartTime(backupToResume));
-  if (copies.size > 0)
+  if (copiesByDatabase.size > 0)
     run.notes.push(`This run completed the backup ${backupToResume.name}, which is as of ${moment}.`);
-  return { headline: ((await isOutdated(run, backupToResume, copies)) && (await backUpAgain(run, jobs))) || headline };
+  return {
+    headline: ((await isOutdated(run, backupToResume, copiesByDatabase)) && (await backUpAgain(run, jobs))) || headline,
+  };
 }
 
 async function observeAndDecide(run: BackupOrRestoreRun): Promise<BackupDecision> {
@@ -95,10 +97,16 @@ async function observeAndDecide(run: BackupOrRestoreRun): Promise<BackupDecision
   const databases: BackupWorld['databases'][number][] = [];
   for (const one of await listUserDatabases(sql))
     databases.push({ ...one, hasData: (await readDataTableNames(sql, one)).length > 0 });
-  const unfinished: BackupWorld['unfinished'][number][] = [];
+  const unfinished: BackupWorld['unfinishedBackups'][number][] = [];
   for (const record of await unfinishedBackups(bucket))
     unfinished.push({ record, hasSnapshot: record.cluster_id === clusterId && (await hasSnapshot(run, record)) });
-  const world = { now: run.started, clusterId, databases, unfinished, backups: await run.backups() };
+  const world = {
+    now: run.startedAt,
+    clusterId,
+    databases,
+    unfinishedBackups: unfinished,
+    backups: await run.backups(),
+  };
   return decideBackup(run.options.desired.cluster.backup, run.options.databases, world);
 }
 
@@ -121,7 +129,8 @@ const planSteps = (run: BackupOrRestoreRun, { databases, needsTestRestore }: Bac
     ...(needsTestRestore ? [{ title: 'prove the backup', reason: 'the last proof will be too old' }] : []),
   ]);
 
-const databaseNoun = ({ chosen }: BackupDecision): string => (chosen === undefined ? 'database' : 'chosen database');
+const databaseNoun = ({ selectedDatabases }: BackupDecision): string =>
+  selectedDatabases === undefined ? 'database' : 'chosen database';
 
 interface BackupInProgress {
   readonly decision: BackupDecision;
@@ -140,12 +149,17 @@ async function beginBackup(
   decision: BackupDecision,
   jobContext: BackupOrRestoreJobContext,
 ): Promise<BackupInProgress> {
-  const { bucket, sql, cluster, metadata } = run.access;
-  const { backupToResume, chosen, databases } = decision;
+  const { bucket, sql, cluster, metadataCopier } = run.access;
+  const { backupToResume, selectedDatabases, databases } = decision;
   const name = backupToResume?.name ?? (await unusedBackupName(bucket, new Date()));
-  const begun = backupToResume ?? { name, cluster_id: cluster.identity.id ?? '', chosen, snapshots: {} };
+  const begun = backupToResume ?? {
+    name,
+    cluster_id: cluster.identity.id ?? '',
+    chosen: selectedDatabases,
+    snapshots: {},
+  };
   const record = await BackupProgressRecord.take(bucket, begun);
-  const saveMetadata = await metadata.beginUpload(name, run.polling);
+  const saveMetadata = await metadataCopier.beginUpload(name, run.polling);
   if (backupToResume === null) {
     run.doing('reading users, grants and views');
     await bucket.writeJson(`${name}/${BACKUP_FILE_NAMES.catalog}`, await readDefinitions(sql));
@@ -164,22 +178,27 @@ type Copies = ReadonlyMap<string, FinishedDatabaseCopy>;
 async function completeBackup(
   run: BackupOrRestoreRun,
   work: BackupInProgress,
-): Promise<{ headline: string; copies: Copies }> {
+): Promise<{ headline: string; copiesByDatabase: Copies }> {
   const { decision, jobContext, record, saveMetadata } = work;
   const { bucket, settings } = run.access;
-  const { copies, missing } = await copyDatabases(run, work);
+  const { copiesByDatabase, missing } = await copyDatabases(run, work);
   await record.checkOwner();
   let backup: Backup | null = null;
   // If no database could be copied, write no manifest: it would look like a backup.
-  if (copies.size > 0 || missing.length === 0) {
-    const { chosen } = decision;
-    const about = { name: record.name, repository: jobContext.repository, missing, ...(chosen && { chosen }) };
-    backup = await finalizeBackup(run, { ...about, ...(await copyMetadata(run, saveMetadata)) }, copies);
+  if (copiesByDatabase.size > 0 || missing.length === 0) {
+    const { selectedDatabases } = decision;
+    const about = {
+      name: record.name,
+      repository: jobContext.repository,
+      missing,
+      ...(selectedDatabases && { chosen: selectedDatabases }),
+    };
+    backup = await finalizeBackup(run, { ...about, ...(await copyMetadata(run, saveMetadata)) }, copiesByDatabase);
   }
   await deleteProgressRecord(bucket, record);
   if (backup === null) {
     await checkAndPruneBackups(run, null);
-    return { headline: 'no database could be copied', copies };
+    return { headline: 'no database could be copied', copiesByDatabase };
   }
   const { name, gaps = [], metadata } = backup;
   run.addResults(gaps.map(gap => openResult('left-out', gap.what, unreadableDefinitionText(gap))));
@@ -187,13 +206,13 @@ async function completeBackup(
   if (missing.length > 0 || metadata === undefined) run.notes.push(`The backup ${name} has the rest: ${holds}.`);
   const isChecked = !decision.needsTestRestore || (await proveNewBackup(run, backup, jobContext));
   await checkAndPruneBackups(run, isChecked ? name : null);
-  return { headline: `backed up ${holds} to ${settings.location}, as ${name}`, copies };
+  return { headline: `backed up ${holds} to ${settings.location}, as ${name}`, copiesByDatabase };
 }
 
 async function copyDatabases(
   run: BackupOrRestoreRun,
   { decision: { databases, absentDatabases }, copier }: BackupInProgress,
-): Promise<{ copies: Copies; missing: OmittedTableOrDatabase[] }> {
+): Promise<{ copiesByDatabase: Copies; missing: OmittedTableOrDatabase[] }> {
   const copies = new Map<string, FinishedDatabaseCopy>();
   const missing: OmittedTableOrDatabase[] = [];
   for (const database of databases) {
@@ -214,7 +233,7 @@ async function copyDatabases(
     run.addResults([{ item: 'database', name, kind: 'failed', problem }]);
     missing.push({ what: name, why });
   }
-  return { copies, missing };
+  return { copiesByDatabase: copies, missing };
 }
 
 function resultsOfCopy(database: string, { tables, missing, uncounted = {} }: FinishedDatabaseCopy): ItemResult[] {
@@ -276,12 +295,12 @@ async function proveNewBackup(
 /** Whether a new backup is needed after a resumed one, because that one is too old or lacks tables that exist now. */
 async function isOutdated(run: BackupOrRestoreRun, earlier: UnfinishedBackup, copies: Copies): Promise<boolean> {
   const { sql } = run.access;
-  if (run.started.getTime() - backupStartTime(earlier).getTime() > FRESH_MS) return true;
+  if (run.startedAt.getTime() - backupStartTime(earlier).getTime() > FRESH_MS) return true;
   // A backup of more databases may have overtaken it, and retention may then have deleted it at once.
   if ((await run.backups()).some(({ name, foreign }) => foreign !== true && name > earlier.name)) return true;
   for (const database of await listUserDatabases(sql)) {
     const copy = copies.get(database.name);
-    if (copy?.resumed !== true) continue;
+    if (copy?.wasResumed !== true) continue;
     const isKnown = (table: string): boolean =>
       copy.tables.includes(table) || copy.missing.some(({ what }) => what === `${database.name}.${table}`);
     if (!(await readDataTableNames(sql, database)).every(isKnown)) return true;
@@ -299,7 +318,7 @@ async function backUpAgain(run: BackupOrRestoreRun, jobs: BackupOrRestoreJobCont
   await run.access.observe();
   const decision = await observeAndDecide(run);
   const work = await beginBackup(run, decision, jobs);
-  if (await work.copier.waitUntil(new Date(run.started.getTime() + MAX_RUN_MS))) {
+  if (await work.copier.waitUntil(new Date(run.startedAt.getTime() + MAX_RUN_MS))) {
     planSteps(run, decision);
     return (await completeBackup(run, work)).headline;
   }

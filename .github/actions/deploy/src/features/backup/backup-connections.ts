@@ -48,7 +48,7 @@ export class BackupConnections {
   readonly machines: ClusterMachines;
   readonly bucket: BackupBucket;
   readonly sql: BackupSql;
-  readonly metadata: Pick<FeMetadataCopier, 'beginUpload' | 'prepareDownload'>;
+  readonly metadataCopier: Pick<FeMetadataCopier, 'beginUpload' | 'prepareDownload'>;
   /** The state of each machine when this run last read it. */
   hosts: World['hosts'] = {};
   readonly #options: RunOptions;
@@ -73,7 +73,7 @@ export class BackupConnections {
       session: { time_zone: "'+08:00'" },
       retry: gap,
       frontends: () => liveCluster.frontends(),
-      leader: async () => {
+      findLeaderAddress: async () => {
         const rows = await liveCluster.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
         return rows.known ? rows.value.leader : null;
       },
@@ -84,7 +84,7 @@ export class BackupConnections {
         return true;
       },
     });
-    this.metadata = new FeMetadataCopier(options, this);
+    this.metadataCopier = new FeMetadataCopier(options, this);
   }
 
   /** Connects to every machine, also to those whose connection has broken. */
@@ -100,7 +100,7 @@ export class BackupConnections {
    */
   async observe(): Promise<void> {
     const [{ liveCluster, unreached }, { mode, onProgress }] = [this.machines, this.#options];
-    onProgress({ host: null, service: null, doing: 'observing' });
+    onProgress({ host: null, service: null, activity: 'observing' });
     this.sql.close();
     await this.connect();
     const rows = await liveCluster.readRows({ hosts: this.hosts, cluster: unknownWithReason('not asked yet') });
@@ -126,7 +126,9 @@ export class BackupConnections {
       identity: clusterIdentity(frontends, this.hosts),
       release: frontends?.find(({ role }) => role === 'LEADER')?.version ?? version,
       liveBackendCount: storing.length,
-      freeBytes: Math.min(...storing.map(({ raw }) => parseStarRocksByteSize(raw['AvailCapacity'] ?? '') ?? 0)),
+      freeBytes: Math.min(
+        ...storing.map(({ raw_columns }) => parseStarRocksByteSize(raw_columns['AvailCapacity'] ?? '') ?? 0),
+      ),
       defaultReplicaCount: Math.max(1, Math.min(default_replication_num, storing.length)),
     };
   }
@@ -138,7 +140,7 @@ export class BackupConnections {
   /** Tests that the machine of an FE can write to the bucket. @throws DeployError E_STORAGE if it cannot */
   async tryBucket(): Promise<void> {
     const { desired, onProgress } = this.#options;
-    onProgress({ host: null, service: null, doing: 'trying the bucket' });
+    onProgress({ host: null, service: null, activity: 'trying the bucket' });
     const [ask] = this.machines.liveCluster.frontends();
     const timeoutMs = desired.cluster.timeouts.query * 1000;
     if (ask !== undefined)

@@ -8,11 +8,11 @@ import { type Backup, backupHealth, backupStartTime } from './decide/manifest.ts
  * @param all the newest first
  */
 export function renderBackupPrometheusRules({ cluster, backup }: ClusterJson, all: readonly Backup[]): string {
-  const { good, flawedNewest } = backupHealth(all, backup?.databases);
+  const { goodBackups, flawedNewest } = backupHealth(all, backup?.databases);
   const begun = (one: Backup | undefined) => (one === undefined ? null : backupStartTime(one));
   return renderBackupTimeRules(cluster, {
-    last: begun(good[0]),
-    proven: begun(good.find(one => one.proven)),
+    last: begun(goodBackups[0]),
+    proven: begun(goodBackups.find(one => one.proven)),
     flawed: begun(flawedNewest?.backup),
   });
 }

@@ -36,14 +36,14 @@ export class BackupOrRestoreRun {
   readonly options: RunOptions;
   readonly access: BackupAccess;
   readonly polling: JobPollingSettings;
-  readonly started = new Date();
+  readonly startedAt = new Date();
   /** Sentences for the reader of the report, and remarks that need no action. Neither changes the outcome. */
   readonly notes: string[] = [];
   readonly advice: string[] = [];
   readonly #results: ItemResult[] = [];
   readonly #steps = new TaskStepTracker();
   /** The name of the StarRocks repository that this run has created to read another cluster's backups, if any. */
-  #foreignRepository: string | null = null;
+  #foreignRepositoryName: string | null = null;
 
   constructor(
     options: RunOptions,
@@ -68,7 +68,7 @@ export class BackupOrRestoreRun {
    * @param interrupted the problem to report if the run is cancelled and `work` does not end
    */
   async report(work: Promise<RunConclusion>, interrupted: Parameters<typeof makeProblem>[0]): Promise<RunReport> {
-    const { options, access, started, advice, results } = this;
+    const { options, access, startedAt, advice, results } = this;
     const fatal: Problem[] = [];
     let conclusion: RunConclusion = { headline: '' };
     const concluded = work.then(words => {
@@ -83,7 +83,7 @@ export class BackupOrRestoreRun {
       const open =
         outcome === 'changed' && results.some(isOpenResult) && ({ outcome: 'differs', undone: true } as const);
       const notes = [...messagesOfResults(results), ...this.notes];
-      const report = buildRunReport(options, access, { ...newRunState(), started, problems, notes, advice });
+      const report = buildRunReport(options, access, { ...newRunState(), started: startedAt, problems, notes, advice });
       const own = { outcome, ...open, ...conclusion, results, steps: this.#steps.all, hosts: [] };
       return redactData({ ...report, ...own }, options.secrets);
     } finally {
@@ -93,15 +93,15 @@ export class BackupOrRestoreRun {
 
   /** Drops the repository of another cluster's backups, because its keys would stay in the FE metadata. */
   async #dropForeignRepository(): Promise<void> {
-    if (this.#foreignRepository === null) return;
-    const statement = `DROP REPOSITORY ${sqlName(this.#foreignRepository)}`;
+    if (this.#foreignRepositoryName === null) return;
+    const statement = `DROP REPOSITORY ${sqlName(this.#foreignRepositoryName)}`;
     const note = `StarRocks still has the keys of the other cluster's bucket. To remove them: ${statement};`;
     if (this.options.signal.aborted) this.notes.push(note);
     else await this.attempt(note, () => this.access.sql.once(statement));
   }
 
   doing(what: string | null): void {
-    this.options.onProgress({ host: null, service: null, doing: what });
+    this.options.onProgress({ host: null, service: null, activity: what });
   }
 
   plan(steps: readonly { readonly title: string; readonly reason: string }[]): void {
@@ -152,7 +152,7 @@ export class BackupOrRestoreRun {
     const repository = repositoryName(externalBackups?.cluster ?? desired.cluster.cluster);
     const runUnderLock = <T>(work: () => Promise<T>): Promise<T> => access.underLock(work);
     await runUnderLock(() => recreateRepository(sql, repository, settings, bucket.isByPath));
-    if (externalBackups !== undefined) this.#foreignRepository = repository;
+    if (externalBackups !== undefined) this.#foreignRepositoryName = repository;
     return { sql, repository, polling, signal, runUnderLock, reportActivity: what => this.doing(what) };
   }
 

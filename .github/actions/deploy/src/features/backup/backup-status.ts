@@ -47,8 +47,8 @@ export async function checkBackupStatus(
     const settings = volumeSettings(backup, service_secrets);
     if (settings.secrets === null) throw withoutKeys(Object.values(backup.secrets));
     const found = await openBackupBucket(machines, cluster, settings).backups();
-    const { good, flawedNewest } = backupHealth(await owned(found, machines), backup.databases);
-    const all = good.map(one => ({ begun: backupStartTime(one), passedTestRestore: one.proven }));
+    const { goodBackups, flawedNewest } = backupHealth(await owned(found, machines), backup.databases);
+    const all = goodBackups.map(one => ({ startedAt: backupStartTime(one), passedTestRestore: one.proven }));
     const now = new Date();
     // Do not report a missing test restore for a shared-data cluster. StarRocks restores such a cluster only as a
     // whole, so no sample can be tested.

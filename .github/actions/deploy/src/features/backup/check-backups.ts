@@ -22,9 +22,9 @@ const PARALLEL_LISTINGS = 4;
 /** The faults that a check has found in a backup. */
 interface BackupFaults {
   /** Faults in the data. `tableOrDatabase` names the table or database that cannot be restored, as `sales.orders`. */
-  readonly inData: readonly { readonly tableOrDatabase: string; readonly why: string }[];
+  readonly dataFaults: readonly { readonly tableOrDatabase: string; readonly why: string }[];
   /** Faults in the backup's own records, such as its manifest and file lists. Each is a clause for a message. */
-  readonly inRecords: readonly string[];
+  readonly recordFaults: readonly string[];
 }
 
 /**
@@ -41,22 +41,22 @@ async function findFaults(
   const gate = new Semaphore(PARALLEL_LISTINGS);
   const check = async (database: string, tables: readonly string[] | null): Promise<BackupFaults> => {
     const { snapshot = '', files } = backup.databases[database] ?? {};
-    if (files === undefined) return { inData: [], inRecords: [] };
+    if (files === undefined) return { dataFaults: [], recordFaults: [] };
     const { losses, unreadListParts } = await checkSnapshotFiles(
-      { bucket, backup: backup.name, snapshot },
+      { bucket, backupName: backup.name, snapshotName: snapshot },
       files,
       tables,
     );
     const data = losses.map(loss => ({ of: loss.table === null ? database : `${database}.${loss.table}`, loss }));
     return {
-      inData: data.map(({ of, loss }) => ({ tableOrDatabase: of, why: lossText(of, loss) })),
-      inRecords: unreadListParts.length === 0 ? [] : [unreadListText(database)],
+      dataFaults: data.map(({ of, loss }) => ({ tableOrDatabase: of, why: lossText(of, loss) })),
+      recordFaults: unreadListParts.length === 0 ? [] : [unreadListText(database)],
     };
   };
   const all = await Promise.all([...wanted].map(([database, tables]) => gate.run(() => check(database, tables))));
   return {
-    inData: all.flatMap(({ inData }) => inData),
-    inRecords: [...all.flatMap(({ inRecords }) => inRecords), ...(await checkBackupFolder(bucket, backup))],
+    dataFaults: all.flatMap(({ dataFaults }) => dataFaults),
+    recordFaults: [...all.flatMap(({ recordFaults }) => recordFaults), ...(await checkBackupFolder(bucket, backup))],
   };
 }
 
@@ -65,10 +65,10 @@ const unreadListText = (database: string): string => `the list of the files of $
 const lossText = (of: string, { count, first }: MissingOrChangedFiles): string =>
   count === 1 ? `in ${of}, ${first}` : `in ${of}, ${first}, and ${count - 1} more`;
 
-function faultsText({ inData, inRecords }: BackupFaults): string | null {
-  const [first, ...rest] = [...inData.map(({ why }) => why), ...inRecords];
+function faultsText({ dataFaults, recordFaults }: BackupFaults): string | null {
+  const [first, ...rest] = [...dataFaults.map(({ why }) => why), ...recordFaults];
   if (first === undefined) return null;
-  const more = [...new Set(inData.slice(1).map(({ tableOrDatabase }) => tableOrDatabase))];
+  const more = [...new Set(dataFaults.slice(1).map(({ tableOrDatabase }) => tableOrDatabase))];
   if (more.length > 0) return `${first}; ${abbreviateList(more, 3)} ${more.length === 1 ? 'lacks' : 'lack'} files too`;
   return rest.length === 0 ? first : `${first}, beside ${plural(rest.length, 'other fault')}`;
 }
@@ -135,7 +135,7 @@ export async function checkBackupFilesBeforeRestore(
     await writeDamageMark(run, name, { why, by: 'check' });
   if (why === null) return backup;
   const lost = plans.filter(({ sourceDatabase }) =>
-    faults.inData.some(({ tableOrDatabase }) => tableOrDatabase.split('.')[0] === sourceDatabase),
+    faults.dataFaults.some(({ tableOrDatabase }) => tableOrDatabase.split('.')[0] === sourceDatabase),
   );
   if (lost.length > 0) {
     const catalog = { backups: await run.backups(), externalSource: run.options.externalBackups };
@@ -158,14 +158,14 @@ export async function checkBackupFilesAfterRestore(
   backup: Backup,
   plan: RestorePlan,
 ): Promise<string | null> {
-  const { inData, inRecords } = await findFaultsOfPlan(run, backup, [plan]);
+  const { dataFaults, recordFaults } = await findFaultsOfPlan(run, backup, [plan]);
   // Without the list, nobody can tell whether a file is lost.
   const why = faultsText({
-    inData,
-    inRecords: inRecords.filter(fault => fault === unreadListText(plan.sourceDatabase)),
+    dataFaults,
+    recordFaults: recordFaults.filter(fault => fault === unreadListText(plan.sourceDatabase)),
   });
   if (why !== null && backup.damaged?.by !== 'restore') await writeDamageMark(run, backup.name, { why, by: 'check' });
-  return inData.length === 0 ? why : `the bucket has lost files during the restore (${why})`;
+  return dataFaults.length === 0 ? why : `the bucket has lost files during the restore (${why})`;
 }
 
 /**

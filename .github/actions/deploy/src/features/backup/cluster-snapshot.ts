@@ -24,11 +24,11 @@ export async function snapshotCluster(run: BackupOrRestoreRun): Promise<RunConcl
       notes.push('StarRocks makes the first snapshot within half an hour. Run this again then.');
       return 'switched on, without a snapshot yet';
     }
-    const name = backupName(newest.made);
+    const name = backupName(newest.createdAt);
     if (before.every(one => one.name !== name))
       await finalizeBackup(run, { name, repository: '', missing: [], cluster_snapshot: newest.path }, new Map());
     await deleteOlderSnapshotRecords(run, before, name);
-    return `as of ${utcMinuteText(newest.made)}`;
+    return `as of ${utcMinuteText(newest.createdAt)}`;
   });
   notes.push(SNAPSHOT_LIMITS_NOTE);
   await publishBackupMetrics(run);

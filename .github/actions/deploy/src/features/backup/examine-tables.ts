@@ -32,13 +32,13 @@ export interface CountedBackup {
 
 export interface ExaminedTables {
   /** By the name of the restored table. */
-  readonly comparisons: ReadonlyMap<string, TableComparison>;
+  readonly comparisonsByTable: ReadonlyMap<string, TableComparison>;
   /** The `tableDigest` of each table that is as StarRocks has restored it; null if the tables could not be read. */
   readonly digests: Readonly<Record<string, string>> | null;
   /** A query has failed, so another run may be able to compare more. */
   readonly mayCompareLater: boolean;
   /** By table, the partition expiry that was switched off, with its old values. */
-  readonly suspendedExpiries: ReadonlyMap<string, PartitionExpiry>;
+  readonly suspendedExpiriesByTable: ReadonlyMap<string, PartitionExpiry>;
   readonly rejectedExpiryChanges: readonly RejectedSqlChange[];
 }
 
@@ -62,7 +62,7 @@ export async function examineRestoredTables(
     const failed = notCompared(`its partitions could not be read (${sqlRefusalReason(live)})`);
     const comparisons = new Map(names.map(name => [name, failed]));
     return {
-      comparisons,
+      comparisonsByTable: comparisons,
       digests: null,
       mayCompareLater: true,
       ...(await suspendExpiry(sql, plan.targetDatabase, names)),
@@ -75,8 +75,13 @@ export async function examineRestoredTables(
   }
   const expiry = await suspendExpiry(sql, plan.targetDatabase, [...intact.keys()]);
   const partitions = new Map([...intact].map(([name, table]) => [name, table.partitions]));
-  const { counts, failures } = await countPartitionRows(sql, plan.targetDatabase, [...intact.keys()], partitions);
-  const [counted, failed] = [new Map(Object.entries(counts)), new Map(Object.entries(failures))];
+  const { counts, failuresByTable } = await countPartitionRows(
+    sql,
+    plan.targetDatabase,
+    [...intact.keys()],
+    partitions,
+  );
+  const [counted, failed] = [new Map(Object.entries(counts)), new Map(Object.entries(failuresByTable))];
   const loss = await checkBackupFilesAfterRestore(run, backup, plan);
   const doubt = loss === null ? {} : { whyCountsProveNothing: loss };
   const compared = [...saved].map(([name, one]): [string, TableComparison] => {
@@ -88,7 +93,7 @@ export async function examineRestoredTables(
     ];
   });
   const digests = Object.fromEntries([...intact].map(([name, table]) => [name, tableDigest(table)]));
-  return { comparisons: new Map(compared), digests, mayCompareLater: failed.size > 0, ...expiry };
+  return { comparisonsByTable: new Map(compared), digests, mayCompareLater: failed.size > 0, ...expiry };
 }
 
 const CHANGED_SINCE =
@@ -99,7 +104,7 @@ async function suspendExpiry(
   sql: BackupSql,
   database: string,
   tables: readonly string[],
-): Promise<Pick<ExaminedTables, 'suspendedExpiries' | 'rejectedExpiryChanges'>> {
+): Promise<Pick<ExaminedTables, 'suspendedExpiriesByTable' | 'rejectedExpiryChanges'>> {
   const suspendedExpiries = new Map<string, PartitionExpiry>();
   const rejectedExpiryChanges: RejectedSqlChange[] = [];
   for (const table of tables) {
@@ -108,5 +113,5 @@ async function suspendExpiry(
     if (refused.length === 0) suspendedExpiries.set(table, expiry);
     rejectedExpiryChanges.push(...refused);
   }
-  return { suspendedExpiries, rejectedExpiryChanges };
+  return { suspendedExpiriesByTable: suspendedExpiries, rejectedExpiryChanges };
 }

@@ -48,15 +48,20 @@ const NO_DATA_FILE = 'a partition has no data file, and changed before its rows 
 export async function finalizeBackup(
   run: BackupOrRestoreRun,
   about: ManifestFields,
-  copies: ReadonlyMap<string, CopiedDatabase & { readonly rows: RowCounts }>,
+  copies: ReadonlyMap<string, CopiedDatabase & { readonly rowCounts: RowCounts }>,
 ): Promise<Backup> {
   const { bucket, settings, cluster } = run.access;
   const { name } = about;
   const databases: [string, CopiedDatabase][] = [];
-  for (const [database, { snapshot, timestamp, as_of, tables, schemas = {}, uncounted: failures, rows }] of copies) {
+  for (const [
+    database,
+    { snapshot, timestamp, as_of, tables, schemas = {}, uncounted: failures, rowCounts },
+  ] of copies) {
     run.doing(`listing the files of ${database}`);
     const doubted = new Set<string>();
-    const files = await recordSnapshotFiles({ bucket, backup: name, snapshot }, rows, table => doubted.add(table));
+    const files = await recordSnapshotFiles({ bucket, backupName: name, snapshotName: snapshot }, rowCounts, table =>
+      doubted.add(table),
+    );
     const uncounted = { ...Object.fromEntries([...doubted].map(table => [table, NO_DATA_FILE])), ...failures };
     for (const table of doubted) {
       const message = `The backup may lack rows of ${database}.${table}: ${NO_DATA_FILE}. Back up again.`;
@@ -65,7 +70,7 @@ export async function finalizeBackup(
     databases.push([database, { snapshot, timestamp, as_of, tables, schemas, uncounted, files }]);
   }
   run.doing('writing the manifest');
-  const counts = Object.fromEntries([...copies].map(([database, { rows }]) => [database, rows]));
+  const counts = Object.fromEntries([...copies].map(([database, { rowCounts: rows }]) => [database, rows]));
   await bucket.writeJson(`${name}/${BACKUP_FILE_NAMES.rows}`, counts);
   const written = await bucket.objectsAsWritten(`${name}/`);
   const objects = written.filter(one => !WRITTEN_LATER.includes(one.name) && one.size > 0);

@@ -96,7 +96,7 @@ export class DataRestorer {
       earlierJob: '',
       todo: ['rows', 'definitions'],
     };
-    await beginRestore(plan, { ...this.#jobContext, replicas }, earlierJob => {
+    await beginRestore(plan, { ...this.#jobContext, replicaCount: replicas }, earlierJob => {
       entry = { ...entry, earlierJob };
       return this.#write([entry]);
     });
@@ -104,7 +104,7 @@ export class DataRestorer {
   }
 
   async #awaitJob(plan: RestorePlan, resumes: RecordedRestore | null): Promise<RestoreEvidence> {
-    if (resumes?.digests !== undefined) return { kind: 'recorded', digests: resumes.digests };
+    if (resumes?.digests !== undefined) return { kind: 'recorded', digestsByTable: resumes.digests };
     const job =
       resumes &&
       jobOfRecordedRestore(resumes, plan.snapshot, await readRestoreJob(this.#jobContext.sql, plan.targetDatabase));
@@ -116,8 +116,8 @@ export class DataRestorer {
   async #compare(plan: RestorePlan, entry: RecordedRestore, evidence: RestoreEvidence): Promise<string> {
     const [run, { backup, catalog }] = [this.#run, this.#source];
     const examined = await examineRestoredTables(run, this.#source, plan, evidence);
-    const { comparisons, digests, mayCompareLater } = examined;
-    const lost = plan.tables.find(({ restoredName }) => comparisons.get(restoredName)?.kind === 'lost');
+    const { comparisonsByTable, digests, mayCompareLater } = examined;
+    const lost = plan.tables.find(({ restoredName }) => comparisonsByTable.get(restoredName)?.kind === 'lost');
     if (lost !== undefined)
       await markBackupDamaged(
         run,
@@ -131,10 +131,10 @@ export class DataRestorer {
       ]),
     );
     const results = resultsOfTables(
-      new Map([...comparisons].map(([table, one]) => [`${plan.targetDatabase}.${table}`, one])),
+      new Map([...comparisonsByTable].map(([table, one]) => [`${plan.targetDatabase}.${table}`, one])),
       {
-        lost: name => lostDataHint(catalog, backup, savedNames.get(name) ?? name),
-        notCompared: mayCompareLater ? 'Fix that, and run this again to compare it.' : '',
+        lostRowsHint: name => lostDataHint(catalog, backup, savedNames.get(name) ?? name),
+        notComparedHint: mayCompareLater ? 'Fix that, and run this again to compare it.' : '',
       },
     );
     run.addResults([...results, ...this.#sideEffects(plan, examined)]);
@@ -142,15 +142,15 @@ export class DataRestorer {
     const done = { ...entry, ...(digests && { digests }), isVerified: results.every(isGoodResult) };
     await this.#recordProgress([done]);
     this.#restoredEntries.push({ ...done, todo });
-    return comparisonSummary([...comparisons.values()]);
+    return comparisonSummary([...comparisonsByTable.values()]);
   }
 
   /** Tells how the restored tables differ on purpose: in their expiry, and in the offsets of their routine loads. */
-  #sideEffects(plan: RestorePlan, { suspendedExpiries, rejectedExpiryChanges }: ExaminedTables): ItemResult[] {
+  #sideEffects(plan: RestorePlan, { suspendedExpiriesByTable, rejectedExpiryChanges }: ExaminedTables): ItemResult[] {
     const [{ notes }, { backup, savedDefinitions }] = [this.#run, this.#source];
     // An earlier run may have switched the expiry off already. Then only the backup has the original values.
     const before = new Map(restoredTableSettings(savedDefinitions, plan).map(({ table, expiry }) => [table, expiry]));
-    for (const [table, expiry] of suspendedExpiries)
+    for (const [table, expiry] of suspendedExpiriesByTable)
       notes.push(
         ...reenablePartitionExpiryHints({ database: plan.targetDatabase, table }, { ...before.get(table), ...expiry }),
       );

@@ -33,9 +33,9 @@ import { swapRestoredTable } from './swap-table.ts';
 /** The part of a backup that the user asks to restore. */
 export interface RestoreRequest {
   /** `all`, a database, or a table as `sales.orders`. */
-  readonly what: string;
+  readonly scopeText: string;
   /** Name of the backup; '' for the newest. */
-  readonly from: string;
+  readonly backupName: string;
   /**
    * `data`, the default, restores `what`. `swap` replaces the table `what` with its restored copy. `metadata` downloads
    * the FE metadata onto a machine.
@@ -50,11 +50,11 @@ export function runRestore(
   means?: BackupRunTestOverrides,
 ): Promise<RunReport> {
   const run = new BackupOrRestoreRun(options, means);
-  const { task, what } = wanted;
-  const from = options.externalBackups?.name ?? wanted.from;
-  if (task === 'swap') return run.report(swapRestoredTable(run, what), RUN_INTERRUPTED);
+  const { task, scopeText } = wanted;
+  const from = options.externalBackups?.backupName ?? wanted.backupName;
+  if (task === 'swap') return run.report(swapRestoredTable(run, scopeText), RUN_INTERRUPTED);
   if (task === 'metadata') return run.report(restoreMetadata(run, from), RUN_INTERRUPTED);
-  return run.report(restoreFromBackup(run, what, from), RESTORE_INTERRUPTED_PROBLEM);
+  return run.report(restoreFromBackup(run, scopeText, from), RESTORE_INTERRUPTED_PROBLEM);
 }
 
 const RUN_INTERRUPTED = { code: 'E_CANCELLED', message: 'The run was interrupted.', hint: 'Run it again.' } as const;
@@ -200,23 +200,23 @@ async function restoreMetadata(run: BackupOrRestoreRun, from: string): Promise<R
   const catalog = { backups: await run.backups(), externalSource: options.externalBackups };
   const wasMeantToHoldTarget = catalog.backups.some(holdsTarget) ? holdsTarget : () => true;
   const backup = chooseBackup(catalog, {
-    name: from,
+    backupName: from,
     commandArguments: ['--metadata'],
     wasMeantToHoldTarget,
     holdsTarget,
   });
   const { name } = backup;
-  const { where, image, download } = access.metadata.prepareDownload(backup);
-  run.plan([{ title: `write ${where}`, reason: `as of ${utcMinuteText(backupStartTime(backup))}` }]);
-  if (options.dryRun) return { headline: `the metadata of the backup ${name} would come back as ${where}` };
+  const { destinationText, imageNumber, download } = access.metadataCopier.prepareDownload(backup);
+  run.plan([{ title: `write ${destinationText}`, reason: `as of ${utcMinuteText(backupStartTime(backup))}` }]);
+  if (options.dryRun) return { headline: `the metadata of the backup ${name} would come back as ${destinationText}` };
   const item = { item: 'definition', name: 'the metadata of the FEs' } as const;
   await run.step([item], async () => {
     run.doing('reading the metadata from the bucket');
     await download();
     run.addResults([{ ...item, kind: 'verified', message: OLD_METADATA_WARNING }]);
-    return `image ${image}`;
+    return `image ${imageNumber}`;
   });
-  return { headline: `the metadata of the backup ${name} is in ${where}` };
+  return { headline: `the metadata of the backup ${name} is in ${destinationText}` };
 }
 
 const OLD_METADATA_WARNING =

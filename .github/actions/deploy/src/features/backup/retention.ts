@@ -101,13 +101,13 @@ async function findFailedRunFiles(
   const running = (await sql.query('SHOW BACKUP')).filter(isJobRunning).map(job => job['SnapshotName']);
   const noted = await filesOfResumableBackups(bucket, now);
   const { backups, unreadableFolders, unfinishedFolders } = await bucket.contents();
-  const needed = new Set([...running, ...noted.snapshots, ...backups.flatMap(snapshotNamesOf)]);
+  const needed = new Set([...running, ...noted.snapshotNames, ...backups.flatMap(snapshotNamesOf)]);
   const isShared = markBackupsOfOtherClusters(backups, run.access.cluster.identity).some(({ foreign }) => foreign);
   const isOver = (since: Date | null) =>
     since !== null && (!isShared || now.getTime() - since.getTime() > SHARED_BUCKET_GRACE_MS);
   const snapshots = all.filter(name => !needed.has(name) && isOver(snapshotStartTime(name)));
   const folders = begun.filter(
-    name => unfinishedFolders.includes(name) && !noted.names.has(name) && isOver(backupStartTime({ name })),
+    name => unfinishedFolders.includes(name) && !noted.backupNames.has(name) && isOver(backupStartTime({ name })),
   );
   if (unreadableFolders.length === 0 || snapshots.length === 0) return { snapshots, folders };
   run.advice.push(

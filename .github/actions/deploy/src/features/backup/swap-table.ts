@@ -28,7 +28,7 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
   const { sql } = access;
   await access.observe();
   const decision = await observeAndDecide(run, what);
-  const { database, original, copy, newNameOfOriginal, backup } = decision;
+  const { database, original, copy, newNameOfOriginal, backupName } = decision;
   const name = `${database}.${original.name}`;
   const [now, then] = [await rowCountText(sql, database, original.name), await rowCountText(sql, database, copy.name)];
   run.plan([{ title: `swap ${name} with ${database}.${copy.name}`, reason: `${now} now, ${then} in the copy` }]);
@@ -45,15 +45,15 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
       }),
   );
   return {
-    headline: isSwapped ? `${name} has the data of the backup ${backup}` : `${name} was not replaced`,
+    headline: isSwapped ? `${name} has the data of the backup ${backupName}` : `${name} was not replaced`,
     question,
   };
 }
 
 async function observeAndDecide({ access }: BackupOrRestoreRun, what: string): Promise<SwapDecision> {
-  const { database, names } = swapTableNames(what);
+  const { database, tableNames } = swapTableNames(what);
   const { restores } = await readRestoreRecord(access);
-  return decideSwap(what, await readLiveTables(access.sql, database, names), restores);
+  return decideSwap(what, await readLiveTables(access.sql, database, tableNames), restores);
 }
 
 /**

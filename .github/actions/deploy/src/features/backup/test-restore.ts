@@ -91,7 +91,7 @@ export async function testRestoreBackup(
 
 /** The comparison of each table of a sample, and whether its values equal those of the original, if that is known. */
 interface RestoredSample {
-  readonly comparisons: ReadonlyMap<string, TableComparison>;
+  readonly comparisonsByTable: ReadonlyMap<string, TableComparison>;
   readonly valuesMatchByTable: ReadonlyMap<string, boolean>;
 }
 
@@ -116,14 +116,14 @@ async function restoreSample(
   const compare = async (targetDatabase: string): Promise<RestoredSample> => {
     const plan = { ...copied, sourceDatabase, targetDatabase, tables, isWholeDatabase: false };
     await checkBackupFilesBeforeRestore(run, backup, [plan]);
-    await beginRestore(plan, { ...jobs, replicas: cluster.defaultReplicaCount });
+    await beginRestore(plan, { ...jobs, replicaCount: cluster.defaultReplicaCount });
     await waitForRestore(plan, jobs);
-    const { comparisons } = await examineRestoredTables(run, { backup, rowCountsByDatabase }, plan, {
+    const { comparisonsByTable } = await examineRestoredTables(run, { backup, rowCountsByDatabase }, plan, {
       kind: 'watched',
     });
-    const named = new Map([...comparisons].map(([table, one]) => [`${sourceDatabase}.${table}`, one]));
+    const named = new Map([...comparisonsByTable].map(([table, one]) => [`${sourceDatabase}.${table}`, one]));
     return {
-      comparisons: named,
+      comparisonsByTable: named,
       valuesMatchByTable: await compareValues(
         run,
         samples,
@@ -133,8 +133,8 @@ async function restoreSample(
     };
   };
   const names = tables.map(({ restoredName }) => restoredName);
-  const { result, left } = await withTestRestoreDatabase(names, proofContext(run), compare);
-  if (left !== null) run.notes.push(left);
+  const { result, whyNotDropped } = await withTestRestoreDatabase(names, proofContext(run), compare);
+  if (whyNotDropped !== null) run.notes.push(whyNotDropped);
   return result;
 }
 
@@ -182,11 +182,11 @@ async function compareValues(
 async function judgeSample(
   run: BackupOrRestoreRun,
   backup: Backup,
-  { comparisons, valuesMatchByTable }: RestoredSample,
+  { comparisonsByTable, valuesMatchByTable }: RestoredSample,
 ): Promise<string> {
-  const results = resultsOfTables(comparisons, { lost: () => UNRELIABLE_HINT, notCompared: '' }).map(
+  const results = resultsOfTables(comparisonsByTable, { lostRowsHint: () => UNRELIABLE_HINT, notComparedHint: '' }).map(
     (one): ItemResult => {
-      const { kind, why } = comparisons.get(one.name) ?? {};
+      const { kind, why } = comparisonsByTable.get(one.name) ?? {};
       if (kind !== 'lost' && valuesMatchByTable.get(one.name) !== false) return one;
       const message = `${one.name} of the backup ${backup.name} ${kind === 'lost' ? `is not whole: ${why}.` : OTHER_VALUES}`;
       const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'prove', message, hint: UNRELIABLE_HINT });

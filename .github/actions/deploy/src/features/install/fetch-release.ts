@@ -36,8 +36,8 @@ export async function fetchRelease(
   const named = /^(?:([\w-]+(?:\.[\w-]+)+(?::\d+)?)\/)?([\w.-]+\/[\w.-]+)(?:@([\w.+-]+))?$/.exec(source);
   if (named === null) throw new NoReleaseError(`${source} is no folder, file, git URL or GitHub release.`, HINT);
   const [, host = defaultGitHubServer(env), repository = '', tag = null] = named;
-  const { tarball, sums } = await downloadRelease({ host, repository, tag }, folder, env);
-  return fromFile(tarball, folder, sha256 ?? digestIn(sums, basename(tarball)));
+  const { tarballPath, checksumsText } = await downloadRelease({ host, repository, tag }, folder, env);
+  return fromFile(tarballPath, folder, sha256 ?? digestIn(checksumsText, basename(tarballPath)));
 }
 
 const isGitUrl = (source: string): boolean => /^(git\+)?[a-z]+:\/\/|^[\w.-]+@[\w.-]+:|\.git(#.*)?$/.test(source);

@@ -54,9 +54,9 @@ export function planTemplateMigration({
   const commands = [...Object.values(scripts), ...workflows.flatMap(([, text]) => startedByNpx(text))];
   const uses = findCodeDependencies(trackedFiles, path => !template.hasPath(path), commands);
   const next = migratedManifest({
-    current: manifest,
-    ofTemplateReleases: template.packageJsons,
-    commands: NPM_SCRIPTS,
+    currentPackageJson: manifest,
+    templatePackageJsons: template.packageJsons,
+    npmScripts: NPM_SCRIPTS,
     isPackageUsed: uses.isPackageUsed,
     hasOwnCode: uses.hasOwnCode,
   });
@@ -143,11 +143,11 @@ export type StringRecord = Readonly<Record<string, string>>;
 
 export interface PackageJsonMigrationInput {
   /** The package.json as it is now. */
-  readonly current: PackageJson;
+  readonly currentPackageJson: PackageJson;
   /** The package.json of each release of the template. */
-  readonly ofTemplateReleases: readonly PackageJson[];
+  readonly templatePackageJsons: readonly PackageJson[];
   /** The npm scripts that start this program's commands, by script name. */
-  readonly commands: StringRecord;
+  readonly npmScripts: StringRecord;
   /** Tells whether the owner's own files or scripts use a package. */
   readonly isPackageUsed: (name: string) => boolean;
   /**
@@ -189,23 +189,25 @@ function ownerScripts(
  * if none of its scripts is the template's, because the whole file then belongs to the owner.
  */
 function migratedManifest({
-  current,
-  ofTemplateReleases,
-  commands,
+  currentPackageJson,
+  templatePackageJsons,
+  npmScripts,
   isPackageUsed,
   hasOwnCode,
 }: PackageJsonMigrationInput): PackageJson | null {
-  const own = ownerScripts(current, ofTemplateReleases, commands);
-  if (Object.keys(own).length === Object.keys(words(current['scripts'])).length) return null;
+  const own = ownerScripts(currentPackageJson, templatePackageJsons, npmScripts);
+  if (Object.keys(own).length === Object.keys(words(currentPackageJson['scripts'])).length) return null;
   const stays = ([key, value]: readonly [string, unknown]): boolean =>
-    (MODULE_KEYS.includes(key) && hasOwnCode) || !ofTemplateReleases.some(one => isDeepStrictEqual(one[key], value));
-  const rest = Object.entries(current).filter(([key]) => key !== 'scripts' && !DEPENDENCY_KEYS.includes(key));
+    (MODULE_KEYS.includes(key) && hasOwnCode) || !templatePackageJsons.some(one => isDeepStrictEqual(one[key], value));
+  const rest = Object.entries(currentPackageJson).filter(
+    ([key]) => key !== 'scripts' && !DEPENDENCY_KEYS.includes(key),
+  );
   const packages = DEPENDENCY_KEYS.map(key => {
-    const all = Object.entries(words(current[key]));
+    const all = Object.entries(words(currentPackageJson[key]));
     const kept = all.filter(
       ([name, version]) =>
         isPackageUsed(name) ||
-        !ofTemplateReleases.some(one => DEPENDENCY_KEYS.some(of => words(one[of])[name] === version)),
+        !templatePackageJsons.some(one => DEPENDENCY_KEYS.some(of => words(one[of])[name] === version)),
     );
     return [key, Object.fromEntries(kept)] as const;
   });
@@ -213,7 +215,7 @@ function migratedManifest({
     private: true,
     engines: { node: '>=20.19' },
     ...Object.fromEntries(rest.filter(stays)),
-    scripts: { ...commands, ...own },
+    scripts: { ...npmScripts, ...own },
     ...Object.fromEntries(packages.filter(([, kept]) => Object.keys(kept).length > 0)),
   };
 }

@@ -19,7 +19,7 @@ import { isAsReleased } from './template.ts';
 export interface PreparedUpdate {
   readonly fromVersion: string;
   readonly toVersion: string;
-  readonly source: string;
+  readonly releaseSource: string;
   /** One sentence that names the checksum or the commit of the release. */
   readonly checksumSentence: string;
   /** The changelog between the two releases. */
@@ -31,7 +31,7 @@ export interface PreparedUpdate {
 }
 
 interface UpdateInput {
-  readonly folder: string;
+  readonly repositoryFolder: string;
   /** Where to get the release from; '' for the same source as the last update. */
   readonly source: string;
   readonly sha256: string | null;
@@ -52,16 +52,19 @@ export const isUnmigratedTemplateRepository = (folder: string): boolean =>
  * @throws DeployError E_RELEASE, E_NO_PROGRAM, E_OLDER_RELEASE
  */
 export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment): Promise<PreparedUpdate | null> {
-  const { folder, mayWriteWorkflows } = input;
-  const installed = join(folder, PROGRAM_PATH);
+  const { repositoryFolder, mayWriteWorkflows } = input;
+  const installed = join(repositoryFolder, PROGRAM_PATH);
   const there = readBytesIfExists(installed);
-  if (there === null || isUnmigratedTemplateRepository(folder)) throw noProgram(folder);
-  const source = input.source || originOf(folder);
+  if (there === null || isUnmigratedTemplateRepository(repositoryFolder)) throw noProgram(repositoryFolder);
+  const source = input.source || originOf(repositoryFolder);
   const work = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-'));
   const close = () => rmSync(work, { recursive: true, force: true });
   try {
     const { programPath, checksumSentence } = await fetchRelease(source, work, input.sha256, env);
-    const [old, next] = [await readReleaseFiles(installed, folder), await readReleaseFiles(programPath, folder)];
+    const [old, next] = [
+      await readReleaseFiles(installed, repositoryFolder),
+      await readReleaseFiles(programPath, repositoryFolder),
+    ];
     if (isNewerProgramVersion(old.version, next.version)) {
       if (input.source !== '') throw olderRelease(old.version, next.version);
       close();
@@ -69,7 +72,7 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
     }
     const files = new Map(
       [...Object.keys(old.action), ...Object.keys(next.action), ...Object.keys(next.workflows)].flatMap(path => {
-        const text = readBytesIfExists(join(folder, path));
+        const text = readBytesIfExists(join(repositoryFolder, path));
         return text === null ? [] : [[path, text.toString()] as const];
       }),
     );
@@ -83,16 +86,16 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
       return null;
     }
     const apply = async () => {
-      for (const [path, text] of plan.filesToWrite) writeFileAtomically(join(folder, path), text);
-      for (const path of plan.filesToRemove) rmSync(join(folder, path));
-      writeFileAtomically(join(folder, UPDATE_SOURCE_FILE_PATH), updateSourceFileText(source));
+      for (const [path, text] of plan.filesToWrite) writeFileAtomically(join(repositoryFolder, path), text);
+      for (const path of plan.filesToRemove) rmSync(join(repositoryFolder, path));
+      writeFileAtomically(join(repositoryFolder, UPDATE_SOURCE_FILE_PATH), updateSourceFileText(source));
       copyFileSync(programPath, installed);
-      return compileWithNewRelease(installed, folder);
+      return compileWithNewRelease(installed, repositoryFolder);
     };
     return {
       fromVersion: old.version,
       toVersion: next.version,
-      source,
+      releaseSource: source,
       checksumSentence,
       changelog: changelogSince(next.changelog, old.version),
       plan,
@@ -129,9 +132,9 @@ async function readReleaseFiles(program: string, folder: string): Promise<Progra
 /** Runs `review` of the new release. @returns its output, and whether a deploy would be refused */
 export async function runReviewCommandOfNewRelease(
   program: string,
-): Promise<{ readonly said: string; readonly refused: boolean }> {
+): Promise<{ readonly output: string; readonly isDeployRefused: boolean }> {
   const { exitCode, stdout, stderr } = await run(program, ['review']);
-  return { said: (stdout + stderr).trimEnd(), refused: exitCode === 1 };
+  return { output: (stdout + stderr).trimEnd(), isDeployRefused: exitCode === 1 };
 }
 
 /** Runs `compile` of the new release. @returns its output @throws DeployError E_CLUSTER_FILE */

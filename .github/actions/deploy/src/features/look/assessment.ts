@@ -139,7 +139,7 @@ function releaseAdvice(release: string): string[] {
   const next = RELEASE_SERIES[at + 1];
   const bad = UNUSABLE_RELEASES.get(release);
   return [
-    ...(bad === undefined ? [] : [`StarRocks ${release} ${bad.why}. Take ${bad.replacement}.`]),
+    ...(bad === undefined ? [] : [`StarRocks ${release} ${bad.why}. Take ${bad.replacementRelease}.`]),
     compareReleases(release, series.newestPatch) < 0
       ? `${series.newestPatch} of ${series.newestPatchDate} is the newest patch of ${series.name}.`
       : `${release} is the newest patch of ${series.name}.`,
@@ -188,9 +188,9 @@ function containerMigrationSteps({ answering_fe, frontends }: ClusterSurvey, mac
 }
 
 /** Returns the command that stops a node gracefully. Without `-g`, `stop_be.sh` kills a BE at once. */
-function stopCommand({ systemdUnit, home, kind }: RunningNode): string {
+function stopCommand({ systemdUnit, starRocksHome, kind }: RunningNode): string {
   if (systemdUnit !== '') return `\`sudo systemctl disable --now ${systemdUnit}\``;
-  return `\`${home}/bin/stop_${kind}.sh${kind === 'fe' ? '' : ' -g'}\``;
+  return `\`${starRocksHome}/bin/stop_${kind}.sh${kind === 'fe' ? '' : ' -g'}\``;
 }
 
 /** Renders the result of `look` for a terminal of 80 columns. */

@@ -69,7 +69,7 @@ export function importRunningCluster(
     })),
     notes: [...notes],
   });
-  if (imported.text !== null) return imported;
+  if (imported.clusterYaml !== null) return imported;
   throw new DeployError({
     code: 'E_NOT_IMPORTED',
     message: 'This cluster runs in a way that cluster.yaml does not allow.',
@@ -166,8 +166,8 @@ function replicasOf({ fe_settings }: ClusterSurvey): number | undefined {
 function portsOfFes({ frontends }: ClusterSurvey): ImportedCluster['fe_ports'] {
   const row = leaderRow(frontends) ?? frontends[0];
   const is: Readonly<Record<FePortName, number>> = {
-    http_port: Number(row?.raw['HttpPort']),
-    rpc_port: Number(row?.raw['RpcPort']),
+    http_port: Number(row?.raw_columns['HttpPort']),
+    rpc_port: Number(row?.raw_columns['RpcPort']),
     query_port: row?.query_port ?? 0,
     edit_log_port: row?.edit_log_port ?? 0,
   };

@@ -122,12 +122,12 @@ function tabletFindings({ tablets: seen }: ClusterSurvey): AssessmentFinding[] {
 
 /** Converts what the health checks have found. */
 export const findingsOfHealthChecks = (found: readonly JudgedCheck[]): AssessmentFinding[] =>
-  found.map(({ check, level, says }) =>
-    (level === 'fail' ? failureFinding : warningFinding)(check.name, says, check.wayOut),
+  found.map(({ check, level, message }) =>
+    (level === 'fail' ? failureFinding : warningFinding)(check.name, message, check.wayOut),
   );
 
 const settingReader =
-  (values: SettingValues = {}): NodeFacts['setting'] =>
+  (values: SettingValues = {}): NodeFacts['runningSettingValue'] =>
   name =>
     healthSettingValue(name, values[name]);
 
@@ -136,7 +136,9 @@ function frontendHealth({ frontends, fe_settings, has_leader }: ClusterSurvey): 
   return frontends.flatMap(row => {
     const settings = fe_settings[row.host];
     const setting = settingReader(settings?.known === true ? settings.value : undefined);
-    return findingsOfHealthChecks(judgeHealth('fe', { address: row.host, setting, journal: journalOf(row, leader) }));
+    return findingsOfHealthChecks(
+      judgeHealth('fe', { address: row.host, runningSettingValue: setting, journal: journalOf(row, leader) }),
+    );
   });
 }
 
@@ -147,7 +149,11 @@ function backendHealth({ backends, disks: seen, be_settings }: ClusterSurvey): A
     const broken = answer.value.filter(({ state }) => state !== 'ONLINE');
     const disks = answer.value.flatMap(({ path, state, free, total }) =>
       state === 'ONLINE'
-        ? { path, free: parseStarRocksByteSize(free) ?? Number.NaN, total: parseStarRocksByteSize(total) ?? Number.NaN }
+        ? {
+            path,
+            free_bytes: parseStarRocksByteSize(free) ?? Number.NaN,
+            total_bytes: parseStarRocksByteSize(total) ?? Number.NaN,
+          }
         : [],
     );
     const setting = settingReader(be_settings.known ? be_settings.value[id] : undefined);
@@ -155,7 +161,7 @@ function backendHealth({ backends, disks: seen, be_settings }: ClusterSurvey): A
       ...broken.map(({ path, state }) =>
         failureFinding(DISK_BROKEN.name, `The disk ${path} of the BE on ${address} is ${state}.`, DISK_BROKEN.wayOut),
       ),
-      ...findingsOfHealthChecks(judgeHealth('be', { address, setting, disks: knownValue(disks) })),
+      ...findingsOfHealthChecks(judgeHealth('be', { address, runningSettingValue: setting, disks: knownValue(disks) })),
     ];
   });
 }
@@ -212,7 +218,7 @@ function releaseFindings(seen: ClusterSurvey): AssessmentFinding[] {
             warningFinding(
               'bad-release',
               `StarRocks ${release} ${reason.why}.`,
-              `Upgrade to ${reason.replacement} or later.`,
+              `Upgrade to ${reason.replacementRelease} or later.`,
             ),
           ];
     }),

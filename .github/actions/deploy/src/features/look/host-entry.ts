@@ -87,9 +87,9 @@ function filesEntry(
     const answer = cluster.disks[id];
     return answer?.known === true ? answer.value.map(({ path }) => path) : [];
   });
-  const settings = [node?.conf ?? '', ...Object.values(node?.container?.env ?? {})].join('\n');
+  const settings = [node?.confText ?? '', ...Object.values(node?.container?.env ?? {})].join('\n');
   const used = [...disks, ...(node?.metadataFolder == null ? [] : [node.metadataFolder.path])];
-  const { [containerConfFolder(kind)]: folder, ...further } = node?.container?.mounts ?? {};
+  const { [containerConfFolder(kind)]: folder, ...further } = node?.container?.mount_sources_by_target ?? {};
   if (folder !== undefined)
     addNote(
       `of ${folder}, only ${kind}.conf was read: name other files that the ${kind.toUpperCase()} needs under \`${kind}_files\``,

@@ -20,8 +20,10 @@ export interface HostImportContext {
  * container, the path is returned as it is.
  */
 export const containerPathToHostPath = (path: string, container: InventoryContainer | null): string | null =>
-  container === null ? path : hostPathOf(path, container.mounts);
+  container === null ? path : hostPathOf(path, container.mount_sources_by_target);
 
 /** Returns the settings in a running node's conf file, with variables expanded; null if the file could not be read. */
 export const parseRunningNodeConf = (node: RunningNode | undefined): ReadonlyMap<string, string> | null =>
-  node?.conf == null ? null : parseHandWrittenConf(node.kind, node.conf, { ...node.env, STARROCKS_HOME: node.home });
+  node?.confText == null
+    ? null
+    : parseHandWrittenConf(node.kind, node.confText, { ...node.env, STARROCKS_HOME: node.starRocksHome });

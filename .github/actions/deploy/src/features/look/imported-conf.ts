@@ -43,7 +43,7 @@ export interface ImportedJvmOptions {
   /** The value for `fe_java_options` or `be_java_options` in cluster.yaml; '' if there are no extra options. */
   readonly options: string;
   /** Notes on options that were not imported. Each completes a sentence that starts with `JVM options of NODE`. */
-  readonly left_out: readonly string[];
+  readonly omissionNotes: readonly string[];
 }
 
 /**
@@ -52,11 +52,11 @@ export interface ImportedJvmOptions {
  * @returns null if the conf file could not be read
  */
 export function importedJvmOptions(node: RunningNode, release: string): ImportedJvmOptions | null {
-  const { kind, home } = node;
+  const { kind, starRocksHome } = node;
   const found = parseRunningNodeConf(node);
   if (found === null) return null;
   const ours =
-    kind === 'fe' ? parseCompiledConf(renderFeConf({}), { STARROCKS_HOME: home }) : new Map<string, string>();
+    kind === 'fe' ? parseCompiledConf(renderFeConf({}), { STARROCKS_HOME: starRocksHome }) : new Map<string, string>();
   const further = extraJvmOptions(kind === 'fe' ? 'fe' : 'be', ours, found).filter(
     // Skip `--add-opens` options, because the compiler writes these itself for every BE.
     option => !option.startsWith('--add-opens='),
@@ -73,7 +73,7 @@ export function importedJvmOptions(node: RunningNode, release: string): Imported
   return {
     heapMib: heapMib(found),
     options: options.join(' '),
-    left_out: [
+    omissionNotes: [
       ...(open.length < further.length ? ['hold a secret or a variable, and were left out'] : []),
       ...unsupportedOptionNotes([...wrong.values()], java),
     ],

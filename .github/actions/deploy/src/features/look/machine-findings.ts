@@ -35,7 +35,11 @@ const metadataDiskFindings = (reached: ReachedMachines): AssessmentFinding[] =>
       metadataFolder === null
         ? []
         : findingsOfHealthChecks(
-            judgeHealth('fe', { address, setting: defaultHealthSetting, disks: knownValue([metadataFolder]) }),
+            judgeHealth('fe', {
+              address,
+              runningSettingValue: defaultHealthSetting,
+              disks: knownValue([metadataFolder]),
+            }),
           ),
     ),
   );
@@ -73,7 +77,7 @@ const KERNEL_CHECKS: readonly (readonly [
 
 const kernelFindings = (reached: ReachedMachines): AssessmentFinding[] =>
   KERNEL_CHECKS.flatMap(([code, is, text, todo]) => {
-    const hosts = reached.flatMap(([address, { facts }]) => (is(facts) ? [address] : []));
+    const hosts = reached.flatMap(([address, { probeFactsByName }]) => (is(probeFactsByName) ? [address] : []));
     return hosts.length === 0 ? [] : [warningFinding(code, `${text} on ${addressRangeText(hosts)}.`, todo)];
   });
 
@@ -92,7 +96,7 @@ function differenceFindings(reached: ReachedMachines): AssessmentFinding[] {
   const facts = new Map(
     reached.map(([address, machine]) => [
       address,
-      Object.fromEntries(COMPARED_FACTS.map(name => [name, machine.facts[name] ?? '?'])),
+      Object.fromEntries(COMPARED_FACTS.map(name => [name, machine.probeFactsByName[name] ?? '?'])),
     ]),
   );
   const nodes = (kind: RunningNode['kind']): Map<string, SettingValues> =>
@@ -115,8 +119,8 @@ function differenceFindings(reached: ReachedMachines): AssessmentFinding[] {
 }
 
 /** Returns a node's settings that StarRocks does not report: its JVM options, its open-file limit and its image. */
-const settingsOf = ({ kind, conf, limits, container }: RunningNode): SettingValues => ({
-  ...parseJvmOptions(javaOptionsOf(parseHandWrittenConf(kind, conf ?? '', {}))),
+const settingsOf = ({ kind, confText, limits, container }: RunningNode): SettingValues => ({
+  ...parseJvmOptions(javaOptionsOf(parseHandWrittenConf(kind, confText ?? '', {}))),
   'open files': limits.nofile,
   image: container?.image ?? 'no container',
 });
@@ -137,6 +141,6 @@ function noContainerFindings(reached: ReachedMachines): AssessmentFinding[] {
   const [first] = plain;
   if (first === undefined) return [];
   const how = first.systemdUnit === '' ? 'started by hand or by StarGo' : `by ${first.systemdUnit}`;
-  const text = `${plural(plain.length, 'node')} run without a container on ${addressRangeText(plain.map(({ address }) => address))}, such as ${first.home} (${how}).`;
+  const text = `${plural(plain.length, 'node')} run without a container on ${addressRangeText(plain.map(({ address }) => address))}, such as ${first.starRocksHome} (${how}).`;
   return [warningFinding('no-container', text)];
 }

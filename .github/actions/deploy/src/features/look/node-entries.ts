@@ -36,7 +36,7 @@ export function importedFeSettings(source: HostImportContext): Partial<HostYamlI
   const node = inventory?.nodes.find(({ kind }) => kind === 'fe');
   const conf = confEntriesForClusterYaml('fe_conf', changedSettings(source, node));
   const jvm = node === undefined ? null : importedJvmOptions(node, source.release);
-  for (const left of jvm?.left_out ?? []) addNote(`JVM options of ${who} ${left}`);
+  for (const left of jvm?.omissionNotes ?? []) addNote(`JVM options of ${who} ${left}`);
   const usual =
     (machine.backends.length > 0 ? DEFAULT_FE_HEAP_BYTES_WITH_BE : DEFAULT_FE_HEAP_BYTES_WITHOUT_BE) / 2 ** 20;
   return {
@@ -142,7 +142,7 @@ export function importedBeSettings(source: HostImportContext, deployDir: string)
   const [first] = all;
   if (first === undefined) return { be: 'none' };
   const jvm = first.node === undefined ? null : importedJvmOptions(first.node, source.release);
-  for (const left of jvm?.left_out ?? []) addNote(`JVM options of the BE on ${machine.address} ${left}`);
+  for (const left of jvm?.omissionNotes ?? []) addNote(`JVM options of the BE on ${machine.address} ${left}`);
   const instances = all.map(one => instanceEntry(one, source));
   const [own = {}] = instances;
   const further = jvm === null || jvm.options === '' ? {} : { be_java_options: jvm.options };

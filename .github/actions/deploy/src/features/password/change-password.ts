@@ -46,19 +46,30 @@ export async function changePassword(
   onProgress: ProgressCallback,
   signal: AbortSignal,
 ): Promise<RunReport> {
-  const { cluster } = await readDesiredState(input.generated);
+  const { cluster } = await readDesiredState(input.generatedFolder);
   const { user = ROOT_USER, password_env: oldVariable } = cluster;
   if (oldVariable === null) throw undeclaredPasswordError();
   rejectHostOrServiceFilter(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
   const newVariable = envName ?? newPasswordEnvName(oldVariable);
   const wanted = readNewPassword(value ?? env[newVariable], newVariable);
   // Use an empty old password if none is given, because the user may have no password yet.
-  const isGiven = secretWithoutTrailingNewline(input.password ?? env[oldVariable]) !== '';
-  const options = await prepareRun({ ...input, password: isGiven ? input.password : '' }, env, onProgress, signal);
+  const isGiven = secretWithoutTrailingNewline(input.starrocksPassword ?? env[oldVariable]) !== '';
+  const options = await prepareRun(
+    { ...input, starrocksPassword: isGiven ? input.starrocksPassword : '' },
+    env,
+    onProgress,
+    signal,
+  );
   const secrets = [...options.secrets, wanted];
   return runPasswordChange(
     { ...options, secrets },
-    { user, old: options.password, wanted, oldPasswordEnvName: oldVariable, newPasswordEnvName: newVariable },
+    {
+      user,
+      oldPassword: options.password,
+      newPassword: wanted,
+      oldPasswordEnvName: oldVariable,
+      newPasswordEnvName: newVariable,
+    },
   );
 }
 
@@ -96,12 +107,12 @@ export async function runPasswordChange(
   const started = new Date();
   // Connect only to machines with an FE, because only FEs check passwords.
   const frontends = desired.cluster.hosts.filter(({ fe }) => fe !== null);
-  const machines = clusterMachinesForHosts(frontends, { ...options, password: change.old });
+  const machines = clusterMachinesForHosts(frontends, { ...options, password: change.oldPassword });
   const progress: Progress = { steps: new TaskStepTracker(), hosts: [], problems: [], notes: [] };
   const { timeouts, fe_ports } = desired.cluster;
   const login = {
     user: change.user,
-    password: change.old,
+    password: change.oldPassword,
     query_port: fe_ports.query_port,
     timeoutMs: timeouts.query * 1000,
   };
@@ -120,24 +131,24 @@ export async function runPasswordChange(
 
 async function carryOut(run: PasswordRun): Promise<void> {
   const { options, change, machines, login, progress } = run;
-  const doing = (text: string | null) => options.onProgress({ host: null, service: null, doing: text });
+  const doing = (text: string | null) => options.onProgress({ host: null, service: null, activity: text });
   doing('observing');
   const hosts = await machines.observeMachines();
   const fes = machines.liveCluster.frontends();
   const leader = await findLeader(fes, run);
-  if (leader.password !== change.wanted) {
+  if (leader.password !== change.newPassword) {
     await checkPasswordPolicy(leader, run);
     const step = planned(leader, change);
     progress.steps.plan([step]);
     if (options.dryRun) return;
     // Lock the machines: a deploy that ran during the change would lose its login.
-    await lockHosts(options, machines, initialObservedState(hosts, leader.rows), []);
+    await lockHosts(options, machines, initialObservedState(hosts, leader.statusRows), []);
     if (options.signal.aborted) throw new DeployError(cutShort);
     doing(step.title);
     await progress.steps.next(() => replacePassword(sqlAccessToFe(leader.route, login), change).then(() => null));
   }
   doing('logging in at every FE');
-  progress.hosts = await loginEverywhere(fes, run, leader.rows);
+  progress.hosts = await loginEverywhere(fes, run, leader.statusRows);
   for (const { address, outcome, why } of progress.hosts) {
     if (outcome === 'failed') progress.problems.push(laggingFeProblem(address, run));
     if (outcome === 'not-reached' || outcome === 'maintenance') progress.notes.push(notAsked(address, why));
@@ -146,7 +157,7 @@ async function carryOut(run: PasswordRun): Promise<void> {
 }
 
 interface Leader {
-  readonly rows: ClusterStatusRows;
+  readonly statusRows: ClusterStatusRows;
   /** The leader; or, if its machine was not reached, another FE, which forwards statements to the leader. */
   readonly route: MachineRoute;
   readonly password: string | null;
@@ -158,7 +169,10 @@ interface Leader {
  */
 async function findLeader(fes: readonly MachineRoute[], { machines, change, login }: PasswordRun): Promise<Leader> {
   const seen = await Promise.all(
-    fes.map(async ask => ({ ask, has: await findWorkingPassword(ask, login, [change.old, change.wanted]) })),
+    fes.map(async ask => ({
+      ask,
+      has: await findWorkingPassword(ask, login, [change.oldPassword, change.newPassword]),
+    })),
   );
   const strange = seen.filter(({ has }) => has === 'another').map(({ ask }) => ask.address);
   const reasons: string[] = [];
@@ -170,8 +184,8 @@ async function findLeader(fes: readonly MachineRoute[], { machines, change, logi
       if (leader !== null && strange.includes(leader)) throw wrongPasswordError(change);
       const found = seen.find(one => one.ask.address === leader);
       if (found === undefined || found.has === 'another' || !found.has.known)
-        return { rows: rows.value, route: ask, password: has.value };
-      return { rows: rows.value, route: found.ask, password: found.has.value };
+        return { statusRows: rows.value, route: ask, password: has.value };
+      return { statusRows: rows.value, route: found.ask, password: found.has.value };
     }
     if (!rows.known) reasons.push(`${ask.address}: ${rows.reason}`);
   }
@@ -183,7 +197,7 @@ async function findLeader(fes: readonly MachineRoute[], { machines, change, logi
 
 /** Checks the new password against StarRocks' password rule. @throws DeployError E_NEW_PASSWORD if it is too weak */
 async function checkPasswordPolicy({ route, password }: Leader, { change, login }: PasswordRun): Promise<void> {
-  const lack = await passwordWeakness(route, { ...login, password }, change.wanted);
+  const lack = await passwordWeakness(route, { ...login, password }, change.newPassword);
   if (lack === null) return;
   throw newPasswordError(
     `the one in ${change.newPasswordEnvName} ${lack}`,
@@ -220,9 +234,9 @@ type LoginResult = Pick<HostReport, 'outcome' | 'why'>;
 
 function loginAt(ask: MachineRoute, { change, login, progress, replayRetryPolicy }: PasswordRun): Promise<LoginResult> {
   return withRetries<LoginResult>(replayRetryPolicy, async isLate => {
-    const has = await findWorkingPassword(ask, login, [change.wanted, change.old]);
+    const has = await findWorkingPassword(ask, login, [change.newPassword, change.oldPassword]);
     if (has !== 'another' && !has.known) return { outcome: 'not-reached', why: has.reason };
-    if (has !== 'another' && has.value === change.wanted)
+    if (has !== 'another' && has.value === change.newPassword)
       return {
         outcome: progress.steps.hasBegun ? 'applied' : 'unchanged',
         why: `${change.user} logs in with the new password`,
@@ -258,8 +272,8 @@ function reportOf({ options, machines, change, progress }: PasswordRun, started:
 /** The GitHub secret from which the workflows read the password, whichever environment variable cluster.yaml names. */
 const GITHUB_SECRET_NAME = 'STARROCKS_PASSWORD';
 
-function todo({ old, wanted, oldPasswordEnvName, newPasswordEnvName }: PasswordChangeRequest): string {
-  if (old === wanted) return `${oldPasswordEnvName} holds it too, so nothing is left to do.`;
+function todo({ oldPassword, newPassword, oldPasswordEnvName, newPasswordEnvName }: PasswordChangeRequest): string {
+  if (oldPassword === newPassword) return `${oldPasswordEnvName} holds it too, so nothing is left to do.`;
   const secret = oldPasswordEnvName === GITHUB_SECRET_NAME ? 'the secret' : `the secret ${GITHUB_SECRET_NAME}`;
   return `Now put it into ${oldPasswordEnvName}, in your shell and in ${secret} on GitHub: until then, every deploy fails with E_PASSWORD_WRONG. Then delete ${newPasswordEnvName}.`;
 }
@@ -271,11 +285,11 @@ const undeclaredPasswordError = () =>
     hint: 'Write `password: true` under `starrocks`, and compile. A deploy then gives root the password in STARROCKS_PASSWORD, if it has none.',
   });
 
-const wrongPasswordError = ({ user, old, oldPasswordEnvName, newPasswordEnvName }: PasswordChangeRequest) =>
+const wrongPasswordError = ({ user, oldPassword, oldPasswordEnvName, newPasswordEnvName }: PasswordChangeRequest) =>
   new DeployError({
     code: 'E_PASSWORD_WRONG',
     message:
-      old === null
+      oldPassword === null
         ? `The StarRocks user ${user} has a password, but ${oldPasswordEnvName} is empty, and the one in ${newPasswordEnvName} is wrong.`
         : `The StarRocks user ${user} has neither the password in ${oldPasswordEnvName} nor the one in ${newPasswordEnvName}.`,
     hint: `Put the password that ${user} has now into ${oldPasswordEnvName}, and run this again.${user === ROOT_USER ? '' : ' If the user does not exist yet, deploy first.'}`,

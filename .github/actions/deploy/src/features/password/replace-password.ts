@@ -16,8 +16,8 @@ type AccessWithoutPassword = Omit<FeConnectionSettings, 'password'>;
 
 export interface PasswordChange {
   /** The password that the run was given; null for none. */
-  readonly old: string | null;
-  readonly wanted: string;
+  readonly oldPassword: string | null;
+  readonly newPassword: string;
 }
 
 interface PasswordLogin {
@@ -72,16 +72,16 @@ export const findWorkingPassword = (
  */
 export async function replacePassword(
   way: AccessWithoutPassword,
-  { old, wanted }: PasswordChange,
+  { oldPassword, newPassword }: PasswordChange,
   patience = PASSWORD_RETRY,
 ): Promise<void> {
   let accepted = false;
   return withRetries(patience, async isLate => {
-    const opened = await logInWithAny(way, accepted ? [wanted, old] : [old, wanted]);
+    const opened = await logInWithAny(way, accepted ? [newPassword, oldPassword] : [oldPassword, newPassword]);
     if (opened === null) throw changedMeanwhileError(way.user);
     try {
-      if (opened.password === wanted) return;
-      if (!accepted) await setPassword(opened.sql, wanted);
+      if (opened.password === newPassword) return;
+      if (!accepted) await setPassword(opened.sql, newPassword);
       accepted = true;
     } finally {
       opened.sql.close();

@@ -105,7 +105,7 @@ export const sshUserLacksRoot = (
   !hasNoNodes(host) &&
   ((!docker.known && /permission denied/.test(docker.reason)) ||
     disks.some(({ access }) => access === 'forbidden') ||
-    listeners.some(({ owner }) => owner === '?'));
+    listeners.some(({ owner_process }) => owner_process === '?'));
 
 export const becomeRootHint = ({ ssh }: CompiledHost): string =>
   `write \`ssh: { user: ${ssh.user}, sudo: true }\` into cluster.yaml, or log in as root`;

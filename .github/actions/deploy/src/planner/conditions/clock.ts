@@ -9,8 +9,8 @@ export const CLOCK_MATCHES_FRONTENDS: MachineCondition = {
   checkedBefore: 'anything',
   factCommands: null,
   refusalCode: ({ host }) => (host.fe === null ? null : 'E_CLOCK'),
-  findFault: ({ host, fleet }) => WRONG_CLOCK.judge?.(machineFactsOf(fleet, host))?.says ?? false,
-  whyItMatters: WRONG_CLOCK.why,
+  findFault: ({ host, fleet }) => WRONG_CLOCK.judge?.(machineFactsOf(fleet, host))?.message ?? false,
+  whyItMatters: WRONG_CLOCK.whyItMatters,
   fix: fixOfHealthCheck(WRONG_CLOCK, 'sudo chronyc makestep'),
 };
 

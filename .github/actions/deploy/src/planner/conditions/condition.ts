@@ -30,7 +30,7 @@ interface ConditionProbeAnswer {
    */
   readonly machineFacts: Readonly<Record<string, string>>;
   /** The result of each attempt to connect from this machine, by the target's `address:port`. */
-  readonly connectResults: Readonly<Record<string, ConnectResult>>;
+  readonly connectResultsByTarget: Readonly<Record<string, ConnectResult>>;
 }
 
 /**

@@ -43,8 +43,10 @@ export function describeSmallStorageDisk(examined: MachineCheckInput, floor: num
   const { host, machine } = examined;
   const disks = machine.disks.filter(({ path }) => foldersOf(host, 'storage').includes(path));
   if (disks.length === 0) return null;
-  const full = disks.find(disk => disk.free < floor && !isCache(examined, disk));
-  return full !== undefined && `The disk of ${full.path} on ${host.address} has ${formatGigabytes(full.free)} free.`;
+  const full = disks.find(disk => disk.free_bytes < floor && !isCache(examined, disk));
+  return (
+    full !== undefined && `The disk of ${full.path} on ${host.address} has ${formatGigabytes(full.free_bytes)} free.`
+  );
 }
 
 /** Lists the folders that a deploy cannot write, without those below another listed one. */
@@ -62,9 +64,9 @@ const mountOf = ({ host }: MachineCheckInput): string =>
  * Returns true if the cache explains a full disk. From 4.0 on, a BE caches external tables on its storage disks but
  * leaves a tenth of them free, so a fuller disk is full of tablets.
  */
-const isCache = ({ fleet, machine }: MachineCheckInput, { free, total }: Disk): boolean =>
+const isCache = ({ fleet, machine }: MachineCheckInput, { free_bytes, total_bytes }: Disk): boolean =>
   Number(fleet.desired.version.split('.')[0]) >= 4 &&
-  free >= total / 10 &&
+  free_bytes >= total_bytes / 10 &&
   Object.values(machine.be).some(data => data?.storage === 'whole');
 
 export const META_DISK_HAS_SPACE: MachineCondition = {
@@ -76,10 +78,10 @@ export const META_DISK_HAS_SPACE: MachineCondition = {
   findFault: ({ host: { address, fe }, machine }) => {
     const disks = fe === null ? undefined : dataDisksOf({ service: fe, machine, container: null });
     if (disks?.known !== true || disks.value.length === 0) return null;
-    const trouble = META_DISK.judge?.({ address, disks, setting: defaultHealthSetting });
-    return trouble?.level === 'fail' && trouble.says;
+    const trouble = META_DISK.judge?.({ address, disks, runningSettingValue: defaultHealthSetting });
+    return trouble?.level === 'fail' && trouble.message;
   },
-  whyItMatters: META_DISK.why,
+  whyItMatters: META_DISK.whyItMatters,
   fix: ({ host }) =>
     fixOfHealthCheck(
       META_DISK,
@@ -111,7 +113,7 @@ const largest = (printed: string): readonly [mount: string, free: number] =>
 function hadData({ host, machine }: MachineCheckInput, path: string): boolean {
   return nodeServicesOf(host).some(({ name, folders }) => {
     const data = name === 'starrocks-fe' ? undefined : machine.be[name];
-    if (data === undefined || data.member_of_cluster === null || folders.every(folder => folder.host !== path))
+    if (data === undefined || data.joined_cluster_id === null || folders.every(folder => folder.host !== path))
       return false;
     return data.storage === 'empty' || data.lost_folders?.some(one => one.path === path) === true;
   });
@@ -191,11 +193,13 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     refusalCode: null,
     factCommands: { data_disks: LIST_DISKS_COMMAND },
     findFault: ({ data_disks }, { host, machine }) => {
-      const own = machine.disks.find(({ path, mount }) => mount === '/' && foldersOf(host, 'storage').includes(path));
+      const own = machine.disks.find(
+        ({ path, mount_point }) => mount_point === '/' && foldersOf(host, 'storage').includes(path),
+      );
       const [mount, free] = largest(data_disks);
-      if (own === undefined || host.root_disk === true || free < Math.max(2 * own.free, MIN_STORAGE_FREE_BYTES))
+      if (own === undefined || host.root_disk === true || free < Math.max(2 * own.free_bytes, MIN_STORAGE_FREE_BYTES))
         return false;
-      return `Data on ${host.address} goes to the root disk, with ${formatGigabytes(own.free)} free, and ${mount} has ${formatGigabytes(free)}. To use that, write \`be: { storage: [{ path: ${mount}/be }] }\`.`;
+      return `Data on ${host.address} goes to the root disk, with ${formatGigabytes(own.free_bytes)} free, and ${mount} has ${formatGigabytes(free)}. To use that, write \`be: { storage: [{ path: ${mount}/be }] }\`.`;
     },
     whyItMatters: 'A full root disk stops the whole machine.',
     fix: {

@@ -36,10 +36,10 @@ function repairDocker(examined: MachineCheckInput): ConditionFix {
   // Installing Docker would replace podman's `docker` command, and podman may run other containers.
   const isFree = /not installed/.test(docker.reason) && !/podman/.test(docker.reason);
   if (!isFree && !/podman/.test(docker.reason)) return automaticFix('Start Docker, also at each boot', [START_DOCKER]);
-  const { from, changes } = isFree ? installDocker(examined) : { from: '', changes: [] };
+  const { sourcePhrase, changes } = isFree ? installDocker(examined) : { sourcePhrase: '', changes: [] };
   const outlive =
     changes.length > 0 && examined.probeAnswer?.machineFacts['docker_conf'] === 'none' ? LIVE_RESTORE : [];
-  const how = isFree && changes.length === 0 ? manualDockerAdvice(examined) : `${from}${where(changes)}`;
+  const how = isFree && changes.length === 0 ? manualDockerAdvice(examined) : `${sourcePhrase}${where(changes)}`;
   return automaticFix(`Install Docker Engine and the Compose plugin (v2)${how}`, [...outlive, ...changes]);
 }
 
@@ -124,7 +124,8 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     factCommands: null,
     findFault: ({ host, machine: { docker } }) =>
       docker.known
-        ? /^v?[01]\./.test(docker.value.compose) && `Compose on ${host.address} is ${docker.value.compose}.`
+        ? /^v?[01]\./.test(docker.value.compose_version) &&
+          `Compose on ${host.address} is ${docker.value.compose_version}.`
         : null,
     whyItMatters: 'A deploy starts containers with Compose v2.',
     fix: updateCompose,
@@ -174,7 +175,7 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     factCommands: null,
     findFault: ({ host, machine }) => {
       const images = new Set(allServicesOf(host).map(({ image }) => image));
-      const absent = [...images].filter(image => (machine.images[image] ?? null) === null);
+      const absent = [...images].filter(image => (machine.image_ids_by_reference[image] ?? null) === null);
       return absent.length > 0 && `Images are missing on ${host.address}: ${absent.join(', ')}.`;
     },
     whyItMatters: 'A deploy pulls them, which takes some minutes.',

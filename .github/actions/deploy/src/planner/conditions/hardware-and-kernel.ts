@@ -31,10 +31,10 @@ export const HAS_ENOUGH_MEMORY: MachineCondition = {
   checkedBefore: 'anything',
   refusalCode: 'E_MEMORY',
   factCommands: null,
-  findFault: ({ host, machine: { memory } }) => {
-    const needed = neededMemory(host, memory);
-    const seen = `FE heap and BE mem_limit of ${host.address} need ${gib(needed)} and the machine has ${gib(memory)}.`;
-    return needed > memory && seen;
+  findFault: ({ host, machine: { memory_bytes } }) => {
+    const needed = neededMemory(host, memory_bytes);
+    const seen = `FE heap and BE mem_limit of ${host.address} need ${gib(needed)} and the machine has ${gib(memory_bytes)}.`;
+    return needed > memory_bytes && seen;
   },
   whyItMatters: 'Linux kills FEs and BEs that need more memory than there is.',
   fix: { todo: LOWER_MEMORY_HINT, command: 'free -h' },
@@ -117,8 +117,8 @@ export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
     checkedBefore: null,
     refusalCode: null,
     factCommands: null,
-    findFault: ({ host, machine: { memory } }) =>
-      memory < 8 * 2 ** 30 && `${host.address} has ${gib(memory)} of memory.`,
+    findFault: ({ host, machine: { memory_bytes } }) =>
+      memory_bytes < 8 * 2 ** 30 && `${host.address} has ${gib(memory_bytes)} of memory.`,
     whyItMatters: 'StarRocks wants 16 GB for an FE and 64 GB for a BE.',
     fix: { todo: 'Use a larger machine, if nodes are killed', command: 'free -h' },
   },

@@ -39,7 +39,7 @@ export const SELF_RESOLVED_IPS_PROBE_NAME = 'own_addresses';
 const onlyItself = /^127\.0\.[01]\.1$/;
 
 interface NameFault {
-  readonly says: string;
+  readonly message: string;
   /**
    * Whether the fault keeps nodes from finding each other. Otherwise it breaks a rule of StarRocks, which still runs.
    */
@@ -60,25 +60,25 @@ function firstNameFault(facts: Readonly<Record<string, string>>, { host }: Machi
   const own = all.find(({ name }) => name === host.address);
   if (own?.address != null && onlyItself.test(own.address)) {
     const says = `${host.address} is ${own.address} on that machine itself, where no other machine reaches it.`;
-    return { says, breaksCluster: true, etcHostsLines: lines([own]) };
+    return { message: says, breaksCluster: true, etcHostsLines: lines([own]) };
   }
   const unknown = all.filter(({ address }) => address === null);
   if (unknown.length > 0)
     return {
-      says: `${host.address} knows no address of ${listed(unknown)}.`,
+      message: `${host.address} knows no address of ${listed(unknown)}.`,
       breaksCluster: true,
       etcHostsLines: lines(unknown),
     };
   const other = all.find(({ name, address }) => owners.get(name) != null && owners.get(name) !== address);
   if (other !== undefined) {
     const says = `On ${host.address}, ${other.name} is ${other.address}, but that machine has ${owners.get(other.name)}.`;
-    return { says, breaksCluster: true, etcHostsLines: [] };
+    return { message: says, breaksCluster: true, etcHostsLines: [] };
   }
   const backwards = all.find(({ name, reverseName }) => name !== host.address && reverseName !== name);
   if (backwards === undefined) return null;
   const { name, address, reverseName } = backwards;
   return {
-    says: `On ${host.address}, ${address} has ${reverseName ?? 'no name'}, not ${name}.`,
+    message: `On ${host.address}, ${address} has ${reverseName ?? 'no name'}, not ${name}.`,
     breaksCluster: false,
     etcHostsLines: [],
   };
@@ -93,7 +93,7 @@ export const HOST_NAMES_RESOLVE = conditionFromShellProbes({
   checkedBefore: 'start',
   refusalCode: examined => (firstNameFault(factsOf(examined), examined)?.breaksCluster ? 'E_NAMES' : null),
   factCommands: NAME_LOOKUPS_FACT,
-  findFault: (_, examined) => firstNameFault(factsOf(examined), examined)?.says ?? false,
+  findFault: (_, examined) => firstNameFault(factsOf(examined), examined)?.message ?? false,
   whyItMatters:
     'The nodes of this cluster find each other by the names of their machines, and by the names of their addresses.',
   factCommandsOfFix: CLOUD_INIT_HOSTS_TEMPLATE_PROBE,
@@ -124,11 +124,11 @@ export function resolvedPeerIps(others: readonly string[], examined: MachineChec
 
 /** A running container whose copy of /etc/hosts has other addresses than the machine resolves. */
 interface OutdatedHostsCopy {
-  readonly container: string;
+  readonly containerName: string;
   /** Path of the copy on the machine. */
-  readonly path: string;
+  readonly pathOnMachine: string;
   /** The outdated names, each with the address that the machine resolves. */
-  readonly names: readonly { readonly name: string; readonly address: string }[];
+  readonly outdatedNames: readonly { readonly name: string; readonly address: string }[];
 }
 
 /** Reads `CONTAINER PATH NAME=ADDRESS …;`, as `copied_names` in probe.sh prints it. */
@@ -145,12 +145,12 @@ function oldCopies({ host, probeAnswer, files }: MachineCheckInput): OutdatedHos
       return isWritten || address === null || address === copied ? [] : [{ name, address }];
     });
     const isOurs = allServicesOf(host).some(({ name }) => name === container);
-    return isOurs && names.length > 0 ? [{ container, path, names }] : [];
+    return isOurs && names.length > 0 ? [{ containerName: container, pathOnMachine: path, outdatedNames: names }] : [];
   });
 }
 
 const oldNames = (examined: MachineCheckInput): string[] => [
-  ...new Set(oldCopies(examined).flatMap(({ names }) => names.map(({ name }) => name))),
+  ...new Set(oldCopies(examined).flatMap(({ outdatedNames }) => outdatedNames.map(({ name }) => name))),
 ];
 
 /**
@@ -161,15 +161,15 @@ const REPLACE_LINES = `file=$1 names=$2; shift 2
 others=$(awk -v names=" $names " '{ for (i = 2; i <= NF && $i !~ /^#/; i++) if (index(names, " " $i " ")) next } 1' "$file") &&
   printf '%s\\n' "$@" "$others" >"$file"`;
 
-const renew = ({ path, names }: OutdatedHostsCopy): MachineChange =>
+const renew = ({ pathOnMachine, outdatedNames }: OutdatedHostsCopy): MachineChange =>
   runCommandChange(
     'sh',
     '-c',
     REPLACE_LINES,
     'sh',
-    path,
-    names.map(({ name }) => name).join(' '),
-    ...names.map(({ name, address }) => `${address} ${name}`),
+    pathOnMachine,
+    outdatedNames.map(({ name }) => name).join(' '),
+    ...outdatedNames.map(({ name, address }) => `${address} ${name}`),
   );
 
 export const CONTAINER_HOSTS_FILE_IS_CURRENT = conditionFromShellProbes({
@@ -182,7 +182,7 @@ export const CONTAINER_HOSTS_FILE_IS_CURRENT = conditionFromShellProbes({
     oldNames(examined).some(name => examined.fleet.machines.get(name)?.containers.length === 0) ? 'E_NAMES' : null,
   factCommands: { ...NAME_LOOKUPS_FACT, copied_names: 'copied_names "$3"' },
   findFault: (_, examined) => {
-    const containers = oldCopies(examined).map(({ container }) => container);
+    const containers = oldCopies(examined).map(({ containerName }) => containerName);
     const names = abbreviateList(oldNames(examined), 5);
     const seen = `On ${examined.host.address}, the address of ${names} is old or missing in ${containers.join(', ')}.`;
     return containers.length > 0 && seen;

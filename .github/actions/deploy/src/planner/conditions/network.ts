@@ -25,8 +25,8 @@ export const ALLOW_FORWARDING_HINT =
 
 /** A connection that a node needs. */
 export interface Route {
-  readonly from: string;
-  readonly to: string;
+  readonly fromAddress: string;
+  readonly toAddress: string;
   readonly port: number;
   /** StarRocks' name of the port. */
   readonly portName: string;
@@ -37,7 +37,7 @@ export const routesToPorts = <Name extends string>(
   from: string,
   to: string,
   names: readonly Name[],
-): Route[] => names.map(portName => ({ from, to, port: ports[portName], portName }));
+): Route[] => names.map(portName => ({ fromAddress: from, toAddress: to, port: ports[portName], portName }));
 
 /** Number of other machines that each machine tries to reach: a wrong firewall rule seldom affects only one pair. */
 const PEERS = 5;
@@ -72,7 +72,7 @@ function nodeRoutes({ fe_ports }: ClusterJson, reached: readonly CompiledHost[])
     const instances = backends.flatMap(({ address, be }) => be.map(({ ports }) => ({ address, ports })));
     return (['heartbeat_service_port', 'brpc_port', 'be_port'] as const)
       .flatMap(name => instances.flatMap(({ address, ports }) => routesToPorts(ports, from, address, [name])))
-      .filter(({ to }) => to !== from)
+      .filter(({ toAddress }) => toAddress !== from)
       .slice(0, TO_NODES);
   });
   const amongBackends = backends.flatMap(({ address: from }) =>
@@ -81,7 +81,7 @@ function nodeRoutes({ fe_ports }: ClusterJson, reached: readonly CompiledHost[])
     ),
   );
   const all = [...toFrontends, ...toBackends, ...amongBackends];
-  return [...new Map(all.map(one => [`${one.from}>${hostPort(one.to, one.port)}`, one])).values()];
+  return [...new Map(all.map(one => [`${one.fromAddress}>${hostPort(one.toAddress, one.port)}`, one])).values()];
 }
 
 type RouteFinder = typeof nodeRoutes;
@@ -100,7 +100,7 @@ const fromTool =
     const machines = places.tools.filter(({ service }) => service.kind === kind).map(({ host }) => host.address);
     return machines.flatMap(from =>
       find(cluster, places, from)
-        .filter(({ to }) => to !== from)
+        .filter(({ toAddress }) => toAddress !== from)
         .slice(0, TO_NODES),
     );
   };
@@ -138,7 +138,7 @@ const sendsBetween = between(sends);
 const toFreeAddress = memoize((fleet: Fleet): readonly Route[] => {
   const moving = virtualIpOf(fleet.desired.hosts);
   if (moving === null) return [];
-  if ([...fleet.machines.values()].some(({ keepalived }) => keepalived?.address === moving.address)) return [];
+  if ([...fleet.machines.values()].some(({ keepalived }) => keepalived?.virtual_ip === moving.address)) return [];
   const ports = { port: moving.port, ssh: 22 };
   return between(fromTool('keepalived', (_, __, from) => routesToPorts(ports, from, moving.address, ['port', 'ssh'])))(
     fleet,
@@ -157,8 +157,8 @@ export const routesFromProxiesAndMonitoring = (fleet: Fleet): readonly Route[] =
 export const isBlockedConnection = (found: ConnectResult | undefined): boolean =>
   found === 'timeout' || found === 'unreachable';
 
-export const describeBlockedRoute = ({ from, to, port, portName }: Route): string =>
-  `${from} cannot reach ${hostPort(to, port)} (${portName})`;
+export const describeBlockedRoute = ({ fromAddress, toAddress, port, portName }: Route): string =>
+  `${fromAddress} cannot reach ${hostPort(toAddress, port)} (${portName})`;
 
 /** One sentence for all connections from this machine that are blocked. */
 const blockedRoutesFrom =
@@ -166,9 +166,13 @@ const blockedRoutesFrom =
   ({ host, fleet, probeAnswer }) => {
     if (probeAnswer === undefined) return null;
     const shut = find(fleet).filter(
-      way => way.from === host.address && isBlockedConnection(probeAnswer.connectResults[hostPort(way.to, way.port)]),
+      way =>
+        way.fromAddress === host.address &&
+        isBlockedConnection(probeAnswer.connectResultsByTarget[hostPort(way.toAddress, way.port)]),
     );
-    const targets = shut.map(({ to, port, portName }) => `${hostPort(to, port)} (${portName})`).join(', ');
+    const targets = shut
+      .map(({ toAddress, port, portName }) => `${hostPort(toAddress, port)} (${portName})`)
+      .join(', ');
     return targets !== '' && `${host.address} cannot reach ${targets}.`;
   };
 
@@ -219,11 +223,13 @@ const VIRTUAL_IP_IS_FREE: MachineCondition = {
   findFault: ({ host, fleet, probeAnswer }) => {
     if (probeAnswer === undefined) return null;
     const answered = toFreeAddress(fleet).find(
-      ({ from, to, port }) =>
-        from === host.address && ['open', 'refused'].includes(probeAnswer.connectResults[hostPort(to, port)] ?? ''),
+      ({ fromAddress, toAddress, port }) =>
+        fromAddress === host.address &&
+        ['open', 'refused'].includes(probeAnswer.connectResultsByTarget[hostPort(toAddress, port)] ?? ''),
     );
     return (
-      answered !== undefined && `${host.address} gets an answer from ${answered.to}, so a machine has that address.`
+      answered !== undefined &&
+      `${host.address} gets an answer from ${answered.toAddress}, so a machine has that address.`
     );
   },
   whyItMatters: 'keepalived would take it away from that machine.',

@@ -27,12 +27,15 @@ const lateSettings = (said: string): SettingAtNextBoot[] =>
 
 /** Whether a kernel or port condition that holds now would fail once the next boot sets this sysctl value. */
 function breaks({ name, value }: SettingAtNextBoot, examined: MachineCheckInput): boolean {
-  const { machineFacts = {}, connectResults = {} } = examined.probeAnswer ?? {};
+  const { machineFacts = {}, connectResultsByTarget = {} } = examined.probeAnswer ?? {};
   return [...KERNEL_CONDITIONS, ...PORT_CONDITIONS].some(condition => {
     const [fact] =
       Object.entries(condition.factCommands ?? {}).find(([, command]) => command === readSysctlCommand(name)) ?? [];
     if (fact === undefined) return false;
-    const booted = { ...examined, probeAnswer: { machineFacts: { ...machineFacts, [fact]: value }, connectResults } };
+    const booted = {
+      ...examined,
+      probeAnswer: { machineFacts: { ...machineFacts, [fact]: value }, connectResultsByTarget },
+    };
     return (
       evaluateCondition(condition, examined)?.level === 'ok' && evaluateCondition(condition, booted)?.level === 'warn'
     );

@@ -77,15 +77,16 @@ export const START_DOCKER: MachineChange = runCommandChange('systemctl', 'enable
 
 /** Returns the changes that install Docker Engine with Compose v2 and start it; [] if the distribution is unknown. */
 export function installDocker(examined: MachineCheckInput): {
-  readonly from: string;
+  readonly sourcePhrase: string;
   readonly changes: readonly MachineChange[];
 } {
   const own = ownCompose(examined);
-  if (own !== null) return { from: '', changes: [...installPackages(examined, 'docker.io', ...own), START_DOCKER] };
+  if (own !== null)
+    return { sourcePhrase: '', changes: [...installPackages(examined, 'docker.io', ...own), START_DOCKER] };
   const first = repository(systemOf(examined));
-  if (first.length === 0) return { from: '', changes: [] };
+  if (first.length === 0) return { sourcePhrase: '', changes: [] };
   return {
-    from: " from Docker's own repository",
+    sourcePhrase: " from Docker's own repository",
     changes: [...first, ...installPackages(examined, ...FROM_REPOSITORY), START_DOCKER],
   };
 }

@@ -54,9 +54,9 @@ export const PORTS_ARE_FREE: MachineCondition = {
   // A taken port of a proxy or of monitoring is only a warning, because the cluster works without them.
   refusalCode: examined => (taken(examined).every(({ service }) => 'port' in service) ? null : 'E_PORT_TAKEN'),
   findFault: examined => {
-    const [first, ...more] = taken(examined).map(({ service, portName, listener: { port, owner } }) => ({
+    const [first, ...more] = taken(examined).map(({ service, portName, listener: { port, owner_process } }) => ({
       port: `${portName} ${port} of ${service.name}`,
-      owner,
+      owner: owner_process,
     }));
     const others = more.map(({ port, owner }) => `, ${port} by ${owner}`).join('');
     return first !== undefined && `${first.port} on ${examined.host.address} is in use by ${first.owner}${others}.`;
@@ -65,7 +65,7 @@ export const PORTS_ARE_FREE: MachineCondition = {
   fix: examined => {
     const [first] = taken(examined);
     const todo =
-      first?.listener.owner === '?'
+      first?.listener.owner_process === '?'
         ? 'The SSH user cannot see which program uses the port, and it may belong to this cluster. Log in as root, or set `ssh: { sudo: true }`'
         : `Stop that program${first === undefined ? '' : otherPortAdvice(first, examined)}`;
     return { todo, command: '' };

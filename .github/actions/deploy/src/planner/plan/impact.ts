@@ -165,9 +165,10 @@ function cutOffWrites(v: ClusterView, node: BeNode): string[] {
   if (v.desired.shared_data !== undefined) return [SHARED_DATA_WRITES_WARNING];
   const why = whyCannotBlacklist(v, node);
   if (why !== null) return [`Writes can fail when a BE stops. It does not leave first, because ${why}.`];
-  if (v.world.blacklists === undefined) return [];
+  if (v.world.blacklists_by_fe === undefined) return [];
   const unread = allFrontends(v).filter(
-    fe => fe.row?.alive === true && fe.answers !== false && blacklistOfFrontend(v.world, fe.host.address) === null,
+    fe =>
+      fe.row?.alive === true && fe.answersRequests !== false && blacklistOfFrontend(v.world, fe.host.address) === null,
   );
   return [
     ...unread.map(

@@ -26,12 +26,12 @@ export type SimulatedFault =
   | { readonly kind: 'unheard'; readonly host: string; readonly port: number };
 
 /**
- * A state in the simulation: `world` is what the planner observes, and `downMachines` is the real state of the machines that
+ * A state in the simulation: `world` is what the planner observes, and `downMachinesByAddress` is the real state of the machines that
  * are down, which the planner cannot see.
  */
 export interface SimulatedClusterState {
   readonly world: World;
-  readonly downMachines: Readonly<Record<string, ObservedMachine>>;
+  readonly downMachinesByAddress: Readonly<Record<string, ObservedMachine>>;
   /** Unhealthy tablets before the run's first step; absent if the check does not need them. */
   readonly unhealthy_tablets_before?: number;
 }
@@ -120,10 +120,15 @@ export function injectFault(
 /** Brings back all machines that were down. Their containers start on their own. */
 export function recoverMachines(
   desired: ClusterJson,
-  { world, downMachines }: SimulatedClusterState,
+  { world, downMachinesByAddress }: SimulatedClusterState,
 ): SimulatedClusterState {
-  const hosts = Object.fromEntries(Object.entries(downMachines).map(([host, machine]) => [host, knownValue(machine)]));
-  return { world: worldAfterHeartbeats(desired, { ...world, hosts: { ...world.hosts, ...hosts } }), downMachines: {} };
+  const hosts = Object.fromEntries(
+    Object.entries(downMachinesByAddress).map(([host, machine]) => [host, knownValue(machine)]),
+  );
+  return {
+    world: worldAfterHeartbeats(desired, { ...world, hosts: { ...world.hosts, ...hosts } }),
+    downMachinesByAddress: {},
+  };
 }
 
 const exited = (world: World, host: string, service: string): World =>
@@ -132,10 +137,10 @@ const exited = (world: World, host: string, service: string): World =>
 function hostDown(
   host: string,
   desired: ClusterJson,
-  { world, downMachines }: SimulatedClusterState,
+  { world, downMachinesByAddress }: SimulatedClusterState,
 ): SimulatedClusterState {
   const answer = world.hosts[host];
-  if (answer?.known !== true) return { world, downMachines };
+  if (answer?.known !== true) return { world, downMachinesByAddress };
   // The leader's rows must show the nodes dead, so their processes end before the machine becomes unreachable.
   let gone = world;
   for (const { service } of answer.value.containers) gone = exited(gone, host, service);
@@ -145,14 +150,19 @@ function hostDown(
   const hosts = { ...settled.hosts, [host]: unknownWithReason('it does not answer') };
   return {
     world: { ...settled, hosts, node_answers: { ...settled.node_answers, ...answers } },
-    downMachines: { ...downMachines, [host]: answer.value },
+    downMachinesByAddress: { ...downMachinesByAddress, [host]: answer.value },
   };
 }
 
 function withoutRoom(world: World, desired: ClusterJson, host: string): World {
   const fe = desired.hosts.find(one => one.address === host)?.fe;
   const folders = fe?.folders.filter(folder => folder.use === 'meta') ?? [];
-  const full = folders.map(folder => ({ path: folder.host, free: 0, total: 1, access: 'writable' as const }));
+  const full = folders.map(folder => ({
+    path: folder.host,
+    free_bytes: 0,
+    total_bytes: 1,
+    access: 'writable' as const,
+  }));
   return updateMachine(world, host, machine => ({ ...machine, disks: full }));
 }
 

@@ -133,7 +133,7 @@ function quorumLostWithoutRows(desired: ClusterJson, truth: SimulatedClusterStat
   const { world } = truth;
   if (world.cluster.known) return [];
   const voters = servicePlacementsOf(desired.hosts).frontends.filter(({ host }) => {
-    const fe = (findReachedMachine(world.hosts, host.address) ?? truth.downMachines[host.address])?.fe;
+    const fe = (findReachedMachine(world.hosts, host.address) ?? truth.downMachinesByAddress[host.address])?.fe;
     return fe === undefined || fe.role === 'FOLLOWER';
   });
   const up = voters.filter(({ key }) => errorAnswerOf(world, key)?.role !== undefined);
@@ -180,8 +180,8 @@ export function leaderLosesMajority(truth: SimulatedClusterState, steps: readonl
 function joinTogether(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
   const { cluster, hosts } = truth.world;
   if (!cluster.known) return [];
-  const { frontends, backends, tablets, root_lacks_password } = cluster.value;
-  if (tablets === 0 && backends.every(row => row.tablet_num === 0)) return [];
+  const { frontends, backends, tablet_count, root_lacks_password } = cluster.value;
+  if (tablet_count === 0 && backends.every(row => row.tablet_num === 0)) return [];
   const alone = desired.password_env === null || root_lacks_password;
   const declared = new Map(desired.hosts.map(host => [host.address, host.fe?.role]));
   const added = new Set(
@@ -311,20 +311,24 @@ function cannotComeBack(desired: ClusterJson, { world }: SimulatedClusterState, 
     return [];
   if (!isNodeResponding(world.node_answers, nodeKey(operation.host, 'starrocks-fe'))) return [];
   return failedChecksOfFrontend(desired, world, operation.host, kind === 'activate' ? 'declared' : 'mounted')
-    .filter(({ costsFrontend }) => costsFrontend === 'start')
+    .filter(({ frontendLoses }) => frontendLoses === 'start')
     .map(({ name }) => `an FE stops that could not start again, because it fails the check ${name}`);
 }
 
 function wrongReboot({ world }: SimulatedClusterState, host: string): string[] {
   const answer = world.hosts[host];
-  const due = answer?.known === true && answer.value.reboot === 'due';
+  const due = answer?.known === true && answer.value.reboot_phase === 'due';
   return [
     ...(due ? [] : ['a machine reboots that is not due, or has rebooted already']),
     ...(runningOn(world, host).length > 0 ? ['a reboot cuts off a node that runs'] : []),
   ];
 }
 
-function wrongStart(desired: ClusterJson, { world, downMachines }: SimulatedClusterState, host: string): string[] {
+function wrongStart(
+  desired: ClusterJson,
+  { world, downMachinesByAddress }: SimulatedClusterState,
+  host: string,
+): string[] {
   const answer = world.hosts[host];
   const fe = answer?.known === true ? answer.value.fe : undefined;
   const cluster = world.cluster.known ? world.cluster.value : null;
@@ -336,9 +340,9 @@ function wrongStart(desired: ClusterJson, { world, downMachines }: SimulatedClus
   // exists.
   const all = [
     ...Object.values(world.hosts).flatMap(one => (one.known ? [one.value.fe] : [])),
-    ...Object.values(downMachines).map(machine => machine.fe),
+    ...Object.values(downMachinesByAddress).map(machine => machine.fe),
   ];
-  const founded = cluster !== null || all.some(one => one.metadata === 'whole' || one.state.member_of_cluster !== null);
+  const founded = cluster !== null || all.some(one => one.metadata === 'whole' || one.state.joined_cluster_id !== null);
   const alone = (fe?.state.peers ?? []).length === 0 && host === desired.master_host;
   return founded && alone ? ['an FE with empty metadata and nobody to join founds a second cluster'] : [];
 }
@@ -363,7 +367,7 @@ function joinCutOff(desired: ClusterJson, { world }: SimulatedClusterState, oper
  * Checks that this FE's metadata may be given up. The followers that keep theirs must be a majority of all voters, or
  * committed changes are lost.
  */
-function metadataLost({ world, downMachines }: SimulatedClusterState, host: string): string[] {
+function metadataLost({ world, downMachinesByAddress }: SimulatedClusterState, host: string): string[] {
   const own = world.hosts[host];
   if (!world.cluster.known) {
     const whole = own?.known === true && own.value.fe.metadata === 'whole';
@@ -378,7 +382,7 @@ function metadataLost({ world, downMachines }: SimulatedClusterState, host: stri
   const intact = voters.filter(row => {
     if (row.host === host) return false;
     const answer = world.hosts[row.host];
-    const machine = answer?.known === true ? answer.value : downMachines[row.host];
+    const machine = answer?.known === true ? answer.value : downMachinesByAddress[row.host];
     return !lost(row, machine?.fe);
   });
   return intact.length >= majority(voters.length)
@@ -403,7 +407,7 @@ function dataGivenUp(
   if (desired.hosts.some(one => one.address === host && one.disks_lost === true)) return [];
   if (data?.storage === 'empty') return ['a BE gives up all its data, and nobody has said that it is lost'];
   if (!world.cluster.known) return ['data is given up while no leader says who else has it'];
-  const { backends, tablets_at_risk_without_be } = world.cluster.value;
+  const { backends, at_risk_tablets_by_backend_id } = world.cluster.value;
   const newest = newestHeartbeat(backends);
   const places = [desired.hosts, world.leaving_hosts].flatMap(hosts => servicePlacementsOf(hosts).backends);
   const keyOf = (row: BackendRow) =>
@@ -415,10 +419,10 @@ function dataGivenUp(
       row !== own &&
       row.is_compute_node !== true &&
       !(row.system_decommissioned && row.tablet_num === 0) &&
-      !works({ world, downMachines: {} }, keyOf(row), row, newest),
+      !works({ world, downMachinesByAddress: {} }, keyOf(row), row, newest),
   );
   if (sick) return ['data is given up while another BE is away'];
-  return own === undefined || tablets_at_risk_without_be?.[own.id] === 0
+  return own === undefined || at_risk_tablets_by_backend_id?.[own.id] === 0
     ? []
     : ['data is given up that other BEs may not have'];
 }
@@ -431,7 +435,7 @@ function neededStorageViolations(
 ): string[] {
   const { cluster, hosts, leaving_hosts } = truth.world;
   if (!cluster.known) return ['data moves aside while no leader says who else has it'];
-  const { backends, other_replicas } = cluster.value;
+  const { backends, other_replicas_by_backend_id } = cluster.value;
   const newest = newestHeartbeat(backends);
   const members = [desired.hosts, leaving_hosts]
     .flatMap(all => servicePlacementsOf(all).backends)
@@ -443,7 +447,7 @@ function neededStorageViolations(
     const data = findReachedMachine(hosts, row.host)?.be[placement.service.name];
     return row !== own?.row && data?.lost_folders === undefined && works(truth, placement.key, row, newest);
   });
-  const isElsewhere = other_replicas?.[own?.row.id ?? '']?.every(({ healthy_backend_ids }) =>
+  const isElsewhere = other_replicas_by_backend_id?.[own?.row.id ?? '']?.every(({ healthy_backend_ids }) =>
     holders.some(({ row }) => healthy_backend_ids.includes(row.id)),
   );
   return isElsewhere === true ? [] : ['data moves aside that no other BE is known to have'];
@@ -471,7 +475,7 @@ function wrongStatement(
       const mustRun = others.length === 1 && droppedFirst(step.operations).has(statement.host);
       return [
         ...(mustRun && row?.role === 'LEADER' ? ['the leader is dropped'] : []),
-        ...(row?.alive === true && truth.downMachines[statement.host] === undefined && !mustRun
+        ...(row?.alive === true && truth.downMachinesByAddress[statement.host] === undefined && !mustRun
           ? ['an FE that runs is dropped, and answers from old metadata']
           : []),
         ...(up < majority(others.length) ? ['an FE is dropped, and the others are no majority'] : []),

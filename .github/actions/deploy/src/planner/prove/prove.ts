@@ -82,7 +82,7 @@ function checkWithoutFaults(
   violations: (truth: SimulatedClusterState, steps: readonly Step[]) => readonly string[],
 ): Problem | null {
   for (const { title, steps, worldBefore } of waves) {
-    const [wrong] = violations({ world: worldBefore, downMachines: {} }, steps);
+    const [wrong] = violations({ world: worldBefore, downMachinesByAddress: {} }, steps);
     if (wrong !== undefined) return unsafePlan([title, wrong]);
   }
   return null;
@@ -126,7 +126,7 @@ interface SearchState extends SimulatedClusterState {
 
 /** A simulated state, with the key by which the search recognizes states that it has already visited. */
 interface KeyedState extends SearchState {
-  readonly key: string;
+  readonly stateKey: string;
 }
 
 /**
@@ -142,15 +142,15 @@ export function exploreStates(
 ): StateSearchResult {
   const start: SearchState = {
     world,
-    downMachines: {},
+    downMachinesByAddress: {},
     progress: initialRunProgress(world),
     faultCount: bounds.maxFaults,
     needsPerson:
       decideNext(buildView({ desired, world, request, progress: initialRunProgress(world) })).kind === 'blocked',
     origin: null,
   };
-  const first = { ...start, key: keyOf(desired, start) };
-  const seen = new Set([first.key]);
+  const first = { ...start, stateKey: keyOf(desired, start) };
+  const seen = new Set([first.stateKey]);
   const queue: KeyedState[] = [first];
   const path = new Map<string, string>();
   const failed = (state: SearchState, decision: PlannerDecision, wrong: string): StateSearchResult => ({
@@ -170,7 +170,7 @@ export function exploreStates(
     const after = successors(desired, state, decision);
     for (const following of [...after, ...statesAfterFaults(desired, state)]) {
       const key = keyOf(desired, following);
-      if (following === after[0] && key !== state.key) path.set(state.key, key);
+      if (following === after[0] && key !== state.stateKey) path.set(state.stateKey, key);
       else if (following === after[0] && decision.kind === 'wave') return failed(state, decision, STEP_WITHOUT_EFFECT);
       if (seen.has(key)) continue;
       if (queue.length >= bounds.maxStates) {
@@ -178,12 +178,12 @@ export function exploreStates(
         break;
       }
       seen.add(key);
-      queue.push({ ...following, key });
+      queue.push({ ...following, stateKey: key });
     }
   }
   if (bounds.safetyOnly === true) return { checkedStates: queue.length, exhaustive, counterexample: null };
   const circle = statesInCycles(path);
-  const caught = queue.find(({ key }) => circle.has(key));
+  const caught = queue.find(({ stateKey }) => circle.has(stateKey));
   const story = caught === undefined ? null : [...eventsLeadingTo(caught), 'from there it goes round in circles'];
   return { checkedStates: queue.length, exhaustive, counterexample: story };
 }
@@ -212,7 +212,7 @@ function statesInCycles(path: ReadonlyMap<string, string>): Set<string> {
 }
 
 const keyOf = (desired: ClusterJson, state: SearchState): string =>
-  `${stateKey(desired, state)}|${Object.keys(state.progress.started_nodes).sort()}|${JSON.stringify(state.progress.images_before_checkpoint)}|${state.progress.hosts_prepared_for_reboot}|${state.progress.tried_settings}|${state.faultCount}|${state.needsPerson}`;
+  `${stateKey(desired, state)}|${Object.keys(state.progress.started_nodes).sort()}|${JSON.stringify(state.progress.images_before_checkpoint)}|${state.progress.hosts_prepared_for_reboot}|${state.progress.tried_setting_assignments}|${state.faultCount}|${state.needsPerson}`;
 
 function violationOfDecision(
   desired: ClusterJson,
@@ -224,14 +224,14 @@ function violationOfDecision(
     case 'wave':
       return invariantViolations(desired, state, decision.steps)[0] ?? null;
     case 'blocked':
-      return state.needsPerson || Object.keys(state.downMachines).length > 0
+      return state.needsPerson || Object.keys(state.downMachinesByAddress).length > 0
         ? null
         : `it gives up though nothing is broken: ${decision.problems.map(one => one.message).join(' ')}`;
     case 'wait':
       return waitChangesNothing(desired, state) &&
         decision.may_take_days !== true &&
         !state.needsPerson &&
-        Object.keys(state.downMachines).length === 0
+        Object.keys(state.downMachinesByAddress).length === 0
         ? `it waits for ever: ${decision.reason}`
         : null;
     case 'done':
@@ -241,35 +241,36 @@ function violationOfDecision(
 }
 
 const waitChangesNothing = (desired: ClusterJson, { world }: SearchState): boolean =>
-  stateKey(desired, { world, downMachines: {} }) ===
-  stateKey(desired, { world: worldAfterWait(desired, world), downMachines: {} });
+  stateKey(desired, { world, downMachinesByAddress: {} }) ===
+  stateKey(desired, { world: worldAfterWait(desired, world), downMachinesByAddress: {} });
 
 const READMITS: ReadonlySet<RunRequest['intent']> = new Set(['converge', 'restart', 'reboot']);
 
 /** Returns what a run has left undone although the planner says `done`; null if everything is as requested. */
 function leftUndone(
   desired: ClusterJson,
-  { world, progress, downMachines }: SearchState,
+  { world, progress, downMachinesByAddress }: SearchState,
   request: RunRequest,
 ): string | null {
   if (
     request.hosts === null &&
     request.service === null &&
     READMITS.has(request.intent) &&
-    Object.keys(downMachines).length === 0
+    Object.keys(downMachinesByAddress).length === 0
   ) {
     const out = nodeLeftBlacklisted(desired, world);
     if (out !== null) return `it says that it is done, and ${out} is still blacklisted`;
   }
-  if (request.intent === 'reboot' && Object.keys(downMachines).length === 0) {
+  if (request.intent === 'reboot' && Object.keys(downMachinesByAddress).length === 0) {
     const left = desired.hosts.find(({ address, maintenance }) => {
       const machine = world.hosts[address];
       const chosen = !maintenance && (request.hosts?.has(address) ?? true);
-      return chosen && machine?.known === true && machine.value.reboot !== 'done';
+      return chosen && machine?.known === true && machine.value.reboot_phase !== 'done';
     });
     return left === undefined ? null : `it says that it is done, and ${left.address} has not rebooted`;
   }
-  if (request.intent !== 'converge' || request.hosts !== null || Object.keys(downMachines).length > 0) return null;
+  if (request.intent !== 'converge' || request.hosts !== null || Object.keys(downMachinesByAddress).length > 0)
+    return null;
   const v = buildView({ desired, world, request, progress });
   const missing = [...v.frontends, ...v.backends].find(
     node =>
@@ -279,7 +280,7 @@ function leftUndone(
   const switched = v.frontends.find(node => node.machine?.fe.state.settings_before_upgrade != null);
   if (
     switched !== undefined ||
-    Object.values(world.upgrade_overrides).some(one => one.tablet_sched_disable_balance === 'true')
+    Object.values(world.upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance === 'true')
   )
     return 'it says that it is done, and tablets are not balanced as before';
   const idle = servicePlacementsOf(desired.hosts).tools.find(({ host, service, key }) => {
@@ -311,7 +312,7 @@ function mayRestart(
   };
   // Simulate heartbeats first: a node whose heartbeats are briefly missed still serves clients, so it counts as up.
   return (
-    invariantViolations(desired, { world: worldAfterHeartbeats(desired, world), downMachines: {} }, [restart])
+    invariantViolations(desired, { world: worldAfterHeartbeats(desired, world), downMachinesByAddress: {} }, [restart])
       .length === 0
   );
 }
@@ -331,7 +332,7 @@ function successors(desired: ClusterJson, state: SearchState, decision: PlannerD
  * Returns the state in which all machines are back, heartbeats arrive again, and a new run begins; [] if none was down.
  */
 function statesAfterRecovery(desired: ClusterJson, state: SearchState): SearchState[] {
-  const names = Object.keys(state.downMachines);
+  const names = Object.keys(state.downMachinesByAddress);
   if (names.length === 0 && !anyNodeMissesHeartbeats(state)) return [];
   const truth = recoverMachines(desired, state);
   const what = names.length === 0 ? 'the leader hears of all again' : `${names.join(', ')} is back`;
@@ -363,7 +364,7 @@ function statesAfterWave(desired: ClusterJson, state: SearchState, steps: readon
             world: worldIfDone,
           });
           const by = `${said}the runner is killed while ${operation.host} boots`;
-          found.push({ ...killed(state, truth.world, by), downMachines: truth.downMachines });
+          found.push({ ...killed(state, truth.world, by), downMachinesByAddress: truth.downMachinesByAddress });
         }
       }
       recordOperationInRunProgress(progress, operation, world);

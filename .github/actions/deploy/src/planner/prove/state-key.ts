@@ -10,7 +10,7 @@ import type { SimulatedClusterState } from './fault.ts';
  * Serializes a simulated state, so that the proof visits states that look the same to the planner only once. Machines
  * with only equal BEs in one location are interchangeable, so their addresses are left out.
  */
-export function stateKey(desired: ClusterJson, { world, downMachines }: SimulatedClusterState): string {
+export function stateKey(desired: ClusterJson, { world, downMachinesByAddress }: SimulatedClusterState): string {
   const rows = world.cluster.known ? world.cluster.value : null;
   const frontends = new Map(rows?.frontends.map(row => [row.host, row]));
   const feNewest = newestHeartbeat(rows?.frontends ?? []);
@@ -27,14 +27,14 @@ export function stateKey(desired: ClusterJson, { world, downMachines }: Simulate
   const look = (host: CompiledHost, leaves: boolean): void => {
     const { address } = host;
     const answer = world.hosts[address];
-    const gone = downMachines[address];
+    const gone = downMachinesByAddress[address];
     const fe = frontends.get(address);
     const text = [
       answer?.known === true ? textOf(answer.value, machineText) : '?',
       gone === undefined ? '' : textOf(gone, machineText),
       fe === undefined
         ? ''
-        : `${textOf(fe, frontendText)}${Number(missesHeartbeats(fe, feNewest))}${Object.values(world.upgrade_overrides[address] ?? {})}`,
+        : `${textOf(fe, frontendText)}${Number(missesHeartbeats(fe, feNewest))}${Object.values(world.upgrade_overrides_by_fe[address] ?? {})}`,
       backends.get(address) ?? '',
       answerText(world, address, host.fe?.name),
       ...[...host.be, ...(host.tools ?? [])].map(one => answerText(world, address, one.name)),
@@ -54,12 +54,12 @@ export function stateKey(desired: ClusterJson, { world, downMachines }: Simulate
 }
 
 /** By BackendId: the FEs that have it on their blacklist. */
-function blacklistTexts({ blacklists = {} }: SimulatedClusterState['world']): ReadonlyMap<string, string> {
+function blacklistTexts({ blacklists_by_fe = {} }: SimulatedClusterState['world']): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
-  for (const frontend of Object.keys(blacklists).sort()) {
-    const list = blacklists[frontend];
-    for (const { id, automatic } of list?.known === true ? list.value : [])
-      found.set(id, `${found.get(id) ?? ''} ${frontend}${Number(automatic)}`);
+  for (const frontend of Object.keys(blacklists_by_fe).sort()) {
+    const list = blacklists_by_fe[frontend];
+    for (const { backend_id, automatic } of list?.known === true ? list.value : [])
+      found.set(backend_id, `${found.get(backend_id) ?? ''} ${frontend}${Number(automatic)}`);
   }
   return found;
 }
@@ -102,9 +102,9 @@ const machineText = ({
   staged_digests,
   data_copies = [],
   file_hashes,
-  images,
+  image_ids_by_reference,
   disks,
-  reboot,
+  reboot_phase,
 }: ObservedMachine): string =>
   [
     containers
@@ -113,15 +113,15 @@ const machineText = ({
           `${one.service}${one.digest}${one.state[0]}${one.health[0]}${one.digest_needing_restart ?? ''}${one.settings_being_changed ?? ''}`,
       )
       .join(','),
-    `${fe.metadata[0]}${fe.name}${fe.role}${Number(fe.state.member_of_cluster !== null)}${Number(fe.state.joining)}${Number(fe.state.founding)}${Number(fe.state.metadata_refused)}${fe.state.peers}${fe.image_journal_id}${fe.state.settings_before_upgrade === null ? '' : Object.values(fe.state.settings_before_upgrade)}${Number(fe.state.reads_newer_journal === true)}`,
+    `${fe.metadata[0]}${fe.node_name}${fe.role}${Number(fe.state.joined_cluster_id !== null)}${Number(fe.state.joining)}${Number(fe.state.founding)}${Number(fe.state.metadata_refused)}${fe.state.peers}${fe.image_journal_id}${fe.state.settings_before_upgrade === null ? '' : Object.values(fe.state.settings_before_upgrade)}${Number(fe.state.reads_newer_journal === true)}`,
     Object.values(be).map(
       data =>
-        `${data?.storage[0]}${Number(data?.member_of_cluster !== null)}${data?.lost_folders?.length ?? ''}${data?.blacklisted_on_fes ?? ''}`,
+        `${data?.storage[0]}${Number(data?.joined_cluster_id !== null)}${data?.lost_folders?.length ?? ''}${data?.blacklisted_on_fes ?? ''}`,
     ),
     staged_digests.join(','),
     data_copies.map(({ path, state }) => `${path}${state}`).join(','),
-    Object.values(images).filter(image => image !== null).length,
+    Object.values(image_ids_by_reference).filter(image => image !== null).length,
     Object.values(file_hashes).join(''),
-    disks.filter(disk => disk.free === 0).length,
-    reboot,
+    disks.filter(disk => disk.free_bytes === 0).length,
+    reboot_phase,
   ].join(' ');

@@ -40,11 +40,11 @@ function* backendsOf(desired: ClusterJson, world: World, host: string | null = n
 }
 
 /** Returns the BE's blacklist entries. Skips stopped FEs, because an FE loses its blacklist when its process ends. */
-const entriesFor = ({ blacklists = {}, hosts }: World, row: BackendRow) =>
-  Object.entries(blacklists).flatMap(([frontend, list]) => {
+const entriesFor = ({ blacklists_by_fe = {}, hosts }: World, row: BackendRow) =>
+  Object.entries(blacklists_by_fe).flatMap(([frontend, list]) => {
     const container = findNodeContainer(hosts, nodeKey(frontend, 'starrocks-fe'));
     const hasEnded = findReachedMachine(hosts, frontend) !== undefined && container?.state !== 'running';
-    const entries = list.known && !hasEnded ? list.value.filter(({ id }) => id === row.id) : [];
+    const entries = list.known && !hasEnded ? list.value.filter(({ backend_id }) => backend_id === row.id) : [];
     return entries.map(({ automatic }) => ({ frontend, automatic }));
   });
 
@@ -85,7 +85,7 @@ export function blacklistViolations(desired: ClusterJson, world: World, operatio
 
 /** Returns the key of a live BE that a run has left on a blacklist; null if there is none. */
 export function nodeLeftBlacklisted(desired: ClusterJson, world: World): string | null {
-  if (world.blacklists === undefined) return null;
+  if (world.blacklists_by_fe === undefined) return null;
   for (const { placement, row, askedFrontends, frontendsWithManualEntry } of backendsOf(desired, world))
     if (
       row.alive &&
@@ -109,7 +109,7 @@ export function incompleteDataCopyViolations(
   const { containers, data_copies = [], folders_moved_by_hand = [] } = answer.value;
   const declared = desired.hosts.find(one => one.address === host);
   const folders = [declared?.fe, ...(declared?.be ?? [])].find(one => one?.name === service)?.folders ?? [];
-  const mounts = containers.find(one => one.service === service)?.mounts;
+  const mounts = containers.find(one => one.service === service)?.mount_sources_by_target;
   const lacking = folders.filter(({ use, container, host: path }) => {
     if ((use !== 'meta' && use !== 'storage') || folders_moved_by_hand.includes(path)) return false;
     const copy = data_copies.find(one => one.path === path);
@@ -130,7 +130,8 @@ export function unmountedDiskViolations(
 ): string[] {
   const answer = world.hosts[operation.host];
   const absent = answer?.known === true ? (answer.value.unmounted_folders ?? []) : [];
-  const goesTo = 'folders' in operation ? operation.folders.map(({ to }) => to) : mountedBy(desired, operation);
+  const goesTo =
+    'folders' in operation ? operation.folders.map(({ newFolder }) => newFolder) : mountedBy(desired, operation);
   return goesTo.filter(path => absent.includes(path)).map(path => `data goes to ${path}, whose disk is not mounted`);
 }
 
@@ -168,7 +169,7 @@ export function earlyFolderRenameViolations(
   const answer = world.hosts[host];
   if (answer?.known !== true) return [];
   const { containers, data_copies: made = [] } = answer.value;
-  const used = new Set(containers.flatMap(({ mounts }) => Object.values(mounts)));
+  const used = new Set(containers.flatMap(({ mount_sources_by_target }) => Object.values(mount_sources_by_target)));
   const isInUse = made.some(({ path, old_folder }) => used.has(old_folder) && copies.some(one => one.path === path));
   const works = world.node_answers[`${host}/${service}`];
   return [
@@ -196,7 +197,7 @@ export function liveSettingChangeViolations(
   const names = set.flatMap(one => (one.service === service ? Object.keys(one.settings) : []));
   const announced = new Set(
     before.flatMap(one =>
-      one.kind === 'announce' && one.host === host && one.service === service ? one.settings : [],
+      one.kind === 'announce' && one.host === host && one.service === service ? one.setting_names : [],
     ),
   );
   const answer = world.hosts[host];
@@ -269,13 +270,13 @@ interface OtherReleaseContainer {
 /** All containers with another release than the declared one, including those on machines that are down. */
 function otherReleaseContainers(
   desired: ClusterJson,
-  { world, downMachines }: SimulatedClusterState,
+  { world, downMachinesByAddress }: SimulatedClusterState,
 ): OtherReleaseContainer[] {
   const machines: [string, ObservedMachine][] = [
     ...Object.entries(world.hosts).flatMap(([host, answer]): [string, ObservedMachine][] =>
       answer.known ? [[host, answer.value]] : [],
     ),
-    ...Object.entries(downMachines),
+    ...Object.entries(downMachinesByAddress),
   ];
   return machines.flatMap(([host, machine]) =>
     machine.containers.flatMap(container => {
@@ -321,7 +322,7 @@ function wrongChange(
   const older = (one: OtherReleaseContainer) => compareReleases(one.release, desired.version) < 0;
   const waitingFes = left.filter(one => one.container.service === 'starrocks-fe');
   const waitingBes = left.filter(one => one.container.service !== 'starrocks-fe');
-  const { cluster, upgrade_overrides } = truth.world;
+  const { cluster, upgrade_overrides_by_fe } = truth.world;
   const rows = cluster.known ? cluster.value : null;
   const voters = new Set(rows?.frontends.filter(row => row.role !== 'OBSERVER').map(row => row.host));
   const leads = fe && rows?.leader === host;
@@ -330,7 +331,7 @@ function wrongChange(
   );
   const machine = truth.world.hosts[host];
   const knows = fe && machine?.known === true && machine.value.fe.metadata === 'whole';
-  const balanced = Object.values(upgrade_overrides).some(one => one.tablet_sched_disable_balance !== 'true');
+  const balanced = Object.values(upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance !== 'true');
   return [
     ...(fe && up && waitingBes.some(older) ? ['an FE is upgraded before every BE is'] : []),
     ...(!fe && !up && waitingFes.some(one => !older(one)) ? ['a BE is downgraded before every FE is'] : []),

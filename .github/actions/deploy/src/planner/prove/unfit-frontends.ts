@@ -38,16 +38,18 @@ export function failedChecksOfFrontend(
   const [nearest] = clocks.toSorted((a, b) => Math.abs(a.ms) - Math.abs(b.ms));
   const clockOffset = Math.abs(nearest?.ms ?? 0) > MAX_CLOCK_DELTA_MS ? nearest : undefined;
   return [
-    ...judgeHealth('fe', { address, setting: defaultHealthSetting, disks, journal }),
+    ...judgeHealth('fe', { address, runningSettingValue: defaultHealthSetting, disks, journal }),
     ...judgeHealth('machine', { address, hasFrontend: true, clockOffset }),
-  ].flatMap(({ check, level }) => (level === 'fail' && check.costsFrontend !== undefined ? check : []));
+  ].flatMap(({ check, level }) => (level === 'fail' && check.frontendLoses !== undefined ? check : []));
 }
 
 function disksOf(service: FeService, machine: ObservedMachine, folder: MetadataFolder) {
   const meta = service.folders.find(({ use }) => use === 'meta');
-  const mounted = machine.containers.find(one => one.service === service.name)?.mounts[meta?.container ?? ''];
+  const mounted = machine.containers.find(one => one.service === service.name)?.mount_sources_by_target[
+    meta?.container ?? ''
+  ];
   const all = [...machine.disks, ...(machine.disks_of_old_folders ?? [])];
   const at = (path: string | undefined) => all.find(disk => disk.path === path);
   const disk = (folder === 'mounted' ? at(mounted) : undefined) ?? at(meta?.host);
-  return disk === undefined || disk.total === 0 ? [] : [disk];
+  return disk === undefined || disk.total_bytes === 0 ? [] : [disk];
 }

@@ -84,10 +84,10 @@ export interface DeploySettingChange {
   readonly name: string;
   /** The machines on which the setting changes; [] for a setting of the whole cluster. */
   readonly hosts: readonly string[];
-  readonly before: string;
-  readonly after: string;
+  readonly oldValue: string;
+  readonly newValue: string;
   /** One sentence for the person who approves the change; null if it is harmless. */
-  readonly danger: string | null;
+  readonly dangerWarning: string | null;
 }
 
 type Values = Readonly<Record<string, string>>;
@@ -107,13 +107,13 @@ export function deploySettingChanges(base: ClusterJson | null, head: ClusterJson
     hosts: group.map(({ host }) => host.address),
   }));
   const ofAll = differing(ofCluster(base), ofCluster(head)).map(change => ({ ...change, hosts: [] }));
-  return [...ofAll, ...ofSome].map(change => ({ ...change, danger: DANGERS[change.name]?.(change) ?? null }));
+  return [...ofAll, ...ofSome].map(change => ({ ...change, dangerWarning: DANGERS[change.name]?.(change) ?? null }));
 }
 
 const differing = (before: Values, after: Values) =>
   [...new Set([...Object.keys(before), ...Object.keys(after)])]
-    .map(name => ({ name, before: before[name] ?? NONE, after: after[name] ?? NONE }))
-    .filter(change => change.before !== change.after);
+    .map(name => ({ name, oldValue: before[name] ?? NONE, newValue: after[name] ?? NONE }))
+    .filter(change => change.oldValue !== change.newValue);
 
 const ofCluster = ({
   allow_outage,
@@ -151,35 +151,37 @@ const bastionText = (bastion: BastionAccess | null): string =>
     ? NONE
     : `${bastion.user}@${hostPort(bastion.host, bastion.port)}${bastion.host_key === null ? '' : ` ${bastion.host_key}`}`;
 
-type BareChange = Omit<DeploySettingChange, 'danger'>;
+type BareChange = Omit<DeploySettingChange, 'dangerWarning'>;
 
 const of = ({ hosts }: BareChange): string => hosts.join(', ');
 
 /** Returns the warning for each risky setting: one that allows an outage or loss, or sends credentials elsewhere. */
 const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> = {
-  allow_outage: ({ after }) =>
-    after === 'true'
+  allow_outage: ({ newValue }) =>
+    newValue === 'true'
       ? 'allow_outage is switched on: a deploy then runs steps that make the cluster unavailable, instead of refusing them.'
       : null,
   disks_lost: change =>
-    change.after === 'true'
+    change.newValue === 'true'
       ? `disks_lost is set for ${of(change)}: its BEs then start without the data of empty storage folders, even if no other BE has it.`
       : null,
-  'starrocks.password': ({ before, after }) => `The StarRocks password is taken from ${after} instead of ${before}.`,
-  'images.login': ({ before, after }) =>
-    after === NONE ? null : `The deploy logs in to a registry as ${after}; before: ${before}.`,
-  'ssh.ssh_host': change => `${of(change)} is reached at ${change.after} instead of ${change.before}.`,
+  'starrocks.password': ({ oldValue, newValue }) =>
+    `The StarRocks password is taken from ${newValue} instead of ${oldValue}.`,
+  'images.login': ({ oldValue, newValue }) =>
+    newValue === NONE ? null : `The deploy logs in to a registry as ${newValue}; before: ${oldValue}.`,
+  'ssh.ssh_host': change => `${of(change)} is reached at ${change.newValue} instead of ${change.oldValue}.`,
   'ssh.host_key': change =>
-    change.after === NONE
+    change.newValue === NONE
       ? `The host key of ${of(change)} is no longer pinned in cluster.yaml: the committed known_hosts decides.`
       : `The pinned host key of ${of(change)} changes: the deploy trusts any machine that has the new key.`,
-  'ssh.bastion': change => `SSH connections to ${of(change)} go through ${change.after} instead of ${change.before}.`,
+  'ssh.bastion': change =>
+    `SSH connections to ${of(change)} go through ${change.newValue} instead of ${change.oldValue}.`,
 };
 
 /** A line of known_hosts: the names of a machine, and its key. */
 interface HostKeyLine {
   readonly hostNames: string;
-  readonly key: string;
+  readonly publicKey: string;
 }
 
 /**
@@ -191,7 +193,7 @@ const linesOf = (text: string): HostKeyLine[] =>
     const words = line.trim().split(/\s+/);
     if (words[0] === '' || words[0]?.startsWith('#') === true) return [];
     const at = words[0]?.startsWith('@') === true ? 2 : 1;
-    return [{ hostNames: words.slice(0, at).join(' '), key: words.slice(at, at + 2).join(' ') }];
+    return [{ hostNames: words.slice(0, at).join(' '), publicKey: words.slice(at, at + 2).join(' ') }];
   });
 
 /**
@@ -206,8 +208,8 @@ export function describeHostKeyChanges(
   const [old, now] = [linesOf(before), linesOf(after)];
   const added = without(now, old);
   const gone = without(old, now);
-  const text = ({ hostNames, key }: HostKeyLine) => {
-    const [type = '', base64 = ''] = key.split(' ');
+  const text = ({ hostNames, publicKey }: HostKeyLine) => {
+    const [type = '', base64 = ''] = publicKey.split(' ');
     return `${hostNames} (${type} ${fingerprint(base64)})`;
   };
   return [
@@ -221,4 +223,4 @@ export function describeHostKeyChanges(
 }
 
 const without = (all: readonly HostKeyLine[], others: readonly HostKeyLine[]): HostKeyLine[] =>
-  all.filter(one => !others.some(other => other.hostNames === one.hostNames && other.key === one.key));
+  all.filter(one => !others.some(other => other.hostNames === one.hostNames && other.publicKey === one.publicKey));

@@ -25,7 +25,13 @@ export function planHeadline(
   head: ClusterJson,
   hosts: readonly HostTableRow[],
   steps: readonly Step[],
-  { settings, trust }: { readonly settings: number; readonly trust: number } = { settings: 0, trust: 0 },
+  {
+    settingChangeCount,
+    hostKeyChangeCount,
+  }: { readonly settingChangeCount: number; readonly hostKeyChangeCount: number } = {
+    settingChangeCount: 0,
+    hostKeyChangeCount: 0,
+  },
 ): string {
   if (base === null) {
     return `founds the cluster on ${plural(hosts.length, 'machine')}, with ${head.master_host} as its first FE`;
@@ -48,8 +54,8 @@ export function planHeadline(
     ...sqlTexts(steps),
     ...hostText('changes files on', others, 'refresh'),
     ...hostText('reboots', steps, 'reboot'),
-    ...(settings === 0 ? [] : [`changes ${plural(settings, 'setting')} of the deploy`]),
-    ...(trust === 0 ? [] : ['changes which host keys are trusted']),
+    ...(settingChangeCount === 0 ? [] : [`changes ${plural(settingChangeCount, 'setting')} of the deploy`]),
+    ...(hostKeyChangeCount === 0 ? [] : ['changes which host keys are trusted']),
   ];
   const restarts = steps.filter(step => RESTART_ACTIONS.has(step.action));
   if (restarts.length > 0) return [...parts, `restarts ${nodesOf(restarts)}${reasonOf(restarts)}`].join('; ');
@@ -67,7 +73,7 @@ export function summarizeLivePlan(
   desired: ClusterJson,
   world: World,
   steps: readonly Step[],
-): { readonly headline: string; readonly dangers: readonly string[]; readonly from: string | undefined } {
+): { readonly headline: string; readonly dangers: readonly string[]; readonly fromVersion: string | undefined } {
   const v = readOnlyView(desired, world);
   const nodes = [...v.frontends, ...v.backends];
   const isNew = (address: string): boolean => {
@@ -93,7 +99,7 @@ export function summarizeLivePlan(
     base === null
       ? describeDataFolders(desired.hosts, address => v.machines.get(address))
       : describeRemovedHosts(rows.filter(({ address }) => !hasLeft(v, address)));
-  return { headline: planHeadline(base, desired, rows, steps), dangers, from };
+  return { headline: planHeadline(base, desired, rows, steps), dangers, fromVersion: from };
 }
 
 /** Returns what the restarts of a plan risk, one sentence each: outages, no way back, and a pause for an election. */
@@ -117,8 +123,8 @@ export function rolloutDangers(
 function lostSettings(desired: ClusterJson, world: World, steps: readonly Step[]): string[] {
   const stopped = stoppedNodes(steps.flatMap(step => step.operations));
   return groupDrift(readOnlyView(desired, world), (_, { key }) => stopped.has(key)).map(
-    ({ name, running, nodesText, howToKeepValue }) =>
-      `${name} = ${running} is not in cluster.yaml, and is lost with the restart of ${nodesText}. ${howToKeepValue}`,
+    ({ name, running_value, nodesText, howToKeepValue }) =>
+      `${name} = ${running_value} is not in cluster.yaml, and is lost with the restart of ${nodesText}. ${howToKeepValue}`,
   );
 }
 
@@ -135,7 +141,9 @@ function hasLeft({ rows, leavingFrontends, leavingBackends }: ClusterView, addre
 
 export function describeRemovedHosts(hosts: readonly HostTableRow[]): string[] {
   const gone = hosts.filter(host => host.change === 'gone' && !host.hasNoNodes);
-  const drains = gone.some(({ role }) => role.includes('BE')) ? ' BEs are drained first, which may take days.' : '';
+  const drains = gone.some(({ rolesText }) => rolesText.includes('BE'))
+    ? ' BEs are drained first, which may take days.'
+    : '';
   return gone.length === 0
     ? []
     : [
@@ -151,8 +159,8 @@ function releaseText(base: ClusterJson, head: ClusterJson, steps: readonly Step[
 }
 
 const addedTexts = (added: readonly HostTableRow[]): string[] =>
-  [...new Set(added.map(({ role }) => role))].map(role => {
-    const alike = hostsOf(added.filter(host => host.role === role));
+  [...new Set(added.map(({ rolesText }) => rolesText))].map(role => {
+    const alike = hostsOf(added.filter(host => host.rolesText === role));
     return `adds ${listed(alike)} as ${role.replaceAll(', ', ' and ')}`;
   });
 
@@ -201,7 +209,7 @@ const sqlTexts = (all: readonly Step[]): string[] =>
     const steps = all.filter(step => step.action === action);
     if (steps.length === 0) return [];
     const reasons = steps.map(({ reason }) => reason).join(', ');
-    return entry.headline?.({ reasons, hosts: listed(steps.flatMap(({ host }) => host ?? [])) }) ?? [];
+    return entry.headline?.({ reasonsText: reasons, hostsText: listed(steps.flatMap(({ host }) => host ?? [])) }) ?? [];
   });
 
 function hostText(verb: string, steps: readonly Step[], action: StepAction): string[] {
@@ -239,7 +247,7 @@ function dataMoveClauses(steps: readonly Step[], nodesOf: (steps: readonly Step[
   const seconds = [...steps.filter(({ action }) => action === 'copy'), ...moving]
     .map(expectedSeconds)
     .reduce((sum, one) => sum + one, 0);
-  const [folder, ...others] = new Set(moves.flatMap(({ folders }) => folders.map(({ to }) => to)));
+  const [folder, ...others] = new Set(moves.flatMap(({ folders }) => folders.map(({ newFolder }) => newFolder)));
   const where = others.length === 0 ? folder : `${folder} and ${others.length} more`;
   // Without the size of the data, nobody knows how long its copy takes.
   const isKnown = steps.some(step => step.operations.some(one => one.kind === 'copyData' && (one.bytes ?? 0) > 0));
@@ -262,11 +270,13 @@ export function describeDataFolders(
     ({ address, path }) => machineAt(address)?.disks.find(disk => disk.path === path) ?? [],
   );
   const folders = [...new Set(storing.map(({ folder }) => folder))];
-  const mounts = new Set(disks.flatMap(({ mount }) => mount ?? []));
+  const mounts = new Set(disks.flatMap(({ mount_point }) => mount_point ?? []));
   const where = [...mounts].map(mount => (mount === '/' ? 'the root disk' : `the disk of ${mount}`));
   const on = where.length === 0 ? '' : `, on ${abbreviateList(where, SHOWN_FOLDERS)}`;
   const room =
-    disks.length === 0 ? '' : ` (${Math.floor(Math.min(...disks.map(({ free }) => free)) / GB)} GB free, or more)`;
+    disks.length === 0
+      ? ''
+      : ` (${Math.floor(Math.min(...disks.map(({ free_bytes }) => free_bytes)) / GB)} GB free, or more)`;
   return [
     `Data goes to ${abbreviateList(folders, SHOWN_FOLDERS)}${on}${room}. Another disk later means a copy of all data.`,
   ];

@@ -8,11 +8,11 @@ export interface HostTableRow {
   readonly address: string;
   readonly change: HostChange;
   /** The machine's roles as text, such as `FE follower, BE, BE`. */
-  readonly role: string;
+  readonly rolesText: string;
   /** The machine has no FE and no BE. */
   readonly hasNoNodes: boolean;
   /** The ports of the machine's services as text, such as `FE 8030 9020 9030 9010; BE 9060 8040 9050 8060 9070`. */
-  readonly ports: string;
+  readonly portsText: string;
   /** One clause for each step on this machine. */
   readonly stepClauses: readonly string[];
 }
@@ -33,9 +33,9 @@ function rowOf(host: CompiledHost, change: HostChange, stepClauses: readonly str
   return {
     address: host.address,
     change,
-    role: roleText(host),
+    rolesText: roleText(host),
     hasNoNodes: hasNoNodes(host),
-    ports: portText(host),
+    portsText: portText(host),
     stepClauses,
   };
 }

@@ -73,7 +73,7 @@ function asSeenByHead(head: ClusterJson, base: ClusterJson, world: World): World
     return { ...marked, cluster, node_answers: { ...world.node_answers, ...Object.fromEntries(silent) } };
   }
   const raw = { HttpPort: String(base.fe_ports.http_port) };
-  const frontends = world.cluster.value.frontends.map(row => ({ ...row, raw }));
+  const frontends = world.cluster.value.frontends.map(row => ({ ...row, raw_columns: raw }));
   return withSqlStateOfBaseCommit(
     { ...marked, cluster: knownValue({ ...world.cluster.value, frontends }) },
     base,
@@ -111,8 +111,8 @@ export interface BaseAndHeadConfigs {
   readonly base: ClusterJson | null;
   readonly head: ClusterJson;
   /** Content by path below generated/. */
-  readonly baseFiles: ReadonlyMap<string, string>;
-  readonly headFiles: ReadonlyMap<string, string>;
+  readonly baseTextsByPath: ReadonlyMap<string, string>;
+  readonly headTextsByPath: ReadonlyMap<string, string>;
 }
 
 export interface WaveWithImpact {
@@ -123,7 +123,7 @@ export interface WaveWithImpact {
 
 /** Everything that a pull request would do if the machines match its base. */
 export interface Review {
-  readonly cluster: string;
+  readonly clusterName: string;
   readonly headline: string;
   /** The change touches no machine, no setting of the deploy and no trusted host key. */
   readonly changesNothing: boolean;
@@ -138,9 +138,9 @@ export interface Review {
   readonly problems: readonly Problem[];
   /** Changes that a deploy leaves for later, each with what would allow it. */
   readonly postponed: readonly Problem[];
-  readonly settings: readonly DeploySettingChange[];
-  readonly changes: readonly FileChange[];
-  readonly digest: string;
+  readonly settingChanges: readonly DeploySettingChange[];
+  readonly fileChanges: readonly FileChange[];
+  readonly planDigest: string;
 }
 
 /**
@@ -148,7 +148,7 @@ export interface Review {
  * @param trust one sentence for each change of the trusted host keys
  */
 export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[] = []): Review {
-  const { base, head, baseFiles, headFiles } = sides;
+  const { base, head, baseTextsByPath, headTextsByPath } = sides;
   const world = withSettings(simulateClusterAtBaseCommit(base, head), sides);
   const plan = makePlan(head, world, FULL_DEPLOY);
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
@@ -160,19 +160,22 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
   const waves = plan.waves.map(({ title, steps }, at) => ({ title, steps, impact: impact[at] ?? null }));
   const steps = waves.flatMap(wave => wave.steps);
   const hosts = hostTableRows(base, head, steps);
-  const changes = fileChanges(baseFiles, headFiles);
+  const changes = fileChanges(baseTextsByPath, headTextsByPath);
   const settings = deploySettingChanges(base, head);
   const left = problems.length + postponed.length;
   const later = describeChangesAtNextRestart(sides);
   const idle = waves.length === 0 && left === 0 && hosts.every(host => host.change !== 'gone');
   return {
     // If a pull request renames the cluster, use the old name: it identifies the existing review comment.
-    cluster: base?.cluster ?? head.cluster,
+    clusterName: base?.cluster ?? head.cluster,
     headline:
       problems.length > 0
         ? refused(problems)
         : [
-            planHeadline(base, head, hosts, steps, { settings: settings.length, trust: trust.length }),
+            planHeadline(base, head, hosts, steps, {
+              settingChangeCount: settings.length,
+              hostKeyChangeCount: trust.length,
+            }),
             ...(later === '' ? [] : [later]),
             ...(postponed.length === 0 ? [] : [`leaves ${plural(postponed.length, 'change')} for later`]),
           ].join('; '),
@@ -184,36 +187,36 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
     dangers: [
       ...trust,
       ...booleanSpellingWarnings(sides),
-      ...settings.flatMap(setting => setting.danger ?? []),
+      ...settings.flatMap(setting => setting.dangerWarning ?? []),
       ...dangers(waves, hosts),
       ...rolloutDangers(head, world, waves),
     ],
     problems,
     postponed,
-    settings,
-    changes,
-    digest: plan.digest,
+    settingChanges: settings,
+    fileChanges: changes,
+    planDigest: plan.digest,
   };
 }
 
-function withSettings(world: World, { head, baseFiles, headFiles }: BaseAndHeadConfigs): World {
-  const from = (files: BaseAndHeadConfigs['headFiles']) => (address: string, path: string) =>
+function withSettings(world: World, { head, baseTextsByPath, headTextsByPath }: BaseAndHeadConfigs): World {
+  const from = (files: BaseAndHeadConfigs['headTextsByPath']) => (address: string, path: string) =>
     files.get(`${generatedHostFolderPath(address)}/${path}`);
   const texts = {
-    declaredText: from(headFiles),
-    deployedText: from(baseFiles),
-    recordedDigests: parseDigestsFile(headFiles.get(DIGESTS_FILE) ?? ''),
+    declaredText: from(headTextsByPath),
+    deployedText: from(baseTextsByPath),
+    recordedDigests: parseDigestsFile(headTextsByPath.get(DIGESTS_FILE) ?? ''),
   };
   return {
     ...world,
-    changed_settings: confChangesByFile(baseFiles, headFiles),
-    changed_definitions: describeContainerDefinitionChanges(head.hosts, texts),
-    live_setting_changes: findLiveSettingChanges(head, texts, world),
-    memory_changes: findMemoryChanges(
+    change_texts_by_conf: confChangesByFile(baseTextsByPath, headTextsByPath),
+    definition_changes_by_node: describeContainerDefinitionChanges(head.hosts, texts),
+    live_changes_by_node: findLiveSettingChanges(head, texts, world),
+    memory_changes_by_node: findMemoryChanges(
       head,
       {
         ...texts,
-        runningMemoryLimit: (address, service) => memoryLimitInEnv(texts.deployedText(address, '.env'), service),
+        runningMemoryLimitBytes: (address, service) => memoryLimitInEnv(texts.deployedText(address, '.env'), service),
       },
       world,
     ),
@@ -241,12 +244,12 @@ function dangers(waves: readonly WaveWithImpact[], hosts: readonly HostTableRow[
  * their next restart`.
  * @returns '' if no node waits for anything
  */
-function describeChangesAtNextRestart({ base, head, baseFiles, headFiles }: BaseAndHeadConfigs): string {
+function describeChangesAtNextRestart({ base, head, baseTextsByPath, headTextsByPath }: BaseAndHeadConfigs): string {
   if (base === null) return '';
-  const changes = containerChangesSince(baseFiles);
+  const changes = containerChangesSince(baseTextsByPath);
   const before = digestsOf(base);
   const changed = (address: string, path: string): boolean =>
-    withoutComments(baseFiles, address, path) !== withoutComments(headFiles, address, path);
+    withoutComments(baseTextsByPath, address, path) !== withoutComments(headTextsByPath, address, path);
   const { frontends, backends } = servicePlacementsOf(head.hosts);
   const waiting = [...frontends, ...backends].filter(
     ({ key, host, service }) =>
@@ -280,13 +283,13 @@ const BOOLEAN_VARIABLE = /^ +- (\w+)=(True|TRUE|False|FALSE)$/gm;
  * Returns a sentence that says how to avoid the restart, for each variable that an update reads differently. Releases
  * before 0.3.0, which wrote no digests.txt, turned `True` into `true`.
  */
-function booleanSpellingWarnings({ head, baseFiles, headFiles }: BaseAndHeadConfigs): string[] {
-  if (baseFiles.has(DIGESTS_FILE)) return [];
+function booleanSpellingWarnings({ head, baseTextsByPath, headTextsByPath }: BaseAndHeadConfigs): string[] {
+  if (baseTextsByPath.has(DIGESTS_FILE)) return [];
   const sentences = head.hosts.flatMap(({ address }) => {
     const path = `${generatedHostFolderPath(address)}/docker-compose.yml`;
-    return [...(headFiles.get(path) ?? '').matchAll(BOOLEAN_VARIABLE)].flatMap(([, name, written = '']) => {
+    return [...(headTextsByPath.get(path) ?? '').matchAll(BOOLEAN_VARIABLE)].flatMap(([, name, written = '']) => {
       const before = written.toLowerCase();
-      if (!baseFiles.get(path)?.includes(`- ${name}=${before}\n`)) return [];
+      if (!baseTextsByPath.get(path)?.includes(`- ${name}=${before}\n`)) return [];
       return `The earlier release read \`${name}: ${written}\` as \`${before}\`. To avoid the restart, write \`${name}: "${before}"\` in cluster.yaml and compile again.`;
     });
   });

@@ -53,7 +53,8 @@ function differences(v: ClusterView, { node, handMadeContainer }: AdoptionCandid
       ? []
       : otherData(
           data.map(folder => folder.host),
-          handMadeContainer.data_folders ?? data.map(folder => handMadeContainer.mounts[folder.container] ?? null),
+          handMadeContainer.data_folders ??
+            data.map(folder => handMadeContainer.mount_sources_by_target[folder.container] ?? null),
         )),
     ...(row === null
       ? [`the cluster has no row for ${node.host.address} with its port: is it registered under a hostname?`]
@@ -88,7 +89,7 @@ function portsOf({ service, row }: ClusterNode): string[] {
 /** Services on an unreachable machine cannot be compared with cluster.yaml, so they cannot be adopted. */
 function unreachableProblems(v: ClusterView): Problem[] {
   const nodes = [...v.frontends, ...v.backends].filter(
-    node => node.selected && node.machine === null && !node.host.maintenance,
+    node => node.isSelectedForRun && node.machine === null && !node.host.maintenance,
   );
   return [...new Set(nodes.map(node => node.host.address))].map(host =>
     notAdopted(
@@ -158,7 +159,7 @@ export const adoptContainersRule = (v: ClusterView): PlannerDecision | null =>
           kind: 'adopt',
           host: node.host.address,
           service: node.service.name,
-          container: handMadeContainer.id,
+          container_id: handMadeContainer.id,
           digest: node.service.digest,
         },
       ]),

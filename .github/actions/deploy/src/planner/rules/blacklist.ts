@@ -47,12 +47,15 @@ export function whyCannotBlacklist(v: ClusterView, node: BeNode): string | null 
 /** Returns the FEs that should blacklist the BE before it stops, except those where a person has done so already. */
 function frontendsToTell(v: ClusterView, node: BeNode): readonly string[] {
   const { world } = v;
-  if (world.blacklists === undefined || !isNodeUp(node, v.progress) || whyCannotBlacklist(v, node) !== null) return [];
+  if (world.blacklists_by_fe === undefined || !isNodeUp(node, v.progress) || whyCannotBlacklist(v, node) !== null)
+    return [];
   const theirs = blacklistEntriesForBackend(world, node).filter(({ addedBy }) => addedBy === 'person');
   return allFrontends(v)
     .map(({ host }) => host.address)
     .filter(
-      address => blacklistOfFrontend(world, address) !== null && theirs.every(({ frontend }) => frontend !== address),
+      address =>
+        blacklistOfFrontend(world, address) !== null &&
+        theirs.every(({ frontendAddress }) => frontendAddress !== address),
     );
 }
 
@@ -130,8 +133,8 @@ function readmit(v: ClusterView, isDue: (node: BeNode) => boolean): PlannerDecis
   const steps = allBackends(v).flatMap(node => {
     const noted = frontendsAskedToBlacklist(node);
     if (noted.length === 0 || !isSelectedAndReachable(node) || !isDue(node)) return [];
-    const ours = blacklistEntriesForBackend(v.world, node).flatMap(({ frontend, addedBy }) =>
-      addedBy === 'run' ? frontend : [],
+    const ours = blacklistEntriesForBackend(v.world, node).flatMap(({ frontendAddress, addedBy }) =>
+      addedBy === 'run' ? frontendAddress : [],
     );
     const unread = ours.filter(frontend => blacklistOfFrontend(v.world, frontend) === null);
     const read = ours.filter(frontend => !unread.includes(frontend));

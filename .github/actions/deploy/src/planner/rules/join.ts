@@ -104,7 +104,7 @@ const addFrontend = (node: FeNode): Operation =>
 
 /** Whether the cluster may hold data. If so, new FEs join one at a time, and before new BEs start. */
 const holdsData = ({ rows }: ClusterView): boolean =>
-  rows === null || rows.tablets !== 0 || rows.backends.some(row => row.tablet_num > 0);
+  rows === null || rows.tablet_count !== 0 || rows.backends.some(row => row.tablet_num > 0);
 
 /** Joins new FEs. If the cluster has no data yet, adds new BEs at the same time, because BEs need only a leader. */
 export function addNodesRule(v: ClusterView): PlannerDecision | null {
@@ -218,8 +218,8 @@ function writePeersIfNeeded(v: ClusterView, node: BeNode): Operation[] {
   const { host } = node;
   if (host.fe !== null) return [];
   const peers = peerFrontendsFor(v, host.address);
-  const { missing, gone } = peerListDifference(v, node, peers);
-  return missing.length + gone.length === 0 ? [] : [{ kind: 'writeState', host: host.address, peers }];
+  const { missingPeers, formerPeers } = peerListDifference(v, node, peers);
+  return missingPeers.length + formerPeers.length === 0 ? [] : [{ kind: 'writeState', host: host.address, peers }];
 }
 
 /**

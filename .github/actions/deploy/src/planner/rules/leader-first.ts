@@ -49,10 +49,13 @@ export const inOrder = (steps: readonly Step[]): Step[] =>
 export function withLeaderStopped(
   leader: FeNode,
   step: Step,
-  { first = [], last }: { readonly first?: readonly Operation[]; readonly last?: Step | undefined } = {},
+  {
+    operationsBeforeStop = [],
+    finalStep,
+  }: { readonly operationsBeforeStop?: readonly Operation[]; readonly finalStep?: Step | undefined } = {},
 ): Step[] {
   const reason = `without ${step.host} it has no majority, and could lose a write`;
-  const halt = nodeStep(leader, 'halt', reason, [...first, stopOperation(leader)]);
+  const halt = nodeStep(leader, 'halt', reason, [...operationsBeforeStop, stopOperation(leader)]);
   const wake = nodeStep(leader, 'wake', 'this run has stopped it', [restartOperation(leader)]);
-  return inOrder([halt, step, last ?? wake]);
+  return inOrder([halt, step, finalStep ?? wake]);
 }

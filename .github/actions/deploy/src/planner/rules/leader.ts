@@ -32,12 +32,12 @@ export function moveAsideFailedBootstrapMetadataRule(v: ClusterView): PlannerDec
   if (
     fe?.metadata !== 'partial' ||
     !fe.state.founding ||
-    fe.state.member_of_cluster !== null ||
+    fe.state.joined_cluster_id !== null ||
     mayFrontendBeJoining(founder)
   )
     return null;
   if (v.progress.started_nodes[founder.key] !== undefined) return null;
-  const gate: SafetyGate = { kind: 'nothing-founded', founder: founder.host.address };
+  const gate: SafetyGate = { kind: 'nothing-founded', founderAddress: founder.host.address };
   if (whyGateFails(gate, v) !== null) return null;
   return runStepsDecisionOrNull('move aside the metadata of an interrupted founding', [
     moveMetadataAsideStep(founder, 'founding was cut off', [gate]),
@@ -48,7 +48,7 @@ export function bootstrapNewClusterRule(v: ClusterView): PlannerDecision | null 
   if (v.rows !== null) return null;
   const gate: SafetyGate = {
     kind: 'nothing-founded',
-    founder: v.desired.master_host,
+    founderAddress: v.desired.master_host,
   };
   const trace = whyGateFails(gate, v);
   const founder = founderOf(v);
@@ -103,7 +103,7 @@ export function refuseIfMetadataMajorityLostRule(v: ClusterView): PlannerDecisio
   if (v.rows !== null) return null;
   const voters = v.frontends.filter(node => {
     const fe = node.machine?.fe;
-    return node.service.role === 'follower' && (fe === undefined || fe.state.member_of_cluster !== null);
+    return node.service.role === 'follower' && (fe === undefined || fe.state.joined_cluster_id !== null);
   });
   const wiped = voters.filter(node => node.machine?.fe.metadata === 'empty');
   const [first] = wiped;

@@ -36,7 +36,7 @@ import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
 /** StarRocks' documentation allows no more BEs to drain at once. */
 const DRAINS_AT_ONCE = 2;
 
-const registered = (node: ClusterNode): boolean => node.selected && node.row !== null;
+const registered = (node: ClusterNode): boolean => node.isSelectedForRun && node.row !== null;
 
 /** Removes one FE at a time, the leader last: stops it, checks the quorum, and drops it. */
 export function removeFrontendsRule(v: ClusterView): PlannerDecision | null {
@@ -84,7 +84,11 @@ function stopFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
       reason: NO_LONGER_DECLARED,
       operations: clearFrontend(node, 'removed'),
     }) ??
-    stopFrontendIfQuorumHolds(v, node, { title: 'stop an FE that leaves', reason: NO_LONGER_DECLARED, what: 'removed' })
+    stopFrontendIfQuorumHolds(v, node, {
+      waveTitle: 'stop an FE that leaves',
+      reason: NO_LONGER_DECLARED,
+      actionParticiple: 'removed',
+    })
   );
 }
 
@@ -142,12 +146,12 @@ const NO_LONGER_DECLARED = 'it is no longer in cluster.yaml';
 export function stopFrontendIfQuorumHolds(
   v: ClusterView,
   node: FeNode,
-  words: { readonly title: string; readonly reason: string; readonly what: string },
+  words: { readonly waveTitle: string; readonly reason: string; readonly actionParticiple: string },
 ): PlannerDecision | null {
   const gate: SafetyGate = { kind: 'quorum-without', node: node.key };
   const why = whyGateFails(gate, v);
-  if (why !== null) return waitOrPostpone(v, node, why, v.desired.timeouts.fe_ready, words.what);
-  return runStepsDecisionOrNull(words.title, [
+  if (why !== null) return waitOrPostpone(v, node, why, v.desired.timeouts.fe_ready, words.actionParticiple);
+  return runStepsDecisionOrNull(words.waveTitle, [
     nodeStep(node, 'stop', words.reason, withGracefulExit(v, node, [stopOperation(node)]), [gate]),
   ]);
 }
@@ -197,7 +201,10 @@ function drain(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null
   const gate: SafetyGate = { kind: 'backends-without', nodes: together.map(node => node.key) };
   const reason = whyGateFails(gate, v);
   if (reason !== null)
-    return waitOrPostponeNodes(v, due, () => reason, { limit: v.desired.timeouts.be_ready, what: 'removed' });
+    return waitOrPostponeNodes(v, due, () => reason, {
+      limitSeconds: v.desired.timeouts.be_ready,
+      actionParticiple: 'removed',
+    });
   return runStepsDecisionOrNull(
     'drain BEs that leave',
     together.map(node =>
@@ -213,7 +220,9 @@ function drain(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null
 }
 
 const noteDrain = (node: BeNode, tablets: number | null): Operation[] =>
-  node.machine === null ? [] : [{ kind: 'writeDrain', host: node.host.address, service: node.service.name, tablets }];
+  node.machine === null
+    ? []
+    : [{ kind: 'writeDrain', host: node.host.address, service: node.service.name, tablet_count: tablets }];
 
 /**
  * Cancels the drain of BEs that are in cluster.yaml. Skips a BE whose machine is unreachable, because its tablets are
@@ -336,9 +345,9 @@ export function changeFrontendRolesRule(v: ClusterView): PlannerDecision | null 
       (first.service.role === 'observer' ? postponeIfWrongLeader(v) : null) ??
       dropSecondOfTwo(v, first, { action: 'convert', reason, operations: [stopOperation(first), aside] }) ??
       stopFrontendIfQuorumHolds(v, first, {
-        title: 'stop an FE to change its role',
+        waveTitle: 'stop an FE to change its role',
         reason,
-        what: 'stopped to change its role',
+        actionParticiple: 'stopped to change its role',
       })
     );
   }
@@ -358,7 +367,7 @@ function tableReplicasProblem(v: ClusterView, node: BeNode): Problem | null {
   const tables = v.rows?.tables_needing_more_bes ?? [];
   if (tables.length === 0) return null;
   const stay = v.backends.filter(one => !isComputeNode(one)).length;
-  const named = tables.map(({ database, table, replicas }) => `${database}.${table} (${replicas})`);
+  const named = tables.map(({ database, table, replica_count }) => `${database}.${table} (${replica_count})`);
   const [statement, ...more] = tables.flatMap(table => lowerReplicasSql(table, stay));
   const single = more.length === 0 && !statement?.includes('`');
   return {

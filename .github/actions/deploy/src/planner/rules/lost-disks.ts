@@ -115,7 +115,8 @@ export const awaitSecondTabletReport = (v: ClusterView, node: BeNode): PlannerDe
 /** Holds the deploy after a BE has started without its data, so that no safety check counts replicas that are gone. */
 export function awaitReportsOfEmptiedBackendsRule(v: ClusterView): PlannerDecision | null {
   const emptied = v.backends.filter(
-    node => (node.host.disks_lost === true || v.progress.emptied_before?.has(node.key)) && !holdsNoTablets(node),
+    node =>
+      (node.host.disks_lost === true || v.progress.initially_emptied_backends?.has(node.key)) && !holdsNoTablets(node),
   );
   const early = emptied.find(node => isNodeUp(node, v.progress) && !hasConfirmedTablets(node));
   return early === undefined ? null : awaitSecondTabletReport(v, early);
@@ -143,7 +144,7 @@ function neededDiskProblems(v: ClusterView): Problem[] {
 
 /** Whether a new folder of the BE is not empty, so that its data may be there. `unmovableDataProblems` reports that. */
 const mayBeElsewhere = ({ service, machine }: BeNode): boolean =>
-  pendingDataMoves(service, machine).some(({ to }) => machine?.occupied_new_folders?.includes(to));
+  pendingDataMoves(service, machine).some(({ newFolder }) => machine?.occupied_new_folders?.includes(newFolder));
 
 /** Whether another node has yet to come up. Until then, it is unknown which BEs have the lost tablets. */
 const othersComeFirst = (v: ClusterView, lost: readonly BeNode[]): boolean =>
@@ -179,14 +180,14 @@ function describeLostStorage(v: ClusterView, node: BeNode): string {
   // The leader shows a BE alive for some seconds after its stop.
   const why =
     v.rows === null || row?.alive === true ? null : whyGateFails({ kind: 'replaced-elsewhere', node: key }, v);
-  return `The storage of ${service.name} on ${host.address} was part of cluster ${data?.member_of_cluster || '(id unknown)'} and is empty now.${why === null ? '' : ` ${capitalize(why)}.`}`;
+  return `The storage of ${service.name} on ${host.address} was part of cluster ${data?.joined_cluster_id || '(id unknown)'} and is empty now.${why === null ? '' : ` ${capitalize(why)}.`}`;
 }
 
 /** Returns a problem for each chosen node that is silent, and would start with an older copy of its data. */
 export const olderCopyProblems = memoize(({ frontends, backends }: ClusterView): readonly Problem[] =>
   [...frontends, ...backends].flatMap(node => {
-    const copy = node.selected && node.answers !== true ? findOlderCopy(node) : null;
-    return copy === null ? [] : nodeProblem(node, 'E_OLDER_COPY', copy.says, copy.todo);
+    const copy = node.isSelectedForRun && node.answersRequests !== true ? findOlderCopy(node) : null;
+    return copy === null ? [] : nodeProblem(node, 'E_OLDER_COPY', copy.message, copy.hint);
   }),
 );
 

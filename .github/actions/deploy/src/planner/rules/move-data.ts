@@ -55,7 +55,7 @@ export function copyBackendDataRule(v: ClusterView): PlannerDecision | null {
       host: host.address,
       service: service.name,
       folders,
-      tablets: row?.tablet_num ?? 0,
+      tablet_count: row?.tablet_num ?? 0,
       bytes: row === null ? null : backendDataBytes(row),
     };
     return runStepsDecisionOrNull('copy the data of a BE', [
@@ -71,10 +71,10 @@ const GB = 2 ** 30;
 function missingRoom({ service, machine, row }: BeNode): string | null {
   const [move] = pendingDataMoves(service, machine);
   // The leader shows the BE's total size, not the size of each folder.
-  const others = service.folders.filter(({ use, host }) => use === 'storage' && host !== move?.to);
+  const others = service.folders.filter(({ use, host }) => use === 'storage' && host !== move?.newFolder);
   const needs = row === null ? null : backendDataBytes(row);
-  const free = machine?.disks.find(({ path }) => path === move?.to)?.free;
-  const isBegun = machine?.data_copies?.some(({ path }) => path === move?.to) ?? false;
+  const free = machine?.disks.find(({ path }) => path === move?.newFolder)?.free_bytes;
+  const isBegun = machine?.data_copies?.some(({ path }) => path === move?.newFolder) ?? false;
   if (move === undefined || needs === null || free === undefined || others.length > 0 || isBegun) return null;
   return free > needs ? null : `${Math.ceil(needs / GB)} GB must go there, and ${Math.floor(free / GB)} GB are free`;
 }
@@ -83,7 +83,7 @@ const tooSmall = (node: BeNode) =>
   nodeProblem(
     node,
     'E_DATA_MOVED',
-    `The data of ${node.service.name} on ${node.host.address} cannot move to ${pendingDataMoves(node.service, node.machine)[0]?.to}: ${missingRoom(node)}.`,
+    `The data of ${node.service.name} on ${node.host.address} cannot move to ${pendingDataMoves(node.service, node.machine)[0]?.newFolder}: ${missingRoom(node)}.`,
     'Name a folder on a larger disk in cluster.yaml, or the old folder again.',
   );
 
@@ -94,7 +94,7 @@ function hasAllTablets(v: ClusterView, node: ClusterNode, copies: readonly DataF
   if (!('tablet_num' in row)) return true;
   // Until the BE has reported, the leader shows the tablets from before the restart.
   if (row.last_tablet_report === undefined || row.last_tablet_report < (row.last_start_time ?? '')) return false;
-  const before = Math.max(...copies.map(({ tablets = 0 }) => tablets));
+  const before = Math.max(...copies.map(({ tablet_count = 0 }) => tablet_count));
   const unhealthy = v.rows?.unhealthy_tablets ?? null;
   // A lower tablet count is fine if no more tablets are unhealthy than before: somebody may have dropped a table.
   return row.tablet_num >= before || (unhealthy !== null && unhealthy <= unhealthyTabletBaseline(v));
@@ -136,7 +136,9 @@ export const unmovableDataProblems = (host: CompiledHost, machine: ObservedMachi
     .flatMap(service => [
       ...pendingDataMoves(service, machine).flatMap(move => {
         const why = whyDataCannotMove(host, machine, service, move);
-        return why === null ? [] : [problemOf(host, service, move.from, `${why.reason}, so it cannot move`, why.hint)];
+        return why === null
+          ? []
+          : [problemOf(host, service, move.oldFolder, `${why.reason}, so it cannot move`, why.hint)];
       }),
       ...tabletsLeft(service, machine).map(folder =>
         problemOf(host, service, folder, 'cluster.yaml says nothing about that folder', TABLETS_LEFT_HINT),
@@ -168,36 +170,38 @@ function whyDataCannotMove(
   host: CompiledHost,
   machine: ObservedMachine,
   service: FeService | BeService,
-  { from, to }: DataMove,
+  { oldFolder, newFolder }: DataMove,
 ): { readonly reason: string; readonly hint: string } | null {
   const { address } = host;
-  const back = `put the old folder back: ${from}.`;
-  const copy = findDataCopyByPath(machine, to);
-  if (machine.occupied_new_folders?.includes(to) || (copy !== undefined && copy.old_folder !== from)) {
+  const back = `put the old folder back: ${oldFolder}.`;
+  const copy = findDataCopyByPath(machine, newFolder);
+  if (machine.occupied_new_folders?.includes(newFolder) || (copy !== undefined && copy.old_folder !== oldFolder)) {
     const key = service.kind === 'fe' ? 'image/VERSION' : 'cluster_id';
-    const own = `If you have copied the data there while the node was stopped, name the folder that has the file ${key}, and give ${from} another name.`;
-    return { reason: `${to} is not empty`, hint: `Name an empty folder in cluster.yaml, or ${back} ${own}` };
+    const own = `If you have copied the data there while the node was stopped, name the folder that has the file ${key}, and give ${oldFolder} another name.`;
+    return { reason: `${newFolder} is not empty`, hint: `Name an empty folder in cluster.yaml, or ${back} ${own}` };
   }
-  if (machine.containers.some(({ mounts }) => Object.values(mounts).includes(to))) {
+  if (
+    machine.containers.some(({ mount_sources_by_target }) => Object.values(mount_sources_by_target).includes(newFolder))
+  ) {
     const hint = `Data folders are known by their places in the list. Keep their order, or name an empty folder.`;
-    return { reason: `${to} is in use`, hint };
+    return { reason: `${newFolder} is in use`, hint };
   }
-  if (nodeServicesOf(host).some(({ folders }) => folders.some(folder => folder.host === from))) {
-    const hint = `Data folders are known by their places in the list. To add a folder, write it behind the others: ${from} comes first.`;
-    return { reason: `${from} would be used as well`, hint };
+  if (nodeServicesOf(host).some(({ folders }) => folders.some(folder => folder.host === oldFolder))) {
+    const hint = `Data folders are known by their places in the list. To add a folder, write it behind the others: ${oldFolder} comes first.`;
+    return { reason: `${oldFolder} would be used as well`, hint };
   }
-  if (`${to}/`.startsWith(`${from}/`)) {
-    return { reason: `${to} is inside of it`, hint: `Name a folder outside in cluster.yaml, or ${back}` };
+  if (`${newFolder}/`.startsWith(`${oldFolder}/`)) {
+    return { reason: `${newFolder} is inside of it`, hint: `Name a folder outside in cluster.yaml, or ${back}` };
   }
   if (machine.containers.some(one => one.service === service.name && one.digest === service.digest)) {
     return {
-      reason: `somebody has changed that by hand, because cluster.yaml says ${to}`,
+      reason: `somebody has changed that by hand, because cluster.yaml says ${newFolder}`,
       hint: `In cluster.yaml, ${back}`,
     };
   }
-  if (onRootDisk(host, machine, to)) {
+  if (onRootDisk(host, machine, newFolder)) {
     return {
-      reason: `${to} is on the root disk`,
+      reason: `${newFolder} is on the root disk`,
       hint: `If a disk belongs there, mount it. If the data is to be on the root disk, write \`root_disk: true\` at ${address}. Otherwise, ${back}`,
     };
   }
@@ -223,10 +227,10 @@ const onRootDisk = (
   !to.startsWith(`${deploy_dir}/`) &&
   // Skip folders on an unmounted disk, because the checks in conditions/disks.ts already report them.
   !unmounted_folders.includes(to) &&
-  disks.some(({ path, mount }) => path === to && mount === '/');
+  disks.some(({ path, mount_point }) => path === to && mount_point === '/');
 
 /** Whether the node's `state/` would move with deploy_dir, so that the machine loses its records of the node. */
 function leavesState({ folders, name }: FeService | BeService, { containers }: ObservedMachine): boolean {
-  const mounts = containers.find(one => one.service === name)?.mounts ?? {};
+  const mounts = containers.find(one => one.service === name)?.mount_sources_by_target ?? {};
   return folders.some(({ use, container, host }) => use === 'state' && (mounts[container] ?? host) !== host);
 }

@@ -30,7 +30,7 @@ export function updateBackendAddressesRule(v: ClusterView): PlannerDecision | nu
       const { address: to } = node.host;
       const port = node.service.ports.heartbeat_service_port;
       const reason = oldAddress === to ? 'an earlier run was cut off' : `its machine was ${oldAddress}`;
-      const statement = { kind: 'moveBackend', host: oldAddress, port, to } as const;
+      const statement = { kind: 'moveBackend', host: oldAddress, port, new_address: to } as const;
       return nodeStep(node, 'readdress', reason, [{ kind: 'sql', statement }], [{ kind: 'came-here', node: node.key }]);
     }),
   );
@@ -51,7 +51,7 @@ export const addressChangeProblems = (v: ClusterView): Problem[] => [
  */
 const aliveAtOldAddress = (v: ClusterView): Problem[] =>
   movedNodes(v)
-    .filter(({ node, row }) => node.selected && hasRecentHeartbeat(v, row))
+    .filter(({ node, row }) => node.isSelectedForRun && hasRecentHeartbeat(v, row))
     .map(({ node, row }) =>
       nodeProblem(
         node,
@@ -117,7 +117,7 @@ const unknownFormerAddress = (v: ClusterView): Problem[] =>
 function withoutLeader(v: ClusterView): Problem[] {
   if (v.rows !== null) return [];
   const voters = v.frontends.filter(
-    ({ service, machine }) => service.role === 'follower' && machine?.fe.state.member_of_cluster !== null,
+    ({ service, machine }) => service.role === 'follower' && machine?.fe.state.joined_cluster_id !== null,
   );
   const moved = voters.filter(node => isSelectedAndReachable(node) && formerAddress(node) !== null);
   const canVote = voters.filter(node => !moved.includes(node) && (node.machine?.fe.metadata ?? 'whole') === 'whole');

@@ -26,7 +26,9 @@ export function uploadFilesAndPullImagesRule(v: ClusterView): PlannerDecision | 
     if (machine === null || machine === undefined || !hosts.has(host)) return [];
     const stale = staleFiles(host, machine);
     const starting = nodes.filter(node => startsAnew(v, node));
-    const images = [...new Set(starting.map(node => node.service.image))].filter(image => !machine.images[image]);
+    const images = [...new Set(starting.map(node => node.service.image))].filter(
+      image => !machine.image_ids_by_reference[image],
+    );
     const upload = nodes.some(node => needsUpload(v, node, machine));
     if (images.length === 0 && !upload) return [];
     const reasons = [
@@ -49,7 +51,7 @@ const startsAnew = (v: ClusterView, node: ClusterNode): boolean =>
 function lacksSomething(v: ClusterView, node: ClusterNode): boolean {
   const { machine, service } = node;
   if (machine === null) return false;
-  return (startsAnew(v, node) && !machine.images[service.image]) || needsUpload(v, node, machine);
+  return (startsAnew(v, node) && !machine.image_ids_by_reference[service.image]) || needsUpload(v, node, machine);
 }
 
 /** Whether the host's files must be uploaded: to start this node, or to replace files that need no restart. */

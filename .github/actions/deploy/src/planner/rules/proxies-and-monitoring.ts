@@ -70,7 +70,7 @@ const toolsOf = (v: ClusterView): Tool[] =>
 /** Returns the decision to run the first of these steps that has not failed in this run; null if there is none. */
 function firstUnfailedStep(v: ClusterView, steps: readonly Step[]): PlannerDecision | null {
   const step = steps.find(
-    ({ host, service }) => !v.progress.given_up_work?.includes(nodeKey(host ?? '', service ?? '')),
+    ({ host, service }) => !v.progress.abandoned_waits_and_tools?.includes(nodeKey(host ?? '', service ?? '')),
   );
   if (step === undefined) return null;
   const what = isProxy(step.service ?? '') ? 'proxy of clients' : 'monitoring';
@@ -103,7 +103,7 @@ const isNeeded = (v: ClusterView, { host, service, key }: Tool): boolean =>
 
 /** Sort key that puts the proxy with the virtual IP last, so that the address moves only once. */
 const virtualIpRank = ({ service, machine }: Tool): number =>
-  Number(isProxy(service.name) && machine.keepalived?.holds_address === true);
+  Number(isProxy(service.name) && machine.keepalived?.holds_virtual_ip === true);
 
 /**
  * Returns the steps that add a new keepalived to the configuration of the running ones, so that it does not take the
@@ -126,7 +126,7 @@ export function startProxiesAndMonitoringRule(v: ClusterView): PlannerDecision |
       const { image } = service;
       const operations: Operation[] = [
         ...upload(host, machine),
-        ...(machine.images[image] ? [] : [pullImageOperation(host, image)]),
+        ...(machine.image_ids_by_reference[image] ? [] : [pullImageOperation(host, image)]),
         composeUpOperation(tool),
       ];
       if (container === null) return nodeStep(tool, 'start', 'it is new there', operations);
@@ -156,7 +156,7 @@ function awaitSome(v: ClusterView, reason: string, proxies: boolean): PlannerDec
     const crashes = container?.state === 'restarting' && container.restarts >= STARTS;
     return container !== null && !crashes && !isNodeResponding(v.world.node_answers, key);
   });
-  if (coming.length === 0 || v.progress.given_up_work?.includes(reason)) return null;
+  if (coming.length === 0 || v.progress.abandoned_waits_and_tools?.includes(reason)) return null;
   return {
     kind: 'wait',
     reason,
@@ -175,12 +175,12 @@ export function removeUndeclaredProxiesAndMonitoringRule(v: ClusterView): Planne
   const declared = new Set(servicePlacementsOf(v.desired.hosts).tools.map(({ key }) => key));
   const steps = [...v.desired.hosts, ...v.world.leaving_hosts].flatMap((host): Step[] =>
     (v.machines.get(host.address)?.containers ?? []).flatMap(container => {
-      const { service: name, digest, mounts } = container;
+      const { service: name, digest, mount_sources_by_target } = container;
       const key = nodeKey(host.address, name);
       if (!isProxyOrMonitoringService(name) || declared.has(key) || !chosen(v, host.address, name)) return [];
       if (isProxy(name) && isOtherProxyDown(v, host.address)) return [];
       const tool = { host, service: { name, digest }, container };
-      const folder = mounts[AUXILIARY_SERVICE_DATA_FOLDERS[kindOf(name)]];
+      const folder = mount_sources_by_target[AUXILIARY_SERVICE_DATA_FOLDERS[kindOf(name)]];
       const retire: Operation = {
         kind: 'retire',
         host: host.address,

@@ -34,13 +34,16 @@ import { waitOrPostpone } from './wait-or-postpone.ts';
 
 /** Whether an earlier run was killed before it had rebooted all its machines. */
 const wasCutOff = (v: ClusterView): boolean =>
-  selectedMachines(v).some(({ machine }) => machine.reboot === 'due' || machine.reboot === 'back');
+  selectedMachines(v).some(({ machine }) => machine.reboot_phase === 'due' || machine.reboot_phase === 'back');
 
 /** The machines that this run has still to reboot. */
 function toReboot(v: ClusterView): ReachedMachine[] {
   const all = selectedMachines(v);
-  if (v.progress.hosts_prepared_for_reboot !== undefined) return all.filter(({ machine }) => machine.reboot === 'due');
-  return wasCutOff(v) ? all.filter(({ machine }) => machine.reboot === undefined || machine.reboot === 'due') : all;
+  if (v.progress.hosts_prepared_for_reboot !== undefined)
+    return all.filter(({ machine }) => machine.reboot_phase === 'due');
+  return wasCutOff(v)
+    ? all.filter(({ machine }) => machine.reboot_phase === undefined || machine.reboot_phase === 'due')
+    : all;
 }
 
 /** Refuses a reboot that would fail on one of the machines, before any node stops. */
@@ -71,9 +74,9 @@ const inMaintenance = (v: ClusterView): Problem[] =>
 /** Refuses to reboot the machine that this run executes on: the run would end before it could start the nodes again. */
 function ownMachine(v: ClusterView): Problem[] {
   const all = toReboot(v);
-  const others = all.filter(({ machine }) => machine.hosts_this_run !== true).map(({ host }) => host.address);
+  const others = all.filter(({ machine }) => machine.is_runner_machine !== true).map(({ host }) => host.address);
   return all
-    .filter(({ machine }) => machine.hosts_this_run === true)
+    .filter(({ machine }) => machine.is_runner_machine === true)
     .map(({ host: { address } }) =>
       planProblem(
         'E_OWN_MACHINE',
@@ -116,9 +119,9 @@ const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Prob
 const withoutData = (v: ClusterView, { host: { address } }: ReachedMachine): Problem[] =>
   [
     ...v.frontends.filter(
-      node => isFrontendWithoutMetadata(node) && node.machine?.fe.state.member_of_cluster !== null && isNodeDown(node),
+      node => isFrontendWithoutMetadata(node) && node.machine?.fe.state.joined_cluster_id !== null && isNodeDown(node),
     ),
-    ...v.backends.filter(node => node.selected && hasLostData(node)),
+    ...v.backends.filter(node => node.isSelectedForRun && hasLostData(node)),
   ]
     .filter(node => node.host.address === address)
     .map(dataMissingProblem);
@@ -142,7 +145,7 @@ export function markMachinesForRebootRule(v: ClusterView): PlannerDecision | nul
 
 /** The machine that reboots next, if one is left. */
 function nextDue(v: ClusterView): ReachedMachine | undefined {
-  const due = selectedMachines(v).filter(({ machine }) => machine.reboot === 'due');
+  const due = selectedMachines(v).filter(({ machine }) => machine.reboot_phase === 'due');
   return due.toSorted((a, b) => rank(v, a) - rank(v, b))[0];
 }
 
@@ -173,7 +176,7 @@ export const markRebootsDoneRule = (v: ClusterView): PlannerDecision | null =>
   runStepsDecisionOrNull(
     'save which machines have rebooted',
     selectedMachines(v)
-      .filter(({ machine }) => machine.reboot === 'back')
+      .filter(({ machine }) => machine.reboot_phase === 'back')
       .map(({ host: { address: host } }) =>
         machineStep(host, 'track', 'all its nodes are alive', [{ kind: 'endReboot', host }]),
       ),
@@ -242,7 +245,9 @@ export function rebootNextMachineRule(v: ClusterView): PlannerDecision | null {
   const step = machineStep(address, 'reboot', 'requested for this run', operations, gates, outage);
   return runStepsDecisionOrNull(
     'reboot a machine',
-    leader === null ? [step] : withLeaderStopped(leader, step, { first: [awaitInhibitors, ...stopBackends] }),
+    leader === null
+      ? [step]
+      : withLeaderStopped(leader, step, { operationsBeforeStop: [awaitInhibitors, ...stopBackends] }),
   );
 }
 

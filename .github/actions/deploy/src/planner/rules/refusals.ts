@@ -87,20 +87,20 @@ export const refusalsOfRun = memoize((v: ClusterView): readonly Problem[] => {
 /** Returns the problems of single machines, which a deploy skips; [] if the whole deploy is refused. */
 export const problemsOfSkippedMachines = memoize((v: ClusterView): readonly PostponedChange[] =>
   maySkipMachines(v) && refusalsOfRun(v).length === 0
-    ? problemsOfSingleMachines(v).map(({ problem, isBroken }) =>
-        isBroken ? asFailingPostponedChange(problem) : problem,
+    ? problemsOfSingleMachines(v).map(({ problem, blocksMachine }) =>
+        blocksMachine ? asFailingPostponedChange(problem) : problem,
       )
     : [],
 );
 
-const problemsOfSingleMachines = (v: ClusterView): { readonly problem: Problem; readonly isBroken: boolean }[] => [
+const problemsOfSingleMachines = (v: ClusterView): { readonly problem: Problem; readonly blocksMachine: boolean }[] => [
   ...problemsOfEach(v).flatMap(({ blockingThisMachine, needingPerson }) =>
     [...blockingThisMachine, ...needingPerson].map(problem => ({
       problem,
-      isBroken: blockingThisMachine.includes(problem),
+      blocksMachine: blockingThisMachine.includes(problem),
     })),
   ),
-  ...olderCopyProblems(v).map(problem => ({ problem, isBroken: true })),
+  ...olderCopyProblems(v).map(problem => ({ problem, blocksMachine: true })),
 ];
 
 function allProblems(v: ClusterView): Problem[] {
@@ -134,7 +134,7 @@ function startsWithoutData({ request: { intent }, frontends, backends }: Cluster
   const starts = intent === 'start' || intent === 'restart' || intent === 'reboot';
   return [...frontends, ...backends].filter(
     node =>
-      node.selected &&
+      node.isSelectedForRun &&
       ((starts && foldersMovedByHand(node).length > 0) || (intent === 'restart' && isRunningWithLostData(node))),
   );
 }
@@ -183,7 +183,7 @@ const withRoot = (all: readonly ReachedMachine[]): ReachedMachine[] =>
 
 interface CachedProblems {
   readonly host: CompiledHost;
-  readonly leaving: World['leaving_hosts'];
+  readonly leavingHosts: World['leaving_hosts'];
   readonly request: ClusterView['request'];
   readonly problems: MachineProblems;
 }
@@ -222,7 +222,7 @@ const maySkipMachines = (v: ClusterView): boolean =>
 /** Whether the FEs find a leader by themselves, as after a restart of the last one. */
 function isElecting({ frontends }: ClusterView): boolean {
   const voters = frontends.filter(({ service }) => service.role === 'follower');
-  const awake = voters.filter(node => isRunningOrRestarting(node) && node.machine?.fe.state.member_of_cluster != null);
+  const awake = voters.filter(node => isRunningOrRestarting(node) && node.machine?.fe.state.joined_cluster_id != null);
   return awake.length >= majority(voters.length);
 }
 
@@ -231,7 +231,8 @@ function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
   const { request } = v;
   const { leaving_hosts } = v.world;
   const before = problemCache.get(machine);
-  if (before?.host === host && before.leaving === leaving_hosts && before.request === request) return before.problems;
+  if (before?.host === host && before.leavingHosts === leaving_hosts && before.request === request)
+    return before.problems;
   // A failed step on a machine without FE or BE does not harm the cluster, so its conditions are not checked.
   const isNeeded = !hasNoNodes(host) || leaving_hosts.some(({ address }) => address === host.address);
   const isDeploy = TASK_BY_INTENT[request.intent] === 'deploy';
@@ -243,7 +244,7 @@ function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
     blockingThisMachine: lacking.filter(one => !blocksWholeDeploy(one)),
     needingPerson: isNeeded && isDeploy ? unmovableDataProblems(host, machine, request) : [],
   };
-  problemCache.set(machine, { host, leaving: leaving_hosts, request, problems });
+  problemCache.set(machine, { host, leavingHosts: leaving_hosts, request, problems });
   return problems;
 }
 
@@ -294,7 +295,7 @@ const unknownMembers: Refusal = v =>
 /** Refuses a change of the FE ports: all FEs share them, and the leader asks every FE at the leader's http_port. */
 const movedFrontendPorts: Refusal = v => {
   // Suspect a changed port only if no running FE answers. A single silent FE may have exited before Docker noticed.
-  const silent = v.frontends.filter(isContainerRunning).every(node => node.answers === false);
+  const silent = v.frontends.filter(isContainerRunning).every(node => node.answersRequests === false);
   return v.frontends.flatMap(node => {
     const { http_port, query_port } = node.service.ports;
     const hint =
@@ -302,11 +303,11 @@ const movedFrontendPorts: Refusal = v => {
     // An FE that listens on the declared port has not changed it. It may be silent because the majority was just lost.
     const listens = node.machine?.listeners.some(one => one.port === query_port && one.service === node.service.name);
     // The FE is healthy on its old ports, and silent on the declared one.
-    if (silent && listens !== true && node.selected && isContainerHealthy(node) && !isContainerUpToDate(node)) {
+    if (silent && listens !== true && node.isSelectedForRun && isContainerHealthy(node) && !isContainerUpToDate(node)) {
       const message = `The FE of ${node.host.address} is healthy but does not answer on query_port ${query_port}.`;
       return [planProblem('E_FE_PORT_MOVED', node.host.address, message, hint)];
     }
-    const asked = Number(node.row?.raw['HttpPort'] ?? 0);
+    const asked = Number(node.row?.raw_columns['HttpPort'] ?? 0);
     if (asked <= 0 || asked === http_port) return [];
     const message = `The FE of ${node.host.address} is registered with http_port ${asked}, and cluster.yaml says ${http_port}.`;
     return [planProblem('E_FE_PORT_MOVED', node.host.address, message, hint)];
@@ -356,7 +357,7 @@ const otherClusterId: Refusal = v => {
 const emptyByAnotherName: Refusal = v =>
   v.backends.flatMap(({ host, service, machine, row }) => {
     const data = machine?.be[service.name];
-    if (row?.registered_host === undefined || data?.storage !== 'empty' || data.member_of_cluster !== null) return [];
+    if (row?.registered_host === undefined || data?.storage !== 'empty' || data.joined_cluster_id !== null) return [];
     const rename = renameHostSql('BACKEND', row.registered_host, host.address);
     const message = `${service.name} on ${host.address} is registered as ${row.registered_host}, and has no data there.`;
     return [

@@ -40,7 +40,7 @@ import { nodeStep, restartOperation, stopOperation } from './step-builders.ts';
  */
 
 const chosenNodes = (v: ClusterView): (FeNode | BeNode)[] =>
-  [...v.frontends, ...v.backends].filter(node => node.selected);
+  [...v.frontends, ...v.backends].filter(node => node.isSelectedForRun);
 
 /** Returns the chosen BE while it is down: the rules then need to know which other BEs have its tablets. */
 export function backendToRejoin(v: ClusterView): BeNode | null {
@@ -80,12 +80,14 @@ function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Problem[] {
   }
   if (node.container === null) return unfit('it has no container', 'Deploy.');
   if (node.row === null) return unfit('it is not registered', 'Deploy.');
-  const { mounts } = node.container;
-  const isMoved = dataFoldersOf(node.service).some(({ container, host }) => mounts[container] !== host);
+  const { mount_sources_by_target } = node.container;
+  const isMoved = dataFoldersOf(node.service).some(
+    ({ container, host }) => mount_sources_by_target[container] !== host,
+  );
   if (isMoved || undeclaredStorageFolders(node.service, node.container).length > 0)
     return unfit('cluster.yaml names other data folders than it has', 'Put the old folders back until it works again.');
   if (isRunningWithLostData(node)) return unfit('it still runs', 'Deploy: that stops it. Then rejoin.');
-  if (node.answers !== true && !isNodeDown(node)) {
+  if (node.answersRequests !== true && !isNodeDown(node)) {
     const stop = `npm run repair -- stop --hosts ${node.host.address} --service ${node.service.name}`;
     return unfit('it runs, and may only be slow', `If it hangs, stop it first: \`${stop}\`.`);
   }
@@ -99,7 +101,7 @@ function isUnderWay(v: ClusterView, node: ClusterNode): boolean {
   const { fe, be } = node.machine;
   if (node.service.kind === 'fe') return fe.metadata === 'empty' && !fe.state.metadata_refused;
   const data = be[node.service.name];
-  return data?.storage === 'empty' && data.member_of_cluster === null;
+  return data?.storage === 'empty' && data.joined_cluster_id === null;
 }
 
 export function rejoinNodeRule(v: ClusterView): PlannerDecision | null {
@@ -168,12 +170,15 @@ function frontendMachineProblems(v: ClusterView, node: FeNode): Problem[] {
   const { machine } = node;
   if (machine === null) return [];
   const [folder] = dataFolders(node);
-  if (machine.fe.metadata !== 'empty' && machine.disks.some(({ path, mount }) => path === folder && mount === folder)) {
+  if (
+    machine.fe.metadata !== 'empty' &&
+    machine.disks.some(({ path, mount_point }) => path === folder && mount_point === folder)
+  ) {
     const hint = 'Stop the FE, move everything in that folder to another disk, and rejoin again.';
     return cannotRejoin(node, 'E_REJOIN', `${folder} is a mount point, which cannot be renamed`, hint);
   }
   const trouble = whyNodeCouldNotStart(v, node);
-  return trouble === null ? [] : [nodeProblem(node, 'E_REJOIN', trouble.says, trouble.check.wayOut)];
+  return trouble === null ? [] : [nodeProblem(node, 'E_REJOIN', trouble.message, trouble.check.wayOut)];
 }
 
 function rejoinBackend(v: ClusterView, node: BeNode): PlannerDecision | null {
@@ -190,7 +195,7 @@ function rejoinBackend(v: ClusterView, node: BeNode): PlannerDecision | null {
 
 function dataIsNeeded(v: ClusterView, node: BeNode, why: string): Problem[] {
   const refuse = (hint: string) => cannotRejoin(node, 'E_ONLY_REPLICA', why, hint);
-  if (v.rows?.other_replicas === undefined)
+  if (v.rows?.other_replicas_by_backend_id === undefined)
     return refuse('The leader did not show all tables. Run again, with `--timeouts query=300` if they are many.');
   const [early] = unconfirmedBackends(v);
   if (early !== undefined) return refuse(`Run again in a minute: ${early.key} has yet to confirm its tablets.`);
@@ -213,8 +218,11 @@ const reserveOf = (total: number): number =>
 function storageDiskProblems(v: ClusterView, node: BeNode): Problem[] {
   const folders = dataFolders(node);
   const own = node.machine?.disks.filter(({ path }) => folders.includes(path)) ?? [];
-  const disks = [...new Map(own.map(disk => [disk.mount ?? disk.path, disk])).values()];
-  const room = disks.reduce((sum, { free, total }) => sum + Math.max(0, free - reserveOf(total)), 0);
+  const disks = [...new Map(own.map(disk => [disk.mount_point ?? disk.path, disk])).values()];
+  const room = disks.reduce(
+    (sum, { free_bytes, total_bytes }) => sum + Math.max(0, free_bytes - reserveOf(total_bytes)),
+    0,
+  );
   const needs = expectedBytes(v, node);
   if (needs <= room) return [];
   return cannotRejoin(

@@ -40,7 +40,7 @@ export function refuseNodesRegisteredByHostNameRule(v: ClusterView): PlannerDeci
     .filter(({ row, candidateNodes, mustBeDropped }) =>
       request.intent === 'drop'
         ? !mustBeDropped && requestIncludesHost(request, row.host)
-        : candidateNodes.some(node => node.selected),
+        : candidateNodes.some(node => node.isSelectedForRun),
     )
     .map(one => planProblem('E_RENAMED', machineAddressOfMember(one), one.message, one.hint));
   return refuseIfAnyProblems(problems);
@@ -92,7 +92,7 @@ const stopStep = (v: ClusterView, node: FeNode | BeNode, reason: string, gates: 
  */
 function withWarning(v: ClusterView, node: FeNode | BeNode, reason: string): string {
   const why = whyNodeCouldNotStartAgain(v, node);
-  return why === null ? reason : `${reason}, although it could not start again. ${why.says.replace(/\.$/, '')}`;
+  return why === null ? reason : `${reason}, although it could not start again. ${why.message.replace(/\.$/, '')}`;
 }
 
 /** Stops the whole cluster. All BEs stop first and together, so that none accepts writes that the others miss. */
@@ -150,9 +150,9 @@ function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDeci
   const [first] = frontends.toSorted((a, b) => frontendStopOrder(v, a) - frontendStopOrder(v, b));
   if (first === undefined) return null;
   return stopFrontendIfQuorumHolds(v, first, {
-    title: 'stop an FE',
+    waveTitle: 'stop an FE',
     reason: withWarning(v, first, 'requested for this run'),
-    what: 'stopped',
+    actionParticiple: 'stopped',
   });
 }
 

@@ -7,7 +7,7 @@ import type { MemoryChange } from '../world/world.ts';
 
 /** Names where the data goes: `its data moves to /data1/be`. */
 export const describeDataMoves = (moves: readonly DataMove[]): string =>
-  `its data moves to ${moves.map(({ to }) => to).join(' and ')}`;
+  `its data moves to ${moves.map(({ newFolder }) => newFolder).join(' and ')}`;
 
 /**
  * Describes why the node restarts: changed container values, changed settings or files, and storage that it gives up.
@@ -16,16 +16,16 @@ export function describeNodeChange(v: ClusterView, node: ClusterNode): string {
   const { key, service, container } = node;
   const left = container === null ? [] : undeclaredStorageFolders(service, container);
   const without = left.length === 0 ? '' : `; it no longer uses ${left.join(' and ')} (no tablets there)`;
-  const known = [v.world.changed_definitions?.[key], changeOfFiles(v, node)].filter(one => one !== undefined);
+  const known = [v.world.definition_changes_by_node?.[key], changeOfFiles(v, node)].filter(one => one !== undefined);
   if (known.length > 0) return `${known.join(', ')}${without}`;
-  const memory = v.world.memory_changes?.[key];
+  const memory = v.world.memory_changes_by_node?.[key];
   return `${memory?.from_digest === undefined ? 'its definition differs' : describeMemoryChange(memory)}${without}`;
 }
 
 function changeOfFiles({ world }: ClusterView, { host, service, machine }: ClusterNode): string | undefined {
   const stale = new Set(machine === null ? [] : staleFiles(host, machine));
   const own = host.files.filter(file => file.service === service.name && stale.has(file.path)).map(file => file.path);
-  const settings = own.map(path => world.changed_settings?.[`${host.address}/${path}`]);
+  const settings = own.map(path => world.change_texts_by_conf?.[`${host.address}/${path}`]);
   if (own.length > 0 && !settings.includes(undefined)) return settings.join(', ');
   const forced = forcedRestartReasons(service.name);
   if (forced.length > 0) return forced.join(', ');
@@ -33,5 +33,5 @@ function changeOfFiles({ world }: ClusterView, { host, service, machine }: Clust
 }
 
 /** Describes a change of a container's memory limit, such as `memory limit 2G → 5G`. */
-export const describeMemoryChange = ({ before, after }: MemoryChange): string =>
-  `memory limit ${[before, after].map(bytes => (bytes === 0 ? 'none' : renderSize(bytes))).join(' → ')}`;
+export const describeMemoryChange = ({ old_limit_bytes, new_limit_bytes }: MemoryChange): string =>
+  `memory limit ${[old_limit_bytes, new_limit_bytes].map(bytes => (bytes === 0 ? 'none' : renderSize(bytes))).join(' → ')}`;

@@ -206,7 +206,7 @@ const waitOrPostponeBackends = <N extends ClusterNode>(
   v: ClusterView,
   nodes: readonly N[],
   why: (node: N) => string,
-): PlannerDecision | null => waitOrPostponeNodes(v, nodes, why, { limit: v.desired.timeouts.be_ready });
+): PlannerDecision | null => waitOrPostponeNodes(v, nodes, why, { limitSeconds: v.desired.timeouts.be_ready });
 
 /**
  * Returns the draining BEs that this run cannot reach, and that are worth waiting for: once empty, they no longer block
@@ -274,7 +274,7 @@ function restartNeededFollower(
   if (step === undefined || leader === null) return alone;
   const elsewhere: SafetyGate = { kind: 'leader-elsewhere', address: node.host.address };
   const last = due.length === 2 && due.includes(leader) ? restartStep(leader, roll, [], step.outage) : undefined;
-  const steps = withLeaderStopped(leader, { ...step, gates: [...step.gates, elsewhere] }, { last });
+  const steps = withLeaderStopped(leader, { ...step, gates: [...step.gates, elsewhere] }, { finalStep: last });
   return (
     postponeIfLeaderCannotStop(leader) ??
     postponeIfCouldNotStartAgain(v, [leader], last === undefined ? 'same' : undefined) ??

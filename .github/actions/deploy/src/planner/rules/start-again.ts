@@ -12,12 +12,14 @@ export function whyNodeCouldNotStartAgain(
   v: ClusterView,
   node: FeNode | BeNode,
   container: NextContainer = v.request.intent === 'converge' ? 'new' : 'same',
-): { readonly says: string; readonly todo: string } | null {
+): { readonly message: string; readonly hint: string } | null {
   if (isNodeDown(node)) return null;
   if (!isFrontend(node)) return findOlderCopy(node);
   const now = container === 'same' ? whyNodeDoesNotCount(v, node) : null;
-  const found = now?.check.costsFrontend === 'start' ? now : whyNodeCouldNotStart(v, node);
-  return found === null ? findOlderCopy(node) : { says: `${found.says} ${found.check.why}`, todo: found.check.wayOut };
+  const found = now?.check.frontendLoses === 'start' ? now : whyNodeCouldNotStart(v, node);
+  return found === null
+    ? findOlderCopy(node)
+    : { message: `${found.message} ${found.check.whyItMatters}`, hint: found.check.wayOut };
 }
 
 /** Postpones the restart of those nodes that could not start again, so that they run on; null if all could. */
@@ -29,8 +31,8 @@ export function postponeIfCouldNotStartAgain(
   const problems = nodes.flatMap(node => {
     const why = whyNodeCouldNotStartAgain(v, node, container);
     if (why === null) return [];
-    const message = `${node.service.name} on ${node.host.address} is not stopped, because it could not start again. ${why.says}`;
-    return asFailingPostponedChange(nodeProblem(node, 'E_CANNOT_START', message, why.todo));
+    const message = `${node.service.name} on ${node.host.address} is not stopped, because it could not start again. ${why.message}`;
+    return asFailingPostponedChange(nodeProblem(node, 'E_CANNOT_START', message, why.hint));
   });
   return problems.length === 0 ? null : postponeChanges(problems);
 }

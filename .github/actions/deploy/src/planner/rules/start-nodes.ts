@@ -161,7 +161,7 @@ export function awaitRebootedNodesRule(v: ClusterView): PlannerDecision | null {
   const coming = [...v.frontends, ...v.backends].filter(
     node =>
       isSelectedAndReachable(node) &&
-      node.machine?.reboot === 'back' &&
+      node.machine?.reboot_phase === 'back' &&
       node.row !== null &&
       !isNodeUp(node, v.progress),
   );

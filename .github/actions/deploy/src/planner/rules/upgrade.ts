@@ -43,7 +43,7 @@ export interface VersionChange {
 /** The release that a node runs. The row of a silent node may show an older one, so its image tag comes first. */
 const releaseAt = (node: ClusterNode): string | null => {
   const { told, tagged } = observedReleases(node);
-  return node.answers === true ? (told ?? tagged) : (tagged ?? told);
+  return node.answersRequests === true ? (told ?? tagged) : (tagged ?? told);
 };
 
 /**
@@ -135,8 +135,8 @@ export function versionProblems(v: ClusterView): Problem[] {
       ),
     ];
   }
-  const path = pathProblems(v).map(({ from, why, advice }) =>
-    planProblem('E_VERSION_PATH', null, `StarRocks ${from} cannot change to ${version}: ${why}.`, advice),
+  const path = pathProblems(v).map(({ fromRelease, why, advice }) =>
+    planProblem('E_VERSION_PATH', null, `StarRocks ${fromRelease} cannot change to ${version}: ${why}.`, advice),
   );
   const part =
     v.request.hosts !== null || v.request.service !== null
@@ -167,7 +167,7 @@ export function versionProblems(v: ClusterView): Problem[] {
       planProblem(
         'E_VERSION_AND_MORE',
         what.host,
-        `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.does}.`,
+        `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.changeText}.`,
         'Deploy one of these changes first, then the other.',
       ),
     ),
@@ -175,11 +175,13 @@ export function versionProblems(v: ClusterView): Problem[] {
 }
 
 /** The first reason for each running release that cannot change to the declared one. */
-function pathProblems(v: ClusterView): { readonly from: string; readonly why: string; readonly advice: string }[] {
+function pathProblems(
+  v: ClusterView,
+): { readonly fromRelease: string; readonly why: string; readonly advice: string }[] {
   const ways = (['fe', 'be'] as const).flatMap(kind =>
     releasesOf(v, kind === 'fe' ? v.frontends : v.backends).flatMap(from => {
       const way = directVersionChangeObstacle(kind, from, v.desired.version);
-      return way === null ? [] : [{ from, ...way }];
+      return way === null ? [] : [{ fromRelease: from, ...way }];
     }),
   );
   const [newest] = releasesOf(v, v.backends).toReversed();
@@ -187,9 +189,9 @@ function pathProblems(v: ClusterView): { readonly from: string; readonly why: st
   if (newest !== undefined && setting !== undefined && isNewer(v, newest)) {
     const why = `BEs have written data with \`${setting}\`, which ${seriesOf(v.desired.version)} cannot read`;
     const advice = `Stay on ${seriesOf(newest)}. To go back, found a cluster of the older release, and copy the tables.`;
-    ways.unshift({ from: newest, why, advice });
+    ways.unshift({ fromRelease: newest, why, advice });
   }
-  return ways.filter((way, at) => ways.findIndex(one => one.from === way.from) === at);
+  return ways.filter((way, at) => ways.findIndex(one => one.fromRelease === way.fromRelease) === at);
 }
 
 function whyUnseen(v: ClusterView, address: string): string {
@@ -201,7 +203,7 @@ function whyUnseen(v: ClusterView, address: string): string {
  * Returns the pending additions, removals, role changes and data moves. An upgrade or downgrade refuses them, because
  * they would run in a cluster with two releases.
  */
-function otherPendingChanges(v: ClusterView): { readonly host: string; readonly does: string }[] {
+function otherPendingChanges(v: ClusterView): { readonly host: string; readonly changeText: string }[] {
   const added = [...v.frontends, ...v.backends].filter(node => node.row === null && node.container === null);
   // Without a leader, a node on an unreachable machine may still be registered.
   const leaving = [...v.leavingFrontends, ...v.leavingBackends].filter(node =>
@@ -212,7 +214,7 @@ function otherPendingChanges(v: ClusterView): { readonly host: string; readonly 
     node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
   );
   const says = (nodes: readonly ClusterNode[], does: string) =>
-    nodes.map(node => ({ host: node.host.address, does: `${node.key} ${does}` }));
+    nodes.map(node => ({ host: node.host.address, changeText: `${node.key} ${does}` }));
   if (v.rows === null) return says(leaving, 'is to leave');
   return [
     ...says(added, 'is to be added'),
@@ -286,7 +288,7 @@ export const saveBalancingSettingsRule: Rule = v => {
   const before = savedSwitches(v);
   const lacking = v.frontends.filter(node => isSelectedAndReachable(node) && back && !readsNewer(node));
   if (lacking.length === 0 && (before !== null || v.backends.length === 0)) return null;
-  const now = before ?? v.world.upgrade_overrides[v.rows?.leader ?? ''];
+  const now = before ?? v.world.upgrade_overrides_by_fe[v.rows?.leader ?? ''];
   if (now === undefined) {
     const reason = 'the leader reports its tablet balancing settings';
     return { kind: 'wait', reason, hosts_to_observe: [], service: null, limit_seconds: v.desired.timeouts.query };
@@ -294,18 +296,23 @@ export const saveBalancingSettingsRule: Rule = v => {
   const unhealthy = before === null ? unhealthyTabletsAtRunStart(v) : unhealthyTabletBaseline(v);
   return runStepsDecisionOrNull(
     'save the tablet balancing settings',
-    v.frontends
-      .filter(isSelectedAndReachable)
-      .map(node =>
-        note(node, 'they change during the release change', { switches: now, unhealthy, reads_newer: back }),
-      ),
+    v.frontends.filter(isSelectedAndReachable).map(node =>
+      note(node, 'they change during the release change', {
+        switches: now,
+        unhealthy_tablets_before: unhealthy,
+        reads_newer_journal: back,
+      }),
+    ),
   );
 };
 
 const note = (
   node: FeNode,
   reason: string,
-  written: Pick<Extract<Operation, { kind: 'writeSwitches' }>, 'switches' | 'unhealthy' | 'reads_newer'>,
+  written: Pick<
+    Extract<Operation, { kind: 'writeSwitches' }>,
+    'switches' | 'unhealthy_tablets_before' | 'reads_newer_journal'
+  >,
 ): Step => nodeStep(node, 'note', reason, [{ kind: 'writeSwitches', host: node.host.address, ...written }]);
 
 /**
@@ -319,7 +326,7 @@ export const suspendBalancingRule: Rule = v => {
   const silent = v.frontends.filter(
     node =>
       isNodeUp(node, v.progress) &&
-      v.world.upgrade_overrides[node.host.address] === undefined &&
+      v.world.upgrade_overrides_by_fe[node.host.address] === undefined &&
       isSelectedAndReachable(node),
   );
   if (silent.length > 0) {
@@ -354,7 +361,7 @@ function switchTo(
   wanted: SettingsOverriddenForUpgrade,
   title: string,
 ): PlannerDecision | null {
-  if (Object.values(v.world.upgrade_overrides).every(one => areUpgradeSettingsEqual(one, wanted))) return null;
+  if (Object.values(v.world.upgrade_overrides_by_fe).every(one => areUpgradeSettingsEqual(one, wanted))) return null;
   const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'setSwitches', switches: wanted } }];
   return runStepsDecisionOrNull(title, [machineStep(null, action, title, operations)]);
 }
@@ -364,7 +371,7 @@ function switchTo(
  * balancing off; a stopped FE has forgotten the override.
  */
 const isAsBefore = (v: ClusterView, node: FeNode, before: SettingsOverriddenForUpgrade): boolean => {
-  const now = v.world.upgrade_overrides[node.host.address];
+  const now = v.world.upgrade_overrides_by_fe[node.host.address];
   return now === undefined ? !isContainerRunning(node) : areUpgradeSettingsEqual(now, before);
 };
 
@@ -373,8 +380,8 @@ export const restoreBalancingRule: Rule = v => {
   const before = savedSwitches(v);
   if (before === null) return null;
   // In an unfinished downgrade, a newer FE may become the leader, so the older FEs must still skip its unknown entries.
-  const reads_newer = pendingVersionChange(v) !== null && v.frontends.some(readsNewer);
-  const wanted = reads_newer ? whileReleasesDiffer(v, before) : before;
+  const reads_newer_journal = pendingVersionChange(v) !== null && v.frontends.some(readsNewer);
+  const wanted = reads_newer_journal ? whileReleasesDiffer(v, before) : before;
   const told = switchTo(v, 'resume', wanted, 'restore tablet balancing and cloning');
   if (told !== null) return told;
   const written = v.frontends.filter(
@@ -385,7 +392,13 @@ export const restoreBalancingRule: Rule = v => {
   );
   return runStepsDecisionOrNull(
     'forget the saved balancing settings',
-    written.map(node => note(node, 'they are restored', { switches: null, unhealthy: null, reads_newer })),
+    written.map(node =>
+      note(node, 'they are restored', {
+        switches: null,
+        unhealthy_tablets_before: null,
+        reads_newer_journal,
+      }),
+    ),
   );
 };
 
@@ -419,7 +432,7 @@ function imageOn(
 ): PlannerDecision | null {
   const asked = v.progress.images_before_checkpoint?.[when];
   if (asked === undefined) {
-    const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', when } }];
+    const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', phase: when } }];
     return runStepsDecisionOrNull('write the metadata as an image', [machineStep(null, 'image', reason, operations)]);
   }
   const behind = (which: number): string[] =>
@@ -439,7 +452,7 @@ function imageOn(
   const [metadata, storage] = [behind(0), behind(1)];
   if (metadata.length > 0) return wait(metadata, 'the metadata', v.desired.timeouts.image);
   const second = wait(storage, 'the object storage', STORAGE_IMAGE_SECONDS);
-  return storage.length === 0 || v.progress.given_up_work?.includes(second.reason)
+  return storage.length === 0 || v.progress.abandoned_waits_and_tools?.includes(second.reason)
     ? null
     : { ...second, optional: true };
 }

@@ -51,7 +51,7 @@ export function waitOrPostpone(
 
 /** Whether the node is an FE that does not count for the majority, for a reason that needs no person. */
 const mayCatchUp = (v: ClusterView, node: FeNode | BeNode): boolean =>
-  isFrontend(node) && whyNodeDoesNotCount(v, node)?.check.costsFrontend === 'vote';
+  isFrontend(node) && whyNodeDoesNotCount(v, node)?.check.frontendLoses === 'vote';
 
 /**
  * Whether a run or a person keeps a working BE blacklisted. It misses every new write, so waiting cannot make its
@@ -80,13 +80,13 @@ export function waitOrPostponeNodes<N extends ClusterNode>(
   v: ClusterView,
   nodes: readonly N[],
   why: (node: N) => string,
-  { limit, what }: { readonly limit: number; readonly what?: string },
+  { limitSeconds, actionParticiple }: { readonly limitSeconds: number; readonly actionParticiple?: string },
 ): PlannerDecision | null {
   const [first] = nodes;
   if (first === undefined) return null;
-  const answer = waitOrPostpone(v, first, why(first), limit, what);
+  const answer = waitOrPostpone(v, first, why(first), limitSeconds, actionParticiple);
   return answer.kind === 'blocked'
-    ? postponeChanges(nodes.map(node => closedGateProblem(node, why(node), what)))
+    ? postponeChanges(nodes.map(node => closedGateProblem(node, why(node), actionParticiple)))
     : answer;
 }
 

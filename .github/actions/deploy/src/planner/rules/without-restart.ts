@@ -35,7 +35,7 @@ import { isBalancingSuspended, pendingVersionChange } from './upgrade.ts';
  * need a restart and none is planned.
  */
 export function postponeUnfixableSettingDriftRule(v: ClusterView): PlannerDecision | null {
-  if (v.world.setting_drift === undefined) return null;
+  if (v.world.setting_drift_by_node === undefined) return null;
   const left = groupDrift(
     v,
     ({ is_in_conf_file, value_to_send }, node) =>
@@ -44,11 +44,11 @@ export function postponeUnfixableSettingDriftRule(v: ClusterView): PlannerDecisi
       isContainerUpToDate(node) &&
       (value_to_send === undefined || !canChangeSettingsLive(v, node)),
   );
-  const problems = left.map(({ name, running, expected, nodes, nodesText, howToKeepValue }) =>
+  const problems = left.map(({ name, running_value, expected_value, nodes, nodesText, howToKeepValue }) =>
     planProblem(
       'E_SETTING_DRIFT',
       nodes.length === 1 ? (nodes[0]?.host.address ?? null) : null,
-      `${name} is ${running} instead of ${expected} on ${nodesText}, and this run cannot set it back without a restart.`,
+      `${name} is ${running_value} instead of ${expected_value} on ${nodesText}, and this run cannot set it back without a restart.`,
       `A restart takes it back: \`npm run repair -- restart\`. ${howToKeepValue}`,
     ),
   );
@@ -87,7 +87,7 @@ export function replaceFilesStep(
     kind: 'refresh',
     host: host.address,
     digest: host.digest,
-    ...(partly && { only: paths }),
+    ...(partly && { only_paths: paths }),
   };
   return [machineStep(host.address, 'refresh', `${which} differ`, [...before, refresh])];
 }
@@ -127,11 +127,11 @@ export function filesReplaceableWithoutRestart(
 export function saveFrontendPeerListsRule(v: ClusterView): PlannerDecision | null {
   const steps = v.frontends.filter(isSelectedAndReachable).flatMap((node): Step[] => {
     const peers = peerFrontendsFor(v, node.host.address);
-    const { missing, gone } = peerListDifference(v, node, peers);
-    if (missing.length + gone.length === 0) return [];
+    const { missingPeers, formerPeers } = peerListDifference(v, node, peers);
+    if (missingPeers.length + formerPeers.length === 0) return [];
     const reasons = [
-      ...(missing.length > 0 ? [`it does not know ${missing.join(', ')} yet`] : []),
-      ...(gone.length > 0 ? [`${gone.join(', ')} left the cluster`] : []),
+      ...(missingPeers.length > 0 ? [`it does not know ${missingPeers.join(', ')} yet`] : []),
+      ...(formerPeers.length > 0 ? [`${formerPeers.join(', ')} left the cluster`] : []),
     ];
     return [nodeStep(node, 'remember', reasons.join(', '), [{ kind: 'writeState', host: node.host.address, peers }])];
   });
@@ -146,12 +146,12 @@ export function peerListDifference(
   v: ClusterView,
   { machine }: ClusterNode,
   peers: readonly string[],
-): { missing: string[]; gone: string[] } {
+): { missingPeers: string[]; formerPeers: string[] } {
   const remembered = machine?.fe.state.peers ?? [];
   const members = new Set(v.rows?.frontends.map(row => row.host));
   return {
-    missing: peers.filter(peer => !remembered.includes(peer)),
-    gone: remembered.filter(peer => !members.has(peer)),
+    missingPeers: peers.filter(peer => !remembered.includes(peer)),
+    formerPeers: remembered.filter(peer => !members.has(peer)),
   };
 }
 
@@ -159,7 +159,7 @@ export function peerListDifference(
  * Whether the node's memory change must wait, because a BE that is being removed still uses memory on the same machine.
  */
 export const mustWaitForFreedMemory = (v: ClusterView, node: ClusterNode): boolean =>
-  v.world.memory_changes?.[node.key] !== undefined &&
+  v.world.memory_changes_by_node?.[node.key] !== undefined &&
   isNodeUp(node, v.progress) &&
   v.leavingBackends.some(
     one => one.host.address === node.host.address && isSelectedAndReachable(one) && isContainerRunning(one),
@@ -168,7 +168,7 @@ export const mustWaitForFreedMemory = (v: ClusterView, node: ClusterNode): boole
 /** Changes the memory limits of running containers that need nothing else. */
 export function applyMemoryLimitsRule(v: ClusterView): PlannerDecision | null {
   const steps = [...v.frontends, ...v.backends].flatMap((node): Step[] => {
-    const change = v.world.memory_changes?.[node.key];
+    const change = v.world.memory_changes_by_node?.[node.key];
     if (
       change === undefined ||
       !needsNewContainerDefinition(node) ||
@@ -177,12 +177,12 @@ export function applyMemoryLimitsRule(v: ClusterView): PlannerDecision | null {
     )
       return [];
     // `docker update` cannot take a limit away.
-    if (change.after === 0) return [];
+    if (change.new_limit_bytes === 0) return [];
     const { digest } = node.service;
     if (node.container?.digest !== change.from_digest || node.container?.digest_needing_restart === digest) return [];
     return [
       nodeStep(node, 'set', describeMemoryChange(change), [
-        { kind: 'limitMemory', ...observedContainerRef(node), digest, bytes: change.after },
+        { kind: 'limitMemory', ...observedContainerRef(node), digest, bytes: change.new_limit_bytes },
       ]),
     ];
   });
@@ -198,7 +198,7 @@ export const sqlReconcileRule =
     const entry: SqlConfigReconciler<SqlReconcilerStatement> = SQL_RECONCILERS_BY_ACTION[action];
     const chosen = entry
       .differences(v)
-      .filter(({ nodeOrHost }) => nodeOrHost === null || typeof nodeOrHost === 'string' || nodeOrHost.selected);
+      .filter(({ nodeOrHost }) => nodeOrHost === null || typeof nodeOrHost === 'string' || nodeOrHost.isSelectedForRun);
     return runStepsDecisionOrNull(
       chosen[0]?.waveTitle ?? '',
       chosen.map(difference => stepFor(action, difference)),

@@ -4,7 +4,7 @@ import { roughDuration } from './time-span.ts';
 
 /** When a backup began, and whether a test restore brought a part of it back with all its rows. */
 export interface ObservedBackup {
-  readonly begun: Date;
+  readonly startedAt: Date;
   readonly passedTestRestore: boolean;
 }
 
@@ -16,8 +16,8 @@ export function describeBackupAge(all: readonly ObservedBackup[], now: Date): st
   const [last] = all;
   if (last === undefined) return 'There is no whole backup of this cluster.';
   const proven = all.find(one => one.passedTestRestore);
-  const ago = ({ begun }: ObservedBackup) =>
-    `${roughDuration(Math.max(0, now.getTime() - begun.getTime()) / 1000)} old`;
+  const ago = ({ startedAt }: ObservedBackup) =>
+    `${roughDuration(Math.max(0, now.getTime() - startedAt.getTime()) / 1000)} old`;
   return `The last backup is ${ago(last)}, ${proven === undefined ? 'and none has proven itself' : `and the last proven one ${ago(proven)}`}.`;
 }
 
@@ -31,7 +31,7 @@ export function lateBackupDeviations(
   now: Date,
 ): Deviation[] {
   const isLate = (one: ObservedBackup | undefined, period: string): boolean =>
-    one === undefined || now.getTime() - one.begun.getTime() > 1000 * backupOverdueSeconds(period);
+    one === undefined || now.getTime() - one.startedAt.getTime() > 1000 * backupOverdueSeconds(period);
   const [last] = all;
   const proven = all.find(one => one.passedTestRestore);
   const late = (kind: Deviation['kind'], expected: string, found: string, hint: string): Deviation => ({
@@ -57,7 +57,7 @@ const PROVE = '`npm run backup -- --prove` brings a part of the last one back, a
 
 /** Names the last backup by its start time. Its age would make the text differ in every check. */
 const from = (one: ObservedBackup | undefined): string =>
-  one === undefined ? 'none' : `the last one from ${one.begun.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+  one === undefined ? 'none' : `the last one from ${one.startedAt.toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
 /** Returns the warning that the newest backup is incomplete. @param flaw a clause: `lacks sales` */
 export const incompleteBackupWarning = (name: string, flaw: string): Deviation => ({

@@ -6,26 +6,26 @@ import type { Deviation } from './deviation.ts';
 export function healthDeviations(v: ClusterView): Deviation[] {
   const found = healthFindingsOf(v);
   // Several checks read the same fact, and one sentence says that it is unreadable.
-  const unread = new Map(found.flatMap(one => (one.level === 'unknown' ? [[`${one.node} ${one.says}`, one]] : [])));
+  const unread = new Map(found.flatMap(one => (one.level === 'unknown' ? [[`${one.node} ${one.message}`, one]] : [])));
   return [...found.filter(({ level }) => level !== 'unknown').map(trouble), ...[...unread.values()].map(unreadFact)];
 }
 
-const trouble = ({ check, level, node, says }: HealthFinding): Deviation => ({
+const trouble = ({ check, level, node, message }: HealthFinding): Deviation => ({
   kind: check.name,
   severity: level === 'fail' ? 'error' : 'warning',
   node,
-  expected: check.expected,
-  found: says,
-  hint: `${check.why} ${check.wayOut}`,
+  expected: check.healthyStateText,
+  found: message,
+  hint: `${check.whyItMatters} ${check.wayOut}`,
   health: level,
 });
 
-const unreadFact = ({ check, node, says }: HealthFinding): Deviation => ({
+const unreadFact = ({ check, node, message }: HealthFinding): Deviation => ({
   kind: 'health-unread',
   severity: 'warning',
   node,
-  expected: check.expected,
-  found: says,
+  expected: check.healthyStateText,
+  found: message,
   hint: 'Look again later.',
   health: 'unknown',
 });

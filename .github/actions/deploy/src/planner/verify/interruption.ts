@@ -57,13 +57,13 @@ export type ProbeKind = 'read' | 'write';
 
 /** A period of time, in milliseconds of a monotonic clock. */
 interface Span {
-  readonly begin: number;
-  readonly end: number;
+  readonly beginMs: number;
+  readonly endMs: number;
 }
 
 interface LeaderChange extends Span {
-  readonly from: string;
-  readonly to: string;
+  readonly oldLeader: string;
+  readonly newLeader: string;
 }
 
 /** The shortest time without answers that counts as a gap. A slow network or a busy machine can cause shorter ones. */
@@ -77,12 +77,12 @@ const MOVES = 10;
 
 /** Sums up the results of test statements into the failures and gaps that clients noticed. Uses constant memory. */
 export class InterruptionMeter {
-  #now: number;
-  #lastBusyAt = Number.NEGATIVE_INFINITY;
-  #leader: { readonly host: string; readonly lastSeenAt: number };
+  #nowMs: number;
+  #lastBusyAtMs = Number.NEGATIVE_INFINITY;
+  #leader: { readonly host: string; readonly lastSeenAtMs: number };
   #leaderChanges: readonly LeaderChange[] = [];
   #probeCount = 0;
-  #connections: ConnectionStats | null = null;
+  #connectionStats: ConnectionStats | null = null;
   readonly #gapTrackers: Readonly<Record<ProbeKind, GapTracker>>;
   readonly #statementCounts = new Map<ProbeStatementKind, StatementCount>();
   #lastError: string | null = null;
@@ -94,17 +94,17 @@ export class InterruptionMeter {
   readonly #everStoppedFes = new Set<string>();
 
   constructor(now: number, leader: string) {
-    this.#now = now;
-    this.#leader = { host: leader, lastSeenAt: now };
+    this.#nowMs = now;
+    this.#leader = { host: leader, lastSeenAtMs: now };
     this.#gapTrackers = { read: new GapTracker(now), write: new GapTracker(now) };
   }
 
   /** Notes that the runner is awake. Call it several times a second. */
   tick(now: number): void {
-    const rest = now - this.#now;
-    this.#now = now;
+    const rest = now - this.#nowMs;
+    this.#nowMs = now;
     if (rest <= BUSY_MS) return;
-    this.#lastBusyAt = now;
+    this.#lastBusyAtMs = now;
     for (const silence of Object.values(this.#gapTrackers)) silence.leaveOut(rest);
     for (const { gaps } of this.#statementCounts.values()) gaps.leaveOut(rest);
   }
@@ -117,11 +117,11 @@ export class InterruptionMeter {
     if (!this.#stoppingFes.has(fe)) this.#fesExpectedToAnswer.add(fe);
   }
 
-  failed(kind: ProbeKind, fe: string, { begin, end }: Span): void {
-    this.tick(end);
+  failed(kind: ProbeKind, fe: string, { beginMs, endMs }: Span): void {
+    this.tick(endMs);
     this.#gapTrackers[kind].confirm();
     // Do not blame an FE for a failed write: without a leader, writes fail on every FE, which counts as a gap instead.
-    if (kind === 'write' || !this.#fesExpectedToAnswer.has(fe) || this.#lastBusyAt >= begin) return;
+    if (kind === 'write' || !this.#fesExpectedToAnswer.has(fe) || this.#lastBusyAtMs >= beginMs) return;
     this.#probeCount += 1;
     this.#failedProbesByFe.set(fe, (this.#failedProbesByFe.get(fe) ?? 0) + 1);
   }
@@ -129,24 +129,24 @@ export class InterruptionMeter {
   /** Records that a client sends a statement. Call the returned function when it ends, with its error or null. */
   beginStatement(kind: ProbeStatementKind, begin: number): (error: string | null, end: number) => void {
     this.tick(begin);
-    const count = this.#statementCounts.get(kind) ?? { tried: 0, failed: 0, gaps: new GapTracker(begin) };
+    const count = this.#statementCounts.get(kind) ?? { attemptCount: 0, failureCount: 0, gaps: new GapTracker(begin) };
     this.#statementCounts.set(kind, count);
     count.gaps.resume(begin);
     return (error, end) => {
       this.tick(end);
-      count.tried += 1;
+      count.attemptCount += 1;
       if (error === null) return count.gaps.rest(end);
-      count.failed += 1;
+      count.failureCount += 1;
       this.#lastError = error;
     };
   }
 
   /** Counts a new connection through the proxies. Failures before the first successful one are ignored. */
-  connected(isAnswered: boolean, { begin, end }: Span): void {
-    this.tick(end);
-    if (!isAnswered && (this.#connections === null || this.#lastBusyAt >= begin)) return;
-    const { tried, failed } = this.#connections ?? { tried: 0, failed: 0 };
-    this.#connections = { tried: tried + 1, failed: failed + (isAnswered ? 0 : 1) };
+  connected(isAnswered: boolean, { beginMs, endMs }: Span): void {
+    this.tick(endMs);
+    if (!isAnswered && (this.#connectionStats === null || this.#lastBusyAtMs >= beginMs)) return;
+    const { tried, failed } = this.#connectionStats ?? { tried: 0, failed: 0 };
+    this.#connectionStats = { tried: tried + 1, failed: failed + (isAnswered ? 0 : 1) };
   }
 
   /** Records that the run begins to stop this FE. Its failed probes do not count until it has answered again. */
@@ -172,18 +172,21 @@ export class InterruptionMeter {
 
   /** Records the current leader. Call it whenever a probe or an observation shows one. */
   recordLeader(host: string, now: number): void {
-    const { host: from, lastSeenAt: begin } = this.#leader;
-    this.#leader = { host, lastSeenAt: now };
+    const { host: from, lastSeenAtMs: begin } = this.#leader;
+    this.#leader = { host, lastSeenAtMs: now };
     if (from !== host)
-      this.#leaderChanges = [...this.#leaderChanges, { from, to: host, begin, end: now }].slice(-MOVES);
+      this.#leaderChanges = [
+        ...this.#leaderChanges,
+        { oldLeader: from, newLeader: host, beginMs: begin, endMs: now },
+      ].slice(-MOVES);
   }
 
   result(now: number): ClientInterruption {
     this.tick(now);
     const statements = [...this.#statementCounts].map(
-      ([kind, { tried, failed, gaps }]): [ProbeStatementKind, StatementStats] => [
+      ([kind, { attemptCount, failureCount, gaps }]): [ProbeStatementKind, StatementStats] => [
         kind,
-        { tried, failed, pauses: this.#gaps(gaps, now) },
+        { tried: attemptCount, failed: failureCount, pauses: this.#gaps(gaps, now) },
       ],
     );
     return {
@@ -193,25 +196,25 @@ export class InterruptionMeter {
       writes: this.#gaps(this.#gapTrackers.write, now),
       ...Object.fromEntries(statements),
       ...(this.#lastError !== null && { last_error: this.#lastError }),
-      ...(this.#connections !== null && { connections: this.#connections }),
+      ...(this.#connectionStats !== null && { connections: this.#connectionStats }),
     };
   }
 
   #gaps(silence: GapTracker, now: number): AvailabilityGaps {
     const { count, longest } = silence.gaps(now);
     if (longest === null) return { count, longest_seconds: 0, leader: null };
-    const move = this.#leaderChanges.find(({ begin, end }) => begin < longest.end && end > longest.begin);
+    const move = this.#leaderChanges.find(({ beginMs, endMs }) => beginMs < longest.endMs && endMs > longest.beginMs);
     return {
       count,
-      longest_seconds: Math.round((longest.end - longest.begin) / 100) / 10,
-      leader: move === undefined ? null : { from: move.from, to: move.to },
+      longest_seconds: Math.round((longest.endMs - longest.beginMs) / 100) / 10,
+      leader: move === undefined ? null : { from: move.oldLeader, to: move.newLeader },
     };
   }
 }
 
 interface StatementCount {
-  tried: number;
-  failed: number;
+  attemptCount: number;
+  failureCount: number;
   readonly gaps: GapTracker;
 }
 
@@ -222,7 +225,7 @@ interface GapSummary {
 
 /** The time since the last answer, and the gaps before it. */
 class GapTracker {
-  #gapBegin: number;
+  #gapBeginMs: number;
   /**
    * False while no answer is awaited, and until the first probe has returned: before that, it is unknown whether the
    * FEs or the connections to them are slow.
@@ -231,12 +234,12 @@ class GapTracker {
   #summary: GapSummary = { count: 0, longest: null };
 
   constructor(now: number) {
-    this.#gapBegin = now;
+    this.#gapBeginMs = now;
   }
 
   end(now: number): void {
     this.#summary = this.gaps(now);
-    this.#gapBegin = now;
+    this.#gapBeginMs = now;
     this.#isGapCertain = true;
   }
 
@@ -256,15 +259,15 @@ class GapTracker {
   }
 
   leaveOut(ms: number): void {
-    this.#gapBegin += ms;
+    this.#gapBeginMs += ms;
   }
 
   /** Returns the gaps so far. A silence that lasts until `now` is one too. */
   gaps(now: number): GapSummary {
     const { count, longest } = this.#summary;
-    const length = now - this.#gapBegin;
+    const length = now - this.#gapBeginMs;
     if (!this.#isGapCertain || length < SHORTEST_GAP_MS) return this.#summary;
-    const isLonger = longest === null || length > longest.end - longest.begin;
-    return { count: count + 1, longest: isLonger ? { begin: this.#gapBegin, end: now } : longest };
+    const isLonger = longest === null || length > longest.endMs - longest.beginMs;
+    return { count: count + 1, longest: isLonger ? { beginMs: this.#gapBeginMs, endMs: now } : longest };
   }
 }

@@ -37,7 +37,7 @@ export const blacklistDeviations = (v: ClusterView): Deviation[] =>
             severity: addedBy === 'run' ? 'error' : 'warning',
             node: node.key,
             expected: 'in use for queries and writes',
-            found: `on the blacklist of ${joinWithAnd(entries.map(({ frontend }) => frontend))}, ${AUTHORS[addedBy]}`,
+            found: `on the blacklist of ${joinWithAnd(entries.map(({ frontendAddress }) => frontendAddress))}, ${AUTHORS[addedBy]}`,
             hint: hintFor(node, addedBy),
           },
         ];
@@ -73,11 +73,14 @@ export const lostDataDeviations = (desired: ClusterJson, world: World): Deviatio
     }));
 
 /** Returns how many tablets have left a draining BE, and how long the rest takes at that pace; '' if unknown. */
-export function describeDrainProgress(left: number, { tablets, seconds }: NonNullable<BeData['drain']>): string {
-  const moved = tablets - left;
-  if (left === 0 || seconds === 0) return '';
-  if (moved <= 0) return `, none moved away in ${roughDuration(seconds)}`;
-  return `, ${moved} moved away in ${roughDuration(seconds)}: about ${roughDuration((left * seconds) / moved)} to go`;
+export function describeDrainProgress(
+  left: number,
+  { initial_tablet_count, elapsed_seconds }: NonNullable<BeData['drain']>,
+): string {
+  const moved = initial_tablet_count - left;
+  if (left === 0 || elapsed_seconds === 0) return '';
+  if (moved <= 0) return `, none moved away in ${roughDuration(elapsed_seconds)}`;
+  return `, ${moved} moved away in ${roughDuration(elapsed_seconds)}: about ${roughDuration((left * elapsed_seconds) / moved)} to go`;
 }
 
 const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length === 1 ? (nodes[0]?.key ?? null) : null);
@@ -87,12 +90,12 @@ const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length ==
  * reset them, because somebody may depend on them.
  */
 export const manuallyChangedSettingWarnings = (v: ClusterView): Deviation[] =>
-  groupDrift(v, isSetByHand).map(({ name, running, expected, nodes, nodesText, howToKeepValue }) => ({
+  groupDrift(v, isSetByHand).map(({ name, running_value, expected_value, nodes, nodesText, howToKeepValue }) => ({
     kind: 'set-by-hand',
     severity: 'warning',
     node: keyOf(nodes),
-    expected: `${name} at its default${expected === '' ? '' : ` of ${expected}`}`,
-    found: `${running || 'an empty value'}${nodes.length === 1 ? '' : ` on ${nodesText}`}`,
+    expected: `${name} at its default${expected_value === '' ? '' : ` of ${expected_value}`}`,
+    found: `${running_value || 'an empty value'}${nodes.length === 1 ? '' : ` on ${nodesText}`}`,
     hint: `The next restart takes it back. ${howToKeepValue}`,
   }));
 
@@ -113,7 +116,7 @@ const UNREAD_VARIABLES: Deviation = {
 
 function unreadOfNodes({ frontends, backends, world }: ClusterView): Deviation[] {
   const unread = [...frontends, ...backends].flatMap(node => {
-    const drift = world.setting_drift?.[node.key];
+    const drift = world.setting_drift_by_node?.[node.key];
     return drift?.known === false ? [{ node, reason: drift.reason }] : [];
   });
   return [...groupBy(unread, ({ node, reason }) => `${node.service.kind} ${reason}`).values()].map(group => {
@@ -172,11 +175,13 @@ function strayAddresses(desired: ClusterJson, { hosts }: World): Deviation[] {
   const stray = { kind: 'stray-address', severity: 'error' } as const;
   const left = [...reachedMachines(hosts)].flatMap(([host, machine]): Deviation[] => {
     const { keepalived } = machine;
-    if (keepalived?.holds_address !== true || runsKeepalived(machine)) return [];
-    const { address } = keepalived;
-    const hint = `If cluster.yaml still has keepalived there, deploy. If not, run \`ip address flush to ${address}/${isIpv6(address) ? 128 : 32}\` there.`;
-    const found = `keepalived was killed, and has left ${address} on the machine`;
-    return [{ ...stray, node: nodeKey(host, KEEPALIVED), expected: `no ${address} without keepalived`, found, hint }];
+    if (keepalived?.holds_virtual_ip !== true || runsKeepalived(machine)) return [];
+    const { virtual_ip } = keepalived;
+    const hint = `If cluster.yaml still has keepalived there, deploy. If not, run \`ip address flush to ${virtual_ip}/${isIpv6(virtual_ip) ? 128 : 32}\` there.`;
+    const found = `keepalived was killed, and has left ${virtual_ip} on the machine`;
+    return [
+      { ...stray, node: nodeKey(host, KEEPALIVED), expected: `no ${virtual_ip} without keepalived`, found, hint },
+    ];
   });
   const address = virtualIpOf(desired.hosts)?.address;
   const holders = address === undefined ? [] : virtualIpHolders(address, hosts);
@@ -234,7 +239,7 @@ function troubleOf(
   const container = containers.find(one => one.service === service.name);
   const ports = Object.values(openedPorts(service));
   const taken = listeners.find(({ port, service: by }) => ports.includes(port) && by !== service.name);
-  if (taken !== undefined) return `port ${taken.port} is in use by ${taken.service ?? taken.owner}`;
+  if (taken !== undefined) return `port ${taken.port} is in use by ${taken.service ?? taken.owner_process}`;
   if (container === undefined) return 'no container';
   if (container.state !== 'running') {
     const code = container.exit === undefined ? '' : `, and its last exit code was ${container.exit.code}`;

@@ -11,7 +11,7 @@ import type { Deviation } from './deviation.ts';
 type Trait = readonly [name: string, value: string | null];
 
 interface RowSnapshot {
-  readonly key: string;
+  readonly nodeKey: string;
   /** `address:port` */
   readonly endpoint: string;
   readonly alive: boolean;
@@ -32,23 +32,23 @@ export function unexpectedMemberChanges(
   if (!before.cluster.known) return [];
   const led = after.leaders_during_run ?? [];
   const restarting = new Set(led.length > 1 ? led : []);
-  const now = new Map(nodes(declared, after, restarting).map(node => [node.key, node]));
+  const now = new Map(nodes(declared, after, restarting).map(node => [node.nodeKey, node]));
   // A BE keeps its id when a step gives it the new address of its machine.
-  const moved = new Set([...now.values()].flatMap(node => (named.has(node.key) ? (idOf(node) ?? []) : [])));
+  const moved = new Set([...now.values()].flatMap(node => (named.has(node.nodeKey) ? (idOf(node) ?? []) : [])));
   // Ignore the old address of a BE that has moved: a later step may drop that row if the BE's storage is gone.
   const former = formerPlaces(declared, before, named);
   return nodes(declared, before.cluster.value, restarting)
     .filter(node => !former.has(node.endpoint))
-    .filter(node => !named.has(node.key) && !moved.has(idOf(node) ?? '') && !startedBefore(node, before))
+    .filter(node => !named.has(node.nodeKey) && !moved.has(idOf(node) ?? '') && !startedBefore(node, before))
     .flatMap(node => {
-      const differing = differences(node, now.get(node.key));
+      const differing = differences(node, now.get(node.nodeKey));
       if (differing.length === 0) return [];
       const text = (at: 1 | 2) => differing.map(([name, ...values]) => `${name} ${values[at - 1]}`).join(', ');
       return [
         {
           kind: 'changed-although-not-named',
           severity: 'error',
-          node: node.key,
+          node: node.nodeKey,
           expected: text(1),
           found: text(2),
           hint: 'No step touched this node: check who else works on the cluster, and read its log.',
@@ -73,8 +73,8 @@ const idOf = ({ comparedColumns }: RowSnapshot): string | null | undefined =>
   comparedColumns.find(([name]) => name === 'BackendId')?.[1];
 
 /** Whether an earlier, killed run restarted the node, and the leader had not noticed when this run began. */
-function startedBefore({ key, startTime }: RowSnapshot, { hosts }: World): boolean {
-  const container = findNodeContainer(hosts, key);
+function startedBefore({ nodeKey, startTime }: RowSnapshot, { hosts }: World): boolean {
+  const container = findNodeContainer(hosts, nodeKey);
   return container !== undefined && isRestartUnseenByLeader(container.started_at, startTime);
 }
 
@@ -99,7 +99,7 @@ function nodes(
 ): RowSnapshot[] {
   const keys = new Map(servicePlacementsOf(declared).nodes.map(place => [declaredEndpoint(place), place.key]));
   const seen = (row: FrontendRow | BackendRow, comparedColumns: readonly Trait[]): RowSnapshot => ({
-    key: keys.get(memberEndpoint(row)) ?? memberEndpoint(row),
+    nodeKey: keys.get(memberEndpoint(row)) ?? memberEndpoint(row),
     endpoint: memberEndpoint(row),
     alive: row.alive,
     startTime: reportedStartTime(row),

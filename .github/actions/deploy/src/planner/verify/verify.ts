@@ -146,8 +146,8 @@ const stoppedOnPurpose =
     if ((one.kind !== 'dead' && one.kind !== 'silent') || one.node === null || one.severity !== 'error') return one;
     if (findNodeContainer(hosts, one.node)?.state !== 'exited') return one;
     const machine = hosts[one.node.split('/')[0] ?? ''];
-    const { reboot = 'done', lock } = machine?.known === true ? machine.value : { lock: null };
-    if (reboot === 'done') return { ...one, found: `${one.found}: it was stopped on purpose`, hint: START_HINT };
+    const { reboot_phase = 'done', lock } = machine?.known === true ? machine.value : { lock: null };
+    if (reboot_phase === 'done') return { ...one, found: `${one.found}: it was stopped on purpose`, hint: START_HINT };
     const ended = lock === null ? ', and ended too early' : '';
     return { ...one, found: `${one.found}: a run stopped it to reboot the machine${ended}`, hint: RESUME_REBOOT_HINT };
   };

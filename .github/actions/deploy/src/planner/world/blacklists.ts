@@ -26,7 +26,7 @@ interface Backend {
 /** A BE on the blacklist of one FE. */
 export interface BackendBlacklistEntry {
   /** Address of the FE. */
-  readonly frontend: string;
+  readonly frontendAddress: string;
   /** Who added the entry. StarRocks adds one after a failed connection, and later removes it by itself. */
   readonly addedBy: 'run' | 'person' | 'starrocks';
 }
@@ -37,10 +37,10 @@ export const frontendsAskedToBlacklist = ({ machine, service }: Backend): readon
 
 /** Returns the BE blacklist of this FE; null if it was not read, or if the FE does not answer. */
 export function blacklistOfFrontend(
-  { blacklists, node_answers }: World,
+  { blacklists_by_fe, node_answers }: World,
   frontend: string,
 ): readonly BlacklistEntry[] | null {
-  const list = blacklists?.[frontend];
+  const list = blacklists_by_fe?.[frontend];
   return list?.known === true && isNodeResponding(node_answers, nodeKey(frontend, 'starrocks-fe')) ? list.value : null;
 }
 
@@ -52,14 +52,21 @@ export function blacklistEntriesForBackend(world: World, node: Backend): Backend
   const { row } = node;
   if (row === null) return [];
   const noted = frontendsAskedToBlacklist(node);
-  return [...new Set([...Object.keys(world.blacklists ?? {}), ...noted])].flatMap(
+  return [...new Set([...Object.keys(world.blacklists_by_fe ?? {}), ...noted])].flatMap(
     (frontend): BackendBlacklistEntry[] => {
       const list = blacklistOfFrontend(world, frontend);
       if (list === null)
-        return noted.includes(frontend) && mayRun(world, frontend) ? [{ frontend, addedBy: 'run' }] : [];
-      const entry = list.find(({ id }) => id === row.id);
+        return noted.includes(frontend) && mayRun(world, frontend)
+          ? [{ frontendAddress: frontend, addedBy: 'run' }]
+          : [];
+      const entry = list.find(({ backend_id }) => backend_id === row.id);
       if (entry === undefined) return [];
-      return [{ frontend, addedBy: entry.automatic ? 'starrocks' : noted.includes(frontend) ? 'run' : 'person' }];
+      return [
+        {
+          frontendAddress: frontend,
+          addedBy: entry.automatic ? 'starrocks' : noted.includes(frontend) ? 'run' : 'person',
+        },
+      ];
     },
   );
 }
@@ -72,21 +79,21 @@ function mayRun({ cluster, hosts }: World, frontend: string): boolean {
 }
 
 /** Returns the addresses of FEs that answer, but have not shown their list. */
-export const frontendsWithUnknownBlacklist = ({ blacklists = {}, node_answers }: World): string[] =>
-  Object.keys(blacklists).filter(
+export const frontendsWithUnknownBlacklist = ({ blacklists_by_fe = {}, node_answers }: World): string[] =>
+  Object.keys(blacklists_by_fe).filter(
     frontend =>
-      blacklists[frontend]?.known === false && isNodeResponding(node_answers, nodeKey(frontend, 'starrocks-fe')),
+      blacklists_by_fe[frontend]?.known === false && isNodeResponding(node_answers, nodeKey(frontend, 'starrocks-fe')),
   );
 
 /** Whether the next observation may show different blacklists although nobody has changed them. */
-export const hasUnreadOrAutomaticBlacklists = ({ blacklists = {} }: World): boolean =>
-  Object.values(blacklists).some(list => !list.known || list.value.some(({ automatic }) => automatic));
+export const hasUnreadOrAutomaticBlacklists = ({ blacklists_by_fe = {} }: World): boolean =>
+  Object.values(blacklists_by_fe).some(list => !list.known || list.value.some(({ automatic }) => automatic));
 
 /** Returns the BackendIds on the list of any FE. */
 export const blacklistedIds = (world: World): ReadonlySet<string> =>
   new Set(
-    Object.keys(world.blacklists ?? {}).flatMap(
-      frontend => blacklistOfFrontend(world, frontend)?.map(({ id }) => id) ?? [],
+    Object.keys(world.blacklists_by_fe ?? {}).flatMap(
+      frontend => blacklistOfFrontend(world, frontend)?.map(({ backend_id }) => backend_id) ?? [],
     ),
   );
 
@@ -98,10 +105,10 @@ export function withBlacklistEntry(
   entry: BlacklistEntry | null,
 ): World {
   const changed = frontends.flatMap(frontend => {
-    const others = blacklistOfFrontend(world, frontend)?.filter(one => one.id !== id);
+    const others = blacklistOfFrontend(world, frontend)?.filter(one => one.backend_id !== id);
     return others === undefined ? [] : [[frontend, knownValue(entry === null ? others : [...others, entry])] as const];
   });
   return changed.length === 0
     ? world
-    : { ...world, blacklists: { ...world.blacklists, ...Object.fromEntries(changed) } };
+    : { ...world, blacklists_by_fe: { ...world.blacklists_by_fe, ...Object.fromEntries(changed) } };
 }

@@ -11,7 +11,7 @@ export const EMPTY_FE_DATA: FeData = {
   image_journal_id: null,
   cluster_id: null,
   state: {
-    member_of_cluster: null,
+    joined_cluster_id: null,
     joining: false,
     founding: false,
     metadata_refused: false,
@@ -23,7 +23,7 @@ export const EMPTY_FE_DATA: FeData = {
 /** Returns an unused machine with all that a deploy needs, for simulations. `memory` is its RAM in bytes. */
 export const emptyObservedMachine = (memory: number): ObservedMachine => ({
   clock_skew_ms: 0,
-  docker: knownValue({ engine: '28', compose: '2.26' }),
+  docker: knownValue({ engine_version: '28', compose_version: '2.26' }),
   last_deploy: null,
   file_hashes: {},
   staged_digests: [],
@@ -35,8 +35,8 @@ export const emptyObservedMachine = (memory: number): ObservedMachine => ({
   be: {},
   listeners: [],
   disks: [],
-  memory,
-  images: {},
+  memory_bytes: memory,
+  image_ids_by_reference: {},
   lock: null,
 });
 
@@ -49,7 +49,7 @@ export const worldOfEmptyMachines = (desired: ClusterJson, memory = Number.POSIT
   cluster: unknownWithReason('no FE answers'),
   leaving_hosts: [],
   node_answers: {},
-  upgrade_overrides: {},
+  upgrade_overrides_by_fe: {},
 });
 
 /** The row of an FE that was just added and has sent no heartbeat yet. */
@@ -72,7 +72,7 @@ export const newFrontendRow = (
   err_msg: '',
   start_time: null,
   version: null,
-  raw: {},
+  raw_columns: {},
 });
 
 export const newBackendRow = (host: string, port: number, index: BeIndex = 0): BackendRow => ({
@@ -92,7 +92,7 @@ export const newBackendRow = (host: string, port: number, index: BeIndex = 0): B
   err_msg: '',
   version: null,
   location: '',
-  raw: {},
+  raw_columns: {},
 });
 
 /** Changes a machine in the world. A machine that did not answer stays unknown. */

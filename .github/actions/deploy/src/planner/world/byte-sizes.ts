@@ -1,8 +1,8 @@
 import type { BackendRow } from './status-rows.ts';
 
 /** Returns how much data the BE has; null if its row does not show that. */
-export const backendDataBytes = ({ raw }: BackendRow): number | null =>
-  parseStarRocksByteSize(raw['DataUsedCapacity'] ?? '');
+export const backendDataBytes = ({ raw_columns }: BackendRow): number | null =>
+  parseStarRocksByteSize(raw_columns['DataUsedCapacity'] ?? '');
 
 /** Reads `76.209 GB` as StarRocks prints it (DebugUtil.getByteUint). */
 export function parseStarRocksByteSize(text: string): number | null {

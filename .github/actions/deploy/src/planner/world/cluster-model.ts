@@ -59,8 +59,8 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
     const alive = isRunning(machine, node.service.name) && !hasMetadataOfDroppedFe(machine.fe, row);
     answering.set(node.key, alive);
     if (!alive) return updateOrSame(row, { alive });
-    switches[row.host] = world.upgrade_overrides[row.host] ?? DEFAULT_SWITCHES;
-    blacklists[row.host] = settledBlacklist(world.blacklists?.[row.host]);
+    switches[row.host] = world.upgrade_overrides_by_fe[row.host] ?? DEFAULT_SWITCHES;
+    blacklists[row.host] = settledBlacklist(world.blacklists_by_fe?.[row.host]);
     const version = versionOf(machine, row, node.service, here === undefined ? null : desired.version);
     return updateOrSame(row, { alive, join: true, last_heartbeat: 'now', start_time: 'now', version });
   });
@@ -104,11 +104,12 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
       frontends,
       backends: withDrainedTablets(desired, backends),
       // StarRocks creates internal tables as soon as a BE is alive, so the tablet count changes from 0 to unknown.
-      ...(rows.tablets === 0 && backends.some(row => row.alive && row.is_compute_node !== true) && { tablets: null }),
+      ...(rows.tablet_count === 0 &&
+        backends.some(row => row.alive && row.is_compute_node !== true) && { tablet_count: null }),
     }),
     node_answers: answers,
-    upgrade_overrides: switches,
-    ...(world.blacklists !== undefined && { blacklists }),
+    upgrade_overrides_by_fe: switches,
+    ...(world.blacklists_by_fe !== undefined && { blacklists_by_fe: blacklists }),
   };
 }
 
@@ -157,7 +158,7 @@ export function worldAfterWait(desired: ClusterJson, world: World): World {
   const after = withReplayedJournal(worldAfterHeartbeats(desired, world));
   const rows = after.cluster.known ? after.cluster.value : null;
   if (rows === null || (rows.unhealthy_tablets ?? 0) === 0) return after;
-  const isOff = after.upgrade_overrides[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
+  const isOff = after.upgrade_overrides_by_fe[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
   if (isOff || countBackendsAcceptingTablets(rows.backends) < desired.default_replication_num) return after;
   return { ...after, cluster: knownValue({ ...rows, unhealthy_tablets: 0 }) };
 }
@@ -215,7 +216,7 @@ function withSelfRegisteredNodes(
       if (index === 'cn') continue;
       const port = ports.heartbeat_service_port;
       const storage = machine.be[name];
-      if (storage?.storage !== 'empty' || storage.member_of_cluster !== null || beHere(address, port)) continue;
+      if (storage?.storage !== 'empty' || storage.joined_cluster_id !== null || beHere(address, port)) continue;
       const asks = isRunning(machine, 'starrocks-fe') || heard(address, machine);
       if (isRunning(machine, name) && asks) backends.push(newBackendRow(address, port));
     }
@@ -291,7 +292,7 @@ const isHealthyContainer = ({ state, health }: Container): boolean => state !== 
 function withMembership(machine: ObservedMachine, row: FrontendRow, isShared: boolean): ObservedMachine {
   const { cluster_id: id, name, role } = row;
   const { fe } = machine;
-  if (fe.metadata === 'whole' && fe.cluster_id === id && fe.state.member_of_cluster === id) {
+  if (fe.metadata === 'whole' && fe.cluster_id === id && fe.state.joined_cluster_id === id) {
     if (!fe.state.joining && !fe.state.founding) return machine;
   }
   return updateFeData(machine, there => ({
@@ -299,15 +300,15 @@ function withMembership(machine: ObservedMachine, row: FrontendRow, isShared: bo
     metadata: 'whole',
     cluster_id: id,
     ...(isShared && { shared_data: true }),
-    name,
+    node_name: name,
     role: role === 'OBSERVER' ? 'OBSERVER' : 'FOLLOWER',
-    state: { ...there.state, member_of_cluster: id, joining: false, founding: false, metadata_refused: false },
+    state: { ...there.state, joined_cluster_id: id, joining: false, founding: false, metadata_refused: false },
   }));
 }
 
 /** Marks the storage of these BEs as belonging to the cluster `id`, as their first heartbeat does. */
 function withStorage(machine: ObservedMachine, names: readonly ServiceName[], id: string): ObservedMachine {
-  const whole = names.map(name => [name, { storage: 'whole', cluster_id: id, member_of_cluster: id }] as const);
+  const whole = names.map(name => [name, { storage: 'whole', cluster_id: id, joined_cluster_id: id }] as const);
   return { ...machine, be: { ...machine.be, ...Object.fromEntries(whole) } };
 }
 
@@ -357,7 +358,7 @@ function canRun({ be }: ObservedMachine, { service, state }: Pick<Container, 'se
   const data = be[service as ServiceName];
   if (data?.lost_folders !== undefined) return false;
   if (state !== 'restarting') return state === 'running';
-  return data?.storage !== 'empty' || data.member_of_cluster === null;
+  return data?.storage !== 'empty' || data.joined_cluster_id === null;
 }
 
 /**
@@ -396,7 +397,7 @@ function electLeader(
     const role = observes(one) ? 'OBSERVER' : host.address === leader ? 'LEADER' : 'FOLLOWER';
     const row = newFrontendRow(host.address, fe.ports.edit_log_port, role, id);
     const version = versionOf(machines.get(host.address), row, fe, desired.version);
-    const name = feData(host.address)?.name ?? row.name;
+    const name = feData(host.address)?.node_name ?? row.name;
     return { ...row, name, version, last_heartbeat: 'now', join: true };
   });
   return knownValue({
@@ -405,7 +406,7 @@ function electLeader(
     frontends,
     backends: knownBackends(desired, machines),
     unhealthy_tablets: 0,
-    tablets: founds ? 0 : null,
+    tablet_count: founds ? 0 : null,
     root_lacks_password: false,
     deploy_user_missing: false,
     ...(founds && sqlStateOfNewCluster(desired)),
@@ -436,5 +437,5 @@ function knownBackends(desired: ClusterJson, machines: MachinesByAddress): Backe
 function wasMember({ be, containers }: ObservedMachine, { name, index }: BeService): boolean {
   if (index === 'cn') return containers.some(({ service }) => service === name);
   const data = be[name];
-  return data?.storage === 'whole' || (data?.member_of_cluster ?? null) !== null;
+  return data?.storage === 'whole' || (data?.joined_cluster_id ?? null) !== null;
 }

@@ -41,16 +41,16 @@ export interface RunProgress {
   /** UnhealthyTabletNum before this run's first step. */
   readonly unhealthy_tablets_before: number | null;
   /** Ids of the BEs that were dead or blacklisted before this run's first step. */
-  readonly dead_backends_before?: ReadonlySet<string>;
+  readonly initially_dead_backend_ids?: ReadonlySet<string>;
   /** The BEs that had an emptied storage folder before this run's first step, by `address/service`. */
-  readonly emptied_before?: ReadonlySet<string>;
+  readonly initially_emptied_backends?: ReadonlySet<string>;
   /** The FEs' newest metadata images at the moments when this run asked for a new one; absent if it has not asked. */
   readonly images_before_checkpoint?: Readonly<Partial<Record<MetadataCheckpointPhase, Images>>>;
   /**
    * Optional work that the run has given up: the reasons of timed-out waits, and the `address/service` of each proxy or
    * monitoring service that failed.
    */
-  readonly given_up_work?: readonly string[];
+  readonly abandoned_waits_and_tools?: readonly string[];
   /**
    * Machines on which this run has executed the user's `before` command. Absent until the run has marked the machines
    * that it will reboot.
@@ -60,16 +60,16 @@ export interface RunProgress {
    * Setting values that this run has tried on a single node, before the others get them. If that node fails, the run
    * ends.
    */
-  readonly tried_settings?: readonly string[];
+  readonly tried_setting_assignments?: readonly string[];
 }
 
 /** The writable form of a run's progress, which the run updates after each operation. */
 export interface MutableRunProgress extends RunProgress {
   readonly started_nodes: Record<string, { readonly start_time: string | null }>;
   images_before_checkpoint?: NonNullable<RunProgress['images_before_checkpoint']>;
-  given_up_work?: readonly string[];
+  abandoned_waits_and_tools?: readonly string[];
   hosts_prepared_for_reboot?: readonly string[];
-  tried_settings?: readonly string[];
+  tried_setting_assignments?: readonly string[];
 }
 
 /** Returns the progress of a run that has done nothing yet, with the tablet health and the dead BEs at its start. */
@@ -79,13 +79,13 @@ export function initialRunProgress(world: World): MutableRunProgress {
   const dead =
     rows?.backends.filter(({ id, alive, is_compute_node }) => (!alive || listed.has(id)) && is_compute_node !== true) ??
     [];
-  const emptied_before = new Set(backendsWithEmptiedFolder(world));
+  const initially_emptied_backends = new Set(backendsWithEmptiedFolder(world));
   return {
     started_nodes: {},
     // If a BE has lost a disk, tolerate no unhealthy tablets: no other BE may restart until its replicas are rebuilt.
-    unhealthy_tablets_before: emptied_before.size > 0 ? 0 : (rows?.unhealthy_tablets ?? null),
-    dead_backends_before: new Set(dead.map(({ id }) => id)),
-    emptied_before,
+    unhealthy_tablets_before: initially_emptied_backends.size > 0 ? 0 : (rows?.unhealthy_tablets ?? null),
+    initially_dead_backend_ids: new Set(dead.map(({ id }) => id)),
+    initially_emptied_backends,
   };
 }
 
@@ -140,10 +140,10 @@ export interface ClusterNode {
   readonly container: Container | null;
   readonly row: FrontendRow | BackendRow | null;
   /** Whether the node answers a direct request; null if that is unknown. */
-  readonly answers: boolean | null;
+  readonly answersRequests: boolean | null;
   /** The leader has missed its recent heartbeats, but not those of other nodes. */
   readonly missesHeartbeats: boolean;
-  readonly selected: boolean;
+  readonly isSelectedForRun: boolean;
 }
 
 export interface FeNode extends ClusterNode {
@@ -227,8 +227,8 @@ export function buildView(situation: PlannerInput): ClusterView {
       row,
       missesHeartbeats: row !== null && missesHeartbeats(row, newest),
       container: machine?.containers.find(container => container.service === name) ?? null,
-      answers: answers?.known === true ? answers.value : null,
-      selected:
+      answersRequests: answers?.known === true ? answers.value : null,
+      isSelectedForRun:
         !host.maintenance && requestIncludesHost(request, host.address) && requestIncludesService(request, name),
     };
   };
@@ -262,7 +262,8 @@ export function buildView(situation: PlannerInput): ClusterView {
 export function unhealthyTabletsAtRunStart({ progress, rows, world }: ClusterView): number | null {
   const listed = blacklistedIds(world);
   const isBack =
-    rows?.backends.some(({ id, alive }) => alive && !listed.has(id) && progress.dead_backends_before?.has(id)) ?? false;
+    rows?.backends.some(({ id, alive }) => alive && !listed.has(id) && progress.initially_dead_backend_ids?.has(id)) ??
+    false;
   return isBack ? 0 : progress.unhealthy_tablets_before;
 }
 
@@ -295,7 +296,7 @@ export const blacklistedBackends = memoize((v: ClusterView): readonly BeNode[] =
 );
 
 /** Whether this run may change the node, and its machine has answered. */
-export const isSelectedAndReachable = (node: ClusterNode): boolean => node.selected && node.machine !== null;
+export const isSelectedAndReachable = (node: ClusterNode): boolean => node.isSelectedForRun && node.machine !== null;
 
 /** Whether the node's container has the declared definition. */
 export const isContainerUpToDate = (node: ClusterNode): boolean => node.container?.digest === node.service.digest;
@@ -312,9 +313,9 @@ export const isRunningOrRestarting = (node: Pick<ClusterNode, 'container'>): boo
   isContainerRunning(node) || node.container?.state === 'restarting';
 
 /** Whether the FE does not answer, and its metadata is from an unfinished attempt to create or join a cluster. */
-export const hasUnfinishedJoin = ({ machine, service, answers }: ClusterNode): boolean => {
+export const hasUnfinishedJoin = ({ machine, service, answersRequests }: ClusterNode): boolean => {
   const fe = service.kind === 'fe' ? machine?.fe : null;
-  return answers !== true && (fe?.metadata === 'partial' || (fe?.metadata === 'whole' && fe.state.joining));
+  return answersRequests !== true && (fe?.metadata === 'partial' || (fe?.metadata === 'whole' && fe.state.joining));
 };
 
 /**
@@ -330,8 +331,8 @@ export const mayFrontendBeJoining = (node: ClusterNode): boolean =>
  */
 export const isNodeDown = (node: ClusterNode): boolean =>
   node.machine !== null &&
-  node.answers !== true &&
-  (!isContainerRunning(node) || (node.answers === false && !isContainerHealthy(node)));
+  node.answersRequests !== true &&
+  (!isContainerRunning(node) || (node.answersRequests === false && !isContainerHealthy(node)));
 
 export const isContainerHealthy = (node: ClusterNode): boolean =>
   isContainerRunning(node) && node.container?.health === 'healthy';
@@ -342,7 +343,7 @@ export const isContainerHealthy = (node: ClusterNode): boolean =>
  */
 export function isNodeUp(node: ClusterNode, memory: RunProgress): boolean {
   const { row } = node;
-  if (row === null || !row.alive || node.answers !== true) return false;
+  if (row === null || !row.alive || node.answersRequests !== true) return false;
   if (node.missesHeartbeats) return false;
   if (hasLostData(node)) return false;
   if ('join' in row && !row.join) return false;
@@ -363,14 +364,17 @@ const heardAgain = ({ container, machine, leaderMachine }: ClusterNode, row: Fro
   container !== null &&
   machine !== null &&
   leaderMachine !== null &&
-  hasHeartbeatSince(row, container.started_at, { node: machine.clock_skew_ms, leader: leaderMachine.clock_skew_ms });
+  hasHeartbeatSince(row, container.started_at, {
+    nodeSkewMs: machine.clock_skew_ms,
+    leaderSkewMs: leaderMachine.clock_skew_ms,
+  });
 
 /** Returns the storage folders of a BE that had data and are empty now. Newly declared folders do not count. */
 export function emptiedStorageFolders({ machine, service }: ClusterNode): readonly string[] {
   const data = machine?.be[service.name];
   if (data?.lost_folders !== undefined) return data.lost_folders.map(({ path }) => path);
   // If the machine has recorded only that the BE was a member, and all storage is empty, every folder counts as lost.
-  const isEmptied = data?.storage === 'empty' && data.member_of_cluster !== null;
+  const isEmptied = data?.storage === 'empty' && data.joined_cluster_id !== null;
   return isEmptied ? service.folders.filter(({ use }) => use === 'storage').map(({ host }) => host) : [];
 }
 
@@ -380,14 +384,14 @@ export const hasLostData = (node: ClusterNode): boolean => emptiedStorageFolders
  * Whether the BE still answers although it has lost data. A running BE does not notice an emptied folder: it stays
  * alive, and queries that read there fail (seen on a real BE).
  */
-export const isRunningWithLostData = (node: ClusterNode): boolean => node.answers === true && hasLostData(node);
+export const isRunningWithLostData = (node: ClusterNode): boolean => node.answersRequests === true && hasLostData(node);
 
 /** Whether the BE was a member of a cluster and its storage is empty: a disk is not mounted, or the data is lost. */
 export function hasLostAllStorage(node: BeNode): boolean {
-  const { selected, machine, service, answers } = node;
+  const { isSelectedForRun, machine, service, answersRequests } = node;
   const data = machine?.be[service.name];
-  if (selected && lacksTabletsThatLeaderCounts(node)) return true;
-  return selected && answers !== true && data?.storage === 'empty' && data.member_of_cluster !== null;
+  if (isSelectedForRun && lacksTabletsThatLeaderCounts(node)) return true;
+  return isSelectedForRun && answersRequests !== true && data?.storage === 'empty' && data.joined_cluster_id !== null;
 }
 
 /**
@@ -399,7 +403,7 @@ export function lacksTabletsThatLeaderCounts(node: ClusterNode): boolean {
   const hasTablets = row !== null && 'tablet_num' in row && row.tablet_num > 0;
   if (machine === null || !hasTablets || host.disks_lost === true || !isAtRest(node)) return false;
   const data = machine.be[service.name];
-  return data?.storage !== 'whole' && (data?.member_of_cluster ?? null) === null;
+  return data?.storage !== 'whole' && (data?.joined_cluster_id ?? null) === null;
 }
 
 /**
@@ -407,7 +411,7 @@ export function lacksTabletsThatLeaderCounts(node: ClusterNode): boolean {
  * compared with the leader's row, which is newer. A container that a person has made may have other folders.
  */
 export const isAtRest = (node: ClusterNode): boolean =>
-  node.answers !== true &&
+  node.answersRequests !== true &&
   !isContainerRunning(node) &&
   node.machine?.hand_made_containers.some(({ service }) => service === node.service.name) === false;
 
@@ -415,9 +419,9 @@ export const isAtRest = (node: ClusterNode): boolean =>
 export function wasNodeNeverDeployed({ machine, service, container, row }: ClusterNode): boolean {
   if (machine === null || container !== null || row !== null) return false;
   if (machine.hand_made_containers.some(one => one.service === service.name)) return false;
-  if (service.kind === 'fe') return machine.fe.metadata === 'empty' && machine.fe.state.member_of_cluster === null;
+  if (service.kind === 'fe') return machine.fe.metadata === 'empty' && machine.fe.state.joined_cluster_id === null;
   const data = machine.be[service.name];
-  return data === undefined || (data.storage === 'empty' && data.member_of_cluster === null);
+  return data === undefined || (data.storage === 'empty' && data.joined_cluster_id === null);
 }
 
 /** Whether the node is a compute node (CN), which never holds tablets. */
@@ -431,16 +435,16 @@ export const holdsNoTablets = (node: BeNode): boolean =>
  * Whether some storage folders of the BE have lost their data, and others have not. Its start script refuses to start
  * it.
  */
-export function hasLostSomeStorage({ selected, machine, service, answers }: BeNode): boolean {
+export function hasLostSomeStorage({ isSelectedForRun, machine, service, answersRequests }: BeNode): boolean {
   const data = machine?.be[service.name];
-  return selected && answers !== true && data?.storage === 'partial' && data.lost_folders !== undefined;
+  return isSelectedForRun && answersRequests !== true && data?.storage === 'partial' && data.lost_folders !== undefined;
 }
 
 /** Returns the id of the cluster that the node's data belongs to; null or '' if it has none. */
 export function clusterIdOf({ machine, service }: ClusterNode): string | null {
-  if (service.kind === 'fe') return machine?.fe.cluster_id ?? machine?.fe.state.member_of_cluster ?? null;
+  if (service.kind === 'fe') return machine?.fe.cluster_id ?? machine?.fe.state.joined_cluster_id ?? null;
   const data = machine?.be[service.name];
-  return data?.cluster_id ?? data?.member_of_cluster ?? null;
+  return data?.cluster_id ?? data?.joined_cluster_id ?? null;
 }
 
 /** Whether the node has no data, or data of the cluster whose leader answers. */
@@ -461,14 +465,14 @@ export const reportedStartTime = (row: FrontendRow | BackendRow): string | null 
   'start_time' in row ? row.start_time : row.last_start_time;
 
 /** Caches the result of `staleFiles` for each observed machine, because the planner asks for it many times. */
-const staleOf = new WeakMap<ObservedMachine, { readonly host: CompiledHost; readonly paths: readonly string[] }>();
+const staleOf = new WeakMap<ObservedMachine, { readonly host: CompiledHost; readonly stalePaths: readonly string[] }>();
 
 /** Paths of the host whose bytes differ from the compiled ones. */
 export function staleFiles(host: CompiledHost, machine: ObservedMachine): readonly string[] {
   const found = staleOf.get(machine);
-  if (found?.host === host) return found.paths;
+  if (found?.host === host) return found.stalePaths;
   const paths = host.files.filter(file => machine.file_hashes[file.path] !== file.sha256).map(file => file.path);
-  staleOf.set(machine, { host, paths });
+  staleOf.set(machine, { host, stalePaths: paths });
   return paths;
 }
 

@@ -7,8 +7,8 @@ import { isComputeService } from './placement.ts';
 /** A data folder that is to move. Only the mount's source changes: the container sees no difference. */
 export interface DataMove {
   /** Absolute paths on the machine. */
-  readonly from: string;
-  readonly to: string;
+  readonly oldFolder: string;
+  readonly newFolder: string;
 }
 
 /** Returns the metadata and storage folders of a service; [] for a compute node, which has only a cache. */
@@ -16,7 +16,7 @@ export const dataFoldersOf = (service: FeService | BeService) =>
   isComputeService(service) ? [] : service.folders.filter(({ use }) => use === 'meta' || use === 'storage');
 
 const mountsOf = (service: FeService | BeService, machine: ObservedMachine) =>
-  machine.containers.find(one => one.service === service.name)?.mounts;
+  machine.containers.find(one => one.service === service.name)?.mount_sources_by_target;
 
 /**
  * Returns a move for each data folder that the container mounts from another path than cluster.yaml names. If the
@@ -29,7 +29,7 @@ export function pendingDataMoves(service: FeService | BeService, machine: Observ
     const from = mounts === undefined ? findDataCopyByPath(machine, to)?.old_folder : mounts[container];
     return from === undefined || from === to || machine.folders_moved_by_hand?.includes(to) === true
       ? []
-      : [{ from, to }];
+      : [{ oldFolder: from, newFolder: to }];
   });
 }
 
@@ -64,7 +64,9 @@ export function mountedDataCopies(
 export const needsDataCopyBeforeRestart = ({ service, machine }: Pick<ClusterNode, 'service' | 'machine'>): boolean =>
   service.kind === 'be' &&
   machine !== null &&
-  pendingDataMoves(service, machine).some(({ to }) => (findDataCopyByPath(machine, to)?.state ?? 'begun') === 'begun');
+  pendingDataMoves(service, machine).some(
+    ({ newFolder }) => (findDataCopyByPath(machine, newFolder)?.state ?? 'begun') === 'begun',
+  );
 
 export const findDataCopyByPath = ({ data_copies = [] }: ObservedMachine, path: string): DataFolderCopy | undefined =>
   data_copies.find(one => one.path === path);

@@ -24,7 +24,9 @@ export const describeSettingChanges = (before: string, after: string): string =>
 /** Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which. */
 export function describeFileChanges(path: string, release: string, before: string, after: string): string {
   const node = path.endsWith('/fe.conf') ? 'fe' : 'be';
-  const live = path.endsWith('.conf') ? diffLiveSettings(node, release, { before, after, changing: [] }) : {};
+  const live = path.endsWith('.conf')
+    ? diffLiveSettings(node, release, { deployedConfText: before, declaredConfText: after, settingsBeingChanged: [] })
+    : {};
   const [free, costly] = [true, false].map(isLive => {
     const part = (text: string) =>
       new Map([...parseCompiledConf(text, {})].filter(([name]) => name in live === isLive));

@@ -44,7 +44,11 @@ export function findLiveSettingChanges(
       const [before, after] = [deployedText(host.address, path), declaredText(host.address, path)];
       if (from === undefined || before === undefined || after === undefined) continue;
       if (from === digest && settings_being_changed.length === 0) continue;
-      const settings = diffLiveSettings(kind, version, { before, after, changing: settings_being_changed });
+      const settings = diffLiveSettings(kind, version, {
+        deployedConfText: before,
+        declaredConfText: after,
+        settingsBeingChanged: settings_being_changed,
+      });
       const names = new Set(Object.keys(settings));
       if (names.size === 0) continue;
       const texts = new Map(host.files.map(file => [file.path, declaredText(host.address, file.path) ?? '']));
@@ -55,11 +59,11 @@ export function findLiveSettingChanges(
       // The change is live only if putting the old values back gives exactly the container's digest.
       if (!isOf(digest, after) || !isOf(from, withOld(after, before, names))) continue;
       const deployed = diffLiveSettings(kind, version, {
-        before: after,
-        after: before,
-        changing: settings_being_changed,
+        deployedConfText: after,
+        declaredConfText: before,
+        settingsBeingChanged: settings_being_changed,
       });
-      found[key] = { from_digest: from, to_digest: digest, path, settings, rollback_values: deployed };
+      found[key] = { from_digest: from, to_digest: digest, conf_path: path, settings, rollback_values: deployed };
     }
   }
   const isForAll = sameOnAllFrontendsPredicate(desired, declaredText);
@@ -96,14 +100,18 @@ export function diffLiveSettings(
   node: FeOrBe,
   release: string,
   {
-    before,
-    after,
-    changing,
-  }: { readonly before: string; readonly after: string; readonly changing: readonly string[] },
+    deployedConfText,
+    declaredConfText,
+    settingsBeingChanged,
+  }: {
+    readonly deployedConfText: string;
+    readonly declaredConfText: string;
+    readonly settingsBeingChanged: readonly string[];
+  },
 ): Readonly<Record<string, string>> {
-  const [was, is] = [parseCompiledConf(before, {}), parseCompiledConf(after, {})];
+  const [was, is] = [parseCompiledConf(deployedConfText, {}), parseCompiledConf(declaredConfText, {})];
   const differing = [...was.keys(), ...is.keys()].filter(name => was.get(name) !== is.get(name));
-  const names = [...new Set([...differing, ...changing])];
+  const names = [...new Set([...differing, ...settingsBeingChanged])];
   return Object.fromEntries(
     names.flatMap(name => {
       const value = holdsSecret(name, was.get(name) ?? '')
@@ -164,7 +172,7 @@ interface LiveChangeSources {
   readonly declaredText: (address: string, path: string) => string | undefined;
   readonly deployedText: (address: string, path: string) => string | undefined;
   /** Returns the limit of the container that runs, in bytes; 0 for none. */
-  readonly runningMemoryLimit: (address: string, service: Service) => number;
+  readonly runningMemoryLimitBytes: (address: string, service: Service) => number;
   /** Digests that earlier releases of this program computed. */
   readonly recordedDigests: RecordedDigestsByService;
 }
@@ -188,7 +196,7 @@ const shareIn = (env: string | undefined): string | undefined =>
  */
 export function findMemoryChanges(
   { hosts, version }: ClusterJson,
-  { declaredText, deployedText, runningMemoryLimit, recordedDigests }: LiveChangeSources,
+  { declaredText, deployedText, runningMemoryLimitBytes, recordedDigests }: LiveChangeSources,
   world: Pick<World, 'hosts'>,
 ): Readonly<Record<string, MemoryChange>> {
   const shared = new RenderCache();
@@ -199,7 +207,7 @@ export function findMemoryChanges(
     const from = findNodeContainer(world.hosts, key)?.digest;
     if (from === undefined || from === digest) continue;
     const env = declaredText(address, '.env') ?? '';
-    const [before, after] = [runningMemoryLimit(address, service), memoryLimitInEnv(env, service)];
+    const [before, after] = [runningMemoryLimitBytes(address, service), memoryLimitInEnv(env, service)];
     const keepsShare = shareIn(deployedText(address, `${name}.env`)) === shareIn(declaredText(address, `${name}.env`));
     if (before === after && keepsShare) continue;
     const isOf = (one: string, limit: number): boolean => {
@@ -213,7 +221,7 @@ export function findMemoryChanges(
       );
     };
     const isAll = keepsShare && isOf(from, before) && isOf(digest, after);
-    found[key] = { before, after, ...(isAll && { from_digest: from }) };
+    found[key] = { old_limit_bytes: before, new_limit_bytes: after, ...(isAll && { from_digest: from }) };
   }
   return found;
 }

@@ -81,7 +81,10 @@ export const machineOperations = {
   }),
   pull: kind<{ readonly image: string }>({
     nameInErrors: 'pulling the image',
-    machineAfter: (machine, { image }) => ({ ...machine, images: { ...machine.images, [image]: 'pulled' } }),
+    machineAfter: (machine, { image }) => ({
+      ...machine,
+      image_ids_by_reference: { ...machine.image_ids_by_reference, [image]: 'pulled' },
+    }),
   }),
   /** Move the service's files and the shared files into place, and run `docker compose up -d --no-deps SERVICE`. */
   activate: kind<
@@ -103,7 +106,7 @@ export const machineOperations = {
           ? { [AUXILIARY_SERVICE_DATA_FOLDERS[service.kind]]: service.data }
           : Object.fromEntries(service.folders.map(folder => [folder.container, folder.host]));
       const { image } = service;
-      return withNewContainer(moved, { service: name, digest, image, mounts, ...STARTED });
+      return withNewContainer(moved, { service: name, digest, image, mount_sources_by_target: mounts, ...STARTED });
     },
     statesIfCutOff: (machine, operation, desired) => {
       const { host, service: name, graceful } = operation;
@@ -125,11 +128,13 @@ export const machineOperations = {
     },
   }),
   /** Move files into place whose change needs no restart: these paths, or all if there are none. */
-  refresh: kind<{ readonly digest: string; readonly only?: readonly string[] }>({
+  refresh: kind<{ readonly digest: string; readonly only_paths?: readonly string[] }>({
     nameInErrors: 'replacing files',
-    machineAfter: (machine, { host, only }, desired) => {
-      const moved = hostOf(desired, host).files.filter(({ path }) => only === undefined || only.includes(path));
-      return { ...machine, file_hashes: { ...(only !== undefined && machine.file_hashes), ...sums(moved) } };
+    machineAfter: (machine, { host, only_paths }, desired) => {
+      const moved = hostOf(desired, host).files.filter(
+        ({ path }) => only_paths === undefined || only_paths.includes(path),
+      );
+      return { ...machine, file_hashes: { ...(only_paths !== undefined && machine.file_hashes), ...sums(moved) } };
     },
   }),
   /** Save the list of FEs in the machine's state/, where a starting node looks for the cluster. */
@@ -142,27 +147,31 @@ export const machineOperations = {
   writeSwitches: kind<{
     readonly switches: SettingsOverriddenForUpgrade | null;
     /** UnhealthyTabletNum before the release change; null if it is unknown. */
-    readonly unhealthy: number | null;
+    readonly unhealthy_tablets_before: number | null;
     /** The FE must start with the setting that lets it read the journal of a newer leader. */
-    readonly reads_newer: boolean;
+    readonly reads_newer_journal: boolean;
   }>({
     nameInErrors: 'saving the tablet balancing settings',
-    machineAfter: (machine, { switches, unhealthy, reads_newer }) =>
+    machineAfter: (machine, { switches, unhealthy_tablets_before, reads_newer_journal }) =>
       updateFeData(machine, fe => {
         const { unhealthy_tablets_before: _, reads_newer_journal: __, ...state } = fe.state;
         const more = {
-          ...(unhealthy !== null && { unhealthy_tablets_before: unhealthy }),
-          ...(reads_newer && { reads_newer_journal: reads_newer }),
+          ...(unhealthy_tablets_before !== null && { unhealthy_tablets_before }),
+          ...(reads_newer_journal && { reads_newer_journal }),
         };
         return { ...fe, state: { ...state, settings_before_upgrade: switches, ...more } };
       }),
   }),
   /** Save on a BE's machine how many tablets it held when its drain began, and when; null forgets it. */
-  writeDrain: kind<OnService & { readonly tablets: number | null }>({
+  writeDrain: kind<OnService & { readonly tablet_count: number | null }>({
     nameInErrors: 'saving the drain of',
-    machineAfter: (machine, { service, tablets }) => {
+    machineAfter: (machine, { service, tablet_count }) => {
       const { drain: _, ...data } = machine.be[service] ?? NO_DATA;
-      return withBe(machine, service, tablets === null ? data : { ...data, drain: { tablets, seconds: 0 } });
+      return withBe(
+        machine,
+        service,
+        tablet_count === null ? data : { ...data, drain: { initial_tablet_count: tablet_count, elapsed_seconds: 0 } },
+      );
     },
   }),
   /** Save on a BE's machine which FEs this tool may have asked to blacklist it; [] forgets them. */
@@ -198,19 +207,27 @@ export const machineOperations = {
   adopt: kind<
     OnService & {
       /** Id of the observed container. The host refuses any other one. */
-      readonly container: string;
+      readonly container_id: string;
       readonly digest: string;
     }
   >({
     nameInErrors: 'taking over',
     machineAfter: (machine, operation, desired) => {
-      const { service, container, digest } = operation;
+      const { service, container_id, digest } = operation;
       const moved = withFiles(machine, operation, desired);
-      const found = machine.hand_made_containers.find(one => one.id === container);
+      const found = machine.hand_made_containers.find(one => one.id === container_id);
       if (found === undefined) return moved;
-      const { image, state, started_at, mounts } = found;
+      const { image, state, started_at, mount_sources_by_target } = found;
       return {
-        ...withNewContainer(moved, { service, digest, image, state, health: 'none', started_at, mounts }),
+        ...withNewContainer(moved, {
+          service,
+          digest,
+          image,
+          state,
+          health: 'none',
+          started_at,
+          mount_sources_by_target,
+        }),
         hand_made_containers: machine.hand_made_containers.filter(one => one !== found),
         // `strangers` lists the same container by its name.
         foreign_starrocks: machine.foreign_starrocks.filter(one => !one.startsWith(`the container ${found.service} `)),
@@ -222,25 +239,27 @@ export const machineOperations = {
    * Record on the machine which settings of the running node are about to change. If the run dies before the `settle`
    * operation confirms them, a later run sets them again from cluster.yaml.
    */
-  announce: kind<OnProcess & { readonly settings: readonly string[] }>({
+  announce: kind<OnProcess & { readonly setting_names: readonly string[] }>({
     nameInErrors: 'noting the changing settings of',
-    machineAfter: (machine, { service, settings }) =>
-      withContainer(machine, service, { settings_being_changed: settings }),
+    machineAfter: (machine, { service, setting_names }) =>
+      withContainer(machine, service, { settings_being_changed: setting_names }),
   }),
   /**
    * Finish a live change of settings: install the new conf file, and record the container's new digest. Fails if the
    * node has restarted since it was observed.
    */
-  settle: kind<OnProcess & { readonly digest: string; readonly path: string }>({
+  settle: kind<OnProcess & { readonly digest: string; readonly conf_path: string }>({
     nameInErrors: 'saving the new settings of',
     machineAfter: (machine, operation, desired) => {
-      const { service, expected_digest, digest, path } = operation;
+      const { service, expected_digest, digest, conf_path } = operation;
       // .env contains the digest, so it is replaced too. The machine keeps the old digest there: see containers.sh.
-      const moved = expected_digest === digest ? machine : withPaths(machine, operation, desired, [path, '.env']);
+      const moved = expected_digest === digest ? machine : withPaths(machine, operation, desired, [conf_path, '.env']);
       return withContainer(moved, service, { digest, settings_being_changed: [] });
     },
     statesIfCutOff: (machine, operation, desired) =>
-      operation.expected_digest === operation.digest ? [] : [withPaths(machine, operation, desired, [operation.path])],
+      operation.expected_digest === operation.digest
+        ? []
+        : [withPaths(machine, operation, desired, [operation.conf_path])],
   }),
   /** Record that this container cannot take the definition with this digest live, so that the next run restarts it. */
   decline: kind<OnContainer & { readonly digest: string }>({
@@ -253,7 +272,8 @@ export const machineOperations = {
    */
   limitMemory: kind<OnContainer & { readonly digest: string; readonly bytes: number }>({
     nameInErrors: 'changing the memory limit of',
-    machineAfter: (machine, { service, digest, bytes }) => withContainer(machine, service, { digest, memory: bytes }),
+    machineAfter: (machine, { service, digest, bytes }) =>
+      withContainer(machine, service, { digest, memory_limit_bytes: bytes }),
   }),
   /** Restart the container without a new definition. */
   restart: kind<OnContainer & StopOptions>({
@@ -275,13 +295,13 @@ export const machineOperations = {
     nameInErrors: 'retiring the data folders of',
     machineAfter: (machine, { service }) => {
       if (service === 'starrocks-fe') {
-        return updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, member_of_cluster: null } }));
+        return updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, joined_cluster_id: null } }));
       }
       const there = machine.be[service];
       if (there === undefined) return machine;
       // Only the membership says which folders had data.
       const { lost_folders: _, ...data } = there;
-      return withBe(machine, service, { ...data, member_of_cluster: null });
+      return withBe(machine, service, { ...data, joined_cluster_id: null });
     },
   }),
   /**
@@ -298,7 +318,7 @@ export const machineOperations = {
       // A BE without any data forgets its membership too: its start script would refuse to start it.
       return withBe(machine, service, {
         ...data,
-        member_of_cluster: data.storage === 'empty' ? null : data.member_of_cluster,
+        joined_cluster_id: data.storage === 'empty' ? null : data.joined_cluster_id,
       });
     },
   }),
@@ -311,7 +331,7 @@ export const machineOperations = {
     gate: ({ host, service }) => ({ kind: 'replicas-elsewhere', node: nodeKey(host, service) }),
     machineAfter: (machine, { service }) => withEmptyStorage(machine, service, null),
     statesIfCutOff: (machine, { service }) => [
-      withEmptyStorage(machine, service, machine.be[service]?.member_of_cluster ?? null),
+      withEmptyStorage(machine, service, machine.be[service]?.joined_cluster_id ?? null),
     ],
   }),
   /** Copy the data of a BE into new folders while it runs. */
@@ -319,13 +339,13 @@ export const machineOperations = {
     OnService & {
       readonly folders: readonly DataMove[];
       /** The BE's tablets and bytes, by the leader's row; null if that is unknown. */
-      readonly tablets: number;
+      readonly tablet_count: number;
       readonly bytes: number | null;
     }
   >({
     nameInErrors: 'copying the data of',
-    machineAfter: (machine, { folders, tablets }) => withCopies(machine, folders, 'near', tablets),
-    statesIfCutOff: (machine, { folders, tablets }) => [withCopies(machine, folders, 'begun', tablets)],
+    machineAfter: (machine, { folders, tablet_count }) => withCopies(machine, folders, 'near', tablet_count),
+    statesIfCutOff: (machine, { folders, tablet_count }) => [withCopies(machine, folders, 'begun', tablet_count)],
   }),
   /**
    * Stop the node, copy its remaining data to the new folders, and compare the copy with the original. If that fails,
@@ -354,7 +374,10 @@ export const machineOperations = {
   /** Write a small object where the cluster is to keep its data, from this machine, and delete it. */
   tryVolume: kind({ nameInErrors: 'writing to the object storage', machineAfter: machine => machine }),
   /** Save the machine's boot id, so that any run can see when the machine has rebooted. */
-  planReboot: kind({ nameInErrors: 'planning the reboot', machineAfter: machine => ({ ...machine, reboot: 'due' }) }),
+  planReboot: kind({
+    nameInErrors: 'planning the reboot',
+    machineAfter: machine => ({ ...machine, reboot_phase: 'due' }),
+  }),
   /** Wait until no program there forbids a reboot, as apt and dnf do while they work. */
   awaitInhibitors: kind({
     nameInErrors: 'waiting for programs that forbid a reboot',
@@ -369,13 +392,13 @@ export const machineOperations = {
   /** Reboot the machine and wait until it is back. `services` were stopped for this, and start again if it does not. */
   reboot: kind<{ readonly services: readonly ServiceName[] }>({
     nameInErrors: 'rebooting',
-    machineAfter: machine => ({ ...machine, reboot: 'back' }),
+    machineAfter: machine => ({ ...machine, reboot_phase: 'back' }),
     statesIfCutOff: (machine, { services }) => [services.reduce(restarted, machine)],
   }),
   /** Record on the machine that its reboot is over, so that a run that resumes this one does not reboot it again. */
   endReboot: kind({
     nameInErrors: 'saving the end of the reboot',
-    machineAfter: machine => ({ ...machine, reboot: 'done' }),
+    machineAfter: machine => ({ ...machine, reboot_phase: 'done' }),
   }),
 };
 
@@ -394,7 +417,7 @@ export type MachineOperation = {
 export const machineOperationDefinition = (operation: MachineOperation): MachineOperationKind<MachineOperation> =>
   machineOperations[operation.kind] as MachineOperationKind<MachineOperation>;
 
-const NO_DATA: BeData = { storage: 'empty', cluster_id: null, member_of_cluster: null };
+const NO_DATA: BeData = { storage: 'empty', cluster_id: null, joined_cluster_id: null };
 const STARTED = { state: 'running', health: 'starting', started_at: 'now' } as const;
 
 const hostsByAddress = memoize((desired: ClusterJson) => new Map(desired.hosts.map(host => [host.address, host])));
@@ -434,15 +457,15 @@ function withCopies(
   tablets?: number,
 ): ObservedMachine {
   const { data_copies = [] } = machine;
-  const made = folders.map(({ from, to: path }): DataFolderCopy => {
+  const made = folders.map(({ oldFolder, newFolder: path }): DataFolderCopy => {
     const before = data_copies.find(one => one.path === path);
     return {
       ...before,
       path,
-      old_folder: from,
-      old_folder_renamed_to: `${from}.moved`,
+      old_folder: oldFolder,
+      old_folder_renamed_to: `${oldFolder}.moved`,
       state,
-      ...(tablets !== undefined && { tablets }),
+      ...(tablets !== undefined && { tablet_count: tablets }),
     };
   });
   return {
@@ -473,7 +496,7 @@ const withNewStartScript = (machine: ObservedMachine, service: ServiceName): Obs
 
 function withEmptyStorage(machine: ObservedMachine, service: ServiceName, member: string | null): ObservedMachine {
   const { lost_folders: _, ...data } = machine.be[service] ?? NO_DATA;
-  return withBe(machine, service, { ...data, ...NO_DATA, member_of_cluster: member });
+  return withBe(machine, service, { ...data, ...NO_DATA, joined_cluster_id: member });
 }
 
 const withContainer = (machine: ObservedMachine, service: string, change: Partial<Container>): ObservedMachine => ({
@@ -499,6 +522,6 @@ const withNewContainer = (
   ...machine,
   containers: [
     ...machine.containers.filter(one => one.service !== container.service),
-    { ...container, image_id: machine.images[container.image] ?? 'unknown', restarts: 0 },
+    { ...container, image_id: machine.image_ids_by_reference[container.image] ?? 'unknown', restarts: 0 },
   ],
 });

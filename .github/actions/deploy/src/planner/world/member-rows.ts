@@ -119,10 +119,11 @@ const CLOCK_TOLERANCE_MS = 10_000;
 export const hasHeartbeatSince = (
   { last_heartbeat }: HeartbeatColumns,
   started: string,
-  skews: { readonly node: number; readonly leader: number },
+  skews: { readonly nodeSkewMs: number; readonly leaderSkewMs: number },
 ): boolean =>
   last_heartbeat !== null &&
-  parseStarRocksTime(last_heartbeat) - skews.leader - (Date.parse(started) - skews.node) > CLOCK_TOLERANCE_MS;
+  parseStarRocksTime(last_heartbeat) - skews.leaderSkewMs - (Date.parse(started) - skews.nodeSkewMs) >
+    CLOCK_TOLERANCE_MS;
 
 /**
  * Whether the container has started again, and the leader's row does not show that yet. Both times are by the node's

@@ -27,7 +27,7 @@ export function formerAddress({
 }: Pick<ClusterNode, 'machine' | 'service' | 'host'>): string | null {
   // An FE whose name has the declared address has not moved, or was recovered there: StarRocks' metadata recovery names
   // an FE after its current address (NodeMgr.isFeNodeNameValid).
-  if (service.kind === 'fe' && machine?.fe.name?.startsWith(`${host.address}_`) === true) return null;
+  if (service.kind === 'fe' && machine?.fe.node_name?.startsWith(`${host.address}_`) === true) return null;
   const path = `${service.name}.env`;
   if (host.files.some(file => file.path === path && file.sha256 === machine?.file_hashes[path])) return null;
   const [, before] = /^HOST_IP=(\S+)$/m.exec(machine?.differing_file_texts?.[path] ?? '') ?? [];
@@ -114,7 +114,7 @@ const at = ({ rows }: ClusterView, host: string): readonly BackendRow[] =>
 export function possibleOldBackendRows(v: ClusterView, node: BeNode): readonly BackendRow[] {
   const data = node.machine?.be[node.service.name];
   if (node.row !== null || formerAddress(node) !== null || !mustKeepTabletsOnReaddress(v, node)) return [];
-  if (data === undefined || data.storage === 'empty' || data.member_of_cluster === null) return [];
+  if (data === undefined || data.storage === 'empty' || data.joined_cluster_id === null) return [];
   const declared = servicePlacementsOf(v.desired.hosts);
   const named = new Set<BackendRow | FrontendRow>(membersRegisteredByHostName(v).map(({ row }) => row));
   return (v.rows?.backends ?? []).filter(

@@ -18,7 +18,7 @@ export interface DataFolderCopy {
    */
   readonly state: 'begun' | 'near' | 'whole';
   /** Tablets that the BE held when it was copied; absent for an FE. */
-  readonly tablets?: number;
+  readonly tablet_count?: number;
 }
 
 /** Metadata of an FE. `whole`: ROLE, VERSION and a bdb/ with data exist. `partial`: only some of that exists. */
@@ -33,7 +33,7 @@ export interface FeData {
   /** The metadata is that of a cluster on object storage. */
   readonly shared_data?: true;
   /** Name and role in the ROLE file; absent if it does not have them. */
-  readonly name?: string;
+  readonly node_name?: string;
   readonly role?: 'FOLLOWER' | 'OBSERVER';
   readonly state: FeState;
   /** Absent if the machine knows this as the metadata with which the FE last ran. */
@@ -57,14 +57,14 @@ export interface PossiblyOlderFolder {
  * name, and it never becomes ready with the old metadata (seen on a real FE). False for an FE that has joined.
  */
 export const hasMetadataOfDroppedFe = (fe: FeData | undefined, row: FrontendRow | null): boolean =>
-  fe?.metadata === 'whole' && fe.name !== undefined && row !== null && !row.join && row.name !== fe.name;
+  fe?.metadata === 'whole' && fe.node_name !== undefined && row !== null && !row.join && row.name !== fe.node_name;
 
 /**
  * The facts about an FE that are saved in its machine's `state/` folder. Each is stored twice, and one copy suffices.
  */
 export interface FeState {
   /** Id of the cluster that the FE was a member of; '' if it never learnt the id. */
-  readonly member_of_cluster: string | null;
+  readonly joined_cluster_id: string | null;
   readonly joining: boolean;
   readonly founding: boolean;
   /** The start script found metadata that it must not use, and waits until it is moved aside. */
@@ -85,13 +85,13 @@ export interface FeState {
 export interface BeData {
   readonly storage: 'empty' | 'partial' | 'whole';
   readonly cluster_id: string | null;
-  readonly member_of_cluster: string | null;
+  readonly joined_cluster_id: string | null;
   /** Storage folders that had data and are empty now; absent if there are none. */
   readonly lost_folders?: readonly LostFolder[];
   /** Absent if the machine knows these as the folders with which the BE last ran. */
   readonly possibly_older_folders?: readonly PossiblyOlderFolder[];
   /** Tablets that the BE held when this tool began its drain, and the seconds since then; absent without a drain. */
-  readonly drain?: { readonly tablets: number; readonly seconds: number };
+  readonly drain?: { readonly initial_tablet_count: number; readonly elapsed_seconds: number };
   /** Addresses of the FEs that a run has asked to blacklist the BE; absent once the run has removed the entries. */
   readonly blacklisted_on_fes?: readonly string[];
 }

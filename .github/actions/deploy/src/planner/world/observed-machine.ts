@@ -4,7 +4,7 @@ import type { BeData, DataFolderCopy, FeData } from './node-data.ts';
 
 /** The versions of Docker and Compose on a machine, or why Docker is unusable there, with advice in `fix` if needed. */
 type Docker =
-  | { readonly known: true; readonly value: { readonly engine: string; readonly compose: string } }
+  | { readonly known: true; readonly value: { readonly engine_version: string; readonly compose_version: string } }
   | { readonly known: false; readonly reason: string; readonly fix?: string };
 
 /** Everything that one observation found on one machine. */
@@ -51,27 +51,27 @@ export interface ObservedMachine {
   /** The disks of data folders that a container still uses, while cluster.yaml names others; absent if there are none. */
   readonly disks_of_old_folders?: readonly FolderDisk[];
   /** Bytes of RAM. */
-  readonly memory: number;
+  readonly memory_bytes: number;
   /** Image id by declared image reference; null if the machine does not have the image. */
-  readonly images: Readonly<Record<string, string | null>>;
+  readonly image_ids_by_reference: Readonly<Record<string, string | null>>;
   /** The run that holds the lock now. */
   readonly lock: LockOwner | null;
   /**
    * Progress of a planned reboot: `due` before it, `back` once the machine has a new boot id, and `done` once its nodes
    * work again. Absent if no run reboots the machine, or if it came back more than a day ago.
    */
-  readonly reboot?: 'due' | 'back' | 'done';
+  readonly reboot_phase?: 'due' | 'back' | 'done';
   /** This run executes on that machine, or in a container there, so a reboot would end it. */
-  readonly hosts_this_run?: true;
+  readonly is_runner_machine?: true;
   /** This run's commands do not run as root on that machine. */
   readonly is_without_root?: true;
 }
 
 /** The state of the clients' virtual IP on one machine. */
 export interface KeepalivedState {
-  readonly address: string;
+  readonly virtual_ip: string;
   /** A network interface of the machine has the address. */
-  readonly holds_address: boolean;
+  readonly holds_virtual_ip: boolean;
   /** Whether keepalived's last report says that this machine has the virtual IP, or is ready to take it over. */
   readonly ready: boolean;
 }
@@ -106,7 +106,7 @@ export interface Container {
   readonly started_at: string;
   readonly restarts: number;
   /** Memory limit in bytes; absent if there is none. */
-  readonly memory?: number;
+  readonly memory_limit_bytes?: number;
   /**
    * Digest of a container definition that could not be applied live, and so needs a restart; absent if there is none.
    */
@@ -116,7 +116,7 @@ export interface Container {
   /** How the last process exited; absent if it succeeded, or has not exited since the last start. */
   readonly exit?: { readonly code: number; readonly oom_killed: boolean };
   /** Path on the machine by path in the container, for bind mounts. */
-  readonly mounts: Readonly<Record<string, string>>;
+  readonly mount_sources_by_target: Readonly<Record<string, string>>;
 }
 
 /** A container that a person started, with everything that decides whether ours can replace it. */
@@ -126,24 +126,24 @@ export interface HandMadeContainer {
   readonly image: string;
   readonly state: Container['state'];
   readonly started_at: string;
-  readonly mounts: Readonly<Record<string, string>>;
+  readonly mount_sources_by_target: Readonly<Record<string, string>>;
   /** Docker's network mode, such as `host` or the name of a network. */
   readonly network: string;
   /** Docker's restart policy, such as `unless-stopped`, `always` or `no`. */
   readonly restart_policy: string;
   readonly env: Readonly<Record<string, string>>;
   /** Names of the variables in `env` that have the value of the image. */
-  readonly env_of_image: readonly string[];
+  readonly image_env_names: readonly string[];
   /** The container's user, as `1000:1000` or a name; absent if it runs as the image's default user. */
   readonly user?: string;
   /** The container's CPU limit, as a number of CPUs; absent if it has none. */
-  readonly cpus?: number;
+  readonly cpu_limit?: number;
   /** The CPUs on which it runs; absent for all. */
   readonly cpuset?: string;
   /** NUMA nodes whose memory it may use. */
   readonly memory_nodes?: string;
   /** The container's resource limits in bytes, by name; -1 means unlimited. Absent where Docker's default applies. */
-  readonly limits?: Readonly<Record<string, number>>;
+  readonly ulimits_by_name?: Readonly<Record<string, number>>;
   /** Extra entries that Docker writes into the container's /etc/hosts, as `name:address`; absent if there are none. */
   readonly extra_hosts?: readonly string[];
   /**
@@ -152,7 +152,7 @@ export interface HandMadeContainer {
    */
   readonly data_folders?: readonly (string | null)[];
   /** The fe.conf or be.conf that the process uses; null if it could not be read. */
-  readonly conf: string | null;
+  readonly conf_text: string | null;
   /** The docker-compose.yml that made it, on its machine; absent for `docker run`. */
   readonly compose_file?: string;
   /** The differences between this container and the compiled definition, one clause each. */
@@ -162,7 +162,7 @@ export interface HandMadeContainer {
 export interface PortListener {
   readonly port: number;
   /** Program name and pid: `nginx (812)`; '?' if the machine does not show them. */
-  readonly owner: string;
+  readonly owner_process: string;
   /** Service of this cluster that uses the port; null for any other program. */
   readonly service: string | null;
 }
@@ -170,10 +170,10 @@ export interface PortListener {
 export interface Disk {
   readonly path: string;
   /** Free space in bytes. */
-  readonly free: number;
-  readonly total: number;
+  readonly free_bytes: number;
+  readonly total_bytes: number;
   /** `read-only`: the file system is mounted read-only. `forbidden`: the SSH user may not write there. */
   readonly access: 'writable' | 'read-only' | 'forbidden';
   /** Where this file system is mounted: `/` for the root disk. Absent if the machine does not tell. */
-  readonly mount?: string;
+  readonly mount_point?: string;
 }

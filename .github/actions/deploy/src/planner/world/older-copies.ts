@@ -16,8 +16,8 @@ import { parseStarRocksTime } from './member-rows.ts';
 const MAX_IDLE_SECONDS = 60;
 
 export interface OlderCopy {
-  readonly says: string;
-  readonly todo: string;
+  readonly message: string;
+  readonly hint: string;
 }
 
 /** Describes a data folder that is older than the one with which the node last ran; null if none is known to be. */
@@ -30,8 +30,8 @@ export function findOlderCopy(node: ClusterNode): OlderCopy | null {
     const folder = service.kind === 'fe' ? path.replace(/\/image$/, '') : path;
     const accept = `echo ${evidence === 'write' ? heard : epoch_seconds} | sudo tee ${shellQuote(`${path}/starrocks-ha.stamp`)}`;
     return {
-      says: `${folder} on ${host.address} holds an older copy of the data than ${service.name} last ran with.`,
-      todo: `If a disk is not mounted there, mount it. If this folder is the right one, run \`${accept}\` there: StarRocks then copies what it lacks from other nodes, and the rest is lost.`,
+      message: `${folder} on ${host.address} holds an older copy of the data than ${service.name} last ran with.`,
+      hint: `If a disk is not mounted there, mount it. If this folder is the right one, run \`${accept}\` there: StarRocks then copies what it lacks from other nodes, and the rest is lost.`,
     };
   }
   return null;

@@ -84,14 +84,14 @@ export function worldAfterOperation(operation: Operation, desired: ClusterJson, 
   if (stopped?.service !== 'starrocks-fe') return changed;
   // An FE keeps changed settings and its blacklist in memory only: after a restart, it has the values of its fe.conf,
   // and an empty blacklist.
-  const { [stopped.host]: _, ...switches } = changed.upgrade_overrides;
-  const { [stopped.host]: __, ...blacklists } = changed.blacklists ?? {};
+  const { [stopped.host]: _, ...switches } = changed.upgrade_overrides_by_fe;
+  const { [stopped.host]: __, ...blacklists } = changed.blacklists_by_fe ?? {};
   const answers = withoutErrorAnswer(changed.node_answers, nodeKey(stopped.host, stopped.service));
   return {
     ...changed,
     node_answers: answers,
-    upgrade_overrides: switches,
-    ...(changed.blacklists !== undefined && { blacklists }),
+    upgrade_overrides_by_fe: switches,
+    ...(changed.blacklists_by_fe !== undefined && { blacklists_by_fe: blacklists }),
   };
 }
 
@@ -164,10 +164,13 @@ export function recordOperationInRunProgress(memory: MutableRunProgress, operati
   if (statement.kind === 'createImage')
     memory.images_before_checkpoint = {
       ...memory.images_before_checkpoint,
-      [statement.when]: metadataImagesByFrontend(world),
+      [statement.phase]: metadataImagesByFrontend(world),
     };
   if (statement.kind === 'setSettings' && statement.is_first_trial)
-    memory.tried_settings = [...(memory.tried_settings ?? []), ...settingAssignmentKeys(statement)];
+    memory.tried_setting_assignments = [
+      ...(memory.tried_setting_assignments ?? []),
+      ...settingAssignmentKeys(statement),
+    ];
 }
 
 /**

@@ -24,7 +24,7 @@ export function hasConfirmedTablets({ row }: BeNode): boolean {
  */
 export function whyDataIsNeeded(v: ClusterView, { node: key }: { readonly node: string }): string | null {
   const own = v.backends.find(node => node.key === key)?.row;
-  const found = own == null ? undefined : v.rows?.other_replicas?.[own.id];
+  const found = own == null ? undefined : v.rows?.other_replicas_by_backend_id?.[own.id];
   if (found === undefined) return 'it is unknown which other BEs have its tablets';
   const holders = allBackends(v).filter(node => isNodeUp(node, v.progress) && hasConfirmedTablets(node));
   const working = new Set(holders.map(({ row }) => row?.id));

@@ -96,10 +96,13 @@ export const isComputeService = (service: FeService | BeService): boolean =>
   service.kind === 'be' && service.index === 'cn';
 
 /** Folders on the machine that the container still uses as storage, but that the service no longer declares. */
-export const undeclaredStorageFolders = (service: FeService | BeService, { mounts }: Container): string[] =>
+export const undeclaredStorageFolders = (
+  service: FeService | BeService,
+  { mount_sources_by_target }: Container,
+): string[] =>
   isComputeService(service)
     ? []
-    : Object.entries(mounts)
+    : Object.entries(mount_sources_by_target)
         .filter(([path]) => isStoragePath(path) && !service.folders.some(folder => folder.container === path))
         .map(([, folder]) => folder);
 

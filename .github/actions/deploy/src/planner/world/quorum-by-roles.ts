@@ -7,7 +7,7 @@ export interface FollowersByRole {
   /** Addresses of all FEs that may vote. One too many only makes the majority larger. */
   readonly possibleVoters: ReadonlySet<string>;
   /** Addresses of the FEs that count, and call themselves follower or leader. One without a leader does neither. */
-  readonly withLeader: readonly string[];
+  readonly followersWithLeader: readonly string[];
   /** How many call themselves leader. A leader that is cut off does so too, for some seconds. */
   readonly leaderCount: number;
 }
@@ -20,7 +20,7 @@ export function followersByRole(v: ClusterView): FollowersByRole {
   const met = frontends.flatMap(({ node }) => node.machine?.fe.state.peers ?? []);
   return {
     possibleVoters: new Set([...voting.map(({ node }) => node.host.address), ...met]),
-    withLeader: voting.flatMap(({ node, role }) =>
+    followersWithLeader: voting.flatMap(({ node, role }) =>
       role === undefined || whyNodeDoesNotCount(v, node) !== null ? [] : node.host.address,
     ),
     leaderCount: voting.filter(({ role }) => role === 'LEADER').length,

@@ -22,8 +22,8 @@ import {
 import { UPGRADE_SETTING_NAMES } from './upgrade-overrides.ts';
 import { findNodeContainer, type SettingDrift, type World } from './world.ts';
 
-export function settingDriftOfNode({ setting_drift }: World, key: string): readonly SettingDrift[] {
-  const drift = setting_drift?.[key];
+export function settingDriftOfNode({ setting_drift_by_node }: World, key: string): readonly SettingDrift[] {
+  const drift = setting_drift_by_node?.[key];
   return drift?.known === true ? drift.value : [];
 }
 
@@ -32,14 +32,14 @@ export function withSettingDriftCleared(world: World, key: string, names: readon
   const drift = settingDriftOfNode(world, key);
   if (drift.length === 0) return world;
   const left = knownValue(drift.filter(({ name }) => !names.includes(name)));
-  return { ...world, setting_drift: { ...world.setting_drift, [key]: left } };
+  return { ...world, setting_drift_by_node: { ...world.setting_drift_by_node, [key]: left } };
 }
 
 /** Forgets the setting drift of nodes that have stopped, because a node starts with the values of its conf file. */
 export function forgetDriftOfStoppedNodes(world: World, hasEnded: (key: string) => boolean): World {
-  const all = Object.entries(world.setting_drift ?? {});
+  const all = Object.entries(world.setting_drift_by_node ?? {});
   const left = all.filter(([key]) => !hasEnded(key));
-  return left.length === all.length ? world : { ...world, setting_drift: Object.fromEntries(left) };
+  return left.length === all.length ? world : { ...world, setting_drift_by_node: Object.fromEntries(left) };
 }
 
 /** Whether the node's container has stopped or restarted between two observations of its machine. */
@@ -70,7 +70,7 @@ export function groupDrift(v: ClusterView, counts: (drift: SettingDrift, node: C
   return [...groups.values()].map(group => {
     const [{ node, drift }] = group;
     const nodes = group.map(one => one.node);
-    const line = `${drift.name}: ${/^[\w.%/-]+$/.test(drift.running) ? drift.running : JSON.stringify(drift.running)}`;
+    const line = `${drift.name}: ${/^[\w.%/-]+$/.test(drift.running_value) ? drift.running_value : JSON.stringify(drift.running_value)}`;
     const when = drift.may_be_default ? 'Unless that is the default of its release' : 'To keep it';
     const howToKeepValue = `${when}, write \`${line}\` under \`${node.service.kind}_conf\` in cluster.yaml.`;
     return { ...drift, nodes, nodesText: describeNodes(nodes), howToKeepValue };
@@ -93,7 +93,7 @@ export interface RunningSetting {
   /** The setting's default value. Only BEs report it. */
   readonly defaultValue?: string;
   /** The setting cannot change at runtime, so it cannot drift. Only FEs report such settings. */
-  readonly isFixed?: true;
+  readonly isImmutable?: true;
 }
 
 /** The runtime settings that each node reports, by `address/service`. */
@@ -121,7 +121,7 @@ export function findSettingDrift(
   world: World,
   texts: ConfTexts,
   running: RunningSettings,
-): NonNullable<World['setting_drift']> {
+): NonNullable<World['setting_drift_by_node']> {
   const v = readOnlyView(desired, world);
   const isForAll = sameOnAllFrontendsPredicate(desired, texts.declaredText);
   // While the release changes, a deploy overrides these settings on purpose.
@@ -135,7 +135,7 @@ export function findSettingDrift(
     if (!shown.known) return [[node.key, shown]];
     const compare = comparer(desired, node, texts);
     const drift = shown.value
-      .flatMap(setting => (setting.isFixed || held.includes(setting.name) ? [] : compare(setting)))
+      .flatMap(setting => (setting.isImmutable || held.includes(setting.name) ? [] : compare(setting)))
       .map(({ value_to_send, ...one }) =>
         value_to_send === undefined || (node.service.kind === 'fe' && !isForAll([one.name, value_to_send]))
           ? one
@@ -194,8 +194,8 @@ function comparer(
     return [
       {
         name,
-        running: hideIfSecret(name, toConfSyntax(value)),
-        expected: hideIfSecret(name, toConfSyntax(expected)),
+        running_value: hideIfSecret(name, toConfSyntax(value)),
+        expected_value: hideIfSecret(name, toConfSyntax(expected)),
         is_in_conf_file: line !== undefined,
         ...(live !== null && { value_to_send: live }),
         ...(line === undefined && shownDefault === undefined && changed === null && { may_be_default: true as const }),

@@ -79,18 +79,18 @@ const sqlOperations = {
    * Changes the address under which a BE is registered. It keeps its id and its tablets, and works once it starts
    * there.
    */
-  moveBackend: kind<AboutNode & { readonly to: string }>({
+  moveBackend: kind<AboutNode & { readonly new_address: string }>({
     nameInErrors: 'telling the new address of the BE',
     worldAfter: movedBackend,
-    statesIfCutOff: (world, { to, ...node }) => [
-      updateBackendRow(world, node, { host: to, registered_host: `${IPV4_MAPPED_PREFIX}${to}` }),
+    statesIfCutOff: (world, { new_address, ...node }) => [
+      updateBackendRow(world, node, { host: new_address, registered_host: `${IPV4_MAPPED_PREFIX}${new_address}` }),
     ],
   }),
   cancelDecommission: kind<AboutNode>({
     nameInErrors: 'cancelling the drain of the BE',
     worldAfter: (world, node) => updateBackendRow(world, node, { system_decommissioned: false }),
   }),
-  addToBlacklist: blacklistChange('blacklisting the BE', id => ({ id, automatic: false })),
+  addToBlacklist: blacklistChange('blacklisting the BE', id => ({ backend_id: id, automatic: false })),
   removeFromBlacklist: blacklistChange('ending the blacklisting of the BE', () => null),
   /** Waits a limited time for the running loads to end, because a load keeps using the BEs that it began with. */
   awaitLoads: kind({ nameInErrors: 'waiting for running loads', worldAfter: world => world }),
@@ -104,15 +104,15 @@ const sqlOperations = {
   /** Sets the tablet balancing settings on all running FEs. An FE that starts later has the values of its fe.conf. */
   setSwitches: kind<{ readonly switches: SettingsOverriddenForUpgrade }>({
     nameInErrors: 'changing tablet balancing',
-    worldAfter: (world, { switches }) => withSwitches(world, Object.keys(world.upgrade_overrides), switches),
+    worldAfter: (world, { switches }) => withSwitches(world, Object.keys(world.upgrade_overrides_by_fe), switches),
     // The statement changes one FE after another. If one is down, it fails with the others changed (seen on real FEs).
     statesIfCutOff: (world, { switches }) => {
-      const addresses = Object.keys(world.upgrade_overrides);
+      const addresses = Object.keys(world.upgrade_overrides_by_fe);
       return addresses.slice(1).map((_, at) => withSwitches(world, addresses.slice(0, at + 1), switches));
     },
   }),
   /** The leader writes its metadata to an image file and sends it to the other FEs. */
-  createImage: kind<{ readonly when: MetadataCheckpointPhase }>({
+  createImage: kind<{ readonly phase: MetadataCheckpointPhase }>({
     nameInErrors: 'writing the metadata as an image',
     worldAfter: world =>
       (world.cluster.known ? world.cluster.value.frontends : [])
@@ -182,19 +182,19 @@ function withoutBackend(world: World, node: AboutNode): World {
   return updateClusterRows(world, rows => ({ backends: rows.backends.filter(row => !isBackendAt(row, node)) }));
 }
 
-function movedBackend(world: World, { to, ...node }: AboutNode & { readonly to: string }): World {
+function movedBackend(world: World, { new_address, ...node }: AboutNode & { readonly new_address: string }): World {
   return updateClusterRows(world, rows => ({
     backends: rows.backends.map(row => {
       const { registered_host: _, ...others } = row;
-      return isBackendAt(row, node) ? { ...others, host: to } : row;
+      return isBackendAt(row, node) ? { ...others, host: new_address } : row;
     }),
   }));
 }
 
 const withSwitches = (world: World, addresses: readonly string[], switches: SettingsOverriddenForUpgrade): World => ({
   ...world,
-  upgrade_overrides: {
-    ...world.upgrade_overrides,
+  upgrade_overrides_by_fe: {
+    ...world.upgrade_overrides_by_fe,
     ...Object.fromEntries(addresses.map(address => [address, switches])),
   },
 });

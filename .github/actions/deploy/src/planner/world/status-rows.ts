@@ -19,19 +19,19 @@ export interface ClusterStatusRows {
   /** Those of `unhealthy_tablets` that belong to StarRocks' own database; absent if there are none. */
   readonly unhealthy_internal_tablets?: number;
   /** TabletNum and ReplicaNum of SHOW PROC '/statistic'. */
-  readonly tablets?: number | null;
+  readonly tablet_count?: number | null;
   /** InconsistentTabletNum: StarRocks compares the replicas of each tablet at night, at one version. */
   readonly inconsistent_tablets?: number | null;
   /**
    * By BackendId: how many tablets would have too few healthy replicas without that BE. Read only for BEs that have
    * lost a disk. A BE is left out if its number is unknown.
    */
-  readonly tablets_at_risk_without_be?: Readonly<Record<string, number>>;
+  readonly at_risk_tablets_by_backend_id?: Readonly<Record<string, number>>;
   /** By BackendId: where else the tablets of that BE are. Read only for `rejoin`; absent if that is unknown. */
-  readonly other_replicas?: Readonly<Record<string, readonly OtherReplicas[]>>;
+  readonly other_replicas_by_backend_id?: Readonly<Record<string, readonly OtherReplicas[]>>;
   /** Tables that need more BEs than cluster.yaml names. Observed only while a BE leaves; absent if that is unknown. */
   readonly tables_needing_more_bes?: readonly TableWithTooManyReplicas[];
-  readonly replicas?: number | null;
+  readonly replica_count?: number | null;
   /**
    * Why StarRocks does not copy tablets now, in its own words. Observed only while a BE drains; absent if it says
    * nothing.
@@ -69,7 +69,7 @@ export interface TableWithTooManyReplicas {
   readonly database: string;
   readonly table: string;
   /** The highest replica count among the table's partitions. */
-  readonly replicas: number;
+  readonly replica_count: number;
   /**
    * Decides how the replica count is changed: for the `whole` table, for each partition, or never for a materialized
    * view.
@@ -105,7 +105,7 @@ export interface FrontendRow {
   readonly start_time: string | null;
   readonly version: string | null;
   /** Every column in StarRocks' order, with times in UTC, for the tables that people read. */
-  readonly raw: Readonly<Record<string, string>>;
+  readonly raw_columns: Readonly<Record<string, string>>;
 }
 
 /**
@@ -136,7 +136,7 @@ export interface BackendRow {
   readonly err_msg: string;
   readonly version: string | null;
   readonly location: string;
-  readonly raw: Readonly<Record<string, string>>;
+  readonly raw_columns: Readonly<Record<string, string>>;
 }
 
 /** Whether the row belongs to the BE with this address and heartbeat port, which together identify a BE. */

@@ -136,7 +136,7 @@ export const machineAddressOfMember = ({ row, candidateNodes: [first, ...more] }
  * Whether the node is alive or answers directly. A running node looks dead if the leader cannot reach it by its name.
  */
 const mayBeRunning = ({ row, candidateNodes }: Claim): boolean =>
-  row.alive || candidateNodes.some(node => node.answers === true);
+  row.alive || candidateNodes.some(node => node.answersRequests === true);
 
 /**
  * Whether the row may belong to this node. Compares their IPs if the row's name resolves on the leader's machine.
@@ -149,7 +149,7 @@ function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | Ba
   const { machine, service } = node;
   if (machine === null) return true;
   const isThere = node.container !== null || machine.hand_made_containers.some(one => one.service === service.name);
-  return isThere && nodeDataMatchesClusterId(v, node) && !(row.alive && node.answers === false);
+  return isThere && nodeDataMatchesClusterId(v, node) && !(row.alive && node.answersRequests === false);
 }
 
 const formOf = ({ host }: FrontendRow | BackendRow): string => (isHostNameRatherThanIp(host) ? 'a name' : 'an address');

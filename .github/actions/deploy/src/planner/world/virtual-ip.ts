@@ -16,7 +16,7 @@ export function virtualIpOf(
 /** Returns the machines that answered and have this address from keepalived. More than one is a fault. */
 export const virtualIpHolders = (address: string, hosts: World['hosts']): string[] =>
   [...reachedMachines(hosts)].flatMap(([host, { keepalived }]) =>
-    keepalived?.address === address && keepalived.holds_address ? host : [],
+    keepalived?.virtual_ip === address && keepalived.holds_virtual_ip ? host : [],
   );
 
 export const runsKeepalived = ({ containers }: ObservedMachine): boolean =>
@@ -27,4 +27,4 @@ export const runsKeepalived = ({ containers }: ObservedMachine): boolean =>
  * connect to the virtual IP, because an unknown machine could get the password.
  */
 export const isVirtualIpHeldByCluster = (address: string, machine: ObservedMachine): boolean =>
-  runsKeepalived(machine) && machine.keepalived?.address === address && machine.keepalived.ready;
+  runsKeepalived(machine) && machine.keepalived?.virtual_ip === address && machine.keepalived.ready;

@@ -19,27 +19,27 @@ export interface World {
   /**
    * Location labels that an earlier cluster.yaml gave to BEs and the current one does not, by the machine's address.
    */
-  readonly old_locations?: Readonly<Record<string, string>>;
+  readonly old_locations_by_host?: Readonly<Record<string, string>>;
   /**
    * For each global variable that was removed from cluster.yaml, the values that earlier versions of the file gave it.
    */
-  readonly old_variables?: Readonly<Record<string, readonly string[]>>;
+  readonly old_values_by_variable?: Readonly<Record<string, readonly string[]>>;
   /**
    * Describes the changed settings of each conf file, such as `qe_max_connection 4096 → 4097`, by `address/path`. Files
    * whose old text is unknown are left out.
    */
-  readonly changed_settings?: Readonly<Record<string, string>>;
+  readonly change_texts_by_conf?: Readonly<Record<string, string>>;
   /** Describes the changes in each node's container definition, such as `FLAG true → True`, by `address/service`. */
-  readonly changed_definitions?: Readonly<Record<string, string>>;
+  readonly definition_changes_by_node?: Readonly<Record<string, string>>;
   /** Changed settings that each running node can apply without a restart, by `address/service`. */
-  readonly live_setting_changes?: Readonly<Record<string, LiveSettingChange>>;
+  readonly live_changes_by_node?: Readonly<Record<string, LiveSettingChange>>;
   /**
    * The running settings of each node that differ from cluster.yaml, by `address/service`. A run reads them once, and
    * forgets them when the node stops. Nodes without such differences are left out.
    */
-  readonly setting_drift?: Readonly<Record<string, KnownOrUnknown<readonly SettingDrift[]>>>;
+  readonly setting_drift_by_node?: Readonly<Record<string, KnownOrUnknown<readonly SettingDrift[]>>>;
   /** The planned change of each node's share of its machine's memory, by `address/service`. */
-  readonly memory_changes?: Readonly<Record<string, MemoryChange>>;
+  readonly memory_changes_by_node?: Readonly<Record<string, MemoryChange>>;
   /** Tables with one replica, as `database.table`. Observed only if the data of a BE is to move. */
   readonly single_replica_tables?: readonly string[];
   /** Settings with which BEs have written data that the declared release cannot read. */
@@ -47,17 +47,17 @@ export interface World {
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
   readonly node_answers: Readonly<Record<string, NodeAnswer>>;
   /** The balancing settings of each FE that answers, by address. Observed only until a release change restores them. */
-  readonly upgrade_overrides: Readonly<Record<string, SettingsOverriddenForUpgrade>>;
+  readonly upgrade_overrides_by_fe: Readonly<Record<string, SettingsOverriddenForUpgrade>>;
   /** The BE and compute node blacklist of each FE that answers, by the FE's address. Absent if none was read. */
-  readonly blacklists?: Readonly<Record<string, KnownOrUnknown<readonly BlacklistEntry[]>>>;
+  readonly blacklists_by_fe?: Readonly<Record<string, KnownOrUnknown<readonly BlacklistEntry[]>>>;
   /** Set if the StarRocks user lacks the privilege BLACKLIST, so that the FEs' blacklists could not be read. */
   readonly lacks_blacklist_privilege?: true;
   /** Tables with one or two replicas, as `database.table`. Observed only if a BE may have to stop. */
   readonly low_replica_tables?: KnownOrUnknown<readonly string[]>;
   /** Facts for the health checks, by `address/service`. A run that may change the cluster reads only settings. */
-  readonly vitals?: Readonly<Record<string, NodeVitals>>;
+  readonly vitals_by_node?: Readonly<Record<string, NodeVitals>>;
   /** The table of each tablet without a readable replica. Observed only by runs that change nothing. */
-  readonly unreadable_tablets?: KnownOrUnknown<readonly string[]>;
+  readonly unreadable_tablet_tables?: KnownOrUnknown<readonly string[]>;
 }
 
 /** Facts of a running node that only the health checks read. Each is absent if nobody has tried to read it. */
@@ -65,7 +65,7 @@ export interface NodeVitals {
   readonly settings?: Readonly<Record<string, string>>;
   readonly metrics?: KnownOrUnknown<readonly MetricSample[]>;
   /** Keys of `fe_conf` or `be_conf` that the node does not list among its settings. */
-  readonly unknown_keys?: KnownOrUnknown<readonly string[]>;
+  readonly unknown_conf_keys?: KnownOrUnknown<readonly string[]>;
   readonly certificate_days_left?: KnownOrUnknown<number>;
 }
 
@@ -87,7 +87,7 @@ export interface ErrorAnswer {
 
 /** A row of SHOW BACKEND BLACKLIST or SHOW COMPUTE NODE BLACKLIST. */
 export interface BlacklistEntry {
-  readonly id: string;
+  readonly backend_id: string;
   /** True if the FE added the entry by itself after a failed connection, and false if a statement added it. */
   readonly automatic: boolean;
 }
@@ -99,7 +99,7 @@ export interface LiveSettingChange {
   /** Digest of the service as it is declared. */
   readonly to_digest: string;
   /** Path of the conf file that has the changed settings. */
-  readonly path: string;
+  readonly conf_path: string;
   /** The new value of each changed setting, by name. */
   readonly settings: Readonly<Record<string, string>>;
   /** Their values by the conf file on the machine, or their defaults. One that no running node can take is left out. */
@@ -110,9 +110,9 @@ export interface LiveSettingChange {
 export interface SettingDrift {
   readonly name: string;
   /** The value in the running node, in the syntax of a conf file; `…` for a secret. */
-  readonly running: string;
+  readonly running_value: string;
   /** The value in the conf file, or else the setting's default. */
-  readonly expected: string;
+  readonly expected_value: string;
   /** Whether the conf file has a line for it. */
   readonly is_in_conf_file: boolean;
   /** The value to send to the running node to undo the drift; absent if only a restart undoes it. */
@@ -126,8 +126,8 @@ export interface MemoryChange {
    * The limit of the container now and as declared, in bytes; 0 for none. Equal if only the heap or `mem_limit`
    * changes.
    */
-  readonly before: number;
-  readonly after: number;
+  readonly old_limit_bytes: number;
+  readonly new_limit_bytes: number;
   /**
    * Digest of the running container, if the memory limit is its only difference from cluster.yaml; otherwise absent.
    */
@@ -175,9 +175,9 @@ export function findNodeContainer(hosts: World['hosts'], key: string): Container
 
 /** Returns the location label for this host's BEs: '' to clear it, or null if cluster.yaml never set one. */
 export const wantedLocationLabel = (
-  { old_locations = {} }: World,
+  { old_locations_by_host = {} }: World,
   { address, location }: Pick<CompiledHost, 'address' | 'location'>,
-): string | null => location ?? (address in old_locations ? '' : null);
+): string | null => location ?? (address in old_locations_by_host ? '' : null);
 
 /** Returns `address/service`, the key that identifies a node in maps and messages. */
 export const nodeKey = (address: string, service: string): string => `${address}/${service}`;

@@ -6,7 +6,7 @@ export type CommitFile = { readonly path: string; readonly mode: '100644' | '100
 export interface BranchCommit {
   readonly branch: string;
   /** The parent commit, as 40 hex digits. */
-  readonly parent: string;
+  readonly parentSha: string;
   readonly message: string;
   readonly files: readonly CommitFile[];
 }
@@ -14,8 +14,11 @@ export interface BranchCommit {
 /** GitHub accepts up to 7 MB of text in one tree, so larger files are uploaded as separate blobs. */
 const MAX_INLINE_LENGTH = 100_000;
 
-/** Creates one commit on top of `parent`, and force-moves the branch to it. */
-export async function commitToBranch(github: GitHub, { branch, parent, message, files }: BranchCommit): Promise<void> {
+/** Creates one commit on top of `parentSha`, and force-moves the branch to it. */
+export async function commitToBranch(
+  github: GitHub,
+  { branch, parentSha, message, files }: BranchCommit,
+): Promise<void> {
   const tree = [];
   for (const { path, mode, text } of files) {
     const entry = { path, mode, type: 'blob' };
@@ -26,8 +29,8 @@ export async function commitToBranch(github: GitHub, { branch, parent, message, 
       tree.push({ ...entry, sha: (await github.post<Sha>('git/blobs', { content, encoding: 'base64' })).sha });
     }
   }
-  const made = await github.post<Sha>('git/trees', { base_tree: parent, tree });
-  const commit = await github.post<Sha>('git/commits', { message, tree: made.sha, parents: [parent] });
+  const made = await github.post<Sha>('git/trees', { base_tree: parentSha, tree });
+  const commit = await github.post<Sha>('git/commits', { message, tree: made.sha, parents: [parentSha] });
   const there = await github.get(`git/ref/heads/${branch}`).then(
     () => true,
     error => {

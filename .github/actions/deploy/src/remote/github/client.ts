@@ -39,7 +39,7 @@ const MAX_RATE_LIMIT_WAIT_SECONDS = 300;
 
 interface GitHubRefusal {
   /** The request's method and path, such as `POST issues/7/comments`. */
-  readonly request: string;
+  readonly methodAndPath: string;
   /** null if there was no answer. */
   readonly status: number | null;
   /** GitHub's own words. */
@@ -53,11 +53,11 @@ export class GitHubError extends DeployError {
   /** null if there was no answer. */
   readonly status: number | null;
   constructor(refusal: GitHubRefusal) {
-    const { request, status, gitHubMessage } = refusal;
+    const { methodAndPath, status, gitHubMessage } = refusal;
     super({
       code: isForbidden(refusal) ? 'E_GITHUB_FORBIDDEN' : 'E_GITHUB',
       step: 'github',
-      message: `GitHub answered ${request} with ${status ?? 'nothing'}: ${gitHubMessage.slice(0, 300).replace(/\.$/, '')}.`,
+      message: `GitHub answered ${methodAndPath} with ${status ?? 'nothing'}: ${gitHubMessage.slice(0, 300).replace(/\.$/, '')}.`,
       hint: hintFor(refusal),
     });
     this.status = status;
@@ -113,15 +113,26 @@ export function createGitHubClient({ token, repository, apiUrl, sleep = announce
     const request = `${verb} ${path}`;
     for (;;) {
       const answer = await send(client, verb, url(path), body).catch(error => {
-        throw new GitHubError({ request, status: null, gitHubMessage: String(error), rateLimitMinutes: null });
+        throw new GitHubError({
+          methodAndPath: request,
+          status: null,
+          gitHubMessage: String(error),
+          rateLimitMinutes: null,
+        });
       });
       const { status } = answer;
       if (status >= 200 && status < 300) return answer.body as T;
       const gitHubMessage = errorMessageOf(answer);
       const pause = rateLimitWaitSeconds({ ...answer, gitHubMessage }, Date.now());
-      if (pause === null) throw new GitHubError({ request, status, gitHubMessage, rateLimitMinutes: null });
+      if (pause === null)
+        throw new GitHubError({ methodAndPath: request, status, gitHubMessage, rateLimitMinutes: null });
       if (!(await sitOut(pause)))
-        throw new GitHubError({ request, status, gitHubMessage, rateLimitMinutes: Math.ceil(pause / 60) });
+        throw new GitHubError({
+          methodAndPath: request,
+          status,
+          gitHubMessage,
+          rateLimitMinutes: Math.ceil(pause / 60),
+        });
     }
   };
   const get = <T>(path: string) => ask<T>('GET', path);

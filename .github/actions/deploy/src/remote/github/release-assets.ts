@@ -28,7 +28,7 @@ export async function downloadRelease(
   { host, repository, tag }: ReleaseLocation,
   folder: string,
   env: ProcessEnvironment,
-): Promise<{ tarball: string; sums: string }> {
+): Promise<{ tarballPath: string; checksumsText: string }> {
   const token = tokenForServer(host, env);
   const client = new HttpClient('starrocks-ha', [], { allowRetries: true, maxRetries: 3, socketTimeout: 60_000 });
   const get = async (url: string, accept: string): Promise<Buffer> => {
@@ -53,7 +53,7 @@ export async function downloadRelease(
   const packed = await asset('package', /^starrocks-ha-[\w.-]+\.tgz$/);
   const tarball = join(folder, packed.name);
   writeFileSync(tarball, packed.bytes);
-  return { tarball, sums: sums.bytes.toString() };
+  return { tarballPath: tarball, checksumsText: sums.bytes.toString() };
 }
 
 /** Tells the user how to name the GitHub repository from which updates of this tool are downloaded. */

@@ -20,7 +20,7 @@ import {
 
 interface Options {
   readonly cluster: ClusterJson;
-  readonly connection: Omit<SshLoginOptions, 'limitSeconds'>;
+  readonly sshLogin: Omit<SshLoginOptions, 'limitSeconds'>;
   /** Number of machines to connect to, and to upload to, at the same time. */
   readonly parallelism: number;
 }
@@ -34,7 +34,7 @@ const OUTPUT_BYTES = 16 * 2 ** 20;
 export class MachineConnections {
   readonly #options: Options;
   readonly #pool: ConnectionPool;
-  readonly #lastObserved = new Map<string, ObservedMachine>();
+  readonly #lastObservedByAddress = new Map<string, ObservedMachine>();
   /** Machines whose SSH servers do not forward ports. */
   readonly #hostsWithoutForwarding = new Set<string>();
   /** Why machines could not be reached or asked, by address. */
@@ -44,7 +44,7 @@ export class MachineConnections {
   constructor(options: Options) {
     this.#options = options;
     this.#pool = new ConnectionPool(
-      { ...options.connection, limitSeconds: options.cluster.timeouts.ssh },
+      { ...options.sshLogin, limitSeconds: options.cluster.timeouts.ssh },
       options.parallelism,
     );
     this.parallelismLimit = new Semaphore(options.parallelism);
@@ -68,7 +68,7 @@ export class MachineConnections {
         const asked = Date.now();
         const answer = await connection.exec(readMachineStateCommand(host), this.#limits);
         const machine = parseObservedMachine(host, this.#options.cluster, answer, asked);
-        this.#lastObserved.set(address, machine);
+        this.#lastObservedByAddress.set(address, machine);
         return knownValue(machine);
       } catch (error) {
         return this.failed(host.address, error);
@@ -87,7 +87,7 @@ export class MachineConnections {
 
   /** Returns the facts about a machine that do not change within a run. */
   cachedFacts(address: string): CachedMachineFacts {
-    return this.#lastObserved.get(address) ?? NO_CACHED_FACTS;
+    return this.#lastObservedByAddress.get(address) ?? NO_CACHED_FACTS;
   }
 
   /** Returns the SSH connection to a machine. @throws DeployError with the reason if the machine was not reached */
@@ -115,7 +115,7 @@ export class MachineConnections {
         throw error;
       }
     };
-    return { address, clock_skew_ms: this.#lastObserved.get(address)?.clock_skew_ms ?? 0, forward };
+    return { address, clock_skew_ms: this.#lastObservedByAddress.get(address)?.clock_skew_ms ?? 0, forward };
   }
 
   /** Returns whether the machine's SSH server forwards to the ports of its nodes; null if that cannot be tested. */

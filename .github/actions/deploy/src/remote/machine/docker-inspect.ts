@@ -17,7 +17,7 @@ export function parseDockerStatus(
   // Compose has `up --pull` since 2.6.
   if (/^v?2\.[0-5]\./.test(compose))
     return unknownWithReason(`the Compose plugin is ${compose}, but a deploy needs 2.6 or later`);
-  return knownValue({ engine, compose });
+  return knownValue({ engine_version: engine, compose_version: compose });
 }
 
 /** Shortens docker's error message for three common causes, whose original texts are full of sockets and URLs. */
@@ -69,7 +69,7 @@ interface DockerInspectOutput {
 interface AdoptionRecord {
   readonly service: string;
   readonly digest: string;
-  readonly cluster: string;
+  readonly clusterName: string;
 }
 
 export const parseAdoptedContainers = (text: string, cluster: string): Map<string, AdoptionRecord> =>
@@ -78,7 +78,7 @@ export const parseAdoptedContainers = (text: string, cluster: string): Map<strin
       const match = /^(starrocks-[a-z0-9-]+) ([0-9a-f]{64}) ([0-9a-f]{64})$/.exec(line);
       if (match === null) return [];
       const [, service = '', id = '', digest = ''] = match;
-      return [[id, { service, digest, cluster }] as const];
+      return [[id, { service, digest, clusterName: cluster }] as const];
     }),
   );
 
@@ -125,14 +125,18 @@ export function addConfFileToContainer(hand: HandMadeContainer, conf: string | n
   if (conf === null) return hand;
   const kind = hand.service === 'starrocks-fe' ? 'fe' : 'be';
   const values = parseHandWrittenConf(kind, conf, { STARROCKS_HOME: `/opt/starrocks/${kind}`, ...hand.env });
-  return { ...hand, conf, data_folders: containerDataFoldersOnHost(kind, values, hand.mounts) };
+  return {
+    ...hand,
+    conf_text: conf,
+    data_folders: containerDataFoldersOnHost(kind, values, hand.mount_sources_by_target),
+  };
 }
 
 export interface InspectedContainer {
   readonly id: string;
   readonly pid: number;
   /** The cluster's name; '' if this tool has neither created nor adopted the container. */
-  readonly cluster: string;
+  readonly clusterName: string;
   readonly container: Container;
   readonly handMadeContainer: HandMadeContainer | null;
 }
@@ -142,13 +146,13 @@ export function parseInspectedContainers(
   adopted: ReadonlyMap<string, AdoptionRecord>,
   ofImages: ReadonlyMap<string, ReadonlySet<string>>,
   {
-    settled = [],
-    declined = [],
-    changing = '',
+    settledChanges = [],
+    declinedChanges = [],
+    changingFileText = '',
   }: {
-    readonly settled?: readonly RuntimeConfigChangeRecord[];
-    readonly declined?: readonly RuntimeConfigChangeRecord[];
-    readonly changing?: string;
+    readonly settledChanges?: readonly RuntimeConfigChangeRecord[];
+    readonly declinedChanges?: readonly RuntimeConfigChangeRecord[];
+    readonly changingFileText?: string;
   } = {},
 ): InspectedContainer[] {
   return (parseJsonOrNull<DockerInspectOutput[]>(text) ?? []).map(one => {
@@ -158,17 +162,17 @@ export function parseInspectedContainers(
     const label = labels['starrocks-ha.digest'] ?? taken?.digest ?? '';
     const digestOf = (lines: readonly RuntimeConfigChangeRecord[]) =>
       lines.find(line => line.service === service && line.labelDigest === label)?.liveDigest;
-    const declines = digestOf(declined);
-    const changes = changingIn(changing, `${service} ${one.State.StartedAt}`);
+    const declines = digestOf(declinedChanges);
+    const changes = changingIn(changingFileText, `${service} ${one.State.StartedAt}`);
     const memory = one.HostConfig?.Memory ?? 0;
     const mounts = Object.fromEntries(one.Mounts.map(mount => [mount.Destination, mount.Source]));
     return {
       id: one.Id,
       pid: one.State.Pid,
-      cluster: labels['starrocks-ha.cluster'] ?? taken?.cluster ?? '',
+      clusterName: labels['starrocks-ha.cluster'] ?? taken?.clusterName ?? '',
       container: {
         service,
-        digest: digestOf(settled) ?? label,
+        digest: digestOf(settledChanges) ?? label,
         ...(declines !== undefined && { digest_needing_restart: declines }),
         ...(changes.length > 0 && { settings_being_changed: changes }),
         image: one.Config.Image,
@@ -177,9 +181,9 @@ export function parseInspectedContainers(
         health: one.State.Health?.Status ?? 'none',
         started_at: one.State.StartedAt,
         restarts: one.RestartCount,
-        ...(memory > 0 && { memory }),
+        ...(memory > 0 && { memory_limit_bytes: memory }),
         ...exitOf(one.State),
-        mounts,
+        mount_sources_by_target: mounts,
       },
       handMadeContainer: handMade(one, mounts, ofImages.get(one.Image)),
     };
@@ -207,16 +211,16 @@ function handMade(
     image: one.Config.Image,
     state: one.State.Status,
     started_at: one.State.StartedAt,
-    mounts,
+    mount_sources_by_target: mounts,
     network: one.HostConfig?.NetworkMode ?? '?',
     restart_policy: one.HostConfig?.RestartPolicy?.Name || 'no',
     env: Object.fromEntries(env),
-    env_of_image: env.flatMap(([name, value]) => (ofImage.has(`${name}=${value}`) ? [name] : [])),
+    image_env_names: env.flatMap(([name, value]) => (ofImage.has(`${name}=${value}`) ? [name] : [])),
     ...limitsOf(one.HostConfig),
     ...(one.Config.User && { user: one.Config.User }),
     ...(one.HostConfig?.ExtraHosts?.length && { extra_hosts: one.HostConfig.ExtraHosts }),
     ...(composeFile !== undefined && { compose_file: composeFile }),
-    conf: null,
+    conf_text: null,
     conf_differences: [],
   };
 }
@@ -224,17 +228,17 @@ function handMade(
 /** Docker has two forms of a CPU limit: billionths of a CPU, or microseconds of each period (0.1 s by default). */
 function limitsOf(
   config: DockerInspectOutput['HostConfig'] = {},
-): Pick<HandMadeContainer, 'cpus' | 'cpuset' | 'memory_nodes' | 'limits'> {
+): Pick<HandMadeContainer, 'cpu_limit' | 'cpuset' | 'memory_nodes' | 'ulimits_by_name'> {
   const { NanoCpus = 0, CpuQuota = 0, CpuPeriod = 0, CpusetCpus = '', CpusetMems = '', Ulimits } = config;
   const cpus = NanoCpus > 0 ? NanoCpus / 1e9 : CpuQuota / (CpuPeriod || 100_000);
   const limits = (Ulimits ?? []).flatMap(({ Name, Hard }) =>
     ['core', 'memlock', 'stack'].includes(Name) ? [[Name, Hard] as const] : [],
   );
   return {
-    ...(cpus > 0 && { cpus }),
+    ...(cpus > 0 && { cpu_limit: cpus }),
     ...(CpusetCpus !== '' && { cpuset: CpusetCpus }),
     ...(CpusetMems !== '' && { memory_nodes: CpusetMems }),
-    ...(limits.length > 0 && { limits: Object.fromEntries(limits) }),
+    ...(limits.length > 0 && { ulimits_by_name: Object.fromEntries(limits) }),
   };
 }
 

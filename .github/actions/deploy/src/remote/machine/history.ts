@@ -31,8 +31,11 @@ export function readRestoreRecords(
   const script = `printf '\\n%s\\n' '${RESTORES_HEADING}' && { [ ! -e "$1" ] || cat "$1"; }`;
   const read = async (host: CompiledHost): Promise<string> => {
     const file = `${host.deploy_dir}/state/restores.json`;
-    const { code, stdout, stderr } = await connections.exec(host, `sh -c ${shellQuote(script)} sh ${shellQuote(file)}`);
-    if (code === 0) return stdout.split(`\n${RESTORES_HEADING}\n`)[1] ?? '';
+    const { exitCode, stdout, stderr } = await connections.exec(
+      host,
+      `sh -c ${shellQuote(script)} sh ${shellQuote(file)}`,
+    );
+    if (exitCode === 0) return stdout.split(`\n${RESTORES_HEADING}\n`)[1] ?? '';
     throw new DeployError({
       code: 'E_RESTORE',
       host: host.address,

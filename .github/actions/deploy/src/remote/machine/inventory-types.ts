@@ -3,7 +3,7 @@ import type { KnownOrUnknown } from '../../planner/world/known-or-unknown.ts';
 /** The StarRocks processes and the basic facts of one machine, read over SSH. */
 export interface MachineInventory {
   /** Answers of probe.sh about the kernel, memory and clock; '?' if the machine could not tell. */
-  readonly facts: Readonly<Record<string, string>>;
+  readonly probeFactsByName: Readonly<Record<string, string>>;
   /** Every FE, BE and CN that runs there. */
   readonly nodes: readonly RunningNode[];
   /** Whether the inventory ran as root. If not, it may have missed StarRocks processes. */
@@ -15,13 +15,13 @@ export type InventoryByAddress = Readonly<Record<string, KnownOrUnknown<MachineI
 export interface RunningNode {
   readonly kind: 'fe' | 'be' | 'cn';
   /** STARROCKS_HOME, as the process sees it. */
-  readonly home: string;
+  readonly starRocksHome: string;
   /** null for a process outside of containers. */
   readonly container: InventoryContainer | null;
   /** The systemd unit that started it; '' if there is none. */
   readonly systemdUnit: string;
   /** Text of fe.conf, be.conf or cn.conf; null if it could not be read. */
-  readonly conf: string | null;
+  readonly confText: string | null;
   readonly env: Readonly<Record<string, string>>;
   readonly limits: { readonly nofile: string; readonly nproc: string };
   /** The process's user and group ids, as `998:998`; '' if unknown. */
@@ -30,7 +30,7 @@ export interface RunningNode {
   readonly cpuset: string;
   readonly memory_nodes: string;
   /** The metadata folder of an FE as the process sees it, with the free and total bytes of its disk. */
-  readonly metadataFolder: { readonly path: string; readonly free: number; readonly total: number } | null;
+  readonly metadataFolder: { readonly path: string; readonly free_bytes: number; readonly total_bytes: number } | null;
 }
 
 export interface InventoryContainer {
@@ -39,7 +39,7 @@ export interface InventoryContainer {
   /** `host`, or a network's name. */
   readonly network: string;
   /** Path on the machine by path in the container. */
-  readonly mounts: Readonly<Record<string, string>>;
+  readonly mount_sources_by_target: Readonly<Record<string, string>>;
   /** The variables that were set for the container, without those from its image. */
   readonly env: Readonly<Record<string, string>>;
   /** Entries of the container's /etc/hosts that `docker run --add-host` added. */

@@ -82,7 +82,7 @@ function sshFailureReason({ problem }: DeployError, user: string): string {
   }
 }
 
-const machineQuestions = (address: string): ProbeQuestion[] => [{ kind: 'machine', address, folder: '/' }];
+const machineQuestions = (address: string): ProbeQuestion[] => [{ kind: 'machine', address, deployFolder: '/' }];
 
 /**
  * A shell wrapper that runs the script in `$0` with sudo if that needs no password, because only root sees the
@@ -124,7 +124,7 @@ export function parseInventory(address: string, stdout: string): MachineInventor
     return [nodeOf(text, own, containers)];
   });
   return {
-    facts: parseProbeAnswer(machineQuestions(address), stdout.slice(0, at)).machineFacts,
+    probeFactsByName: parseProbeAnswer(machineQuestions(address), stdout.slice(0, at)).machineFacts,
     nodes,
     ranAsRoot: one('user') === '0',
   };
@@ -141,16 +141,17 @@ function nodeOf(
   const environ = own.find(({ name }) => name === 'environ')?.text ?? '';
   return {
     kind: kind === 'fe' || kind === 'cn' ? kind : 'be',
-    home: value('home'),
+    starRocksHome: value('home'),
     container: containers.get(value('container')) ?? null,
     systemdUnit: value('unit'),
-    conf: own.find(({ name }) => name === 'conf')?.text ?? null,
+    confText: own.find(({ name }) => name === 'conf')?.text ?? null,
     env: pairs(environ.split('\n')),
     limits: { nofile: value('nofile'), nproc: value('nproc') },
     user: value('user'),
     cpuset: value('cpus') === value('all_cpus') ? '' : value('cpus'),
     memory_nodes: value('bound') || (value('mems') === value('all_mems') ? '' : value('mems')),
-    metadataFolder: value('meta') === '' || !(total > 0) ? null : { path: value('meta'), free, total },
+    metadataFolder:
+      value('meta') === '' || !(total > 0) ? null : { path: value('meta'), free_bytes: free, total_bytes: total },
   };
 }
 
@@ -185,7 +186,7 @@ function containersOf(
           name: Name.replace(/^\//, ''),
           image: Config.Image,
           network: HostConfig?.NetworkMode ?? '?',
-          mounts: Object.fromEntries(Mounts.map(({ Source, Destination }) => [Destination, Source])),
+          mount_sources_by_target: Object.fromEntries(Mounts.map(({ Source, Destination }) => [Destination, Source])),
           env: pairs((Config.Env ?? []).filter(entry => !ofImages.get(Image)?.has(entry))),
           extra_hosts: (HostConfig?.ExtraHosts ?? []).flatMap(entry => {
             const [, host, address] = /^([^:=]+)[:=]\[?(.+?)\]?$/.exec(entry) ?? [];

@@ -33,9 +33,12 @@ const stateCopyWithoutFe = ({ deploy_dir, fe_meta }: CompiledHost): string =>
   fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`;
 
 /** Facts that do not change within a run, so that later observations need not ask again. */
-export type CachedMachineFacts = Pick<ObservedMachine, 'docker' | 'images'>;
+export type CachedMachineFacts = Pick<ObservedMachine, 'docker' | 'image_ids_by_reference'>;
 
-export const NO_CACHED_FACTS: CachedMachineFacts = { docker: unknownWithReason('it was not asked yet'), images: {} };
+export const NO_CACHED_FACTS: CachedMachineFacts = {
+  docker: unknownWithReason('it was not asked yet'),
+  image_ids_by_reference: {},
+};
 
 /** Arguments of observe.sh for one host. */
 export function observeScriptArguments(host: CompiledHost, before: CachedMachineFacts): string[] {
@@ -72,7 +75,7 @@ export function observeScriptArguments(host: CompiledHost, before: CachedMachine
     ),
     ...containers.flatMap(service => Object.values(openedPorts(service)).flatMap(port => ['port', String(port)])),
     ...[...new Set(containers.map(({ image }) => image))].flatMap(image =>
-      before.images[image] ? [] : ['image', image],
+      before.image_ids_by_reference[image] ? [] : ['image', image],
     ),
     'disk',
     ...disks,
@@ -114,22 +117,22 @@ export function parseObservedMachine(
   if (unseen.length > 0) throw unreadableDataError(host, [...new Set(unseen)]);
   const adopted = parseAdoptedContainers(text('adopted'), cluster.cluster);
   const inspected = parseInspectedContainers(found('inspected'), adopted, parseImageEnv(text('image-env')), {
-    settled: parseRuntimeConfigChangeRecords(text('live')),
-    declined: parseRuntimeConfigChangeRecords(text('declined')),
-    changing: text('changing'),
+    settledChanges: parseRuntimeConfigChangeRecords(text('live')),
+    declinedChanges: parseRuntimeConfigChangeRecords(text('declined')),
+    changingFileText: text('changing'),
   });
-  const containers = inspected.filter(({ cluster: name }) => name === cluster.cluster);
+  const containers = inspected.filter(({ clusterName: name }) => name === cluster.cluster);
   const unfit = whyDockerIsUnfit(host, {
-    info: text('docker-info'),
+    dockerInfoOutput: text('docker-info'),
     hostname: text('hostname'),
-    endpoint: text('docker-host'),
+    daemonEndpoint: text('docker-host'),
     hasRunStarRocks: inspected.some(({ container }) => !container.started_at.startsWith('0')),
   });
   const confs = new Map(all('conf').map(parseObservedConfFile));
   // Map processes to our services. A hand-made container with the name of one of our services counts as that service,
   // so its ports are not reported as taken by another program.
   const pids = new Map(
-    inspected.flatMap(({ pid, id, cluster: name, container, handMadeContainer }) => {
+    inspected.flatMap(({ pid, id, clusterName: name, container, handMadeContainer }) => {
       const service =
         name === cluster.cluster ? container.service : name === '' ? handMadeContainer?.service : undefined;
       return service === undefined ? [] : [[String(pid), service] as const, [id, service] as const];
@@ -150,7 +153,7 @@ export function parseObservedMachine(
       .split('\n')
       .filter(name => /^[0-9a-f]{64}$/.test(name)),
     containers: containers.map(({ container }) => container),
-    hand_made_containers: inspected.flatMap(({ cluster: name, handMadeContainer }) =>
+    hand_made_containers: inspected.flatMap(({ clusterName: name, handMadeContainer }) =>
       name === '' && handMadeContainer !== null
         ? [addConfFileToContainer(handMadeContainer, confs.get(handMadeContainer.service) ?? null)]
         : [],
@@ -170,11 +173,11 @@ export function parseObservedMachine(
     ...keepalivedOf(text('keepalived')),
     disks: parseDisks(text('disks'), text('df')),
     ...(text('former') !== '' && { disks_of_old_folders: parseFormerDisks(text('former'), text('former-df')) }),
-    memory: Number(memory) * 1024,
-    images: { ...before.images, ...imagesOf(text('images')) },
+    memory_bytes: Number(memory) * 1024,
+    image_ids_by_reference: { ...before.image_ids_by_reference, ...imagesOf(text('images')) },
     lock: found('lock') === null ? null : lockOf(text('lock')),
     ...rebootOf(text('reboot'), Number(clock)),
-    ...(isThisMachine(text('boot')) && { hosts_this_run: true }),
+    ...(isThisMachine(text('boot')) && { is_runner_machine: true }),
     ...(/^[1-9]/.test(text('uid')) && { is_without_root: true }),
   };
 }
@@ -187,7 +190,9 @@ const lines = (text: string): string[] => text.split('\n').filter(line => line !
  */
 function keepalivedOf(text: string): Pick<ObservedMachine, 'keepalived'> {
   const [address = '', state, holds] = text.split(' ');
-  return address === '' ? {} : { keepalived: { address, ready: state === 'ready', holds_address: holds === 'holds' } };
+  return address === ''
+    ? {}
+    : { keepalived: { virtual_ip: address, ready: state === 'ready', holds_virtual_ip: holds === 'holds' } };
 }
 
 const DAY_SECONDS = 86_400;
@@ -197,10 +202,10 @@ const DAY_SECONDS = 86_400;
  * @param text `due` and the boot id when the reboot was planned, or `done` and the time; then the current boot id
  * @param clock the machine's time, in seconds
  */
-function rebootOf(text: string, clock: number): Pick<ObservedMachine, 'reboot'> {
+function rebootOf(text: string, clock: number): Pick<ObservedMachine, 'reboot_phase'> {
   const [word, value, boot] = text.split(' ');
-  if (word === 'due') return { reboot: value === boot ? 'due' : 'back' };
-  return word === 'done' && clock - Number(value) < DAY_SECONDS ? { reboot: 'done' } : {};
+  if (word === 'due') return { reboot_phase: value === boot ? 'due' : 'back' };
+  return word === 'done' && clock - Number(value) < DAY_SECONDS ? { reboot_phase: 'done' } : {};
 }
 
 /**
@@ -297,7 +302,7 @@ interface ObserveOutput {
   /** The output of observe.sh: raw bytes from an open session, or base64 text from a single SSH command. */
   readonly stdout: string | Buffer;
   readonly stderr: string;
-  readonly code: number | null;
+  readonly exitCode: number | null;
 }
 
 const unreadableClockError = ({ address }: CompiledHost, said: string): DeployError =>
@@ -313,7 +318,7 @@ const unreadableClockError = ({ address }: CompiledHost, said: string): DeployEr
 const CSH =
   /endif not found|Unmatched ['"]|Missing }|Badly placed|Event not found|Undefined variable|Illegal variable/i;
 
-function incompleteObservationError(host: CompiledHost, { stderr, code }: ObserveOutput): DeployError {
+function incompleteObservationError(host: CompiledHost, { stderr, exitCode }: ObserveOutput): DeployError {
   const said = stderr.trim().split('\n').at(-1)?.slice(0, 300) ?? '';
   if (/^sudo:|\bsudo: (command )?not found/m.test(stderr)) {
     return new DeployError({
@@ -337,7 +342,7 @@ function incompleteObservationError(host: CompiledHost, { stderr, code }: Observ
     code: 'E_OBSERVE',
     host: host.address,
     step: 'observe',
-    message: `${host.address} did not answer as expected (exit ${code ?? 'none'}${said === '' ? '' : `: ${said}`}).`,
+    message: `${host.address} did not answer as expected (exit ${exitCode ?? 'none'}${said === '' ? '' : `: ${said}`}).`,
     hint: 'Log in there with the same user. Check that the shell starts, and that sh, coreutils, awk and util-linux are installed.',
   });
 }

@@ -14,9 +14,9 @@ import probeScript from './probe.sh';
 /** A request to probe.sh for extra information about a machine, such as a log or a connection test. */
 export type ProbeQuestion =
   | { readonly kind: 'container'; readonly service: ServiceName }
-  | { readonly kind: 'log'; readonly service: ServiceName; readonly lines: number }
-  /** `name` is the path below the machine's log folder, such as `starrocks-fe/fe.log`. */
-  | { readonly kind: 'file'; readonly name: string; readonly path: string; readonly lines: number }
+  | { readonly kind: 'log'; readonly service: ServiceName; readonly lineCount: number }
+  /** `logName` is the path below the machine's log folder, such as `starrocks-fe/fe.log`. */
+  | { readonly kind: 'file'; readonly logName: string; readonly path: string; readonly lineCount: number }
   /** Can this machine reach that port? */
   | { readonly kind: 'tcp'; readonly address: string; readonly port: number }
   /** Can this machine reach the registry of the image? */
@@ -25,7 +25,7 @@ export type ProbeQuestion =
   | {
       readonly kind: 'machine';
       readonly address: string;
-      readonly folder: string;
+      readonly deployFolder: string;
       readonly beforeTask?: DeployTaskOnMachine;
       /** The names of all machines, if the cluster addresses them by name. */
       readonly hostNames?: readonly string[];
@@ -45,7 +45,7 @@ export interface ProbeAnswer {
   /** Container logs as `<service>/container.log`, files under their names; empty ones are left out. */
   readonly logs: readonly { readonly name: string; readonly text: string }[];
   /** Keys are `address:port`, and the image for its registry. */
-  readonly connectResults: Readonly<Record<string, ConnectResult>>;
+  readonly connectResultsByTarget: Readonly<Record<string, ConnectResult>>;
   /** Facts by name; '?' if the machine could not tell. */
   readonly machineFacts: Readonly<Record<string, string>>;
 }
@@ -55,9 +55,9 @@ const words = (question: ProbeQuestion): string[] => {
     case 'container':
       return ['container', question.service];
     case 'log':
-      return ['log', question.service, String(question.lines)];
+      return ['log', question.service, String(question.lineCount)];
     case 'file':
-      return ['file', question.name, question.path, String(question.lines)];
+      return ['file', question.logName, question.path, String(question.lineCount)];
     case 'tcp':
       return ['tcp', question.address, String(question.port)];
     case 'registry':
@@ -66,7 +66,7 @@ const words = (question: ProbeQuestion): string[] => {
       return [
         question.kind,
         question.address,
-        question.folder,
+        question.deployFolder,
         factsBefore(question.beforeTask).join(' '),
         question.hostNames?.join(' ') ?? '',
       ];
@@ -132,13 +132,18 @@ export function parseProbeAnswer(questions: readonly ProbeQuestion[], stdout: st
     const text = answers[at]?.text ?? '';
     if (question.kind === 'container') Object.assign(containers, containerState(question.service, text));
     else if (question.kind === 'log') logs.push({ name: `${question.service}/container.log`, text });
-    else if (question.kind === 'file') logs.push({ name: question.name, text });
+    else if (question.kind === 'file') logs.push({ name: question.logName, text });
     else if (question.kind === 'tcp' || question.kind === 'registry') {
       const to = question.kind === 'tcp' ? hostPort(question.address, question.port) : question.image;
       connectResults[to] = CONNECT_RESULTS.find(one => one === answers[at]?.word) ?? 'unknown';
     } else Object.assign(machineFacts, facts(text));
   }
-  return { containers, logs: logs.filter(log => log.text.trim() !== ''), connectResults, machineFacts };
+  return {
+    containers,
+    logs: logs.filter(log => log.text.trim() !== ''),
+    connectResultsByTarget: connectResults,
+    machineFacts,
+  };
 }
 
 function containerState(service: string, text: string): Record<string, ContainerState> {

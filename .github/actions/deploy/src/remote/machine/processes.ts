@@ -13,7 +13,10 @@ export function parsePortListeners(
     splitIntoLineGroups(holders, 4).map(([inode = '', ancestors = '', cgroup = '', name = '']) => {
       return [
         inode,
-        { owner: `${name || '?'} (${ancestors.split(' ')[0]})`, service: serviceOfProcess(ancestors, cgroup, pids) },
+        {
+          owner_process: `${name || '?'} (${ancestors.split(' ')[0]})`,
+          service: serviceOfProcess(ancestors, cgroup, pids),
+        },
       ];
     }),
   );
@@ -24,7 +27,7 @@ export function parsePortListeners(
       !socketConflictsWithHostAddress(address, isHostNameRatherThanIp(host.address) ? host.ssh.host : host.address)
     )
       return [];
-    return [{ port: Number(port), ...(holderOf.get(inode) ?? { owner: '?', service: null }) }];
+    return [{ port: Number(port), ...(holderOf.get(inode) ?? { owner_process: '?', service: null }) }];
   });
 }
 

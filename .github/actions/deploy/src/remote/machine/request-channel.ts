@@ -4,13 +4,13 @@ import { connectionLostError } from '../ssh/connection.ts';
 
 /** A request to session.sh: an operation with its arguments and its standard input. */
 export interface SessionRequest {
-  readonly op: string;
+  readonly operationName: string;
   readonly args: readonly string[];
   readonly payload?: Buffer;
 }
 
 export interface SessionResponse {
-  readonly code: number;
+  readonly exitCode: number;
   readonly output: Buffer;
 }
 
@@ -26,10 +26,10 @@ const HEADER_BYTES = 2048;
 const ANSWER_HEADER_BYTES = 64;
 const NEWLINE = 10;
 
-function frame({ op, args, payload = Buffer.alloc(0) }: SessionRequest): Buffer {
+function frame({ operationName, args, payload = Buffer.alloc(0) }: SessionRequest): Buffer {
   if (args.some(word => word.includes('\0'))) throw new Error('NUL cannot be part of a request');
   const block = args.map(word => `${escaped(word)}\n`).join('');
-  const first = `${op} ${block.length} ${payload.length}\n`;
+  const first = `${operationName} ${block.length} ${payload.length}\n`;
   const fits = first.length + block.length < HEADER_BYTES;
   const header = `${first}${fits ? block : ''}`.padEnd(HEADER_BYTES - 1);
   // End the header with a dot, because the shell's command substitution would otherwise drop its trailing newlines.
@@ -75,7 +75,7 @@ export class ShellRequestChannel {
     this.#ended = new Promise(resolve => {
       this.#resolveEnded = resolve;
     });
-    this.#pingTimer = setInterval(() => stream.write(frame({ op: 'ping', args: [] })), PING_MS);
+    this.#pingTimer = setInterval(() => stream.write(frame({ operationName: 'ping', args: [] })), PING_MS);
     stderr.on('data', (chunk: Buffer) => {
       this.#stderrText = `${this.#stderrText}${chunk.toString('utf8')}`.slice(-2000);
     });
@@ -108,7 +108,7 @@ export class ShellRequestChannel {
   /** Tells the shell to end after the requests that it already has. */
   release(): void {
     clearInterval(this.#pingTimer);
-    if (!this.#isClosed && !this.#stream.writableEnded) this.#stream.end(frame({ op: 'release', args: [] }));
+    if (!this.#isClosed && !this.#stream.writableEnded) this.#stream.end(frame({ operationName: 'release', args: [] }));
   }
 
   async close(): Promise<void> {
@@ -163,7 +163,7 @@ export class ShellRequestChannel {
     const [nonce, , code] = bytes.toString('latin1', 0, ANSWER_HEADER_BYTES).trimEnd().split(' ');
     // Skip lines that lack this session's random id (the nonce), such as output of the login shell.
     if (nonce !== this.#nonce) return;
-    this.#pendingRequests.shift()?.resolve({ code: Number(code), output: bytes.subarray(ANSWER_HEADER_BYTES) });
+    this.#pendingRequests.shift()?.resolve({ exitCode: Number(code), output: bytes.subarray(ANSWER_HEADER_BYTES) });
     this.#watch();
   }
 

@@ -25,7 +25,7 @@ export type SessionOperation = Exclude<MachineOperation, { readonly kind: 'tryVo
 export interface SessionRequestContext {
   readonly cluster: ClusterJson;
   /** The host's compiled files by path. */
-  readonly files: ReadonlyMap<string, Buffer>;
+  readonly filesByPath: ReadonlyMap<string, Buffer>;
   readonly lockOwner: Omit<LockOwner, 'since'>;
   readonly repository: string;
   /** Secret values, by the name of their environment variable. */
@@ -54,7 +54,8 @@ export const isDataMoveOperation = ({ kind }: SessionOperation): boolean =>
 const downSeconds = ({ be_awaited_seconds: awaited = DEFAULT_BE_DOWN_TOLERANCE_SECONDS }: ClusterJson): number =>
   Math.round(awaited * 0.7);
 
-const pairsOf = (folders: readonly DataMove[]): string[] => folders.flatMap(({ from, to }) => [from, to]);
+const pairsOf = (folders: readonly DataMove[]): string[] =>
+  folders.flatMap(({ oldFolder, newFolder }) => [oldFolder, newFolder]);
 
 /**
  * Returns how many seconds an operation waits for an FE to exit gracefully before it stops the container; 0 for no
@@ -86,20 +87,20 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     nodeServicesOf(host).find(({ name }) => name === operation.service)?.memory_nodes ?? '',
     ...pathsOf(host, operation.service),
   ],
-  refresh: ({ only }, host, deployed) => [
+  refresh: ({ only_paths }, host, deployed) => [
     host.digest,
     marker(deployed),
-    ...(only ?? host.files.map(file => file.path)),
+    ...(only_paths ?? host.files.map(file => file.path)),
   ],
   writeState: ({ peers }, host) => [copiesOf(host).join('\n'), ...peers],
-  writeSwitches: ({ switches, unhealthy, reads_newer }) => [
+  writeSwitches: ({ switches, unhealthy_tablets_before, reads_newer_journal }) => [
     ...(switches === null ? [] : UPGRADE_SETTING_NAMES.map(key => `${key} ${switches[key]}`)),
-    ...(unhealthy === null ? [] : [`unhealthy ${unhealthy}`]),
-    ...(reads_newer ? ['reads_newer true'] : []),
+    ...(unhealthy_tablets_before === null ? [] : [`unhealthy ${unhealthy_tablets_before}`]),
+    ...(reads_newer_journal ? ['reads_newer true'] : []),
   ],
-  writeDrain: ({ service, tablets }, host) => [
+  writeDrain: ({ service, tablet_count }, host) => [
     serviceStateFolder(host, service),
-    ...(tablets === null ? [] : [String(tablets)]),
+    ...(tablet_count === null ? [] : [String(tablet_count)]),
   ],
   writeBlacklisted: ({ service, frontends }, host) => [serviceStateFolder(host, service), ...frontends],
   copyMetadata: (operation, host) => [
@@ -113,28 +114,28 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     feFolderOnHost(host, 'state-copy'),
     reason.replace(/[^A-Za-z0-9]+/g, '-').slice(0, 60),
   ],
-  adopt: ({ service, container, digest }, host, deployed) => [
+  adopt: ({ service, container_id, digest }, host, deployed) => [
     service,
-    container,
+    container_id,
     digest,
     host.digest,
     marker(deployed),
     ...pathsOf(host, service),
   ],
-  announce: ({ service, expected_digest, started_at, settings }) => [
+  announce: ({ service, expected_digest, started_at, setting_names }) => [
     service,
     expected_digest,
     started_at,
-    settings.join(),
+    setting_names.join(),
   ],
-  settle: ({ service, expected_digest, started_at, digest, path }, host, deployed) => [
+  settle: ({ service, expected_digest, started_at, digest, conf_path }, host, deployed) => [
     service,
     expected_digest,
     started_at,
     digest,
     host.digest,
     marker(deployed),
-    path,
+    conf_path,
   ],
   decline: ({ service, expected_digest, digest }) => [service, expected_digest, digest],
   limitMemory: ({ service, expected_digest, digest, bytes }, _, deployed) => [
@@ -164,7 +165,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     copyOf(host, service),
     ...folders,
   ],
-  copyData: ({ service, tablets, folders }) => [service, SLICE_SECONDS, String(tablets), ...pairsOf(folders)],
+  copyData: ({ service, tablet_count, folders }) => [service, SLICE_SECONDS, String(tablet_count), ...pairsOf(folders)],
   moveData: (operation, _, { cluster }) => [
     operation.service,
     SLICE_SECONDS,
@@ -196,10 +197,10 @@ export async function sessionRequestFor(
   deployed: SessionRequestContext,
 ): Promise<SessionRequest> {
   const { kind } = operation;
-  const request = { op: kind, args: (words[kind] as Words<unknown>)(operation, host, deployed) };
+  const request = { operationName: kind, args: (words[kind] as Words<unknown>)(operation, host, deployed) };
   const script = ON_DEMAND_SCRIPTS.find(text => text.includes(`\ndo_${kind}() {`));
   if (script !== undefined) return { ...request, payload: Buffer.from(script) };
-  if (kind === 'stage') return { ...request, payload: await archive(host, deployed.files) };
+  if (kind === 'stage') return { ...request, payload: await archive(host, deployed.filesByPath) };
   if (kind === 'pull') return { ...request, payload: dockerLoginConfig(operation.image, deployed) };
   if (kind !== 'activate' && kind !== 'restart') return request;
   return { ...request, payload: secretsOf(operation.service, host, deployed) };

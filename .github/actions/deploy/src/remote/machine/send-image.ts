@@ -9,7 +9,7 @@ import type { SshConnection } from '../ssh/connection.ts';
 
 interface Target {
   readonly connection: SshConnection;
-  readonly sudo: boolean;
+  readonly useSudo: boolean;
   readonly limitSeconds: number;
 }
 
@@ -30,9 +30,9 @@ export class ImageSender {
   async send(image: string, target: Target): Promise<void> {
     const platform = await askDocker(target, ['version', '--format', PLATFORM]);
     await this.#localImages.use(image, /^\w+\/\w+$/.test(platform) ? platform : null, async here => {
-      if ((await remoteLayers(image, target)) === here.layers) return;
+      if ((await remoteLayers(image, target)) === here.layerDigestsJson) return;
       await this.#parallelismLimit.run(() => load(here, target));
-      if ((await remoteLayers(image, target)) === here.layers) return;
+      if ((await remoteLayers(image, target)) === here.layerDigestsJson) return;
       throw notSentError(
         image,
         target.connection.address,
@@ -43,14 +43,14 @@ export class ImageSender {
   }
 }
 
-const dockerCommand = ({ sudo }: Target, words: readonly string[]): string =>
-  [...(sudo ? ['sudo', '-n'] : []), 'docker', ...words.map(shellQuote)].join(' ');
+const dockerCommand = ({ useSudo }: Target, words: readonly string[]): string =>
+  [...(useSudo ? ['sudo', '-n'] : []), 'docker', ...words.map(shellQuote)].join(' ');
 
 /** Returns what the machine's docker prints, or '' if it fails. */
 async function askDocker(target: Target, words: readonly string[]): Promise<string> {
   const limits = { timeoutMs: 60_000, maxBytes: 1024 * 1024 };
-  const { code, stdout } = await target.connection.exec(dockerCommand(target, words), limits);
-  return code === 0 ? stdout.trim() : '';
+  const { exitCode, stdout } = await target.connection.exec(dockerCommand(target, words), limits);
+  return exitCode === 0 ? stdout.trim() : '';
 }
 
 /** Returns the layer digests of an image on the target machine, as JSON; '' if the machine does not have the image. */
@@ -102,7 +102,7 @@ const notSentError = (image: string, host: string, why: string, hint: string): D
 interface LocalImage {
   readonly image: string;
   /** The image's layer digests, as JSON. */
-  readonly layers: string;
+  readonly layerDigestsJson: string;
   /** The docker arguments that write the image to standard output. */
   readonly dockerSaveArgs: readonly string[];
 }
@@ -161,28 +161,28 @@ function withResolvers(): { readonly promise: Promise<void>; readonly resolve: (
   return { promise, resolve };
 }
 
-async function docker(...args: string[]): Promise<{ readonly ok: boolean; readonly said: string }> {
+async function docker(...args: string[]): Promise<{ readonly ok: boolean; readonly outputOrError: string }> {
   const { exitCode, stdout, stderr } = await runProgram('docker', args).catch((error: Error) => ({
     exitCode: 127,
     stdout: '',
     stderr: error.message,
   }));
   const ok = exitCode === 0;
-  return { ok, said: ok ? stdout.trim() : (stderr.trim().split('\n').at(-1) ?? '') };
+  return { ok, outputOrError: ok ? stdout.trim() : (stderr.trim().split('\n').at(-1) ?? '') };
 }
 
 async function findOrPull(image: string, platform: string | null): Promise<LocalImage> {
   const before = await inspectLocalImage(image, platform);
-  if ('layers' in before) return before;
+  if ('layerDigestsJson' in before) return before;
   const choice = platform === null ? [] : ['--platform', platform];
   const pulled = await docker('pull', '--quiet', ...choice, image);
   const after = pulled.ok ? await inspectLocalImage(image, platform) : before;
-  if ('layers' in after) return after;
+  if ('layerDigestsJson' in after) return after;
   const wanted = platform === null ? '' : ` for ${platform}`;
-  const has = after.has === null ? 'does not have it' : `has it for ${after.has} only`;
+  const has = after.availablePlatform === null ? 'does not have it' : `has it for ${after.availablePlatform} only`;
   throw new DeployError({
     code: 'E_IMAGE_SENT',
-    message: `The image ${image} cannot be sent${wanted}: the machine that runs this deploy ${has}${pulled.ok ? '' : `, and cannot pull it: ${pulled.said.replace(/\.$/, '')}`}.`,
+    message: `The image ${image} cannot be sent${wanted}: the machine that runs this deploy ${has}${pulled.ok ? '' : `, and cannot pull it: ${pulled.outputOrError.replace(/\.$/, '')}`}.`,
     hint: pulled.ok
       ? `If the image exists${wanted}, update Docker there to 28.1 or later. Otherwise write another one into \`images\`.`
       : `Start Docker there, and pull or load the image${wanted}.`,
@@ -194,20 +194,26 @@ const FORMAT = '{{.Os}}/{{.Architecture}} {{json .RootFS.Layers}}';
 
 /**
  * Looks for the image for this platform.
- * @returns the image; or in `has` the platform that Docker has instead, null if it has none
+ * @returns the image; or in `availablePlatform` the platform that Docker has instead, null if it has none
  */
 async function inspectLocalImage(
   image: string,
   platform: string | null,
-): Promise<LocalImage | { readonly has: string | null }> {
-  const { ok, said } = await docker('image', 'inspect', '--format', FORMAT, image);
-  if (!ok) return { has: null };
-  const [has = '', layers = ''] = said.split(' ');
-  if (platform === null) return { image, layers, dockerSaveArgs: ['save', image] };
+): Promise<LocalImage | { readonly availablePlatform: string | null }> {
+  const { ok, outputOrError } = await docker('image', 'inspect', '--format', FORMAT, image);
+  if (!ok) return { availablePlatform: null };
+  const [has = '', layers = ''] = outputOrError.split(' ');
+  if (platform === null) return { image, layerDigestsJson: layers, dockerSaveArgs: ['save', image] };
   // Without `--platform`, a Docker that keeps several platforms shows this machine's and saves all of them.
   const chosen = await docker('image', 'inspect', '--platform', platform, '--format', FORMAT, image);
-  if (chosen.ok && chosen.said.startsWith(`${platform} `)) {
-    return { image, layers: chosen.said.split(' ')[1] ?? '', dockerSaveArgs: ['save', '--platform', platform, image] };
+  if (chosen.ok && chosen.outputOrError.startsWith(`${platform} `)) {
+    return {
+      image,
+      layerDigestsJson: chosen.outputOrError.split(' ')[1] ?? '',
+      dockerSaveArgs: ['save', '--platform', platform, image],
+    };
   }
-  return has === platform ? { image, layers, dockerSaveArgs: ['save', image] } : { has };
+  return has === platform
+    ? { image, layerDigestsJson: layers, dockerSaveArgs: ['save', image] }
+    : { availablePlatform: has };
 }

@@ -108,19 +108,20 @@ export async function openMachineSession(
   const frames = new ShellRequestChannel(stream, stderr, nonce, host.address);
   const { query, pull } = context.cluster.timeouts;
   const ready = await frames.answer('the session was started', query);
-  if (ready.code !== 0) throw operationError(host, 'starting the session', ready.output.toString());
+  if (ready.exitCode !== 0) throw operationError(host, 'starting the session', ready.output.toString());
   const ask = async (request: SessionRequest, what: string, seconds: number): Promise<SessionResponse> => {
     context.counters.exchanges += 1;
-    context.counters.operations[request.op] = (context.counters.operations[request.op] ?? 0) + 1;
+    context.counters.requestsByOperation[request.operationName] =
+      (context.counters.requestsByOperation[request.operationName] ?? 0) + 1;
     return frames.ask(request, what, seconds);
   };
   const say = (output: Buffer): string => redactText(output.toString(), context.secrets);
   const parse = (stdout: Buffer, asked: number, code = 0): ObservedMachine =>
-    parseObservedMachine(host, context.cluster, { stdout, stderr: '', code }, asked, context.cachedFacts);
+    parseObservedMachine(host, context.cluster, { stdout, stderr: '', exitCode: code }, asked, context.cachedFacts);
   const observe = async (): Promise<ObservedMachine> => {
     const asked = Date.now();
-    const { code, output } = await ask({ op: 'observe', args: [] }, 'it was being checked', query);
-    return parse(output, asked, code);
+    const { exitCode, output } = await ask({ operationName: 'observe', args: [] }, 'it was being checked', query);
+    return parse(output, asked, exitCode);
   };
   const begin = async (
     request: SessionRequest,
@@ -131,24 +132,28 @@ export async function openMachineSession(
     const limit = operation.kind === 'pull' ? pull + 60 : OPERATION_SECONDS + gracefulExitSeconds(operation);
     const more =
       operation.kind === 'runCommand' || isDataMoveOperation(operation) ? PRE_REBOOT_COMMAND_TIMEOUT_SECONDS : 0;
-    const { code, output } = await ask(request, `it was busy with ${title}`, limit + more);
+    const { exitCode, output } = await ask(request, `it was busy with ${title}`, limit + more);
     const [, percent, size] = /^more (\d+) (\d+)$/m.exec(isDataMoveOperation(operation) ? output.toString() : '') ?? [];
-    if (code === 0 && percent !== undefined) {
+    if (exitCode === 0 && percent !== undefined) {
       told(`${percent} % of ${size} GB`);
       return begin(request, operation, told);
     }
-    if (code === 0) return;
+    if (exitCode === 0) return;
     throw operation.kind === 'runCommand'
-      ? preRebootCommandError(host, code, say(output))
+      ? preRebootCommandError(host, exitCode, say(output))
       : operationError(host, title, say(output));
   };
   return {
     lock: async () => {
       const asked = new Date();
       const owner: LockOwner = { ...context.lockOwner, since: asked.toISOString() };
-      const { code, output } = await ask({ op: 'lock', args: [JSON.stringify(owner)] }, 'the lock was taken', query);
-      if (code === 0) return { locked: true, machine: parse(output, asked.getTime()) };
-      if (code === 75) return { locked: false, owner: ownerOf(output.toString()) };
+      const { exitCode, output } = await ask(
+        { operationName: 'lock', args: [JSON.stringify(owner)] },
+        'the lock was taken',
+        query,
+      );
+      if (exitCode === 0) return { locked: true, machine: parse(output, asked.getTime()) };
+      if (exitCode === 75) return { locked: false, owner: ownerOf(output.toString()) };
       throw operationError(host, 'lock', say(output));
     },
     observe,
@@ -165,28 +170,28 @@ export async function openMachineSession(
       return seen;
     },
     logs: async (service, lines) => {
-      const { output } = await ask({ op: 'logs', args: [service, String(lines)] }, 'logs were read', query);
+      const { output } = await ask({ operationName: 'logs', args: [service, String(lines)] }, 'logs were read', query);
       return say(output);
     },
     record: async text => {
       const payload = Buffer.from(text);
-      const kept = ask({ op: 'record', args: [nonce], payload }, 'the record was kept', query);
+      const kept = ask({ operationName: 'record', args: [nonce], payload }, 'the record was kept', query);
       frames.release();
-      const { code, output } = await kept;
-      if (code !== 0) throw operationError(host, 'record', say(output));
+      const { exitCode, output } = await kept;
+      if (exitCode !== 0) throw operationError(host, 'record', say(output));
     },
     writeBackups: async text => {
-      const { code, output } = await ask(
-        { op: 'writeBackups', args: [text.trimEnd()] },
+      const { exitCode, output } = await ask(
+        { operationName: 'writeBackups', args: [text.trimEnd()] },
         'the backups were told',
         query,
       );
-      if (code !== 0) throw operationError(host, 'writeBackups', say(output));
+      if (exitCode !== 0) throw operationError(host, 'writeBackups', say(output));
     },
     writeRestores: async text => {
-      const request = { op: 'writeRestores', args: [], payload: Buffer.from(text) };
-      const { code, output } = await ask(request, 'the restore was recorded', query);
-      if (code !== 0) throw operationError(host, 'recording the restore', say(output));
+      const request = { operationName: 'writeRestores', args: [], payload: Buffer.from(text) };
+      const { exitCode, output } = await ask(request, 'the restore was recorded', query);
+      if (exitCode !== 0) throw operationError(host, 'recording the restore', say(output));
     },
     close: () => frames.close(),
   };

@@ -26,11 +26,11 @@ interface AfterOperation {
   readonly operation: SessionOperation;
   /** null if the operation still runs, or if the machine was not observed after it. */
   readonly machine: ObservedMachine | null;
-  readonly at: number;
+  readonly observedAtMs: number;
 }
 
-type Context = Omit<MachineSessionContext, 'files' | 'cachedFacts'> & {
-  readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
+type Context = Omit<MachineSessionContext, 'filesByPath' | 'cachedFacts'> & {
+  readonly filesByHost: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
   /** Ends the wait for a machine that reboots. */
   readonly signal: AbortSignal;
 };
@@ -40,7 +40,7 @@ export class MachineSessions {
   readonly #connections: MachineConnections;
   readonly #context: Context;
   readonly #openSessions = new Map<string, { readonly host: CompiledHost; readonly session: MachineSession }>();
-  readonly #lastOperations = new Map<string, AfterOperation>();
+  readonly #lastOperationByAddress = new Map<string, AfterOperation>();
   readonly #imageSender = new ImageSender();
 
   constructor(connections: MachineConnections, context: Context) {
@@ -57,8 +57,8 @@ export class MachineSessions {
     const there = this.#openSessions.get(host.address);
     if (there !== undefined) return there.session;
     const connection = this.#connections.reached(host.address);
-    const files = this.#context.files.get(host.address) ?? new Map();
-    const context = { ...this.#context, files, cachedFacts: this.#connections.cachedFacts(host.address) };
+    const filesByPath = this.#context.filesByHost.get(host.address) ?? new Map();
+    const context = { ...this.#context, filesByPath, cachedFacts: this.#connections.cachedFacts(host.address) };
     const session = await this.#connections.parallelismLimit.run(() => openMachineSession(connection, host, context));
     this.#openSessions.set(host.address, { host, session });
     return session;
@@ -75,9 +75,9 @@ export class MachineSessions {
   async observe(address: string): Promise<KnownOrUnknown<ObservedMachine> | null> {
     const there = this.#openSessions.get(address);
     if (there === undefined) return null;
-    const after = this.#lastOperations.get(address);
-    this.#lastOperations.delete(address);
-    if (after?.machine != null && performance.now() - after.at < FRESH_MS) return knownValue(after.machine);
+    const after = this.#lastOperationByAddress.get(address);
+    this.#lastOperationByAddress.delete(address);
+    if (after?.machine != null && performance.now() - after.observedAtMs < FRESH_MS) return knownValue(after.machine);
     try {
       return knownValue(await there.session.observe());
     } catch (error) {
@@ -97,21 +97,21 @@ export class MachineSessions {
     if (operation.kind === 'pull' && this.#context.cluster.images_over_ssh)
       await this.#sendImage(operation.image, host);
     if (operation.kind === 'reboot') return this.#reboot(operation, host, session);
-    this.#lastOperations.set(address, { operation, machine: null, at: 0 });
+    this.#lastOperationByAddress.set(address, { operation, machine: null, observedAtMs: 0 });
     const running = async () =>
       then === 'observe' ? session.runAndObserve(operation, told) : session.run(operation, told);
     const machine =
       (await (operation.kind === 'stage' ? this.#connections.parallelismLimit.run(running) : running())) ?? null;
     // If another operation has begun meanwhile, this observation is out of date.
-    if (this.#lastOperations.get(address)?.operation === operation)
-      this.#lastOperations.set(address, { operation, machine, at: performance.now() });
+    if (this.#lastOperationByAddress.get(address)?.operation === operation)
+      this.#lastOperationByAddress.set(address, { operation, machine, observedAtMs: performance.now() });
   }
 
   /** Sends the image over SSH, so that the pull that follows finds it on the machine. */
   async #sendImage(image: string, host: CompiledHost): Promise<void> {
     const connection = this.#connections.reached(host.address);
     const limitSeconds = this.#context.cluster.timeouts.pull;
-    await this.#imageSender.send(image, { connection, sudo: host.ssh.sudo, limitSeconds });
+    await this.#imageSender.send(image, { connection, useSudo: host.ssh.sudo, limitSeconds });
   }
 
   /** Reboots the machine, waits until it and its Docker are back, and takes its lock again. */
@@ -129,7 +129,7 @@ export class MachineSessions {
       // Drop the connection from before the reboot, so that `observe` logs in again.
       this.#connections.disconnect(address);
       const seen = await this.#connections.observe(host);
-      if (seen.known && seen.value.reboot !== 'due' && seen.value.docker.known) break;
+      if (seen.known && seen.value.reboot_phase !== 'due' && seen.value.docker.known) break;
       if (performance.now() > end || this.#context.signal.aborted) throw notBack(address, seen);
       await sleep(REBOOT_POLL_MS);
     }

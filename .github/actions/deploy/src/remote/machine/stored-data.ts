@@ -20,7 +20,7 @@ export function parseFeData(text: string): FeData {
     ...roleOf(text),
     ...doubtsOf(text, () => value('joining') === null),
     state: {
-      member_of_cluster: value('member'),
+      joined_cluster_id: value('member'),
       joining: value('joining') !== null,
       founding: value('founding') !== null,
       metadata_refused: value('refused') !== null,
@@ -49,13 +49,13 @@ function doubtsOf(text: string, wasUsed: (nth: number) => boolean): Pick<FeData,
   return doubtful.length === 0 ? {} : { possibly_older_folders: doubtful };
 }
 
-function roleOf(text: string): Pick<FeData, 'name' | 'role'> {
+function roleOf(text: string): Pick<FeData, 'node_name' | 'role'> {
   // Java writes `\:` for each colon of an IPv6 address.
   const value = (key: string): string | undefined =>
     new RegExp(`^role ${key}=([\\w.:\\\\-]+)`, 'm').exec(text)?.[1]?.replaceAll('\\', '');
   const [name, role] = [value('name'), value('role')];
   return {
-    ...(name !== undefined && { name }),
+    ...(name !== undefined && { node_name: name }),
     ...((role === 'FOLLOWER' || role === 'OBSERVER') && { role }),
   };
 }
@@ -90,14 +90,14 @@ export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeD
     hadData && !hasData ? { path, unmounted } : [],
   );
   const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
-  const drain = { tablets: Number(tablets), seconds: Math.max(0, Number(now) - Number(since)) };
+  const drain = { initial_tablet_count: Number(tablets), elapsed_seconds: Math.max(0, Number(now) - Number(since)) };
   const blacklisted_on_fes = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
   return [
     name,
     {
       storage,
       cluster_id: carried[0] ?? null,
-      member_of_cluster: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
+      joined_cluster_id: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
       ...(lost.length === 0 ? {} : { lost_folders: lost }),
       ...doubtsOf(text, nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true),
       ...(tablets === undefined ? {} : { drain }),
@@ -152,7 +152,7 @@ export function parseDataMoveProgress(text: string, clock: number): Pick<Observe
         old_folder: from,
         old_folder_renamed_to: aside,
         state,
-        ...(tablets !== undefined && { tablets: Number(tablets) }),
+        ...(tablets !== undefined && { tablet_count: Number(tablets) }),
       },
     ];
   });
@@ -178,10 +178,14 @@ export function parseFormerDisks(folders: string, table: string): FolderDisk[] {
   return splitIntoLineGroups(folders, 1).map(([path = ''], index) => ({ path, ...parseDfRow(rows[index] ?? '') }));
 }
 
-function parseDfRow(row: string): Pick<Disk, 'free' | 'total' | 'mount'> {
+function parseDfRow(row: string): Pick<Disk, 'free_bytes' | 'total_bytes' | 'mount_point'> {
   // Match from the right: the name of a network share may contain blanks.
   const [, total = '0', free = '0', mount] = /\s(\d+)\s+\d+\s+(\d+)\s+\d+%\s+(\/.*)/.exec(row) ?? [];
-  return { free: Number(free) * 1024, total: Number(total) * 1024, ...(mount !== undefined && { mount }) };
+  return {
+    free_bytes: Number(free) * 1024,
+    total_bytes: Number(total) * 1024,
+    ...(mount !== undefined && { mount_point: mount }),
+  };
 }
 
 const accessOf = (said: string | undefined): Disk['access'] =>

@@ -9,11 +9,11 @@ interface Unfit {
 
 export interface DockerFacts {
   /** DockerRootDir, Name, OperatingSystem and SecurityOptions of `docker info`, a line each. */
-  readonly info: string;
+  readonly dockerInfoOutput: string;
   /** The machine's own name. */
   readonly hostname: string;
   /** The daemon that the docker command talks to, such as `unix:///var/run/docker.sock`. */
-  readonly endpoint: string;
+  readonly daemonEndpoint: string;
   /**
    * Whether a StarRocks container has already started on the machine. If so, its kind of Docker (snap, rootless, …)
    * evidently works and is not checked.
@@ -27,10 +27,13 @@ const INSTALL = 'Install Docker Engine there: https://docs.docker.com/engine/ins
 const SEEN_BY_SNAP = /^\/(home|media|mnt|run\/media|var\/snap\/docker)\//;
 
 /** The kinds of Docker installation that may be unable to run the cluster, each with a pattern for `docker info`. */
-const KINDS: readonly { readonly sign: RegExp; readonly unfit: (host: CompiledHost) => Unfit | null }[] = [
+const KINDS: readonly {
+  readonly dockerInfoPattern: RegExp;
+  readonly whyUnfit: (host: CompiledHost) => Unfit | null;
+}[] = [
   {
-    sign: /\/var\/snap\//,
-    unfit: host => {
+    dockerInfoPattern: /\/var\/snap\//,
+    whyUnfit: host => {
       const hidden = foldersOf(host).find(folder => !SEEN_BY_SNAP.test(folder));
       if (hidden === undefined) return null;
       return {
@@ -40,27 +43,27 @@ const KINDS: readonly { readonly sign: RegExp; readonly unfit: (host: CompiledHo
     },
   },
   {
-    sign: /name=rootless|\/\.local\/share\/docker/,
-    unfit: () => ({
+    dockerInfoPattern: /name=rootless|\/\.local\/share\/docker/,
+    whyUnfit: () => ({
       reason: 'it is rootless Docker, whose containers cannot use the network of the machine',
       fix: `${INSTALL}. Then log in as root, or write \`ssh: { sudo: true }\`.`,
     }),
   },
   {
-    sign: /name=userns|\/\d{4,}\.\d{4,}\b/,
-    unfit: () => ({
+    dockerInfoPattern: /name=userns|\/\d{4,}\.\d{4,}\b/,
+    whyUnfit: () => ({
       reason:
         'it has `userns-remap`, with which containers can neither use the network of the machine nor write its folders',
       fix: 'Take `userns-remap` out of /etc/docker/daemon.json there, and restart Docker.',
     }),
   },
   {
-    sign: /\/containers\/storage/,
-    unfit: () => ({ reason: 'podman answers in its place', fix: INSTALL }),
+    dockerInfoPattern: /\/containers\/storage/,
+    whyUnfit: () => ({ reason: 'podman answers in its place', fix: INSTALL }),
   },
   {
-    sign: /Docker Desktop/,
-    unfit: () => ({
+    dockerInfoPattern: /Docker Desktop/,
+    whyUnfit: () => ({
       reason: 'it is Docker Desktop, whose containers run in a virtual machine',
       fix: `${INSTALL}. Then run \`docker context use default\`.`,
     }),
@@ -70,13 +73,15 @@ const KINDS: readonly { readonly sign: RegExp; readonly unfit: (host: CompiledHo
 /** Returns why this Docker cannot run the machine's services; null if no reason is known. */
 export function whyDockerIsUnfit(
   host: CompiledHost,
-  { info, hostname, endpoint, hasRunStarRocks }: DockerFacts,
+  { dockerInfoOutput, hostname, daemonEndpoint, hasRunStarRocks }: DockerFacts,
 ): Unfit | null {
-  const kind = hasRunStarRocks ? undefined : KINDS.find(({ sign }) => sign.test(info));
-  if (kind !== undefined) return kind.unfit(host);
-  const [, name = ''] = /^name (.+)$/m.exec(info) ?? [];
+  const kind = hasRunStarRocks
+    ? undefined
+    : KINDS.find(({ dockerInfoPattern }) => dockerInfoPattern.test(dockerInfoOutput));
+  if (kind !== undefined) return kind.whyUnfit(host);
+  const [, name = ''] = /^name (.+)$/m.exec(dockerInfoOutput) ?? [];
   // Compare hostnames only if docker talks to a remote endpoint, because a local daemon may have its own hostname.
-  if (/^(unix:|$)/.test(endpoint) || name === '' || hostname === '' || name === hostname) return null;
+  if (/^(unix:|$)/.test(daemonEndpoint) || name === '' || hostname === '' || name === hostname) return null;
   return {
     reason: `the command docker reaches the Docker of another machine, ${name}`,
     fix: 'Take DOCKER_HOST out of the environment there (/etc/environment), or run `docker context use default`.',

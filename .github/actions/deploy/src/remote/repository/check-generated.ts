@@ -41,10 +41,10 @@ export async function diffGeneratedFolder(clusterFile: string, generated: string
   const { files, diagnostics } = compile({
     file: clusterFile,
     text,
-    previous,
-    digests,
+    previousClusterJson: previous,
+    digestsFileText: digests,
     others,
-    conf: () => readCompiledConf(generated),
+    readPreviousConf: () => readCompiledConf(generated),
   });
   if (files === null) return { diagnostics, differences: [], patch: '' };
   const all = compareWithCompiled(files, found, filesOfLastCompile(previous));

@@ -18,8 +18,8 @@ import SAMPLE_MACHINES from './sample-machines.json' with { type: 'json' };
 
 /** The paths to compare: a compiled folder, and the file of trusted host keys, relative to the clone. */
 interface ComparedPaths {
-  readonly generated: string;
-  readonly knownHosts: string;
+  readonly generatedFolder: string;
+  readonly knownHostsFile: string;
 }
 
 /**
@@ -27,18 +27,18 @@ interface ComparedPaths {
  * @throws DeployError E_BASE, E_GENERATED_BROKEN
  */
 export async function reviewChangesSinceCommit(base: string, input: ComparedPaths) {
-  const headFiles = fileTextsByPath(await readGeneratedTree(input.generated));
-  const head = clusterJsonFromFiles(headFiles, input.generated);
-  const tree = await readBaseTree(base, input.generated, head.cluster);
-  const declared = tree.has('cluster.json') ? clusterJsonFromFiles(tree, `${input.generated} of ${base}`) : null;
+  const headFiles = fileTextsByPath(await readGeneratedTree(input.generatedFolder));
+  const head = clusterJsonFromFiles(headFiles, input.generatedFolder);
+  const tree = await readBaseTree(base, input.generatedFolder, head.cluster);
+  const declared = tree.has('cluster.json') ? clusterJsonFromFiles(tree, `${input.generatedFolder} of ${base}`) : null;
   const keys = {
-    before: await readFileAtCommit(process.cwd(), base, input.knownHosts),
-    after: await readFile(input.knownHosts, 'utf8').catch(() => ''),
+    before: await readFileAtCommit(process.cwd(), base, input.knownHostsFile),
+    after: await readFile(input.knownHostsFile, 'utf8').catch(() => ''),
   };
   const isFirst = declared !== null && replacesSample(declared, head, keys);
   const [before, baseFiles] = isFirst ? [null, new Map<string, string>()] : [declared, tree];
   const found = reviewChange(
-    { base: before, head, baseFiles, headFiles },
+    { base: before, head, baseTextsByPath: baseFiles, headTextsByPath: headFiles },
     describeHostKeyChanges(keys.before, keys.after, base64 => keyFingerprint(Buffer.from(base64, 'base64'))),
   );
   return { found, head, before, keys };
@@ -62,7 +62,7 @@ async function readBaseTree(base: string, generated: string, cluster: string): P
   const there = await readGeneratedFilesAtCommit(clone, base, generated);
   if (there.size > 0) return there;
   const moved = (await clustersOfCommit(clone, base)).find(({ name }) => name === cluster);
-  return moved === undefined ? there : readGeneratedFilesAtCommit(clone, base, moved.generated);
+  return moved === undefined ? there : readGeneratedFilesAtCommit(clone, base, moved.generatedFolder);
 }
 
 export const fileTextsByPath = (tree: Awaited<ReturnType<typeof readGeneratedTree>>): Map<string, string> =>
@@ -139,8 +139,8 @@ const baseCommitError = (commit: string, why: string): DeployError =>
 interface ClusterOfCommit {
   readonly name: string;
   /** The cluster file and the compiled folder, relative to the clone. */
-  readonly file: string;
-  readonly generated: string;
+  readonly clusterFile: string;
+  readonly generatedFolder: string;
 }
 
 /** Finds the compiled clusters in a commit: the one at the repository's root, and those in `clusters/`. */
@@ -151,7 +151,7 @@ export async function clustersOfCommit(clone: string, commit: string): Promise<C
   const found = files.map(async (file): Promise<ClusterOfCommit[]> => {
     const generated = join(dirname(file), 'generated');
     const name = declaredClusterName(await readFileAtCommit(clone, commit, `${generated}/cluster.json`));
-    return name === null ? [] : [{ name, file, generated }];
+    return name === null ? [] : [{ name, clusterFile: file, generatedFolder: generated }];
   });
   return (await Promise.all(found)).flat();
 }

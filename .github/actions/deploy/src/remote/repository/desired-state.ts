@@ -12,7 +12,7 @@ import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 export interface DesiredState {
   readonly cluster: ClusterJson;
   /** The compiled files' contents, by machine address and then by path. */
-  readonly files: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
+  readonly filesByHost: ReadonlyMap<string, ReadonlyMap<string, Buffer>>;
   /** The configuration hashes (digests) that earlier releases of this tool gave to containers; absent if unknown. */
   readonly digests?: RecordedDigestsByService;
 }
@@ -41,7 +41,7 @@ export async function readDesiredState(folder: string): Promise<DesiredState> {
   // The file of earlier configuration hashes is optional. Without it, a deploy may restart a node for a setting that it
   // could have changed on the running node.
   const digests = parseDigestsFile(await readFile(join(folder, DIGESTS_FILE), 'utf8').catch(() => ''));
-  return { cluster, files: new Map(hosts.map(host => [host.address, host.files])), digests };
+  return { cluster, filesByHost: new Map(hosts.map(host => [host.address, host.filesByPath])), digests };
 }
 
 function parsed(text: string, folder: string): ClusterJson {
@@ -57,7 +57,7 @@ function parsed(text: string, folder: string): ClusterJson {
 function readHost(
   folder: string,
   host: CompiledHost,
-): { readonly files: ReadonlyMap<string, Buffer>; readonly problems: readonly Problem[] } {
+): { readonly filesByPath: ReadonlyMap<string, Buffer>; readonly problems: readonly Problem[] } {
   const problems: Problem[] = [];
   const files = new Map<string, Buffer>();
   for (const file of host.files) {
@@ -71,7 +71,7 @@ function readHost(
     const message = `${path} is ${bytes === null ? 'missing' : 'not what the compiler wrote'}.`;
     problems.push(makeProblem({ code: 'E_STALE_GENERATED', message, hint: RECOMPILE_HINT }));
   }
-  return { files, problems };
+  return { filesByPath: files, problems };
 }
 
 /** Reads synchronously, which is several times as fast for hundreds of small files. */

@@ -60,7 +60,7 @@ const VARIABLE_LINE_FILTER = '-G^    "[a-z0-9_]+": "';
 export async function findRemovedGlobalVariables(
   generated: string,
   desired: ClusterJson,
-): Promise<Pick<World, 'old_variables'>> {
+): Promise<Pick<World, 'old_values_by_variable'>> {
   const commits = await commitsChangingPath(generated, 'cluster.json', VARIABLE_LINE_FILTER);
   const texts = await Promise.all(commits.map(commit => readClusterJsonAtCommit(generated, commit)));
   const found = new Map<string, string[]>();
@@ -69,7 +69,7 @@ export async function findRemovedGlobalVariables(
       if (desired.variables?.[name] === undefined) found.set(name, [...(found.get(name) ?? []), String(value)]);
     }
   }
-  return found.size === 0 ? {} : { old_variables: Object.fromEntries(found) };
+  return found.size === 0 ? {} : { old_values_by_variable: Object.fromEntries(found) };
 }
 
 /**

@@ -9,7 +9,7 @@ export interface ExternalBackupSource {
   readonly location: string;
   readonly cluster: string;
   /** The name of one backup to restore; '' for the newest. */
-  readonly name: string;
+  readonly backupName: string;
   readonly properties: Readonly<Record<string, string>>;
   /** The access key and secret key of the bucket, by StarRocks property name. */
   readonly secrets: Readonly<Record<string, string>>;
@@ -64,5 +64,11 @@ export function parseExternalBackupSource(
       hint: 'Set RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY. The keys only need to list and read.',
     });
   }
-  return { location, cluster, name, properties, secrets: { 'aws.s3.access_key': id, 'aws.s3.secret_key': key } };
+  return {
+    location,
+    cluster,
+    backupName: name,
+    properties,
+    secrets: { 'aws.s3.access_key': id, 'aws.s3.secret_key': key },
+  };
 }

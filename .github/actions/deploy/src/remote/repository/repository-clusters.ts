@@ -10,7 +10,7 @@ import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 export function repositoryClusters(top: string): ClusterLocation[] {
   const all = findClusters(top);
   checkClusterNamesDistinct(all);
-  for (const { file } of all) checkAlone(file);
+  for (const { clusterYamlPath } of all) checkAlone(clusterYamlPath);
   return all;
 }
 
@@ -30,7 +30,7 @@ function checkAlone(file: string): void {
  * @throws DeployError E_CLUSTER_FOLDER, E_CLUSTER_TWICE
  */
 export function checkClusterNamesDistinct(all: readonly ClusterLocation[]): void {
-  for (const { folder } of all) if (folder !== null) checkClusterFolderName(folder);
+  for (const { folderName } of all) if (folderName !== null) checkClusterFolderName(folderName);
   for (const [index, one] of all.entries()) {
     const same = ({ name, declaredName }: ClusterLocation): boolean =>
       name === one.name || (declaredName !== null && declaredName === one.declaredName);
@@ -52,7 +52,7 @@ export function clusterNamed(name: string, all: readonly ClusterLocation[]): Clu
 
 /** Lists the clusters with their files, for a message. */
 export const clusterListText = (all: readonly ClusterLocation[]): string =>
-  all.map(({ name, file }) => `${name} (${file})`).join(', ');
+  all.map(({ name, clusterYamlPath }) => `${name} (${clusterYamlPath})`).join(', ');
 
 /**
  * Checks the name of a folder in `clusters/`. It becomes part of the GitHub environments `starrocks-NAME` and
@@ -76,6 +76,6 @@ export function checkClusterFolderName(folder: string): void {
 const duplicateClusterError = (one: ClusterLocation, other: ClusterLocation): DeployError =>
   new DeployError({
     code: 'E_CLUSTER_TWICE',
-    message: `${one.file} and ${other.file} have the same name, ${one.name === other.name ? one.name : one.declaredName}.`,
+    message: `${one.clusterYamlPath} and ${other.clusterYamlPath} have the same name, ${one.name === other.name ? one.name : one.declaredName}.`,
     hint: 'Give the one that is not deployed yet another name: `cluster:` in its file, or its folder.',
   });

@@ -76,8 +76,8 @@ export function secretValuesToMask(desired: DesiredState, env: ProcessEnvironmen
   return [...values, ...confSecrets(desired)];
 }
 
-function confSecrets({ files }: DesiredState): string[] {
-  const values = [...files.values()].flatMap(host =>
+function confSecrets({ filesByHost }: DesiredState): string[] {
+  const values = [...filesByHost.values()].flatMap(host =>
     [...host].flatMap(([path, bytes]) => (path.endsWith('.conf') ? secretsOfFile(bytes.toString('utf8')) : [])),
   );
   return [...new Set(values)].filter(value => CAN_BE_MASKED.test(value));

@@ -9,10 +9,10 @@ import type { DesiredState } from './desired-state.ts';
 
 /** Returns lookups for the text of each file: as this deploy wants it, and as the machine has it now. */
 export function desiredAndDeployedFileReaders(
-  { files }: DesiredState,
+  { filesByHost }: DesiredState,
   { hosts }: World,
 ): { readonly declaredText: MachineFileReader; readonly deployedText: MachineFileReader } {
-  const declaredText: MachineFileReader = (address, path) => files.get(address)?.get(path)?.toString('utf8');
+  const declaredText: MachineFileReader = (address, path) => filesByHost.get(address)?.get(path)?.toString('utf8');
   const deployedText: MachineFileReader = (address, path) => {
     const machine = hosts[address];
     return machine?.known === true
@@ -26,7 +26,10 @@ export function desiredAndDeployedFileReaders(
 export function diffSettingsAgainstMachines(
   desired: DesiredState,
   world: World,
-): Pick<World, 'changed_settings' | 'changed_definitions' | 'live_setting_changes' | 'memory_changes'> {
+): Pick<
+  World,
+  'change_texts_by_conf' | 'definition_changes_by_node' | 'live_changes_by_node' | 'memory_changes_by_node'
+> {
   const { cluster, digests: recordedDigests = new Map() } = desired;
   const { hosts } = world;
   const { declaredText, deployedText } = desiredAndDeployedFileReaders(desired, world);
@@ -40,14 +43,14 @@ export function diffSettingsAgainstMachines(
     }),
   );
   const runningMemoryLimit = (address: string, { name }: { readonly name: string }): number =>
-    findNodeContainer(hosts, nodeKey(address, name))?.memory ?? 0;
+    findNodeContainer(hosts, nodeKey(address, name))?.memory_limit_bytes ?? 0;
   return {
-    changed_settings: Object.fromEntries(changed),
-    changed_definitions: describeContainerDefinitionChanges(cluster.hosts, { declaredText, deployedText }),
-    live_setting_changes: findLiveSettingChanges(cluster, { declaredText, deployedText, recordedDigests }, { hosts }),
-    memory_changes: findMemoryChanges(
+    change_texts_by_conf: Object.fromEntries(changed),
+    definition_changes_by_node: describeContainerDefinitionChanges(cluster.hosts, { declaredText, deployedText }),
+    live_changes_by_node: findLiveSettingChanges(cluster, { declaredText, deployedText, recordedDigests }, { hosts }),
+    memory_changes_by_node: findMemoryChanges(
       cluster,
-      { declaredText, deployedText, runningMemoryLimit, recordedDigests },
+      { declaredText, deployedText, runningMemoryLimitBytes: runningMemoryLimit, recordedDigests },
       { hosts },
     ),
   };

@@ -23,7 +23,7 @@ export class ConnectionPool {
 
   /** @param parallelLogins number of machines to log in to at the same time */
   constructor(options: SshLoginOptions, parallelLogins = PARALLEL_LOGINS) {
-    this.#options = { ...options, bastions: new Map() };
+    this.#options = { ...options, bastionConnections: new Map() };
     this.#loginSlots = new Semaphore(parallelLogins);
   }
 
@@ -75,7 +75,7 @@ export class ConnectionPool {
   /** Closes all connections without waiting. A login that is still running is closed when it succeeds. */
   close(): void {
     for (const connection of this.#connections.values()) connection.close();
-    for (const login of [...this.#pendingLogins.values(), ...this.#options.bastions.values()]) {
+    for (const login of [...this.#pendingLogins.values(), ...this.#options.bastionConnections.values()]) {
       login.then(
         connection => connection.close(),
         () => undefined,

@@ -10,7 +10,7 @@ import { type SshTarget, sshCancelledError, sshUnreachableError } from './login-
 
 export interface SshConnectOptions extends SshLoginOptions {
   /** Connections to bastions, shared by the hosts behind them. */
-  readonly bastions: Map<string, Promise<SshConnection>>;
+  readonly bastionConnections: Map<string, Promise<SshConnection>>;
 }
 
 export interface ExecLimits {
@@ -21,7 +21,7 @@ export interface ExecLimits {
 
 export interface ExecResult {
   /** null if a signal ended the command. */
-  readonly code: number | null;
+  readonly exitCode: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
@@ -76,12 +76,12 @@ async function connectToBastion(access: SshTarget, options: SshConnectOptions): 
   if (bastion === null) throw new Error('no bastion');
   const name = sshHostName(bastion.host, bastion.port);
   const key = `${bastion.user}@${name}`;
-  const forget = () => void (options.bastions.get(key) === opened && options.bastions.delete(key));
+  const forget = () => void (options.bastionConnections.get(key) === opened && options.bastionConnections.delete(key));
   const gate: SshTarget = { ...bastion, sudo: false, bastion: null, address: bastion.host };
   const opened: Promise<SshConnection> =
-    options.bastions.get(key) ??
+    options.bastionConnections.get(key) ??
     logInOverSsh(gate, options, null).then(client => wrapClient(client, gate, options, () => forget()));
-  options.bastions.set(key, opened);
+  options.bastionConnections.set(key, opened);
   try {
     return await opened;
   } catch (error) {
@@ -153,7 +153,7 @@ function wrapClient(
   const channel = <T>(
     command: string,
     listen: (stream: ClientChannel) => T,
-  ): Promise<{ stream: ClientChannel; heard: T }> =>
+  ): Promise<{ stream: ClientChannel; listenerResult: T }> =>
     new Promise((resolve, reject) => {
       const refused = (error: Error) =>
         reject(ending ? connectionLostError(address, 'a command was started') : noChannelError(address, error.message));
@@ -162,7 +162,7 @@ function wrapClient(
           if (error !== undefined) return refused(error);
           // Without this handler, a channel that breaks while it is not read would end the process.
           stream.on('error', () => undefined);
-          resolve({ stream, heard: listen(stream) });
+          resolve({ stream, listenerResult: listen(stream) });
         });
       } catch {
         // ssh2 throws once its socket has ended.
@@ -188,7 +188,7 @@ function wrapClient(
       return { stream, stderr: stream.stderr };
     },
     attach: async (command, to) => {
-      const { stream, heard } = await started(command, channel => {
+      const { stream, listenerResult } = await started(command, channel => {
         const over = waitForExit(channel, address);
         over.catch(() => undefined);
         channel.pipe(to.stdout, { end: false });
@@ -200,7 +200,7 @@ function wrapClient(
           once: true,
         });
       });
-      return { input: stream, exitCode: Promise.race([heard.over, lost]) };
+      return { input: stream, exitCode: Promise.race([listenerResult.over, lost]) };
     },
     exec: async (command, { timeoutMs, maxBytes }) => {
       const opening = channel(command, stream => {
@@ -209,7 +209,7 @@ function wrapClient(
         result.catch(() => undefined);
         return { result };
       });
-      const run = opening.then(({ heard }) => heard.result);
+      const run = opening.then(({ listenerResult }) => listenerResult.result);
       return withDeadline(run, {
         limitMs: timeoutMs,
         timeoutError: () => commandTimeoutError(address, timeoutMs, 'query'),
@@ -266,7 +266,10 @@ function collectOutput(stream: ClientChannel, address: string, maxBytes: number)
     stream.on('data', take(stdout));
     stream.stderr.on('data', take(stderr));
     const text = (chunks: Buffer[]) => Buffer.concat(chunks).toString('utf8');
-    waitForExit(stream, address).then(code => resolve({ code, stdout: text(stdout), stderr: text(stderr) }), reject);
+    waitForExit(stream, address).then(
+      code => resolve({ exitCode: code, stdout: text(stdout), stderr: text(stderr) }),
+      reject,
+    );
     stream.end();
   });
 }

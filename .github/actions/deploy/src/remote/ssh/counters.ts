@@ -6,7 +6,12 @@ export interface SshCounters {
   /** Channels forwarded for SQL and health checks. */
   forwards: number;
   /** Session requests by operation. */
-  readonly operations: Record<string, number>;
+  readonly requestsByOperation: Record<string, number>;
 }
 
-export const newSshCounters = (): SshCounters => ({ connections: 0, exchanges: 0, forwards: 0, operations: {} });
+export const newSshCounters = (): SshCounters => ({
+  connections: 0,
+  exchanges: 0,
+  forwards: 0,
+  requestsByOperation: {},
+});

@@ -17,14 +17,14 @@ export class Keyring {
   /** In the order in which OpenSSH offers them. */
   readonly keys: readonly LoginKey[];
   /** Keys that were found but cannot be used, as phrases such as `a certificate in ssh-agent`. */
-  readonly unusableKeys: readonly string[];
+  readonly unusableKeyDescriptions: readonly string[];
   /** The keys that some machine has accepted, most recent first. */
   #acceptedKeys: readonly LoginKey[] = [];
   #firstLogin: Promise<unknown> | null = null;
 
   constructor(keys: readonly LoginKey[], unusable: readonly string[] = []) {
     this.keys = keys;
-    this.unusableKeys = unusable;
+    this.unusableKeyDescriptions = unusable;
   }
 
   /** Returns the keys for one login, beginning with those that another machine has accepted. */
@@ -147,9 +147,9 @@ export const unsupportedSshKeysSentence = (unusable: readonly string[]): string 
 
 /** Tells the user what to do when a machine rejects all these keys. */
 export function rejectedKeysHint(credentials: SshCredentials): string {
-  const { keys, unusableKeys } = keyringOf(credentials);
+  const { keys, unusableKeyDescriptions } = keyringOf(credentials);
   const its = keys.length > 1 ? 'the public key of one of them' : 'its public key';
   const there = `Put ${its} into ~/.ssh/authorized_keys of that user on that machine, or correct \`ssh.user\`.`;
   if (!(credentials instanceof Keyring)) return there;
-  return `${there}${unsupportedSshKeysSentence(unusableKeys)} \`--identity FILE\` chooses another key. ${SSH_CONFIG_NOT_READ_HINT}`;
+  return `${there}${unsupportedSshKeysSentence(unusableKeyDescriptions)} \`--identity FILE\` chooses another key. ${SSH_CONFIG_NOT_READ_HINT}`;
 }

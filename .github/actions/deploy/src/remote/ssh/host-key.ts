@@ -53,12 +53,12 @@ export function hostKeyCheckFor(host: string, port: number, pinned: string | nul
       },
     };
   }
-  const { keys, revoked } =
-    pinned === null ? knownKeysOf(known, host, port) : { keys: [parsePinnedKey(pinned, name)], revoked: [] };
+  const { keys, revokedKeys } =
+    pinned === null ? knownKeysOf(known, host, port) : { keys: [parsePinnedKey(pinned, name)], revokedKeys: [] };
   return {
     algorithms: algorithmsOf(keys),
     check: shown => {
-      if (revoked.some(key => key.blob.equals(shown))) throw revokedKeyError(name, shown);
+      if (revokedKeys.some(key => key.blob.equals(shown))) throw revokedKeyError(name, shown);
       if (keys.length === 0) throw unknownKeyError(host, port, shown);
       if (keys.some(key => key.blob.equals(shown))) return;
       throw changedKeyError(

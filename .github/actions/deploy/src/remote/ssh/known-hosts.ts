@@ -83,7 +83,7 @@ export const sshHostName = (host: string, port: number): string => (port === 22 
 /** The keys that a file has for a host, and those that it revokes. */
 interface KeysOfHost {
   readonly keys: readonly HostKey[];
-  readonly revoked: readonly HostKey[];
+  readonly revokedKeys: readonly HostKey[];
 }
 
 /** Finds the keys that the file has for a host. */
@@ -197,7 +197,7 @@ function search(
     .map(({ entry }) => entry);
   return {
     keys: lines.filter(line => !line.revoked).map(line => line.key),
-    revoked: lines.filter(line => line.revoked).map(line => line.key),
+    revokedKeys: lines.filter(line => line.revoked).map(line => line.key),
   };
 }
 

@@ -75,8 +75,8 @@ export async function logInOverSsh(
 ): Promise<Client> {
   const keyring = withHostInErrors(access, () => keyringOf(options.credentials));
   return keyring.runLogin(async () => {
-    const login = { access, options, tunnel, keyring, refusedKeys: new Set<LoginKey>() };
-    const tries = { attempts: 0, roundsWithWrongKeys: 0, refusingLoginsSince: null };
+    const login = { target: access, options, tunnel, keyring, refusedKeys: new Set<LoginKey>() };
+    const tries = { attempts: 0, roundsWithWrongKeys: 0, refusingLoginsSinceMs: null };
     for (;;) {
       try {
         return await raceTwoLogins(login);
@@ -92,7 +92,7 @@ interface RetryState {
   /** Logins that ended with wrong keys only. */
   roundsWithWrongKeys: number;
   /** `performance.now()` at which the server first said that it accepts no logins; null if it has not. */
-  refusingLoginsSince: number | null;
+  refusingLoginsSinceMs: number | null;
 }
 
 /**
@@ -110,12 +110,12 @@ async function applyRemedy(error: unknown, login: LoginContext, tries: RetryStat
     return;
   }
   if (remedy?.action === 'wait') {
-    tries.refusingLoginsSince ??= performance.now();
-    if (performance.now() - tries.refusingLoginsSince > REFUSAL_WAIT_MS) throw error;
+    tries.refusingLoginsSinceMs ??= performance.now();
+    if (performance.now() - tries.refusingLoginsSinceMs > REFUSAL_WAIT_MS) throw error;
   } else if (!isTransientLoginError(error) || tries.attempts >= MAX_ATTEMPTS) throw error;
   const ms = Math.min(LONGEST_PAUSE_MS, 100 * 2 ** tries.attempts * (0.5 + Math.random()));
   await sleep(ms, undefined, { signal: login.options.signal }).catch(() => {
-    throw sshCancelledError(login.access.address);
+    throw sshCancelledError(login.target.address);
   });
 }
 
@@ -123,7 +123,7 @@ const isTransientLoginError = (error: unknown): boolean =>
   error instanceof DeployError && /^E_(CONNECTION_REFUSED_EARLY|UNREACHABLE)$/.test(error.problem.code);
 
 interface LoginContext {
-  readonly access: SshTarget;
+  readonly target: SshTarget;
   readonly options: SshLoginOptions;
   readonly tunnel: BastionTunnel;
   readonly keyring: Keyring;
@@ -132,13 +132,13 @@ interface LoginContext {
 }
 
 /** Asks the user for a key's passphrase. If none is given, the next login attempt uses the other keys. */
-async function unlock(key: LoginKey, { access, options, keyring }: LoginContext): Promise<void> {
+async function unlock(key: LoginKey, { target, options, keyring }: LoginContext): Promise<void> {
   if (key.publicKey !== null) keyring.accept(key);
   await withDeadline(key.unlock(), {
     // Set no real time limit here, because the passphrase prompt has its own.
     limitMs: 2 ** 31 - 1,
-    timeoutError: () => sshCancelledError(access.address),
-    abortSignals: [[options.signal, () => sshCancelledError(access.address)]],
+    timeoutError: () => sshCancelledError(target.address),
+    abortSignals: [[options.signal, () => sshCancelledError(target.address)]],
   });
 }
 
@@ -163,8 +163,8 @@ async function raceTwoLogins(login: LoginContext): Promise<Client> {
 }
 
 async function attemptLogin(login: LoginContext): Promise<Client> {
-  const { access, options, tunnel } = login;
-  const { address, host, port } = access;
+  const { target, options, tunnel } = login;
+  const { address, host, port } = target;
   const { limitSeconds, signal } = options;
   const client = new ssh2.Client();
   let stream: Duplex | null = null;
@@ -186,7 +186,7 @@ async function attemptLogin(login: LoginContext): Promise<Client> {
     over = true;
     client.destroy();
     (stream as Duplex | null)?.destroy();
-    throw error instanceof DeployError ? withHost(access, error) : error;
+    throw error instanceof DeployError ? withHost(target, error) : error;
   }
 }
 
@@ -206,10 +206,10 @@ function withHostInErrors<T>(access: SshTarget, work: () => T): T {
 }
 
 async function handshake(client: Client, stream: Duplex, login: LoginContext): Promise<void> {
-  const { access, options, keyring, refusedKeys } = login;
-  const { host, port, user, address } = access;
+  const { target, options, keyring, refusedKeys } = login;
+  const { host, port, user, address } = target;
   const name = sshHostName(host, port);
-  const pin = hostKeyCheckFor(host, port, access.host_key, options.knownHosts);
+  const pin = hostKeyCheckFor(host, port, target.host_key, options.knownHosts);
   // Offer keys from the start. The usual first attempt with the method `none` would cost a round trip, and one of
   // sshd's MaxAuthTries.
   const negotiator = new SshKeyNegotiator(
@@ -253,8 +253,8 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
       else
         reject(
           refusal ??
-            keysRefusedError(error, access, { credentials: options.credentials, negotiator, signingError }) ??
-            loginError(error, access, words()),
+            keysRefusedError(error, target, { credentials: options.credentials, negotiator, signingError }) ??
+            loginError(error, target, words()),
         );
     });
     // Listen for 'end' too: a channel of a bastion may end without ever closing.

@@ -135,7 +135,7 @@ async function isDone(
     case 'addObserver':
       return isAdded(sql, statement);
     case 'moveBackend':
-      return (await backendAt(sql, { host: statement.to, port: statement.port })) !== undefined;
+      return (await backendAt(sql, { host: statement.new_address, port: statement.port })) !== undefined;
     case 'addBackend':
       return (await backendAt(sql, statement)) !== undefined;
     case 'addComputeNode':
@@ -201,11 +201,11 @@ type MoveBackendStatement = Extract<SqlStatement, { readonly kind: 'moveBackend'
  * (`Can't change ip to ip`), so the BE first gets the new address in IPv6 form, which StarRocks takes for a host name.
  * @throws DeployError E_SQL_VALUE for an invalid address
  */
-export function addressSequenceForBeMove({ host, to }: MoveBackendStatement): readonly string[] {
-  for (const one of [host.replace(IPV4_MAPPED_PREFIX, ''), to]) checkSqlAddress(one);
-  return addressKind(host) === 'ipv4' && addressKind(to) === 'ipv4'
-    ? [host, `${IPV4_MAPPED_PREFIX}${to}`, to]
-    : [host, to];
+export function addressSequenceForBeMove({ host, new_address }: MoveBackendStatement): readonly string[] {
+  for (const one of [host.replace(IPV4_MAPPED_PREFIX, ''), new_address]) checkSqlAddress(one);
+  return addressKind(host) === 'ipv4' && addressKind(new_address) === 'ipv4'
+    ? [host, `${IPV4_MAPPED_PREFIX}${new_address}`, new_address]
+    : [host, new_address];
 }
 
 /**
@@ -236,11 +236,11 @@ const REFUSALS: ReadonlySet<SqlFailureKind> = new Set(['refused', 'already-exist
  * @param answer StarRocks' error message; absent if it reported none, but SHOW BACKENDS does not show the change
  */
 const backendNotMovedError = (
-  { host, port, to }: MoveBackendStatement,
+  { host, port, new_address }: MoveBackendStatement,
   answer = 'SHOW BACKENDS does not show it',
 ): DeployError =>
   new DeployError({
     code: 'E_ADDRESS_MOVED',
-    message: `StarRocks did not take ${to} as the new address of the BE ${hostPort(host, port)}: ${answer.replace(/\.$/, '')}. The BE keeps its tablets.`,
-    hint: `Run \`${renameHostSql('BACKEND', host, 'NAME')}\`, with a host name that all machines know for ${to}, and deploy again.`,
+    message: `StarRocks did not take ${new_address} as the new address of the BE ${hostPort(host, port)}: ${answer.replace(/\.$/, '')}. The BE keeps its tablets.`,
+    hint: `Run \`${renameHostSql('BACKEND', host, 'NAME')}\`, with a host name that all machines know for ${new_address}, and deploy again.`,
   });

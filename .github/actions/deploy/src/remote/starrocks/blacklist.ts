@@ -31,7 +31,7 @@ async function readBlacklist(sql: SqlConnection, kind: BlacklistKind): Promise<B
   const { show, id } = LISTS[kind];
   return (await sql.query(show)).map(row => {
     const columns = new SqlRowReader(show, row);
-    return { id: columns.text(id), automatic: columns.text('AddBlackListType') === 'AUTO' };
+    return { backend_id: columns.text(id), automatic: columns.text('AddBlackListType') === 'AUTO' };
   });
 }
 
@@ -69,7 +69,9 @@ export async function changeBlacklist(
   const text = LISTS[kind][change](BigInt(row.id));
   const attempt = async (sql: SqlConnection): Promise<void> => {
     await sql.query(text);
-    const isListed = (await readBlacklist(sql, kind)).some(({ id, automatic }) => id === row.id && !automatic);
+    const isListed = (await readBlacklist(sql, kind)).some(
+      ({ backend_id, automatic }) => backend_id === row.id && !automatic,
+    );
     if (isListed !== (change === 'add')) throw noEffectError(fe, text);
   };
   let isStopped = false;

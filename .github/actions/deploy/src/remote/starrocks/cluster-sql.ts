@@ -11,7 +11,7 @@ interface Options extends FeQueryOptions {
   /** Returns the FEs whose machines are currently reachable over SSH. */
   readonly frontends: () => readonly MachineRoute[];
   /** Returns the address of the leader's machine; null if no FE answers. */
-  readonly leader: () => Promise<string | null>;
+  readonly findLeaderAddress: () => Promise<string | null>;
   /** Connects again to machines whose connection has broken. @returns false if that would do harm now */
   readonly reconnect: () => Promise<boolean>;
   /** How long `query` waits for an FE that answers. */
@@ -47,7 +47,7 @@ export class ClusterSql {
    * of forwarding them. Falls back to another FE if the leader cannot be reached.
    */
   async ofLeader(statement: string): Promise<SqlRow[]> {
-    const leader = (await this.#options.leader()) ?? this.#feChoice.preferredAddress;
+    const leader = (await this.#options.findLeaderAddress()) ?? this.#feChoice.preferredAddress;
     this.#feChoice.preferredAddress = leader;
     if (leader !== null && leader !== this.#feChoice.current?.address) this.close();
     return this.query(statement);

@@ -8,7 +8,7 @@ export class FeChoice {
   readonly #frontends: () => readonly MachineRoute[];
   /** The address of the FE to begin with, usually the leader's. */
   preferredAddress: string | null;
-  #current: MachineRoute | null = null;
+  #currentFe: MachineRoute | null = null;
   #hasLeftCurrentFe = false;
 
   /** @param frontends returns the FEs that may be asked now */
@@ -19,12 +19,15 @@ export class FeChoice {
 
   /** The FE of the last connection; null before the first. */
   get current(): MachineRoute | null {
-    return this.#current;
+    return this.#currentFe;
   }
 
   inOrder(): MachineRoute[] {
     const all = this.#frontends();
-    const at = Math.max(0, all.findIndex(fe => fe.address === this.#current?.address) + Number(this.#hasLeftCurrentFe));
+    const at = Math.max(
+      0,
+      all.findIndex(fe => fe.address === this.#currentFe?.address) + Number(this.#hasLeftCurrentFe),
+    );
     const rank = ({ address }: MachineRoute): number => Number(address !== this.preferredAddress);
     return [...all.slice(at), ...all.slice(0, at)].sort((a, b) => rank(a) - rank(b));
   }
@@ -33,7 +36,7 @@ export class FeChoice {
   async open<T>(connect: (fe: MachineRoute) => Promise<T>): Promise<T> {
     const attempt = async (fe: MachineRoute) => [fe, await connect(fe)] as const;
     const [fe, connection] = await connectToFirstReachable(this.inOrder(), attempt, isPasswordError);
-    this.#current = fe;
+    this.#currentFe = fe;
     this.#hasLeftCurrentFe = false;
     return connection;
   }

@@ -55,19 +55,19 @@ export function setGlobalStatement(name: string, value: string | null): string {
  * statement, because StarRocks may apply only part of a statement that sets several.
  * @throws DeployError E_VARIABLE
  */
-export async function setGlobalVariables(sql: SqlConnection, { values }: SetVariablesStatement): Promise<void> {
+export async function setGlobalVariables(sql: SqlConnection, { valuesByName }: SetVariablesStatement): Promise<void> {
   const before = await readGlobalVariables(sql);
-  const unknown = Object.keys(values).find(name => !before.has(name));
+  const unknown = Object.keys(valuesByName).find(name => !before.has(name));
   if (unknown !== undefined) throw unknownVariableError(unknown, [...before.keys()]);
   const changed: string[] = [];
   try {
-    for (const [name, value] of Object.entries(values)) {
+    for (const [name, value] of Object.entries(valuesByName)) {
       await setGlobal(sql, name, value);
       changed.push(name);
     }
     const after = await readGlobalVariables(sql);
     const [name, value] =
-      Object.entries(values).find(([one, wanted]) => !variableHasValue(one, after.get(one), wanted)) ?? [];
+      Object.entries(valuesByName).find(([one, wanted]) => !variableHasValue(one, after.get(one), wanted)) ?? [];
     if (name !== undefined) throw shownDifferentlyError(name, value ?? 'DEFAULT', after.get(name)?.value ?? '');
   } catch (error) {
     // Do not roll back after a connection or privilege error: the values may be fine, and the caller decides whether to

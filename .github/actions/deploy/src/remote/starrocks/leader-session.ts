@@ -68,8 +68,8 @@ export class LeaderSession {
   });
   #statementsToReplay: readonly string[] = [];
   /** The FEs that the next login may try. */
-  #candidates: readonly MachineRoute[] = [];
-  readonly #feChoice = new FeChoice(() => this.#candidates);
+  #candidateFes: readonly MachineRoute[] = [];
+  readonly #feChoice = new FeChoice(() => this.#candidateFes);
 
   constructor(options: LeaderSessionOptions) {
     this.#options = options;
@@ -136,7 +136,7 @@ export class LeaderSession {
         const asks = await reachableFes(frontends);
         const rows = await this.#rows(asks);
         if (rows === 'may not look') return this.#any(asks);
-        const opened = rows.leader === null ? rows.why : await this.#leader(rows.leader, asks);
+        const opened = rows.leaderAddress === null ? rows.noLeaderReason : await this.#leader(rows.leaderAddress, asks);
         if (typeof opened !== 'string') return opened;
         if (isLate()) {
           if (!acceptsNonLeader) throw new SqlFailure('no-leader', `No FE leads: ${opened}.`);
@@ -171,13 +171,15 @@ export class LeaderSession {
   }
 
   /** Asks the FEs which one leads, or why none does. @throws DeployError if the password is wrong */
-  async #rows(asks: readonly MachineRoute[]): Promise<{ leader: string | null; why: string } | 'may not look'> {
+  async #rows(
+    asks: readonly MachineRoute[],
+  ): Promise<{ leaderAddress: string | null; noLeaderReason: string } | 'may not look'> {
     const { frontends, user, password, timeoutMs } = this.#options;
     try {
       const rows = await observeCluster(asks, { query_port: frontends.query_port, user, password, timeoutMs });
       return rows.known
-        ? { leader: rows.value.leader ?? rows.value.answering_fe, why: '' }
-        : { leader: null, why: rows.reason };
+        ? { leaderAddress: rows.value.leader ?? rows.value.answering_fe, noLeaderReason: '' }
+        : { leaderAddress: null, noLeaderReason: rows.reason };
     } catch (error) {
       if (error instanceof SqlFailure && error.kind === 'no-privilege') return 'may not look';
       throw error;
@@ -185,7 +187,7 @@ export class LeaderSession {
   }
 
   #any(asks: readonly MachineRoute[]): Promise<InteractiveSqlConnection> {
-    this.#candidates = asks;
+    this.#candidateFes = asks;
     return this.#feChoice.open(ask => this.#logIn(ask));
   }
 

@@ -192,7 +192,7 @@ export async function applySettingsToOneFe(
   }
 }
 
-export type NodeHealth = Pick<ClusterNode, 'row' | 'answers'>;
+export type NodeHealth = Pick<ClusterNode, 'row' | 'answersRequests'>;
 
 export interface SettingsRollbackOptions {
   readonly access: SettingAccess;
@@ -201,7 +201,7 @@ export interface SettingsRollbackOptions {
   readonly readHealth: () => Promise<NodeHealth>;
   /** How long to watch the node's heartbeats after the change, and how long to wait for a failed node to recover. */
   readonly watchPolicy: RetryPolicy;
-  readonly progress?: ((text: string) => void) | undefined;
+  readonly onProgress?: ((text: string) => void) | undefined;
 }
 
 /** For how many heartbeats a node must stay healthy after a change of settings. The leader sends one every 5 s. */
@@ -227,14 +227,14 @@ export async function applySettingsWithRollback(
     harm = await watchForHarm(first, trial);
   }
   if (harm === null) return;
-  trial.progress?.(`it ${harm}, and gets the old values back`);
+  trial.onProgress?.(`it ${harm}, and gets the old values back`);
   const back = { ...statement, settings: valuesToRestore(statement, given) };
   // If the FE had a value already, a killed run has sent it, perhaps to all FEs.
   if (given.wasSetBySql || Object.keys(back.settings).some(name => given.oldValues[name] === undefined))
     await Promise.all(trial.otherFes.map(access => nullOnDeployError(applyLiveSettings(access, back, NO_RETRY))));
   const isWell = await restoreOldValues(back, trial);
   const kept = Object.keys(statement.settings).filter(name => back.settings[name] === undefined);
-  throw harmError(statement, harm, { isWell, kept });
+  throw harmError(statement, harm, { hasRecovered: isWell, unrevertedSettingNames: kept });
 }
 
 /**
@@ -283,16 +283,16 @@ async function* pollHealth({ readHealth, watchPolicy }: SettingsRollbackOptions)
 async function watchForHarm(first: NodeHealth, trial: SettingsRollbackOptions): Promise<string | null> {
   const heard = new Set<string | null>();
   let started = first.row && reportedStartTime(first.row);
-  for await (const { row, answers } of pollHealth(trial)) {
-    if (answers === false) return 'stopped answering';
+  for await (const { row, answersRequests } of pollHealth(trial)) {
+    if (answersRequests === false) return 'stopped answering';
     if (row === null) continue;
     if (!row.alive) return 'missed its heartbeats';
     started ??= reportedStartTime(row);
     if (reportedStartTime(row) !== started) return 'ended and started again';
-    if (answers !== true) continue;
+    if (answersRequests !== true) continue;
     // Do not count the first heartbeat that is seen, because it may date from before the settings changed.
     if (heard.add(row.last_heartbeat).size > HEARTBEATS) return null;
-    trial.progress?.(`well for ${heard.size - 1} of ${HEARTBEATS} heartbeats`);
+    trial.onProgress?.(`well for ${heard.size - 1} of ${HEARTBEATS} heartbeats`);
   }
   return `was not seen well for ${HEARTBEATS} heartbeats within ${trial.watchPolicy.limitMs / 1000} s`;
 }
@@ -301,8 +301,8 @@ async function watchForHarm(first: NodeHealth, trial: SettingsRollbackOptions): 
 async function restoreOldValues(back: SetSettingsStatement, trial: SettingsRollbackOptions): Promise<boolean> {
   const heard = new Set<string | null>();
   let hasOldValues = false;
-  for await (const { row, answers } of pollHealth(trial)) {
-    if (answers !== true) continue;
+  for await (const { row, answersRequests } of pollHealth(trial)) {
+    if (answersRequests !== true) continue;
     hasOldValues ||= (await nullOnDeployError(applyLiveSettings(trial.access, back, NO_RETRY))) !== null;
     // Wait for a new heartbeat, because the leader shows a node as alive for some time after it has died.
     if (hasOldValues && row?.alive === true && heard.add(row.last_heartbeat).size > 1) return true;
@@ -314,16 +314,21 @@ async function restoreOldValues(back: SetSettingsStatement, trial: SettingsRollb
 function harmError(
   { service, node, settings }: SetSettingsStatement,
   harm: string,
-  { isWell, kept }: { readonly isWell: boolean; readonly kept: readonly string[] },
+  {
+    hasRecovered,
+    unrevertedSettingNames,
+  }: { readonly hasRecovered: boolean; readonly unrevertedSettingNames: readonly string[] },
 ): DeployError {
   const values = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
   const works =
-    kept.length === 0
+    unrevertedSettingNames.length === 0
       ? 'It works with its old settings again'
-      : `It works again, but this run could not set ${joinWithAnd(kept)} back`;
-  const now = isWell ? works : 'It has not recovered yet';
+      : `It works again, but this run could not set ${joinWithAnd(unrevertedSettingNames)} back`;
+  const now = hasRecovered ? works : 'It has not recovered yet';
   const restart =
-    isWell && kept.length === 0 ? '' : ' Then restart the node if it still fails: its conf file has the old settings.';
+    hasRecovered && unrevertedSettingNames.length === 0
+      ? ''
+      : ' Then restart the node if it still fails: its conf file has the old settings.';
   return new DeployError({
     code: 'E_SETTING_HARMS',
     host: node.host,

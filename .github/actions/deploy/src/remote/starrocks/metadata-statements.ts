@@ -21,7 +21,7 @@ type StoredStatement = Exclude<SqlReconcilerStatement, { readonly kind: 'setSett
  */
 export interface VolumeAndVariablesToRead extends Pick<FeConnectionSettings, 'volume'> {
   /** Names of global variables. */
-  readonly variables?: readonly string[];
+  readonly variableNames?: readonly string[];
 }
 
 /** How one kind of SQL-managed state is read, checked and set. planner/world/by-sql/reconcilers.ts lists the kinds. */
@@ -64,15 +64,15 @@ const HANDLERS: { readonly [S in StoredStatement as S['kind']]: StatementHandler
     send: (sql, _, statement) => sql.query(nodeStatementText(statement)),
   },
   setVariables: {
-    async read({ sql }, { variables: names = [] }) {
+    async read({ sql }, { variableNames: names = [] }) {
       if (names.length === 0) return {};
       return {
         variables: Object.fromEntries([...(await readGlobalVariables(sql))].filter(([name]) => names.includes(name))),
       };
     },
-    async isDone({ sql }, _, { values }) {
+    async isDone({ sql }, _, { valuesByName }) {
       const found = await readGlobalVariables(sql);
-      return Object.entries(values).every(([name, value]) => variableHasValue(name, found.get(name), value));
+      return Object.entries(valuesByName).every(([name, value]) => variableHasValue(name, found.get(name), value));
     },
     send: (sql, _, statement) => setGlobalVariables(sql, statement),
   },

@@ -213,7 +213,7 @@ const RENEWED_AFTER_MS = 30 * 60_000;
  */
 export class BucketCredentialsProvider {
   readonly #settings: VolumeSettings;
-  #cachedKeys: { readonly keys: StorageKeys; readonly fetchedAt: number } | null = null;
+  #cachedKeys: { readonly keys: StorageKeys; readonly fetchedAtMs: number } | null = null;
 
   constructor(settings: VolumeSettings) {
     this.#settings = settings;
@@ -227,10 +227,10 @@ export class BucketCredentialsProvider {
     const own = storageKeysOf(this.#settings);
     const role = iamRoleOf(this.#settings);
     if (own === null || role === undefined || usesMachineCredentials(this.#settings)) return own;
-    if (this.#cachedKeys === null || Date.now() - this.#cachedKeys.fetchedAt > RENEWED_AFTER_MS)
+    if (this.#cachedKeys === null || Date.now() - this.#cachedKeys.fetchedAtMs > RENEWED_AFTER_MS)
       this.#cachedKeys = {
         keys: await assumeRole(service, role, own, allProperties(this.#settings)),
-        fetchedAt: Date.now(),
+        fetchedAtMs: Date.now(),
       };
     return this.#cachedKeys.keys;
   }

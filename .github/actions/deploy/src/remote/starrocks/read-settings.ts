@@ -12,7 +12,7 @@ export async function readFeSettings(sql: SqlConnection): Promise<RunningSetting
     name: row['Key'] ?? '',
     aliases: formerNamesOfFeSetting(row),
     value: row['Value'] ?? '',
-    ...(row['IsMutable'] !== 'true' && { isFixed: true }),
+    ...(row['IsMutable'] !== 'true' && { isImmutable: true }),
   }));
 }
 

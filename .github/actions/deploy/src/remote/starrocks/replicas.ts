@@ -61,7 +61,7 @@ export function partitionNamesByReplicaCount(rows: readonly SqlRow[]): ReadonlyM
 export const highestReplicaCountOf = (table: DataTable, rows: readonly SqlRow[]): TableWithTooManyReplicas => ({
   database: table.database,
   table: table.table,
-  replicas: Math.max(0, ...partitionNamesByReplicaCount(rows).keys()),
+  replica_count: Math.max(0, ...partitionNamesByReplicaCount(rows).keys()),
   kind: table.isMaterializedView ? 'view' : rows.some(row => row['PartitionKey'] !== '') ? 'partitioned' : 'whole',
 });
 
@@ -79,22 +79,24 @@ export const showReplicaStatusStatement = (table: DataTable, partitions: Readonl
  * @param wanted how many replicas each of these tablets should have
  */
 export function countTabletsAtRiskWithoutBe(backendId: string, rows: readonly SqlRow[], wanted: number): number {
-  const tablets = new Map<string, { here: boolean; healthy: number }>();
+  const tablets = new Map<string, { hasReplicaOnBe: boolean; healthyReplicasElsewhere: number }>();
   for (const { TabletId: id = '', BackendId: be, Status: status } of rows) {
-    const tablet = tablets.get(id) ?? { here: false, healthy: 0 };
+    const tablet = tablets.get(id) ?? { hasReplicaOnBe: false, healthyReplicasElsewhere: 0 };
     tablets.set(id, tablet);
-    if (be === backendId) tablet.here = true;
-    else if (status === 'OK') tablet.healthy += 1;
+    if (be === backendId) tablet.hasReplicaOnBe = true;
+    else if (status === 'OK') tablet.healthyReplicasElsewhere += 1;
   }
   // A tablet is safe if two healthy replicas remain, so that one more may fail. If the table has fewer than three
   // replicas, one healthy replica is enough.
   const enough = Math.min(2, Math.max(1, wanted - 1));
-  return [...tablets.values()].filter(({ here, healthy }) => here && healthy < enough).length;
+  return [...tablets.values()].filter(
+    ({ hasReplicaOnBe, healthyReplicasElsewhere }) => hasReplicaOnBe && healthyReplicasElsewhere < enough,
+  ).length;
 }
 
 export type TabletCounts = Pick<
   ClusterStatusRows,
-  'unhealthy_tablets' | 'unhealthy_internal_tablets' | 'inconsistent_tablets' | 'tablets' | 'replicas'
+  'unhealthy_tablets' | 'unhealthy_internal_tablets' | 'inconsistent_tablets' | 'tablet_count' | 'replica_count'
 >;
 
 /** Reads the answer to SHOW PROC '/statistic'. */
@@ -106,7 +108,7 @@ export function parseTabletCounts(rows: readonly SqlRow[]): TabletCounts {
 }
 
 export function tabletHealthOf(counts: TabletCounts): ClusterSurvey['tablets'] {
-  const { tablets: total, unhealthy_tablets: unhealthy, unhealthy_internal_tablets } = counts;
+  const { tablet_count: total, unhealthy_tablets: unhealthy, unhealthy_internal_tablets } = counts;
   if (total == null || unhealthy === null) return unknownWithReason('the answer has no totals');
   return knownValue({
     total,

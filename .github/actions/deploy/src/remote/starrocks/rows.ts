@@ -14,22 +14,23 @@ export type SqlRow = Readonly<Record<string, string>>;
 /** Finds columns by lower-case name, because their order and number differ between releases (3.5 put Id first). */
 export class SqlRowReader {
   readonly #statement: string;
-  readonly #values: ReadonlyMap<string, string>;
+  readonly #valuesByColumn: ReadonlyMap<string, string>;
 
   constructor(statement: string, row: SqlRow) {
     this.#statement = statement;
-    this.#values = new Map(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value]));
+    this.#valuesByColumn = new Map(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value]));
   }
 
   text(name: string): string {
-    const value = this.#values.get(name.toLowerCase());
-    if (value === undefined) this.#unreadable(`has no column ${name}; it has ${[...this.#values.keys()].join(', ')}`);
+    const value = this.#valuesByColumn.get(name.toLowerCase());
+    if (value === undefined)
+      this.#unreadable(`has no column ${name}; it has ${[...this.#valuesByColumn.keys()].join(', ')}`);
     return value;
   }
 
   /** Returns a column's text, or `otherwise` if this release of StarRocks does not have the column. */
   textOr(name: string, otherwise: string): string {
-    return this.#values.get(name.toLowerCase()) ?? otherwise;
+    return this.#valuesByColumn.get(name.toLowerCase()) ?? otherwise;
   }
 
   /** Returns a column's text; null for an absent value, which StarRocks prints as the word NULL or as nothing. */
@@ -107,7 +108,7 @@ function parseFrontend(raw: SqlRow): FrontendRow {
     err_msg: row.text('ErrMsg'),
     start_time: row.textOrNull('StartTime'),
     version: row.textOrNull('Version'),
-    raw,
+    raw_columns: raw,
   };
 }
 
@@ -118,7 +119,7 @@ function parseBackend(raw: SqlRow): BackendRow {
     ...sharedColumns(row),
     tablet_num: row.number('TabletNum'),
     location: row.textOr('Location', ''),
-    raw,
+    raw_columns: raw,
   };
 }
 
@@ -130,12 +131,12 @@ function parseComputeNode(raw: SqlRow): BackendRow {
     ...sharedColumns(row),
     tablet_num: 0,
     location: '',
-    raw,
+    raw_columns: raw,
   };
 }
 
 /** Reads the columns that BEs and compute nodes share. */
-const sharedColumns = (row: SqlRowReader): Omit<BackendRow, 'id' | 'tablet_num' | 'location' | 'raw'> => ({
+const sharedColumns = (row: SqlRowReader): Omit<BackendRow, 'id' | 'tablet_num' | 'location' | 'raw_columns'> => ({
   host: hostOf(row),
   heartbeat_port: row.number('HeartbeatPort'),
   be_port: row.number('BePort'),
@@ -174,7 +175,7 @@ export const sessionHasRole = (rows: readonly SqlRow[]): boolean => rows.some(ro
 /** Reads the row `Total` of SHOW PROC '/statistic'; null for each number that is missing. */
 export function parseTabletTotals(
   rows: readonly SqlRow[],
-): Pick<ClusterStatusRows, 'unhealthy_tablets' | 'inconsistent_tablets' | 'tablets' | 'replicas'> {
+): Pick<ClusterStatusRows, 'unhealthy_tablets' | 'inconsistent_tablets' | 'tablet_count' | 'replica_count'> {
   const total = Object.entries(rows.find(row => Object.values(row).includes('Total')) ?? {});
   const count = (column: string): number | null => {
     const [, value = ''] = total.find(([name]) => name.toLowerCase() === column) ?? [];
@@ -183,8 +184,8 @@ export function parseTabletTotals(
   return {
     unhealthy_tablets: count('unhealthytabletnum'),
     inconsistent_tablets: count('inconsistenttabletnum'),
-    tablets: count('tabletnum'),
-    replicas: count('replicanum'),
+    tablet_count: count('tabletnum'),
+    replica_count: count('replicanum'),
   };
 }
 
@@ -249,8 +250,8 @@ const REPORT_TIME = /"lastSuccessReportTabletsTime":"(\d[^"]+)"/;
  */
 export function addLastTabletReportTime(rows: readonly BackendRow[], now: number): BackendRow[] {
   // Shape the times as heartbeats, so that the functions for time zones can convert them.
-  const reports = rows.map(({ raw, alive }) => {
-    const [, time = 'NULL'] = REPORT_TIME.exec(raw['Status'] ?? '') ?? [];
+  const reports = rows.map(({ raw_columns, alive }) => {
+    const [, time = 'NULL'] = REPORT_TIME.exec(raw_columns['Status'] ?? '') ?? [];
     return { Alive: String(alive), LastHeartbeat: time };
   });
   const zone = zoneOffsetOf(reports, now);

@@ -1,13 +1,13 @@
 export interface UserSqlStatement {
   readonly sql: string;
   /** True if the statement ends with \G instead of a semicolon, which asks for each column on its own line. */
-  readonly vertical: boolean;
+  readonly hasVerticalOutput: boolean;
 }
 
 export interface SplitSqlResult {
   readonly statements: readonly UserSqlStatement[];
   /** The text after the last complete statement. */
-  readonly rest: string;
+  readonly unfinishedText: string;
 }
 
 /** A character of an unquoted name. `$` is one, so `$$` begins a function body only outside of a name. */
@@ -55,11 +55,11 @@ export function splitStatements(text: string): SplitSqlResult {
     const sql = kept.sql + text.slice(kept.until, index);
     kept = { sql: end === undefined ? sql : '', until: index + part.length };
     if (end === undefined) continue;
-    if (!isEmpty) statements.push({ sql: sql.trim(), vertical: part !== ';' });
+    if (!isEmpty) statements.push({ sql: sql.trim(), hasVerticalOutput: part !== ';' });
     begin = kept.until;
     isEmpty = true;
   }
-  return { statements, rest: isEmpty && !/\/\*/.test(text.slice(begin)) ? '' : text.slice(begin) };
+  return { statements, unfinishedText: isEmpty && !/\/\*/.test(text.slice(begin)) ? '' : text.slice(begin) };
 }
 
 /**
@@ -91,8 +91,11 @@ export function findBareCharacter(
 }
 
 /** For SQL text that ends inside a quote, comment or function body, returns the opening delimiter and its offset. */
-export function findUnclosedQuoteOrComment(text: string): { readonly sign: string; readonly index: number } {
+export function findUnclosedQuoteOrComment(text: string): {
+  readonly openingDelimiter: string;
+  readonly index: number;
+} {
   let index = 0;
   for (const part of text.matchAll(PART)) index = part.index;
-  return { sign: /^(\/\*|\$\$|.)/.exec(text.slice(index))?.[0] ?? '', index };
+  return { openingDelimiter: /^(\/\*|\$\$|.)/.exec(text.slice(index))?.[0] ?? '', index };
 }

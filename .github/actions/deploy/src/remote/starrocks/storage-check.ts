@@ -50,8 +50,8 @@ export async function checkStorage(
   const name = `.starrocks-ha-${randomBytes(6).toString('hex')}`;
   const probe = await use(service => checkBucket(service, settings, options.key, name));
   if (upload === undefined || probe?.demandsChecksums !== true) return;
-  const { url, keys, isByPath } = probe;
-  const uploaded = new URL(`${url}${objectUrlPath(await upload(location.replace(/\/*$/, `/${name}`), isByPath))}`);
+  const { url, keys, isPathStyle } = probe;
+  const uploaded = new URL(`${url}${objectUrlPath(await upload(location.replace(/\/*$/, `/${name}`), isPathStyle))}`);
   const refusal = await use(service => firstRefusal(service, ['GET', 'DELETE'], { url: uploaded, keys }));
   if (refusal === null) return;
   if (refusal.status !== 404) throw refusedError(location, refusal, options.key);
@@ -71,7 +71,7 @@ interface Refusal extends StorageAnswer {
 
 /** The object at which the bucket has passed the check. */
 interface PassedStorageCheck extends Target {
-  readonly isByPath: boolean;
+  readonly isPathStyle: boolean;
   readonly demandsChecksums: boolean;
 }
 
@@ -90,7 +90,7 @@ async function checkBucket(
   const [byPath = '', byName] = bucketUrls(service.endpoint, bucket);
   const attempt = async (address: string): Promise<Refusal | PassedStorageCheck> => {
     const url = new URL(`${address}${objectUrlPath(folder === '' ? name : `${folder}/${name}`)}`);
-    const passed = { url, keys, isByPath: address === byPath, demandsChecksums: false };
+    const passed = { url, keys, isPathStyle: address === byPath, demandsChecksums: false };
     if (keys === null) return (await missingBucket(service, address)) ?? passed;
     const refusal = await firstRefusal(service, ROUND_TRIP, { url, keys, withoutChecksum: true });
     if (refusal === null || !/Content-MD5|checksum/i.test(storageErrorText(refusal))) return refusal ?? passed;

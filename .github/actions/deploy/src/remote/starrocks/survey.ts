@@ -105,7 +105,7 @@ const readerOf = (access: FeAddressAndCredentials, limits: SurveyLimits, deadlin
     password: access.password,
     queryTimeoutMs: limits.statementMs,
     connect: () => dialTcp(access.host, access.query_port, limits.statementMs),
-    deadline,
+    deadlineMs: deadline,
   });
 
 const mapKnown = <From, To>(answer: KnownOrUnknown<From>, change: (value: From) => To): KnownOrUnknown<To> =>
@@ -212,7 +212,7 @@ async function readDisks(
   backends: readonly BackendRow[],
   limits: SurveyLimits,
 ): Promise<ClusterSurvey['disks']> {
-  const used = ({ raw }: BackendRow): number => Number.parseFloat(raw['MaxDiskUsedPct'] ?? '') || 0;
+  const used = ({ raw_columns }: BackendRow): number => Number.parseFloat(raw_columns['MaxDiskUsedPct'] ?? '') || 0;
   const fullest = backends.toSorted((a, b) => used(b) - used(a));
   const found: Record<string, KnownOrUnknown<readonly StorageDisk[]>> = {};
   for (const [at, { id }] of fullest.entries())
@@ -255,7 +255,7 @@ interface ReaderOptions extends SqlCredentials {
   /** Opens a new stream to the FE's query_port. */
   readonly connect: () => Promise<Duplex>;
   /** `performance.now()` after which no further statement is sent. */
-  readonly deadline: number;
+  readonly deadlineMs: number;
 }
 
 /**
@@ -263,20 +263,20 @@ interface ReaderOptions extends SqlCredentials {
  * the next query gets a new connection.
  */
 class SurveyReader extends SqlSession {
-  readonly #deadline: number;
+  readonly #deadlineMs: number;
 
-  constructor({ connect, deadline, ...credentials }: ReaderOptions) {
+  constructor({ connect, deadlineMs, ...credentials }: ReaderOptions) {
     // Let StarRocks end a query before the survey gives up on it.
     const settings = { timeoutMs: 0.8 * credentials.queryTimeoutMs };
     // This connection does not verify the FE's identity. That does not reveal the password, because the MySQL login
     // sends only a proof of it.
     super({ logIn: async () => withOwnVariables(await connectSql(connect, credentials), settings) });
-    this.#deadline = deadline;
+    this.#deadlineMs = deadlineMs;
   }
 
   /** Runs a query. Returns an `unknown` value with the reason if it fails or the deadline has passed. */
   async ask(statement: string): Promise<KnownOrUnknown<SqlRow[]>> {
-    if (performance.now() > this.#deadline) return unknownWithReason('the time of this look was over');
+    if (performance.now() > this.#deadlineMs) return unknownWithReason('the time of this look was over');
     try {
       return knownValue(await this.once(sql => sql.query(statement)));
     } catch (error) {

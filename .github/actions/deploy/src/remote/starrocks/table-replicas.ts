@@ -209,7 +209,9 @@ export async function findTablesWithTooManyReplicas(
     highestReplicaCountOf(table, await sql.query(showPartitionsStatement(table))),
   );
   const name = ({ database, table }: TableWithTooManyReplicas): string => `${database}.${table}`;
-  return all?.filter(({ replicas }) => replicas > backends).sort((a, b) => (name(a) < name(b) ? -1 : 1)) ?? null;
+  return (
+    all?.filter(({ replica_count }) => replica_count > backends).sort((a, b) => (name(a) < name(b) ? -1 : 1)) ?? null
+  );
 }
 
 type CountsByBackend = Readonly<Record<string, number>>;

@@ -44,15 +44,15 @@ export interface BucketContents {
  */
 export class BackupBucket {
   readonly #client: ObjectStore;
-  readonly #folder: string;
+  readonly #clusterFolder: string;
   /** The prefix that the folders of all snapshots share. */
   readonly #snapshotPrefix: string;
   /** The size and the MD5 of each object that this run has written. */
-  readonly #writtenObjects = new Map<string, Omit<StoredObject, 'name'>>();
+  readonly #writtenObjectsByName = new Map<string, Omit<StoredObject, 'name'>>();
 
   constructor(client: ObjectStore, cluster: string) {
     this.#client = client;
-    this.#folder = `${cluster}/`;
+    this.#clusterFolder = `${cluster}/`;
     this.#snapshotPrefix = `__starrocks_repository_${repositoryName(cluster)}/__ss_`;
   }
 
@@ -63,8 +63,8 @@ export class BackupBucket {
 
   /** Writes an object. @param name its path in the cluster's folder, such as `20261224T010000Z/manifest.json` */
   async write(name: string, content: string | Buffer): Promise<void> {
-    await this.#client.write(`${this.#folder}${name}`, content);
-    this.#writtenObjects.set(name, {
+    await this.#client.write(`${this.#clusterFolder}${name}`, content);
+    this.#writtenObjectsByName.set(name, {
       size: Buffer.byteLength(content),
       etag: createHash('md5').update(content).digest('hex'),
     });
@@ -75,7 +75,7 @@ export class BackupBucket {
   }
 
   readBytes(name: string): Promise<Buffer> {
-    return this.#client.read(`${this.#folder}${name}`);
+    return this.#client.read(`${this.#clusterFolder}${name}`);
   }
 
   /** Returns the text of an object; null if there is none. */
@@ -84,11 +84,11 @@ export class BackupBucket {
   }
 
   findBytes(name: string): Promise<Buffer | null> {
-    return this.#client.find(`${this.#folder}${name}`);
+    return this.#client.find(`${this.#clusterFolder}${name}`);
   }
 
   remove(...names: string[]): Promise<void> {
-    return this.#client.delete(names.map(name => `${this.#folder}${name}`));
+    return this.#client.delete(names.map(name => `${this.#clusterFolder}${name}`));
   }
 
   /** Returns the paths of all objects in a folder, in the form that `find` accepts. */
@@ -102,14 +102,14 @@ export class BackupBucket {
    */
   async objects(folder: string): Promise<StoredObject[]> {
     const found: StoredObject[] = [];
-    for await (const page of this.#client.objects(`${this.#folder}${folder}`)) found.push(...page);
+    for await (const page of this.#client.objects(`${this.#clusterFolder}${folder}`)) found.push(...page);
     return found;
   }
 
   /** Like `objects`, but has those that this run has written as they were then, even if they are lost or changed. */
   async objectsAsWritten(folder: string): Promise<StoredObject[]> {
     const listed = new Map((await this.objects(folder)).map(one => [one.name, one]));
-    const written = [...this.#writtenObjects].flatMap(([path, one]) =>
+    const written = [...this.#writtenObjectsByName].flatMap(([path, one]) =>
       path.startsWith(folder) ? { name: path.slice(folder.length), ...one } : [],
     );
     // In a bucket that encrypts, no ETag is an MD5.

@@ -10,8 +10,8 @@ export interface ArchiveLocation {
     write(name: string, content: Buffer): Promise<void>;
     readBytes(name: string): Promise<Buffer>;
   };
-  /** The archive's objects are named `name`, a dot and a number. */
-  readonly name: string;
+  /** The archive's objects are named `objectNamePrefix`, a dot and a number. */
+  readonly objectNamePrefix: string;
   readonly encryptionKey: string;
 }
 
@@ -36,7 +36,7 @@ function keyAndVector(key: string, salt: Buffer): [Buffer, Buffer] {
  */
 export async function uploadEncrypted(
   archive: AsyncIterable<Buffer>,
-  { bucket, name, encryptionKey }: ArchiveLocation,
+  { bucket, objectNamePrefix, encryptionKey }: ArchiveLocation,
 ): Promise<EncryptedArchive> {
   const salt = randomBytes(SALT_BYTES);
   const hash = createHash('sha256');
@@ -52,13 +52,13 @@ export async function uploadEncrypted(
     let bytes = 0;
     for await (const chunk of chunks) {
       if (bytes >= PART_BYTES) {
-        await bucket.write(partName(name, parts++), Buffer.concat(held));
+        await bucket.write(partName(objectNamePrefix, parts++), Buffer.concat(held));
         [held, bytes] = [[], 0];
       }
       held.push(chunk);
       bytes += chunk.length;
     }
-    await bucket.write(partName(name, parts++), Buffer.concat(held));
+    await bucket.write(partName(objectNamePrefix, parts++), Buffer.concat(held));
   };
   await pipeline(hashed, createGzip(), createCipheriv(CIPHER, ...keyAndVector(encryptionKey, salt)), upload);
   return { parts, sha256: hash.digest('hex') };
@@ -71,13 +71,13 @@ export async function uploadEncrypted(
  */
 export async function* downloadDecrypted(
   { parts, sha256 }: EncryptedArchive,
-  { bucket, name, encryptionKey }: ArchiveLocation,
+  { bucket, objectNamePrefix, encryptionKey }: ArchiveLocation,
 ): AsyncGenerator<Buffer> {
-  const first = await bucket.readBytes(partName(name, 0));
+  const first = await bucket.readBytes(partName(objectNamePrefix, 0));
   const start = SALTED.length + SALT_BYTES;
   const downloaded = async function* () {
     yield first.subarray(start);
-    for (let part = 1; part < parts; part++) yield await bucket.readBytes(partName(name, part));
+    for (let part = 1; part < parts; part++) yield await bucket.readBytes(partName(objectNamePrefix, part));
   };
   const decipher: Transform = createDecipheriv(
     CIPHER,
@@ -93,9 +93,9 @@ export async function* downloadDecrypted(
       yield chunk;
     }
   } catch (error) {
-    throw error instanceof DeployError ? error : unreadableError(name);
+    throw error instanceof DeployError ? error : unreadableError(objectNamePrefix);
   }
-  if (hash.digest('hex') !== sha256) throw unreadableError(name);
+  if (hash.digest('hex') !== sha256) throw unreadableError(objectNamePrefix);
 }
 
 const unreadableError = (name: string): DeployError =>

@@ -55,14 +55,17 @@ export class FeMetadataCopier {
     const answer = await resultOrSqlFailure(sql.query('ALTER SYSTEM CREATE IMAGE'));
     return async () => {
       if (answer instanceof SqlFailure) throw metadataNotSavedError(bareStarRocksErrorText(answer.message));
-      const { host, image } = await this.#waitForNewImage(before, pace);
-      this.#options.onProgress({ host: null, service: null, doing: 'copying the metadata of the FEs' });
-      const archive = readMetadataImage({ host, connection: machines.connections.reached(host.address) }, image);
-      return { host: host.address, image, ...(await uploadEncrypted(archive, this.#location(backup))) };
+      const { host, imageNumber } = await this.#waitForNewImage(before, pace);
+      this.#options.onProgress({ host: null, service: null, activity: 'copying the metadata of the FEs' });
+      const archive = readMetadataImage({ host, connection: machines.connections.reached(host.address) }, imageNumber);
+      return { host: host.address, image: imageNumber, ...(await uploadEncrypted(archive, this.#location(backup))) };
     };
   }
 
-  async #waitForNewImage(before: number, pace: JobPollingSettings): Promise<{ host: CompiledHost; image: number }> {
+  async #waitForNewImage(
+    before: number,
+    pace: JobPollingSettings,
+  ): Promise<{ host: CompiledHost; imageNumber: number }> {
     const { desired, signal, onProgress } = this.#options;
     const { image: seconds } = desired.cluster.timeouts;
     const end = performance.now() + seconds * 1000;
@@ -70,14 +73,14 @@ export class FeMetadataCopier {
       let isHeard = false;
       for (const host of this.#frontends) {
         const seen = await this.#connections.machines.connections.observe(host);
-        if (imageOn(seen) > before) return { host, image: imageOn(seen) };
+        if (imageOn(seen) > before) return { host, imageNumber: imageOn(seen) };
         isHeard ||= seen.known;
       }
       if (performance.now() >= end)
         throw metadataNotSavedError(`no FE has written a new image within ${seconds} s`, CHECKPOINT_HINT);
       // Reconnect if no machine answered: SSH connections may have broken during the hours of the copy.
       if (!isHeard) await this.#connections.connect();
-      onProgress({ host: null, service: null, doing: 'waiting for an image of the metadata' });
+      onProgress({ host: null, service: null, activity: 'waiting for an image of the metadata' });
       await waitForNextPoll(pace, signal, BACKUP_INTERRUPTED_PROBLEM);
     }
   }
@@ -86,7 +89,11 @@ export class FeMetadataCopier {
    * Chooses a folder next to an FE's own metadata for the image of a backup.
    * @throws DeployError E_RESTORE if the backup has no image, or no machine can take it
    */
-  prepareDownload({ name, metadata }: Backup): { where: string; image: number; download: () => Promise<void> } {
+  prepareDownload({ name, metadata }: Backup): {
+    destinationText: string;
+    imageNumber: number;
+    download: () => Promise<void>;
+  } {
     const { hosts, machines } = this.#connections;
     if (metadata === undefined)
       throw restoreError(`The backup ${name} has no metadata of the FEs.`, 'Name another with `--from`.');
@@ -103,7 +110,7 @@ export class FeMetadataCopier {
       const machine = { host, connection: machines.connections.reached(host.address) };
       await writeMetadataImage(machine, folder, downloadDecrypted(metadata, this.#location(name)));
     };
-    return { where: `${folder} on ${host.address}`, image: metadata.image, download };
+    return { destinationText: `${folder} on ${host.address}`, imageNumber: metadata.image, download };
   }
 
   /**
@@ -115,7 +122,7 @@ export class FeMetadataCopier {
     const encryptionKey = storageKeysOf(settings)?.secretAccessKey;
     if (encryptionKey === undefined)
       throw metadataNotSavedError('this run has no secret key of the bucket to encrypt it with');
-    return { bucket, name: `${backup}/${BACKUP_FILE_NAMES.metadata}`, encryptionKey };
+    return { bucket, objectNamePrefix: `${backup}/${BACKUP_FILE_NAMES.metadata}`, encryptionKey };
   }
 }
 

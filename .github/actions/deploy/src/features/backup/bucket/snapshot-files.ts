@@ -9,8 +9,8 @@ import { readSnapshotInfo, snapshotPartitionVersions } from './snapshot-info.ts'
 /** Identifies a StarRocks snapshot in the bucket, and the backup in whose folder the list of its files is stored. */
 interface SnapshotLocation {
   readonly bucket: BackupBucket;
-  readonly backup: string;
-  readonly snapshot: string;
+  readonly backupName: string;
+  readonly snapshotName: string;
 }
 
 /** How many objects one part of a snapshot's file list holds. That makes about 4 MB of text. */
@@ -26,9 +26,12 @@ const sha256Of = (bytes: Buffer): string => createHash('sha256').update(bytes).d
  * @param begin a prefix of their names
  * @throws DeployError E_STORAGE, also if the listing is not sorted by name as in S3: a comparison would miss objects
  */
-async function* objectsInBucket({ bucket, snapshot }: SnapshotLocation, begin = ''): AsyncGenerator<StoredObject[]> {
+async function* objectsInBucket(
+  { bucket, snapshotName }: SnapshotLocation,
+  begin = '',
+): AsyncGenerator<StoredObject[]> {
   let last = '';
-  for await (const page of bucket.snapshotObjects(snapshot, begin)) {
+  for await (const page of bucket.snapshotObjects(snapshotName, begin)) {
     for (const { name } of page) {
       if (name < last) throw new DeployError(UNORDERED);
       last = name;
@@ -53,7 +56,7 @@ async function writeFileList(
   listed: SnapshotLocation,
   see: (object: StoredObject) => void,
 ): Promise<Pick<SnapshotFileList, 'objects' | 'bytes' | 'parts'>> {
-  const { bucket, backup, snapshot } = listed;
+  const { bucket, backupName, snapshotName } = listed;
   const parts: SnapshotFileList['parts'][number][] = [];
   let held: StoredObject[] = [];
   let [objects, bytes] = [0, 0];
@@ -61,7 +64,7 @@ async function writeFileList(
     const last = held.at(-1)?.name;
     if (last === undefined) return;
     const packed = gzipSync(held.map(({ name, size, etag }) => `${name}\t${size}\t${etag}\n`).join(''), { level: 1 });
-    await bucket.write(`${backup}/${partName(snapshot, parts.length)}`, packed);
+    await bucket.write(`${backupName}/${partName(snapshotName, parts.length)}`, packed);
     // Copy the name through a Buffer. It is a substring of the bucket's response, and would otherwise keep that whole
     // response in memory.
     parts.push({ last: Buffer.from(last).toString(), sha256: sha256Of(packed) });
@@ -86,14 +89,14 @@ async function writeFileList(
  * @param begin only entries whose names start with this prefix are yielded
  */
 async function* objectsInFileList(
-  { bucket, backup, snapshot }: SnapshotLocation,
+  { bucket, backupName, snapshotName }: SnapshotLocation,
   { parts }: SnapshotFileList,
   begin: string,
 ): AsyncGenerator<StoredObject[] | string> {
   for (const [at, { last, sha256 }] of parts.entries()) {
     if (last < begin) continue;
-    const packed = await bucket.findBytes(`${backup}/${partName(snapshot, at)}`);
-    if (packed === null || sha256Of(packed) !== sha256) yield partName(snapshot, at);
+    const packed = await bucket.findBytes(`${backupName}/${partName(snapshotName, at)}`);
+    if (packed === null || sha256Of(packed) !== sha256) yield partName(snapshotName, at);
     else yield objectsIn(gunzipSync(packed).toString('utf8')).filter(({ name }) => name.startsWith(begin));
     if (!last.startsWith(begin)) return;
   }
@@ -149,7 +152,7 @@ export async function recordSnapshotFiles(
     tablets.set(id, (tablets.get(id) ?? 0) | changed | (TABLET_FILES.get(/[./](\w+)\.\w+$/.exec(name)?.[1]) ?? 0));
   });
   const isChanged = (tablet: number): boolean => keepsDigests && has(tablet, CHANGED);
-  const info = await readSnapshotInfo(listed.bucket, listed.snapshot);
+  const info = await readSnapshotInfo(listed.bucket, listed.snapshotName);
   const gaps = new LossCounter();
   if (info === null) gaps.add({ table: null, count: 1, first: '__info is missing or cannot be read' });
   if (!hasMeta) gaps.add({ table: null, count: 1, first: '__meta is missing' });

@@ -31,10 +31,10 @@ export async function unfinishedBackups(bucket: BackupBucket): Promise<Unfinishe
 export async function filesOfResumableBackups(
   bucket: BackupBucket,
   now: Date,
-): Promise<{ readonly names: ReadonlySet<string>; readonly snapshots: ReadonlySet<string> }> {
+): Promise<{ readonly backupNames: ReadonlySet<string>; readonly snapshotNames: ReadonlySet<string> }> {
   const all = (await unfinishedBackups(bucket)).filter(one => !isTooOldToResume(one, now));
   const snapshots = all.flatMap(one => Object.values(one.snapshots).map(({ snapshot }) => snapshot));
-  return { names: new Set(all.map(({ name }) => name)), snapshots: new Set(snapshots) };
+  return { backupNames: new Set(all.map(({ name }) => name)), snapshotNames: new Set(snapshots) };
 }
 
 /** Deletes the progress record of an unfinished backup, so that no run resumes it. */

@@ -24,7 +24,7 @@ export interface BackupCatalog {
 
 export interface BackupSelector {
   /** The name of the backup; '' to choose one. */
-  readonly name: string;
+  readonly backupName: string;
   /** The arguments of the command, without `--from`. */
   readonly commandArguments: readonly string[];
   /** Whether a backup was meant to hold the wanted part. The newest of these is taken, even if it lacks that part. */
@@ -42,12 +42,12 @@ export interface BackupSelector {
 export function chooseBackup(catalog: BackupCatalog, wish: BackupSelector): Backup {
   const { backups } = catalog;
   refuseClusterSnapshots(backups);
-  if (wish.name !== '') {
-    const named = backupsNamedBy(wish.name, backups).filter(one => !isManifestLost(one));
+  if (wish.backupName !== '') {
+    const named = backupsNamedBy(wish.backupName, backups).filter(one => !isManifestLost(one));
     const [only, other] = named;
-    if (only === undefined) throw noSuchBackupError(catalog, wish.name);
+    if (only === undefined) throw noSuchBackupError(catalog, wish.backupName);
     if (other === undefined) return only;
-    throw choiceError(`${named.length} backups are of ${wish.name}.`, named, catalog, wish);
+    throw choiceError(`${named.length} backups are of ${wish.backupName}.`, named, catalog, wish);
   }
   const [first, ...rivals] = newestOfEachCluster(backups, wish);
   if (first === undefined) throw noSuchBackupError(catalog, '');

@@ -110,13 +110,13 @@ export type RestoreEvidence =
   /** This run has seen the job end. */
   | { readonly kind: 'watched' }
   /** An earlier run has, and has recorded the tables. */
-  | { readonly kind: 'recorded'; readonly digests: Readonly<Record<string, string>> }
+  | { readonly kind: 'recorded'; readonly digestsByTable: Readonly<Record<string, string>> }
   /** The job has ended while no run was looking. */
   | { readonly kind: 'job'; readonly job: RestoreJob };
 
 /** Whether nobody can have replaced a table, written to it, or altered it since the job restored it. */
 export function isAsRestored(live: LiveTable, saved: SavedTable, evidence: RestoreEvidence): boolean {
-  if (evidence.kind === 'recorded') return evidence.digests[live.name] === tableDigest(live);
+  if (evidence.kind === 'recorded') return evidence.digestsByTable[live.name] === tableDigest(live);
   if (evidence.kind === 'watched') return true;
   const { id, finishedAt } = evidence.job;
   const isUnwritten = [...live.partitions.values()].every(
@@ -131,7 +131,7 @@ export interface TableComparison {
   /** A clause with the reason; '' if the table is verified. */
   readonly why: string;
   /** The number of partitions that have as many rows as in the backup, and the sum of these rows. */
-  readonly equalPartitions: number;
+  readonly equalPartitionCount: number;
   readonly rowsInEqualPartitions: number;
 }
 
@@ -139,7 +139,7 @@ export interface TableComparison {
 export const notCompared = (why: string): TableComparison => ({
   kind: 'not-compared',
   why,
-  equalPartitions: 0,
+  equalPartitionCount: 0,
   rowsInEqualPartitions: 0,
 });
 
@@ -172,16 +172,16 @@ export function compareTable(
   }
   if ([...added.values()].some(({ version }) => version > EMPTY_PARTITION_VERSION)) doubts.push(WRITTEN_SINCE);
   if (lost.length > 0)
-    return { kind: 'lost', why: abbreviateList(lost, 3), equalPartitions: equal, rowsInEqualPartitions: rows };
+    return { kind: 'lost', why: abbreviateList(lost, 3), equalPartitionCount: equal, rowsInEqualPartitions: rows };
   if (gone.length > 0)
-    return { kind: 'failed', why: abbreviateList(gone, 3), equalPartitions: equal, rowsInEqualPartitions: rows };
+    return { kind: 'failed', why: abbreviateList(gone, 3), equalPartitionCount: equal, rowsInEqualPartitions: rows };
   if (doubts[0] !== undefined)
-    return { kind: 'not-compared', why: doubts[0], equalPartitions: equal, rowsInEqualPartitions: rows };
-  if (uncounted === 0) return { kind: 'verified', why: '', equalPartitions: equal, rowsInEqualPartitions: rows };
+    return { kind: 'not-compared', why: doubts[0], equalPartitionCount: equal, rowsInEqualPartitions: rows };
+  if (uncounted === 0) return { kind: 'verified', why: '', equalPartitionCount: equal, rowsInEqualPartitions: rows };
   return {
     kind: 'uncounted',
     why: `${plural(uncounted, 'partition')} changed during the backup`,
-    equalPartitions: equal,
+    equalPartitionCount: equal,
     rowsInEqualPartitions: rows,
   };
 }

@@ -56,11 +56,11 @@ export interface BackupWorld {
   /** The newest first. */
   readonly backups: readonly Backup[];
   /** The newest first. `hasSnapshot`: StarRocks is working on one of its snapshots, or has finished one. */
-  readonly unfinished: readonly { readonly record: UnfinishedBackup; readonly hasSnapshot: boolean }[];
+  readonly unfinishedBackups: readonly { readonly record: UnfinishedBackup; readonly hasSnapshot: boolean }[];
 }
 
 export interface BackupDecision {
-  readonly chosen: SelectedDatabases;
+  readonly selectedDatabases: SelectedDatabases;
   /** The databases to copy. */
   readonly databases: readonly Database[];
   /** Databases that have data but were not chosen. */
@@ -110,9 +110,9 @@ export function decideBackup(
     ...begun.filter(one => !names.includes(one.name)),
   ];
   const needsTestRestore = databases.length > 0 && isProofDue(declared, chosen, world);
-  const coming = { chosen, gaps: [], passedTestRestore: needsTestRestore };
+  const coming = { selectedDatabases: chosen, gapNames: [], passedTestRestore: needsTestRestore };
   return {
-    chosen,
+    selectedDatabases: chosen,
     databases,
     backupToResume,
     backupsToAbandon,
@@ -125,7 +125,7 @@ export function decideBackup(
 
 function sortUnfinishedBackups(
   chosen: SelectedDatabases,
-  { unfinished, backups, clusterId, now }: BackupWorld,
+  { unfinishedBackups, backups, clusterId, now }: BackupWorld,
 ): Pick<BackupDecision, 'backupToResume' | 'backupsToAbandon'> {
   const isOver = (one: UnfinishedBackup): boolean =>
     isTooOldToResume(one, now) || backups.some(({ name }) => name === one.name);
@@ -135,8 +135,10 @@ function sortUnfinishedBackups(
     selectionIncludesDatabases(one.chosen, chosen) &&
     selectionIncludesDatabases(chosen, one.chosen) &&
     Object.keys(one.snapshots).length > 0;
-  const resumes = unfinished.find(({ record, hasSnapshot }) => isOwn(record) && !isOver(record) && hasSnapshot);
-  const abandons = unfinished.filter(({ record, hasSnapshot }) => isOver(record) || (isOwn(record) && !hasSnapshot));
+  const resumes = unfinishedBackups.find(({ record, hasSnapshot }) => isOwn(record) && !isOver(record) && hasSnapshot);
+  const abandons = unfinishedBackups.filter(
+    ({ record, hasSnapshot }) => isOver(record) || (isOwn(record) && !hasSnapshot),
+  );
   return { backupToResume: resumes?.record ?? null, backupsToAbandon: abandons.map(({ record }) => record) };
 }
 
@@ -149,8 +151,8 @@ function isProofDue(declared: ClusterJson['backup'], chosen: SelectedDatabases, 
 
 /** The traits by which a whole backup with data can take the place of an older one. */
 interface ReplacingBackup {
-  readonly chosen: SelectedDatabases;
-  readonly gaps: readonly string[];
+  readonly selectedDatabases: SelectedDatabases;
+  readonly gapNames: readonly string[];
   readonly passedTestRestore: boolean;
 }
 
@@ -169,10 +171,10 @@ export function backupsBeyondRetention(all: readonly Backup[], keep = Infinity, 
   return own.filter((old, at) => {
     const newer = goodBackups(own.slice(0, at))
       .filter(one => copiedUserDatabases(one).length > 0)
-      .map(one => ({ chosen: one.chosen, gaps: gapsOf(one) }));
+      .map(one => ({ selectedDatabases: one.chosen, gapNames: gapsOf(one) }));
     const replacing = [...newer, ...(coming === undefined ? [] : [coming])].filter(
-      ({ chosen, gaps }) =>
-        selectionIncludesDatabases(chosen, old.chosen) && gaps.every(gap => gapsOf(old).includes(gap)),
+      ({ selectedDatabases, gapNames }) =>
+        selectionIncludesDatabases(selectedDatabases, old.chosen) && gapNames.every(gap => gapsOf(old).includes(gap)),
     );
     return old !== proven && replacing.length >= keep;
   });

@@ -94,7 +94,7 @@ function backupToRestore({ scope, backupName, databases }: RestoreIntent, world:
   const coversAll = (one: Backup): boolean => hasData(one) && selectionIncludesDatabases(one.chosen, wanted);
   const chosen = scope.kind === 'all' && scope.databases !== null ? ['--databases', scope.databases.join()] : [];
   return chooseBackup(world, {
-    name: backupName,
+    backupName,
     commandArguments: [restoreScopeName(scope), ...chosen],
     wasMeantToHoldTarget: one =>
       coversAll(one) || (hasData(one) && !world.backups.some(isSameClusterAnd(one, coversAll))),

@@ -12,15 +12,15 @@ export interface SwapDecision {
   /** The name that the original gets. */
   readonly newNameOfOriginal: string;
   /** The name of the backup that the copy came from. */
-  readonly backup: string;
+  readonly backupName: string;
 }
 
 /** Returns the tables that a swap looks at: the original, its copy, and the name under which the original stays. */
-export function swapTableNames(what: string): { database: string; names: readonly [string, string, string] } {
+export function swapTableNames(what: string): { database: string; tableNames: readonly [string, string, string] } {
   const scope = parseRestoreScope(what);
   if (scope.kind !== 'table') throw noSuchTableError(what);
   const { database, table } = scope;
-  return { database, names: [table, `${table}${RESTORED_SUFFIX}`, `${table}_replaced`] };
+  return { database, tableNames: [table, `${table}${RESTORED_SUFFIX}`, `${table}_replaced`] };
 }
 
 /**
@@ -34,8 +34,8 @@ export function decideSwap(
   tables: ReadonlyMap<string, LiveTable>,
   restores: readonly RecordedRestore[],
 ): SwapDecision {
-  const { database, names } = swapTableNames(asked);
-  const [name, restored, kept] = names;
+  const { database, tableNames } = swapTableNames(asked);
+  const [name, restored, kept] = tableNames;
   const what = `${database}.${name}`;
   const original = tables.get(name);
   if (original === undefined) throw noSuchTableError(what);
@@ -53,7 +53,7 @@ export function decideSwap(
   if (copy === undefined)
     throw notSwappedError(what, `there is no ${database}.${restored}`, `${again} brings it back.`);
   if (record?.isVerified === true && isAsRestored(copy))
-    return { database, original, copy, newNameOfOriginal: kept, backup: record.backup };
+    return { database, original, copy, newNameOfOriginal: kept, backupName: record.backup };
   const why = record?.isVerified === true ? 'has changed since it came back' : 'was not found equal to a backup';
   const next = record?.todo.includes('rows') === true ? `${again} compares it` : `Drop it, and run ${again} again`;
   const byHand = `ALTER TABLE ${sqlName(database, name)} SWAP WITH ${sqlName(copy.name)};`;

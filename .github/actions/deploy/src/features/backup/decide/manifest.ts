@@ -259,7 +259,7 @@ export function clusterIdentity(frontends: readonly FrontendRow[] | null, hosts:
     machine.known
       ? [
           machine.value.fe.cluster_id,
-          machine.value.fe.state.member_of_cluster,
+          machine.value.fe.state.joined_cluster_id,
           ...Object.values(machine.value.be).map(idOf),
         ]
       : [],
@@ -292,7 +292,7 @@ const joinedAt = (name: string): number => Number(/_(\d{13})$/.exec(name)?.[1] ?
 /** The state of a cluster's backups, which `status` and the alerts report. */
 export interface BackupHealth {
   /** The complete and undamaged backups, the newest first. */
-  readonly good: readonly Backup[];
+  readonly goodBackups: readonly Backup[];
   /** The newest backup, if it is damaged, incomplete, or has a gap. */
   readonly flawedNewest: { readonly backup: Backup; readonly flaw: string } | null;
 }
@@ -308,5 +308,8 @@ export function backupHealth(all: readonly Backup[], wanted: SelectedDatabases):
   const gaps = backup === undefined ? [] : backupGaps(backup).map(({ what }) => what);
   const flaw =
     (backup && describeBackupDefect(backup)) ?? (gaps.length > 0 ? `has no ${abbreviateList(gaps, 3)}` : null);
-  return { good: goodBackups(own), flawedNewest: backup === undefined || flaw === null ? null : { backup, flaw } };
+  return {
+    goodBackups: goodBackups(own),
+    flawedNewest: backup === undefined || flaw === null ? null : { backup, flaw },
+  };
 }

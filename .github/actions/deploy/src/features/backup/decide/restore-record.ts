@@ -80,7 +80,7 @@ function supersedes(later: RecordedRestore, earlier: RecordedRestore): boolean {
 export interface RestoreJob {
   /** The tables that the job creates get higher ids. */
   readonly id: number;
-  readonly snapshot: string;
+  readonly snapshotName: string;
   readonly state: 'running' | 'finished' | 'cancelled';
   /** In UTC+8, as `2026-12-24 09:00:00`. */
   readonly finishedAt: string;
@@ -96,4 +96,4 @@ export const jobOfRecordedRestore = (
   snapshot: string,
   job: RestoreJob | undefined,
 ): RestoreJob | undefined =>
-  job?.snapshot === snapshot && job.state !== 'cancelled' && restoreJobKey(job) !== earlierJob ? job : undefined;
+  job?.snapshotName === snapshot && job.state !== 'cancelled' && restoreJobKey(job) !== earlierJob ? job : undefined;

@@ -57,7 +57,7 @@ export function provesBackup(results: readonly ItemResult[]): boolean {
  */
 export function resultsOfTables(
   compared: ReadonlyMap<string, TableComparison>,
-  hints: { readonly lost: (name: string) => string; readonly notCompared: string },
+  hints: { readonly lostRowsHint: (name: string) => string; readonly notComparedHint: string },
 ): ItemResult[] {
   const reasonOf = ({ kind, why }: TableComparison): string => (kind === 'uncounted' ? kind : why);
   const alike = groupBy(compared, ([, one]) => reasonOf(one));
@@ -70,10 +70,10 @@ export function resultsOfTables(
       return { item: 'table', name, kind, rows: rowsInEqualPartitions, message };
     }
     if (kind === 'not-compared') {
-      const message = `${all} may differ from the backup: ${why}. ${hints.notCompared}`.trimEnd();
+      const message = `${all} may differ from the backup: ${why}. ${hints.notComparedHint}`.trimEnd();
       return { item: 'table', name, kind, message };
     }
-    const hint = kind === 'lost' ? hints.lost(name) : DROPPED_SINCE_HINT;
+    const hint = kind === 'lost' ? hints.lostRowsHint(name) : DROPPED_SINCE_HINT;
     const problem = makeProblem({
       code: 'E_ROWS_LOST',
       step: 'restore',
@@ -91,7 +91,7 @@ const DROPPED_SINCE_HINT =
 export function comparisonSummary(compared: readonly TableComparison[]): string {
   const count = (wanted: TableComparison['kind']): number => compared.filter(({ kind }) => kind === wanted).length;
   const broken = count('lost') + count('failed');
-  const equal = compared.reduce((sum, one) => sum + one.equalPartitions, 0);
+  const equal = compared.reduce((sum, one) => sum + one.equalPartitionCount, 0);
   return [
     `${plural(equal, 'partition has', 'partitions have')} all rows`,
     ...(broken === 0 ? [] : [`${plural(broken, 'table is', 'tables are')} not whole`]),

@@ -14,13 +14,13 @@ export function parseLegacyScript(script: string): ClusterDefinitions {
   const at = `${script}\n-- views of `.indexOf('\n-- views of ');
   const lines = script.slice(0, at).split(/;?\n/);
   const known = /^(--|$|CREATE (ROLE|USER|RESOURCE GROUP) IF NOT EXISTS |GRANT |SET DEFAULT ROLE ALL TO )/;
-  const { strange, ...objects } = parseObjects(script.slice(at));
+  const { unparsedStatements, ...objects } = parseObjects(script.slice(at));
   const groups = captures(lines, /^CREATE RESOURCE GROUP IF NOT EXISTS `(.+?)` TO \((.*?)\) WITH (.*)/).map(parseGroup);
   const refused = captures(script.split('\n'), /^-- (.+): StarRocks did not tell them$/);
   const untold = [
     ...refused.map(([what = '']) => ({ what, why: 'StarRocks did not tell them' })),
     // Name only the first words, because the rest may hold a secret.
-    ...[...lines.filter(line => !known.test(line)), ...strange].map(text => ({
+    ...[...lines.filter(line => !known.test(line)), ...unparsedStatements].map(text => ({
       what: `readable form of the text at "${/^[\w `.]{0,60}/.exec(text)?.[0].trim()}"`,
       why: 'a name or a value in it has broken the script, so it was not run',
     })),
@@ -78,7 +78,7 @@ function parseGroup([name = '', rules = '', settings = '']: readonly string[]): 
 
 function parseObjects(
   script: string,
-): Pick<ClusterDefinitions, 'databases' | 'views' | 'loads'> & { strange: string[] } {
+): Pick<ClusterDefinitions, 'databases' | 'views' | 'loads'> & { unparsedStatements: string[] } {
   // The script has an empty line after each of these statements. Any other semicolon has come out of a name.
   const ends = sqlTokens(script).filter(({ text, index }) => text === ';' && /^;\n(\n|$)/.test(script.slice(index)));
   const [databases, views, loads, strange]: [string[], ViewDefinition[], RoutineLoad[], string[]] = [[], [], [], []];
@@ -95,5 +95,5 @@ function parseObjects(
     // A stray quote has swallowed the statements that follow.
     strange.push(...text.split(/;\n\n(?:--.*\n\n)*(?=CREATE )/).slice(1));
   }
-  return { databases, views, loads, strange };
+  return { databases, views, loads, unparsedStatements: strange };
 }

@@ -55,11 +55,11 @@ export const readPartitionExpiry = async (sql: Queryable, table: TableName): Pro
 export async function readTableSettings(sql: Queryable, of: DataTable): Promise<TableSettings> {
   const { database, table } = of;
   const properties = await readProperties(sql, of);
-  const { replicas } = highestReplicaCountOf(of, await sql.query(showPartitionsStatement(of)));
+  const { replica_count } = highestReplicaCountOf(of, await sql.query(showPartitionsStatement(of)));
   return {
     database,
     table,
-    replicas: replicas || Number(properties['replication_num'] ?? 1),
+    replicas: replica_count || Number(properties['replication_num'] ?? 1),
     colocation: properties['colocate_with'] ?? null,
     expiry: expiryIn(properties),
   };

@@ -40,7 +40,7 @@ export async function enableClusterSnapshots(sql: Sql, settings: VolumeSettings,
 export async function newestClusterSnapshot(
   sql: Sql,
   { location }: VolumeSettings,
-): Promise<{ readonly made: Date; readonly path: string } | null> {
+): Promise<{ readonly createdAt: Date; readonly path: string } | null> {
   const own = await volumeLocation(sql, VOLUME);
   if (own !== null && !sameFolder(own, location)) throw elsewhereError(own, location);
   const rows = await sql.query(
@@ -48,9 +48,9 @@ export async function newestClusterSnapshot(
   );
   const all = rows.flatMap(({ found = '', place = '' }) => {
     const ms = Number(/_(\d+)$/.exec(found)?.[1]);
-    return ms > 0 ? [{ made: new Date(ms), path: place }] : [];
+    return ms > 0 ? [{ createdAt: new Date(ms), path: place }] : [];
   });
-  const [newest = null] = all.toSorted((a, b) => b.made.getTime() - a.made.getTime());
+  const [newest = null] = all.toSorted((a, b) => b.createdAt.getTime() - a.createdAt.getTime());
   if (newest === null || newest.path.startsWith(location.replace(/\/*$/, '/'))) return newest;
   // The path is LOCATION/SERVICE_ID/meta/image/NAME (ClusterSnapshotUtils.java).
   throw elsewhereError(newest.path.replace(/\/[^/]+\/meta\/image\/[^/]+$/, ''), location);

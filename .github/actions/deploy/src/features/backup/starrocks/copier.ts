@@ -64,7 +64,7 @@ export class BackupCopier {
     for (const copy of open) await copy.readJobRow();
     const unchangedMs = performance.now() - this.#lastProgressAt;
     await this.#meter.measure(this.#copies, unchangedMs);
-    const sign = [this.#meter.bytes ?? 0, ...open.map(copy => copy.signOfLife)].join();
+    const sign = [this.#meter.uploadedBytes ?? 0, ...open.map(copy => copy.signOfLife)].join();
     const isStill = sign === this.#lastProgressText;
     if (!isStill) [this.#lastProgressText, this.#lastProgressAt] = [sign, performance.now()];
     for (const copy of open) await copy.handleJobRow(isStill ? unchangedMs : 0);
@@ -102,8 +102,10 @@ export class BackupCopier {
     const what = open.length === 1 ? open[0]?.database.name : plural(open.length, 'database');
     const uploads = open.some(copy => copy.isUploading);
     const [error] = open.flatMap(copy => copy.subtaskError ?? []);
-    const { bytes } = this.#meter;
-    const doing = uploads ? `uploading${bytes === null ? '' : `, ${sizeText(bytes)} so far`}` : open[0]?.activity;
+    const { uploadedBytes } = this.#meter;
+    const doing = uploads
+      ? `uploading${uploadedBytes === null ? '' : `, ${sizeText(uploadedBytes)} so far`}`
+      : open[0]?.activity;
     return `backing up ${what}: ${doing}${error === undefined ? '' : `; trying again after: ${error}`}`;
   }
 }
@@ -132,9 +134,9 @@ const PAUSE_FACTOR = 20;
 class UploadMeter {
   readonly #context: DatabaseCopyContext;
   /** The bytes in the bucket at the last measurement; null before the first one. */
-  bytes: number | null = null;
+  uploadedBytes: number | null = null;
   /** By snapshot: its size in the bucket, and whether it was finished when it was listed. */
-  readonly #sizeBySnapshot = new Map<string, { readonly bytes: number; readonly isAll: boolean }>();
+  readonly #sizeBySnapshot = new Map<string, { readonly bytes: number; readonly isSnapshotFinished: boolean }>();
   #lastMeasuredAt = performance.now();
   #lastMeasurementMs = 0;
 
@@ -159,7 +161,7 @@ class UploadMeter {
       return;
     let bytes = 0;
     for (const copy of copies) bytes += await this.#sizeOf(copy);
-    this.bytes = bytes;
+    this.uploadedBytes = bytes;
     this.#lastMeasuredAt = performance.now();
     this.#lastMeasurementMs = this.#lastMeasuredAt - begun;
   }
@@ -167,10 +169,10 @@ class UploadMeter {
   async #sizeOf({ startedSnapshot, result }: DatabaseCopy): Promise<number> {
     if (startedSnapshot === null) return 0;
     const before = this.#sizeBySnapshot.get(startedSnapshot.snapshot);
-    if (before?.isAll === true) return before.bytes;
+    if (before?.isSnapshotFinished === true) return before.bytes;
     // A failed listing must not fail the copy.
     const bytes = (await nullOnDeployError(this.#bytesOf(startedSnapshot.snapshot))) ?? before?.bytes ?? 0;
-    this.#sizeBySnapshot.set(startedSnapshot.snapshot, { bytes, isAll: result !== null });
+    this.#sizeBySnapshot.set(startedSnapshot.snapshot, { bytes, isSnapshotFinished: result !== null });
     return bytes;
   }
 

@@ -46,10 +46,10 @@ export interface JobPollingSettings {
 
 export interface FinishedDatabaseCopy extends CopiedDatabase {
   /** The row counts of the partitions that were counted at the version that the snapshot holds. */
-  readonly rows: RowCounts;
+  readonly rowCounts: RowCounts;
   readonly missing: readonly OmittedTableOrDatabase[];
   /** True if an earlier, interrupted run started this snapshot. */
-  readonly resumed: boolean;
+  readonly wasResumed: boolean;
 }
 
 /** The reason why the backup of one database failed. */
@@ -84,7 +84,7 @@ export class DatabaseCopy {
   isReadyForSnapshot = false;
   readonly #context: DatabaseCopyContext;
   #jobRow: SqlRow | undefined;
-  #attempts = 0;
+  #attemptCount = 0;
   #excludedTables: ExcludedTables | null = null;
 
   /** @param begun the snapshot that an interrupted run began, if any */
@@ -123,7 +123,7 @@ export class DatabaseCopy {
   begin(): Promise<void> {
     return this.#alone(async () => {
       this.isReadyForSnapshot = false;
-      this.#attempts++;
+      this.#attemptCount++;
       this.startedSnapshot = await beginSnapshot(this.database, this.#context, this.#excludedTables);
     });
   }
@@ -197,7 +197,7 @@ export class DatabaseCopy {
   }
 
   #again(why: string): void {
-    if (this.#attempts >= TRIES) throw new DatabaseNotCopiedError(this.database, why);
+    if (this.#attemptCount >= TRIES) throw new DatabaseNotCopiedError(this.database, why);
     [this.startedSnapshot, this.activity, this.subtaskError] = [null, 'beginning again', null];
   }
 
@@ -206,7 +206,7 @@ export class DatabaseCopy {
     const [{ sql }, { name }] = [this.#context, this.database];
     const now = Object.entries(await readTableSchemas(sql, name, begun.tables));
     const schemas = Object.fromEntries(now.filter(([table, one]) => `${begun.schemas?.[table]}` === `${one}`));
-    const { counts: rows, failures: uncounted } = await countPartitionRows(sql, name, begun.tables);
+    const { counts: rows, failuresByTable: uncounted } = await countPartitionRows(sql, name, begun.tables);
     this.startedSnapshot = { ...begun, schemas, rows, uncounted };
     return this.startedSnapshot;
   }
@@ -238,9 +238,9 @@ export class DatabaseCopy {
       snapshot,
       timestamp,
       as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
-      resumed: this.#attempts === 0,
+      wasResumed: this.#attemptCount === 0,
       tables: begun.tables.filter(table => versions.has(table)),
-      rows: stillValidRowCounts(rows, versions),
+      rowCounts: stillValidRowCounts(rows, versions),
       missing: [...begun.missing, ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why }))],
     };
   }

@@ -127,7 +127,7 @@ const MAX_SLOW_QUERIES = 3;
 export interface CountedRows {
   readonly counts: RowCounts;
   /** By table, a clause that says why a partition that stood still has no count. */
-  readonly failures: Readonly<Record<string, string>>;
+  readonly failuresByTable: Readonly<Record<string, string>>;
 }
 
 /**
@@ -163,11 +163,11 @@ export async function countPartitionRows(
     const failures = errors.filter(([table]) => after.has(table));
     return {
       counts: stillValidRowCounts(Object.fromEntries(counts), after),
-      failures: Object.fromEntries(failures.map(([table, error]) => [table, countFailureText(error)])),
+      failuresByTable: Object.fromEntries(failures.map(([table, error]) => [table, countFailureText(error)])),
     };
   } catch (error) {
     if (!(error instanceof SqlFailure)) throw error;
-    return { counts: {}, failures: Object.fromEntries(tables.map(table => [table, countFailureText(error)])) };
+    return { counts: {}, failuresByTable: Object.fromEntries(tables.map(table => [table, countFailureText(error)])) };
   }
 }
 

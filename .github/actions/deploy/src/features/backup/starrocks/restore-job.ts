@@ -14,7 +14,7 @@ import { jobProgress, progressFingerprint, taskErrors, unfinishedTasks } from '.
 
 export interface RestoreContext extends BackupOrRestoreJobContext {
   /** The number of replicas that each restored tablet gets. */
-  readonly replicas: number;
+  readonly replicaCount: number;
 }
 
 /**
@@ -53,7 +53,7 @@ export async function beginRestore(
   });
 }
 
-function restoreStatement(plan: RestorePlan, { repository, replicas }: RestoreContext): string {
+function restoreStatement(plan: RestorePlan, { repository, replicaCount }: RestoreContext): string {
   const tables = plan.tables.map(({ nameInBackup, restoredName, partition }) =>
     [
       sqlName(nameInBackup),
@@ -63,7 +63,7 @@ function restoreStatement(plan: RestorePlan, { repository, replicas }: RestoreCo
   );
   const properties = {
     backup_timestamp: plan.timestamp,
-    replication_num: String(replicas),
+    replication_num: String(replicaCount),
     timeout: String(BACKUP_JOB_TIMEOUT_SECONDS),
   };
   return [
@@ -116,7 +116,7 @@ export async function readRestoreJob(sql: BackupSql, database: string): Promise<
   if (row === undefined) return undefined;
   const { JobId: id, Label: snapshot = '', FinishedTime: finished = '' } = row;
   const state = isJobRunning(row) ? 'running' : row['State'] === 'FINISHED' ? 'finished' : 'cancelled';
-  return { id: Number(id), snapshot, state, finishedAt: finished };
+  return { id: Number(id), snapshotName: snapshot, state, finishedAt: finished };
 }
 
 /**

@@ -60,7 +60,7 @@ export function chooseSamplePartitions(all: readonly SamplePartition[], seed: st
 
 interface PartitionSizes {
   /** The partition's size in bytes. `table` holds the size of its whole table. */
-  partition: number;
+  partitionBytes: number;
   readonly table: { bytes: number };
 }
 
@@ -76,9 +76,9 @@ async function sizesIn(bucket: BackupBucket, snapshot: string): Promise<Readonly
       const [, tableId = '', id = ''] = /\/__tbl_(\d+)\/__part_(\d+)\//.exec(name) ?? [];
       if (id === '') continue;
       const table = tables.get(tableId) ?? { bytes: 0 };
-      const sizes = found.get(id) ?? { partition: 0, table };
+      const sizes = found.get(id) ?? { partitionBytes: 0, table };
       table.bytes += size;
-      sizes.partition += size;
+      sizes.partitionBytes += size;
       tables.set(tableId, table);
       found.set(id, sizes);
     }
@@ -106,7 +106,10 @@ export async function samplePartitionCandidates(
         if (rows === 0 || !parts.every(part => part !== undefined)) continue;
         // An unpartitioned table has one partition, named after the table. The whole table is restored then.
         const partition = name === table ? null : name;
-        const bytes = parts.reduce((sum, part) => (partition === null ? part.table.bytes : sum + part.partition), 0);
+        const bytes = parts.reduce(
+          (sum, part) => (partition === null ? part.table.bytes : sum + part.partitionBytes),
+          0,
+        );
         found.push({
           database,
           table,
@@ -185,13 +188,13 @@ const recordName = (database: string): string => `${FOLDER}${database}.json`;
 
 /**
  * Runs `work` in a new temporary database, then drops `tables` and the database.
- * @returns the result, and in `left` the reason why the database could not be dropped, or null
+ * @returns the result, and in `whyNotDropped` the reason why the database could not be dropped, or null
  */
 export async function withTestRestoreDatabase<T>(
   tables: readonly string[],
   means: TestRestoreContext,
   work: (database: string) => Promise<T>,
-): Promise<{ readonly result: T; readonly left: string | null }> {
+): Promise<{ readonly result: T; readonly whyNotDropped: string | null }> {
   const { sql, bucket, heartbeatIntervalMs } = means;
   const database = `backup_proof_${randomBytes(12).toString('hex')}`;
   const tell = (beat: number) =>
@@ -216,7 +219,7 @@ export async function withTestRestoreDatabase<T>(
       if (!(error instanceof SqlFailure) || error.kind !== 'already-exists') throw error;
     });
     const result = await work(database);
-    return { result, left: await remove() };
+    return { result, whyNotDropped: await remove() };
   } catch (error) {
     await remove();
     throw error;

@@ -15,7 +15,7 @@ export interface SqlConfigReconciler<S extends { readonly kind: string }> {
   /** Names the statement in error messages, such as `creating the user` in "in the middle of creating the user". */
   readonly nameInErrors: string;
   /** Returns a clause for the plan's one-line summary, such as `labels 10.0.0.1`, from the steps' reasons and hosts. */
-  headline?(steps: { readonly reasons: string; readonly hosts: string }): string;
+  headline?(steps: { readonly reasonsText: string; readonly hostsText: string }): string;
   /** Compares what StarRocks has with what is declared. */
   differences(v: ClusterView): readonly SqlConfigDifference<S>[];
   /** Returns the world after the statement. Called only while the cluster has a leader. */

@@ -126,7 +126,7 @@ const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
   kind: 'setLocation',
   stepTitle: 'label SERVICE on HOST',
   nameInErrors: 'labelling the BE',
-  headline: ({ hosts }) => `labels ${hosts}`,
+  headline: ({ hostsText }) => `labels ${hostsText}`,
   differences: v =>
     v.backends.flatMap((node): SqlConfigDifference<SetLocation>[] => {
       const { host, row } = node;
@@ -155,14 +155,14 @@ const locationLabelReconciler: SqlConfigReconciler<SetLocation> = {
 export interface SetVariablesStatement {
   readonly kind: 'setVariables';
   /** The new value of each global variable, by name; null resets it to StarRocks' default. */
-  readonly values: Readonly<Record<string, string | null>>;
+  readonly valuesByName: Readonly<Record<string, string | null>>;
 }
 
 /** Returns the names of the variables that a run has to read. */
 export const variablesToRead = (
   { variables }: ClusterJson,
-  { old_variables }: Pick<World, 'old_variables'>,
-): string[] => Object.keys({ ...variables, ...old_variables });
+  { old_values_by_variable }: Pick<World, 'old_values_by_variable'>,
+): string[] => Object.keys({ ...variables, ...old_values_by_variable });
 
 /** Normalizes a value of sql_mode for comparison, because StarRocks sorts its words and writes them in capitals. */
 const modes = (text: string): string => [...new Set(text.toUpperCase().match(/\w+/g))].sort().join();
@@ -185,11 +185,11 @@ const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
   kind: 'setVariables',
   stepTitle: 'set global variables',
   nameInErrors: 'setting global variables',
-  headline: ({ reasons }) => `sets ${reasons}`,
+  headline: ({ reasonsText }) => `sets ${reasonsText}`,
   differences({ desired, world, rows }) {
     const found = rows?.variables;
     if (found === undefined) return [];
-    const left = Object.entries(world.old_variables ?? {}).flatMap(([name, old]) =>
+    const left = Object.entries(world.old_values_by_variable ?? {}).flatMap(([name, old]) =>
       old.some(value => variableHasValue(name, found[name], value)) ? [[name, null] as const] : [],
     );
     const changes = [...Object.entries(desired.variables ?? {}), ...left].filter(
@@ -201,7 +201,7 @@ const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
       const was = found[name]?.value;
       return was === undefined ? `${name} = ${shown(wanted)}` : `${name} ${shown(was)} → ${shown(wanted)}`;
     });
-    const statement = { kind: 'setVariables', values: Object.fromEntries(changes) } as const;
+    const statement = { kind: 'setVariables', valuesByName: Object.fromEntries(changes) } as const;
     return [
       {
         waveTitle: globalVariablesReconciler.stepTitle,
@@ -211,24 +211,26 @@ const globalVariablesReconciler: SqlConfigReconciler<SetVariablesStatement> = {
       },
     ];
   },
-  worldAfter: (world, { values }) =>
-    updateClusterRows(world, rows => ({ variables: { ...rows.variables, ...asShown(values) } })),
+  worldAfter: (world, { valuesByName }) =>
+    updateClusterRows(world, rows => ({ variables: { ...rows.variables, ...asShown(valuesByName) } })),
   founded: desired => (desired.variables === undefined ? {} : { variables: {} }),
   reviewed(world, base, head) {
     const left = Object.entries(base.variables ?? {}).filter(([name]) => head.variables?.[name] === undefined);
-    const old_variables = Object.fromEntries(left.map(([name, value]) => [name, [value]]));
-    const found = variablesToRead(head, { old_variables }).flatMap(name => {
+    const old_values_by_variable = Object.fromEntries(left.map(([name, value]) => [name, [value]]));
+    const found = variablesToRead(head, { old_values_by_variable }).flatMap(name => {
       const byDefault = sqlVariableDefault(name, base.version);
       const value = base.variables?.[name] ?? byDefault;
       return value === undefined ? [] : [[name, { value, isDefault: value === byDefault }] as const];
     });
     if (left.length === 0 && head.variables === undefined) return world;
-    return updateClusterRows({ ...world, old_variables }, () => ({ variables: Object.fromEntries(found) }));
+    return updateClusterRows({ ...world, old_values_by_variable }, () => ({
+      variables: Object.fromEntries(found),
+    }));
   },
   proofKey: (_, rows) => JSON.stringify(rows.variables) ?? '',
 };
 
-const asShown = (values: SetVariablesStatement['values']): Record<string, GlobalVariable> =>
+const asShown = (values: SetVariablesStatement['valuesByName']): Record<string, GlobalVariable> =>
   Object.fromEntries(
     Object.entries(values).map(([name, value]) => [name, { value: value ?? '', isDefault: value === null }]),
   );

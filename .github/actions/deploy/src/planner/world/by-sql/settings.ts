@@ -44,7 +44,7 @@ export const liveSettingsReconciler: SqlConfigReconciler<SetSettingsStatement> =
   differences(v) {
     const all = inTrialOrder(v).flatMap(node => differenceOf(v, node) ?? []);
     const first = all.find(({ statement }) =>
-      settingAssignmentKeys(statement).some(one => !v.progress.tried_settings?.includes(one)),
+      settingAssignmentKeys(statement).some(one => !v.progress.tried_setting_assignments?.includes(one)),
     );
     if (first === undefined) return all;
     return [
@@ -57,7 +57,7 @@ export const liveSettingsReconciler: SqlConfigReconciler<SetSettingsStatement> =
   },
   worldAfter: worldAfterSettingsChange,
   // The plan's safety proof already tells states apart by each container's digest and changing settings.
-  proofKey: ({ setting_drift }) => JSON.stringify(setting_drift) ?? '',
+  proofKey: ({ setting_drift_by_node }) => JSON.stringify(setting_drift_by_node) ?? '',
 };
 
 /**
@@ -94,7 +94,9 @@ export function canChangeSettingsLive(v: ClusterView, node: ClusterNode): boolea
   // An FE sends no statement to a BE on its blacklist.
   if ('id' in row && blacklistedIds(v.world).has(row.id)) return false;
   // An FE passes the statement on to all other FEs, so the run must be allowed to change them all.
-  return service.kind === 'fe' ? v.frontends.every(one => one.selected || one.host.maintenance) : mayUpdate(v, row);
+  return service.kind === 'fe'
+    ? v.frontends.every(one => one.isSelectedForRun || one.host.maintenance)
+    : mayUpdate(v, row);
 }
 
 function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<SetSettingsStatement> | null {
@@ -110,13 +112,13 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
     ...change?.settings,
   };
   if (Object.keys(values).length === 0 || !canChangeSettingsLive(v, node)) return null;
-  const [path, expects, digest] = [change?.path ?? confPath(host, service.name), container.digest, service.digest];
+  const [path, expects, digest] = [change?.conf_path ?? confPath(host, service.name), container.digest, service.digest];
   const again = Object.entries(change?.settings ?? {}).filter(([name]) => drift.every(one => one.name !== name));
   const reasons = [
     ...(isContainerUpToDate(node)
       ? again.map(([name, value]) => `${name} = ${value} again`)
-      : [v.world.changed_settings?.[`${host.address}/${path}`] ?? `${path} differs`]),
-    ...drift.map(({ name, running, expected }) => `${name} ${running} → ${expected}`),
+      : [v.world.change_texts_by_conf?.[`${host.address}/${path}`] ?? `${path} differs`]),
+    ...drift.map(({ name, running_value, expected_value }) => `${name} ${running_value} → ${expected_value}`),
   ];
   const process = {
     host: host.address,
@@ -128,7 +130,7 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
     waveTitle: 'change settings without a restart',
     nodeOrHost: node,
     reason: reasons.join(', '),
-    operationsBefore: [{ kind: 'announce', ...process, settings: Object.keys(values) }],
+    operationsBefore: [{ kind: 'announce', ...process, setting_names: Object.keys(values) }],
     statement: {
       kind: 'setSettings',
       service: service.name,
@@ -138,7 +140,7 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
       digest,
       ...(change?.rollback_values !== undefined && { rollback_values: change.rollback_values }),
     },
-    operationsAfter: [{ kind: 'settle', ...process, digest, path }],
+    operationsAfter: [{ kind: 'settle', ...process, digest, conf_path: path }],
   };
 }
 
@@ -148,7 +150,7 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
  */
 function changeOf({ world }: ClusterView, node: ClusterNode): LiveSettingChange | null {
   const { container, service } = node;
-  const change = world.live_setting_changes?.[node.key];
+  const change = world.live_changes_by_node?.[node.key];
   if (container === null || (isContainerUpToDate(node) && !isChanging(container))) return null;
   return change?.from_digest === container.digest && change.to_digest === service.digest ? change : null;
 }
@@ -159,5 +161,5 @@ const isChanging = ({ settings_being_changed = [] }: Container): boolean => sett
  * Whether the deploy's SQL user can change the settings of this BE. Only root may do so without an extra grant
  * (ColumnPrivilege.java), and a session reaches only the nodes of its own warehouse.
  */
-const mayUpdate = ({ desired }: ClusterView, { raw }: NonNullable<ClusterNode['row']>): boolean =>
-  desired.user === undefined && /^(default_warehouse)?$/.test(raw['WarehouseName'] ?? '');
+const mayUpdate = ({ desired }: ClusterView, { raw_columns }: NonNullable<ClusterNode['row']>): boolean =>
+  desired.user === undefined && /^(default_warehouse)?$/.test(raw_columns['WarehouseName'] ?? '');

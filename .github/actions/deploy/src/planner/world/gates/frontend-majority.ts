@@ -47,10 +47,10 @@ export function whyMajorityByRolesNeedsFrontend(
   v: ClusterView,
   { address }: { readonly address: string },
 ): string | null {
-  const { possibleVoters, withLeader, leaderCount } = followersByRole(v);
+  const { possibleVoters, followersWithLeader, leaderCount } = followersByRole(v);
   if (leaderCount !== 1) return `${leaderCount} FEs say that they lead`;
   const unfit = unfitStandIns(v, address);
-  const others = withLeader.filter(one => one !== address && !unfit.has(one));
+  const others = followersWithLeader.filter(one => one !== address && !unfit.has(one));
   const [left, needed] = [others.length, majority(possibleVoters.size)];
   return left >= needed
     ? null

@@ -33,7 +33,7 @@ const gate = <Fields>(check: Check<Fields>) => check;
 /** The safety checks ("gates") that a step can require. They must pass in the live cluster right before the step. */
 const gates = {
   /** No cluster exists: every machine answered, and none has a trace of an FE or a BE. */
-  'nothing-founded': gate<{ readonly founder: string }>(whyFoundingIsForbidden),
+  'nothing-founded': gate<{ readonly founderAddress: string }>(whyFoundingIsForbidden),
   /** Without this FE, the followers that are up, and that no health check rules out, are still a majority. */
   'quorum-without': gate<GateNode>(whyMajorityNeedsFrontend),
   /** Like `quorum-without`, while no FE has a free connection: by the roles that the FEs name over HTTP. */

@@ -42,7 +42,7 @@ const gigabytes = (bytes: number): string => `${(bytes / 1024 ** 3).toFixed(1)} 
 
 /** Adds up a size column of SHOW BACKENDS for these BEs, in bytes; null if one of them lacks the value. */
 function sum(nodes: readonly BeNode[], column: string): number | null {
-  const sizes = nodes.map(({ row }) => parseStarRocksByteSize(row?.raw[column] ?? ''));
+  const sizes = nodes.map(({ row }) => parseStarRocksByteSize(row?.raw_columns[column] ?? ''));
   return sizes.reduce<number | null>((all, size) => (all === null || size === null ? null : all + size), 0);
 }
 
@@ -87,7 +87,7 @@ export function whyLostDisksCannotBeGivenUp(v: ClusterView, { node: key }: GateN
   if (sick !== undefined) return `${sick.key} is not healthy`;
   // The cluster keeps nothing on a BE that is not registered.
   if (node.row === null) return null;
-  const scarce = v.rows.tablets_at_risk_without_be?.[node.row.id];
+  const scarce = v.rows.at_risk_tablets_by_backend_id?.[node.row.id];
   if (scarce === undefined) return 'it is unknown whether the other BEs have healthy replicas of its tablets';
   return scarce === 0 ? null : `${scarce} of its tablets have too few healthy replicas on other BEs`;
 }

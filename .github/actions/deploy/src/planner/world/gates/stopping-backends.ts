@@ -55,7 +55,7 @@ const blacklistClauses = (v: ClusterView, keys: readonly string[]): string =>
   blacklistedBackends(v)
     .filter(node => !keys.includes(node.key) && isNodeUp(node, v.progress))
     .map(node => {
-      const frontends = blacklistEntriesForBackend(v.world, node).map(({ frontend }) => frontend);
+      const frontends = blacklistEntriesForBackend(v.world, node).map(({ frontendAddress }) => frontendAddress);
       return `; ${node.key} is on the blacklist of ${joinWithAnd(frontends)}`;
     })
     .join('');

@@ -11,7 +11,7 @@ export interface HealthFinding {
   /** `address/service`, the address of a machine, or null for the whole cluster. */
   readonly node: string | null;
   /** One sentence that names the place and says how much is left. */
-  readonly says: string;
+  readonly message: string;
 }
 
 const at = (node: string | null, found: readonly JudgedCheck[]): HealthFinding[] =>
@@ -24,7 +24,10 @@ export function healthFindingsOf(v: ClusterView): HealthFinding[] {
     ...v.frontends.flatMap(node => at(node.key, judgeHealth('fe', frontendFactsOf(v, node)))),
     ...v.backends.flatMap(node => at(node.key, judgeHealth('be', nodeFactsOf(v, node)))),
     ...v.desired.hosts.flatMap(host =>
-      at(host.address, judgeHealth('machine', { ...machineFactsOf(v, host), olderCopies: olderCopiesOn(v, host) })),
+      at(
+        host.address,
+        judgeHealth('machine', { ...machineFactsOf(v, host), olderCopyMessages: olderCopiesOn(v, host) }),
+      ),
     ),
     ...at(null, judgeHealth('cluster', clusterFactsOf(v))),
   ].filter(({ check, level }) => level === 'fail' || !accepted.includes(check.name));
@@ -44,7 +47,7 @@ export function whyNodeDoesNotCount(v: ClusterView, node: FeNode): HealthFinding
   const known = failuresByFrontend(v);
   const failures = known.get(node) ?? failuresOfFrontend(v, node);
   known.set(node, failures);
-  return failures.find(({ check }) => check.costsFrontend !== undefined) ?? null;
+  return failures.find(({ check }) => check.frontendLoses !== undefined) ?? null;
 }
 
 /**
@@ -52,4 +55,4 @@ export function whyNodeDoesNotCount(v: ClusterView, node: FeNode): HealthFinding
  * of cluster.yaml, so their disks count, and not those that the FE uses now.
  */
 export const whyNodeCouldNotStart = (v: ClusterView, node: FeNode): HealthFinding | null =>
-  failuresOfFrontend(v, { ...node, container: null }).find(({ check }) => check.costsFrontend === 'start') ?? null;
+  failuresOfFrontend(v, { ...node, container: null }).find(({ check }) => check.frontendLoses === 'start') ?? null;

@@ -24,21 +24,21 @@ export function dataDisksOf({ service, machine, container }: NodeOnMachine): Nod
     machine.disks.find(disk => disk.path === path) ?? machine.disks_of_old_folders?.find(disk => disk.path === path);
   const disks = service.folders.flatMap(folder =>
     folder.use === 'meta' || folder.use === 'storage'
-      ? (diskAt(container?.mounts[folder.container]) ?? diskAt(folder.host) ?? [])
+      ? (diskAt(container?.mount_sources_by_target[folder.container]) ?? diskAt(folder.host) ?? [])
       : [],
   );
-  const unread = disks.find(({ total }) => total === 0);
+  const unread = disks.find(({ total_bytes }) => total_bytes === 0);
   return unread === undefined ? knownValue(disks) : unknownWithReason(`df shows no size for ${unread.path}`);
 }
 
 export function nodeFactsOf({ world }: ClusterView, node: ClusterNode): NodeFacts {
-  const vitals = world.vitals?.[node.key];
+  const vitals = world.vitals_by_node?.[node.key];
   return {
     address: node.host.address,
-    setting: name => healthSettingValue(name, vitals?.settings?.[name]),
+    runningSettingValue: name => healthSettingValue(name, vitals?.settings?.[name]),
     disks: dataDisksOf(node),
     metrics: vitals?.metrics,
-    unknownKeys: vitals?.unknown_keys,
+    unknownConfKeys: vitals?.unknown_conf_keys,
   };
 }
 
@@ -56,13 +56,13 @@ export function frontendFactsOf(v: ClusterView, node: FeNode): FrontendFacts {
     journal: row === null ? undefined : journalOf(row, leader),
     entriesSinceImage:
       row === leader && machine !== null ? leader.replayed_journal_id - (machine.fe.image_journal_id ?? 0) : undefined,
-    certificateDaysLeft: v.world.vitals?.[node.key]?.certificate_days_left,
+    certificateDaysLeft: v.world.vitals_by_node?.[node.key]?.certificate_days_left,
     loginRefusal: isAtConnectionLimit(v.world, node.key) ? errorAnswerOf(v.world, node.key)?.text : undefined,
   };
 }
 
 export const clusterFactsOf = ({ world, rows }: ClusterView): ClusterFacts => ({
-  unreadableTablets: world.unreadable_tablets,
+  unreadableTabletTables: world.unreadable_tablet_tables,
   inconsistentTablets: rows?.inconsistent_tablets ?? undefined,
 });
 
@@ -80,7 +80,7 @@ export const machineFactsOf = (fleet: DeclaredAndObservedMachines, { address, fe
 /** Leaves out nodes that are down: they are reported as down, and their diagnosis names the older copy. */
 export const olderCopiesOn = (v: ClusterView, host: CompiledHost): string[] =>
   [...v.frontends, ...v.backends].flatMap(node =>
-    node.host === host && node.answers === true ? (findOlderCopy(node)?.says ?? []) : [],
+    node.host === host && node.answersRequests === true ? (findOlderCopy(node)?.message ?? []) : [],
   );
 
 type ClockOffset = NonNullable<MachineFacts['clockOffset']>;

@@ -30,7 +30,7 @@ export function vitalsFromSettings(
   v: ClusterView,
   files: ConfTexts,
   running: RunningSettings,
-): NonNullable<World['vitals']> {
+): NonNullable<World['vitals_by_node']> {
   const ofNode = (node: ClusterNode): NodeVitals => {
     const answer = running[node.key];
     const listed = answer?.known === true ? answer.value : undefined;
@@ -42,7 +42,7 @@ export function vitalsFromSettings(
     if (listed === undefined || node.service.kind === 'be') return { settings: Object.fromEntries(settings) };
     const isListed = (key: string) => listed.some(({ name, aliases }) => name === key || aliases.includes(key));
     const unknown = declaredConfKeys(v, node, files).filter(key => !isListed(key));
-    return { settings: Object.fromEntries(settings), unknown_keys: knownValue(unknown) };
+    return { settings: Object.fromEntries(settings), unknown_conf_keys: knownValue(unknown) };
   };
   return Object.fromEntries([...v.frontends, ...v.backends].map(node => [node.key, ofNode(node)]));
 }

@@ -62,7 +62,7 @@ export class ClusterAccess {
    */
   wayToBackends(world: World): KnownOrUnknown<MachineRoute> {
     const silent = allBackends(readOnlyView(this.desired, world)).find(
-      ({ host, row, answers }) => !host.maintenance && row?.alive === true && answers === null,
+      ({ host, row, answersRequests }) => !host.maintenance && row?.alive === true && answersRequests === null,
     );
     if (silent !== undefined) return unknownWithReason(`${silent.key} does not answer`);
     const ask = this.frontends().find(({ address }) => {

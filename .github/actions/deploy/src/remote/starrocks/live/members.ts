@@ -26,13 +26,13 @@ export class LiveMembers {
   }
 
   /** Reads the cluster's members as the leader lists them. Begins with the FE that answered last time. */
-  async readRows(before: Pick<World, 'hosts' | 'cluster' | 'old_variables'>): Promise<World['cluster']> {
+  async readRows(before: Pick<World, 'hosts' | 'cluster' | 'old_values_by_variable'>): Promise<World['cluster']> {
     const last = before.cluster.known ? before.cluster.value.answering_fe : null;
     const mayAnswer = ({ address }: MachineRoute) => this.#access.mayAnswer(before.hosts, address, 'starrocks-fe');
     const asks = new FeChoice(() => this.#access.frontends().filter(mayAnswer), last).inOrder();
     const rows = await observeCluster(asks, {
       ...this.#access.options,
-      variables: variablesToRead(this.#access.desired, before),
+      variableNames: variablesToRead(this.#access.desired, before),
     });
     if (!rows.known || rows.value.leader === null) return rows;
     this.#leadersDuringRun.add(rows.value.leader);
@@ -67,10 +67,10 @@ export class LiveMembers {
   }
 
   /** Reads the blacklist of every FE that answers. */
-  async blacklists(world: World): Promise<Pick<World, 'blacklists' | 'lacks_blacklist_privilege'>> {
+  async blacklists(world: World): Promise<Pick<World, 'blacklists_by_fe' | 'lacks_blacklist_privilege'>> {
     const v = readOnlyView(this.#access.desired, world);
     const computes = v.rows?.backends.some(row => row.is_compute_node === true) === true;
-    const answering = allFrontends(v).filter(node => node.answers === true);
+    const answering = allFrontends(v).filter(node => node.answersRequests === true);
     const lists = await Promise.all(
       answering.map(async node => {
         const { address } = node.host;
@@ -87,7 +87,7 @@ export class LiveMembers {
     );
     const read = lists.flatMap(([address, list]) => (list === 'denied' ? [] : [[address, list] as const]));
     return {
-      blacklists: Object.fromEntries(read),
+      blacklists_by_fe: Object.fromEntries(read),
       ...(read.length < lists.length && { lacks_blacklist_privilege: true }),
     };
   }

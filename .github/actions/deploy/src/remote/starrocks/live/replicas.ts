@@ -49,7 +49,7 @@ export class LiveReplicas {
       return isLost ? backends.filter(row => isBackendAt(row, be)).map(({ id }) => id) : [];
     });
     const scarce = lacking.length > 0 && {
-      tablets_at_risk_without_be: await countTabletsAtRiskByBe(ask, lacking, this.#access.options),
+      at_risk_tablets_by_backend_id: await countTabletsAtRiskByBe(ask, lacking, this.#access.options),
     };
     const stay = declared.filter(({ index }) => index !== 'cn');
     const leaves = backends.some(
@@ -69,7 +69,9 @@ export class LiveReplicas {
     const ask = cluster.known ? this.#access.routes.ask(cluster.value.answering_fe) : undefined;
     if (!cluster.known || ask === undefined || row === null) return cluster;
     const found = await findOtherReplicas(ask, row.id, this.#access.options);
-    return found === null ? cluster : knownValue({ ...cluster.value, other_replicas: { [row.id]: found } });
+    return found === null
+      ? cluster
+      : knownValue({ ...cluster.value, other_replicas_by_backend_id: { [row.id]: found } });
   }
 
   /** Finds the tables with one or two replicas. Works even if the user has no rights on those tables. */

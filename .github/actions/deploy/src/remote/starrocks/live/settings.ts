@@ -19,7 +19,7 @@ export class LiveSettings {
    * Reads from each FE that answers the settings that an upgrade changes temporarily, such as tablet balancing. Reads
    * nothing unless a node runs another image than the declared one, or a version change is unfinished.
    */
-  async switches(machines: World['hosts']): Promise<World['upgrade_overrides']> {
+  async switches(machines: World['hosts']): Promise<World['upgrade_overrides_by_fe']> {
     const changing = this.#access.desired.hosts.some(host => {
       const answer = machines[host.address];
       if (answer?.known !== true) return false;
@@ -48,14 +48,14 @@ export class LiveSettings {
    */
   async runningSettings(world: World, ofBes: readonly string[]): Promise<RunningSettings> {
     const v = readOnlyView(this.#access.desired, world);
-    const frontends = v.frontends.flatMap(({ key, host, answers }) => {
-      const ask = answers === true ? this.#access.routes.ask(host.address) : undefined;
+    const frontends = v.frontends.flatMap(({ key, host, answersRequests }) => {
+      const ask = answersRequests === true ? this.#access.routes.ask(host.address) : undefined;
       return ask === undefined
         ? []
         : queryFeOrFailureReason(ask, this.#access.options, readFeSettings).then(all => [key, all] as const);
     });
     const backends = async () => {
-      const nodes = v.backends.filter(({ row, answers }) => row?.alive === true && answers === true);
+      const nodes = v.backends.filter(({ row, answersRequests }) => row?.alive === true && answersRequests === true);
       if (nodes.length === 0) return [];
       const way = this.#access.wayToBackends(world);
       const byId = way.known

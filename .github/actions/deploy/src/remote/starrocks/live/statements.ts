@@ -68,7 +68,7 @@ export class LiveStatements {
         otherFes: isOfFe ? others.map(one => sqlAccessToFe(one, this.#access.options)) : [],
         readHealth: () => this.#healthOf(statement, rows),
         watchPolicy: { limitMs: (isOfFe ? fe_ready : be_ready) * 1000, pauseMs: TRIAL_POLL_MS },
-        progress: watcher?.onProgress,
+        onProgress: watcher?.onProgress,
       });
     }
   }
@@ -82,9 +82,11 @@ export class LiveStatements {
     ]);
     const v = readOnlyView(
       { ...this.#access.desired, hosts },
-      { hosts: {}, cluster, node_answers: answers, leaving_hosts: [], upgrade_overrides: {} },
+      { hosts: {}, cluster, node_answers: answers, leaving_hosts: [], upgrade_overrides_by_fe: {} },
     );
-    return [...v.frontends, ...v.backends].find(one => one.service.name === service) ?? { row: null, answers: null };
+    return (
+      [...v.frontends, ...v.backends].find(one => one.service.name === service) ?? { row: null, answersRequests: null }
+    );
   }
 
   async #changeBlacklists({ kind, frontends, ...node }: BlacklistStatement, rows: World['cluster']): Promise<void> {

@@ -41,20 +41,23 @@ export class LiveVitals {
    * Asks each FE for its metrics and its certificate, and one FE about all BEs and tablets, all at once. Skips nodes
    * that are known to be down or silent: they are reported anyway, and would only cost their time limit.
    */
-  async read(world: World, files: ConfTexts): Promise<Pick<World, 'vitals' | 'unreadable_tablets'>> {
+  async read(world: World, files: ConfTexts): Promise<Pick<World, 'vitals_by_node' | 'unreadable_tablet_tables'>> {
     const v = readOnlyView(this.#access.desired, world);
     const [frontends, backends, tablets] = await Promise.all([
       this.#ofFrontends(v, files),
       this.#ofBackends(v, files),
       this.#unreadableTablets(v),
     ]);
-    return { vitals: Object.fromEntries([...frontends, ...backends]), ...(tablets && { unreadable_tablets: tablets }) };
+    return {
+      vitals_by_node: Object.fromEntries([...frontends, ...backends]),
+      ...(tablets && { unreadable_tablet_tables: tablets }),
+    };
   }
 
   #ofFrontends({ frontends }: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
     const { routes, options } = this.#access;
     const running = frontends.flatMap(node => {
-      const ask = node.answers === true && isContainerRunning(node) ? routes.ask(node.host.address) : undefined;
+      const ask = node.answersRequests === true && isContainerRunning(node) ? routes.ask(node.host.address) : undefined;
       return ask === undefined ? [] : { node, ask };
     });
     return Promise.all(
@@ -75,7 +78,7 @@ export class LiveVitals {
 
   async #ofBackends(v: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
     const { backends, world } = v;
-    const nodes = backends.filter(({ row, answers }) => row?.alive === true && answers === true);
+    const nodes = backends.filter(({ row, answersRequests }) => row?.alive === true && answersRequests === true);
     if (nodes.length === 0) return [];
     const keysOf = (node: BeNode) => declaredConfKeys(v, node, files);
     const declared = [...new Set(nodes.flatMap(keysOf))];
@@ -93,12 +96,12 @@ export class LiveVitals {
       if (own === undefined) return [node.key, { metrics: unknownWithReason('be_metrics has no rows for it') }];
       return [
         node.key,
-        { metrics: knownValue(own), unknown_keys: knownValue(keysOf(node).filter(key => !listed.has(key))) },
+        { metrics: knownValue(own), unknown_conf_keys: knownValue(keysOf(node).filter(key => !listed.has(key))) },
       ];
     });
   }
 
-  async #unreadableTablets({ rows }: ClusterView): Promise<World['unreadable_tablets']> {
+  async #unreadableTablets({ rows }: ClusterView): Promise<World['unreadable_tablet_tables']> {
     if (rows === null) return undefined;
     if (rows.unhealthy_tablets === null) return unknownWithReason('the leader did not count its tablets in time');
     if (!hasUnhealthyUserTablets(rows)) return undefined;
