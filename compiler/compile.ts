@@ -22,8 +22,8 @@ export interface CompileResult {
  * Compiles a cluster file without clock, environment, network or randomness: the same input gives the same bytes on any
  * machine.
  * @param input.file name of the cluster file, for the diagnostics
- * @param input.previousClusterJson text of the previous cluster.json, or null; services keep the ports that it assigned
- * @param input.wasNeverDeployed true if the ports of `previousClusterJson` were never deployed, so they may still change
+ * @param input.previous text of the previous cluster.json, or null; services keep the ports that it assigned
+ * @param input.wasNeverDeployed true if the ports of `previous` were never deployed, so they may still change
  * @param input.previousFile name of the previous cluster.json, for the diagnostics
  * @param input.digestsFileText text of the previous digests.txt, or null; a service that needs no restart keeps its digest
  * @param input.readPreviousConf returns the text of all previous conf and Compose files; a secret that is already in them is
@@ -35,15 +35,15 @@ export interface CompileResult {
 export function compile(input: {
   file: string;
   text: string | Uint8Array;
-  previousClusterJson: string | null;
+  previous: string | null;
   wasNeverDeployed?: boolean;
   previousFile?: string;
   digestsFileText?: string | null;
   others?: readonly OtherCluster[];
   readPreviousConf?: () => string;
 }): CompileResult {
-  const previous = readPreviousClusterJson(input.previousClusterJson);
-  const { cluster, root, diagnostics, spellingFixes } = readCluster({ ...input, previousClusterJson: previous.json });
+  const previous = readPreviousClusterJson(input.previous);
+  const { cluster, root, diagnostics, spellingFixes } = readCluster({ ...input, previous: previous.json });
   if (previous.problem !== null) {
     const broken = brokenPreviousDiagnostic(input.previousFile ?? 'generated/cluster.json', previous.problem);
     return { files: null, clusterJson: null, diagnostics: [broken, ...diagnostics], spellingFixes };

@@ -59,8 +59,8 @@ export interface ClusterYamlReadResult {
  * Reads cluster.yaml, fills in every default and checks every rule.
  * @param input.file name of the file, for the diagnostics
  * @param input.text the file; pass bytes if it comes from a disk, because only they show a wrong encoding
- * @param input.previousClusterJson parsed JSON of the previous cluster.json, or undefined; only its ports are read
- * @param input.wasNeverDeployed true if the ports of `previousClusterJson` were never deployed, so they may still change
+ * @param input.previous parsed JSON of the previous cluster.json, or undefined; only its ports are read
+ * @param input.wasNeverDeployed true if the ports of `previous` were never deployed, so they may still change
  * @param input.readPreviousConf returns the text of all previous conf and Compose files; a secret that is already in them is
  *   a warning instead of an error
  * @param input.others the other clusters of the repository, which must not claim the same machines
@@ -68,14 +68,14 @@ export interface ClusterYamlReadResult {
 export function readCluster(input: {
   file: string;
   text: string | Uint8Array;
-  previousClusterJson: unknown;
+  previous: unknown;
   wasNeverDeployed?: boolean;
   others?: readonly OtherCluster[];
   readPreviousConf?: () => string;
 }): ClusterYamlReadResult {
   const { text: written, findings: saved } = decodeClusterFile(input.text);
   const { text, replacements, toOriginalSpan: inFile } = normalizeSource(written);
-  const before = { clusterJson: input.previousClusterJson, readConfText: input.readPreviousConf ?? (() => '') };
+  const before = { clusterJson: input.previous, readConfText: input.readPreviousConf ?? (() => '') };
   const place = (findings: readonly ClusterYamlFinding[]): Diagnostic[] =>
     toDiagnostics([...saved, ...findings.map(one => mapFindingSpans(one, inFile))], input.file, written);
   if (saved.some(({ code }) => severityOf(code) === 'error'))
@@ -98,7 +98,7 @@ export function readCluster(input: {
     replacements,
   );
   const draft = readUnvalidatedCluster(clean);
-  const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previousClusterJson, input.wasNeverDeployed));
+  const ports = allocatePorts(portRequest(draft), readPreviousPorts(input.previous, input.wasNeverDeployed));
   const found = [...checkRules(draft, validateAgainstSchema(clean)), ...ports.findings];
   const findings = suppressFollowOnSizingFindings([
     ...mended.findings,

@@ -97,11 +97,11 @@ export function readCompileContext({
   cluster,
   out,
 }: Pick<CompileOptions, 'cluster' | 'out'>): Required<
-  Pick<Parameters<typeof compile>[0], 'previousClusterJson' | 'wasNeverDeployed' | 'others' | 'readPreviousConf'>
+  Pick<Parameters<typeof compile>[0], 'previous' | 'wasNeverDeployed' | 'others' | 'readPreviousConf'>
 > {
   const file = join(out, 'cluster.json');
   return {
-    previousClusterJson: clusterJsonWithMainBranchPorts(file, readTextIfExists(file)),
+    previous: clusterJsonWithMainBranchPorts(file, readTextIfExists(file)),
     wasNeverDeployed: hasNoGitHistory(file),
     others: otherClusters(cluster),
     readPreviousConf: () => readCompiledConf(out),

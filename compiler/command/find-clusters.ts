@@ -103,7 +103,7 @@ export function otherClusters(clusterFile: string): OtherCluster[] {
       const { cluster } = readCluster({
         file: clusterYamlPath,
         text: readFileSync(clusterYamlPath),
-        previousClusterJson: previous,
+        previous,
         readPreviousConf: () => readCompiledConf(generatedFolder),
       });
       return cluster === null ? [] : [{ file: clusterYamlPath, cluster }];

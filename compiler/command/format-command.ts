@@ -32,7 +32,7 @@ function runFormat({ cluster, check }: FormatOptions): number {
     ...last,
     file: cluster,
     text: bytes,
-    previousClusterJson: readPreviousClusterJson(last.previousClusterJson).json,
+    previous: readPreviousClusterJson(last.previous).json,
   });
   if (formatted.outcome !== 'proven') throw refusal(cluster, formatted);
   if (Buffer.from(formatted.text).equals(bytes)) {

@@ -54,7 +54,7 @@ const meaningOf = ({ cluster, root }: ClusterYamlReadResult): string =>
 
 /** Formats the text without checking that its meaning stays the same, for a caller that compiles the result itself. */
 export const formatClusterYamlWithoutVerifying = (text: string): string =>
-  cleanForm(text, readCluster({ file: 'cluster.yaml', text, previousClusterJson: undefined }).spellingFixes).text;
+  cleanForm(text, readCluster({ file: 'cluster.yaml', text, previous: undefined }).spellingFixes).text;
 
 function cleanForm(text: string, taken: readonly ValueSpellingFix[]): { text: string; passes: FormatPass[] } {
   const values = { text, edits: taken.map(one => cleanEdit(text, one)) };

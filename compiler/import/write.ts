@@ -75,7 +75,7 @@ function writeUntilItCompiles(found: ImportedCluster, entries: readonly PlainMap
   const replication = replicationOf(found, entries);
   const notes = [...new Set([...found.notes, ...replication.notes, ...secretNotes(entries)])];
   const text = header(found.headerComment, notes) + body(found, entries, replication.replicas);
-  const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previousClusterJson: undefined });
+  const { cluster, diagnostics } = readCluster({ file: 'cluster.yaml', text, previous: undefined });
   // Normalize the values, which are still spelt as they were on the machines.
   if (cluster !== null)
     return { clusterYaml: formatClusterYamlWithoutVerifying(text), machines: machinesOf(cluster, found), notes };

@@ -23,7 +23,7 @@ const RELEASE_0_2_0 = '5cab4ed';
 /** The two take turns and count processor time, so that other work on the machine does not decide. */
 async function besideRelease(): Promise<string> {
   if (!hasCommit(RELEASE_0_2_0)) return 'beside 0.2.0: this clone does not have its commit';
-  const input = { file: 'cluster.yaml', text: manyHosts(1000), previousClusterJson: null };
+  const input = { file: 'cluster.yaml', text: manyHosts(1000), previous: null };
   const compilers = [compile, await compilerOf(RELEASE_0_2_0)];
   const rounds = Array.from({ length: 20 }, () =>
     compilers.map(one => {
@@ -42,7 +42,7 @@ export async function compileMany(): Promise<string[]> {
   const took = async (count: number) => {
     const text = manyHosts(count);
     return seconds(5, () => {
-      const { files } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
+      const { files } = compile({ file: 'cluster.yaml', text, previous: null });
       if (files === null) throw new Error('the sample does not compile');
     });
   };

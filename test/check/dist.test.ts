@@ -50,7 +50,7 @@ timeouts: { lock: soon }
     await bundle(folder);
     await writeFile(join(folder, 'cluster.yaml'), text);
     const { stderr } = spawnSync(process.execPath, ['index.cjs', 'compile'], { cwd: folder, encoding: 'utf8' });
-    const { diagnostics } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
+    const { diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
     const sentences = diagnostics.flatMap(({ message, hint }) => [message, hint]);
     expect(diagnostics.length).toBeGreaterThan(3);
     expect(sentences.filter(sentence => !stderr.replaceAll(/\s+/g, ' ').includes(sentence))).toEqual([]);

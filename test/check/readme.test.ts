@@ -46,7 +46,7 @@ describe.each([...texts])('%s', (_path, text) => {
 
   it('has only cluster.yaml examples that compile', () => {
     const findings = yamlExamples(text).flatMap(
-      example => compile({ file: 'cluster.yaml', text: wholeFile(example), previousClusterJson: null }).diagnostics,
+      example => compile({ file: 'cluster.yaml', text: wholeFile(example), previous: null }).diagnostics,
     );
     expect(findings.filter(({ severity }) => severity !== 'notice')).toEqual([]);
   });

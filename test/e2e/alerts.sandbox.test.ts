@@ -38,7 +38,7 @@ interface Notification {
 const tests = (): void => {
   it('Alertmanager sends a critical alert to the receiver that cluster.yaml names', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-alerts-'));
-    const { files } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
+    const { files } = compile({ file: 'cluster.yaml', text, previous: null });
     const host = `hosts/${ADDRESS}`;
     for (const [path, file] of files ?? []) {
       mkdirSync(dirname(join(folder, path)), { recursive: true });

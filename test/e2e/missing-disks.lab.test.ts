@@ -111,7 +111,7 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
     await cluster.expectAllRows();
   });
 
-  it('with only two voting FEs stops the leader first when the other FE restarts, and keeps every row', async () => {
+  it('loses no row when one of two voting FEs restarts, because the leader stops before its majority is gone', async () => {
     declare(followers, { allow_outage: true }, { fe: 'observer' });
     await cluster.deploy();
     const leads = await cluster.leader();

@@ -54,7 +54,7 @@ describeWithPrometheus('a Prometheus that runs with generated/monitoring/', () =
   function writeMonitoring(machines: readonly Machine[]): void {
     const hosts = machines.map(({ address }) => `  - ${address}\n`).join('');
     const text = `cluster: sandbox\nstarrocks: { version: 4.1.8 }\nmaster_host: ${machines[0]?.address}\nhosts:\n${hosts}`;
-    const { files } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
+    const { files } = compile({ file: 'cluster.yaml', text, previous: null });
     for (const path of Object.values(MONITORING_PATHS)) {
       mkdirSync(dirname(join(folder, path)), { recursive: true });
       writeFileSync(join(folder, path), hastened(files?.get(path)?.text ?? ''));

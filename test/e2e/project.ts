@@ -28,7 +28,7 @@ export class Project {
   compile(text: string): void {
     const file = join(this.folder, 'cluster.yaml');
     writeFileSync(file, text);
-    const { files, diagnostics } = compile({ file, text, previousClusterJson: this.#previous() });
+    const { files, diagnostics } = compile({ file, text, previous: this.#previous() });
     if (files === null) throw new Error(renderForTerminal(diagnostics, text, 'never'));
     rmSync(this.generated, { recursive: true, force: true });
     for (const [path, file] of files) {

@@ -204,7 +204,7 @@ export class Repository {
     const out = join(this.clone, folder, 'generated');
     const file = join(out, 'cluster.json');
     const previous = existsSync(file) ? readFileSync(file, 'utf8') : null;
-    const { files } = compile({ file: 'cluster.yaml', text, previousClusterJson: previous });
+    const { files } = compile({ file: 'cluster.yaml', text, previous });
     if (files === null) throw new Error('cluster.yaml does not compile');
     rmSync(out, { recursive: true, force: true });
     for (const [path, { text: content, mode }] of files) {

@@ -136,7 +136,7 @@ starrocks: { version: 4.1.8 }
 master_host: 10.0.0.1
 hosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]
 `;
-  const json = (text: string) => compile({ file: 'cluster.yaml', text, previousClusterJson: null }).clusterJson;
+  const json = (text: string) => compile({ file: 'cluster.yaml', text, previous: null }).clusterJson;
   const compiled = { one: json(declared), two: json(`${declared}${bucket}`), three: 'broken' };
   for (const [name, content] of Object.entries(compiled)) {
     mkdirSync(name);

@@ -25,7 +25,7 @@ function declared(keys: object = {}): ClusterJson {
     hosts: ['10.0.0.1', { address: SICK, ...keys }, '10.0.0.3'],
     defaults: { resources: { memory: '48G' } },
   });
-  const { files, diagnostics } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
+  const { files, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
   expect(diagnostics.map(one => `${one.code} ${one.message}`)).toEqual([]);
   return JSON.parse(files?.get('cluster.json')?.text ?? '');
 }

@@ -7,7 +7,7 @@ const wrong = (count: number) =>
   compile({
     file: 'cluster.yaml',
     text: `cluster: a\nstarrocks: { version: 3.3.18 }\nmaster_host: 10.0.0.1\n${Array.from({ length: count }, (_, at) => `key${at}: 1\n`).join('')}hosts: [10.0.0.1]\n`,
-    previousClusterJson: null,
+    previous: null,
   }).diagnostics.filter(one => one.message.includes('key'));
 
 describe('the GitHub annotations of the cluster.yaml check', () => {

@@ -108,7 +108,7 @@ describe('untrusted text in a GitHub annotation', () => {
     const { diagnostics } = compile({
       file: 'cluster.yaml',
       text: 'cluster: analytics\nstarrocks: { version: 3.3.18 }\nmaster_host: 10.0.0.1\nhosts:\n  - 10.0.0.1\n  - 10.0.0.2\n  - 10.0.0.3\n  - 10.0.0.300\n',
-      previousClusterJson: null,
+      previous: null,
     });
     const all = checkAnnotations({ diagnostics, differences: [], patch: '' }, 'cluster.yaml');
     expect(all.find(one => one.level === 'error')).toMatchObject({
@@ -178,7 +178,7 @@ describe('untrusted text in cluster.yaml', () => {
     };
     change(cluster);
     const text = stringify(cluster);
-    return { text, ...compile({ file: 'cluster.yaml', text, previousClusterJson: null }) };
+    return { text, ...compile({ file: 'cluster.yaml', text, previous: null }) };
   };
   const files = (change: Change): Map<string, string> | null => {
     const made = compiled(change).files;

@@ -71,7 +71,7 @@ test('the run log shows the place, the message and the hint of each finding and 
   expect(text).toContain('observe: E_NO_LEADER No FE leads.\n    Start the others.\n');
 });
 
-test('the run log lists the node rows before and after for a plan, but not for a run that was executed', () => {
+test('the log of a plan shows how the tables of FEs and BEs would change, and the log of a deploy does not', () => {
   const rows = { changes: [{ row: 'BE 10.88.0.14:9050', before: null, after: 'backend' }], unchanged: 6 };
   const bar = { host: '10.88.0.14', service: 'starrocks-be', action: 'add', from: 0, to: 16 } as const;
   const planned = renderRunAsPlainText(report({ rows, timeline: [bar] }), 'never');

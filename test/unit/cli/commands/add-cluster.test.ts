@@ -48,7 +48,7 @@ describe('init --cluster', () => {
     const path = 'clusters/staging/cluster.yaml';
     const text = readFileSync(path, 'utf8');
     expect(files()).toEqual(new Map([...there, [path, text]]));
-    const { clusterJson } = compile({ file: path, text, previousClusterJson: null });
+    const { clusterJson } = compile({ file: path, text, previous: null });
     expect([clusterJson?.cluster, clusterJson?.hosts.map(({ address }) => address)]).toEqual([
       'staging',
       hosts.split(','),

@@ -9,7 +9,7 @@ const PLAIN = cluster('  - 192.168.1.10\n  - 192.168.1.11\n  - 192.168.1.12\n');
 const wanted = { fe: { http_port: 8031 }, be: [{ address: '192.168.1.10', index: 0, ports: { be_port: 9061 } }] };
 
 const compiled = (text: string) => {
-  const { clusterJson } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
+  const { clusterJson } = compile({ file: 'cluster.yaml', text, previous: null });
   if (clusterJson === null) throw new Error(`does not compile:\n${text}`);
   return clusterJson;
 };

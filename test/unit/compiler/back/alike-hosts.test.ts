@@ -5,7 +5,7 @@ const compiled = (hosts: readonly string[], founder: string, more = '') =>
   compile({
     file: 'cluster.yaml',
     text: `cluster: analytics\nstarrocks: { version: 4.1.8 }\nmaster_host: ${founder}\nhosts: [${hosts}]\n${more}\n`,
-    previousClusterJson: null,
+    previous: null,
   });
 
 /** The files of the machines, and the lines of their digests. */

@@ -2,8 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { three as text } from '../front/diagnose.ts';
 
-const compiled = (of = text, previous: string | null = null) =>
-  compile({ file: 'cluster.yaml', text: of, previousClusterJson: previous });
+const compiled = (of = text, previous: string | null = null) => compile({ file: 'cluster.yaml', text: of, previous });
 
 const jsonOf = (of: ReturnType<typeof compiled>): string => of.files?.get('cluster.json')?.text ?? '';
 
@@ -70,7 +69,7 @@ describe('compile', () => {
     const { files, diagnostics } = compile({
       file: 'cluster.yaml',
       text: text.replace('master_host: 192.168.1.10', 'master_host: 192.168.1.99'),
-      previousClusterJson: '{\n<<<<<<< HEAD\n',
+      previous: '{\n<<<<<<< HEAD\n',
       previousFile: 'out/cluster.json',
     });
     expect(files).toBeNull();

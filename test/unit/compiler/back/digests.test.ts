@@ -121,7 +121,7 @@ hosts:
   - 10.0.0.3
   - { address: 10.0.0.4, fe: none, be: none, cn: { cache: [/ssd/cn] } }
 `;
-  const { files, diagnostics } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
+  const { files, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
   if (files === null) throw new Error(JSON.stringify(diagnostics));
   return new Map(
     [...files].flatMap(([path, { text: emitted }]) => {

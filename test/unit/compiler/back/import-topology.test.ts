@@ -36,7 +36,7 @@ it.each([
   const { cluster } = readCluster({
     file: 'cluster.yaml',
     text: imported.clusterYaml ?? '',
-    previousClusterJson: undefined,
+    previous: undefined,
   });
   expect(cluster?.hosts.map(({ address, fe, be }) => [address, fe !== null, be.length])).toEqual([
     ['10.0.0.1', true, 1],
@@ -56,7 +56,7 @@ be_servers:
   const { cluster } = readCluster({
     file: 'cluster.yaml',
     text: importTopology(text, '4.1.8').clusterYaml ?? '',
-    previousClusterJson: undefined,
+    previous: undefined,
   });
   const [host] = cluster?.hosts ?? [];
   expect(host?.folders).toMatchObject({ fe_meta: '/data/fe/meta', fe_log: '/data/fe/log' });
@@ -74,7 +74,7 @@ const imported = (text: string) => {
   const { cluster, diagnostics } = readCluster({
     file: 'cluster.yaml',
     text: found.clusterYaml,
-    previousClusterJson: undefined,
+    previous: undefined,
   });
   return { ...found, cluster, diagnostics, written: parse(found.clusterYaml) };
 };

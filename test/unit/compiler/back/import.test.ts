@@ -182,7 +182,7 @@ hosts:
 
   it('preserves non-ASCII text in the value of a variable', () => {
     const { clusterYaml } = importEnvFiles([zoned('192.168.1.10', 'UTC', 'OWNER=数据 – 平台\n')]);
-    const { files } = compile({ file: 'cluster.yaml', text: clusterYaml ?? '', previousClusterJson: null });
+    const { files } = compile({ file: 'cluster.yaml', text: clusterYaml ?? '', previous: null });
     expect([...(files?.values() ?? [])].map(file => file.text).join()).toContain('数据 – 平台');
   });
 
@@ -265,7 +265,7 @@ hosts:
             );
           const of = cluster({ fe_ports, default_replication_num: 1, hosts: [host('192.168.1.10'), ...others] });
           const imported = importEnvFiles(generated(of));
-          const again = compile({ file: 'cluster.yaml', text: imported.clusterYaml ?? '', previousClusterJson: null });
+          const again = compile({ file: 'cluster.yaml', text: imported.clusterYaml ?? '', previous: null });
           expect(again.diagnostics.filter(({ severity }) => severity === 'error')).toEqual([]);
           const facts = (json: typeof again.clusterJson) => ({
             ports: json?.fe_ports,

@@ -27,7 +27,7 @@ function compiled(text: string, before: Generated | null = null): Generated {
   const { files, diagnostics } = compile({
     file: 'cluster.yaml',
     text,
-    previousClusterJson: before?.['cluster.json'] ?? null,
+    previous: before?.['cluster.json'] ?? null,
     digestsFileText: before?.['digests.txt'] ?? null,
   });
   const of = (path: string): string => files?.get(path)?.text ?? JSON.stringify(diagnostics);

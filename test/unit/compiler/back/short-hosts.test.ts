@@ -32,7 +32,7 @@ const further = fc
 function hostsOf(keys: object) {
   const head = { cluster: 'c', starrocks: { version: '4.1.8' }, master_host: '10.0.0.1', default_replication_num: 1 };
   const text = stringify(withoutEmptyValues({ ...head, ...keys }), { aliasDuplicateObjects: false });
-  const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
+  const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
   expect(diagnostics.filter(({ severity }) => severity === 'error')).toEqual([]);
   // They have the digest of each of their files.
   return clusterJson?.hosts;

@@ -83,7 +83,7 @@ const filesOf = ({ files, diagnostics }: CompileResult): ReadonlyMap<string, { r
 
 /** Returns the changed lines of each file of a host, without comments and digests. */
 function changes(text: string): Map<string, Set<string>> {
-  const input = { file: 'cluster.yaml', text, previousClusterJson: null };
+  const input = { file: 'cluster.yaml', text, previous: null };
   const [before, after] = [filesOf(released(input)), filesOf(compile(input))];
   const found = new Map<string, Set<string>>();
   for (const path of new Set([...before.keys(), ...after.keys()])) {
@@ -163,13 +163,13 @@ const digests = (compiled: CompileResult): Record<string, string> => {
 
 /** The first compile of this release in a repository that another one has compiled. */
 const afterUpdate = (before: CompileResult, text: string): CompileResult =>
-  compile({ file: 'cluster.yaml', text, previousClusterJson: filesOf(before).get('cluster.json')?.text ?? null });
+  compile({ file: 'cluster.yaml', text, previous: filesOf(before).get('cluster.json')?.text ?? null });
 
 describe.skipIf(!there)('an update from starrocks-ha 0.2.0 restarts nothing', () => {
   it.each(Object.entries(SETTINGS))('in a cluster %s', (_, rest) => {
     for (const release of RELEASES) {
       const text = `cluster: sales\nstarrocks: { version: ${release} }\nmaster_host: 10.0.0.1\n${rest}\n`;
-      const before = withoutRestart({ file: 'cluster.yaml', text, previousClusterJson: null });
+      const before = withoutRestart({ file: 'cluster.yaml', text, previous: null });
       expect(digests(afterUpdate(before, text)), release).toEqual(digests(before));
     }
   });
@@ -194,13 +194,13 @@ hosts:
   };
 
   it.each(Object.entries(MORE))('in a cluster %s', (_, text) => {
-    const before = released({ file: 'cluster.yaml', text, previousClusterJson: null });
+    const before = released({ file: 'cluster.yaml', text, previous: null });
     expect(digests(afterUpdate(before, text))).toEqual(digests(before));
   });
 
   it('but restarts a service whose settings change at the same time', () => {
     const text = CLUSTERS['with settings'] ?? '';
-    const before = released({ file: 'cluster.yaml', text, previousClusterJson: null });
+    const before = released({ file: 'cluster.yaml', text, previous: null });
     const [old, now] = [before, afterUpdate(before, text.replace('2048', '4096'))].map(digests);
     const changed = Object.keys(old ?? {}).filter(name => old?.[name] !== now?.[name]);
     expect(changed).toEqual(['10.0.0.1 starrocks-fe', '10.0.0.2 starrocks-fe']);
@@ -212,7 +212,7 @@ describe.skipIf(!there)('a setting that starrocks-ha 0.1.0 accepted', () => {
     by({
       file: 'cluster.yaml',
       text: `${CLUSTERS['with defaults']}defaults: { ${line} }\n`,
-      previousClusterJson: null,
+      previous: null,
     });
   const errors = ({ diagnostics }: CompileResult) => diagnostics.filter(({ severity }) => severity === 'error');
 
@@ -235,10 +235,10 @@ describe.skipIf(!there)('a setting that starrocks-ha 0.1.0 accepted', () => {
     const input = { file: 'cluster.yaml', text: `${CLUSTERS['with defaults']}defaults: { ${line} }\n` };
     const previous = before.get('cluster.json')?.text ?? null;
     const conf = () => before.get('hosts/192.168.1.10/conf/fe/fe.conf')?.text ?? '';
-    expect(errors(compile({ ...input, previousClusterJson: previous, readPreviousConf: conf }))).toEqual([]);
-    expect(
-      errors(compile({ ...input, previousClusterJson: previous, readPreviousConf: () => '' })).map(({ code }) => code),
-    ).toEqual(['E_CONF_SECRET']);
+    expect(errors(compile({ ...input, previous, readPreviousConf: conf }))).toEqual([]);
+    expect(errors(compile({ ...input, previous, readPreviousConf: () => '' })).map(({ code }) => code)).toEqual([
+      'E_CONF_SECRET',
+    ]);
   });
 
   it('changes no file if it repeats a value that the compiler writes anyway', () => {

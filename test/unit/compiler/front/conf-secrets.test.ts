@@ -84,7 +84,7 @@ describe('a plain-text secret in fe_conf', () => {
   const open = withLine('defaults: { fe_conf: { ssl_keystore_password: Geheim123 } }');
 
   it('is refused, and following the hint gives a file that compiles', () => {
-    const { files, diagnostics } = compile({ file: 'cluster.yaml', text: open, previousClusterJson: null });
+    const { files, diagnostics } = compile({ file: 'cluster.yaml', text: open, previous: null });
     expect(files).toBeNull();
     expect(JSON.stringify(diagnostics)).not.toContain('Geheim123');
     expect(wayOut(open)).toEqual([
@@ -95,16 +95,14 @@ describe('a plain-text secret in fe_conf', () => {
 
   it('is only a warning if the generated fe.conf has it already', () => {
     const conf = () => 'priority_networks = 10.0.0.1/32\nssl_keystore_password = Geheim123\n';
-    const old = compile({ file: 'cluster.yaml', text: open, previousClusterJson: null, readPreviousConf: conf });
+    const old = compile({ file: 'cluster.yaml', text: open, previous: null, readPreviousConf: conf });
     expect(old.diagnostics.map(({ code }) => code)).toEqual(['W_CONF_SECRET']);
     expect(old.files).not.toBeNull();
   });
 
   it('is an error again once the generated fe.conf takes it from a variable', () => {
     const conf = () => 'ssl_keystore_password = ${SECRET_SSL_KEYSTORE_PASSWORD}\n';
-    expect(
-      compile({ file: 'cluster.yaml', text: open, previousClusterJson: null, readPreviousConf: conf }).files,
-    ).toBeNull();
+    expect(compile({ file: 'cluster.yaml', text: open, previous: null, readPreviousConf: conf }).files).toBeNull();
   });
 
   it.each([

@@ -145,8 +145,8 @@ const digestsOf = new WeakMap<ClusterJson, string>();
 function compiled(file: Tree, before: ClusterJson | null): ClusterJson {
   const left =
     before === null
-      ? { previousClusterJson: null }
-      : { previousClusterJson: JSON.stringify(before), digestsFileText: digestsOf.get(before) ?? null };
+      ? { previous: null }
+      : { previous: JSON.stringify(before), digestsFileText: digestsOf.get(before) ?? null };
   const { clusterJson, files, diagnostics } = compile({ file: 'cluster.yaml', text: JSON.stringify(file), ...left });
   if (clusterJson === null) throw new Error(diagnostics.map(({ message }) => message).join('\n'));
   digestsOf.set(clusterJson, files?.get('digests.txt')?.text ?? '');

@@ -5,7 +5,7 @@ import { type FormatResult, formatClusterYaml } from '#compiler/forms/format.ts'
 import { three, withHosts, withLine } from './diagnose.ts';
 
 const formatted = (text: string | Uint8Array): FormatResult =>
-  formatClusterYaml({ file: 'cluster.yaml', text, previousClusterJson: undefined });
+  formatClusterYaml({ file: 'cluster.yaml', text, previous: undefined });
 
 function written(text: string): string {
   const result = formatted(text);
@@ -13,11 +13,11 @@ function written(text: string): string {
   return result.text;
 }
 
-const filesOf = (text: string) => compile({ file: 'cluster.yaml', text, previousClusterJson: null }).files;
+const filesOf = (text: string) => compile({ file: 'cluster.yaml', text, previous: null }).files;
 
 it('`format` refuses to rewrite a file if the result would mean something else', () => {
   const wrong = (text: string) => ({ text: text.replace('5m', '5'), passes: [] });
-  const input = { file: 'cluster.yaml', text: withLine('timeouts: { ssh: 5m }'), previousClusterJson: undefined };
+  const input = { file: 'cluster.yaml', text: withLine('timeouts: { ssh: 5m }'), previous: undefined };
   expect(formatClusterYaml(input, wrong)).toEqual({ outcome: 'would differ' });
 });
 

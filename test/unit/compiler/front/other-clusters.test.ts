@@ -16,7 +16,7 @@ function beside(staging: readonly string[], production: readonly string[]): stri
   const { cluster, diagnostics } = readCluster({
     file: 'clusters/production/cluster.yaml',
     text: text('production', ...production),
-    previousClusterJson: undefined,
+    previous: undefined,
     others: [{ file: 'clusters/staging/cluster.yaml', cluster: clusterOf(text('staging', ...staging)) }],
   });
   expect(cluster === null).toBe(diagnostics.some(({ severity }) => severity === 'error'));

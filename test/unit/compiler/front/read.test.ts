@@ -125,7 +125,7 @@ describe('the positions of diagnostics', () => {
     const { diagnostics } = readCluster({
       file: 'x.yaml',
       text: `${withHosts('db-2')}zzz:\n  a: 1\n`,
-      previousClusterJson: null,
+      previous: null,
     });
     const ranges = diagnostics.map(({ file, code, line, column, endLine, endColumn }) => [
       file,

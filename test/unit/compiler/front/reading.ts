@@ -6,7 +6,7 @@ import type { Cluster } from '#compiler/model/cluster.ts';
 import { type ClusterYamlReadResult, readCluster } from '#compiler/read.ts';
 
 export const read = (text: string | Uint8Array, previous?: unknown): ClusterYamlReadResult =>
-  readCluster({ file: 'cluster.yaml', text, previousClusterJson: previous });
+  readCluster({ file: 'cluster.yaml', text, previous });
 
 /** @throws if the file has an error */
 export function clusterOf(text: string | Uint8Array): Cluster {
@@ -17,7 +17,7 @@ export function clusterOf(text: string | Uint8Array): Cluster {
 
 /** @throws if the file has an error */
 export function compiled(text: string) {
-  const { files, clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
+  const { files, clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
   if (files === null || clusterJson === null) throw new Error(JSON.stringify(diagnostics));
   const texts = new Map([...files].map(([path, file]) => [path, file.text]));
   const fileOf = (address: string, path: string): string => texts.get(`hosts/${address}/${path}`) ?? '';

@@ -12,7 +12,7 @@ const storing = (...paths: readonly string[]): string =>
   ]);
 
 const errors = (text: string): string[] =>
-  compile({ file: 'cluster.yaml', text, previousClusterJson: null })
+  compile({ file: 'cluster.yaml', text, previous: null })
     .diagnostics.filter(({ severity }) => severity === 'error')
     .map(({ code }) => code);
 

@@ -97,7 +97,7 @@ describe("another tool's file saved as cluster.yaml", () => {
     ],
     ['an inventory of Ansible', 'starrocks:\n  hosts:\n    10.0.0.1:\n'],
   ])('(%s) causes one error that suggests `npm run import`', (name, text) => {
-    const { diagnostics } = readCluster({ file: 'clusters/eu/cluster.yaml', text, previousClusterJson: undefined });
+    const { diagnostics } = readCluster({ file: 'clusters/eu/cluster.yaml', text, previous: undefined });
     expect(diagnostics.map(({ message }) => message)).toEqual([`This is ${name}, not a cluster.yaml.`]);
     expect(diagnostics[0]?.hint).toMatch(/`npm run import -- .*--out clusters\/eu\/cluster\.yaml/);
   });

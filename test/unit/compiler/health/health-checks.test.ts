@@ -5,7 +5,7 @@ import { defaultHealthSetting, HEALTH_CHECKS, judgeHealth } from '#compiler/heal
 const GIB = 2 ** 30;
 const read = (value: unknown) => ({ known: true, value });
 const disk = (free: number, total = 500) => ({
-  disks: read([{ path: '/data', free: free * GIB, total: total * GIB }]),
+  disks: read([{ path: '/data', free_bytes: free * GIB, total_bytes: total * GIB }]),
 });
 const metrics = (...all: [name: string, value: number, labels?: object][]) => ({
   metrics: read(all.map(([name, value, labels = {}]) => ({ name, value, labels }))),
@@ -26,7 +26,7 @@ const diskState = (state: number, size: number) =>
   );
 const journal = (isAlive: boolean, entriesBehindLeader: number) => ({ journal: { isAlive, entriesBehindLeader } });
 const set = (name: string, value: number) => ({
-  setting: (one: string) => (one === name ? value : defaultHealthSetting(one)),
+  runningSettingValue: (one: string) => (one === name ? value : defaultHealthSetting(one)),
 });
 const sixSecondsAhead = { clockOffset: { ms: 6000, comparedWith: '10.0.0.2' } };
 
@@ -59,8 +59,8 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
   ['fe', 'whose certificate lasts a month', { certificateDaysLeft: read(30) }, ''],
   ['fe', 'whose certificate lasts a week', { certificateDaysLeft: read(7.5) }, 'warn certificate'],
   ['fe', 'whose certificate has expired', { certificateDaysLeft: read(-30.2) }, 'fail certificate'],
-  ['fe', 'that knows all its keys', { unknownKeys: read([]) }, ''],
-  ['fe', 'that does not know a key', { unknownKeys: read(['enable_ssl']) }, 'warn unknown-fe-setting'],
+  ['fe', 'that knows all its keys', { unknownConfKeys: read([]) }, ''],
+  ['fe', 'that does not know a key', { unknownConfKeys: read(['enable_ssl']) }, 'warn unknown-fe-setting'],
   [
     'fe',
     'whose metrics cannot be read',
@@ -87,28 +87,28 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     { ...versions(51), ...set('tablet_max_versions', 50) },
     'fail tablet-versions',
   ],
-  ['be', 'that does not know a key', { unknownKeys: read(['no_such']) }, 'warn unknown-be-setting'],
+  ['be', 'that does not know a key', { unknownConfKeys: read(['no_such']) }, 'warn unknown-be-setting'],
   ['machine', 'with the clock of the FEs', { hasFrontend: true }, ''],
   ['machine', 'without an FE and with a wrong clock', { hasFrontend: false, ...sixSecondsAhead }, 'warn wrong-clock'],
   ['machine', 'with an FE and a wrong clock', { hasFrontend: true, ...sixSecondsAhead }, 'fail wrong-clock'],
   [
     'machine',
     'that shows an older copy of the data of a running node',
-    { olderCopies: ['/data1 is older.'] },
+    { olderCopyMessages: ['/data1 is older.'] },
     'warn older-copy',
   ],
-  ['cluster', 'whose tablets can all be read', { unreadableTablets: read([]), inconsistentTablets: 0 }, ''],
+  ['cluster', 'whose tablets can all be read', { unreadableTabletTables: read([]), inconsistentTablets: 0 }, ''],
   [
     'cluster',
     'with unreadable tablets',
-    { unreadableTablets: read(['shop.a', 'shop.a', 'shop.b']) },
+    { unreadableTabletTables: read(['shop.a', 'shop.a', 'shop.b']) },
     'fail unreadable-tablets',
   ],
   ['cluster', 'with replicas that differ', { inconsistentTablets: 2 }, 'warn replicas-differ'],
 ];
 
 const judge = (subject: string, facts: object) =>
-  judgeHealth(subject as never, { address: '10.0.0.1', setting: defaultHealthSetting, ...facts } as never);
+  judgeHealth(subject as never, { address: '10.0.0.1', runningSettingValue: defaultHealthSetting, ...facts } as never);
 
 describe('the health checks', () => {
   it.each(cases.map(([subject, what, facts, found]) => [subject, what, found || 'nothing', facts, found] as const))(
@@ -149,7 +149,7 @@ describe('cluster.yaml', () => {
     compile({
       file: 'cluster.yaml',
       text: `cluster: a\nstarrocks: { version: 4.1.8 }\nmaster_host: 10.0.0.1\nhosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]\n${lines}\n`,
-      previousClusterJson: null,
+      previous: null,
     });
   const alerts = (lines: string) => compiled(lines).files?.get('monitoring/alerts.yml')?.text ?? '';
 

@@ -20,7 +20,7 @@ describe('a new repository', () => {
   it.each([1, 2, 3, 30])('gets a cluster.yaml for %i machines that compiles', count => {
     const hosts = Array.from({ length: count }, (_, at) => `10.0.0.${at + 1}`);
     const text = newClusterYaml({ name: 'analytics', hosts, version: '4.1.8' });
-    const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previousClusterJson: null });
+    const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
     expect(diagnostics.filter(one => one.severity === 'error')).toEqual([]);
     expect(clusterJson?.hosts).toHaveLength(count);
   });

@@ -22,7 +22,7 @@ const inContainers = (seen: ClusterSurvey): ClusterSurvey => ({
 /** Without the comments at the top. */
 const body = (text: string): string => text.replace(/^(#.*\n)+\n/, '');
 const errors = (text: string): string[] =>
-  compile({ file: 'cluster.yaml', text, previousClusterJson: null })
+  compile({ file: 'cluster.yaml', text, previous: null })
     .diagnostics.filter(({ severity }) => severity === 'error')
     .map(({ message }) => message);
 
@@ -345,7 +345,7 @@ test('import keeps host names, and refuses a cluster that mixes names and IP add
   const { clusterYaml } = importRunningCluster(cluster(3, { frontends, backends }), {}, null);
   expect(clusterYaml).toContain('master_host: db-1.internal\n');
   expect(body(clusterYaml)).toMatch(/hosts:\n {2}- db-1\.internal\n {2}- db-2\.internal\n {2}- db-10\.internal\n$/);
-  const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text: clusterYaml, previousClusterJson: null });
+  const { clusterJson, diagnostics } = compile({ file: 'cluster.yaml', text: clusterYaml, previous: null });
   expect([diagnostics.filter(({ severity }) => severity === 'error'), clusterJson?.master_host]).toEqual([
     [],
     'db-1.internal',

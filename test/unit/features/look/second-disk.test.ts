@@ -30,8 +30,7 @@ it.each(['/data2/be', '/srv/sr/data/be/storage2', '/srv/sr/disk2'])(
       { '10.0.0.11': knownValue({ probeFactsByName: {}, ranAsRoot: true, nodes }) },
       null,
     );
-    const [host] =
-      compile({ file: 'cluster.yaml', text: clusterYaml, previousClusterJson: null }).clusterJson?.hosts ?? [];
+    const [host] = compile({ file: 'cluster.yaml', text: clusterYaml, previous: null }).clusterJson?.hosts ?? [];
     const data = [...(host?.fe?.folders ?? []), ...(host?.be[0]?.folders ?? [])].filter(({ use }) =>
       ['meta', 'storage'].includes(use),
     );

@@ -10,7 +10,7 @@ import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, node } from './seen.ts';
 
 const codes = (text: string): string[] =>
-  compile({ file: 'cluster.yaml', text, previousClusterJson: null })
+  compile({ file: 'cluster.yaml', text, previous: null })
     .diagnostics.filter(({ severity, code }) => severity === 'error' || code.endsWith('_SECRET'))
     .map(({ code }) => code);
 
@@ -114,7 +114,7 @@ test.each(['jwt_jwks_url: https://sr:hunter2@sso.example', 'aws_s3_secret_key: h
   'a YAML syntax error does not quote the secret in the line %s',
   line => {
     const text = `defaults:\n  fe_conf:\n    ${line}\n    - qe_max_connection: 1\n`;
-    const [first] = compile({ file: 'cluster.yaml', text, previousClusterJson: null }).diagnostics;
+    const [first] = compile({ file: 'cluster.yaml', text, previous: null }).diagnostics;
     expect(first?.message).toContain(`\`${line.split(' ')[0]} …\` above it`);
   },
 );

@@ -35,7 +35,12 @@ const two = boundToNode(cluster([{ tools: '' }, { tools: '' }]));
 /** Two new machines: on the first one, all these things are wrong. */
 function machineWith(lacks: readonly Lack[]) {
   const images = Object.fromEntries(two.hosts.flatMap(allServicesOf).map(({ image }) => [image, 'sha256:a']));
-  const machine: ObservedMachine = Object.assign({}, wellMachine(), { images }, ...lacks.map(one => one.machine));
+  const machine: ObservedMachine = Object.assign(
+    {},
+    wellMachine(),
+    { image_ids_by_reference: images },
+    ...lacks.map(one => one.machine),
+  );
   const answer = {
     containers: {},
     logs: [],

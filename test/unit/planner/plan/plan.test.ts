@@ -488,7 +488,7 @@ describe('a node that is down', () => {
     expect(story(desired, world)[0]).toEqual(['join starrocks-fe on 10.0.0.1']);
   });
 
-  it('keeps its metadata if only its container is gone, and is upgraded in its turn', () => {
+  it('keeps its metadata if only its container is gone, and an upgrade reaches it in the usual order', () => {
     const desired = cluster(three, { version: '3.4.10' });
     // As a run leaves it that is killed between the end of the old container and the start of the new one.
     const world = simulateRun(desired, meets(desired, deployed(cluster(three))), everything).worldAfter;

@@ -14,7 +14,7 @@ export function side(text: string, before: Side | null = null): Side {
   const { files, clusterJson, diagnostics } = compile({
     file: 'cluster.yaml',
     text,
-    previousClusterJson: previous,
+    previous,
     readPreviousConf: conf,
   });
   if (files === null || clusterJson === null) throw new Error(JSON.stringify(diagnostics));

@@ -14,7 +14,12 @@ const META = { use: 'meta', host: '/meta', container: '/opt/starrocks/fe/meta' }
 const cluster = desired([host(one), withFe(two, { folders: [META] }), host(three)]);
 const key = `${two}/starrocks-fe`;
 
-const diskOf = (path: string, free: number) => ({ path, free: free * GIB, total: 100 * GIB, access: 'writable' });
+const diskOf = (path: string, free: number) => ({
+  path,
+  free_bytes: free * GIB,
+  total_bytes: 100 * GIB,
+  access: 'writable',
+});
 const withMachine = (changes: object): World =>
   world(rows(), { hosts: { [two]: knownValue({ ...emptyMachine(), ...changes }) } });
 const withFree = (free: number): World => withMachine({ disks: [diskOf('/meta', free)] });
@@ -84,7 +89,9 @@ describe('an FE', () => {
     const moving = withMachine({
       disks: [diskOf('/meta', 50)],
       disks_of_old_folders: [diskOf('/old', 4)],
-      containers: [{ service: 'starrocks-fe', state: 'running', mounts: { [META.container]: '/old' } }],
+      containers: [
+        { service: 'starrocks-fe', state: 'running', mount_sources_by_target: { [META.container]: '/old' } },
+      ],
     });
     expect(standing(moving)).toEqual(['meta-disk', undefined]);
   });

@@ -10,7 +10,7 @@ master_host: 10.0.0.1
 defaults: { fe_secrets: { ssl_keystore_password: KEYSTORE }, be_secrets: { object_storage_secret_access_key: S3 } }
 hosts: [10.0.0.1, 10.0.0.2, 10.0.0.3]
 `,
-  previousClusterJson: null,
+  previous: null,
 });
 if (clusterJson === null) throw new Error('the sample does not compile');
 

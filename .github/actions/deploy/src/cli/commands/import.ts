@@ -67,7 +67,7 @@ async function importFrom(files: readonly string[], options: ImportFromOptions):
   writeImportedFile(written, options);
   const { clusterYaml } = written;
   // Compile the imported file and print the warnings now: a running cluster may have settings that the compiler flags.
-  const { diagnostics } = compile({ file: options.out, text: clusterYaml, previousClusterJson: null });
+  const { diagnostics } = compile({ file: options.out, text: clusterYaml, previous: null });
   if (diagnostics.length > 0)
     process.stderr.write(`\n${renderForTerminal(diagnostics, clusterYaml, terminalColour())}`);
   return 0;

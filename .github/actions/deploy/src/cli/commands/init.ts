@@ -130,7 +130,7 @@ function missingFiles(folder: string, files: TextsByPath): (readonly [string, st
  * @throws DeployError E_CLUSTER_FILE after printing its errors
  */
 function nameOf(text: string): string {
-  const { clusterJson, diagnostics } = compile({ file: CLUSTER, text, previousClusterJson: null });
+  const { clusterJson, diagnostics } = compile({ file: CLUSTER, text, previous: null });
   if (clusterJson !== null) return clusterJson.cluster;
   process.stderr.write(renderForTerminal(diagnostics, text, terminalColour()));
   throw new DeployError({
@@ -214,7 +214,7 @@ function schemaFrom(top: string, text: string): string {
  * Throws if the new cluster file has errors. The check includes the other clusters, which may use the same machines.
  */
 function checkCompiles(file: string, text: string): void {
-  const { files, diagnostics } = compile({ file, text, previousClusterJson: null, others: otherClusters(file) });
+  const { files, diagnostics } = compile({ file, text, previous: null, others: otherClusters(file) });
   if (files !== null) return;
   process.stderr.write(renderForTerminal(diagnostics, text, terminalColour()));
   throw new DeployError({

@@ -116,7 +116,7 @@ function checkClusters(): string {
     const { clusterJson, diagnostics } = compile({
       file: clusterYamlPath,
       text: bytes,
-      previousClusterJson: previous,
+      previous,
       readPreviousConf: () => readCompiledConf(generatedFolder),
     });
     if (clusterJson !== null) return clusterJson.cluster;

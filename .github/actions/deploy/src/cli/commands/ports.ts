@@ -220,7 +220,7 @@ export function withChangedPorts(
   const { clusterJson, diagnostics } = compile({
     file: 'cluster.yaml',
     text: next,
-    previousClusterJson: JSON.stringify(before),
+    previous: JSON.stringify(before),
     ...(conf === undefined ? {} : { readPreviousConf: conf }),
   });
   const placed = {

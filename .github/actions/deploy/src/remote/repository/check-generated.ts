@@ -41,7 +41,7 @@ export async function diffGeneratedFolder(clusterFile: string, generated: string
   const { files, diagnostics } = compile({
     file: clusterFile,
     text,
-    previousClusterJson: previous,
+    previous,
     digestsFileText: digests,
     others,
     readPreviousConf: () => readCompiledConf(generated),
