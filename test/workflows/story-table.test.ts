@@ -47,11 +47,14 @@ it('the nightly table joins the shards of each release, with the first cause of 
 it.each([
   ['no such manifest: docker.io/starrocks/fe-ubuntu:9.9.9', 0, '| life | ➖ no image of 9.9.9 yet |'],
   ['toomanyrequests: You have reached your pull rate limit', 1, '| life | ❓ no result: see the log of its job |'],
-])('the nightly test, when the image registry answers "%s", exits with code %i', (answer, code, line) => {
-  writeFileSync(join(folder, 'docker'), `#!/bin/sh\necho '${answer}' >&2\nexit 1\n`, { mode: 0o755 });
-  const words = ['compiler/run.mjs', 'test/real/main.ts', '--release', '9.9.9', '--report', join(folder, 'job')];
-  const env = { PATH: `${folder}:${process.env['PATH']}` };
-  const { status, stderr } = spawnSync(process.execPath, words, { env, encoding: 'utf8' });
-  expect(status, stderr).toBe(code);
-  expect(table()).toContain(line);
-});
+])(
+  'the nightly test skips a release without an image, and fails on other errors of the registry: "%s" exits with %i',
+  (answer, code, line) => {
+    writeFileSync(join(folder, 'docker'), `#!/bin/sh\necho '${answer}' >&2\nexit 1\n`, { mode: 0o755 });
+    const words = ['compiler/run.mjs', 'test/real/main.ts', '--release', '9.9.9', '--report', join(folder, 'job')];
+    const env = { PATH: `${folder}:${process.env['PATH']}` };
+    const { status, stderr } = spawnSync(process.execPath, words, { env, encoding: 'utf8' });
+    expect(status, stderr).toBe(code);
+    expect(table()).toContain(line);
+  },
+);
