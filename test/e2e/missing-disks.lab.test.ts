@@ -90,7 +90,8 @@ describeInLab('a cluster whose disks fill up or are missing', () => {
   });
 
   it('stops a BE whose disk was emptied, and restarts no other BE before the leader knows what it lacks', async () => {
-    await must(last, 'rm -rf /data1/be/*');
+    // `rm -r` would race with the BE, which writes on.
+    await must(last, 'mkdir /data1/gone && mv /data1/be/* /data1/gone');
     expect((await cluster.run('diagnose')).diagnoses.map(({ code }) => code)).toEqual(['D_DATA_LOST']);
     const stop = [`stop starrocks-be on ${last.address}`];
     for (const mode of ['plan', 'deploy'] as const) {
