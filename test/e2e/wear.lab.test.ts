@@ -236,12 +236,12 @@ describeInLab('the health checks of a running cluster', () => {
  */
 async function fillHeap(host: LabHost, session: Connection): Promise<void> {
   // An FE needs a second for a statement of this length, so it makes the copies itself.
-  await session.query(`SET @text = '${'x'.repeat(500_000)}'`);
+  await session.query(`SET @filler = '${'x'.repeat(500_000)}'`);
   for (let count = 0; count < 100; count++) {
     const text = await (await fetch(`http://${host.address}:8030/metrics`)).text();
     const value = (sample: string) => Number(text.split(`\n${sample} `)[1]?.split('\n')[0]);
     const old = value('jvm_old_size_bytes{type="used"}') / value('jvm_heap_size_bytes{type="max"}');
     if (old >= (value('jvm_old_gc{type="count"}') > 0 ? 0.82 : 0.91)) return;
-    for (let at = 0; at < 10; at++) await session.query(`SET @text_${count}_${at} = concat(@text, '${at}')`);
+    for (let at = 0; at < 10; at++) await session.query(`SET @text_${count}_${at} = concat(@filler, '${at}')`);
   }
 }
