@@ -760,7 +760,7 @@ warnings:
       means: "The user differs from `root` only in its capitals, so it is another user."
       do: "Write `root`."
     W_VARIABLE:
-      means: "A name under `variables` is misspelt, or is a key of `fe.conf` or `be.conf`."
+      means: "A name or SQL mode under `variables` is misspelt, or is a key of `fe.conf` or `be.conf`."
       do: "Write the suggested name, or move the line to `fe_conf` or `be_conf`."
     W_VERSION_UNTRIED:
       means: "The release is older than the oldest tested one."
