@@ -24,6 +24,8 @@ import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
 const version = storyRelease('3.5.6');
 const there = '/opt/starrocks-ha';
+/** The machines of both clusters share the processors, so a login can take longer than in other stories. */
+const limits = { ssh: 20 };
 
 /** Two clusters: one has faults, the other changes its shape. */
 describeInLab('a cluster of several machines', () => {
@@ -32,7 +34,7 @@ describeInLab('a cluster of several machines', () => {
 
     describeSideBySide('with injected faults', () => {
       let faulty: LabCluster;
-      inOwnLab({ machines: 3, version, watch: observed }, made => {
+      inOwnLab({ machines: 3, version, limits, watch: observed }, made => {
         faulty = made;
       });
 
@@ -235,7 +237,7 @@ describeInLab('a cluster of several machines', () => {
 
     describeSideBySide('whose topology changes', () => {
       let shaped: LabCluster;
-      inOwnLab({ machines: 4, version, watch: observed }, made => {
+      inOwnLab({ machines: 4, version, limits, watch: observed }, made => {
         shaped = made;
       });
 
