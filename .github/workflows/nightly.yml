@@ -26,7 +26,7 @@ jobs:
     needs: scope
     if: needs.scope.outputs.all == 'true'
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 240
     permissions:
       contents: read
     steps:
