@@ -14,6 +14,7 @@ import {
 } from '../remote/repository/repository-clusters.ts';
 import { addCommand, type CommandDefinition, GROUP_HEADINGS, readOptionsByKind, runAndSetExitCode } from './command.ts';
 import { COMMANDS } from './command-list.ts';
+import { usageErrorHint } from './usage-error-hint.ts';
 
 /** Runs the command that the arguments of this process name, and sets the exit code. */
 export async function runCommandLine(): Promise<void> {
@@ -30,7 +31,7 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
     // Let commands have a `--version` of their own: in `import --version 4.1.8`, it names a StarRocks release.
     .enablePositionalOptions()
     .showHelpAfterError('(see --help)')
-    .configureOutput({ outputError: (text, write) => write(text + likelyCause(text, program.args)) })
+    .configureOutput({ outputError: (text, write) => write(text + usageErrorHint(text, program)) })
     .addHelpCommand(
       new Command('help')
         .argument('[command]')
@@ -41,17 +42,6 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
   addClusterNameOption(program);
   for (const command of program.commands) readOptionsByKind(command);
   return program;
-}
-
-/** Returns a line with the usual cause for those errors of the commander library that do not name it. */
-function likelyCause(error: string, words: readonly string[]): string {
-  const hasExtraWord = error.startsWith('error: too many arguments');
-  if (/--[\w-]+[= ](true|false|yes|no|1|0)('| |$)/i.test(hasExtraWord ? words.join(' ') : error))
-    return 'A switch takes no value: write it alone, or leave it out.\n';
-  if (!hasExtraWord) return '';
-  return words.some(word => /^(?!-)\p{Dash}/u.test(word))
-    ? 'An option begins with two hyphens, not with a dash.\n'
-    : "Put a text with blanks in quotes, and only commas into an option's list.\n";
 }
 
 /**
