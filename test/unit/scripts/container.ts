@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -73,6 +73,7 @@ export class ContainerRoot {
   readonly root = mkdtempSync(join(tmpdir(), 'starrocks-ha-container-'));
   readonly #running = new Set<ChildProcess>();
   readonly #programs: readonly string[];
+  #user: { readonly uid?: number; readonly gid?: number } = {};
 
   /** @param programs folders whose programs come before this machine's own */
   constructor(programs: readonly string[] = []) {
@@ -251,6 +252,14 @@ exit 7
       this.write(`fe/meta/${file}`, 'clusterId=7\n');
   }
 
+  /** Keeps the entrypoints from writing into this folder. Root may write everywhere, so `nobody` runs them in its place. */
+  makeReadOnly(folder: string): void {
+    chmodSync(this.path(folder), 0o555);
+    if (process.getuid?.() !== 0) return;
+    this.#user = { uid: 65_534, gid: 65_534 };
+    execFileSync('chown', ['-R', `${this.#user.uid}:${this.#user.gid}`, this.root]);
+  }
+
   /**
    * Starts an entrypoint; its output is collected.
    * @param moment power fails at this one of its moments, 1 the first; it lives when it has fewer
@@ -273,6 +282,7 @@ exit 7
       },
       stdio: ['ignore', 'pipe', 'pipe'],
       detached: true,
+      ...this.#user,
     });
     this.#running.add(child);
     let log = '';

@@ -1,5 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
-import { appendFileSync, chmodSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { uutils, withoutUutils } from '../remote/machine/uutils.ts';
 import { backends, ContainerRoot, frontends, MASTER, SELF } from './container.ts';
@@ -62,11 +62,11 @@ describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])
       expect(log()).toMatch(/^\S+ \w+-entrypoint: this image has no curl: /);
     });
 
-    it.skipIf(process.getuid?.() === 0).each([
+    it.each([
       ['fe', 'fe/meta'],
       ['be', 'be/storage'],
     ] as const)('a new %s says that its user cannot write %s', async (kind, folder) => {
-      chmodSync(c.path(folder), 0o555);
+      c.makeReadOnly(folder);
       const { ended, log } = c.start(`${kind}-entrypoint.sh`);
       expect([await ended, c.starts]).toEqual([1, []]);
       expect(log()).toContain('does the image not run as root?');
