@@ -47,6 +47,22 @@ export const SQL_MODES: readonly string[] = [
   'STRICT_ALL_TABLES STRICT_TRANS_TABLES STRUCT_CAST_BY_NAME TIME_TRUNCATE_FRACTIONAL TRADITIONAL',
 ].flatMap(line => line.split(' '));
 
+/** The modes that StarRocks switches on together with another one (SqlModeHelper.java). */
+const IMPLIED_SQL_MODES: ReadonlyMap<string, string> = new Map([
+  ['ANSI', 'ANSI_QUOTES IGNORE_SPACE ONLY_FULL_GROUP_BY PIPES_AS_CONCAT REAL_AS_FLOAT'],
+  [
+    'TRADITIONAL',
+    'ERROR_FOR_DIVISION_BY_ZERO NO_ENGINE_SUBSTITUTION NO_ZERO_DATE NO_ZERO_IN_DATE STRICT_ALL_TABLES STRICT_TRANS_TABLES',
+  ],
+]);
+
+/** Returns the same text for all values of `sql_mode` that switch the same modes on. */
+export function normalizeSqlMode(text: string): string {
+  const written = text.toUpperCase().match(/\w+/g) ?? [];
+  const implied = written.flatMap(mode => IMPLIED_SQL_MODES.get(mode)?.split(' ') ?? []);
+  return [...new Set([...written, ...implied])].sort().join();
+}
+
 /** The time zones of Java that have no region before them, and StarRocks' alias `CST` (TimeUtils.java). */
 export const ZONES_WITHOUT_REGION: readonly string[] = [
   'CET CST CST6CDT Cuba EET EST5EDT Egypt Eire GB GB-Eire GMT GMT0 Greenwich Hongkong Iceland Iran Israel Jamaica Japan',

@@ -70,6 +70,7 @@ const beSetting = (name: string, value: string): string =>
 
 const SESSION: readonly Question[] = [
   { sql: 'SELECT 1', values: '1' },
+  { sql: '-- why\nSELECT 1', values: '1' },
   ...each(
     sessionStatement({ timeoutMs: 60_000 }),
     'SET CATALOG default_catalog',
@@ -201,6 +202,8 @@ const VARIABLES: readonly Question[] = [
   { sql: 'SET enable_show_all_variables = true' },
   ...setGlobals(['query_timeout', '600'], ['enable_profile', 'on'], ['sql_mode', 'pipes_as_concat,only_full_group_by']),
   ...setGlobals(['query_timeout', 'soon'], ['query_timeout', '0'], ['enable_profile', 'maybe'], ['time_zone', 'utc']),
+  ...setGlobals(['sql_mode', 'ansi']),
+  ...setGlobals(['sql_mode', 'traditional']),
   ...setGlobals(['query_timeout', null], ['enable_profile', null], ['sql_mode', null]),
 ];
 

@@ -1,3 +1,4 @@
+import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
 import { hasNewErrorTexts } from '../releases.ts';
 import { asks, type CatalogRule, changes, NAME, plain, type Sender, TEXT, table } from './catalog-rule.ts';
 import { onSystem } from './privileges.ts';
@@ -41,7 +42,7 @@ function asStored(name: string, value: string, release: string): string {
       ? new SqlError(`Incorrect argument type to variable '${name}'`, 1232, '42000')
       : new SqlError(`Variable '${name}' can't be set to the value of '${value}'`, 1231, '42000');
   }
-  if (name === 'sql_mode') return value.toUpperCase().split(',').sort().join();
+  if (name === 'sql_mode') return normalizeSqlMode(value);
   if (name === 'time_zone') return zone(value);
   if (name === 'follower_query_forward_mode') return forwardMode(value);
   if (!/^-?\d+$/.test(value)) throw analyzing(`${name} is not a number`);

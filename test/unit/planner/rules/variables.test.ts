@@ -63,6 +63,12 @@ describe('global variables', () => {
     expect(reasons(lines, found)).toEqual([]);
   });
 
+  it('are not set again if StarRocks shows sql_mode with the modes that the declared one implies', () => {
+    const ansi = 'ANSI,ANSI_QUOTES,IGNORE_SPACE,ONLY_FULL_GROUP_BY,PIPES_AS_CONCAT,REAL_AS_FLOAT';
+    expect(reasons('sql_mode: ansi', { sql_mode: set(ansi) })).toEqual([]);
+    expect(reasons('sql_mode: ansi', { sql_mode: set(`${ansi},SORT_NULLS_LAST`) })).toHaveLength(1);
+  });
+
   it('that were removed from cluster.yaml are reset only if their value came from cluster.yaml', () => {
     const old = { query_timeout: ['600', '300'] };
     expect(reasons('', { query_timeout: set('600') }, old)).toEqual(['query_timeout 600 → default']);

@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { sqlVariableDefault } from '#compiler/releases/known-settings.ts';
+import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
 import { updateBackendRow, updateClusterRows } from '../build-world.ts';
 import { type ClusterNode, type ClusterView, isComputeNode, isSelectedAndReachable } from '../cluster-view.ts';
 import { confValueEqualsReportedValue } from '../conf-values.ts';
@@ -164,14 +165,13 @@ export const variablesToRead = (
   { old_values_by_variable }: Pick<World, 'old_values_by_variable'>,
 ): string[] => Object.keys({ ...variables, ...old_values_by_variable });
 
-/** Normalizes a value of sql_mode for comparison, because StarRocks sorts its words and writes them in capitals. */
-const modes = (text: string): string => [...new Set(text.toUpperCase().match(/\w+/g))].sort().join();
-
 /** Whether a global variable has the wanted value. If `wanted` is null, it must have StarRocks' default. */
 export function variableHasValue(name: string, found: GlobalVariable | undefined, wanted: string | null): boolean {
   if (found === undefined) return false;
   if (wanted === null) return found.isDefault;
-  return name === 'sql_mode' ? modes(found.value) === modes(wanted) : confValueEqualsReportedValue(found.value, wanted);
+  return name === 'sql_mode'
+    ? normalizeSqlMode(found.value) === normalizeSqlMode(wanted)
+    : confValueEqualsReportedValue(found.value, wanted);
 }
 
 const SHOWN = 5;
