@@ -5,7 +5,7 @@ import { shellQuote } from '#deploy/base/shell-text.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { MachineCheck } from '#deploy/diagnose/machine-checks.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
-import { must } from '../lab/hardship.ts';
+import { freeze, must, showDockerDiskAsFull, silenceNameServers } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
 import { patience, storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
@@ -64,8 +64,43 @@ describeInLab('diagnosing real machines', () => {
     });
   const eventually = (node: string, code: string) => becomes(async () => (await codes(node)).includes(code), true);
   const well = () => becomes(async () => (await cluster.run('diagnose')).diagnoses, []);
+  /** Waits for this diagnosis, runs the command of its advice on the machine, and answers its questions with yes. */
+  const followAdvice = async (machine: LabHost, service: string, code: string): Promise<void> => {
+    const node = `${machine.address}/${service}`;
+    await eventually(node, code);
+    const advice = (await diagnoses(node)).find(one => one.code === code)?.todo;
+    await must(machine, `yes | { ${advice?.split('`')[1]}; }`);
+  };
 
   it('finds nothing in a healthy cluster', well);
+
+  it('advises a command for a full Docker disk that removes old releases, and no image of a stopped node', async () => {
+    const images = () => must(host(1), "docker images --format '{{.Repository}}:{{.Tag}}' | sort");
+    const needed = await images();
+    await must(
+      host(1),
+      'tar -c -C /etc hostname | docker import - starrocks/be-ubuntu:3.2.0; docker stop starrocks-be',
+    );
+    const showRoom = await showDockerDiskAsFull(host(1));
+    await followAdvice(host(1), 'starrocks-be', 'D_ENGINE_DISK');
+    await showRoom();
+    expect(await images()).toBe(needed);
+    await must(host(1), 'docker start starrocks-be');
+    await well();
+  });
+
+  it('advises a command after which an FE no longer waits for a silent name server', async () => {
+    const leader = await cluster.leader();
+    const machine = leader === host(1) ? host(2) : host(1);
+    await must(machine, `lines=$(sed 's/^${machine.address} /127.0.1.1 /' /etc/hosts); echo "$lines" >/etc/hosts`);
+    const answerAgain = await silenceNameServers(machine);
+    const thaw = await freeze(machine, 'starrocks-fe');
+    await followAdvice(machine, 'starrocks-fe', 'D_REVERSE_LOOKUP');
+    expect(await codes(`${machine.address}/starrocks-fe`)).not.toContain('D_REVERSE_LOOKUP');
+    await thaw();
+    await well();
+    await answerAgain();
+  });
 
   it('names an SSH user who may not use sudo', async () => {
     const { diagnoses: found } = await withoutSudo(other => other.run('diagnose'));

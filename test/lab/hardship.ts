@@ -16,6 +16,9 @@ export function cutOff(host: LabHost, others: readonly LabHost[]): Promise<Relie
 export const blockVrrp = (host: LabHost): Promise<Relief> =>
   filter(host, 'ip protocol 112 drop', 'ip protocol 112 drop');
 
+/** Lets each question to a name server wait for an answer that never comes. */
+export const silenceNameServers = (host: LabHost): Promise<Relief> => filter(host, 'udp dport 53 drop', 'accept');
+
 /** Loses one packet in twenty on the way to a machine, and one in twenty on the way back. */
 export function losePackets(host: LabHost): Promise<Relief> {
   // Chance decides: a counter could lose the same packet of an exchange each time that it is sent again.
@@ -57,6 +60,13 @@ export async function setAhead(host: LabHost, seconds: number): Promise<Relief> 
   const ahead = `case $1 in +%s) echo $(($(/usr/bin/date +%s) + ${seconds})) ;; *) exec /usr/bin/date "$@" ;; esac`;
   await must(host, `printf '#!/bin/sh\\n%s\\n' '${ahead}' >/usr/local/bin/date; chmod +x /usr/local/bin/date`);
   return () => must(host, 'rm /usr/local/bin/date');
+}
+
+/** Makes `df` show no room for Docker's own folder. Its disk is that of the whole lab, which no test may fill. */
+export async function showDockerDiskAsFull(host: LabHost): Promise<Relief> {
+  const full = 'case $* in */var/lib/docker) exec /usr/bin/df -aPk /proc ;; *) exec /usr/bin/df "$@" ;; esac';
+  await must(host, `printf '#!/bin/sh\\n%s\\n' '${full}' >/usr/local/bin/df; chmod +x /usr/local/bin/df`);
+  return () => must(host, 'rm /usr/local/bin/df');
 }
 
 /** Puts a new machine in the place of this one: it has another host key, and an empty disk but for the images. */

@@ -111,15 +111,25 @@ const IN_STORIES: readonly (readonly [string, readonly string[], string, string]
     'connections.lab',
     'does not block the deploy that raises the connection limit',
   ],
+  [
+    'D_ENGINE_DISK',
+    ['docker system df && docker image prune --all'],
+    'diagnose.lab',
+    'advises a command for a full Docker disk that removes old releases, and no image of a stopped node',
+  ],
+  [
+    'D_REVERSE_LOOKUP',
+    [`printf '%s\\n' '' '${SICK} starrocks-10-0-0-2' | sudo tee -a /etc/hosts`],
+    'diagnose.lab',
+    'advises a command after which an FE no longer waits for a silent name server',
+  ],
   ['D_HOST_KEY', ['trust'], 'terminal.sandbox', '`trust --yes` writes both host keys to known_hosts'],
 ];
 
-const OUTSIDE = 'it changes Linux on the machine, which the model does not have';
+const OUTSIDE = 'the machines of the tests have no systemd, and no clocks of their own';
 
 /** The advice that no test follows, and why. */
 const NOT_FOLLOWED: readonly (readonly [RegExp, string])[] = [
-  [/^D_ENGINE_DISK docker system df/, OUTSIDE],
-  [/^D_REVERSE_LOOKUP printf /, OUTSIDE],
   [/^D_SSH_REFUSED (systemctl start ssh|sshd)$/, OUTSIDE],
   [/^D_CLOCK sudo chronyc/, OUTSIDE],
   [/^D_STORAGE_DISK DROP/, 'the stand-in keeps no data on its disks'],

@@ -109,8 +109,8 @@ export const DOCKER_HAS_SPACE = conditionFromShellProbes({
   ),
   whyItMatters: 'Images need some GB, and without space containers cannot write outside of their data folders.',
   fix: {
-    todo: 'Remove old images and container logs; big queries and refreshes of materialized views spill there too',
-    command: 'docker system df && docker image prune',
+    todo: 'Big queries and refreshes of materialized views spill there too. Remove old container logs, and the images that no container uses if you can get them again',
+    command: 'docker system df && docker image prune --all',
   },
 });
 
