@@ -22,7 +22,6 @@ const notMade: Readonly<Record<string, string>> = {
   D_NO_FORWARDING: 'the SSH servers of sandbox and lab forward; machines.test.ts has one that does not',
   D_BASTION: 'the SSH servers of sandbox and lab have no bastion; causes.test.ts has the message',
   D_OTHER_CLUSTER: 'strangers.sandbox.test.ts has such a machine',
-  D_ENGINE_DISK: 'in the lab it is the disk of the machine that runs the tests, which must not be filled',
   D_NOT_STARTED: 'whatever else Docker refuses, it refuses before a deploy has made a container',
   D_NEWER_META: 'the stand-in of an older release reads the journal of a newer one',
   D_META_UNREADABLE: 'the stand-in reads each metadata that it finds whole',
@@ -37,8 +36,6 @@ const notMade: Readonly<Record<string, string>> = {
   D_OLD_ADDRESS: 'a deploy moves such metadata aside before anybody asks',
   D_UNKNOWN: 'every fault that a test brings about has a known cause',
   D_NODE_TYPE: 'the stand-in has no compute nodes that run',
-  D_REVERSE_LOOKUP:
-    'on the one FE of the lab that does not run, older signs of its log are told first, and three at most',
 };
 
 const named = (files: readonly string[], sign: RegExp): string[] => [
