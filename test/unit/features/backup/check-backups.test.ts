@@ -240,6 +240,8 @@ describe('an incomplete backup', () => {
     for (const _time of ['first', 'again']) {
       const report = await runTestRestore(options(), { polling: quick, access: new BackupConnections(options(), gap) });
       expect(report).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
+      // A sample that happens to be from `sales` fails with the same code.
+      expect(JSON.stringify(report)).toContain('nothing came back, because it is damaged');
     }
     expect(backupListText(await manifests())).toMatch(/3 tables\n {2}DAMAGED: in sales, __meta is missing$/);
     expect(await findings()).toMatchObject([
