@@ -56,17 +56,22 @@ export async function freeze(host: LabHost, service: string): Promise<Relief> {
 }
 
 /** Sets the clock that programs of a machine read with `date` this many seconds ahead. */
-export async function setAhead(host: LabHost, seconds: number): Promise<Relief> {
+export function setAhead(host: LabHost, seconds: number): Promise<Relief> {
   const ahead = `case $1 in +%s) echo $(($(/usr/bin/date +%s) + ${seconds})) ;; *) exec /usr/bin/date "$@" ;; esac`;
-  await must(host, `printf '#!/bin/sh\\n%s\\n' '${ahead}' >/usr/local/bin/date; chmod +x /usr/local/bin/date`);
-  return () => must(host, 'rm /usr/local/bin/date');
+  return shadowProgram(host, 'date', ahead);
 }
 
 /** Makes `df` show no room for Docker's own folder. Its disk is that of the whole lab, which no test may fill. */
-export async function showDockerDiskAsFull(host: LabHost): Promise<Relief> {
+export function showDockerDiskAsFull(host: LabHost): Promise<Relief> {
   const full = 'case $* in */var/lib/docker) exec /usr/bin/df -aPk /proc ;; *) exec /usr/bin/df "$@" ;; esac';
-  await must(host, `printf '#!/bin/sh\\n%s\\n' '${full}' >/usr/local/bin/df; chmod +x /usr/local/bin/df`);
-  return () => must(host, 'rm /usr/local/bin/df');
+  return shadowProgram(host, 'df', full);
+}
+
+/** Lets this line of shell answer in place of a program of the machine. */
+async function shadowProgram(host: LabHost, name: string, line: string): Promise<Relief> {
+  const path = `/usr/local/bin/${name}`;
+  await must(host, `printf '#!/bin/sh\\n%s\\n' ${shellQuote(line)} >${path}; chmod +x ${path}`);
+  return () => must(host, `rm ${path}`);
 }
 
 /** Puts a new machine in the place of this one: it has another host key, and an empty disk but for the images. */
