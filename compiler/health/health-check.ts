@@ -1,9 +1,5 @@
 /** What a health check is, and the facts that it may read. A fact that nobody has tried to read is `undefined`. */
-
-/** A value, or the reason why the attempt to read it failed. */
-export type Reading<T> =
-  | { readonly known: true; readonly value: T }
-  | { readonly known: false; readonly reason: string };
+import type { KnownOrUnknown } from '../contract/known-or-unknown.ts';
 
 /** One value of a metric, under the name that Prometheus scrapes. */
 export interface MetricSample {
@@ -25,11 +21,11 @@ export interface NodeFacts {
   /** Returns the value with which the node runs, of a setting that a check names in `settingDefaults`. */
   readonly runningSettingValue: (name: string) => number;
   /** The disks of an FE's metadata, or of a BE's data. */
-  readonly disks?: Reading<readonly FolderDisk[]> | undefined;
+  readonly disks?: KnownOrUnknown<readonly FolderDisk[]> | undefined;
   /** The samples of the metrics that checks name in `metricNames`. */
-  readonly metrics?: Reading<readonly MetricSample[]> | undefined;
+  readonly metrics?: KnownOrUnknown<readonly MetricSample[]> | undefined;
   /** Keys of `fe_conf` or `be_conf` that the running node does not list among its settings. */
-  readonly unknownConfKeys?: Reading<readonly string[]> | undefined;
+  readonly unknownConfKeys?: KnownOrUnknown<readonly string[]> | undefined;
 }
 
 export interface FrontendFacts extends NodeFacts {
@@ -40,7 +36,7 @@ export interface FrontendFacts extends NodeFacts {
   /** StarRocks' words, if it has refused the program's login for a limit of connections. */
   readonly loginRefusal?: string | undefined;
   /** Negative once the certificate has expired. */
-  readonly certificateDaysLeft?: Reading<number> | undefined;
+  readonly certificateDaysLeft?: KnownOrUnknown<number> | undefined;
 }
 
 export interface MachineFacts {
@@ -54,7 +50,7 @@ export interface MachineFacts {
 
 export interface ClusterFacts {
   /** For each tablet without a complete replica on a living BE, its table as `database.table`. */
-  readonly unreadableTabletTables?: Reading<readonly string[]> | undefined;
+  readonly unreadableTabletTables?: KnownOrUnknown<readonly string[]> | undefined;
   /** InconsistentTabletNum of SHOW PROC '/statistic'. */
   readonly inconsistentTablets?: number | undefined;
 }
@@ -82,7 +78,7 @@ export const failure = (says: string): Trouble => ({ level: 'fail', message: say
 
 /** Judges a reading that has succeeded. A failed one is a trouble of its own, and never counts as healthy. */
 export function judgeReading<T>(
-  reading: Reading<T> | undefined,
+  reading: KnownOrUnknown<T> | undefined,
   what: string,
   judge: (value: T) => Trouble | null,
 ): Trouble | null {

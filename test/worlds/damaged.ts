@@ -1,4 +1,5 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import {
   injectFault,
   possibleFaults,
@@ -8,7 +9,6 @@ import {
 import { withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
 import { newBackendRow, updateFeData, updateMachine } from '#deploy/planner/world/build-world.ts';
 import { majority } from '#deploy/planner/world/gates/frontend-majority.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { FeData, LostFolder } from '#deploy/planner/world/node-data.ts';
 import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { isStoragePath, nodeServicesOf } from '#deploy/planner/world/placement.ts';

@@ -1,9 +1,9 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import { type BackendRow, isBackendAt } from '#deploy/planner/world/status-rows.ts';
 import { nodeKey, type World } from '#deploy/planner/world/world.ts';

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { worldAfterHeartbeats, worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
 import { buildView, FULL_DEPLOY, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import {
   operationOutcomes,
   recordOperationInRunProgress,

@@ -1,8 +1,8 @@
 /** Troubles of a simulated cluster, each with what a person does who follows the advice of `diagnose`. */
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import { EMPTY_FE_DATA } from '#deploy/planner/world/build-world.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { FrontendRow } from '#deploy/planner/world/status-rows.ts';

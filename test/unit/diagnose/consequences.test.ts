@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { diagnoseCluster, diagnoseFromLog } from '#deploy/diagnose/diagnose.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
 import { cluster, deployed, emptyWorld, silent, withContainer } from '../planner/plan/worlds.ts';

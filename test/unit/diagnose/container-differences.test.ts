@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import {
   compareUnmanagedContainersWithConfig,
   containerDifferences,
@@ -7,7 +8,6 @@ import {
 } from '#deploy/diagnose/container-differences.ts';
 import { emptyObservedMachine } from '#deploy/planner/world/build-world.ts';
 import { parseCompiledConf } from '#deploy/planner/world/conf-values.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { Compiled } from '../planner/world/compiled.ts';
 
 const HOST = '10.0.0.1';

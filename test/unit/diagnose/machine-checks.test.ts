@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { evaluatePreflight, probesForPreflightChecks } from '#deploy/diagnose/machine-checks.ts';
 import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';
 import { makePlan, type ParallelStepWave } from '#deploy/planner/plan/plan.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { ProbeAnswer } from '#deploy/remote/machine/probe.ts';
 import { good, wellMachine } from '../planner/conditions/examined.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { probesForDiagnosis, probesForServiceLogs } from '#deploy/diagnose/evidence.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { BE, desired, FE, healthy, worldWith } from './sick.ts';
 
 /** Questions as a person would list them, without the logs. */

@@ -1,7 +1,7 @@
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
 import type { ConnectResult } from '#deploy/planner/conditions/condition.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { BackendRow, FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';

@@ -1,4 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '#deploy/base/verbs.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
@@ -7,7 +8,6 @@ import { confChangesByFile } from '#deploy/planner/review/config-changes.ts';
 import { simulateClusterAtBaseCommit } from '#deploy/planner/review/review.ts';
 import { demoteExpectedDeviationsToWarnings } from '#deploy/planner/verify/deviation.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';

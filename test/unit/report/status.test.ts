@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';

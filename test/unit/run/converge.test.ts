@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { approvalForPlan } from '#deploy/planner/plan/approval.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { Container } from '#deploy/planner/world/observed-machine.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';

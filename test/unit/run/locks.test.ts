@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { LockOwner } from '#deploy/planner/world/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError, type Problem } from '#deploy/base/error.ts';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';

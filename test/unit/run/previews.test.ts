@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import type { Verb } from '#deploy/base/verbs.ts';
 import { demoteDeviationsOfServicesLeftOut } from '#deploy/planner/verify/left-out.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { MachineConnections } from '#deploy/remote/machine/connections.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { MachineSession } from '#deploy/remote/machine/session.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { UnhealthyTablet } from '#deploy/planner/world/unhealthy-tablets.ts';
 import { UnhealthyTabletMonitor } from '#deploy/run/tablet-waits.ts';
 import { cluster, deployed, meets, plannedSteps, uploaded, withUnhealthy } from '../planner/plan/worlds.ts';

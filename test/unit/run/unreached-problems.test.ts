@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { omitSideEffectsOfUnreachableHosts, unreachedMachineProblems } from '#deploy/run/unreached-problems.ts';
 import { cluster, emptyWorld, everything } from '../planner/plan/worlds.ts';
 

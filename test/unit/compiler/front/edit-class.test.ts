@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import schema from '#compiler/schema/keys.json' with { type: 'json' };
 import {
   describeKeyChangeImpact,
@@ -12,7 +13,6 @@ import {
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { simulateClusterAtBaseCommit } from '#deploy/planner/review/review.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { changeOf, type Edited, edit, editsOf, holdsOnly, named, PLAIN, TRIED } from './edits.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { compile } from '#compiler/compile.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { InventoryByAddress, MachineInventory, RunningNode } from '#deploy/remote/machine/inventory-types.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, disk, frontend, node } from './seen.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { BackendRow } from '#deploy/planner/world/status-rows.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { impactIfMachineFails, membersByMachine } from '#deploy/report/machine-states.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { machineFindings } from '#deploy/features/look/machine-findings.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { MachineInventory, RunningNode } from '#deploy/remote/machine/inventory-types.ts';
 import { node } from './seen.ts';
 

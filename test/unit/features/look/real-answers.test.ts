@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import type { RunningNode } from '#deploy/remote/machine/inventory-types.ts';
 import { parseChangedBeSettings, parseStorageDisks } from '#deploy/remote/starrocks/survey-statements.ts';
 import { transcript } from '../../remote/starrocks/transcript.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import { cluster, container, node } from './seen.ts';
 
 const [META, STORAGE] = ['/opt/starrocks/fe/meta', '/opt/starrocks/be/storage'];

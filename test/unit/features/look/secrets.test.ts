@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { compile } from '#compiler/compile.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { importRunningCluster } from '#deploy/features/look/cluster-yaml.ts';
 import { describeSettingChanges } from '#deploy/planner/world/describe-changes.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import type { RunningNode } from '#deploy/remote/machine/inventory-types.ts';
 import type { ClusterSurvey } from '#deploy/remote/starrocks/survey-types.ts';
 import { backend, cluster, container, node } from './seen.ts';

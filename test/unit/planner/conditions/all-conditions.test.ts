@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import {
   evaluateAllMachineConditions,
   evaluatePreflight,
@@ -11,7 +12,6 @@ import {
 import { MACHINE_CONDITIONS } from '#deploy/planner/conditions/all-conditions.ts';
 import { shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { allServicesOf } from '#deploy/planner/world/placement.ts';
 import { reachedMachines, type World } from '#deploy/planner/world/world.ts';

@@ -1,7 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { type MachineCheck, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
 import type { ConnectResult, MachineCheckInput } from '#deploy/planner/conditions/condition.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
 

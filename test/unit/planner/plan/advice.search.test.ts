@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { otherClusterProblems } from '#deploy/planner/conditions/access.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import type { BackendRow, FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { recipe } from '../../../worlds/recipe.ts';

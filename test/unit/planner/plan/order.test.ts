@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,

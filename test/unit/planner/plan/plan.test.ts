@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {

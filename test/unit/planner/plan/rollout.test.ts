@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
 import { buildView, FULL_DEPLOY, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { worldAfterOperations } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { type Recipe, recipe } from '../../../worlds/recipe.ts';

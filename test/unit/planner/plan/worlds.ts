@@ -5,12 +5,12 @@ import type {
   CompiledHost,
   FeService,
 } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { emptyObservedMachine, worldOfEmptyMachines } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/status-rows.ts';

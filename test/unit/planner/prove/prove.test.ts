@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates, provePlan } from '#deploy/planner/prove/prove.ts';
 import { newBackendRow, newFrontendRow } from '#deploy/planner/world/build-world.ts';
 import { SQL_RECONCILERS_BY_ACTION } from '#deploy/planner/world/by-sql/reconcilers.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { IPV4_MAPPED_PREFIX } from '#deploy/planner/world/status-rows.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';

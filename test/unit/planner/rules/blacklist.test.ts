@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { availabilityImpactPerWave } from '#deploy/planner/plan/impact.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
@@ -8,7 +9,6 @@ import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
 import { buildView, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { type Operation, worldAfterOperations } from '#deploy/planner/world/operation.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { approvalForPlan, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, type HostSketch, meets, plannedSteps, story } from '../plan/worlds.ts';

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
@@ -6,7 +7,6 @@ import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { failuresAmongPostponedChanges } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { summarizeLivePlan } from '#deploy/planner/review/headline.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { buildView, EMPTY_RUN_PROGRESS, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { Disk } from '#deploy/planner/world/observed-machine.ts';
 import { operationOutcomes } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';

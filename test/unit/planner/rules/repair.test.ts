@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { BackendRow } from '#deploy/planner/world/status-rows.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';

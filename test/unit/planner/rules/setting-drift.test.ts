@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { rolloutDangers } from '#deploy/planner/review/headline.ts';
@@ -7,7 +8,6 @@ import {
   unreadableSettingDeviations,
 } from '#deploy/planner/verify/service-deviations.ts';
 import { FULL_DEPLOY, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { findSettingDrift, type RunningSetting } from '#deploy/planner/world/setting-drift.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
@@ -10,7 +11,6 @@ import {
   type RunRequest,
   readOnlyView,
 } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { updateFeData } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { SettingsOverriddenForUpgrade } from '#deploy/planner/world/upgrade-overrides.ts';

@@ -1,5 +1,5 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster } from '../plan/worlds.ts';

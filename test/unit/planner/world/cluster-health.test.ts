@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { healthDeviations } from '#deploy/planner/verify/health-deviations.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { type FeNode, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '#deploy/planner/world/health/cluster-health.ts';
 import { tablesOfUnreadableTablets } from '#deploy/planner/world/health/vitals.ts';
-import { knownValue, unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { emptyMachine } from '../plan/worlds.ts';
 import { beRow, desired, feRow, host, one, rows, three, two, withFe, world } from '../verify/cluster.ts';

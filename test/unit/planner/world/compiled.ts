@@ -1,6 +1,6 @@
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
 import { simulateClusterAtBaseCommit } from '#deploy/planner/review/review.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { DesiredState } from '#deploy/remote/repository/desired-state.ts';
 import { side, three } from '../review/sides.ts';

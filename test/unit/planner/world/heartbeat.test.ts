@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { type SafetyGate, whyGateFails } from '#deploy/planner/world/gates/gates.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, type HostSketch, heardAt, meets, uploaded } from '../plan/worlds.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import { expectedMemberChanges } from '#deploy/planner/world/member-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, everything, meets } from '../plan/worlds.ts';

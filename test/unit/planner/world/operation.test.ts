@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
-import { unknownWithReason } from '#deploy/planner/world/known-or-unknown.ts';
 import { operationOutcomes } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { becomes, cluster, deployed, emptyWorld, stopped } from '../plan/worlds.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import {
   statementWithRegisteredAddress,
   withBackendAddressesFromConfig,

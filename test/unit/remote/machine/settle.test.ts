@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { parseObservedMachine } from '#deploy/remote/machine/observation.ts';
 import type { SessionOperation } from '#deploy/remote/machine/requests.ts';
 import { type MachineSession, openMachineSession } from '#deploy/remote/machine/session.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { clusterFindings } from '#deploy/features/look/findings.ts';
-import { knownValue } from '#deploy/planner/world/known-or-unknown.ts';
 import { parseTabletCounts, tabletHealthOf } from '#deploy/remote/starrocks/replicas.ts';
 import { statesOfConfiguredMachines } from '#deploy/report/machine-states.ts';
 import { cluster as seen } from '../../features/look/seen.ts';

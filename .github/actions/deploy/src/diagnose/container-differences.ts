@@ -1,6 +1,7 @@
 import { parse } from 'yaml';
 import { isHostNameRatherThanIp, isIpv6, shortIpv6 } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { GRACEFUL_RESTART_CONF_DEFAULTS } from '#compiler/emit/conf.ts';
 import { isAppEnvVariable, isUnusedScript } from '#compiler/emit/service-digest.ts';
 import { bePortNames, defaultPort } from '#compiler/ports/names.ts';
@@ -9,7 +10,6 @@ import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { isReservedEnvName } from '#compiler/rules/environment.ts';
 import { holdsSecret, secretProperties } from '#compiler/rules/secret-detection.ts';
 import { heapMib, javaOptionsOf, parseCompiledConf, parseHandWrittenConf } from '../planner/world/conf-values.ts';
-import { knownValue } from '../planner/world/known-or-unknown.ts';
 import type { HandMadeContainer } from '../planner/world/observed-machine.ts';
 import { isComputeService, nodeServicesOf } from '../planner/world/placement.ts';
 import type { World } from '../planner/world/world.ts';

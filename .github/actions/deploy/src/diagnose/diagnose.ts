@@ -1,5 +1,6 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../planner/conditions/access.ts';
 import {
@@ -25,7 +26,6 @@ import {
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
 import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
-import type { KnownOrUnknown } from '../planner/world/known-or-unknown.ts';
 import { memberEndpoint } from '../planner/world/member-rows.ts';
 import type { ObservedMachine } from '../planner/world/observed-machine.ts';
 import { type UndeclaredMember, undeclaredMembers } from '../planner/world/unmatched-members.ts';

@@ -1,11 +1,11 @@
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow } from '../planner/world/build-world.ts';
 import { type ClusterNode, isComputeNode, readOnlyView, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
 import { majority } from '../planner/world/gates/frontend-majority.ts';
-import { type KnownOrUnknown, unknownWithReason } from '../planner/world/known-or-unknown.ts';
 import { isTimedOutAnswer } from '../planner/world/member-rows.ts';
 import type { BackendRow, FrontendRow } from '../planner/world/status-rows.ts';
 import { type ErrorAnswer, errorAnswerOf, type World } from '../planner/world/world.ts';

@@ -1,10 +1,10 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
 import { backendToRejoin } from '../planner/rules/rejoin.ts';
 import { hasUnreadOrAutomaticBlacklists } from '../planner/world/blacklists.ts';
 import { type SetSettingsStatement, worldAfterSettingsChange } from '../planner/world/by-sql/settings.ts';
 import { type BeNode, buildView, EMPTY_RUN_PROGRESS, type RunRequest } from '../planner/world/cluster-view.ts';
-import { knownValue, unknownWithReason } from '../planner/world/known-or-unknown.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import { servicePlacementsOf } from '../planner/world/placement.ts';
 import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../planner/world/setting-drift.ts';

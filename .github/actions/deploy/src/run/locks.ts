@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError, type Problem } from '../base/error.ts';
 import { shellQuote } from '../base/shell-text.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { majority } from '../planner/world/gates/frontend-majority.ts';
-import { type KnownOrUnknown, knownValue } from '../planner/world/known-or-unknown.ts';
 import type { LockOwner, ObservedMachine } from '../planner/world/observed-machine.ts';
 import type { World } from '../planner/world/world.ts';
 import type { MachineSession } from '../remote/machine/session.ts';

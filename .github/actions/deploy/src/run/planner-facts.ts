@@ -1,11 +1,11 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { withDeadline } from '../base/async-limits.ts';
 import { DeployError } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { isComputeNode, needsNewContainerDefinition, readOnlyView } from '../planner/world/cluster-view.ts';
 import { pendingDataMoves } from '../planner/world/data-moves.ts';
 import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
-import { unknownWithReason } from '../planner/world/known-or-unknown.ts';
 import { hasNewAddress } from '../planner/world/moved-machines.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
 import { declaredBeSettingNames, findSettingDrift } from '../planner/world/setting-drift.ts';

@@ -1,4 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import type { Problem } from '../base/error.ts';
 import type { Verb } from '../base/verbs.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
@@ -7,7 +8,6 @@ import type { Plan } from '../planner/plan/plan.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
-import type { KnownOrUnknown } from '../planner/world/known-or-unknown.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ExternalBackupSource } from '../remote/repository/external-backups.ts';

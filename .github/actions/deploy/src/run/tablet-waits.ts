@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import { countBackendsAcceptingTablets } from '../planner/world/cluster-model.ts';
 import { buildView, type ClusterView, initialRunProgress, isComputeNode } from '../planner/world/cluster-view.ts';
-import { type KnownOrUnknown, unknownWithReason } from '../planner/world/known-or-unknown.ts';
 import { type Step, stoppedNodes } from '../planner/world/step.ts';
 import { tabletsLosingMajority, type UnhealthyTablet } from '../planner/world/unhealthy-tablets.ts';
 import type { World } from '../planner/world/world.ts';

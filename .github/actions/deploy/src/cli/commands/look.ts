@@ -1,8 +1,8 @@
 import { Option } from 'commander';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { capitalize, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { assessCluster, type ClusterAssessment, renderClusterAssessment } from '../../features/look/assessment.ts';
-import { unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { inventoryMachines } from '../../remote/machine/inventory.ts';
 import type { InventoryByAddress, RunningNode } from '../../remote/machine/inventory-types.ts';
 import type { KnownHosts } from '../../remote/ssh/known-hosts.ts';

@@ -1,7 +1,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../base/error.ts';
 import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
-import { unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import type { ClusterStatusRows } from '../../planner/world/status-rows.ts';
 import type { World } from '../../planner/world/world.ts';

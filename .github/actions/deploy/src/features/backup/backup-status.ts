@@ -1,4 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import {
@@ -8,7 +9,6 @@ import {
   unreadableBucketDeviation,
 } from '../../planner/verify/backups.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
-import { unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import type { ClusterMachines } from '../../run/cluster-machines.ts';
 import type { RunOptions, RunState } from '../../run/run-state.ts';

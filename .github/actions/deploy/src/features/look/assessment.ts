@@ -1,7 +1,7 @@
+import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { compareReleases, RELEASE_SERIES, seriesOf, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
-import { type KnownOrUnknown, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { leaderRow } from '../../planner/world/member-rows.ts';
 import type { InventoryByAddress, RunningNode } from '../../remote/machine/inventory-types.ts';
 import type { ClusterSurvey } from '../../remote/starrocks/survey-types.ts';

@@ -1,4 +1,5 @@
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DISK_BROKEN } from '#compiler/health/backend-checks.ts';
 import type { NodeFacts } from '#compiler/health/health-check.ts';
@@ -7,7 +8,6 @@ import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
 import { journalOf } from '../../planner/world/health/health-facts.ts';
-import { knownValue } from '../../planner/world/known-or-unknown.ts';
 import { leaderRow, memberEndpoint } from '../../planner/world/member-rows.ts';
 import type { ClusterSurvey, SettingValues } from '../../remote/starrocks/survey-types.ts';
 import { addressRangeText } from '../../report/addresses.ts';

@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../base/error.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import type { SqlConnection } from '../../remote/starrocks/client.ts';
 import { type FeQueryOptions, type MachineRoute, withStreamsToNodePort } from '../../remote/starrocks/cluster-state.ts';
 import { type FeConnectionSettings, isPasswordError, logInToFe, setPassword } from '../../remote/starrocks/login.ts';

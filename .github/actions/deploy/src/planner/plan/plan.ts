@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { Problem } from '../../base/error.ts';
 import { unblacklistWaveAfterSteps } from '../rules/blacklist.ts';
 import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/lost-disks.ts';
@@ -18,7 +19,6 @@ import {
   type RunRequest,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
-import { type KnownOrUnknown, knownValue } from '../world/known-or-unknown.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { type Operation, worldAfterOperation, worldAfterOperations } from '../world/operation.ts';
 import { allServicesOf } from '../world/placement.ts';

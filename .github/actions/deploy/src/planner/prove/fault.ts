@@ -1,8 +1,8 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { updateFeData, updateMachine, withNewLeader } from '../world/build-world.ts';
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
-import { knownValue, unknownWithReason } from '../world/known-or-unknown.ts';
 import { withStoppedContainer } from '../world/machine-operations.ts';
 import { missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';

@@ -1,9 +1,9 @@
 /** Tells the proof which FEs fail a health check. It shares the checks with the planner, and picks their facts itself. */
 import type { ClusterJson, FeService } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { defaultHealthSetting, judgeHealth } from '#compiler/health/health-checks.ts';
-import { knownValue } from '../world/known-or-unknown.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { servicePlacementsOf } from '../world/placement.ts';
 import { findReachedMachine, type World } from '../world/world.ts';

@@ -1,5 +1,6 @@
 import { generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { containerChangesSince, DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
 import type { Problem } from '../../base/error.ts';
@@ -10,7 +11,6 @@ import { emptyObservedMachine, worldOfEmptyMachines } from '../world/build-world
 import { withSqlStateOfBaseCommit } from '../world/by-sql/reconcilers.ts';
 import { FULL_DEPLOY } from '../world/cluster-view.ts';
 import { describeContainerDefinitionChanges } from '../world/describe-changes.ts';
-import { knownValue, unknownWithReason } from '../world/known-or-unknown.ts';
 import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/member-rows.ts';
 import { nodeServicesOf, servicePlacementsOf } from '../world/placement.ts';

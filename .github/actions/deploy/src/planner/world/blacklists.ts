@@ -1,5 +1,5 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from './known-or-unknown.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { ObservedMachine } from './observed-machine.ts';
 import type { BackendRow } from './status-rows.ts';
 import {

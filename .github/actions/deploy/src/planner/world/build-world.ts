@@ -1,6 +1,6 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { BeIndex, ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from './known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { FeData } from './node-data.ts';
 import type { ObservedMachine } from './observed-machine.ts';
 import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from './status-rows.ts';

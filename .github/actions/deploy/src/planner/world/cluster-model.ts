@@ -1,9 +1,9 @@
 import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { releaseOfImage } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
 import { majority } from './gates/frontend-majority.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from './known-or-unknown.ts';
 import { withStoppedContainer } from './machine-operations.ts';
 import { isVoter, leaderRow } from './member-rows.ts';
 import { type FeData, hasMetadataOfDroppedFe } from './node-data.ts';

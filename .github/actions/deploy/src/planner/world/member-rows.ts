@@ -1,6 +1,6 @@
 import { hostPort } from '#compiler/contract/address.ts';
+import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
-import type { KnownOrUnknown } from './known-or-unknown.ts';
 import { memoize } from './memoize.ts';
 import type { BackendRow, FrontendRow } from './status-rows.ts';
 import type { World } from './world.ts';

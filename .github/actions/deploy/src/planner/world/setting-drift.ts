@@ -1,4 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { SETTINGS_NODES_CHANGE_THEMSELVES, settingDefault } from '#compiler/releases/live-settings.ts';
@@ -12,7 +13,6 @@ import {
   readOnlyView,
 } from './cluster-view.ts';
 import { confValueEqualsReportedValue, parseCompiledConf, toConfSyntax } from './conf-values.ts';
-import { type KnownOrUnknown, knownValue } from './known-or-unknown.ts';
 import {
   confPath,
   type MachineFileReader,

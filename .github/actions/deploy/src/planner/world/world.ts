@@ -1,6 +1,6 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import type { MetricSample } from '#compiler/health/health-check.ts';
-import type { KnownOrUnknown } from './known-or-unknown.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import type { ClusterStatusRows, FrontendRow } from './status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';

@@ -1,10 +1,10 @@
 import { isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { Semaphore, withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { sshForwardingDisabledError } from '../../planner/conditions/network.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import type { ObservedMachine } from '../../planner/world/observed-machine.ts';
 import type { World } from '../../planner/world/world.ts';
 import { type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';

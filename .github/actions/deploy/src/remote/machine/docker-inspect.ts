@@ -1,5 +1,5 @@
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { parseHandWrittenConf } from '../../planner/world/conf-values.ts';
-import { knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import type { Container, HandMadeContainer, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { parseJsonOrNull } from './command-output.ts';
 import type { whyDockerIsUnfit } from './unfit-docker.ts';

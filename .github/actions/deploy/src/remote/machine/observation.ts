@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { becomeRootHint } from '../../planner/conditions/access.ts';
 import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';
-import { unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import type { DeployMarker, LockOwner, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { allServicesOf, nodeServicesOf, openedPorts, serviceStateFolder } from '../../planner/world/placement.ts';
 import { parseImageEnv, parseJsonOrNull, splitIntoLineGroups } from './command-output.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
-import { type KnownOrUnknown, knownValue } from '../../planner/world/known-or-unknown.ts';
 import type { ObservedMachine } from '../../planner/world/observed-machine.ts';
 import type { MachineConnections } from './connections.ts';
 import type { SessionOperation } from './requests.ts';

@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../base/error.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import type { BackendRow } from '../../planner/world/status-rows.ts';
 import type { BlacklistEntry } from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/tcp.ts';

@@ -1,10 +1,10 @@
 import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { AuxiliaryServiceKind } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { majority } from '../../planner/world/gates/frontend-majority.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { isVoter, leaderRow, timedOutAnswer } from '../../planner/world/member-rows.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import type { ClusterStatusRows } from '../../planner/world/status-rows.ts';

@@ -1,5 +1,5 @@
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { ClusterStatusRows, TableWithTooManyReplicas } from '../../planner/world/status-rows.ts';
 import { sqlName } from './quoting.ts';
 import { parseTabletTotals, type SqlRow, SqlRowReader } from './rows.ts';

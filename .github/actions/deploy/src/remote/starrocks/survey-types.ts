@@ -1,4 +1,4 @@
-import type { KnownOrUnknown } from '../../planner/world/known-or-unknown.ts';
+import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import type { BackendRow, FrontendRow } from '../../planner/world/status-rows.ts';
 
 /** Everything that `surveyCluster` read from a running cluster over SQL, as plain data. */

@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { NON_GLOBAL_VARIABLES } from '#compiler/releases/known-settings.ts';
 import { DeployError } from '../../base/error.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import type { BackendRow, FrontendRow } from '../../planner/world/status-rows.ts';
 import { dialTcp } from '../ssh/tcp.ts';

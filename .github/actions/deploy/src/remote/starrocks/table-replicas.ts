@@ -1,7 +1,7 @@
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../planner/world/known-or-unknown.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import type { OtherReplicas, TableWithTooManyReplicas } from '../../planner/world/status-rows.ts';
 import type { UnhealthyTablet } from '../../planner/world/unhealthy-tablets.ts';

@@ -1,10 +1,10 @@
 /** Picks from the observed world the facts that the health checks read. */
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { ClusterFacts, FrontendFacts, MachineFacts, NodeFacts } from '#compiler/health/health-check.ts';
 import { healthSettingValue } from '#compiler/health/health-checks.ts';
 import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';
-import { knownValue, unknownWithReason } from '../known-or-unknown.ts';
 import { leaderRow } from '../member-rows.ts';
 import type { ObservedMachine } from '../observed-machine.ts';
 import { findOlderCopy } from '../older-copies.ts';

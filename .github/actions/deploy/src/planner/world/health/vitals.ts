@@ -1,9 +1,10 @@
 /** Works out which facts a run has to read of running nodes for the health checks, and what their settings show. */
+
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
 import { healthSettingNames } from '#compiler/health/health-checks.ts';
 import { type ClusterNode, type ClusterView, observedReleases } from '../cluster-view.ts';
 import { parseCompiledConf } from '../conf-values.ts';
-import { knownValue } from '../known-or-unknown.ts';
 import { type ConfTexts, confOf, type RunningSettings } from '../setting-drift.ts';
 import type { ClusterStatusRows } from '../status-rows.ts';
 import type { UnhealthyTablet } from '../unhealthy-tablets.ts';

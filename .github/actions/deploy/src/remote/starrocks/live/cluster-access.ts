@@ -1,6 +1,6 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { allBackends, readOnlyView } from '../../../planner/world/cluster-view.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import { deployMarkerOfOtherCluster } from '../../../planner/world/unmatched-members.ts';
 import { isAtConnectionLimit, isNodeResponding, nodeKey, type World } from '../../../planner/world/world.ts';
 import type { SqlConnection } from '../client.ts';

@@ -1,8 +1,8 @@
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { variablesToRead } from '../../../planner/world/by-sql/reconcilers.ts';
 import { allFrontends, readOnlyView } from '../../../planner/world/cluster-view.ts';
-import { knownValue, unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import { runsReleaseAtLeast } from '../../../planner/world/operation.ts';
 import type { ClusterStatusRows } from '../../../planner/world/status-rows.ts';
 import { withBackendAddressesFromConfig } from '../../../planner/world/unmatched-members.ts';

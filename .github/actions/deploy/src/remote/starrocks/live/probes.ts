@@ -1,6 +1,6 @@
 import type { BeService, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
-import { type KnownOrUnknown, knownValue } from '../../../planner/world/known-or-unknown.ts';
 import { servicePlacementsOf } from '../../../planner/world/placement.ts';
 import { isBackendAt } from '../../../planner/world/status-rows.ts';
 import { isVirtualIpHeldByCluster, virtualIpOf } from '../../../planner/world/virtual-ip.ts';

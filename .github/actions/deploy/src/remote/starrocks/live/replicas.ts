@@ -1,5 +1,5 @@
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { BeNode } from '../../../planner/world/cluster-view.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import {
   type ClusterStatusRows,
   isBackendAt,

@@ -1,5 +1,5 @@
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
-import { knownValue, unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/world/placement.ts';
 import type { RunningSettings } from '../../../planner/world/setting-drift.ts';
 import type { World } from '../../../planner/world/world.ts';

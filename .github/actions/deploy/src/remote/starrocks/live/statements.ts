@@ -1,7 +1,7 @@
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { SetSettingsStatement } from '../../../planner/world/by-sql/settings.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
-import { unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import type { BlacklistStatement, SqlStatement } from '../../../planner/world/sql-operations.ts';
 import { isBackendAt } from '../../../planner/world/status-rows.ts';
 import { statementWithRegisteredAddress } from '../../../planner/world/unmatched-members.ts';

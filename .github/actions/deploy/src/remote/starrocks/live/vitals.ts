@@ -1,3 +1,4 @@
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { healthMetricNames } from '#compiler/health/health-checks.ts';
 import {
   type BeNode,
@@ -11,7 +12,6 @@ import {
   servesTls,
   tablesOfUnreadableTablets,
 } from '../../../planner/world/health/vitals.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '../../../planner/world/known-or-unknown.ts';
 import type { ConfTexts } from '../../../planner/world/setting-drift.ts';
 import type { NodeVitals, World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason } from '../cluster-state.ts';
