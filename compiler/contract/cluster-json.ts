@@ -189,6 +189,8 @@ export interface ClusterJson extends Pick<ClusterValues, 'default_replication_nu
   readonly user?: string;
   /** Name of the environment variable with the user's password; null if root has none. */
   readonly password_env: string | null;
+  /** How many BEs of one location may be down together; absent if only the number of replicas decides. */
+  readonly max_unavailable?: number;
   /** If false, a deploy stops rather than restart a node while StarRocks jobs are running. Absent otherwise. */
   readonly interrupt_jobs?: false;
   /** Names of the health checks whose warnings nobody is told; absent if there are none. */

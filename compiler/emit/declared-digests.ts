@@ -14,6 +14,7 @@ const KEYS_WITHOUT_RESTART = {
     'master_host',
     'kafka_host',
     'allow_outage',
+    'max_unavailable',
     'interrupt_jobs',
     'accept_warnings',
     'timeouts',

@@ -95,7 +95,8 @@ function singleValue(value: string | number | boolean, text: string, schema: Sch
   if (types.includes('integer') || types.includes('number')) {
     const isNumber = (clean: string): boolean => matchesSchemaAsWritten(Number(clean), schema);
     const read = normalizeValueOfKind(grammarNameForNumericKey(schema), text, isNumber);
-    return read === undefined ? undefined : Number(read);
+    if (read !== undefined) return Number(read);
+    if (!types.includes('string')) return undefined;
   }
   if (schema.enum !== undefined) return wordIn(text, schema);
   if (schema.pattern === '^none$') return isNoneWord(text) || text === '0' ? 'none' : undefined;

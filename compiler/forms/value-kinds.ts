@@ -139,6 +139,11 @@ const whole: readonly Form[] = [
   ['-1', () => '-1'],
 ];
 
+const percentage: Form = [
+  `([0-9]+)(?:\\.0+)? *(?:%|${caseInsensitivePattern('percent')})`,
+  ([percent = '']) => `${Number(percent)}%`,
+];
+
 const kinds = {
   truth: [
     [caseInsensitivePattern('(yes|on|y|true|enabled?|1)'), () => 'true'],
@@ -182,11 +187,9 @@ const kinds = {
     // Millicores, as in Kubernetes: `500m` is half a CPU.
     ['([0-9]+)m', ([count]) => String(Number(count) / 1000)],
   ],
-  share: [
-    [`([0-9]+)(?:\\.0+)? *(?:%|${caseInsensitivePattern('percent')})`, ([percent = '']) => `${Number(percent)}%`],
-    ['(0?\\.[0-9]{1,2}0*)', ([share = '']) => `${Math.round(Number(share) * 100)}%`],
-    ...size,
-  ],
+  /** A count, or a percentage of all. */
+  portion: [...whole, percentage],
+  share: [percentage, ['(0?\\.[0-9]{1,2}0*)', ([share = '']) => `${Math.round(Number(share) * 100)}%`], ...size],
   path: [['(?:file://)?(/.*)', ([path = '']) => path]],
   variable: [
     [`\\$?(${ENV_NAME_PATTERN})`, ([name = '']) => name],

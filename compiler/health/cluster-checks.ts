@@ -1,6 +1,15 @@
 /** The health checks that are about no single kind of node: clocks, mounts, conf files and tablets. */
 import { abbreviateList, plural } from '../diagnostics/message-text.ts';
-import { failure, type HealthCheck, judgeReading, type NodeFacts, warning } from './health-check.ts';
+import {
+  type ClusterFacts,
+  failure,
+  type HealthCheck,
+  judgeReading,
+  type NodeFacts,
+  type TabletTroubles,
+  type Trouble,
+  warning,
+} from './health-check.ts';
 
 /** The largest allowed clock difference between FEs. Their journal (BDB JE) refuses more (max_bdbje_clock_delta_ms). */
 export const MAX_CLOCK_DELTA_MS = 5000;
@@ -47,23 +56,47 @@ const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
     ),
 });
 
+/** Judges the tablets with one trouble. @param has completes "3 tablets have …" */
+const judgeTablets =
+  (kind: keyof TabletTroubles, trouble: (says: string) => Trouble, has: string) =>
+  ({ tabletTroubles }: ClusterFacts): Trouble | null =>
+    judgeReading(tabletTroubles, 'the replicas of the tablets', ({ [kind]: byTable }) => {
+      const count = Object.values(byTable).reduce((sum, one) => sum + one, 0);
+      const tables = abbreviateList(Object.keys(byTable).sort(), 5);
+      return count === 0 ? null : trouble(`${plural(count, 'tablet has', 'tablets have')} ${has}, in ${tables}.`);
+    });
+
 const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
   name: 'unreadable-tablets',
   subject: 'cluster',
   healthyStateText: 'a readable replica of each tablet',
-  failsWhen:
-    "when a tablet of a user's table has no complete replica on a living BE. StarRocks tells that only once the BE has been down for `tablet_sched_be_down_tolerate_time_s`, 15 minutes by default",
+  failsWhen: "when a tablet of a user's table or materialized view has no complete replica on a living BE",
   whyItMatters: 'Queries that read them fail.',
   wayOut:
     'Start the BEs that are down, and mount the disks that are missing. If the data is lost for good, restore these tables from a backup.',
-  judge: ({ unreadableTabletTables }) =>
-    judgeReading(unreadableTabletTables, 'the replicas of the unhealthy tablets', tables =>
-      tables.length === 0
-        ? null
-        : failure(
-            `${plural(tables.length, 'tablet has', 'tablets have')} no readable replica, in ${abbreviateList([...new Set(tables)], 5)}.`,
-          ),
-    ),
+  judge: judgeTablets('unreadable', failure, 'no readable replica'),
+};
+
+const MISSING_REPLICAS: HealthCheck<'cluster'> = {
+  name: 'missing-replicas',
+  subject: 'cluster',
+  healthyStateText: 'all replicas of each tablet',
+  warnsWhen:
+    'when StarRocks counts unhealthy tablets in a database, and a replica there is marked bad, is gone, or is on a dead BE',
+  whyItMatters: 'One more failure can stop the writes into these tables.',
+  wayOut: 'Start the BEs that are down. StarRocks copies the replicas by itself if a machine without one has room.',
+  judge: judgeTablets('lacking_replica', warning, 'too few replicas'),
+};
+
+const ERROR_STATE: HealthCheck<'cluster'> = {
+  name: 'replica-error-state',
+  subject: 'cluster',
+  healthyStateText: 'no replica in error state',
+  warnsWhen: 'when a replica of a primary-key table is in error state',
+  whyItMatters: 'Such a replica serves no query and takes no write, and StarRocks counts its tablet as healthy.',
+  wayOut:
+    "`SHOW PROC '/statistic/DbId'` lists these tablets, and the DetailCmd of `SHOW TABLET` their replicas. If another replica is intact, set the broken one to bad with `ADMIN SET REPLICA STATUS`: StarRocks then replaces it.",
+  judge: judgeTablets('in_error_state', warning, 'a replica in error state'),
 };
 
 const REPLICAS_DIFFER: HealthCheck<'cluster'> = {
@@ -74,16 +107,18 @@ const REPLICAS_DIFFER: HealthCheck<'cluster'> = {
   whyItMatters: 'Queries may return either data.',
   wayOut:
     "`SHOW PROC '/statistic/DbId'` lists these tablets. Find the wrong replica, and set its status to bad with `ADMIN SET REPLICA STATUS`: StarRocks then copies a good one.",
-  judge: ({ inconsistentTablets = 0 }) =>
-    inconsistentTablets === 0
-      ? null
-      : warning(`${plural(inconsistentTablets, 'tablet has', 'tablets have')} replicas with different data.`),
+  judge: ({ inconsistentTablets }) =>
+    judgeReading(inconsistentTablets, 'the replicas of the tablets', count =>
+      count === 0 ? null : warning(`${plural(count, 'tablet has', 'tablets have')} replicas with different data.`),
+    ),
 };
 
 export const CLUSTER_CHECKS: readonly HealthCheck[] = [
   WRONG_CLOCK,
   OLDER_COPY,
   UNREADABLE_TABLETS,
+  MISSING_REPLICAS,
+  ERROR_STATE,
   REPLICAS_DIFFER,
   unknownSetting('fe'),
   unknownSetting('be'),

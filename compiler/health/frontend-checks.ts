@@ -30,6 +30,7 @@ export const META_DISK: HealthCheck<'fe'> = {
   whyItMatters: `With less than ${formatGigabytes(MIN_META_FREE_BYTES)} for its metadata, an FE neither writes its journal nor starts.`,
   wayOut: 'Free some space there, or set `folders.fe_meta` to a folder on a larger disk and deploy.',
   frontendLoses: 'start',
+  stopsJournal: true,
   judge: ({ address, disks }) =>
     judgeReading(disks, `the disks of ${address}`, all => {
       const disk = all.find(({ free_bytes }) => free_bytes < AMPLE_META_FREE_BYTES);

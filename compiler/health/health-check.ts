@@ -48,11 +48,23 @@ export interface MachineFacts {
   readonly olderCopyMessages?: readonly string[];
 }
 
+/** Numbers of tablets, by `database.table`. */
+export type TabletsByTable = Readonly<Record<string, number>>;
+
+/** The tablets of users that are in trouble. */
+export interface TabletTroubles {
+  /** They have no complete replica on a living BE. */
+  readonly unreadable: TabletsByTable;
+  /** A replica is marked bad, is gone, or is on a BE that StarRocks has given up. */
+  readonly lacking_replica: TabletsByTable;
+  /** A replica of a primary-key table could not apply a write. */
+  readonly in_error_state: TabletsByTable;
+}
+
 export interface ClusterFacts {
-  /** For each tablet without a complete replica on a living BE, its table as `database.table`. */
-  readonly unreadableTabletTables?: KnownOrUnknown<readonly string[]> | undefined;
+  readonly tabletTroubles: KnownOrUnknown<TabletTroubles>;
   /** InconsistentTabletNum of SHOW PROC '/statistic'. */
-  readonly inconsistentTablets?: number | undefined;
+  readonly inconsistentTablets: KnownOrUnknown<number>;
 }
 
 export interface FactsBySubject {
@@ -146,6 +158,8 @@ interface HealthCheckDefinition<Subject extends HealthSubject> {
    * counts as up as long as it answers, because its replicas still serve queries.
    */
   readonly frontendLoses?: 'vote' | 'start';
+  /** An FE that fails this check has no vote for certain. With other failures, the leader may still depend on it. */
+  readonly stopsJournal?: true;
   /** Returns null if all is well, or if nobody has read its facts. Absent if only Prometheus can see the trouble. */
   readonly judge?: (facts: FactsBySubject[Subject]) => Trouble | null;
   readonly alert?: (context: AlertContext) => AlertRule;

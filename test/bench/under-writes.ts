@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
-import { parseTabletTotals } from '#deploy/remote/starrocks/rows.ts';
+import { parseTabletTotals, SHOW_STATISTIC } from '#deploy/remote/starrocks/tablets/statistic.ts';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';
@@ -163,8 +163,10 @@ async function settle(lab: Lab): Promise<void> {
   if (!(await until(() => isHealthy(lab)))) throw new Error('The tablets stay unhealthy, although nobody writes.');
 }
 
-const isHealthy = async (lab: Lab): Promise<boolean> =>
-  parseTabletTotals((await ask(lab.host(0).address, "SHOW PROC '/statistic'")) ?? []).unhealthy_tablets === 0;
+async function isHealthy(lab: Lab): Promise<boolean> {
+  const totals = parseTabletTotals((await ask(lab.host(0).address, SHOW_STATISTIC)) ?? []);
+  return totals.known && totals.value.unhealthy === 0;
+}
 
 /**
  * A new cluster makes its own tables after a minute, within a few seconds. Some begin with one replica, and get the others

@@ -7,14 +7,17 @@ import {
 } from '#deploy/remote/starrocks/global-variables.ts';
 import { beMetricsStatement } from '#deploy/remote/starrocks/read-metrics.ts';
 import { mutableBeSettingsStatement } from '#deploy/remote/starrocks/read-settings.ts';
-import { showPartitionsStatement, showReplicaStatusStatement } from '#deploy/remote/starrocks/replicas.ts';
+import { showPartitionsStatement } from '#deploy/remote/starrocks/replicas.ts';
 import { sessionStatement } from '#deploy/remote/starrocks/session-variables.ts';
 import {
   changedBeSettingsStatement,
   HAS_ADMIN_ROLE_SQL,
   lowReplicaTablesStatement,
 } from '#deploy/remote/starrocks/survey-statements.ts';
-import { badReplicasStatement } from '#deploy/remote/starrocks/table-replicas.ts';
+import {
+  showOddReplicasStatement,
+  showReplicaStatusStatement,
+} from '#deploy/remote/starrocks/tablets/table-tablets.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 
 /**
@@ -102,7 +105,7 @@ const TABLES: readonly Question[] = [
   { sql: "SHOW PROC '/dbs/{database}'", values: 'TableName State Type', forms: 'TableId' },
   { sql: showPartitionsStatement(ORDERS), values: 'PartitionName PartitionKey ReplicationNum' },
   { sql: showReplicaStatusStatement(ORDERS, null), values: 'Status', forms: 'TabletId BackendId' },
-  { sql: showReplicaStatusStatement(ORDERS, new Set(['orders'])), values: 'Status' },
+  { sql: showReplicaStatusStatement(ORDERS, ['orders']), values: 'Status' },
   { sql: `CREATE TABLE IF NOT EXISTS ${CLIENT_DATABASE}.thin (id BIGINT) PROPERTIES ("replication_num" = "1")` },
   { sql: lowReplicaTablesStatement(10), values: 'TABLE_SCHEMA TABLE_NAME REPLICAS' },
   ...each(
@@ -137,7 +140,7 @@ const TABLETS: readonly Question[] = [
     values: 'State LstFailedVersion',
     forms: 'TabletId ReplicaId BackendId Version',
   },
-  { sql: badReplicasStatement(ORDERS) },
+  { sql: showOddReplicasStatement(ORDERS, null) },
   { sql: "SHOW PROC '/cluster_balance/pending_tablets'", where: ['TabletId', /^$/] },
   { sql: "SHOW PROC '/transactions'", values: 'DbName', forms: 'DbId', rowsVary: true },
   { sql: "SHOW PROC '/transactions/{database}/running'", where: ['TransactionId', /^$/] },

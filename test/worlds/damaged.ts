@@ -15,7 +15,14 @@ import { isStoragePath, nodeServicesOf } from '#deploy/planner/world/placement.t
 import type { ClusterStatusRows } from '#deploy/planner/world/status-rows.ts';
 import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '#deploy/planner/world/upgrade-overrides.ts';
 import { findNodeContainer, findReachedMachine, nodeKey, type World } from '#deploy/planner/world/world.ts';
-import { addedAgain, emptyMachine, farBehind, withoutRoom, withWrongClock } from '../unit/planner/plan/worlds.ts';
+import {
+  addedAgain,
+  emptyMachine,
+  farBehind,
+  withoutRoom,
+  withUnhealthy,
+  withWrongClock,
+} from '../unit/planner/plan/worlds.ts';
 import type { Damage } from './recipe.ts';
 
 /** Returns the world after the damage; unchanged if the damage is not possible there. */
@@ -89,7 +96,7 @@ export function damaged(
     case 'switches-left-off':
       return { ...truth, world: withSwitchesOff(truth.world) };
     case 'unhealthy-tablets':
-      return onRows(truth, rows => ({ ...rows, unhealthy_tablets: at + 1 }));
+      return { ...truth, world: withUnhealthy(truth.world, at + 1) };
     case 'answer-lost':
       return onContainer(truth, at, (world, host, service) => ({
         ...world,

@@ -223,6 +223,8 @@ interface Replica {
   readonly tablet: number;
   readonly be: number;
   readonly status: string;
+  /** How many writes it lacks. */
+  readonly behind?: number;
 }
 
 /**
@@ -231,17 +233,19 @@ interface Replica {
  */
 export function replicaStatusRows(
   state: ClusterState,
-  { database, table, but, only }: Extract<Statement, { readonly kind: 'replicaStatus' }>,
+  { database, table, but }: Extract<Statement, { readonly kind: 'replicaStatus' }>,
 ): Table {
   const defined = definedTables(state).find(one => one.database === database && one.table === table);
   if (defined?.type !== 'OLAP') throw new SqlError(`Table does not exist or is not OLAP table: ${table}`);
   const written = state.databases?.[database]?.[table];
   const holders = state.backends.filter(be => be.kind === 'backend').map(({ id }) => id);
-  const backends = written?.backends ?? (database === STATISTICS ? holders.slice(0, defined.replicas) : []);
+  const backends = written?.backends ?? holders.slice(0, defined.replicas);
   const tablet = ownTablet(state, defined);
   const there = isMain(defined) ? mainTablets(state) : writtenTablets(state, tablet, backends, written?.behind);
-  const tablets = isMain(defined) ? Array.from({ length: total }, (_, at) => 20_000 + at) : [tablet];
-  const isWanted = (status: string): boolean => status !== but && status === (only ?? status);
+  const tablets = isMain(defined)
+    ? Array.from({ length: countTablets(state).tablets }, (_, at) => 20_000 + at)
+    : [tablet];
+  const isWanted = (status: string): boolean => status !== but;
   const missing = tablets.flatMap(tablet => {
     const count = there.filter(one => one.tablet === tablet).length;
     return Array.from({ length: Math.max(0, defined.replicas - count) }, () => missingRow(tablet));
@@ -295,11 +299,11 @@ function mainTablets({ backends }: ClusterState): readonly Replica[] {
   let next = 0;
   return backends
     .filter(be => be.kind === 'backend')
-    .flatMap(({ id, alive, tablets }) =>
+    .flatMap(({ id, alive, decommissioned, tablets }) =>
       Array.from({ length: tablets }, () => ({
         tablet: 20_000 + (next++ % total),
         be: id,
-        status: alive ? 'OK' : 'DEAD',
+        status: alive && !decommissioned ? 'OK' : 'DEAD',
       })),
     );
 }
@@ -312,20 +316,21 @@ const writtenTablets = (
 ): readonly Replica[] =>
   backends
     .filter(({ id }) => ids.includes(id))
-    .map(({ id, alive }) => ({
+    .map(({ id, alive, decommissioned }) => ({
       tablet,
       be: id,
-      status: alive ? (id in behind ? 'VERSION_ERROR' : 'OK') : 'DEAD',
+      behind: behind[id] ?? 0,
+      status: alive && !decommissioned ? (id in behind ? 'VERSION_ERROR' : 'OK') : 'DEAD',
     }));
 
-const replicaRow = ({ tablet, be, status }: Replica): readonly string[] => [
+const replicaRow = ({ tablet, be, status, behind = 0 }: Replica): readonly string[] => [
   String(tablet),
   String(tablet + be),
   String(be),
   '2',
-  '-1',
+  behind > 0 ? String(2 + behind) : '-1',
   '2',
-  '2',
+  String(2 + behind),
   '1',
   '1',
   'false',

@@ -34,7 +34,6 @@ export type Statement =
       readonly database: string;
       readonly table: string;
       readonly but: string | null;
-      readonly only?: string;
     }
   | { readonly kind: 'showTablet'; readonly id: number }
   | BlacklistStatement
@@ -140,10 +139,6 @@ const grammar: readonly Rule[] = [
     ([database = '', table = '']) => ({ kind: 'checksum', database, table }),
   ],
   ['SHOW TABLET (\\d+)', ([id = '']) => ({ kind: 'showTablet', id: Number(id) })],
-  [
-    `ADMIN SHOW REPLICA STATUS FROM ${quotedTable} WHERE STATUS = ${str}`,
-    ([database = '', table = '', only = '']) => ({ kind: 'replicaStatus', database, table, but: null, only }),
-  ],
   ...blacklistRules('backend'),
   ...blacklistRules('compute node', FIRST_RELEASE_BY_FEATURE.computeNodeBlacklist),
   [`SHOW PROC ${str}`, ([path = '']) => ({ kind: 'showProc', path })],

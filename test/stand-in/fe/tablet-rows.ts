@@ -42,6 +42,12 @@ export function tabletFolder(state: ClusterState, path: string): Table | null {
   }
   const [, tableId] = /^dbs\/\d+\/(\d+)\/partitions\/\d+\/\d+$/.exec(path) ?? [];
   if (tableId !== undefined) return indexRows(state, Number(tableId));
+  const [, partitioned] = /^dbs\/\d+\/(\d+)\/partitions\/\d+$/.exec(path) ?? [];
+  if (partitioned !== undefined) return partitionIndexRows(state, Number(partitioned));
+  const [, tabletId] = /^dbs\/\d+\/\d+\/partitions\/\d+\/\d+\/(\d+)$/.exec(path) ?? [];
+  if (tabletId !== undefined) return tabletReplicaRows(state, Number(tabletId));
+  if (path === 'colocation_group')
+    return table('GroupId GroupName TableIds TableNames BucketsNum ReplicationNum DistCols IsStable', []);
   if (path === 'transactions')
     return table(
       'DbId DbName',
@@ -57,6 +63,29 @@ const TRANSACTION =
 
 const SCHEDULED =
   'TabletId Type Medium Status State OrigPrio DynmPrio SrcBe SrcPath DestBe DestPath Timeout Create LstSched LstVisit Finished Rate FailedSched FailedRunning LstAdjPrio VisibleVer VisibleVerHash CmtVer CmtVerHash ErrMsg';
+
+/** IndicesProcDir.java */
+const partitionIndexRows = (state: ClusterState, tableId: number): Table =>
+  table(
+    'IndexId IndexName State LastConsistencyCheckTime TabletBalanceStat Tablets',
+    definedTables(state)
+      .filter((one, at) => tableIdOf(state, one, at) === tableId)
+      .map(one => [INDEX, one.table, 'NORMAL', 'NULL', '{"balanced":true}', tabletsOf(state, one).length]),
+  );
+
+/** ReplicasProcNode.java */
+const tabletReplicaRows = (state: ClusterState, tabletId: number): Table =>
+  table(
+    'ReplicaId BackendId Version VersionHash LstSuccessVersion LstSuccessVersionHash LstFailedVersion LstFailedVersionHash LstFailedTime SchemaHash DataSize RowCount State IsBad IsSetBadForce VersionCount PathHash MetaUrl CompactionStatus IsErrorState',
+    allTablets(state)
+      .filter(({ id }) => id === tabletId)
+      .flatMap(({ id, version, copies }) =>
+        copies.map(({ be, behind }) => [
+          ...[id + be, be, version - behind, 0, version - behind, 0, behind > 0 ? version : -1, 0, 'NULL', 0, 0, 0],
+          ...['NORMAL', 'false', 'false', 1, -1, 'N/A', 'N/A', 'false'],
+        ]),
+      ),
+  );
 
 /** LocalTabletsProcDir.java */
 const indexRows = (state: ClusterState, tableId: number): Table =>

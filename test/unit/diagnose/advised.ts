@@ -10,10 +10,11 @@ import {
   addedAgain,
   rowsOf,
   stopped,
+  tabletOn,
   withBackends,
   withMachine,
   withoutBackends,
-  withRows,
+  withTablets,
 } from '../planner/plan/worlds.ts';
 import { DAMAGED_HEADERS, DAMAGED_JOURNAL, FEW_FILES, WRONG_VALUE } from './failed-starts.ts';
 import { BE, FE, type Sickness } from './sick.ts';
@@ -120,15 +121,9 @@ const MOVES_STORAGE = onMachine((machine, advice) =>
 );
 
 /** The sick BE has tablets, and so have both others. */
-function withTablets(world: World): World {
-  const { backends } = rowsOf(world);
-  const own = backends.find(({ host }) => host === SICK)?.id ?? '';
-  const on = backends.flatMap(({ id }) => (id === own ? [] : id));
-  const holding = withBackends(world, SICK, { tablet_num: 30 });
-  return withRows(holding, rows => ({
-    ...rows,
-    other_replicas_by_backend_id: { [own]: [{ table: 'shop.orders', healthy_backend_ids: on }] },
-  }));
+function holdingTablets(world: World): World {
+  const complete_backend_ids = rowsOf(world).backends.map(({ id }) => id);
+  return withTablets(withBackends(world, SICK, { tablet_num: 30 }), tabletOn([], { complete_backend_ids }));
 }
 
 const stoppedFes = (world: World): World => stopped(stopped(world, SICK, 'starrocks-fe'), '10.0.0.3', 'starrocks-fe');
@@ -326,7 +321,7 @@ export const ADVISED: readonly Advised[] = [
     what: 'damaged headers',
     node: BE,
     sickness: crashes(DAMAGED_HEADERS),
-    world: withTablets,
+    world: holdingTablets,
     follows: ['rejoin'],
     deeds: ['rejoin'],
     steps: ['rejoin'],
@@ -336,7 +331,7 @@ export const ADVISED: readonly Advised[] = [
     what: 'a BE that runs on an emptied disk',
     node: BE,
     sickness: { row: { alive: true }, answer: knownValue(true), machine: EMPTIED_BE },
-    world: withTablets,
+    world: holdingTablets,
     follows: ['deploy', 'rejoin'],
     staysDown: true,
     deeds: ['deploy', 'rejoin'],
@@ -347,7 +342,7 @@ export const ADVISED: readonly Advised[] = [
     what: 'a BE that does not start on an emptied disk',
     node: BE,
     sickness: { container: CRASHING, machine: EMPTIED_BE },
-    world: withTablets,
+    world: holdingTablets,
     follows: ['rejoin'],
     deeds: ['rejoin'],
     steps: ['rejoin'],
@@ -401,7 +396,7 @@ export const ADVISED: readonly Advised[] = [
         what: 'a BE of another cluster',
         node: BE,
         sickness: { row, machine: FOREIGN_BE },
-        world: withTablets,
+        world: holdingTablets,
         follows: ['rejoin'],
         deeds: [stops('starrocks-be'), MOVES_STORAGE, 'rejoin'],
         steps: ['rejoin'],

@@ -4,6 +4,7 @@ import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replica-map.ts';
 import type { FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../planner/plan/worlds.ts';
 import { DAMAGED_HEADERS, DAMAGED_JOURNAL, FEW_FILES, FULL_DISK, TAKEN_PORT, WRONG_VALUE } from './failed-starts.ts';
@@ -764,6 +765,8 @@ describe('a lost majority of FEs', () => {
       hosts: Object.fromEntries(hosts),
       cluster: unknownWithReason('no FE brought the rows'),
       leaving_hosts: [],
+      replicas: FLAWLESS_REPLICAS,
+      table_replication: knownValue([]),
       upgrade_overrides_by_fe: {},
       node_answers: { ...healthy.node_answers, [FE]: knownValue(false), '10.0.0.1/starrocks-fe': knownValue(false) },
     };

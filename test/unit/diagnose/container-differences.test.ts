@@ -8,6 +8,7 @@ import {
 } from '#deploy/diagnose/container-differences.ts';
 import { emptyObservedMachine } from '#deploy/planner/world/build-world.ts';
 import { parseCompiledConf } from '#deploy/planner/world/conf-values.ts';
+import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replica-map.ts';
 import { Compiled } from '../planner/world/compiled.ts';
 
 const HOST = '10.0.0.1';
@@ -44,6 +45,8 @@ function differences(
     hosts: { '10.0.0.1': knownValue(machine) },
     cluster: unknownWithReason(''),
     leaving_hosts: [],
+    replicas: FLAWLESS_REPLICAS,
+    table_replication: knownValue([]),
     node_answers: {},
     upgrade_overrides_by_fe: {},
   };

@@ -14,7 +14,7 @@ import { buildRunReport } from '#deploy/run/make-report.ts';
 import { planUndeployedChanges } from '#deploy/run/planning.ts';
 import { addDiagnosesToFindings } from '#deploy/run/probe-machines.ts';
 import { omitSideEffectsOfUnreachableHosts, unreachedMachineProblems } from '#deploy/run/unreached-problems.ts';
-import { stopped, withMachine } from '../planner/plan/worlds.ts';
+import { stopped, withMachine, withTabletTotals } from '../planner/plan/worlds.ts';
 import { side } from '../planner/review/sides.ts';
 
 /** Machines 10.0.0.11, 10.0.0.12 …: the first three have an FE, and all have a BE. */
@@ -33,11 +33,9 @@ function withColumns(world: World): World {
   const rows = world.cluster.value;
   const common = { LastHeartbeat: '2026-12-24 09:15:02', ErrMsg: '', Version: '4.1.8-4f2a9c1' };
   return {
-    ...world,
+    ...withTabletTotals(world, { total: 6000 }),
     cluster: knownValue({
       ...rows,
-      tablet_count: 6000,
-      replica_count: 18_000,
       frontends: rows.frontends.map(row => ({
         ...row,
         raw_columns: {

@@ -1,19 +1,18 @@
 import { expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
+import { countTabletsIn } from '#deploy/planner/world/replica-map.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { waitForTabletRepairs } from '#deploy/run/tablet-waits.ts';
-import { cluster, deployed, everything, meets, stopped, withRows } from '../planner/plan/worlds.ts';
+import { cluster, deployed, everything, meets, stopped, withUnhealthy } from '../planner/plan/worlds.ts';
 
 const three = (fe_conf: string, be_conf: string) => cluster([{}, {}, {}].map(() => ({ fe_conf, be_conf })));
-const torn = (world: World, unhealthy_tablets: number): World =>
-  withRows(world, rows => ({ ...rows, unhealthy_tablets }));
 
 /** Waits before this change, while the cluster shows these numbers of unhealthy tablets; the last one stays. */
 async function waits(desired: ReturnType<typeof three>, counts: readonly number[], trouble = (world: World) => world) {
   const world = trouble(meets(desired, deployed(three('', ''))));
   const steps = makePlan(desired, world, everything).waves.flatMap(wave => wave.steps);
-  const start = torn(world, counts[0] ?? 0);
+  const start = withUnhealthy(world, counts[0] ?? 0);
   const told: (string | null)[] = [];
   let looks = 0;
   const after = await waitForTabletRepairs(
@@ -23,11 +22,11 @@ async function waits(desired: ReturnType<typeof three>, counts: readonly number[
       noRepairLimitMs: 100,
       pollMs: 5,
       signal: new AbortController().signal,
-      observe: async before => torn(before, counts[Math.min(++looks, counts.length - 1)] ?? 0),
+      observe: async before => withUnhealthy(before, counts[Math.min(++looks, counts.length - 1)] ?? 0),
       onProgress: ({ activity }) => void told.push(activity),
     },
   );
-  return { told, left: after.cluster.known && after.cluster.value.unhealthy_tablets };
+  return { told, left: after.replicas.known && countTabletsIn(after.replicas.value.unhealthy) };
 }
 
 const doing = (tablets: string) => `waiting while StarRocks repairs ${tablets}`;

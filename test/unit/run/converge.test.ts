@@ -20,7 +20,6 @@ import {
   stopped,
   withBackends,
   withMachine,
-  withRows,
   withUnhealthy,
 } from '../planner/plan/worlds.ts';
 
@@ -209,13 +208,16 @@ describe('the deploy loop', () => {
         const world = await look();
         if (fleet.done.some(({ kind }) => kind === 'activate')) begun = Math.min(begun, performance.now());
         const left = Math.max(0, 3 - Math.floor(Math.max(0, performance.now() - begun) / everyMs));
-        return withRows(world, rows => ({ ...rows, unhealthy_tablets: begun === Number.POSITIVE_INFINITY ? 0 : left }));
+        return withUnhealthy(world, begun === Number.POSITIVE_INFINITY ? 0 : left);
       };
       return (await go(desired, fleet)).problems;
     };
     expect(await repaired(600)).toEqual([]);
     expect(await repaired(60_000)).toMatchObject([
-      { code: 'E_NOT_READY', message: expect.stringMatching(/ after 1 s .*: 3 tablets are unhealthy\.$/) },
+      {
+        code: 'E_NOT_READY',
+        message: expect.stringMatching(/ after 1 s .*: 3 tablets are unhealthy, compared with 0 before this run\.$/),
+      },
     ]);
   });
 
@@ -255,7 +257,7 @@ describe('the deploy loop', () => {
       onProgress: ({ activity }) => void told.push(activity),
       signal: never,
       tabletDetails: {
-        describe: async () => 'shop.orders lags by 7 versions',
+        describe: () => 'shop.orders lags by 7 versions',
         explain: async problem => ({ ...problem, hint: 'Pause the loads.' }),
       },
     });

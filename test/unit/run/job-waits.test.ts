@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { countJobsInMetrics } from '#deploy/remote/starrocks/running-jobs.ts';
@@ -14,7 +15,7 @@ const [, backends, follower, leader] = waves;
 /** Asks before this wave, twice, while the answers are those; the last one stays. */
 async function waits(
   wave: (typeof waves)[number] | undefined,
-  answers: readonly (typeof none)[],
+  answers: readonly (typeof none | 'unread')[],
   limitMs = 60_000,
   mayInterrupt = true,
 ) {
@@ -26,10 +27,13 @@ async function waits(
     mayInterruptJobs: mayInterrupt,
     pollMs: 5,
     signal: new AbortController().signal,
-    readRunningJobs: async () => answers[Math.min(asked++, answers.length - 1)] ?? none,
+    readRunningJobs: async () => {
+      const answer = answers[Math.min(asked++, answers.length - 1)] ?? none;
+      return answer === 'unread' ? unknownWithReason('no answer') : knownValue(answer);
+    },
     onProgress: ({ activity }) => void told.push(activity),
   });
-  const progress = { started_nodes: {}, unhealthy_tablets_before: null };
+  const progress = { started_nodes: {}, unhealthy_tablets_before: 0 };
   const v = buildView({ desired: after, world: wave.worldBefore, request: everything, progress });
   const waited = [await jobs.waitBeforeSteps(wave.steps, v), await jobs.waitBeforeSteps(wave.steps, v)];
   return { waited, asked, told, notes: jobs.notes };
@@ -75,4 +79,16 @@ it('running jobs are counted from the metrics of a real leader, with and without
   ]);
   expect(countJobsInMetrics(busy)).toEqual(counted);
   expect(countJobsInMetrics(busy.replaceAll('is_leader="true", ', ''))).toEqual(counted);
+});
+
+it('with `interrupt_jobs: false`, no node restarts while it is unknown whether jobs run', async () => {
+  expect((await waits(backends, ['unread'], 20, false)).waited).toMatchObject([true, { code: 'E_JOBS_RUNNING' }]);
+  expect((await waits(backends, ['unread', none], 60_000, false)).waited).toEqual([true, false]);
+});
+
+it('a run that may interrupt jobs goes on if it cannot read them, and says so', async () => {
+  expect(await waits(backends, ['unread'])).toMatchObject({
+    waited: [false, false],
+    notes: [expect.stringContaining('no answer')],
+  });
 });

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError, type Problem } from '#deploy/base/error.ts';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
@@ -11,7 +10,7 @@ import { failsWorkflowJob, hasChanges, runResultSentence } from '#deploy/report/
 import type { StepRecord } from '#deploy/run/converge-types.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState, type RunState } from '#deploy/run/run-state.ts';
-import { cluster, deployed, everything, meets, withMachine } from '../planner/plan/worlds.ts';
+import { cluster, deployed, everything, meets, tableWith, withMachine, withTables } from '../planner/plan/worlds.ts';
 import { runOptions } from './run-options.ts';
 
 const changed = { be_conf: 'other' };
@@ -69,19 +68,13 @@ function hosts(...given: Parameters<typeof reported>): string[] {
 }
 
 describe('the report of a plan that restarts BEs', () => {
-  const totals = (tablets: number, replicas: number): World => {
-    if (!world.cluster.known) throw new Error(world.cluster.reason);
-    return {
-      ...world,
-      cluster: knownValue({ ...world.cluster.value, tablet_count: tablets, replica_count: replicas }),
-    };
-  };
+  const replicated = (replicas: number): World => withTables(world, tableWith('shop.notes', replicas));
 
-  it('warns if some tables have fewer replicas than the cluster expects', () => {
-    expect(reported({ worldBefore: totals(60, 180) }).dangers).toEqual([]);
-    expect(reported({ worldBefore: totals(60, 178) }).dangers).toMatchSnapshot();
+  it('names the tables that have one replica', () => {
+    expect(reported({ worldBefore: replicated(3) }).dangers).toEqual([]);
+    expect(reported({ worldBefore: replicated(1) }).dangers).toMatchSnapshot();
     expect(
-      reported({ worldBefore: totals(60, 178), plan: makePlan(desired, deployed(desired), everything) }).dangers,
+      reported({ worldBefore: replicated(1), plan: makePlan(desired, deployed(desired), everything) }).dangers,
     ).toEqual([]);
   });
 });

@@ -6,7 +6,7 @@ import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { MachineSession } from '#deploy/remote/machine/session.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { cluster, deployed, meets, withRows } from '../planner/plan/worlds.ts';
+import { cluster, deployed, meets, withUnhealthy } from '../planner/plan/worlds.ts';
 import { runOptions } from './run-options.ts';
 
 /** A planner that restarts all FEs together wherever the real one restarts one. */
@@ -63,7 +63,7 @@ const lockable = (world: World) =>
   });
 
 it('a deploy begins only after StarRocks has repaired the unhealthy tablets that another run left', async () => {
-  const world = withRows(met(both('x', '')), rows => ({ ...rows, unhealthy_tablets: 5 }));
+  const world = withUnhealthy(met(both('x', '')), 5);
   vi.spyOn(ClusterMachines.prototype, 'connect').mockResolvedValue(world);
   lockable(world);
   vi.spyOn(ClusterMachines.prototype, 'observe')
@@ -71,7 +71,7 @@ it('a deploy begins only after StarRocks has repaired the unhealthy tablets that
     .mockRejectedValue(new Error('enough seen'));
   const doing: (string | null)[] = [];
   await expect(deploy(doing)).rejects.toThrow('enough seen');
-  expect(doing.at(-1)).toBe('waiting while StarRocks repairs 5 tablets');
+  expect(doing.at(-1)).toBe('waiting while StarRocks repairs 5 tablets: shop.orders waits for new replicas');
 });
 
 describe('an unsafe plan', () => {

@@ -11,6 +11,7 @@ backup: { location: "s3://backups/a", properties: { aws.s3.region: eu-central-1 
 default_replication_num: 3
 kafka_host: kafka.internal
 allow_outage: true
+max_unavailable: 34%
 interrupt_jobs: false
 variables: { query_timeout: 600 }
 timeouts: { ssh: 1, query: 2, pull: 3, fe_ready: 4, be_ready: 5, image: 8, jobs: 9, drain: 7, lock: 6 }

@@ -65,6 +65,7 @@ describe('a minimal cluster.yaml with three addresses', () => {
       user: 'root',
       password_env: null,
       allow_outage: false,
+      max_unavailable: null,
       interrupt_jobs: true,
       variables: {},
       timeouts: {

@@ -72,6 +72,7 @@ describe('the JSON schema of cluster.yaml', () => {
       'clients',
       'kafka_host',
       'allow_outage',
+      'max_unavailable',
       'interrupt_jobs',
       'accept_warnings',
       'variables',

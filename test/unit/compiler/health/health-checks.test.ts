@@ -30,6 +30,11 @@ const set = (name: string, value: number) => ({
 });
 const sixSecondsAhead = { clockOffset: { ms: 6000, comparedWith: '10.0.0.2' } };
 
+const tablets = (troubles: object, inconsistent = 0) => ({
+  tabletTroubles: read({ unreadable: {}, lacking_replica: {}, in_error_state: {}, ...troubles }),
+  inconsistentTablets: read(inconsistent),
+});
+
 /** The subject, what is so, its facts, and all that the checks find. */
 const cases: readonly [subject: string, what: string, facts: object, found: string][] = [
   ['fe', 'of which nothing was read', {}, ''],
@@ -97,14 +102,21 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     { olderCopyMessages: ['/data1 is older.'] },
     'warn older-copy',
   ],
-  ['cluster', 'whose tablets can all be read', { unreadableTabletTables: read([]), inconsistentTablets: 0 }, ''],
+  ['cluster', 'whose tablets can all be read', tablets({}), ''],
   [
     'cluster',
     'with unreadable tablets',
-    { unreadableTabletTables: read(['shop.a', 'shop.a', 'shop.b']) },
+    tablets({ unreadable: { 'shop.a': 2, 'shop.b': 1 } }),
     'fail unreadable-tablets',
   ],
-  ['cluster', 'with replicas that differ', { inconsistentTablets: 2 }, 'warn replicas-differ'],
+  ['cluster', 'with replicas that differ', tablets({}, 2), 'warn replicas-differ'],
+  ['cluster', 'that lacks replicas', tablets({ lacking_replica: { 'shop.a': 1 } }), 'warn missing-replicas'],
+  [
+    'cluster',
+    'with a replica in error state',
+    tablets({ in_error_state: { 'shop.a': 1 } }),
+    'warn replica-error-state',
+  ],
 ];
 
 const judge = (subject: string, facts: object) =>

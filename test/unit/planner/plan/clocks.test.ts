@@ -26,7 +26,7 @@ function back({ start, heard, container, ahead }: Restart): boolean {
   const now = withRows(started, rows => ({ ...rows, backends: rows.backends.map(row => ({ ...row, ...times })) }));
   const progress = {
     started_nodes: { '10.0.0.3/starrocks-be': { start_time: '2026-12-17 12:00:00' } },
-    unhealthy_tablets_before: null,
+    unhealthy_tablets_before: 0,
   };
   const node = buildView({ desired, world: now, request: everything, progress }).backends.find(
     one => one.host.address === '10.0.0.3',

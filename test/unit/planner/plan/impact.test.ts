@@ -30,11 +30,11 @@ describe('the worst-case replica count that a plan predicts for a tablet', () =>
     ]);
   });
 
-  it('drops by one for two BEs of one location, if there are as many locations as replicas', () => {
+  it('drops by two for two BEs of one location, because tables may ignore the labels', () => {
     const hosts = [rack('a'), rack('b'), rack('c'), rack('d'), rack('e'), rack('e')];
     const waves = told(of(hosts, '', 5), of(hosts, 'x', 5));
     expect(waves).toContainEqual([4, null]);
-    expect(waves.every(([left]) => left === 4)).toBe(true);
+    expect(waves.map(([left]) => left)).toEqual([4, 4, 4, 4, 3]);
   });
 
   it('drops by two for two BEs without location labels', () => {

@@ -148,7 +148,7 @@ describe('an FE that leaves', () => {
       desired: now,
       world,
       request: everything,
-      progress: { started_nodes: {}, unhealthy_tablets_before: null },
+      progress: { started_nodes: {}, unhealthy_tablets_before: 0 },
     });
     expect(whyGateFails({ kind: 'frontend-gone', node: '10.0.0.2/starrocks-fe' }, v)).toBe(
       '1 of the other 1 followers are up, but a majority needs 2',

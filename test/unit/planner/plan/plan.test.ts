@@ -442,6 +442,7 @@ describe('a node that is down', () => {
       service: null,
       limit_seconds: desired.timeouts.be_ready,
       tablets_left: 4,
+      replica_obstacle: '4 tablets are unhealthy, compared with 0 before this run',
     });
     // As many as before this run are nobody's doing.
     const as = decideNext(

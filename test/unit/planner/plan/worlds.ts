@@ -5,13 +5,14 @@ import type {
   CompiledHost,
   FeService,
 } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
 import { emptyObservedMachine, worldOfEmptyMachines } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
 import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { TableReplication, TabletGroup, TabletTotals } from '#deploy/planner/world/replica-map.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
@@ -232,8 +233,56 @@ export const withoutFrontend = (world: World, host: string): World =>
 export const withoutBackends = (world: World, host: string): World =>
   withRows(world, rows => ({ ...rows, backends: rows.backends.filter(row => row.host !== host) }));
 
-export const withUnhealthy = (world: World, unhealthy_tablets: number): World =>
-  withRows(world, rows => ({ ...rows, unhealthy_tablets }));
+/** One tablet of shop.orders that should have three replicas, and has complete ones on the machines with these numbers. */
+export const tabletOn = (hosts: readonly number[], more: Partial<TabletGroup> = {}): TabletGroup => ({
+  tables: ['shop.orders'],
+  tablet_count: 1,
+  is_internal: false,
+  wanted_replicas: 3,
+  complete_backend_ids: hosts.map(host => `10.0.0.${host}:9050`),
+  flawed_backend_ids: [],
+  ...more,
+});
+
+const isWhole = (group: TabletGroup) => group.complete_backend_ids.length >= group.wanted_replicas;
+
+/** The cluster has these tablets, and no others. */
+export const withTablets = (world: World, ...groups: readonly TabletGroup[]): World => ({
+  ...world,
+  replicas: knownValue({
+    unhealthy: groups.filter(group => !isWhole(group)),
+    healthy: knownValue(groups.filter(isWhole)),
+    versions_behind_by_table: {},
+  }),
+});
+
+/** So many tablets are unhealthy, and none of them needs a certain BE. */
+export const withUnhealthy = (world: World, tablet_count: number): World =>
+  tablet_count === 0 ? withTablets(world) : withTablets(world, tabletOn([], { tablet_count }));
+
+export const withLateReplicas = (world: World): World => ({
+  ...world,
+  replicas: unknownWithReason('no answer in time'),
+});
+
+/** A table, by `database.table`, whose partitions all have this many replicas. */
+export function tableWith(name: string, replicas: number, more: Partial<TableReplication> = {}): TableReplication {
+  const [database = '', table = ''] = name.split('.');
+  return {
+    database,
+    table,
+    fewest_replicas: replicas,
+    most_replicas: replicas,
+    kind: 'whole',
+    is_colocated: false,
+    ...more,
+  };
+}
+
+export const withTables = (world: World, ...tables: readonly TableReplication[]): World => ({
+  ...world,
+  table_replication: knownValue(tables),
+});
 
 export function machineOf(world: World, address: string): ObservedMachine {
   const answer = world.hosts[address];
@@ -366,3 +415,12 @@ export function farBehind(world: World, address: string): World {
 
 export const withWrongClock = (world: World, address: string): World =>
   withMachine(world, address, machine => ({ ...machine, clock_skew_ms: 40_000 }));
+
+/** The health checks have read these totals, and found no table in trouble. */
+export const withTabletTotals = (world: World, totals: Partial<TabletTotals> = {}): World => ({
+  ...world,
+  tablet_health: {
+    totals: knownValue({ total: 30, unhealthy: 0, unhealthy_internal: 0, inconsistent: 0, ...totals }),
+    troubles: knownValue({ unreadable: {}, lacking_replica: {}, in_error_state: {} }),
+  },
+});

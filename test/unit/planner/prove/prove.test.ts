@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates, provePlan } from '#deploy/planner/prove/prove.ts';
@@ -80,7 +80,10 @@ describe('the safety proof of a plan', () => {
     const found = (tablets: number, some: readonly Step[]) =>
       invariantViolations(
         three,
-        { world: withRows(first.worldBefore, rows => ({ ...rows, tablet_count: tablets })), downMachinesByAddress: {} },
+        {
+          world: withRows(first.worldBefore, rows => ({ ...rows, has_tablets: knownValue(tablets !== 0) })),
+          downMachinesByAddress: {},
+        },
         some,
       );
     expect([found(0, steps), found(1, steps.slice(1)), found(1, steps)]).toEqual([

@@ -25,6 +25,7 @@ import {
   plannedSteps,
   stopped,
   story,
+  tableWith,
   uploaded,
   withBlacklists,
   withMachine,
@@ -103,8 +104,12 @@ describe('before its planned stop, a BE or compute node', () => {
   });
 
   it.each<[string, Partial<World>, string]>([
-    ['a table has fewer than three replicas', { low_replica_tables: knownValue(['shop.notes']) }, 'shop.notes'],
-    ['the replicas of the tables are unknown', { low_replica_tables: unknownWithReason('too slow') }, 'too slow'],
+    [
+      'a table has fewer than three replicas',
+      { table_replication: knownValue([tableWith('shop.notes', 2)]) },
+      'shop.notes',
+    ],
+    ['the replicas of the tables are unknown', { table_replication: unknownWithReason('too slow') }, 'too slow'],
     [
       'the user lacks the privilege',
       { lacks_blacklist_privilege: true, blacklists_by_fe: {} },

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
-import type { TableWithTooManyReplicas } from '#deploy/planner/world/status-rows.ts';
+import type { TableReplication } from '#deploy/planner/world/replica-map.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   becomes,
@@ -12,10 +12,14 @@ import {
   rowsOf,
   stopped,
   story,
+  tableWith,
   uploaded,
   withBackends,
+  withLateReplicas,
   withMachine,
   withRows,
+  withTables,
+  withUnhealthy,
 } from '../plan/worlds.ts';
 
 const four = cluster([{}, {}, {}, { fe: null }]);
@@ -32,7 +36,7 @@ describe('a BE whose storage is gone', () => {
       ...machine,
       be: { 'starrocks-be': { storage: 'empty', cluster_id: null, joined_cluster_id: 'new' } },
     }));
-    return withRows(emptied, rows => ({ ...rows, unhealthy_tablets: unhealthy }));
+    return unhealthy === null ? withLateReplicas(emptied) : withUnhealthy(emptied, unhealthy);
   };
 
   const cutOff = (world: World): World => ({
@@ -105,13 +109,10 @@ describe('a BE that is removed from cluster.yaml', () => {
 
   describe('while a table has more replicas than BEs would remain', () => {
     const two = cluster([{}, {}, { be: 0 }], { default_replication_num: 2 });
-    const keptBy = (...tables_needing_more_bes: readonly TableWithTooManyReplicas[]) =>
-      makePlan(
-        two,
-        withRows(becomes(two, cluster([{}, {}, {}])), rows => ({ ...rows, tables_needing_more_bes })),
-        everything,
-      ).postponed;
-    const orders: TableWithTooManyReplicas = { database: 'sales', table: 'orders', replica_count: 3, kind: 'whole' };
+    const keptBy = (...tables: readonly TableReplication[]) =>
+      makePlan(two, withTables(becomes(two, cluster([{}, {}, {}])), tableWith('sales.notes', 2), ...tables), everything)
+        .postponed;
+    const orders = tableWith('sales.orders', 3);
 
     it('is kept, and the plan names the statement that lowers the replica count', () => {
       expect(keptBy()).toEqual([]);
@@ -219,23 +220,13 @@ describe('a BE that is removed from cluster.yaml', () => {
     ]);
   });
 
-  it('is decommissioned together with at most one other BE', () => {
-    const six = cluster([{}, {}, {}, { fe: null }, { fe: null }, { fe: null }]);
-    const world = withTablets(becomes(three, six), '10.0.0.4', 1);
-    expect(makePlan(three, world, everything).waves[0]?.steps.map(step => step.host)).toEqual(['10.0.0.4', '10.0.0.5']);
-  });
-
-  it('is not decommissioned while three other decommissions are already running', () => {
+  it('is decommissioned although three other decommissions are already running', () => {
     const eight = cluster([{}, {}, {}, ...Array.from({ length: 5 }, () => ({ fe: null }))]);
     const world = ['10.0.0.4', '10.0.0.5', '10.0.0.6'].reduce(
       (before, host) => withBackends(before, host, { system_decommissioned: true, tablet_num: 100 }),
       becomes(three, eight),
     );
-    expect(makePlan(three, world, everything).waves[0]?.steps.map(step => step.action)).toEqual([
-      'remove',
-      'remove',
-      'remove',
-    ]);
+    expect(makePlan(three, world, everything).waves[0]?.steps.map(step => step.action)).toEqual(['drain', 'drain']);
   });
 
   it('is removed without touching the other nodes of its machine', () => {

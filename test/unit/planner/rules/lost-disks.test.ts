@@ -6,7 +6,8 @@ import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
-import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
+import { buildView, initialRunProgress, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
 import { failuresAmongPostponedChanges } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
@@ -20,11 +21,14 @@ import {
   rowsOf,
   stopped,
   story,
+  tabletOn,
   uploaded,
   withBackends,
   withDisksLost,
+  withLateReplicas,
   withMachine,
-  withRows,
+  withTablets,
+  withUnhealthy,
 } from '../plan/worlds.ts';
 
 const disks = { disks: 3 };
@@ -53,15 +57,14 @@ function without(world: World, host: string, { disks = [1], scarce = 0, unmounte
       },
     },
   }));
-  return withRows(emptied, rows => {
-    const id = rows.backends.find(row => row.host === host)?.id ?? '';
-    const backends = rows.backends.map(row => (row.host === host ? { ...row, tablet_num: 30 } : row));
-    const tablets_at_risk_without_be = {
-      ...rows.at_risk_tablets_by_backend_id,
-      ...(scarce === null ? {} : { [id]: scarce }),
-    };
-    return { ...rows, backends, unhealthy_tablets: 30, at_risk_tablets_by_backend_id: tablets_at_risk_without_be };
-  });
+  const holding = withBackends(emptied, host, { tablet_num: 30 });
+  if (scarce === null) return withLateReplicas(holding);
+  const others = [1, 2, 3, 4].filter(at => `10.0.0.${at}` !== host);
+  const alsoOn = (count: number, tablet_count: number) =>
+    tablet_count === 0
+      ? []
+      : [tabletOn(others.slice(0, count), { tablet_count, flawed_backend_ids: [`${host}:9050`] })];
+  return withTablets(holding, ...alsoOn(1, scarce), ...alsoOn(2, 30 - scarce));
 }
 
 const problemsOf = (desired: typeof three, world: World): (readonly [string, string | null, string])[] =>
@@ -231,7 +234,7 @@ describe('a BE that keeps running after it has lost a disk', () => {
 
   it('blocks restarts of other BEs, in the planner and in the safety check', () => {
     const changed = cluster([disks, disks, { ...disks, be_conf: 'x' }, disks]);
-    const met = withRows(meets(changed, world), rows => ({ ...rows, unhealthy_tablets: 0 }));
+    const met = withUnhealthy(meets(changed, world), 0);
     expect(story(changed, met, { ...everything, hosts: new Set(['10.0.0.3']) })).toEqual([
       prepared(3),
       ['later: E_GATE 10.0.0.3'],
@@ -243,7 +246,7 @@ describe('a BE that keeps running after it has lost a disk', () => {
   });
 
   it('can be stopped on request, but neither restarted nor rebooted: it would not start again', () => {
-    const met = withRows(world, rows => ({ ...rows, unhealthy_tablets: 0 }));
+    const met = withUnhealthy(world, 0);
     const chosen = { hosts: new Set(['10.0.0.2']), service: 'starrocks-be' } as const;
     expect(story(four, met, { ...chosen, intent: 'stop' })).toEqual([STOP]);
     expect(story(four, met, { ...chosen, intent: 'restart' })).toEqual([['E_DATA_MISSING']]);
@@ -342,4 +345,22 @@ describe('a run that starts a BE without its lost disk', () => {
     const found = invariantViolations(three, { world, downMachinesByAddress: {} }, [step]);
     expect(found).toEqual([expect.stringContaining(says)]);
   });
+});
+
+it.each([
+  ['two healthy replicas elsewhere', tabletOn([2, 1, 3]), true],
+  [
+    'two healthy ones, and a third that is being copied',
+    tabletOn([2, 1, 3], { flawed_backend_ids: ['10.0.0.4:9050'] }),
+    true,
+  ],
+  ['only one other replica by its definition', tabletOn([2, 1], { wanted_replicas: 2 }), true],
+  ['one of two others damaged', tabletOn([2, 1], { flawed_backend_ids: ['10.0.0.3:9050'] }), false],
+  ['one of two others missing', tabletOn([2, 1]), false],
+  ['its only other replica damaged', tabletOn([2], { wanted_replicas: 2 }), false],
+  ['no other replica', tabletOn([2], { wanted_replicas: 1 }), false],
+  ['no replica on that BE', tabletOn([1]), true],
+])('the other replicas decide whether a BE may give up a disk: a tablet with %s', (_, tablet, may) => {
+  const v = readOnlyView(four, withTablets(without(deployed(four), '10.0.0.2'), tablet));
+  expect(whyGateFails({ kind: 'disks-spared', node: '10.0.0.2/starrocks-be' }, v) === null).toBe(may);
 });

@@ -20,9 +20,11 @@ import {
   rowsOf,
   stopped,
   story,
+  tableWith,
   withBackends,
   withMachine,
   withRows,
+  withTables,
   withUnhealthy,
 } from '../plan/worlds.ts';
 
@@ -310,7 +312,7 @@ describe('data that somebody has moved by hand', () => {
 });
 
 describe('moving data to another disk while a table has one replica', () => {
-  const thin = { ...before, single_replica_tables: ['sales.orders'] };
+  const thin = withTables(before, tableWith('sales.orders', 1));
 
   it('is postponed, and the plan names the table', () => {
     const { waves, postponed } = makePlan(moved, thin, everything);

@@ -16,11 +16,13 @@ import {
   rowsOf,
   stopped,
   story,
+  tabletOn,
   withBackends,
   withContainer,
+  withLateReplicas,
   withMachine,
   withoutFrontend,
-  withRows,
+  withTablets,
   withUnhealthy,
 } from '../plan/worlds.ts';
 
@@ -44,9 +46,11 @@ const idOf = (host: string): string => rowsOf(healthy).backends.find(row => row.
 
 /** The BE of the second machine crashes. Its tablets of each table are also on the BEs of these machines. */
 function brokenBe(tables: Readonly<Record<string, readonly string[]>> = { 'shop.orders': [A, C] }): World {
-  const others = Object.entries(tables).map(([table, hosts]) => ({ table, healthy_backend_ids: hosts.map(idOf) }));
+  const others = Object.entries(tables).map(([table, hosts]) =>
+    tabletOn([], { tables: [table], wanted_replicas: hosts.length + 1, complete_backend_ids: [B, ...hosts].map(idOf) }),
+  );
   const world = withBackends(crashing(healthy, B, 'starrocks-be'), B, { tablet_num: 30 });
-  return withRows(world, rows => ({ ...rows, other_replicas_by_backend_id: { [idOf(B)]: others } }));
+  return withTablets(world, ...others);
 }
 const brokenFe = crashing(healthy, B, 'starrocks-fe');
 
@@ -191,7 +195,7 @@ describe('rejoin of a BE', () => {
   });
 
   it('is refused while the other replicas of its tablets are unknown', () => {
-    const world = withRows(brokenBe(), ({ other_replicas_by_backend_id: _, ...rows }) => rows);
+    const world = withLateReplicas(brokenBe());
     expect(refusal(world, BE)).toMatchSnapshot({ code: ONLY });
   });
 

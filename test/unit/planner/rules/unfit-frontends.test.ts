@@ -119,13 +119,21 @@ describe('an FE that lags far behind the leader', () => {
     expect(violationsOf(world, only('restart', B))).toEqual([expect.stringContaining('fail a health check')]);
   });
 
-  it('gets a larger heap without a wait, although a second one is behind too', () => {
+  it('waits for its restart if a second one is behind too, because it still votes', () => {
     const desired = cluster([{}, { fe_conf: 'heap' }, { fe_conf: 'heap' }]);
     const plan = makePlan(desired, farBehind(farBehind(meets(desired, running), B), C), everything);
     expect([plan.waitsForRecovery, plan.waves.filter(({ title }) => title === 'restart an FE').length]).toEqual([
-      false,
+      true,
       2,
     ]);
+  });
+
+  it('is not stopped beside an FE with a full disk, and neither is one with a wrong clock', () => {
+    const beside = withoutRoom(three, running, C);
+    for (const world of [farBehind(beside, B), withWrongClock(beside, B)]) {
+      expect(codesOf(three, world, only('stop', B))).toEqual(['E_GATE']);
+      expect(violationsOf(world, only('stop', B))).toEqual([expect.stringContaining('fail a health check')]);
+    }
   });
 });
 

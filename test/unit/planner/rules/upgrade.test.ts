@@ -20,6 +20,7 @@ import {
   story,
   withContainer,
   withMachine,
+  withUnhealthy,
 } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
@@ -183,7 +184,7 @@ describe('an upgrade', () => {
       halfway(newer, running, step => step.host === '10.0.0.2' && step.action === 'upgrade'),
       usual,
     );
-    const sick = { ...half, cluster: knownValue({ ...rowsOf(half), unhealthy_tablets: 4 }) };
+    const sick = withUnhealthy(half, 4);
     const progress = { started_nodes: {}, unhealthy_tablets_before: 0, images_before_checkpoint: images };
     const repairing = { ...none, tablet_sched_max_scheduling_tablets: '2000' };
     expect(decideNext(buildView({ desired: newer, world: sick, request: everything, progress }))).toMatchObject({
@@ -196,7 +197,7 @@ describe('an upgrade', () => {
       kind: 'wait',
       reason: '10.0.0.2/starrocks-be may be restarted',
     });
-    const whole = { ...sick, cluster: knownValue({ ...rowsOf(half), unhealthy_tablets: 0 }) };
+    const whole = withUnhealthy(sick, 0);
     expect(
       decideNext(buildView({ desired: newer, world: withSwitches(whole, repairing), request: everything, progress })),
     ).toMatchObject({
@@ -210,13 +211,13 @@ describe('an upgrade', () => {
       usual,
       2,
     );
-    const sick = { ...started, cluster: knownValue({ ...rowsOf(started), unhealthy_tablets: 9 }) };
+    const sick = withUnhealthy(started, 9);
     // A run that begins now sees nine, and must not take them for what is usual.
     const progress = { started_nodes: {}, unhealthy_tablets_before: 9, images_before_checkpoint: images };
     expect(decideNext(buildView({ desired: newer, world: sick, request: everything, progress }))).toMatchObject({
       title: 'allow tablet repair',
     });
-    const whole = { ...sick, cluster: knownValue({ ...rowsOf(started), unhealthy_tablets: 2 }) };
+    const whole = withUnhealthy(sick, 2);
     expect(decideNext(buildView({ desired: newer, world: whole, request: everything, progress }))).toMatchObject({
       steps: [{ action: 'upgrade', host: '10.0.0.2' }],
     });

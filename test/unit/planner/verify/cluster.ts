@@ -1,5 +1,6 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replica-map.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster } from '../plan/worlds.ts';
@@ -97,7 +98,7 @@ export const beRow = (address: string, changes: Partial<BackendRow> = {}): Backe
 export const rows = (changes: Partial<ClusterStatusRows> = {}): ClusterStatusRows => ({
   answering_fe: one,
   leader: one,
-  unhealthy_tablets: 0,
+  has_tablets: knownValue(true),
   root_lacks_password: false,
   frontends: [feRow(one, { role: 'LEADER', replayed_journal_id: 898 }), feRow(two), feRow(three)],
   backends: [beRow(one), beRow(two), beRow(three)],
@@ -108,6 +109,8 @@ export const world = (cluster: ClusterStatusRows, changes: Partial<World> = {}):
   hosts: {},
   cluster: knownValue(cluster),
   leaving_hosts: [],
+  replicas: FLAWLESS_REPLICAS,
+  table_replication: knownValue([]),
   node_answers: {},
   upgrade_overrides_by_fe: {},
   ...changes,

@@ -3,7 +3,7 @@ import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unkno
 import type { Deviation } from '#deploy/planner/verify/deviation.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
-import { emptyMachine } from '../plan/worlds.ts';
+import { emptyMachine, withTabletTotals } from '../plan/worlds.ts';
 import { beRow, desired, feRow, host, one, rows, three, two, withFe, world } from './cluster.ts';
 
 const nobody = new Set<string>();
@@ -231,10 +231,10 @@ test('a wrong clock is a warning for a machine with only a BE, and an error for 
 });
 
 test('replicas of one tablet that differ are a warning', () => {
-  expect(verifyCluster(desired(), null, world(rows({ inconsistent_tablets: 1 })), nobody)).toMatchObject([
+  expect(verifyCluster(desired(), null, withTabletTotals(world(rows({})), { inconsistent: 1 }), nobody)).toMatchObject([
     { kind: 'replicas-differ', severity: 'warning', node: null, found: '1 tablet has replicas with different data.' },
   ]);
-  expect(look({ inconsistent_tablets: 0 })).toEqual([]);
+  expect(verifyCluster(desired(), null, withTabletTotals(world(rows({}))), nobody)).toEqual([]);
 });
 
 test('FEs with two different cluster ids are reported as a second cluster', () => {

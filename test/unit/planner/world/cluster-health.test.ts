@@ -4,10 +4,9 @@ import { healthDeviations } from '#deploy/planner/verify/health-deviations.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { type FeNode, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '#deploy/planner/world/health/cluster-health.ts';
-import { tablesOfUnreadableTablets } from '#deploy/planner/world/health/vitals.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { emptyMachine } from '../plan/worlds.ts';
-import { beRow, desired, feRow, host, one, rows, three, two, withFe, world } from '../verify/cluster.ts';
+import { desired, feRow, host, one, rows, three, two, withFe, world } from '../verify/cluster.ts';
 
 const GIB = 2 ** 30;
 const META = { use: 'meta', host: '/meta', container: '/opt/starrocks/fe/meta' } as const;
@@ -95,23 +94,4 @@ describe('an FE', () => {
     });
     expect(standing(moving)).toEqual(['meta-disk', undefined]);
   });
-});
-
-it("a user's tablet is unreadable if no live BE has an up-to-date replica", () => {
-  const backends = [beRow(one), beRow(two), beRow(three, { alive: false })];
-  const tablet = (table: string, up_to_date_backend_ids: string[], is_internal = false) => ({
-    table,
-    up_to_date_backend_ids,
-    is_internal,
-    wanted_replicas: 3,
-    versions_behind: 0,
-  });
-  expect(
-    tablesOfUnreadableTablets(rows({ backends }), [
-      tablet('shop.one_left', ['10001', '10003']),
-      tablet('shop.on_a_dead_be', ['10003']),
-      tablet('shop.bad', []),
-      tablet('_statistics_.own', [], true),
-    ]),
-  ).toEqual(['shop.on_a_dead_be', 'shop.bad']);
 });

@@ -85,7 +85,7 @@ describe('whether an FE is stopped gracefully', () => {
       desired: now,
       world,
       request: everything,
-      progress: { started_nodes: {}, unhealthy_tablets_before: null },
+      progress: { started_nodes: {}, unhealthy_tablets_before: 0 },
     });
     const [, follower] = v.frontends;
     if (follower === undefined) throw new Error('no follower');

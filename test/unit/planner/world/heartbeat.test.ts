@@ -10,7 +10,7 @@ import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, type HostSketch, heardAt, meets, uploaded } from '../plan/worlds.ts';
 
 const three: HostSketch[] = [{}, {}, {}];
-const memory = { started_nodes: {}, unhealthy_tablets_before: null };
+const memory = { started_nodes: {}, unhealthy_tablets_before: 0 };
 
 /** Thirteen seconds before the last beat. */
 const late = (...keys: string[]) => Object.fromEntries(keys.map(key => [key, '2026-11-23 12:00:02']));

@@ -60,12 +60,20 @@ test.each([
 ])('a row with fewer values than columns is refused %s, and not filled from the next one', async (_, sent) => {
   fe.answer = () => ({ columns: ['A', 'B', 'C'], sent });
   const sql = await session();
-  await expect(sql.query('ADMIN SHOW REPLICA STATUS FROM a.b')).rejects.toMatchObject({
+  await expect(sql.query('SHOW BACKENDS')).rejects.toMatchObject({
     problem: {
       code: 'E_SQL_COLUMNS',
-      message: 'The answer to ADMIN SHOW REPLICA STATUS FROM a.b has a row with fewer values than columns.',
+      message: 'The answer to SHOW BACKENDS has a row with fewer values than columns.',
     },
   });
+  sql.close();
+});
+
+test('the short row of a missing replica is read, and takes nothing from the next row', async () => {
+  fe.answer = () => ({ columns: ['A', 'B', 'C'], sent: [['1'], ['3', '4', '5'], ['6', '7']] });
+  const sql = await session();
+  const rows = await sql.query('ADMIN SHOW REPLICA STATUS FROM a.b');
+  expect(rows.map(row => Object.values(row).join(' '))).toEqual(['1 NULL NULL', '3 4 5', '6 7 NULL']);
   sql.close();
 });
 

@@ -20,14 +20,11 @@ async function fe(answer?: (sql: string) => Answer): Promise<FakeFe> {
 }
 
 const frontends = transcript('3.3/show-frontends.tsv');
-const statistic = [
-  { DbId: '10001', UnhealthyTabletNum: '0' },
-  { DbId: 'Total', UnhealthyTabletNum: '4' },
-];
+const statistic = [{ DbId: 'Total', DbName: '1', TabletNum: '4', UnhealthyTabletNum: '0', InconsistentTabletNum: '0' }];
 
 function leaderRows(sql: string): Answer {
   if (sql === 'SHOW FRONTENDS') return frontends;
-  if (sql === 'SHOW BACKENDS') return transcript('3.3/show-backends.tsv');
+  if (sql === 'SHOW BACKENDS') return transcript('3.3/show-backends.tsv').map(row => ({ ...row, TabletNum: '0' }));
   if (sql === 'SHOW COMPUTE NODES') return [];
   if (sql === "SHOW PROC '/statistic'") return statistic;
   return 'ok';
@@ -47,7 +44,12 @@ test('one follower that reaches the leader is enough to list all nodes', async (
   const rows = await observeCluster([ask('10.88.0.12', follower)], options);
   expect(rows).toMatchObject({
     known: true,
-    value: { answering_fe: '10.88.0.12', leader: '10.88.0.13', unhealthy_tablets: 4, root_lacks_password: false },
+    value: {
+      answering_fe: '10.88.0.12',
+      leader: '10.88.0.13',
+      has_tablets: { value: true },
+      root_lacks_password: false,
+    },
   });
   expect(rows.known && rows.value.frontends.map(row => row.host)).toEqual(['10.88.0.13', '10.88.0.12', '10.88.0.11']);
   expect(rows.known && rows.value.backends).toHaveLength(3);
@@ -175,6 +177,15 @@ test('FEs that do not answer at all do not cast doubt on the leader, because the
   expect(rows.known && rows.value.frontends.every(row => row.alive)).toBe(true);
 });
 
+test('a poll does not count the tablets of a cluster that has some, because the count holds up writers', async () => {
+  const holding = transcript('3.3/show-backends.tsv').map(row => ({ ...row, TabletNum: '30' }));
+  const one = await fe(sql => (sql === 'SHOW BACKENDS' ? holding : leaderRows(sql)));
+  expect(await observeCluster([ask('10.88.0.12', one)], options)).toMatchObject({
+    value: { has_tablets: { value: true } },
+  });
+  expect(one.statements).not.toContain("SHOW PROC '/statistic'");
+});
+
 test('a user who may not read the tablet statistics still gets the node list', async () => {
   const one = await fe(sql =>
     sql.startsWith('SHOW PROC')
@@ -183,7 +194,7 @@ test('a user who may not read the tablet statistics still gets the node list', a
   );
   expect(await observeCluster([ask('10.88.0.12', one)], options)).toMatchObject({
     known: true,
-    value: { unhealthy_tablets: null },
+    value: { has_tablets: { known: false } },
   });
 });
 
@@ -191,7 +202,7 @@ test('the node list is still returned if the tablet statistics query hangs', asy
   const one = await fe(sql => (sql.startsWith('SHOW PROC') ? 'hang' : leaderRows(sql)));
   expect(await observeCluster([ask('10.88.0.12', one)], { ...options, timeoutMs: 800 })).toMatchObject({
     known: true,
-    value: { unhealthy_tablets: null, leader: '10.88.0.13' },
+    value: { has_tablets: { known: false }, leader: '10.88.0.13' },
   });
 });
 

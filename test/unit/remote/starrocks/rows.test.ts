@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
-import { parseBackendRows, parseFrontendRows, parseTabletTotals, type SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import { parseBackendRows, parseFrontendRows, type SqlRow } from '#deploy/remote/starrocks/rows.ts';
+import { parseTabletTotals } from '#deploy/remote/starrocks/tablets/statistic.ts';
 import { transcript } from './transcript.ts';
 
 const first = (rows: readonly SqlRow[]): SqlRow => rows[0] ?? {};
@@ -104,19 +106,14 @@ test.each([
   expect(problemOf(() => parseFrontendRows([row])).message).toMatch(message);
 });
 
-test('unhealthy and inconsistent tablets are counted in the row Total', () => {
+test('the larger of the row Total and the sum counts, because a second reader clears the lists behind both', () => {
   const rows = [
-    { DbId: '10001', DbName: 'shop', TabletNum: '12', UnhealthyTabletNum: '3' },
-    { DbId: 'Total', DbName: '1', TabletNum: '12', UnhealthyTabletNum: '7', InconsistentTabletNum: '2' },
+    { DbId: '10001', DbName: 'shop', TabletNum: '12', UnhealthyTabletNum: '3', InconsistentTabletNum: '0' },
+    { DbId: 'Total', DbName: '1', tabletnum: '12', UnhealthyTabletNum: '0', InconsistentTabletNum: '2' },
   ];
-  expect(parseTabletTotals(rows)).toMatchObject({ unhealthy_tablets: 7, inconsistent_tablets: 2 });
-  const none = { unhealthy_tablets: null, inconsistent_tablets: null, tablet_count: null, replica_count: null };
-  expect(parseTabletTotals([])).toEqual(none);
-  expect(parseTabletTotals([{ DbId: 'Total' }])).toEqual(none);
-  expect(parseTabletTotals([{ DbId: 'Total', tabletnum: '60', ReplicaNum: '180', UnhealthyTabletNum: 'x' }])).toEqual({
-    unhealthy_tablets: null,
-    inconsistent_tablets: null,
-    tablet_count: 60,
-    replica_count: 180,
-  });
+  expect(parseTabletTotals(rows)).toEqual(
+    knownValue({ total: 12, unhealthy: 3, unhealthy_internal: 0, inconsistent: 2 }),
+  );
+  expect(parseTabletTotals([]).known).toBe(false);
+  expect(() => parseTabletTotals([{ ...rows[1], UnhealthyTabletNum: 'x' }])).toThrow('not a number');
 });

@@ -26,7 +26,10 @@ beforeEach(async () => {
       "SHOW PROC '/backends/",
       [{ RootPath: '/d1', State: 'ONLINE', TotalUsedPct: '77.60 %', AvailCapacity: '56.439 GB' }],
     ],
-    ["SHOW PROC '/statistic'", [{ DbId: 'Total', TabletNum: '7', ReplicaNum: '21', UnhealthyTabletNum: '0' }]],
+    [
+      "SHOW PROC '/statistic'",
+      [{ DbId: 'Total', DbName: '1', TabletNum: '7', InconsistentTabletNum: '0', UnhealthyTabletNum: '0' }],
+    ],
     ['ADMIN SHOW', config({ run_mode: 'shared_nothing', qe_max_connection: '4096' })],
     ['SELECT TABLE_SCHEMA', [1, 2, 1].map((count, at) => thin(`t${at}`, count))],
     [

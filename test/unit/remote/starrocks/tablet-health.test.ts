@@ -1,24 +1,22 @@
 import { expect, test } from 'vitest';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { clusterFindings } from '#deploy/features/look/findings.ts';
-import { parseTabletCounts, tabletHealthOf } from '#deploy/remote/starrocks/replicas.ts';
+import { parseTabletTotals } from '#deploy/remote/starrocks/tablets/statistic.ts';
 import { statesOfConfiguredMachines } from '#deploy/report/machine-states.ts';
 import { cluster as seen } from '../../features/look/seen.ts';
-import { cluster, deployed, withRows } from '../../planner/plan/worlds.ts';
+import { cluster, deployed, withRows, withTabletTotals } from '../../planner/plan/worlds.ts';
 import { transcript } from './transcript.ts';
 
-const counts = parseTabletCounts(transcript('4.1/proc-statistic-draining.tsv'));
+const counts = parseTabletTotals(transcript('4.1/proc-statistic-draining.tsv'));
 
 test("unhealthy tablets of StarRocks' own database are counted apart", () => {
-  expect(tabletHealthOf(counts)).toEqual(knownValue({ total: 150, unhealthy: 107, unhealthy_internal: 79 }));
-  expect(tabletHealthOf(parseTabletCounts([]))).toMatchObject({ known: false });
+  expect(counts).toEqual(knownValue({ total: 150, unhealthy: 107, unhealthy_internal: 79, inconsistent: 0 }));
 });
 
 test("`status` counts only the unhealthy tablets outside StarRocks' own database", () => {
   const desired = cluster([{}, {}, {}]);
-  const world = withRows(deployed(desired), rows => ({
+  const world = withRows(withTabletTotals(deployed(desired), counts.known ? counts.value : {}), rows => ({
     ...rows,
-    ...counts,
     backends: rows.backends.map(row => ({ ...row, tablet_num: 110 })),
   }));
   const [first] = statesOfConfiguredMachines(

@@ -1,6 +1,6 @@
 import { compareAddresses } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow } from '../planner/world/build-world.ts';
@@ -9,7 +9,6 @@ import { majority } from '../planner/world/gates/frontend-majority.ts';
 import { isTimedOutAnswer } from '../planner/world/member-rows.ts';
 import type { BackendRow, FrontendRow } from '../planner/world/status-rows.ts';
 import { type ErrorAnswer, errorAnswerOf, type World } from '../planner/world/world.ts';
-import { tabletHealthOf } from '../remote/starrocks/replicas.ts';
 import type { ClusterSurvey, LowReplicaTables } from '../remote/starrocks/survey-types.ts';
 import {
   isLeaderUnknown,
@@ -175,7 +174,7 @@ export function statesOfConfiguredMachines(
     errors,
     backends: nodes.filter(({ node }) => !isComputeNode(node)).map(({ row }) => row),
     compute_nodes: nodes.filter(({ node }) => isComputeNode(node)).map(({ row }) => row),
-    tablets: v.rows === null ? unknownWithReason('not asked') : tabletHealthOf(v.rows),
+    tablets: world.tablet_health?.totals ?? NOT_READ,
   });
 }
 

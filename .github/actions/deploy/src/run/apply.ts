@@ -37,12 +37,7 @@ export async function applyPlan(
   onProgress({ host: null, service: null, activity: null });
   const { timeouts, interrupt_jobs: mayInterrupt = true } = cluster;
   const { liveCluster } = machines;
-  const tabletDetails = new UnhealthyTabletMonitor({
-    readUnhealthyTablets: leader => liveCluster.replicas.unhealthyTablets(leader),
-    readCloneError: leader => liveCluster.replicas.cloneError(leader),
-    noProgressLimitMs: timeouts.be_ready * 1000,
-    onProgress,
-  });
+  const tabletDetails = new UnhealthyTabletMonitor(leader => liveCluster.replicas.cloneError(leader));
   const start = await waitForTabletRepairs(
     buildView({ desired: cluster, world, request, progress: initialRunProgress(world) }),
     {
@@ -50,7 +45,7 @@ export async function applyPlan(
       signal,
       tabletDetails,
       steps: waves.flatMap(wave => wave.steps),
-      observe: before => machines.observe(before, { machines: [], probedHosts: 'all' }),
+      observe: (before, replicas) => machines.observe(before, { machines: [], probedHosts: 'all', replicas }),
     },
   );
   const { fleet, prepareBeforeSteps } = startSimulatedClients(options, machines, clients, start);
@@ -63,9 +58,7 @@ export async function applyPlan(
     mayInterruptJobs: mayInterrupt,
   });
   const waitBeforeSteps = async (steps: readonly Step[], v: ClusterView) =>
-    (await jobs.waitBeforeSteps(steps, v)) ||
-    (await tabletDetails.waitBeforeSteps(steps, v)) ||
-    (await prepareBeforeSteps(steps));
+    (await jobs.waitBeforeSteps(steps, v)) || (await prepareBeforeSteps(steps));
   const done = await converge(cluster, fleet, start, request, {
     approved: approval,
     onProgress,

@@ -1,10 +1,16 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
-import { backendToRejoin } from '../planner/rules/rejoin.ts';
+import { needsReplicaPlaces, planNeedsReplicas } from '../planner/plan/replica-needs.ts';
 import { hasUnreadOrAutomaticBlacklists } from '../planner/world/blacklists.ts';
 import { type SetSettingsStatement, worldAfterSettingsChange } from '../planner/world/by-sql/settings.ts';
-import { type BeNode, buildView, EMPTY_RUN_PROGRESS, type RunRequest } from '../planner/world/cluster-view.ts';
+import {
+  buildView,
+  type ClusterView,
+  EMPTY_RUN_PROGRESS,
+  FULL_DEPLOY,
+  type RunRequest,
+} from '../planner/world/cluster-view.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import { servicePlacementsOf } from '../planner/world/placement.ts';
 import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../planner/world/setting-drift.ts';
@@ -41,8 +47,7 @@ export interface ClusterMachinesOptions {
 /** The machines of one run, and the cluster that runs on them. */
 export class ClusterMachines implements FleetOperations {
   readonly #declaredHosts: readonly CompiledHost[];
-  /** Returns the BE that this run is to let join anew, while it does not answer. */
-  readonly #findRejoiningBackend: (world: World) => BeNode | null;
+  readonly #viewOf: (world: World) => ClusterView;
   /** The machines by address. Each has its services from cluster.yaml, and those that are being removed from it. */
   readonly #hosts: Map<string, CompiledHost>;
   readonly connections: MachineConnections;
@@ -54,13 +59,10 @@ export class ClusterMachines implements FleetOperations {
 
   constructor({ desired, provenance, sshOptions, password, parallelism, secrets, ...rest }: ClusterMachinesOptions) {
     const { cluster, filesByHost } = desired;
-    const { service_secrets = {}, request } = rest;
+    const { service_secrets = {}, request = FULL_DEPLOY } = rest;
     const { run, actor, commit, repository } = provenance;
     this.#declaredHosts = cluster.hosts;
-    this.#findRejoiningBackend = world =>
-      request?.intent === 'rejoin'
-        ? backendToRejoin(buildView({ desired: cluster, world, request, progress: EMPTY_RUN_PROGRESS }))
-        : null;
+    this.#viewOf = world => buildView({ desired: cluster, world, request, progress: EMPTY_RUN_PROGRESS });
     this.#signal = sshOptions.signal;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
     this.connections = new MachineConnections({ cluster, sshLogin: sshOptions, parallelism });
@@ -128,7 +130,21 @@ export class ClusterMachines implements FleetOperations {
     return { ...world, hosts, leaving_hosts: leaving, node_answers: { ...world.node_answers, ...answers } };
   }
 
-  async observe(before: World, { machines: wanted, probedHosts: of }: ObservationScope): Promise<World> {
+  /** Whether the plan of this run may depend on the replicas. */
+  planNeedsReplicas(world: World): boolean {
+    return planNeedsReplicas(this.#viewOf(world));
+  }
+
+  /** Returns the world with its replicas, which are read as `ObservationScope` describes. */
+  async withReplicas(world: World, how: ObservationScope['replicas']): Promise<World> {
+    if (how === undefined) return { ...world, replicas: NOT_READ };
+    const depth = needsReplicaPlaces(this.#viewOf(world)) ? 'all' : 'unhealthy';
+    return { ...world, ...(await this.liveCluster.replicas[how](world, depth)) };
+  }
+
+  async observe(last: World, { machines: wanted, probedHosts: of, replicas }: ObservationScope): Promise<World> {
+    // The replicas come first: a node may die while a large catalog is read.
+    const before = await this.withReplicas(last, replicas);
     const chosen = wanted === 'all' ? this.connections.addresses : wanted;
     const peers = this.#peersOf(chosen);
     const machines = [...new Set([...chosen, ...peers.map(({ address }) => address)])];
@@ -147,7 +163,7 @@ export class ClusterMachines implements FleetOperations {
       this.liveCluster.probes.probeNodes(asked, settled, before.cluster),
     ]);
     const hosts = { ...before.hosts, ...Object.fromEntries(seen) };
-    const cluster = await this.liveCluster.replicas.withTableFacts(rows, hosts);
+    const cluster = await this.liveCluster.replicas.withCloneError(rows);
     // Find the BEs whose port has changed, and probe them again: the first probe used the old port.
     const moved = asked.filter(host => hasBePortChanged(host, before.cluster, cluster));
     const [late, moving] = await Promise.all([
@@ -170,10 +186,7 @@ export class ClusterMachines implements FleetOperations {
         ? this.liveCluster.members.blacklists(world)
         : {},
     ]);
-    // No step starts from a partial observation, so only a whole one needs to ask every table.
-    const rejoining = of === 'all' ? this.#findRejoiningBackend(world) : null;
-    const told = rejoining === null ? cluster : await this.liveCluster.replicas.withOtherReplicas(cluster, rejoining);
-    return { ...world, cluster: told, upgrade_overrides_by_fe: switches, ...blacklists };
+    return { ...world, upgrade_overrides_by_fe: switches, ...blacklists };
   }
 
   /**
@@ -257,7 +270,15 @@ export function clusterMachinesForHosts(
  */
 export function initialObservedState(hosts: World['hosts'], rows: ClusterStatusRows | null): World {
   const cluster = rows === null ? unknownWithReason('not asked yet') : knownValue(rows);
-  return { hosts, cluster, leaving_hosts: [], node_answers: {}, upgrade_overrides_by_fe: {} };
+  return {
+    hosts,
+    cluster,
+    leaving_hosts: [],
+    replicas: NOT_READ,
+    table_replication: NOT_READ,
+    node_answers: {},
+    upgrade_overrides_by_fe: {},
+  };
 }
 
 /** Merges the services that leave a machine with those that stay on it. */

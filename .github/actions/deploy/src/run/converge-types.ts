@@ -11,6 +11,8 @@ export interface ObservationScope {
   readonly machines: 'all' | readonly string[];
   /** The hosts whose FEs and BEs are probed directly, to see whether they respond. */
   readonly probedHosts: 'all' | readonly string[];
+  /** `read` asks every table, and `poll` now and then those that were unhealthy. Otherwise the replicas become unread. */
+  readonly replicas?: 'read' | 'poll';
 }
 
 /** The interface through which the deploy loop (`converge`) observes the machines and runs operations on them. */
@@ -64,7 +66,7 @@ export interface ConvergeOptions {
   readonly waitBeforeSteps?: (steps: readonly Step[], v: ClusterView) => Promise<boolean | Problem>;
   /** Adds details about unhealthy tablets to progress messages and problems. */
   readonly tabletDetails?: {
-    describe(v: ClusterView): Promise<string>;
+    describe(world: World): string;
     explain(problem: Problem, v: ClusterView): Promise<Problem>;
   };
 }

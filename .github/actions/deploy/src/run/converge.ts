@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import type { Problem } from '../base/error.ts';
 import { decideNext } from '../planner/plan/next.ts';
+import { dependsOnReplicas } from '../planner/plan/replica-needs.ts';
 import {
   allBackends,
   buildView,
@@ -99,14 +101,16 @@ class ConvergeLoop {
       progress: this.#progress,
     });
     const decision = decideNext(v);
+    if (this.#world.replicas === NOT_READ && !this.#options.signal.aborted && dependsOnReplicas(v, decision))
+      return this.#readReplicas();
     if (decision.kind === 'wait') return this.#wait(decision, v);
-    if (!onlyTogglesRepair(decision)) this.#waitTimer.end();
     if (!this.#isWorldFullyObserved) {
       this.#options.onProgress({ host: null, service: null, activity: null });
       await this.#look({ machines: this.#world.cluster.known ? [] : 'all', probedHosts: 'all' });
       this.#isWorldFullyObserved = true;
       return null;
     }
+    if (!onlyTogglesRepair(decision)) this.#waitTimer.end();
     if (decision.kind === 'wave') return this.#wave(decision, v);
     const silent =
       this.#hasRetriedSilentMachines || this.#options.signal.aborted ? [] : this.#lastSeenMachines.silentMachines(v);
@@ -120,15 +124,19 @@ class ConvergeLoop {
     return this.#ended(this.#lastSeenMachines.silentMachineProblems(v), decision.postponed ?? []);
   }
 
+  async #readReplicas(): Promise<null> {
+    const { onProgress } = this.#options;
+    onProgress({ host: null, service: null, activity: 'checking the replicas' });
+    await this.#look({ machines: [], probedHosts: 'all', replicas: 'read' });
+    onProgress({ host: null, service: null, activity: null });
+    this.#isWorldFullyObserved = true;
+    return null;
+  }
+
   async #wait(decision: Wait, v: ClusterView): Promise<ConvergeResult | null> {
     const { onProgress, signal } = this.#options;
-    // Report details of unhealthy tablets only in a wait for the cluster as a whole. In a wait for a BE that is down,
-    // all its tablets are unhealthy, so the details would say nothing.
-    const tablets =
-      decision.tablets_left !== undefined && decision.hosts_to_observe.length === 0 && !signal.aborted
-        ? this.#options.tabletDetails
-        : undefined;
-    const lag = (await tablets?.describe(v)) ?? '';
+    const tablets = decision.replica_obstacle === undefined || signal.aborted ? undefined : this.#options.tabletDetails;
+    const lag = tablets?.describe(v.world) ?? '';
     const over = signal.aborted
       ? runCancelledProblem(`this was confirmed: ${decision.reason}`)
       : this.#waitTimer.timeoutProblem(decision);
@@ -154,6 +162,7 @@ class ConvergeLoop {
     await this.#look({
       machines: this.#waitTimer.machinesDue(this.#world, decision),
       probedHosts: decision.hosts_to_observe,
+      replicas: 'poll',
     });
     this.#isWorldFullyObserved = false;
     return null;

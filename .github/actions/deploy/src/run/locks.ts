@@ -38,7 +38,12 @@ export async function lockAndObserve(
 ): Promise<World> {
   const seen = await lockHosts(options, machines, before, plan.hosts);
   const hosts = { ...before.hosts, ...seen };
-  return machines.observe({ ...before, hosts }, { machines: [], probedHosts: 'all' });
+  const locked = { ...before, hosts };
+  return machines.observe(locked, {
+    machines: [],
+    probedHosts: 'all',
+    ...(machines.planNeedsReplicas(locked) && { replicas: 'read' }),
+  });
 }
 
 /**

@@ -12,7 +12,7 @@ import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { monitoringTableRows, proxyTableRows } from '../planner/verify/service-deviations.ts';
 import { FULL_DEPLOY, readOnlyView, wasNodeNeverDeployed } from '../planner/world/cluster-view.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../planner/world/member-rows.ts';
-import { failuresAmongPostponedChanges, RESTART_ACTIONS, type Step, stepTitle } from '../planner/world/step.ts';
+import { failuresAmongPostponedChanges, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import { statesOfConfiguredMachines } from '../report/machine-states.ts';
@@ -189,31 +189,12 @@ function stepReport(
 }
 
 function dangers({ mode, desired: { cluster } }: ReportOptions, { plan, worldBefore, notes }: RunState): string[] {
-  const steps = plan?.waves.flatMap(wave => wave.steps) ?? [];
   // A run that only observes restarts nothing.
   const rollout =
     plan === null || worldBefore === null || VERB_DESCRIPTIONS[mode].kind === 'observe'
       ? []
       : rolloutDangers(cluster, worldBefore, plan.waves);
-  return [...rollout, ...fewReplicas(steps, worldBefore, cluster), ...notes];
-}
-
-/**
- * Returns a warning if the plan stops a BE while tablets have fewer replicas than the default. It gives only totals,
- * because naming the tables would take a query for each table.
- */
-function fewReplicas(steps: readonly Step[], world: World | null, desired: ClusterJson): string[] {
-  const rows = world?.cluster.known === true ? world.cluster.value : null;
-  const wanted = desired.default_replication_num;
-  const hit = steps.some(
-    ({ service, action }) => service?.startsWith('starrocks-be') && (RESTART_ACTIONS.has(action) || action === 'stop'),
-  );
-  // Give no warning while tablets are unhealthy: their replicas are missing only for now, which is reported elsewhere.
-  if (!hit || rows?.tablet_count == null || rows.replica_count == null || rows.unhealthy_tablets !== 0) return [];
-  if (rows.replica_count >= rows.tablet_count * wanted) return [];
-  return [
-    `${rows.tablet_count} tablets have only ${rows.replica_count} replicas, fewer than ${wanted} each: a table with one replica is unavailable while its BE is down.`,
-  ];
+  return [...rollout, ...notes];
 }
 
 function hostReports(

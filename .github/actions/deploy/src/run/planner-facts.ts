@@ -1,10 +1,8 @@
-import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../base/async-limits.ts';
 import { DeployError } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
-import { isComputeNode, needsNewContainerDefinition, readOnlyView } from '../planner/world/cluster-view.ts';
-import { pendingDataMoves } from '../planner/world/data-moves.ts';
+import { readOnlyView } from '../planner/world/cluster-view.ts';
 import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
 import { hasNewAddress } from '../planner/world/moved-machines.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
@@ -20,7 +18,7 @@ import type { RunOptions } from './run-state.ts';
 
 /**
  * Adds to the observed state the other facts that the planner needs: which settings change, which nodes were removed
- * from cluster.yaml, and which tables have few replicas. An unreachable machine that is being removed does not stop the
+ * from cluster.yaml, and the state of the replicas. An unreachable machine that is being removed does not stop the
  * run, because SQL alone can drop its nodes.
  */
 export async function gatherFactsForPlanner(
@@ -30,27 +28,24 @@ export async function gatherFactsForPlanner(
 ): Promise<{ readonly world: World; readonly notes: readonly string[] }> {
   const { desired, generatedFolder } = options;
   const { cluster } = desired;
-  const [known, back, old_locations_by_host, irreversible_settings, thin, low] = await Promise.all([
+  const [known, back, old_locations_by_host, irreversible_settings] = await Promise.all([
     findHostsAwaitingRemoval(generatedFolder, cluster, seen),
     findRemovedHostsRunningAgain(options, seen),
     findRemovedLocationLabels(generatedFolder, cluster, seen),
     findDowngradeBlockers(generatedFolder, cluster, seen, names => machines.liveCluster.settings.beSettings(names)),
-    singleReplicas(cluster, machines, seen),
-    lowReplicas(options, machines, seen),
   ]);
   const returned = back.filter(({ address }) => known.every(host => host.address !== address));
   const leaving = [...known, ...returned];
-  const world = await machines.follow(
+  const followed = await machines.follow(
     {
       ...seen,
       ...diffSettingsAgainstMachines(desired, seen),
       old_locations_by_host,
       irreversible_settings,
-      ...thin,
-      ...low,
     },
     leaving,
   );
+  const world = machines.planNeedsReplicas(followed) ? await machines.withReplicas(followed, 'read') : followed;
   const notes = world.leaving_hosts.flatMap(host => {
     const { address } = host;
     const answer = world.hosts[address];
@@ -61,39 +56,6 @@ export async function gatherFactsForPlanner(
     ];
   });
   return { world, notes: [...notes, ...returned.map(returnedHostNote)] };
-}
-
-/** Finds the tables with one replica. That queries every table, so it is done only if they could block a data move. */
-async function singleReplicas(
-  desired: ClusterJson,
-  machines: ClusterMachines,
-  seen: World,
-): Promise<Pick<World, 'single_replica_tables'>> {
-  const moves = readOnlyView(desired, seen).backends.some(
-    ({ service, machine }) => pendingDataMoves(service, machine).length > 0,
-  );
-  const thin =
-    moves && !desired.allow_outage && hasLeader(seen)
-      ? await machines.liveCluster.replicas.lowReplicasByDefinition(seen)
-      : null;
-  return thin?.known === true ? { single_replica_tables: thin.value.one_replica } : {};
-}
-
-/** Finds the tables with few replicas. That queries every table, so it is done only if a BE may have to stop. */
-async function lowReplicas(
-  { desired, request }: RunOptions,
-  machines: ClusterMachines,
-  seen: World,
-): Promise<Pick<World, 'low_replica_tables'>> {
-  const { rows, backends } = readOnlyView(desired.cluster, seen);
-  const stopsAny = request.intent === 'restart' || request.intent === 'reboot';
-  if (!backends.some(node => !isComputeNode(node) && (stopsAny || needsNewContainerDefinition(node)))) return {};
-  return {
-    low_replica_tables:
-      rows === null
-        ? unknownWithReason('no leader answered when the run began')
-        : await machines.liveCluster.replicas.lowReplicasByPartition(rows),
-  };
 }
 
 const removalCommand = (host: CompiledHost): string =>
@@ -131,16 +93,17 @@ export async function addFactsOfRunningNodes(
   const { cluster } = desired;
   const texts = desiredAndDeployedFileReaders(desired, world);
   const onlyLooks = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
-  const [running, measured] = await Promise.all([
+  const [running, measured, tablet_health] = await Promise.all([
     hasLeader(world)
       ? machines.liveCluster.settings.runningSettings(world, declaredBeSettingNames(cluster, world, texts))
       : null,
     onlyLooks ? machines.liveCluster.vitals.read(world, texts) : null,
+    onlyLooks && world.cluster.known ? machines.liveCluster.replicas.health(world.cluster.value) : null,
   ]);
   const vitals = Object.entries(vitalsFromSettings(readOnlyView(cluster, world), texts, running ?? {}));
   return {
     ...world,
-    ...measured,
+    ...(tablet_health !== null && { tablet_health }),
     ...(running !== null && { setting_drift_by_node: findSettingDrift(cluster, world, texts, running) }),
     vitals_by_node: Object.fromEntries(
       vitals.map(([key, own]) => [key, { ...own, ...measured?.vitals_by_node?.[key] }]),

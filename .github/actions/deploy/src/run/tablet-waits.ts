@@ -1,160 +1,79 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
-import { groupBy } from '../base/group-by.ts';
 import { countBackendsAcceptingTablets } from '../planner/world/cluster-model.ts';
 import { buildView, type ClusterView, initialRunProgress, isComputeNode } from '../planner/world/cluster-view.ts';
+import { type ReplicaMap, tablesOfGroups } from '../planner/world/replica-map.ts';
 import { type Step, stoppedNodes } from '../planner/world/step.ts';
-import { tabletsLosingMajority, type UnhealthyTablet } from '../planner/world/unhealthy-tablets.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ConvergeOptions } from './converge-types.ts';
 
-interface Options extends Pick<ConvergeOptions, 'onProgress'> {
-  readonly readUnhealthyTablets: (leader: string) => Promise<KnownOrUnknown<readonly UnhealthyTablet[]>>;
-  /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */
-  readonly readCloneError: (leader: string) => Promise<string | null>;
-  /** How long the stop of a BE may be delayed while no further tablet becomes healthy. */
-  readonly noProgressLimitMs: number;
-  readonly pollMs?: number;
-  /** How long `describe` reuses its last text before it queries the leader FE again. */
-  readonly describeEveryMs?: number;
-}
-
 const TABLES_SHOWN = 2;
 
-/**
- * Queries which tablets are unhealthy while a run waits for their repair. The planner knows only how many there are.
- */
+/** Tells people about the unhealthy tablets while a run waits for their repair. */
 export class UnhealthyTabletMonitor {
-  readonly #options: Options;
-  #lastReading: {
-    readonly readAtMs: number;
-    readonly tablets: readonly UnhealthyTablet[];
-    readonly description: string;
-  } | null = null;
-  #currentDelay: { readonly lastProgressAtMs: number; readonly fewestTabletsSeen: number } | null = null;
-
-  constructor(options: Options) {
-    this.#options = options;
-  }
+  readonly #readCloneError: (leader: string) => Promise<string | null>;
+  readonly #describeEveryMs: number;
+  #last: { readonly atMs: number; readonly map: ReplicaMap; readonly description: string } | null = null;
 
   /**
-   * Describes the unhealthy tablets by table, such as `shop.orders lags by 12 versions (shrinking)` or
-   * `shop.orders waits for new replicas`. Returns '' if the leader FE does not answer.
+   * @param readCloneError returns why StarRocks does not copy tablets, in its own words; null if it does not say
+   * @param describeEveryMs how long a description stays, so that a log does not get a line for each poll
    */
-  async describe(v: ClusterView): Promise<string> {
-    const { describeEveryMs = 5000 } = this.#options;
-    if (this.#lastReading === null || performance.now() - this.#lastReading.readAtMs >= describeEveryMs) {
-      const found = await this.#read(v);
-      this.#remember(found.known ? found.value : []);
-    }
-    return this.#lastReading?.description ?? '';
+  constructor(readCloneError: (leader: string) => Promise<string | null>, describeEveryMs = 5000) {
+    this.#readCloneError = readCloneError;
+    this.#describeEveryMs = describeEveryMs;
+  }
+
+  /** Describes the unhealthy tablets, such as `shop.orders lags by 12 versions (shrinking)`, or why they are unknown. */
+  describe({ replicas }: World): string {
+    if (!replicas.known) return replicas.reason;
+    const [atMs, map] = [performance.now(), replicas.value];
+    if (this.#last === null || (this.#last.map !== map && atMs - this.#last.atMs >= this.#describeEveryMs))
+      this.#last = { atMs, map, description: lagText(map, this.#last?.map.versions_behind_by_table ?? {}) };
+    return this.#last.description;
   }
 
   /** Extends the problem of a timed-out wait for tablets: names the affected tables, and says what to do. */
   async explain(problem: Problem, v: ClusterView): Promise<Problem> {
-    const { tablets = [], description = '' } = this.#lastReading ?? {};
-    const error = v.rows?.leader == null ? null : await this.#options.readCloneError(v.rows.leader);
-    const lagging = [...new Set(tablets.filter(one => one.versions_behind > 0).map(({ table }) => table))];
+    const { replicas } = v.world;
+    if (!replicas.known)
+      return {
+        ...problem,
+        hint: 'Check the load on the leader. If it is only slow, raise `timeouts.query` and run again.',
+      };
+    const error = v.rows?.leader == null ? null : await this.#readCloneError(v.rows.leader);
+    const lagging = Object.keys(replicas.value.versions_behind_by_table).sort();
     const help =
       lagging.length > 0
-        ? `New writes can leave a repaired replica behind again. Pause the loads into ${abbreviateList(lagging, TABLES_SHOWN)} until \`SHOW PROC '/statistic'\` shows no unhealthy tablet, then deploy again.`
-        : problem.hint;
+        ? `New writes can leave a repaired replica behind again. Pause the loads into ${abbreviateList(lagging, TABLES_SHOWN)}, then deploy again.`
+        : '`npm run status` names the damage. Give these tables as many working BEs as they have replicas, or write `allow_outage: true` into cluster.yaml if their writes may fail for now.';
+    const says = error === null ? '' : `StarRocks' tablet scheduler says: "${error}". `;
     return {
       ...problem,
-      message: description === '' ? problem.message : `${problem.message} Of the tables, ${description}.`,
-      hint: error === null ? help : `StarRocks' tablet scheduler says: "${error}". ${help}`,
-    };
-  }
-
-  /**
-   * Delays steps that would leave a tablet without a majority of its replicas. That includes tablets that were already
-   * unhealthy before this run.
-   * @returns true if it has waited, so that the caller observes the cluster again; a problem if the steps must not
-   * start
-   */
-  readonly waitBeforeSteps = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
-    const { onProgress, noProgressLimitMs, pollMs = 1000 } = this.#options;
-    const keys = [
-      ...new Set(
-        steps.flatMap(({ gates }) => gates.flatMap(gate => (gate.kind === 'replicas-without' ? gate.nodes : []))),
-      ),
-    ];
-    if (keys.length === 0) return false;
-    const found = v.desired.allow_outage || (v.rows?.unhealthy_tablets ?? 0) === 0 ? null : await this.#read(v);
-    const losing = found?.known === true ? tabletsLosingMajority(v, keys, found.value) : [];
-    if (found?.known !== false && losing.length === 0) {
-      this.#currentDelay = null;
-      this.#lastReading = null;
-      return false;
-    }
-    const count = found?.known === true ? losing.length : Number.POSITIVE_INFINITY;
-    if (this.#currentDelay === null || count < this.#currentDelay.fewestTabletsSeen)
-      this.#currentDelay = { lastProgressAtMs: performance.now(), fewestTabletsSeen: count };
-    this.#remember(losing);
-    const why =
-      found?.known === false
-        ? `the leader has not shown the unhealthy tablets (${found.reason})`
-        : `${plural(count, 'tablet')} would lose the majority of their replicas`;
-    if (performance.now() - this.#currentDelay.lastProgressAtMs >= noProgressLimitMs)
-      return this.explain(notStopped(keys, why, noProgressLimitMs / 1000), v);
-    onProgress({
-      host: null,
-      service: null,
-      activity: `waiting until ${joinWithAnd(keys)} may stop: ${this.#lastReading?.description || why}`,
-    });
-    await sleep(pollMs);
-    return true;
-  };
-
-  async #read({ rows }: ClusterView): Promise<KnownOrUnknown<readonly UnhealthyTablet[]>> {
-    return rows?.leader == null
-      ? unknownWithReason('no leader answers')
-      : this.#options.readUnhealthyTablets(rows.leader);
-  }
-
-  #remember(tablets: readonly UnhealthyTablet[]): void {
-    this.#lastReading = {
-      readAtMs: performance.now(),
-      tablets,
-      description: lagText(tablets, this.#lastReading?.tablets ?? []),
+      message: `${problem.message} Of the tables, ${this.describe(v.world)}.`,
+      hint: `${says}${help} To wait longer, raise \`timeouts.be_ready\`.`,
     };
   }
 }
 
-/** Maps each table to the number of versions by which its most outdated replica lags behind. */
-const lagsOf = (tablets: readonly UnhealthyTablet[]): ReadonlyMap<string, number> =>
-  new Map(
-    [...groupBy(tablets, ({ table }) => table)].map(([table, its]) => [
-      table,
-      its.reduce((most, one) => Math.max(most, one.versions_behind), 0),
-    ]),
-  );
-
-function lagText(now: readonly UnhealthyTablet[], before: readonly UnhealthyTablet[]): string {
-  const earlier = lagsOf(before);
-  const tables = [...lagsOf(now)].sort(([, a], [, b]) => b - a);
-  const clauses = tables.map(([table, lag]) => {
-    if (lag === 0) return `${table} waits for new replicas`;
-    const was = earlier.get(table) || null;
-    const trend = was === null ? '' : ` (${lag < was ? 'shrinking' : lag > was ? 'growing' : 'unchanged'})`;
+function lagText(
+  { unhealthy, versions_behind_by_table }: ReplicaMap,
+  earlier: ReplicaMap['versions_behind_by_table'],
+): string {
+  const lags = Object.entries(versions_behind_by_table).sort(([, a], [, b]) => b - a);
+  const lagging = lags.map(([table, lag]) => {
+    const was = earlier[table];
+    const trend = was === undefined ? '' : ` (${lag < was ? 'shrinking' : lag > was ? 'growing' : 'unchanged'})`;
     return `${table} lags by ${plural(lag, 'version')}${trend}`;
   });
-  return abbreviateList(clauses, TABLES_SHOWN);
+  const lacking = tablesOfGroups(unhealthy).filter(table => !(table in versions_behind_by_table));
+  return abbreviateList([...lagging, ...lacking.map(table => `${table} waits for new replicas`)], TABLES_SHOWN);
 }
-
-const notStopped = (keys: readonly string[], why: string, seconds: number): Problem => ({
-  code: 'E_NOT_READY',
-  host: null,
-  step: 'wait',
-  message: `Timed out after ${seconds} s waiting until ${joinWithAnd(keys)} may stop: ${why}.`,
-  hint: 'Give these tables as many working BEs as they have replicas, or write `allow_outage: true` into cluster.yaml if their writes may fail for now.',
-});
 
 interface RepairWaitOptions extends Pick<ConvergeOptions, 'onProgress' | 'signal' | 'tabletDetails'> {
   readonly steps: readonly Step[];
-  readonly observe: (before: World) => Promise<World>;
+  readonly observe: (before: World, replicas: 'read' | 'poll') => Promise<World>;
   /** If StarRocks repairs no tablet for this long, the remaining ones count as permanently unhealthy. */
   readonly noRepairLimitMs?: number;
   readonly pollMs?: number;
@@ -174,19 +93,20 @@ export async function waitForTabletRepairs(v: ClusterView, options: RepairWaitOp
   // Measure progress against the lowest count so far, because loads make tablets unhealthy for a moment.
   let fewest = left;
   for (let since = performance.now(); left > 0 && performance.now() - since < noRepairLimitMs && !signal.aborted; ) {
-    const lag = (await tabletDetails?.describe(v)) ?? '';
+    const lag = tabletDetails?.describe(world) ?? '';
     onProgress({
       host: null,
       service: null,
       activity: `waiting while StarRocks repairs ${plural(left, 'tablet')}${lag && `: ${lag}`}`,
     });
     await sleep(pollMs);
-    world = await observe(world);
+    world = await observe(world, 'poll');
     left = repairable(buildView({ ...v, world, progress: initialRunProgress(world) }));
     if (left < fewest) since = performance.now();
     fewest = Math.min(fewest, left);
   }
-  return world;
+  // The first step may start from this world, so it must cover all tables.
+  return world === v.world || signal.aborted ? world : observe(world, 'read');
 }
 
 /** Number of unhealthy tablets that StarRocks can repair now. */
@@ -197,5 +117,5 @@ function repairable({ desired, progress, rows, frontends }: ClusterView): number
   const isShort =
     countBackendsAcceptingTablets(rows?.backends ?? []) < desired.default_replication_num ||
     (progress.initially_dead_backend_ids?.size ?? 0) > 0;
-  return isHeld || isShort ? 0 : (progress.unhealthy_tablets_before ?? 0);
+  return isHeld || isShort ? 0 : progress.unhealthy_tablets_before;
 }

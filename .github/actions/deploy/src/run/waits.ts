@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../base/error.ts';
 import { diagnoseFromLog } from '../diagnose/diagnose.ts';
@@ -31,7 +32,8 @@ export class WaitTimer {
   timeoutProblem({
     reason,
     limit_seconds,
-    tablets_left: left = 0,
+    tablets_left: left = Number.POSITIVE_INFINITY,
+    replica_obstacle: obstacle,
     hosts_to_observe,
   }: Extract<PlannerDecision, { kind: 'wait' }>): Problem | null {
     const now = performance.now();
@@ -41,15 +43,12 @@ export class WaitTimer {
       this.#lastProgressAtMs = now;
     }
     if (now - this.#lastProgressAtMs < limit_seconds * 1000) return null;
-    const onlyTablets = left > 0 && hosts_to_observe.length === 0;
     return {
       code: 'E_NOT_READY',
       host: hosts_to_observe[0] ?? null,
       step: 'wait',
-      message: `Timed out after ${limit_seconds} s waiting until ${reason}${left > 0 ? `: ${left} tablets are unhealthy` : ''}.`,
-      hint: onlyTablets
-        ? "Their number has not fallen in that time. Find the cause with `SHOW PROC '/statistic'` and `ADMIN SHOW REPLICA STATUS`, then deploy again."
-        : DIAGNOSE_HINT,
+      message: `Timed out after ${limit_seconds} s waiting until ${reason}${obstacle === undefined ? '' : `: ${obstacle}`}.`,
+      hint: DIAGNOSE_HINT,
     };
   }
 
@@ -171,7 +170,7 @@ export async function addNodeDiagnosisToProblem(
 }
 
 interface Options extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
-  readonly readRunningJobs: (leader: string) => Promise<RunningJobs>;
+  readonly readRunningJobs: (leader: string) => Promise<KnownOrUnknown<RunningJobs>>;
   /** The total time that one run may spend waiting for StarRocks jobs. */
   readonly totalWaitLimitMs: number;
   /** Whether the run may restart nodes once `totalWaitLimitMs` is used up, even if jobs still run. */
@@ -186,7 +185,7 @@ interface Options extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
 export class RunningJobWaiter {
   readonly #options: Options;
   #remainingWaitMs: number;
-  #disturbedJobs: RunningJobs = new Map();
+  #disturbedJobs: KnownOrUnknown<RunningJobs> | null = null;
 
   constructor(options: Options) {
     this.#options = options;
@@ -202,13 +201,14 @@ export class RunningJobWaiter {
     const leader = v.rows?.leader ?? null;
     if (leader === null || !disturbsJobs(steps, v)) return false;
     let jobs = await readRunningJobs(leader);
-    if (jobs.size === 0) return false;
-    if (this.#remainingWaitMs <= 0) {
+    if (areNone(jobs)) return false;
+    // A run that may interrupt jobs does not wait for a list that a leader with protected metrics never shows.
+    if (this.#remainingWaitMs <= 0 || (mayInterruptJobs && !jobs.known)) {
       if (!mayInterruptJobs) return jobsRunningProblem(jobs, totalWaitLimitMs / 1000);
       this.#disturbedJobs = jobs;
       return false;
     }
-    while (jobs.size > 0 && this.#remainingWaitMs > 0 && !signal.aborted) {
+    while (!areNone(jobs) && this.#remainingWaitMs > 0 && !signal.aborted) {
       onProgress({ host: null, service: null, activity: `waiting until these have finished: ${listed(jobs)}` });
       const began = performance.now();
       await sleep(Math.min(pollMs, this.#remainingWaitMs));
@@ -220,14 +220,14 @@ export class RunningJobWaiter {
 
   /** A warning for the report that names the jobs that still ran when nodes were restarted; [] if there were none. */
   get notes(): string[] {
-    if (this.#disturbedJobs.size === 0) return [];
+    if (this.#disturbedJobs === null) return [];
     return [
       `Nodes were restarted while these still ran: ${listed(this.#disturbedJobs)}. Check them with SHOW ALTER TABLE, SHOW LOAD, SHOW BACKUP or SHOW RESTORE.`,
     ];
   }
 }
 
-const jobsRunningProblem = (jobs: RunningJobs, seconds: number): Problem => ({
+const jobsRunningProblem = (jobs: KnownOrUnknown<RunningJobs>, seconds: number): Problem => ({
   code: 'E_JOBS_RUNNING',
   host: null,
   step: 'wait',
@@ -235,7 +235,12 @@ const jobsRunningProblem = (jobs: RunningJobs, seconds: number): Problem => ({
   hint: 'Deploy again when they have finished. To restart nodes all the same, remove `interrupt_jobs: false` from cluster.yaml.',
 });
 
-const listed = (jobs: RunningJobs): string => [...jobs].map(([kind, count]) => plural(count, kind)).join(', ');
+const areNone = (jobs: KnownOrUnknown<RunningJobs>): boolean => jobs.known && jobs.value.size === 0;
+
+const listed = (jobs: KnownOrUnknown<RunningJobs>): string =>
+  jobs.known
+    ? [...jobs.value].map(([kind, count]) => plural(count, kind)).join(', ')
+    : `any jobs that the leader did not show (${jobs.reason})`;
 
 /** Whether the steps would disturb running StarRocks jobs: they stop a live BE, which runs jobs, or the leader FE. */
 function disturbsJobs(steps: readonly Step[], v: ClusterView): boolean {

@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { capitalize } from '#compiler/diagnostics/message-text.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
+import { groupBy } from '../../base/group-by.ts';
 import { whyCannotBlacklist } from '../rules/blacklist.ts';
 import { blacklistOfFrontend } from '../world/blacklists.ts';
 import {
@@ -15,7 +16,7 @@ import {
 } from '../world/cluster-view.ts';
 import { majority } from '../world/gates/frontend-majority.ts';
 import { backendsAcceptingTablets } from '../world/gates/giving-up-replicas.ts';
-import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
+import { maxBackendsDown, maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
 import { isVoter } from '../world/member-rows.ts';
 import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
 import { stoppedNodes } from '../world/step.ts';
@@ -27,7 +28,7 @@ export interface WaveAvailabilityImpact {
   readonly down: readonly string[];
   /** Followers that stay up, how many a majority needs, and how many there are; null before a cluster exists. */
   readonly quorum: { readonly up: number; readonly needed: number; readonly all: number } | null;
-  /** BEs that are down, how many replication allows, and how many replicas of a tablet remain in the worst case. */
+  /** BEs that are down, how many may be, and how many replicas of a tablet remain in the worst case. */
   readonly replicas: {
     readonly away: number;
     readonly allowed: number;
@@ -62,50 +63,27 @@ function impactOfWave(v: ClusterView, wave: ParallelStepWave): WaveAvailabilityI
   const quorum = { up: left, needed: majority(voters.length), all: voters.length };
   const all = v.desired.default_replication_num;
   const absent = allBackends(v).filter(node => gone.has(node.key));
-  const replicas = {
-    away: absent.length,
-    allowed: maxBackendsDown(all),
-    all,
-    left: replicasLeft(all, holding, absent),
-  };
-  const then = worstLeft(all, holding, absent);
+  // The gate reads where the replicas are, and lets no BE stop that a tablet needs for its majority.
+  const isChecked = wave.steps.some(({ gates }) => gates.some(({ kind }) => kind === 'replicas-without'));
+  const isSpared = isChecked && absent.some(node => !isNodeDown(node) && stops.has(node.key));
+  const kept = Math.max(isSpared ? majority(all) : 0, all - replicasAtMostOn(absent, holding, all));
+  const replicas = { away: absent.length, allowed: maxBackendsUnavailable(v.desired), all, left: kept };
+  const machines = groupBy(
+    holding.filter(node => !gone.has(node.key)),
+    node => node.host.address,
+  );
+  const [largest = []] = [...machines.values()].sort((a, b) => b.length - a.length);
+  const then = Math.max(0, kept - replicasAtMostOn(largest, holding, all));
   const next_failure = gone.size === 0 ? null : nextFailure(quorum, replicas, then);
   return { down: [...gone], quorum, replicas, next_failure, clients };
 }
 
 /**
- * Replicas of a tablet that remain in the worst case. StarRocks puts replicas on different machines if there are
- * enough, and in different locations if all BEs have a label and there are enough locations.
+ * Returns how many replicas of one tablet these BEs can have. StarRocks puts replicas on different machines if there are
+ * enough. Locations do not count, because older and colocated tables ignore them.
  */
-function replicasLeft(all: number, holding: readonly BeNode[], away: readonly BeNode[]): number {
-  const labelled = holding.every(node => node.host.location !== null);
-  const places = (nodes: readonly BeNode[]): string[] => nodes.map(node => node.host.location ?? '');
-  const locations = labelled ? new Set(places(holding)).size : 1;
-  const each = Math.ceil(all / Math.max(1, locations));
-  const machines = new Set(holding.map(node => node.host.address)).size;
-  const lost = [...new Set(labelled ? places(away) : [''])].map(place => {
-    const there = labelled ? away.filter(node => node.host.location === place) : away;
-    const separate = machines >= all ? new Set(there.map(node => node.host.address)).size : there.length;
-    return Math.min(each, separate);
-  });
-  return Math.max(0, all - lost.reduce((sum, one) => sum + one, 0));
-}
-
-/** Like `replicasLeft`, after one more machine fails. The worst one in a location is the one with the most BEs. */
-function worstLeft(all: number, holding: readonly BeNode[], away: readonly BeNode[]): number {
-  const gone = new Set(away);
-  const machines = new Map<string, BeNode[]>();
-  for (const node of holding) {
-    const { address } = node.host;
-    if (!gone.has(node)) machines.set(address, [...(machines.get(address) ?? []), node]);
-  }
-  const worst = new Map<string | null, readonly BeNode[]>();
-  for (const nodes of machines.values()) {
-    const location = nodes[0]?.host.location ?? null;
-    if (nodes.length > (worst.get(location)?.length ?? 0)) worst.set(location, nodes);
-  }
-  return Math.min(all, ...[...worst.values()].map(nodes => replicasLeft(all, holding, [...away, ...nodes])));
-}
+const replicasAtMostOn = (nodes: readonly BeNode[], holding: readonly BeNode[], all: number): number =>
+  countMachines(holding) >= all ? countMachines(nodes) : nodes.length;
 
 /**
  * Returns a sentence about what is unavailable now or after one more failure; null if nothing is.
@@ -113,13 +91,13 @@ function worstLeft(all: number, holding: readonly BeNode[], away: readonly BeNod
  */
 function nextFailure(
   quorum: NonNullable<WaveAvailabilityImpact['quorum']>,
-  { away, allowed, left, all }: NonNullable<WaveAvailabilityImpact['replicas']>,
+  { away, left, all }: NonNullable<WaveAvailabilityImpact['replicas']>,
   then: number,
 ): string | null {
   const leaderless = quorum.up < quorum.needed;
   const fe = !leaderless && quorum.up - 1 < quorum.needed && quorum.up < quorum.all;
   const unread = away > 0 && left === 0;
-  const writes = away > 0 && all - then > allowed;
+  const writes = away > 0 && all - then > maxBackendsDown(all);
   const says = [
     ...(leaderless ? ['there is no leader until a majority is back'] : []),
     ...(unread ? ['tablets with all their replicas on these BEs cannot be read'] : []),

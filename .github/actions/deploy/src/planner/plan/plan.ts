@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { Problem } from '../../base/error.ts';
+import { isChangeUntried } from '../rules/backend-waves.ts';
 import { unblacklistWaveAfterSteps } from '../rules/blacklist.ts';
 import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/lost-disks.ts';
 import { deselectMachinesWithProblems } from '../rules/refusals.ts';
@@ -175,6 +176,7 @@ interface Rollout {
 function planBackendRollout(v: ClusterView, first: WaveDecision): Rollout | null {
   const differ = v.backends.filter(needsNewContainerDefinition);
   if (v.request.intent !== 'converge' || needsCanaryBackend(v)) return null;
+  if (differ.some(node => isChangeUntried(v, node))) return null;
   if (differ.some(node => pendingDataMoves(node.service, node.machine).length > 0 || mustWaitForFreedMemory(v, node)))
     return null;
   // The shortcut needs healthy BEs that are not draining: a draining BE would need its drain cancelled after its

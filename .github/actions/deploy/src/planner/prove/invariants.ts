@@ -22,6 +22,7 @@ import {
   upgradeOrderViolations,
   wrongDataViolations,
 } from './step-invariants.ts';
+import { areTabletsAlsoOn, tabletViolations } from './tablet-invariants.ts';
 import { failedChecksOfFrontend } from './unfit-frontends.ts';
 
 /** Returns one sentence for each safety invariant that running these steps in parallel would break; [] if none. */
@@ -123,7 +124,13 @@ function quorumLost(desired: ClusterJson, truth: SimulatedClusterState, steps: r
     return [`the majority of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
   const sound = up.filter(row => failedChecksOfFrontend(desired, truth.world, row.host, 'mounted').length === 0);
   const kept = sound.filter(row => !stops.has(nodeKey(row.host, 'starrocks-fe'))).length;
-  return kept === sound.length || kept >= needed
+  // An FE that only lags, or has a wrong clock, still acknowledges the journal.
+  const takesVote = up.some(
+    ({ host }) =>
+      stops.has(nodeKey(host, 'starrocks-fe')) &&
+      failedChecksOfFrontend(desired, truth.world, host, 'mounted').every(check => check.stopsJournal !== true),
+  );
+  return !takesVote || kept >= needed
     ? []
     : [`the majority rests on followers that fail a health check: ${kept} of ${voters.length} would be sound`];
 }
@@ -180,8 +187,8 @@ export function leaderLosesMajority(truth: SimulatedClusterState, steps: readonl
 function joinTogether(desired: ClusterJson, truth: SimulatedClusterState, steps: readonly Step[]): string[] {
   const { cluster, hosts } = truth.world;
   if (!cluster.known) return [];
-  const { frontends, backends, tablet_count, root_lacks_password } = cluster.value;
-  if (tablet_count === 0 && backends.every(row => row.tablet_num === 0)) return [];
+  const { frontends, backends, has_tablets, root_lacks_password } = cluster.value;
+  if (has_tablets.known && !has_tablets.value && backends.every(row => row.tablet_num === 0)) return [];
   const alone = desired.password_env === null || root_lacks_password;
   const declared = new Map(desired.hosts.map(host => [host.address, host.fe?.role]));
   const added = new Set(
@@ -229,15 +236,17 @@ function replicasLost(desired: ClusterJson, truth: SimulatedClusterState, steps:
   const down = declared.filter(
     ({ key, row, lacksData }) =>
       !works(truth, key, row, newest) || ((lacksData || isBlacklisted(truth.world, row)) && !stops.has(key)),
-  ).length;
-  const allowed = maxBackendsDown(desired.default_replication_num);
+  );
+  const away = [...down, ...hit];
+  const anywhere = maxBackendsDown(desired.default_replication_num);
+  const isOneLocation = anywhere > 0 && away.every(({ location }) => location === hit[0]?.location);
+  const allowed = Math.max(anywhere, isOneLocation ? (desired.max_unavailable ?? anywhere) : anywhere);
   const locations = new Set(hit.map(({ location }) => location));
-  const torn = cluster.value.unhealthy_tablets ?? 0;
-  const before = truth.unhealthy_tablets_before ?? torn;
+  const idsOf = (all: typeof away) => new Set(all.map(({ row }) => row.id));
   return [
-    ...(torn > before ? [`replicas are lost: ${torn} tablets are not whole, ${before} were before`] : []),
-    ...(down + hit.length > allowed
-      ? [`replicas are lost: ${down + hit.length} BEs would be away, and replication allows ${allowed}`]
+    ...tabletViolations(desired, truth, { stopping: idsOf(hit.filter(one => !one.lacksData)), away: idsOf(away) }),
+    ...(away.length > allowed
+      ? [`replicas are lost: ${away.length} BEs would be away, and replication allows ${allowed}`]
       : []),
     ...(locations.size > 1 ? [`replicas are lost: BEs of ${locations.size} locations would be away together`] : []),
   ];
@@ -407,7 +416,7 @@ function dataGivenUp(
   if (desired.hosts.some(one => one.address === host && one.disks_lost === true)) return [];
   if (data?.storage === 'empty') return ['a BE gives up all its data, and nobody has said that it is lost'];
   if (!world.cluster.known) return ['data is given up while no leader says who else has it'];
-  const { backends, at_risk_tablets_by_backend_id } = world.cluster.value;
+  const { backends } = world.cluster.value;
   const newest = newestHeartbeat(backends);
   const places = [desired.hosts, world.leaving_hosts].flatMap(hosts => servicePlacementsOf(hosts).backends);
   const keyOf = (row: BackendRow) =>
@@ -422,7 +431,7 @@ function dataGivenUp(
       !works({ world, downMachinesByAddress: {} }, keyOf(row), row, newest),
   );
   if (sick) return ['data is given up while another BE is away'];
-  return own === undefined || at_risk_tablets_by_backend_id?.[own.id] === 0
+  return own === undefined || areTabletsAlsoOn(world, own, backends, 2)
     ? []
     : ['data is given up that other BEs may not have'];
 }
@@ -435,7 +444,7 @@ function neededStorageViolations(
 ): string[] {
   const { cluster, hosts, leaving_hosts } = truth.world;
   if (!cluster.known) return ['data moves aside while no leader says who else has it'];
-  const { backends, other_replicas_by_backend_id } = cluster.value;
+  const { backends } = cluster.value;
   const newest = newestHeartbeat(backends);
   const members = [desired.hosts, leaving_hosts]
     .flatMap(all => servicePlacementsOf(all).backends)
@@ -447,10 +456,14 @@ function neededStorageViolations(
     const data = findReachedMachine(hosts, row.host)?.be[placement.service.name];
     return row !== own?.row && data?.lost_folders === undefined && works(truth, placement.key, row, newest);
   });
-  const isElsewhere = other_replicas_by_backend_id?.[own?.row.id ?? '']?.every(({ healthy_backend_ids }) =>
-    holders.some(({ row }) => healthy_backend_ids.includes(row.id)),
-  );
-  return isElsewhere === true ? [] : ['data moves aside that no other BE is known to have'];
+  return own !== undefined &&
+    areTabletsAlsoOn(
+      truth.world,
+      own.row,
+      holders.map(({ row }) => row),
+    )
+    ? []
+    : ['data moves aside that no other BE is known to have'];
 }
 
 function wrongStatement(

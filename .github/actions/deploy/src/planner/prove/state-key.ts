@@ -65,7 +65,7 @@ function blacklistTexts({ blacklists_by_fe = {} }: SimulatedClusterState['world'
 }
 
 const clusterText = (world: World, rows: ClusterStatusRows): string =>
-  `${rows.leader},${rows.unhealthy_tablets},${sqlReconcilers.map(([, entry]) => entry.proofKey(world, rows))}`;
+  `${rows.leader},${world.replicas.known ? world.replicas.value.unhealthy.length : '?'},${sqlReconcilers.map(([, entry]) => entry.proofKey(world, rows))}`;
 
 /** Caches the serialized text of each machine and row, because successive states share most of these objects. */
 const texts = new WeakMap<object, string>();

@@ -117,6 +117,7 @@ const differing = (before: Values, after: Values) =>
 
 const ofCluster = ({
   allow_outage,
+  max_unavailable,
   interrupt_jobs,
   accept_warnings,
   user,
@@ -125,6 +126,7 @@ const ofCluster = ({
   timeouts,
 }: ClusterJson): Values => ({
   allow_outage: String(allow_outage),
+  max_unavailable: String(max_unavailable ?? NONE),
   interrupt_jobs: String(interrupt_jobs !== false),
   accept_warnings: accept_warnings?.join(', ') ?? NONE,
   'starrocks.user': user ?? ROOT_USER,

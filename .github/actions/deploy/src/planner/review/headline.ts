@@ -12,6 +12,7 @@ import { groupDrift } from '../world/setting-drift.ts';
 import { describeOutages, RESTART_ACTIONS, type Step, type StepAction, stoppedNodes } from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
+import { replicaDangers } from './replica-dangers.ts';
 
 const SHOWN = 3;
 
@@ -116,6 +117,7 @@ export function rolloutDangers(
     ...(changesRelease && noWayBack.length === 0 ? [RELEASE_CHANGE_WARNING] : noWayBack),
     ...(waves.some(({ title }) => title === 'restart the leader') ? [LEADER_RESTART_WARNING] : []),
     ...lostSettings(desired, world, steps),
+    ...replicaDangers(readOnlyView(desired, world), steps),
   ];
 }
 

@@ -1,3 +1,4 @@
+import { mapKnown } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { blacklistEntriesForBackend, blacklistOfFrontend, frontendsAskedToBlacklist } from '../world/blacklists.ts';
@@ -12,6 +13,7 @@ import {
 } from '../world/cluster-view.ts';
 import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
 import { nodeHostAndPort } from '../world/placement.ts';
+import { tablesWithAtMostReplicas } from '../world/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';
 import { runStepsDecisionOrNull } from './rule.ts';
@@ -25,7 +27,7 @@ import { nodeStep } from './step-builders.ts';
 
 /** Returns why the BE must stop without being blacklisted first, as one clause; null if no reason is known. */
 export function whyCannotBlacklist(v: ClusterView, node: BeNode): string | null {
-  const { lacks_blacklist_privilege, low_replica_tables: tables } = v.world;
+  const { lacks_blacklist_privilege, table_replication } = v.world;
   if (lacks_blacklist_privilege === true) return `\`GRANT BLACKLIST ON SYSTEM TO USER '${v.desired.user}'\` is missing`;
   if (isComputeNode(node)) {
     const isOld = allFrontends(v).some(
@@ -37,7 +39,7 @@ export function whyCannotBlacklist(v: ClusterView, node: BeNode): string | null 
   }
   // Tables with one or two replicas need this BE. Blacklisting it would make them fail for longer than the restart
   // takes; if the run is killed, until the next run.
-  if (tables === undefined) return null;
+  const tables = mapKnown(table_replication, all => tablesWithAtMostReplicas(all, 2));
   if (!tables.known) return `it is unknown whether each table has three replicas (${tables.reason})`;
   return tables.value.length === 0
     ? null

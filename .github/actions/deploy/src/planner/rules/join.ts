@@ -104,7 +104,7 @@ const addFrontend = (node: FeNode): Operation =>
 
 /** Whether the cluster may hold data. If so, new FEs join one at a time, and before new BEs start. */
 const holdsData = ({ rows }: ClusterView): boolean =>
-  rows === null || rows.tablet_count !== 0 || rows.backends.some(row => row.tablet_num > 0);
+  rows === null || !rows.has_tablets.known || rows.has_tablets.value || rows.backends.some(row => row.tablet_num > 0);
 
 /** Joins new FEs. If the cluster has no data yet, adds new BEs at the same time, because BEs need only a leader. */
 export function addNodesRule(v: ClusterView): PlannerDecision | null {

@@ -21,8 +21,9 @@ import { dataFoldersOf } from '../world/data-moves.ts';
 import { votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
 import { leaderTransferOperations, type Operation, sqlOperationForNode, withGracefulExit } from '../world/operation.ts';
-import type { TableWithTooManyReplicas } from '../world/status-rows.ts';
+import { qualifiedTableName, type TableReplication } from '../world/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
+import { tableNameForSql } from '../world/unspread-tables.ts';
 import { frontendStopOrder } from './restart-strategies.ts';
 import { nodeProblem, postponeChanges, runStepsDecisionOrNull } from './rule.ts';
 import { nodeStep, removeContainerOperation, stopOperation } from './step-builders.ts';
@@ -32,9 +33,6 @@ import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
  * These rules remove nodes that cluster.yaml no longer names. The row of a node is dropped last: as long as it exists,
  * the next run sees that something is left to do, and finishes what a killed run began.
  */
-
-/** StarRocks' documentation allows no more BEs to drain at once. */
-const DRAINS_AT_ONCE = 2;
 
 const registered = (node: ClusterNode): boolean => node.isSelectedForRun && node.row !== null;
 
@@ -183,22 +181,25 @@ const dropStatement = (node: FeNode): Operation =>
  */
 export function removeDeadBackendsRule(v: ClusterView): PlannerDecision | null {
   const dead = v.leavingBackends.filter(isStopped);
-  return removeDrained(v, dead) ?? onlyIfWave(drain(v, dead));
+  const alone = onlyIfWave(drain(v, dead));
+  // The living BEs that leave go with them if they can, because they would otherwise get the new replicas.
+  return removeDrained(v, dead) ?? (alone && (onlyIfWave(drainBackendsRule(v)) ?? alone));
 }
 
-/** Drains the BEs that leave. Their tablets move to the other BEs, which may take days. */
+/**
+ * Drains the BEs that leave, which may take days. They all begin together, because StarRocks moves tablets to any BE
+ * that is not decommissioned yet. A draining BE serves its replicas until they are copied.
+ */
 export const drainBackendsRule = (v: ClusterView): PlannerDecision | null => drain(v, v.leavingBackends);
 
 function drain(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null {
   const leaving = nodes.filter(registered);
   const draining = v.leavingBackends.filter(node => node.row?.system_decommissioned === true);
   const due = leaving.filter(node => !draining.includes(node));
-  const together = due.slice(0, Math.max(0, DRAINS_AT_ONCE - draining.length));
-  const [first] = together;
-  if (first === undefined) return null;
+  if (due.length === 0) return null;
   const kept = due.flatMap(node => tableReplicasProblem(v, node) ?? []);
   if (kept.length > 0) return postponeChanges(kept);
-  const gate: SafetyGate = { kind: 'backends-without', nodes: together.map(node => node.key) };
+  const gate: SafetyGate = { kind: 'backends-without', nodes: due.map(node => node.key) };
   const reason = whyGateFails(gate, v);
   if (reason !== null)
     return waitOrPostponeNodes(v, due, () => reason, {
@@ -207,7 +208,7 @@ function drain(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null
     });
   return runStepsDecisionOrNull(
     'drain BEs that leave',
-    together.map(node =>
+    due.map(node =>
       nodeStep(
         node,
         'drain',
@@ -364,10 +365,13 @@ const NAMED = 5;
 
 /** Returns why a BE cannot leave: StarRocks refuses that while a table has more replicas than there would be BEs. */
 function tableReplicasProblem(v: ClusterView, node: BeNode): Problem | null {
-  const tables = v.rows?.tables_needing_more_bes ?? [];
-  if (tables.length === 0) return null;
+  const { table_replication } = v.world;
+  // Without the list, StarRocks' own refusal of the statement names the first such table.
+  if (!table_replication.known) return null;
   const stay = v.backends.filter(one => !isComputeNode(one)).length;
-  const named = tables.map(({ database, table, replica_count }) => `${database}.${table} (${replica_count})`);
+  const tables = table_replication.value.filter(({ most_replicas }) => most_replicas > stay);
+  if (tables.length === 0) return null;
+  const named = tables.map(table => `${qualifiedTableName(table)} (${table.most_replicas})`);
   const [statement, ...more] = tables.flatMap(table => lowerReplicasSql(table, stay));
   const single = more.length === 0 && !statement?.includes('`');
   return {
@@ -381,13 +385,10 @@ function tableReplicasProblem(v: ClusterView, node: BeNode): Problem | null {
 }
 
 /** Returns the statements that set the table's replica count, also for its future partitions. */
-function lowerReplicasSql(
-  { database, table: name, kind }: TableWithTooManyReplicas,
-  replicas: number,
-): readonly string[] {
-  const table = [database, name].map(quoted).join('.');
+function lowerReplicasSql(of: TableReplication, replicas: number): readonly string[] {
+  const table = tableNameForSql(of);
   const set = (property: string): string => `SET ("${property}" = "${replicas}")`;
-  switch (kind) {
+  switch (of.kind) {
     case 'whole':
       return [`ALTER TABLE ${table} ${set('replication_num')}`];
     case 'partitioned':
@@ -399,5 +400,3 @@ function lowerReplicasSql(
       return [`-- Drop the materialized view ${table}, and create it again with "replication_num" = "${replicas}".`];
   }
 }
-
-const quoted = (name: string): string => (/^\w+$/.test(name) ? name : `\`${name.replaceAll('`', '``')}\``);

@@ -8,9 +8,9 @@ import {
   isNodeUp,
   isSelectedAndReachable,
   needsNewContainerDefinition,
+  newlyUnhealthyTablets,
   type RunRequest,
   requestIncludesService,
-  unhealthyTabletBaseline,
 } from '../world/cluster-view.ts';
 import {
   type DataMove,
@@ -95,9 +95,9 @@ function hasAllTablets(v: ClusterView, node: ClusterNode, copies: readonly DataF
   // Until the BE has reported, the leader shows the tablets from before the restart.
   if (row.last_tablet_report === undefined || row.last_tablet_report < (row.last_start_time ?? '')) return false;
   const before = Math.max(...copies.map(({ tablet_count = 0 }) => tablet_count));
-  const unhealthy = v.rows?.unhealthy_tablets ?? null;
+  const unhealthy = newlyUnhealthyTablets(v);
   // A lower tablet count is fine if no more tablets are unhealthy than before: somebody may have dropped a table.
-  return row.tablet_num >= before || (unhealthy !== null && unhealthy <= unhealthyTabletBaseline(v));
+  return row.tablet_num >= before || (unhealthy.known && unhealthy.value === 0);
 }
 
 /** Gives old data folders another name, once their nodes work with the copies. */

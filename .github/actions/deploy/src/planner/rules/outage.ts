@@ -1,3 +1,4 @@
+import { mapKnown } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import {
   type BeNode,
@@ -13,6 +14,7 @@ import { pendingDataMoves } from '../world/data-moves.ts';
 import { majority, votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
 import { memoize } from '../world/memoize.ts';
+import { tablesWithAtMostReplicas } from '../world/replica-map.ts';
 import { nodeProblem, postponeChanges, type Rule } from './rule.ts';
 
 /*
@@ -49,12 +51,12 @@ function outageOfBackend(v: ClusterView, node: BeNode): string | null {
  * Names the single-replica tables that are unavailable while this BE's data moves; null if there are none. The BE stays
  * down until the last files are copied, which takes much longer than a restart.
  */
-function outageOfMove(
-  { world: { single_replica_tables: tables = [] } }: ClusterView,
-  { service, machine }: ClusterNode,
-): string | null {
-  const moves = tables.length > 0 && service.kind === 'be' && pendingDataMoves(service, machine).length > 0;
-  return moves ? `tables with one replica, while its data moves: ${abbreviateList(tables, 3)}` : null;
+function outageOfMove({ world }: ClusterView, { service, machine }: ClusterNode): string | null {
+  if (service.kind !== 'be' || pendingDataMoves(service, machine).length === 0) return null;
+  const outage = 'tables with one replica, while its data moves';
+  const tables = mapKnown(world.table_replication, all => tablesWithAtMostReplicas(all, 1));
+  if (!tables.known) return `${outage}: it is unknown whether there are any (${tables.reason})`;
+  return tables.value.length === 0 ? null : `${outage}: ${abbreviateList(tables.value, 3)}`;
 }
 
 /** Returns the nodes that must not restart because cluster.yaml does not allow the outage, each with that outage. */

@@ -17,10 +17,11 @@ import {
   selectedMachines,
 } from '../world/cluster-view.ts';
 import { votingFrontendRows } from '../world/gates/frontend-majority.ts';
-import { type SafetyGate, whyAnyGateFails } from '../world/gates/gates.ts';
+import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
 import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
 import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
+import { gateToStopBackends } from './backend-waves.ts';
 import { blacklistOperations } from './blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
 import { dataMissingProblem } from './lost-disks.ts';
@@ -30,7 +31,7 @@ import { planProblem, refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisi
 import { postponeIfCouldNotStartAgain } from './start-again.ts';
 import { isFrontendWithoutMetadata } from './start-nodes.ts';
 import { machineStep, stopOperation } from './step-builders.ts';
-import { waitOrPostpone } from './wait-or-postpone.ts';
+import { awaitReplicasBeforeStop, waitOrPostpone } from './wait-or-postpone.ts';
 
 /** Whether an earlier run was killed before it had rebooted all its machines. */
 const wasCutOff = (v: ClusterView): boolean =>
@@ -206,7 +207,10 @@ export function rebootNextMachineRule(v: ClusterView): PlannerDecision | null {
       : gatesOf(v, address, frontend, backends);
   const reason = whyAnyGateFails(gates, v);
   if (first !== undefined && reason !== null) {
-    return waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped for the reboot');
+    const what = 'stopped for the reboot';
+    const closed = gates.find(gate => whyGateFails(gate, v) !== null);
+    const repair = closed?.kind === 'replicas-without' ? awaitReplicasBeforeStop(v, closed, what) : null;
+    return repair ?? waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, what);
   }
   const leader = frontend === undefined ? null : leaderThatNeeds(v, frontend);
   const held =
@@ -293,7 +297,7 @@ function gatesOf(
   return [
     ...(frontend === undefined ? [] : [{ kind: 'quorum-without', node: frontend.key } as const]),
     ...(v.rows?.leader === address ? [] : [{ kind: 'leader-elsewhere', address } as const]),
-    ...(data.length === 0 ? [] : [{ kind: 'replicas-without', nodes: keys(data) } as const]),
+    ...(data.length === 0 ? [] : [gateToStopBackends(data)]),
     ...(compute.length === 0 ? [] : [{ kind: 'compute-without', nodes: keys(compute) } as const]),
   ];
 }

@@ -27,12 +27,14 @@ import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../world/health/clust
 import type { Operation } from '../world/operation.ts';
 import { hasConfirmedTablets } from '../world/other-replicas.ts';
 import { undeclaredStorageFolders } from '../world/placement.ts';
+import { allTabletGroups, countUnhealthyTablets } from '../world/replica-map.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { awaitSecondTabletReport } from './lost-disks.ts';
 import { refusalsOfRun } from './refusals.ts';
 import { nodeProblem, planProblem, refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { awaitNodes } from './start-nodes.ts';
 import { nodeStep, restartOperation, stopOperation } from './step-builders.ts';
+import { awaitReplicas } from './wait-or-postpone.ts';
 
 /*
  * `rejoin` lets one broken node start empty, under its old name or id, and copy everything from the others. Its data
@@ -195,8 +197,8 @@ function rejoinBackend(v: ClusterView, node: BeNode): PlannerDecision | null {
 
 function dataIsNeeded(v: ClusterView, node: BeNode, why: string): Problem[] {
   const refuse = (hint: string) => cannotRejoin(node, 'E_ONLY_REPLICA', why, hint);
-  if (v.rows?.other_replicas_by_backend_id === undefined)
-    return refuse('The leader did not show all tables. Run again, with `--timeouts query=300` if they are many.');
+  if (!allTabletGroups(v.world.replicas).known)
+    return refuse('The leader did not show all tables. Run again, with `--timeouts query=300` if it is slow.');
   const [early] = unconfirmedBackends(v);
   if (early !== undefined) return refuse(`Run again in a minute: ${early.key} has yet to confirm its tablets.`);
   return refuse(
@@ -247,14 +249,9 @@ export function awaitCopiedTabletsRule(v: ClusterView): PlannerDecision | null {
   const [node] = chosenNodes(v);
   if (node === undefined || isFrontend(node)) return null;
   if (!hasConfirmedTablets(node)) return awaitSecondTabletReport(v, node);
-  const wait = {
-    kind: 'wait',
-    hosts_to_observe: [],
-    service: null,
-    limit_seconds: v.desired.timeouts.be_ready,
-  } as const;
-  const left = v.rows?.unhealthy_tablets ?? null;
+  const left = countUnhealthyTablets(v.world.replicas);
   const isAnyDown = allBackends(v).some(one => one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.progress));
-  if (left === 0 || isAnyDown) return null;
-  return { ...wait, reason: 'StarRocks has copied the missing replicas', ...(left !== null && { tablets_left: left }) };
+  if (isAnyDown || (left.known && left.value === 0)) return null;
+  const obstacle = left.known ? `${left.value} tablets are unhealthy` : `their state is unknown (${left.reason})`;
+  return awaitReplicas(v, 'StarRocks has copied the missing replicas', obstacle);
 }

@@ -5,6 +5,7 @@ import {
   type ClusterNode,
   type ClusterView,
   type FeNode,
+  holdsNoTablets,
   isComputeNode,
   isContainerRunning,
   isNodeDown,
@@ -15,12 +16,15 @@ import {
 } from '../world/cluster-view.ts';
 import { majority, votesNeededToDropFollower, votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
+import { findStopObstacle, maxBackendsDown, maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { memberEndpoint } from '../world/member-rows.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
 import type { BackendRow, FrontendRow } from '../world/status-rows.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { machineAddressOfMember, membersRegisteredByHostName } from '../world/unmatched-members.ts';
+import { unspreadTableAdvice } from '../world/unspread-tables.ts';
+import { gateToStopBackends, widestBackendWave } from './backend-waves.ts';
 import { inOrder, postponeIfLeaderCannotStop, runningLeader } from './leader-first.ts';
 import { stopFrontendIfQuorumHolds } from './leave.ts';
 import { describeOutageOfRestart } from './outage.ts';
@@ -28,7 +32,7 @@ import { frontendStopOrder } from './restart-strategies.ts';
 import { planProblem, refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { whyNodeCouldNotStartAgain } from './start-again.ts';
 import { addBackendOperation, machineStep, nodeStep, restartOperation, stopOperation } from './step-builders.ts';
-import { waitOrPostpone } from './wait-or-postpone.ts';
+import { awaitReplicasBeforeStop, waitOrPostpone } from './wait-or-postpone.ts';
 
 /**
  * Refuses `register` and `drop` if a declared node is registered under a host name. Both commands match nodes by
@@ -80,7 +84,7 @@ export function stopSelectedNodesRule(v: ClusterView): PlannerDecision | null {
   const awake = (node: ClusterNode) => isSelectedAndReachable(node) && isContainerRunning(node);
   const backends = v.backends.filter(awake);
   const frontends = v.frontends.filter(awake);
-  return whole ? stopAll(v, backends, frontends) : (stopBackend(v, backends) ?? stopFrontend(v, frontends));
+  return whole ? stopAll(v, backends, frontends) : (stopBackends(v, backends) ?? stopFrontend(v, frontends));
 }
 
 const stopStep = (v: ClusterView, node: FeNode | BeNode, reason: string, gates: readonly SafetyGate[] = []): Step =>
@@ -127,11 +131,10 @@ function followersThatLeaderNeeds(v: ClusterView, leader: FeNode, frontends: rea
   return up.length >= missing ? up.slice(0, missing) : followers;
 }
 
-/** Stops one BE at a time, because it stays down until somebody starts it. */
-function stopBackend(v: ClusterView, backends: readonly BeNode[]): PlannerDecision | null {
+/** Stops the chosen BEs, one at a time unless `max_unavailable` is set. They stay down until somebody starts them. */
+function stopBackends(v: ClusterView, backends: readonly BeNode[]): PlannerDecision | null {
   const [first] = backends;
   if (first === undefined) return null;
-  const gate: SafetyGate = { kind: 'replicas-without', nodes: [first.key] };
   if (!isNodeDown(first) && !isComputeNode(first) && describeOutageOfRestart(v, first) !== null) {
     return refuseWithNodeProblem(
       first,
@@ -140,10 +143,38 @@ function stopBackend(v: ClusterView, backends: readonly BeNode[]): PlannerDecisi
       'To stop the whole cluster instead, run stop without choosing hosts.',
     );
   }
+  const together = v.desired.max_unavailable === undefined ? [first] : widestBackendWave(v, first, backends);
+  const gate = gateToStopBackends(together);
   const reason = whyGateFails(gate, v);
-  return reason === null
-    ? runStepsDecisionOrNull('stop a BE', [stopStep(v, first, 'requested for this run', [gate])])
-    : waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped');
+  if (reason !== null)
+    return (
+      awaitReplicasBeforeStop(v, gate, 'stopped') ??
+      waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped')
+    );
+  const steps = together.map(node => stopStep(v, node, 'requested for this run', [gate]));
+  return (
+    refuseStopOfTooMany(v, backends) ?? runStepsDecisionOrNull(together.length === 1 ? 'stop a BE' : 'stop BEs', steps)
+  );
+}
+
+/** Refuses before the first stop if the chosen BEs cannot all be down, however healthy the cluster is. */
+function refuseStopOfTooMany(v: ClusterView, chosen: readonly BeNode[]): PlannerDecision | null {
+  const nodes = chosen.filter(node => node.row !== null && !holdsNoTablets(node) && !isNodeDown(node));
+  const [first, second] = nodes;
+  const obstacle = findStopObstacle(v, gateToStopBackends(nodes));
+  if (first === undefined || second === undefined || obstacle === null) return null;
+  const refuse = (hint: string) =>
+    refuseWithNodeProblem(first, 'E_GATE', `These BEs cannot all be stopped: ${obstacle.reason}.`, hint);
+  if (obstacle.kind === 'placement') return refuse(['Stop fewer BEs.', ...unspreadTableAdvice(v)].join(' '));
+  if (nodes.some(node => node.host.location !== first.host.location))
+    return nodes.length > maxBackendsDown(v.desired.default_replication_num)
+      ? refuse('Stop only BEs of one location.')
+      : null;
+  return nodes.length > maxBackendsUnavailable(v.desired)
+    ? refuse(
+        `Stop fewer BEs, or set \`max_unavailable: ${nodes.length}\` in cluster.yaml and compile. The run then checks where the replicas are.`,
+      )
+    : awaitReplicasBeforeStop(v, gateToStopBackends(nodes), 'stopped');
 }
 
 function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDecision | null {

@@ -16,10 +16,11 @@ import {
 import { needsDataCopyBeforeRestart } from '../world/data-moves.ts';
 import { majority } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
-import { maxBackendsDown, maxComputeNodesDown } from '../world/gates/stopping-backends.ts';
+import { maxComputeNodesDown } from '../world/gates/stopping-backends.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { withGracefulExit } from '../world/operation.ts';
 import type { PlannerDecision } from '../world/step.ts';
+import { gateToStopBackends, widestBackendWave } from './backend-waves.ts';
 import { prependBlacklistOperations } from './blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
 import { awaitBackendsDrained, awaitDrainsRule, drainBackendsRule, removeBackendsRule } from './leave.ts';
@@ -29,12 +30,11 @@ import { firstDecisionOfRules, type Rule, runStepsDecisionOrNull } from './rule.
 import { postponeIfCouldNotStartAgain, whyNodeCouldNotStartAgain } from './start-again.ts';
 import {
   isReleaseChangePostponed,
-  needsCanaryBackend,
   pendingVersionChange,
   postponeReleaseChangeForOutageRule,
   restartWithDeclaredVersion,
 } from './upgrade.ts';
-import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
+import { awaitReplicasBeforeStop, waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
 import { mustWaitForFreedMemory } from './without-restart.ts';
 
 /**
@@ -173,17 +173,9 @@ function rollStoring(v: ClusterView, differ: readonly BeNode[], roll: RestartStr
   const rank = (node: BeNode): number => (holdsNoTablets(node) ? 3 : sicknessRank(v, node));
   const first = highest(differ, rank);
   if (first === undefined) return null;
-  const width = needsCanaryBackend(v) ? 1 : Math.max(1, maxBackendsDown(v.desired.default_replication_num));
-  const alike = differ.filter(node => node !== first && node.host.location === first.host.location);
-  const gateOf = (nodes: readonly BeNode[]): SafetyGate => ({
-    kind: 'replicas-without',
-    nodes: nodes.map(node => node.key),
-  });
-  // If other BEs are down already, fewer may restart together.
-  const widths = [first, ...alike].slice(1, width).map((_, less) => [first, ...alike].slice(0, width - less));
-  const together = widths.find(nodes => whyGateFails(gateOf(nodes), v) === null) ?? [first];
-  const gate = gateOf(together);
   if (describeOutageOfRestart(v, first) !== null) return restartWithOutage(v, withFirst(first, differ), roll);
+  const together = widestBackendWave(v, first, differ);
+  const gate = gateToStopBackends(together);
   const reason = whyGateFails(gate, v);
   if (reason === null)
     return runStepsDecisionOrNull(
@@ -192,7 +184,8 @@ function rollStoring(v: ClusterView, differ: readonly BeNode[], roll: RestartStr
     );
   return (
     awaitBackendsDrained(v, unreachableDrainingBackends(v)) ??
-    waitOrPostponeBackends(v, withFirst(first, differ), node => whyGateFails(gateOf([node]), v) ?? reason)
+    awaitReplicasBeforeStop(v, gate) ??
+    waitOrPostponeBackends(v, withFirst(first, differ), node => whyGateFails(gateToStopBackends([node]), v) ?? reason)
   );
 }
 

@@ -3,6 +3,7 @@ import { compareReleases, seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../../base/error.ts';
 import {
+  type BeNode,
   type ClusterNode,
   type ClusterView,
   type FeNode,
@@ -19,8 +20,10 @@ import {
   unhealthyTabletsAtRunStart,
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
+import { tabletsThatNeedBackend } from '../world/gates/needed-replicas.ts';
 import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
+import { countTabletsIn } from '../world/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { areUpgradeSettingsEqual, type SettingsOverriddenForUpgrade } from '../world/upgrade-overrides.ts';
 import type { World } from '../world/world.ts';
@@ -317,8 +320,7 @@ const note = (
 
 /**
  * Switches tablet balancing off during a release change, so that StarRocks does not copy the tablets of a restarting
- * BE. Repeats this after an FE restarts and forgets it. Tablet repair stays on while more tablets are unhealthy than
- * before.
+ * BE. Repeats this after an FE restarts and forgets it. Tablet repair stays on while a restart may wait for it.
  */
 export const suspendBalancingRule: Rule = v => {
   const before = savedSwitches(v);
@@ -341,10 +343,18 @@ export const suspendBalancingRule: Rule = v => {
     };
   }
   const name = 'tablet_sched_max_scheduling_tablets';
-  const healing = (v.rows?.unhealthy_tablets ?? 0) > unhealthyTabletBaseline(v);
+  const healing = mayNeedTabletRepair(v);
   const wanted = { ...whileReleasesDiffer(v, before), ...BALANCING_OFF, ...(healing && { [name]: before[name] }) };
   return switchTo(v, 'hold', wanted, healing ? 'allow tablet repair' : 'switch tablet balancing and cloning off');
 };
+
+function mayNeedTabletRepair(v: ClusterView): boolean {
+  const { replicas } = v.world;
+  if (!replicas.known) return true;
+  const { unhealthy } = replicas.value;
+  const isNeeded = (node: BeNode) => tabletsThatNeedBackend(v, unhealthy, node, [node]).length > 0;
+  return countTabletsIn(unhealthy) > unhealthyTabletBaseline(v) || v.backends.some(isNeeded);
+}
 
 /**
  * Returns the settings for the time of a release change. In a downgrade, a newer FE may lead until the last FE has gone

@@ -1,3 +1,4 @@
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import type { Problem } from '../../base/error.ts';
 import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../world/blacklists.ts';
 import {
@@ -10,14 +11,16 @@ import {
   isContainerRunning,
   isFrontend,
   isNodeUp,
-  unhealthyTabletBaseline,
 } from '../world/cluster-view.ts';
+import type { GateNodes } from '../world/gates/gate-subjects.ts';
+import { findStopObstacle } from '../world/gates/stopping-backends.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
+import { countUnhealthyTablets } from '../world/replica-map.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { nodeProblem, postponeChanges } from './rule.ts';
 
 /**
- * Decides what to do when a safety check blocks a step. Waits up to `limit` seconds if a node or tablet is recovering,
+ * Decides what to do when a safety check blocks a step. Waits up to `limit` seconds if a node is recovering,
  * so that the check may pass later. Otherwise postpones the step, because the wait would never end.
  */
 export function waitOrPostpone(
@@ -35,18 +38,37 @@ export function waitOrPostpone(
       (!isNodeUp(other, v.progress) || (other !== node && mayCatchUp(v, other))) &&
       !hasLostData(other),
   );
-  const tablets_left = isKeptOut(v) ? 0 : (v.rows?.unhealthy_tablets ?? 0) - unhealthyTabletBaseline(v);
-  if (recovering.length > 0 || tablets_left > 0 || blacklistsSettle(v)) {
+  if (recovering.length > 0 || blacklistsSettle(v)) {
     return {
       kind: 'wait',
       reason: `${node.key} may be ${what}`,
       hosts_to_observe: recovering.map(other => other.host.address),
       service: null,
       limit_seconds: limit,
-      ...(tablets_left > 0 && { tablets_left }),
     };
   }
   return postponeChanges([closedGateProblem(node, reason, what)]);
+}
+
+/** Returns a wait until the replicas are read or repaired. Its time limit starts again with each repaired tablet. */
+export function awaitReplicas(v: ClusterView, reason: string, obstacle: string): PlannerDecision {
+  const unhealthy = countUnhealthyTablets(v.world.replicas);
+  return {
+    kind: 'wait',
+    reason,
+    hosts_to_observe: [],
+    service: null,
+    limit_seconds: v.desired.timeouts.be_ready,
+    replica_obstacle: obstacle,
+    ...(unhealthy.known && { tablets_left: unhealthy.value }),
+  };
+}
+
+/** Returns a wait if only unread or unhealthy replicas keep the BEs of this gate from stopping; otherwise null. */
+export function awaitReplicasBeforeStop(v: ClusterView, gate: GateNodes, what = 'restarted'): PlannerDecision | null {
+  const obstacle = findStopObstacle(v, gate);
+  const mayEnd = obstacle?.kind === 'unread' || (obstacle?.kind === 'unhealthy' && !isKeptOut(v));
+  return mayEnd ? awaitReplicas(v, `${abbreviateList(gate.nodes, 3)} may be ${what}`, obstacle.reason) : null;
 }
 
 /** Whether the node is an FE that does not count for the majority, for a reason that needs no person. */

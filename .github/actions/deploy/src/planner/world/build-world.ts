@@ -3,6 +3,7 @@ import type { BeIndex, ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { FeData } from './node-data.ts';
 import type { ObservedMachine } from './observed-machine.ts';
+import { FLAWLESS_REPLICAS } from './replica-map.ts';
 import { type BackendRow, type ClusterStatusRows, type FrontendRow, isBackendAt } from './status-rows.ts';
 import type { World } from './world.ts';
 
@@ -48,6 +49,8 @@ export const worldOfEmptyMachines = (desired: ClusterJson, memory = Number.POSIT
   hosts: Object.fromEntries(desired.hosts.map(host => [host.address, knownValue(emptyObservedMachine(memory))])),
   cluster: unknownWithReason('no FE answers'),
   leaving_hosts: [],
+  replicas: FLAWLESS_REPLICAS,
+  table_replication: knownValue([]),
   node_answers: {},
   upgrade_overrides_by_fe: {},
 });

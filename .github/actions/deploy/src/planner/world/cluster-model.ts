@@ -1,5 +1,5 @@
 import type { BeService, ClusterJson, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { releaseOfImage } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
@@ -9,6 +9,7 @@ import { isVoter, leaderRow } from './member-rows.ts';
 import { type FeData, hasMetadataOfDroppedFe } from './node-data.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, servicePlacementsOf } from './placement.ts';
+import { FLAWLESS_REPLICAS } from './replica-map.ts';
 import { type BackendRow, type FrontendRow, isBackendAt } from './status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 import {
@@ -103,9 +104,8 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
       leader,
       frontends,
       backends: withDrainedTablets(desired, backends),
-      // StarRocks creates internal tables as soon as a BE is alive, so the tablet count changes from 0 to unknown.
-      ...(rows.tablet_count === 0 &&
-        backends.some(row => row.alive && row.is_compute_node !== true) && { tablet_count: null }),
+      // StarRocks creates internal tables as soon as a BE is alive.
+      ...(backends.some(row => row.alive && row.is_compute_node !== true) && { has_tablets: knownValue(true) }),
     }),
     node_answers: answers,
     upgrade_overrides_by_fe: switches,
@@ -151,16 +151,19 @@ function withReplayedJournal(world: World): World {
 }
 
 /**
- * Simulates a wait: FEs catch up, and unhealthy tablets are repaired if the tablet scheduler is on and enough BEs can
- * take replicas.
+ * Simulates a wait: FEs catch up, the leader shows its replicas, and unhealthy tablets are repaired if the tablet
+ * scheduler is on and enough BEs can take replicas.
  */
 export function worldAfterWait(desired: ClusterJson, world: World): World {
   const after = withReplayedJournal(worldAfterHeartbeats(desired, world));
   const rows = after.cluster.known ? after.cluster.value : null;
-  if (rows === null || (rows.unhealthy_tablets ?? 0) === 0) return after;
+  if (rows === null) return after;
+  const { replicas } = after;
+  if (!replicas.known) return { ...after, replicas: FLAWLESS_REPLICAS };
+  if (replicas.value.unhealthy.length === 0) return after;
   const isOff = after.upgrade_overrides_by_fe[rows.leader ?? '']?.tablet_sched_max_scheduling_tablets === '0';
   if (isOff || countBackendsAcceptingTablets(rows.backends) < desired.default_replication_num) return after;
-  return { ...after, cluster: knownValue({ ...rows, unhealthy_tablets: 0 }) };
+  return { ...after, replicas: knownValue({ ...replicas.value, unhealthy: [], versions_behind_by_table: {} }) };
 }
 
 /** Returns the same array if no element changed, so that results cached for it stay valid. */
@@ -405,8 +408,7 @@ function electLeader(
     leader,
     frontends,
     backends: knownBackends(desired, machines),
-    unhealthy_tablets: 0,
-    tablet_count: founds ? 0 : null,
+    has_tablets: founds ? knownValue(false) : NOT_READ,
     root_lacks_password: false,
     deploy_user_missing: false,
     ...(founds && sqlStateOfNewCluster(desired)),

@@ -1,4 +1,5 @@
 import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, mapKnown } from '#compiler/contract/known-or-unknown.ts';
 import { releaseOfImage, releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { groupBy } from '../../base/group-by.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
@@ -8,6 +9,7 @@ import { memoize } from './memoize.ts';
 import type { FeData } from './node-data.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './placement.ts';
+import { countUnhealthyTablets } from './replica-map.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from './status-rows.ts';
 import { isNodeResponding, type MachinesByAddress, nodeKey, reachedMachines, type World } from './world.ts';
 
@@ -38,8 +40,8 @@ export const requestIncludesService = ({ service }: RunRequest, name: ServiceNam
 export interface RunProgress {
   /** For each node that this run has started, by `address/service`: the start time that StarRocks showed before. */
   readonly started_nodes: Readonly<Record<string, { readonly start_time: string | null }>>;
-  /** UnhealthyTabletNum before this run's first step. */
-  readonly unhealthy_tablets_before: number | null;
+  /** How many tablets were known to be unhealthy before this run's first step. */
+  readonly unhealthy_tablets_before: number;
   /** Ids of the BEs that were dead or blacklisted before this run's first step. */
   readonly initially_dead_backend_ids?: ReadonlySet<string>;
   /** The BEs that had an emptied storage folder before this run's first step, by `address/service`. */
@@ -61,6 +63,8 @@ export interface RunProgress {
    * ends.
    */
   readonly tried_setting_assignments?: readonly string[];
+  /** The nodes whose container this run has replaced with one of the declared definition, by `address/service`. */
+  readonly redefined_nodes?: readonly string[];
 }
 
 /** The writable form of a run's progress, which the run updates after each operation. */
@@ -70,6 +74,7 @@ export interface MutableRunProgress extends RunProgress {
   abandoned_waits_and_tools?: readonly string[];
   hosts_prepared_for_reboot?: readonly string[];
   tried_setting_assignments?: readonly string[];
+  redefined_nodes?: readonly string[];
 }
 
 /** Returns the progress of a run that has done nothing yet, with the tablet health and the dead BEs at its start. */
@@ -80,10 +85,11 @@ export function initialRunProgress(world: World): MutableRunProgress {
     rows?.backends.filter(({ id, alive, is_compute_node }) => (!alive || listed.has(id)) && is_compute_node !== true) ??
     [];
   const initially_emptied_backends = new Set(backendsWithEmptiedFolder(world));
+  const unhealthy = countUnhealthyTablets(world.replicas);
   return {
     started_nodes: {},
     // If a BE has lost a disk, tolerate no unhealthy tablets: no other BE may restart until its replicas are rebuilt.
-    unhealthy_tablets_before: initially_emptied_backends.size > 0 ? 0 : (rows?.unhealthy_tablets ?? null),
+    unhealthy_tablets_before: unhealthy.known && initially_emptied_backends.size === 0 ? unhealthy.value : 0,
     initially_dead_backend_ids: new Set(dead.map(({ id }) => id)),
     initially_emptied_backends,
   };
@@ -171,7 +177,7 @@ export interface ClusterView extends PlannerInput {
 export const readOnlyView = (desired: ClusterJson, world: World): ClusterView =>
   buildView({ desired, world, request: FULL_DEPLOY, progress: EMPTY_RUN_PROGRESS });
 
-export const EMPTY_RUN_PROGRESS: RunProgress = { started_nodes: {}, unhealthy_tablets_before: null };
+export const EMPTY_RUN_PROGRESS: RunProgress = { started_nodes: {}, unhealthy_tablets_before: 0 };
 
 /** Returns the declared FEs, and those that were removed from cluster.yaml but may still vote. */
 export const allFrontends = (v: ClusterView): readonly FeNode[] => [...v.frontends, ...v.leavingFrontends];
@@ -256,10 +262,10 @@ export function buildView(situation: PlannerInput): ClusterView {
 }
 
 /**
- * Returns UnhealthyTabletNum from before this run's first step; null if unknown. Returns 0 once a BE is back that was
+ * Returns how many tablets were unhealthy before this run's first step. Returns 0 once a BE is back that was
  * dead or blacklisted then: it lacks replicas until they are copied, and the other BEs are needed meanwhile.
  */
-export function unhealthyTabletsAtRunStart({ progress, rows, world }: ClusterView): number | null {
+export function unhealthyTabletsAtRunStart({ progress, rows, world }: ClusterView): number {
   const listed = blacklistedIds(world);
   const isBack =
     rows?.backends.some(({ id, alive }) => alive && !listed.has(id) && progress.initially_dead_backend_ids?.has(id)) ??
@@ -274,10 +280,12 @@ export function unhealthyTabletsAtRunStart({ progress, rows, world }: ClusterVie
 export const unhealthyTabletBaseline = memoize(
   (v: ClusterView): number =>
     v.frontends.find(node => node.machine?.fe.state.unhealthy_tablets_before !== undefined)?.machine?.fe.state
-      .unhealthy_tablets_before ??
-    unhealthyTabletsAtRunStart(v) ??
-    0,
+      .unhealthy_tablets_before ?? unhealthyTabletsAtRunStart(v),
 );
+
+/** Returns how many more tablets are unhealthy than a restart tolerates; 0 if none are. */
+export const newlyUnhealthyTablets = (v: ClusterView): KnownOrUnknown<number> =>
+  mapKnown(countUnhealthyTablets(v.world.replicas), count => Math.max(0, count - unhealthyTabletBaseline(v)));
 
 /** Rows of BEs that neither cluster.yaml nor its history in git names. */
 export const undeclaredBackendMembers = memoize(({ rows, desired, world }: ClusterView): readonly BackendRow[] => {

@@ -155,6 +155,8 @@ export function recordOperationInRunProgress(memory: MutableRunProgress, operati
   // Mark the node as started by this run. Simulated rows have no real start time, so none is saved for comparison.
   if (operation.kind === 'restart')
     memory.started_nodes[nodeKey(operation.host, operation.service)] = { start_time: null };
+  if (operation.kind === 'activate' && operation.expected_digest !== null)
+    memory.redefined_nodes = [...(memory.redefined_nodes ?? []), nodeKey(operation.host, operation.service)];
   if (operation.kind === 'planReboot' || operation.kind === 'endReboot')
     memory.hosts_prepared_for_reboot = hosts_prepared_for_reboot;
   if (operation.kind === 'runCommand')

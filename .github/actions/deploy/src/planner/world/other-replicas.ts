@@ -1,5 +1,7 @@
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { allBackends, type BeNode, type ClusterView, isNodeUp } from './cluster-view.ts';
+import { tablesOfGroups, tabletsOnBackend } from './replica-map.ts';
 
 /** A BE reports its tablets at its start and then every 60 s, so a report this long after the start is the second. */
 const SECOND_REPORT_MS = 50_000;
@@ -24,14 +26,15 @@ export function hasConfirmedTablets({ row }: BeNode): boolean {
  */
 export function whyDataIsNeeded(v: ClusterView, { node: key }: { readonly node: string }): string | null {
   const own = v.backends.find(node => node.key === key)?.row;
-  const found = own == null ? undefined : v.rows?.other_replicas_by_backend_id?.[own.id];
-  if (found === undefined) return 'it is unknown which other BEs have its tablets';
-  const holders = allBackends(v).filter(node => isNodeUp(node, v.progress) && hasConfirmedTablets(node));
-  const working = new Set(holders.map(({ row }) => row?.id));
-  const needed = new Set(
-    found.flatMap(({ table, healthy_backend_ids }) => (healthy_backend_ids.some(id => working.has(id)) ? [] : table)),
+  const tablets =
+    own == null ? unknownWithReason('the leader does not list it') : tabletsOnBackend(v.world.replicas, own.id);
+  if (!tablets.known) return `it is unknown which other BEs have its tablets (${tablets.reason})`;
+  const holders = allBackends(v).filter(
+    node => node.key !== key && isNodeUp(node, v.progress) && hasConfirmedTablets(node),
   );
-  return needed.size === 0
+  const working = new Set(holders.map(({ row }) => row?.id));
+  const needed = tablesOfGroups(tablets.value.filter(group => !group.complete_backend_ids.some(id => working.has(id))));
+  return needed.length === 0
     ? null
-    : `no other BE that works is known to have all its tablets of ${abbreviateList([...needed].sort(), 3)}`;
+    : `no other BE that works is known to have all its tablets of ${abbreviateList(needed, 3)}`;
 }

@@ -1,3 +1,5 @@
+import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+
 /** The leader's SHOW FRONTENDS, SHOW BACKENDS and SHOW COMPUTE NODES, with related facts. */
 export interface ClusterStatusRows {
   /** Address of the FE that answered. It forwards the statement to the leader. */
@@ -14,24 +16,8 @@ export interface ClusterStatusRows {
   readonly ip_by_host_name?: Readonly<Record<string, string>>;
   /** The rows of SHOW BACKENDS, followed by those of SHOW COMPUTE NODES. */
   readonly backends: readonly BackendRow[];
-  /** UnhealthyTabletNum of SHOW PROC '/statistic'; null if it could not be read. */
-  readonly unhealthy_tablets: number | null;
-  /** Those of `unhealthy_tablets` that belong to StarRocks' own database; absent if there are none. */
-  readonly unhealthy_internal_tablets?: number;
-  /** TabletNum and ReplicaNum of SHOW PROC '/statistic'. */
-  readonly tablet_count?: number | null;
-  /** InconsistentTabletNum: StarRocks compares the replicas of each tablet at night, at one version. */
-  readonly inconsistent_tablets?: number | null;
-  /**
-   * By BackendId: how many tablets would have too few healthy replicas without that BE. Read only for BEs that have
-   * lost a disk. A BE is left out if its number is unknown.
-   */
-  readonly at_risk_tablets_by_backend_id?: Readonly<Record<string, number>>;
-  /** By BackendId: where else the tablets of that BE are. Read only for `rejoin`; absent if that is unknown. */
-  readonly other_replicas_by_backend_id?: Readonly<Record<string, readonly OtherReplicas[]>>;
-  /** Tables that need more BEs than cluster.yaml names. Observed only while a BE leaves; absent if that is unknown. */
-  readonly tables_needing_more_bes?: readonly TableWithTooManyReplicas[];
-  readonly replica_count?: number | null;
+  /** Whether the cluster has any tablet, on BEs or on object storage. */
+  readonly has_tablets: KnownOrUnknown<boolean>;
   /**
    * Why StarRocks does not copy tablets now, in its own words. Observed only while a BE drains; absent if it says
    * nothing.
@@ -51,30 +37,10 @@ export interface ClusterStatusRows {
   readonly variables?: Readonly<Record<string, GlobalVariable>>;
 }
 
-/** Where else some tablets of one BE are. Tablets of one table with the same answer share an entry. */
-export interface OtherReplicas {
-  /** `database.table` */
-  readonly table: string;
-  /** BackendIds of the other BEs whose replica is complete and healthy, as far as the leader knows. */
-  readonly healthy_backend_ids: readonly string[];
-}
-
 export interface GlobalVariable {
   readonly value: string;
   /** Whether the value is StarRocks' default. */
   readonly isDefault: boolean;
-}
-
-export interface TableWithTooManyReplicas {
-  readonly database: string;
-  readonly table: string;
-  /** The highest replica count among the table's partitions. */
-  readonly replica_count: number;
-  /**
-   * Decides how the replica count is changed: for the `whole` table, for each partition, or never for a materialized
-   * view.
-   */
-  readonly kind: 'whole' | 'partitioned' | 'view';
 }
 
 /** The storage volume in which a cluster on object storage keeps its data. */

@@ -100,6 +100,8 @@ export type PlannerDecision =
       readonly limit_seconds: number;
       /** Number of tablets that still await repair. The time limit starts again whenever this number falls. */
       readonly tablets_left?: number;
+      /** Set if the run waits for tablets: how they keep it from going on, as one clause. */
+      readonly replica_obstacle?: string;
       /**
        * Set if the wait may take days. After `limit_seconds`, the run ends successfully, and a later run checks again.
        */

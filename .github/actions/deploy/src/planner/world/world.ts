@@ -1,7 +1,8 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
-import type { MetricSample } from '#compiler/health/health-check.ts';
+import type { MetricSample, TabletTroubles } from '#compiler/health/health-check.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
+import type { ReplicaMap, TableReplication, TabletTotals } from './replica-map.ts';
 import type { ClusterStatusRows, FrontendRow } from './status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 
@@ -40,8 +41,10 @@ export interface World {
   readonly setting_drift_by_node?: Readonly<Record<string, KnownOrUnknown<readonly SettingDrift[]>>>;
   /** The planned change of each node's share of its machine's memory, by `address/service`. */
   readonly memory_changes_by_node?: Readonly<Record<string, MemoryChange>>;
-  /** Tables with one replica, as `database.table`. Observed only if the data of a BE is to move. */
-  readonly single_replica_tables?: readonly string[];
+  /** Read only when a decision depends on it, and forgotten after each step: no stop rests on an older reading. */
+  readonly replicas: KnownOrUnknown<ReplicaMap>;
+  /** Read once, and only if a BE may have to stop or leave. */
+  readonly table_replication: KnownOrUnknown<readonly TableReplication[]>;
   /** Settings with which BEs have written data that the declared release cannot read. */
   readonly irreversible_settings?: readonly string[];
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
@@ -52,12 +55,13 @@ export interface World {
   readonly blacklists_by_fe?: Readonly<Record<string, KnownOrUnknown<readonly BlacklistEntry[]>>>;
   /** Set if the StarRocks user lacks the privilege BLACKLIST, so that the FEs' blacklists could not be read. */
   readonly lacks_blacklist_privilege?: true;
-  /** Tables with one or two replicas, as `database.table`. Observed only if a BE may have to stop. */
-  readonly low_replica_tables?: KnownOrUnknown<readonly string[]>;
   /** Facts for the health checks, by `address/service`. A run that may change the cluster reads only settings. */
   readonly vitals_by_node?: Readonly<Record<string, NodeVitals>>;
-  /** The table of each tablet without a readable replica. Observed only by runs that change nothing. */
-  readonly unreadable_tablet_tables?: KnownOrUnknown<readonly string[]>;
+  /** Facts for the health checks of tablets. Absent in a run that may change the cluster, which skips these checks. */
+  readonly tablet_health?: {
+    readonly totals: KnownOrUnknown<TabletTotals>;
+    readonly troubles: KnownOrUnknown<TabletTroubles>;
+  };
 }
 
 /** Facts of a running node that only the health checks read. Each is absent if nobody has tried to read it. */

@@ -56,6 +56,15 @@ function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure
 /** Reads every value as text: types would round large ids and shift times into the runner's time zone. */
 const asText = (field: { string(): string | null }): string => field.string() ?? 'NULL';
 
+/** StarRocks sends the row of a missing replica without its last two values (MetadataViewer.java). */
+const STATEMENT_WITH_SHORT_ROWS = 'ADMIN SHOW REPLICA STATUS ';
+
+function namedValues(names: readonly string[], values: readonly string[]): SqlRow {
+  const row: Record<string, string> = {};
+  for (const [at, name] of names.entries()) row[name] = values[at] ?? 'NULL';
+  return row;
+}
+
 function queryRows(connection: Connection, sql: string, asker: ErrorContext): Promise<SqlRow[]> {
   return new Promise((resolve, reject) => {
     // Do not quote the text: it may hold a secret that only the caller knows.
@@ -66,6 +75,7 @@ function queryRows(connection: Connection, sql: string, asker: ErrorContext): Pr
       );
     const unreadable = (what: string) => reject(unreadableAnswerError(redactText(sql, asker.secrets), what));
     let isShort = false;
+    const ownRows: string[][] | null = sql.startsWith(STATEMENT_WITH_SHORT_ROWS) ? [] : null;
     const query = connection.query({ sql, rowsAsArray: true, typeCast: asText }, (error, rows, fields) => {
       if (isShort || error?.message.startsWith(SHORT_ROW_MESSAGE)) {
         // Drop the connection: after a row with too few values, mysql2 may misread the rest of the answer.
@@ -77,9 +87,10 @@ function queryRows(connection: Connection, sql: string, asker: ErrorContext): Pr
       // For several results, mysql2 gives a list with the columns of each.
       if (fields.some(field => field?.name === undefined)) return unreadable('has several results');
       const names = fields.map(field => field.name);
-      const values = rows as unknown as readonly (readonly string[])[];
-      resolve(values.map(row => Object.fromEntries(names.map((name, at) => [name, row[at] ?? 'NULL']))));
+      const values = ownRows ?? (rows as unknown as readonly (readonly string[])[]);
+      resolve(values.map(row => namedValues(names, row)));
     });
+    if (ownRows !== null) return readRowsInto(query, ownRows);
     onShortRow(query, () => {
       isShort = true;
     });
@@ -92,6 +103,8 @@ const SHORT_ROW_MESSAGE = 'Should not reach here';
 interface Packet {
   readonly offset: number;
   readonly end: number;
+  isEOF(): boolean;
+  readLengthCodedString(encoding: string): string | null;
 }
 type Next = ((this: unknown, packet: Packet, connection: unknown) => Next) | null;
 
@@ -103,6 +116,19 @@ function onShortRow(query: Query, found: () => void): void {
     const next = row.call(query, packet, own);
     if (packet.offset > packet.end) found();
     return next === row ? checked : next;
+  };
+}
+
+/** Reads each row up to the end of its packet, in the place of mysql2, which expects a value for each column. */
+function readRowsInto(query: Query, rows: string[][]): void {
+  const reader = query as unknown as { row: NonNullable<Next> };
+  const { row } = reader;
+  reader.row = function read(packet, own) {
+    if (packet.isEOF()) return row.call(query, packet, own);
+    const values: string[] = [];
+    while (packet.offset < packet.end) values.push(packet.readLengthCodedString('utf8') ?? 'NULL');
+    rows.push(values);
+    return read;
   };
 }
 

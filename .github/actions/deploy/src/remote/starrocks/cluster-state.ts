@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { hostPort } from '#compiler/contract/address.ts';
 import type { AuxiliaryServiceKind } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, mapKnown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { majority } from '../../planner/world/gates/frontend-majority.ts';
@@ -16,10 +16,10 @@ import { authenticateAtFe, type FeConnectionSettings, isPasswordError, logInToFe
 import { readVolumeAndGlobalVariables, type VolumeAndVariablesToRead } from './metadata-statements.ts';
 import { httpGet } from './node-http.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { parseTabletCounts, type TabletCounts } from './replicas.ts';
 import { addLastTabletReportTime, parseFrontendRows, parseMembersInUtc } from './rows.ts';
 import { type SessionSettings, withOwnVariables } from './session-variables.ts';
 import { bareStarRocksErrorText, errorMessageWithoutPeriod, isErrorOfStarRocks, SqlFailure } from './sql-failure.ts';
+import { parseTabletTotals, SHOW_STATISTIC } from './tablets/statistic.ts';
 
 /** A machine, with a function that opens streams through its SSH connection. */
 export interface MachineRoute {
@@ -268,34 +268,37 @@ async function readClusterRows(
   const { frontends, ...others } = parseMembersInUtc(fes, bes, cns, now);
   const backends = [...addLastTabletReportTime(others.backends, now), ...others.compute_nodes];
   const leader = leaderOf(frontends);
-  const totals = await readTabletCounts(sql, asked === leader, options);
+  const isAnyShown = backends.some(row => Number(row.raw_columns['TabletNum']) > 0);
+  const has_tablets = isAnyShown ? knownValue(true) : await countsAnyTablet(sql, asked === leader, options);
   return {
     answering_fe: asked,
     leader,
     frontends,
     backends,
-    ...totals,
+    has_tablets,
     root_lacks_password,
     deploy_user_missing,
     ...(await readVolumeAndGlobalVariables(session, options)),
   };
 }
 
-/** Reads the cluster's tablet totals. They are null if the user lacks the privilege OPERATE. */
-async function readTabletCounts(
+/** Asks whether tablets exist although no node shows one, as on object storage without a compute node. */
+async function countsAnyTablet(
   sql: SqlConnection,
   isLeader: boolean,
   { timeoutMs }: NodeQueryOptions,
-): Promise<TabletCounts> {
+): Promise<KnownOrUnknown<boolean>> {
   const look = async () => {
     // The FE that is asked answers SHOW PROC itself, and a follower may lag.
     if (!isLeader) await sql.query(FORWARD_TO_LEADER);
-    return parseTabletCounts(await sql.query("SHOW PROC '/statistic'"));
+    return mapKnown(parseTabletTotals(await sql.query(SHOW_STATISTIC)), ({ total }) => total > 0);
   };
   // Give the count a quarter of the time limit, and go on without it if it is late: it scans every tablet, and a
   // timeout must not lose the list of members that was already read.
-  const timeoutError = () => new SqlFailure('timeout', 'slow');
-  return withDeadline(look(), { limitMs: timeoutMs / 4, timeoutError }).catch(() => parseTabletCounts([]));
+  const timeoutError = () => new SqlFailure('timeout', 'the leader did not count its tablets in time');
+  return withDeadline(look(), { limitMs: timeoutMs / 4, timeoutError }).catch(error =>
+    unknownWithReason(errorMessageWithoutPeriod(error)),
+  );
 }
 
 async function answersSql(connect: Connect, options: NodeQueryOptions): Promise<boolean> {

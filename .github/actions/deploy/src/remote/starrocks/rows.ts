@@ -1,12 +1,7 @@
 import { shortIpv6 } from '#compiler/contract/address.ts';
 import { DeployError } from '../../base/error.ts';
 import { parseStarRocksTime } from '../../planner/world/member-rows.ts';
-import {
-  type BackendRow,
-  type ClusterStatusRows,
-  type FrontendRow,
-  IPV4_MAPPED_PREFIX,
-} from '../../planner/world/status-rows.ts';
+import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX } from '../../planner/world/status-rows.ts';
 
 /** A row as text, with the columns in the order of the answer. */
 export type SqlRow = Readonly<Record<string, string>>;
@@ -14,23 +9,28 @@ export type SqlRow = Readonly<Record<string, string>>;
 /** Finds columns by lower-case name, because their order and number differ between releases (3.5 put Id first). */
 export class SqlRowReader {
   readonly #statement: string;
-  readonly #valuesByColumn: ReadonlyMap<string, string>;
+  readonly #row: SqlRow;
 
   constructor(statement: string, row: SqlRow) {
     this.#statement = statement;
-    this.#valuesByColumn = new Map(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value]));
+    this.#row = row;
+  }
+
+  /** Releases differ in the case of some names. The exact name comes first, because a million rows may be read. */
+  #valueOf(name: string): string | undefined {
+    return this.#row[name] ?? Object.entries(this.#row).find(([own]) => own.toLowerCase() === name.toLowerCase())?.[1];
   }
 
   text(name: string): string {
-    const value = this.#valuesByColumn.get(name.toLowerCase());
+    const value = this.#valueOf(name);
     if (value === undefined)
-      this.#unreadable(`has no column ${name}; it has ${[...this.#valuesByColumn.keys()].join(', ')}`);
+      this.#unreadable(`has no column ${name}; it has ${Object.keys(this.#row).join(', ').toLowerCase()}`);
     return value;
   }
 
   /** Returns a column's text, or `otherwise` if this release of StarRocks does not have the column. */
   textOr(name: string, otherwise: string): string {
-    return this.#valuesByColumn.get(name.toLowerCase()) ?? otherwise;
+    return this.#valueOf(name) ?? otherwise;
   }
 
   /** Returns a column's text; null for an absent value, which StarRocks prints as the word NULL or as nothing. */
@@ -171,23 +171,6 @@ export const parseComputeNodeRows = (rows: readonly SqlRow[]): BackendRow[] => r
 
 /** Reads the answer to `SELECT is_role_in_session(…), …`: whether the session has one of these roles. */
 export const sessionHasRole = (rows: readonly SqlRow[]): boolean => rows.some(row => Object.values(row).includes('1'));
-
-/** Reads the row `Total` of SHOW PROC '/statistic'; null for each number that is missing. */
-export function parseTabletTotals(
-  rows: readonly SqlRow[],
-): Pick<ClusterStatusRows, 'unhealthy_tablets' | 'inconsistent_tablets' | 'tablet_count' | 'replica_count'> {
-  const total = Object.entries(rows.find(row => Object.values(row).includes('Total')) ?? {});
-  const count = (column: string): number | null => {
-    const [, value = ''] = total.find(([name]) => name.toLowerCase() === column) ?? [];
-    return /^\d+$/.test(value) ? Number(value) : null;
-  };
-  return {
-    unhealthy_tablets: count('unhealthytabletnum'),
-    inconsistent_tablets: count('inconsistenttabletnum'),
-    tablet_count: count('tabletnum'),
-    replica_count: count('replicanum'),
-  };
-}
 
 /** Time zones differ by multiples of a quarter of an hour. */
 const QUARTER_MS = 15 * 60_000;

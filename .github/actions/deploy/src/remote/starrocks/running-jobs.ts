@@ -1,12 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import type { SqlConnection } from './client.ts';
-import { type FeQueryOptions, type MachineRoute, queryFeOrNull, withStreamsToNodePort } from './cluster-state.ts';
+import {
+  type FeQueryOptions,
+  type MachineRoute,
+  queryFeOrFailureReason,
+  withStreamsToNodePort,
+} from './cluster-state.ts';
 import { httpGet } from './node-http.ts';
 import { sanitizeNumericId } from './replicas.ts';
 import type { SqlRow } from './rows.ts';
-import { emptyRowsOnNotFoundError, SqlFailure } from './sql-failure.ts';
+import { emptyRowsOnNotFoundError, errorMessageWithoutPeriod, SqlFailure } from './sql-failure.ts';
 
 /** Numbers of running jobs that the restart of a BE or of the leader would set back, by kind. */
 export type RunningJobs = ReadonlyMap<string, number>;
@@ -24,21 +30,22 @@ const JOB_METRICS: readonly (readonly [kind: string, sample: RegExp])[] = [
 
 const METRICS_BYTES = 16 * 2 ** 20;
 
-/** Counts running jobs. Leaves out a kind that the leader does not report, for example if its metrics need a login. */
+/** Counts running jobs. Unknown if none is found, and the leader did not report every kind. */
 export async function observeRunningJobs(
   leader: MachineRoute,
   { http_port, ...options }: FeQueryOptions & { readonly http_port: number },
-): Promise<RunningJobs> {
+): Promise<KnownOrUnknown<RunningJobs>> {
   const place = { host: leader.address, port: http_port, path: '/metrics' };
   const metrics = withStreamsToNodePort(leader, http_port, options, async connect => {
     const { status, body } = await httpGet(await connect(), place, METRICS_BYTES);
-    return status === 200 ? body : '';
+    return status === 200 ? knownValue(countJobsInMetrics(body)) : unknownWithReason(`/metrics answers with ${status}`);
   });
-  const [text, copied] = await Promise.all([
-    metrics.catch(() => ''),
-    queryFeOrNull(leader, options, countRunningBackups),
+  const parts = await Promise.all([
+    metrics.catch(error => unknownWithReason(errorMessageWithoutPeriod(error))),
+    queryFeOrFailureReason(leader, options, countRunningBackups),
   ]);
-  return new Map([...countJobsInMetrics(text), ...(copied ?? [])]);
+  const jobs = new Map(parts.flatMap(part => (part.known ? [...part.value] : [])));
+  return parts.find(part => !part.known && jobs.size === 0) ?? knownValue(jobs);
 }
 
 export function countJobsInMetrics(metrics: string): RunningJobs {

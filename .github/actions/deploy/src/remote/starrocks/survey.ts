@@ -9,7 +9,6 @@ import { dialTcp } from '../ssh/tcp.ts';
 import { connectSql, type SqlCredentials } from './client.ts';
 import { parseGlobalVariables, SHOW_GLOBAL_VARIABLES, SHOW_VERBOSE_VARIABLES } from './global-variables.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
-import { parseTabletCounts, tabletHealthOf } from './replicas.ts';
 import { parseMembersInUtc, type SqlRow, sessionHasRole } from './rows.ts';
 import { withOwnVariables } from './session-variables.ts';
 import { bareStarRocksErrorText } from './sql-failure.ts';
@@ -37,6 +36,7 @@ import type {
   SurveyLimits,
 } from './survey-types.ts';
 import { findLowReplicaTablesAsNonAdmin } from './table-replicas.ts';
+import { parseTabletTotals, SHOW_STATISTIC } from './tablets/statistic.ts';
 
 export const SURVEY_LIMITS: SurveyLimits = {
   totalMs: 60_000,
@@ -158,8 +158,15 @@ async function readTabletHealth(
 ): Promise<ClusterSurvey['tablets']> {
   const held = backends.reduce((sum, { tablet_num }) => sum + tablet_num, 0);
   if (held > maxReplicas) return unknownWithReason(`${held} replicas are too many to count without load`);
-  const answer = await reader.ask("SHOW PROC '/statistic'");
-  return answer.known ? tabletHealthOf(parseTabletCounts(answer.value)) : answer;
+  const answer = await reader.ask(SHOW_STATISTIC);
+  return mapKnown(
+    answer.known ? parseTabletTotals(answer.value) : answer,
+    ({ total, unhealthy, unhealthy_internal }) => ({
+      total,
+      unhealthy,
+      ...(unhealthy_internal > 0 && { unhealthy_internal }),
+    }),
+  );
 }
 
 async function seesEverything(reader: SurveyReader, { user }: FeAddressAndCredentials): Promise<boolean> {

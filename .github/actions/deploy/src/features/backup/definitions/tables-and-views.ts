@@ -1,5 +1,5 @@
 import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
-import { type DataTable, highestReplicaCountOf, showPartitionsStatement } from '../../../remote/starrocks/replicas.ts';
+import { type DataTable, showPartitionsStatement, wantedReplicaCounts } from '../../../remote/starrocks/replicas.ts';
 import type { Queryable, SqlChange } from './sql-changes.ts';
 
 export interface TableName {
@@ -55,7 +55,7 @@ export const readPartitionExpiry = async (sql: Queryable, table: TableName): Pro
 export async function readTableSettings(sql: Queryable, of: DataTable): Promise<TableSettings> {
   const { database, table } = of;
   const properties = await readProperties(sql, of);
-  const { replica_count } = highestReplicaCountOf(of, await sql.query(showPartitionsStatement(of)));
+  const replica_count = Math.max(0, ...wantedReplicaCounts(await sql.query(showPartitionsStatement(of))));
   return {
     database,
     table,

@@ -15,15 +15,19 @@ export const majority = (followers: number): number => Math.floor(followers / 2)
 
 /**
  * Names, by address, the followers that cannot stand in for the FE on `address`, because they fail a health check. None
- * if that FE does not count itself: its stop costs no sound vote, and two FEs with one trouble must not block their cure.
+ * if that FE cannot write its journal: its stop costs no vote, and two full disks must not block each other's cure.
  */
 function unfitStandIns(v: ClusterView, address: string): ReadonlyMap<string, string> {
   const unfit = new Map<string, string>();
   for (const node of allFrontends(v)) {
-    const check = node.row?.role === 'OBSERVER' ? undefined : whyNodeDoesNotCount(v, node)?.check;
-    if (check !== undefined) unfit.set(node.host.address, `${node.host.address} fails the check ${check.name}`);
+    const found = node.row?.role === 'OBSERVER' ? null : whyNodeDoesNotCount(v, node);
+    if (found === null) continue;
+    const verdict = found.level === 'fail' ? 'fails' : 'lacks the facts for';
+    if (node.host.address !== address)
+      unfit.set(node.host.address, `${node.host.address} ${verdict} the check ${found.check.name}`);
+    else if (found.level === 'fail' && found.check.stopsJournal) return new Map();
   }
-  return unfit.has(address) ? new Map() : unfit;
+  return unfit;
 }
 
 export function whyMajorityNeedsFrontend(v: ClusterView, { node: key }: GateNode): string | null {

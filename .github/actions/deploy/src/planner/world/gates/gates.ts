@@ -40,7 +40,7 @@ const gates = {
   'quorum-by-roles': gate<{ readonly address: string }>(whyMajorityByRolesNeedsFrontend),
   /** The cluster has exactly two followers, and both are up. */
   'both-vote': gate<unknown>(whyNotBothFollowersVote),
-  /** The replicas and location labels allow these BEs to be down together. */
+  /** No more BEs would be down than cluster.yaml allows, and each tablet is known to keep enough replicas up. */
   'replicas-without': gate<GateNodes>(whyReplicasNeedBackends),
   /**
    * The other BEs can replace these BEs, which have lost data. Unlike `replicas-without`, this check ignores unhealthy

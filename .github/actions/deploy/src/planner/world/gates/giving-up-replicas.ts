@@ -10,6 +10,7 @@ import {
   isNodeUp,
   isSelectedAndReachable,
 } from '../cluster-view.ts';
+import { countTabletsIn, countUnhealthyTablets, type TabletGroup, tabletsOnBackend } from '../replica-map.ts';
 import type { GateNode, GateNodes } from './gate-subjects.ts';
 
 /** Returns the BEs that are up and not draining, except those with one of these `address/service` keys. */
@@ -56,11 +57,12 @@ export function whyBackendIsNotDrained(v: ClusterView, { node: key }: GateNode):
 
 export function whyDeadBackendIsNotReplaced(v: ClusterView, { node: key }: GateNode): string | null {
   const row = v.backends.find(node => node.key === key)?.row;
-  const torn = v.rows?.unhealthy_tablets ?? null;
+  const unhealthy = countUnhealthyTablets(v.world.replicas);
   if (row == null) return `${key} is not registered`;
   if (row.alive) return `${key} is alive`;
   if (row.tablet_num > 0) return `the leader still counts ${row.tablet_num} tablets on ${key}`;
-  if (torn !== 0) return torn === null ? 'the number of unhealthy tablets is unknown' : `${torn} tablets are unhealthy`;
+  if (!unhealthy.known) return `the number of unhealthy tablets is unknown (${unhealthy.reason})`;
+  if (unhealthy.value > 0) return `${unhealthy.value} tablets are unhealthy`;
   return tooFew(backendsAcceptingTablets(v, [key]), v.desired.default_replication_num);
 }
 
@@ -87,7 +89,13 @@ export function whyLostDisksCannotBeGivenUp(v: ClusterView, { node: key }: GateN
   if (sick !== undefined) return `${sick.key} is not healthy`;
   // The cluster keeps nothing on a BE that is not registered.
   if (node.row === null) return null;
-  const scarce = v.rows.at_risk_tablets_by_backend_id?.[node.row.id];
-  if (scarce === undefined) return 'it is unknown whether the other BEs have healthy replicas of its tablets';
+  const tablets = tabletsOnBackend(v.world.replicas, node.row.id);
+  if (!tablets.known)
+    return `it is unknown whether the other BEs have healthy replicas of its tablets (${tablets.reason})`;
+  const others = new Set(v.rows.backends.flatMap(row => (row.alive && row !== node.row ? row.id : [])));
+  // Two healthy replicas must remain, so that one more may fail. One is enough for a table with fewer than three.
+  const isScarce = ({ complete_backend_ids, wanted_replicas }: TabletGroup) =>
+    complete_backend_ids.filter(id => others.has(id)).length < (wanted_replicas < 3 ? 1 : 2);
+  const scarce = countTabletsIn(tablets.value.filter(isScarce));
   return scarce === 0 ? null : `${scarce} of its tablets have too few healthy replicas on other BEs`;
 }

@@ -1,4 +1,5 @@
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { abbreviateList, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../blacklists.ts';
 import {
   allBackends,
@@ -11,43 +12,80 @@ import {
   isNodeUp,
   undeclaredBackendMembers,
   unhealthyBackends,
-  unhealthyTabletBaseline,
 } from '../cluster-view.ts';
+import { memoize } from '../memoize.ts';
 import type { GateNodes } from './gate-subjects.ts';
+import { findReplicaObstacle, type ReplicaObstacle } from './needed-replicas.ts';
 
 /** How many BEs may be down together so that every tablet keeps a majority of its replicas. */
 export const maxBackendsDown = (replication: number): number => Math.floor((replication - 1) / 2);
 
+/** How many BEs of one location may be down together, if the places of the replicas allow it. */
+export function maxBackendsUnavailable({ default_replication_num, max_unavailable }: ClusterJson): number {
+  const anywhere = maxBackendsDown(default_replication_num);
+  return anywhere === 0 ? 0 : (max_unavailable ?? anywhere);
+}
+
 const waveOf = (v: ClusterView, keys: readonly string[]): readonly BeNode[] =>
   allBackends(v).filter(node => node.row !== null && keys.includes(node.key));
 
-export function whyReplicasNeedBackends(v: ClusterView, gate: GateNodes): string | null {
-  if (v.rows !== null && waveOf(v, gate.nodes).every(node => isNodeDown(node) || holdsNoTablets(node))) return null;
-  return whyOtherBackendsCannotStandIn(v, gate) ?? unreadBlacklist(v) ?? moreUnhealthy(v);
+/** Why BEs may not stop: because of other `nodes`, or because of the tablets. */
+export type StopObstacle = ReplicaObstacle | { readonly kind: 'nodes'; readonly reason: string };
+
+/** All steps of a wave have one gate, which may have to look at every tablet. */
+const obstaclesByGate = memoize((v: ClusterView) => memoize((gate: GateNodes) => ({ found: obstacleOf(v, gate) })));
+
+/** Returns why these BEs may not be down together; null if they may. */
+export const findStopObstacle = (v: ClusterView, gate: GateNodes): StopObstacle | null =>
+  obstaclesByGate(v)(gate).found;
+
+function obstacleOf(v: ClusterView, { nodes: keys }: GateNodes): StopObstacle | null {
+  const wave = waveOf(v, keys);
+  if (v.rows !== null && wave.every(node => isNodeDown(node) || holdsNoTablets(node))) return null;
+  const reason = whyTooManyWouldBeDown(v, keys, maxBackendsUnavailable(v.desired)) ?? unreadBlacklist(v);
+  return reason === null
+    ? findReplicaObstacle(v, wave, locationsOfAbsentBackends(v, keys).size)
+    : { kind: 'nodes', reason };
 }
 
-export function whyOtherBackendsCannotStandIn(v: ClusterView, { nodes: keys }: GateNodes): string | null {
-  if (v.rows === null) return 'no leader answers, so it is unknown which BEs are alive';
+export const whyReplicasNeedBackends = (v: ClusterView, gate: GateNodes): string | null =>
+  findStopObstacle(v, gate)?.reason ?? null;
+
+export const whyOtherBackendsCannotStandIn = (v: ClusterView, { nodes: keys }: GateNodes): string | null =>
+  whyTooManyWouldBeDown(v, keys, maxBackendsDown(v.desired.default_replication_num));
+
+/** Returns the location of each BE that is down or has one of these keys, by its name. */
+function locationsOfAbsentBackends(v: ClusterView, keys: readonly string[]): ReadonlyMap<string, string | null> {
   const ailing = [
     ...unhealthyBackends(v),
     ...v.leavingBackends.filter(node => !isNodeUp(node, v.progress)),
     ...blacklistedBackends(v),
-  ];
-  const away = new Set([
-    ...ailing.filter(node => node.row !== null && !holdsNoTablets(node)).map(node => node.key),
-    ...undeclaredBackendMembers(v)
-      .filter(row => !row.alive && row.is_compute_node !== true)
-      .map(row => row.host),
-    ...keys,
+  ].filter(node => node.row !== null && !holdsNoTablets(node));
+  const strangers = undeclaredBackendMembers(v).filter(row => !row.alive && row.is_compute_node !== true);
+  return new Map([
+    ...ailing.map(node => [node.key, node.host.location] as const),
+    ...strangers.map(row => [row.host, row.location || null] as const),
+    ...waveOf(v, keys).map(node => [node.key, node.host.location] as const),
   ]);
-  const wave = waveOf(v, keys);
-  const locations = new Set(wave.map(node => node.host.location));
+}
+
+const BACKENDS_SHOWN = 6;
+
+/** Counts BEs, and looks at no tablet. @param inOneLocation how many may be down if all are in one location */
+export function whyTooManyWouldBeDown(v: ClusterView, keys: readonly string[], inOneLocation: number): string | null {
+  if (v.rows === null) return 'no leader answers, so it is unknown which BEs are alive';
+  const locations = new Set(waveOf(v, keys).map(node => node.host.location));
   if (locations.size > 1) return `${[...locations].join(' and ')} would be down at the same time`;
-  const allowed = maxBackendsDown(v.desired.default_replication_num);
-  if (away.size > allowed) {
-    return `${away.size} BEs would be down (${[...away].join(', ')}), but ${v.desired.default_replication_num} replicas allow only ${allowed}${blacklistClauses(v, keys)}`;
-  }
-  return null;
+  const away = locationsOfAbsentBackends(v, keys);
+  const replicas = v.desired.default_replication_num;
+  const anywhere = maxBackendsDown(replicas);
+  const allowed = new Set(away.values()).size > 1 ? Math.min(anywhere, inOneLocation) : inOneLocation;
+  if (away.size <= allowed) return null;
+  const limit = allowed === anywhere ? `${replicas} replicas allow` : '`max_unavailable` allows';
+  const where = allowed < inOneLocation ? ' across locations' : '';
+  const names =
+    away.size > BACKENDS_SHOWN ? abbreviateList([...away.keys()], BACKENDS_SHOWN) : [...away.keys()].join(', ');
+  return `${away.size} BEs would be down (${names}), but ${limit} only ${allowed}${where}${blacklistClauses(v, keys)}`;
 }
 
 /** Names the other nodes that run but count as down: `; 10.0.0.1/starrocks-be is on the blacklist of 10.0.0.2`. */
@@ -63,14 +101,6 @@ const blacklistClauses = (v: ClusterView, keys: readonly string[]): string =>
 function unreadBlacklist({ world }: ClusterView): string | null {
   const [frontend] = frontendsWithUnknownBlacklist(world);
   return frontend === undefined ? null : `it is unknown which BEs the FE ${frontend} has on its blacklist`;
-}
-
-function moreUnhealthy(v: ClusterView): string | null {
-  const unhealthy = v.rows?.unhealthy_tablets ?? null;
-  const before = unhealthyTabletBaseline(v);
-  if (unhealthy !== null && unhealthy > before)
-    return `${unhealthy} tablets are unhealthy, compared with ${before} before this run`;
-  return null;
 }
 
 /** How many compute nodes may be down together: a third of them, or one. */

@@ -19,6 +19,7 @@ const at = (node: string | null, found: readonly JudgedCheck[]): HealthFinding[]
 
 /** Runs every health check on the declared nodes and machines. Leaves out the warnings that cluster.yaml accepts. */
 export function healthFindingsOf(v: ClusterView): HealthFinding[] {
+  const { tablet_health } = v.world;
   const accepted = v.desired.accept_warnings ?? [];
   return [
     ...v.frontends.flatMap(node => at(node.key, judgeHealth('fe', frontendFactsOf(v, node)))),
@@ -29,15 +30,16 @@ export function healthFindingsOf(v: ClusterView): HealthFinding[] {
         judgeHealth('machine', { ...machineFactsOf(v, host), olderCopyMessages: olderCopiesOn(v, host) }),
       ),
     ),
-    ...at(null, judgeHealth('cluster', clusterFactsOf(v))),
+    ...at(null, tablet_health === undefined ? [] : judgeHealth('cluster', clusterFactsOf(tablet_health))),
   ].filter(({ check, level }) => level === 'fail' || !accepted.includes(check.name));
 }
 
+/** A check whose facts are unread counts as failed here, because these findings decide about stops. */
 const failuresOfFrontend = (v: ClusterView, node: FeNode): HealthFinding[] =>
   [
     ...at(node.key, judgeHealth('fe', frontendFactsOf(v, node))),
     ...at(node.host.address, judgeHealth('machine', machineFactsOf(v, node.host))),
-  ].filter(({ level }) => level === 'fail');
+  ].filter(({ level }) => level !== 'warn');
 
 /** The planner asks again for each gate, and the proof for thousands of views. */
 const failuresByFrontend = memoize((_: ClusterView) => new Map<FeNode, HealthFinding[]>());

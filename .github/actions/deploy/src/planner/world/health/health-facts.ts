@@ -1,6 +1,6 @@
 /** Picks from the observed world the facts that the health checks read. */
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, mapKnown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { ClusterFacts, FrontendFacts, MachineFacts, NodeFacts } from '#compiler/health/health-check.ts';
 import { healthSettingValue } from '#compiler/health/health-checks.ts';
@@ -10,7 +10,7 @@ import type { ObservedMachine } from '../observed-machine.ts';
 import { findOlderCopy } from '../older-copies.ts';
 import { servicePlacementsOf } from '../placement.ts';
 import type { FrontendRow } from '../status-rows.ts';
-import { errorAnswerOf, isAtConnectionLimit, type MachinesByAddress } from '../world.ts';
+import { errorAnswerOf, isAtConnectionLimit, type MachinesByAddress, type World } from '../world.ts';
 
 type NodeOnMachine = Pick<ClusterNode, 'service' | 'machine' | 'container'>;
 
@@ -61,9 +61,9 @@ export function frontendFactsOf(v: ClusterView, node: FeNode): FrontendFacts {
   };
 }
 
-export const clusterFactsOf = ({ world, rows }: ClusterView): ClusterFacts => ({
-  unreadableTabletTables: world.unreadable_tablet_tables,
-  inconsistentTablets: rows?.inconsistent_tablets ?? undefined,
+export const clusterFactsOf = ({ totals, troubles }: NonNullable<World['tablet_health']>): ClusterFacts => ({
+  tabletTroubles: troubles,
+  inconsistentTablets: mapKnown(totals, ({ inconsistent }) => inconsistent),
 });
 
 interface DeclaredAndObservedMachines {

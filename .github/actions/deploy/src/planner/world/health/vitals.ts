@@ -6,8 +6,6 @@ import { healthSettingNames } from '#compiler/health/health-checks.ts';
 import { type ClusterNode, type ClusterView, observedReleases } from '../cluster-view.ts';
 import { parseCompiledConf } from '../conf-values.ts';
 import { type ConfTexts, confOf, type RunningSettings } from '../setting-drift.ts';
-import type { ClusterStatusRows } from '../status-rows.ts';
-import type { UnhealthyTablet } from '../unhealthy-tablets.ts';
 import type { NodeVitals, World } from '../world.ts';
 
 /**
@@ -46,18 +44,4 @@ export function vitalsFromSettings(
     return { settings: Object.fromEntries(settings), unknown_conf_keys: knownValue(unknown) };
   };
   return Object.fromEntries([...v.frontends, ...v.backends].map(node => [node.key, ofNode(node)]));
-}
-
-/** Whether tablets of users are unhealthy. Only then can one of them be unreadable. */
-export const hasUnhealthyUserTablets = ({
-  unhealthy_tablets,
-  unhealthy_internal_tablets = 0,
-}: ClusterStatusRows): boolean => (unhealthy_tablets ?? 0) > unhealthy_internal_tablets;
-
-/** Returns the table of each tablet of a user that no living BE has whole. */
-export function tablesOfUnreadableTablets({ backends }: ClusterStatusRows, all: readonly UnhealthyTablet[]): string[] {
-  const alive = new Set(backends.flatMap(row => (row.alive ? row.id : [])));
-  return all.flatMap(({ table, is_internal, up_to_date_backend_ids }) =>
-    is_internal || up_to_date_backend_ids.some(id => alive.has(id)) ? [] : table,
-  );
 }

@@ -1,12 +1,16 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { DeployError } from '../../../base/error.ts';
 import { allBackends, readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { deployMarkerOfOtherCluster } from '../../../planner/world/unmatched-members.ts';
 import { isAtConnectionLimit, isNodeResponding, nodeKey, type World } from '../../../planner/world/world.ts';
 import type { SqlConnection } from '../client.ts';
-import { type FeQueryOptions, type MachineRoute, queryFeOrFailureReason } from '../cluster-state.ts';
+import { type FeQueryOptions, type MachineRoute, queryFeOrFailureReason, sqlAccessToFe } from '../cluster-state.ts';
 import { FeChoice } from '../fe-choice.ts';
+import { logInToFe } from '../login.ts';
 import { ANSWERED_BY_LEADER } from '../session-variables.ts';
+import { errorMessageWithoutPeriod, SqlFailure } from '../sql-failure.ts';
+import { type LeaderConnections, withLeaderConnections } from '../tablets/each-table.ts';
 
 /** How a run reaches the nodes of the cluster. */
 export interface ClusterRoutes {
@@ -49,11 +53,42 @@ export class ClusterAccess {
 
   /** Runs `work` on the leader. If the leader's machine was not reached, another FE forwards the statements. */
   async askLeader<T>(leader: string | null, work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
+    const ask = this.#routeToLeader(leader);
+    if (ask === undefined) return unknownWithReason('no FE was reached');
+    return queryFeOrFailureReason(ask, { ...this.options, session: ANSWERED_BY_LEADER }, work);
+  }
+
+  /**
+   * Like `askLeader`, for work that grows with the catalog: each statement has the time limit, and the whole has none.
+   * @param limitFactor multiplies that limit
+   */
+  async sweepLeader<T>(
+    leader: string | null,
+    work: (connections: LeaderConnections) => Promise<T>,
+    limitFactor = 1,
+  ): Promise<KnownOrUnknown<T>> {
+    const ask = this.#routeToLeader(leader);
+    if (ask === undefined) return unknownWithReason('no FE was reached');
+    const timeoutMs = this.options.timeoutMs * limitFactor;
+    const access = sqlAccessToFe(ask, { ...this.options, timeoutMs, session: ANSWERED_BY_LEADER });
+    try {
+      return knownValue(await withLeaderConnections(async () => (await logInToFe(access)).sql, work));
+    } catch (error) {
+      if (!(error instanceof DeployError)) throw error;
+      const isLate = error instanceof SqlFailure && error.kind === 'timeout';
+      return unknownWithReason(
+        isLate
+          ? `the leader did not answer a statement within ${timeoutMs / 1000} s; \`timeouts.query\` raises that limit`
+          : errorMessageWithoutPeriod(error),
+      );
+    }
+  }
+
+  #routeToLeader(leader: string | null): MachineRoute | undefined {
     // An FE that is no longer declared may still lead.
     const leading = this.routes.ask(leader ?? '') ?? [];
     const [ask] = new FeChoice(() => this.frontends().concat(leading), leader).inOrder();
-    if (ask === undefined) return unknownWithReason('no FE was reached');
-    return queryFeOrFailureReason(ask, { ...this.options, session: ANSWERED_BY_LEADER }, work);
+    return ask;
   }
 
   /**

@@ -1,5 +1,5 @@
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import { variablesToRead } from '../../../planner/world/by-sql/reconcilers.ts';
 import { allFrontends, readOnlyView } from '../../../planner/world/cluster-view.ts';
@@ -92,9 +92,11 @@ export class LiveMembers {
     };
   }
 
-  /** Counts the jobs of StarRocks that run now; none if the leader does not answer. */
-  async runningJobs(leader: string): Promise<RunningJobs> {
+  /** Counts the jobs of StarRocks that run now. */
+  async runningJobs(leader: string): Promise<KnownOrUnknown<RunningJobs>> {
     const ask = this.#access.routes.ask(leader);
-    return ask === undefined ? new Map() : observeRunningJobs(ask, this.#access.options);
+    return ask === undefined
+      ? unknownWithReason(`${leader} was not reached`)
+      : observeRunningJobs(ask, this.#access.options);
   }
 }

@@ -1,95 +1,121 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import type { BeNode } from '../../../planner/world/cluster-view.ts';
-import {
-  type ClusterStatusRows,
-  isBackendAt,
-  type TableWithTooManyReplicas,
-} from '../../../planner/world/status-rows.ts';
-import type { UnhealthyTablet } from '../../../planner/world/unhealthy-tablets.ts';
-import { findReachedMachine, type World } from '../../../planner/world/world.ts';
+import { type KnownOrUnknown, knownValue, mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { qualifiedTableName, tablesOfGroups } from '../../../planner/world/replica-map.ts';
+import type { ClusterStatusRows } from '../../../planner/world/status-rows.ts';
+import type { World } from '../../../planner/world/world.ts';
+import type { ListedDataTable } from '../replicas.ts';
 import type { LowReplicaTables } from '../survey-types.ts';
-import {
-  countTabletsAtRiskByBe,
-  findOtherReplicas,
-  findTablesDefinedWithFewReplicas,
-  findTablesWithLowReplicaPartitions,
-  findTablesWithTooManyReplicas,
-  readTabletCloneError,
-  readUnhealthyTablets,
-} from '../table-replicas.ts';
+import { findTablesDefinedWithFewReplicas, readTableReplication, readTabletCloneError } from '../table-replicas.ts';
+import { type LeaderConnections, listDataTables } from '../tablets/each-table.ts';
+import { type ReplicaDepth, readReplicaMap } from '../tablets/read-replica-map.ts';
+import { mayHaveTabletTroubles, NO_TABLET_TROUBLES, readTabletTroubles } from '../tablets/read-tablet-troubles.ts';
+import { readTabletStatistic } from '../tablets/statistic.ts';
+import { readSweepContext } from '../tablets/table-tablets.ts';
 import type { ClusterAccess } from './cluster-access.ts';
+
+type ReplicaFacts = Pick<World, 'replicas' | 'table_replication'>;
+
+/** A statement that visits every replica gets `timeouts.query` once more for each this many. */
+const REPLICAS_PER_TIME_LIMIT = 300_000;
+
+/** A wait pauses this many times as long as its last reading took, so that the leader mostly works for its clients. */
+const PAUSE_PER_READING = 9;
+const PAUSE_MS = { least: 500, most: 60_000 };
+
+const limitFactorOf = ({ backends }: ClusterStatusRows): number =>
+  1 + Math.floor(backends.reduce((sum, row) => sum + row.tablet_num, 0) / REPLICAS_PER_TIME_LIMIT);
+
+const hasViews = (tables: readonly ListedDataTable[], name: string): boolean =>
+  tables.some(({ database, isMaterializedView }) => isMaterializedView && database === name);
 
 /** Reads how many replicas tables have, and the health of their tablets. */
 export class LiveReplicas {
   readonly #access: ClusterAccess;
-  /**
-   * The cached list of tables that have more replicas than there will be BEs after this deploy; null until it is read.
-   */
-  #tablesNeedingMoreBes: readonly TableWithTooManyReplicas[] | null = null;
+  /** Tablets that the count has ever pointed at. They stay suspect, because a second reader can hide them from it. */
+  readonly #suspects = { errorStateTabletIds: new Set<string>(), unhealthyTabletIds: new Set<string>() };
+  #tables: readonly ListedDataTable[] = [];
+  #nextPollAtMs = 0;
 
   constructor(access: ClusterAccess) {
     this.#access = access;
   }
 
+  /** Reads the replicas of every table, as a gate needs them. */
+  async read({ cluster, table_replication: before }: World, depth: ReplicaDepth): Promise<ReplicaFacts> {
+    if (!cluster.known) return { replicas: NOT_READ, table_replication: before };
+    const rows = cluster.value;
+    const began = performance.now();
+    let table_replication = before;
+    const replicas = await this.#sweep(rows, async leader => {
+      const tables = await listDataTables(leader.sql);
+      this.#tables = tables;
+      if (!before.known) table_replication = knownValue(await readTableReplication(leader, tables));
+      const statistic = await readTabletStatistic(leader.sql, async name => hasViews(tables, name));
+      for (const id of statistic.errorStateTabletIds) this.#suspects.errorStateTabletIds.add(id);
+      for (const id of statistic.unhealthyTabletIds) this.#suspects.unhealthyTabletIds.add(id);
+      return readReplicaMap(leader, tables, await readSweepContext(leader.sql, rows.backends, this.#suspects), depth);
+    });
+    if (replicas.known) return { replicas, table_replication };
+    // The leader may still work on a statement that has timed out.
+    this.#pauseAfter(began);
+    return { replicas, table_replication: table_replication.known ? table_replication : replicas };
+  }
+
   /**
-   * Adds facts about table replicas to the cluster's state. They need one statement for every table, so they are read
-   * only while a BE has lost some of its data, and once if a BE is to be removed.
+   * Follows the repair of the tables that were unhealthy, and repeats a reading that has failed. That can end a wait,
+   * but must start no step: it says nothing new about the other tables.
    */
-  async withTableFacts(cluster: World['cluster'], machines: World['hosts']): Promise<World['cluster']> {
+  async poll(world: World, depth: ReplicaDepth): Promise<ReplicaFacts> {
+    const { cluster, replicas: before, table_replication } = world;
+    const began = performance.now();
+    const isIdle = before === NOT_READ || (before.known && before.value.unhealthy.length === 0);
+    if (isIdle || !cluster.known || began < this.#nextPollAtMs) return { replicas: before, table_replication };
+    if (!before.known) return this.read(world, depth);
+    const names = new Set(tablesOfGroups(before.value.unhealthy));
+    const tables = this.#tables.filter(table => names.has(qualifiedTableName(table)));
+    const replicas = await this.#sweep(cluster.value, async leader => {
+      const context = await readSweepContext(leader.sql, cluster.value.backends, this.#suspects);
+      return { ...(await readReplicaMap(leader, tables, context, 'unhealthy')), healthy: before.value.healthy };
+    });
+    this.#pauseAfter(began);
+    return { replicas, table_replication };
+  }
+
+  #pauseAfter(beganAtMs: number): void {
+    const now = performance.now();
+    this.#nextPollAtMs = now + Math.min(PAUSE_MS.most, Math.max(PAUSE_MS.least, PAUSE_PER_READING * (now - beganAtMs)));
+  }
+
+  #sweep<T>(rows: ClusterStatusRows, work: (leader: LeaderConnections) => Promise<T>): Promise<KnownOrUnknown<T>> {
+    return this.#access.sweepLeader(rows.leader, work, limitFactorOf(rows));
+  }
+
+  /** Reads the facts for the health checks of tablets. A healthy cluster gets one statement, whatever its size. */
+  async health(rows: ClusterStatusRows): Promise<NonNullable<World['tablet_health']>> {
+    const found = await this.#sweep(rows, async leader => {
+      let listed: Promise<ListedDataTable[]> | undefined;
+      const tables = () => (listed ??= listDataTables(leader.sql));
+      const statistic = await readTabletStatistic(leader.sql, async name => hasViews(await tables(), name));
+      const troubles = mayHaveTabletTroubles(statistic, rows.backends)
+        ? await readTabletTroubles(leader, await tables(), rows.backends, statistic)
+        : NO_TABLET_TROUBLES;
+      return { totals: statistic.totals, troubles };
+    });
+    return { totals: mapKnown(found, ({ totals }) => totals), troubles: mapKnown(found, ({ troubles }) => troubles) };
+  }
+
+  /** Adds to the cluster's state why StarRocks does not copy tablets, if a BE drains. */
+  async withCloneError(cluster: World['cluster']): Promise<World['cluster']> {
     if (!cluster.known) return cluster;
     const { backends, leader, answering_fe } = cluster.value;
-    const asks = this.#access.frontends();
-    const ask = asks.find(({ address }) => address === leader) ?? asks.find(({ address }) => address === answering_fe);
-    if (ask === undefined) return cluster;
-    const declared = this.#access.desired.hosts.flatMap(({ address: host, be }) =>
-      be.map(({ name, index, ports }) => ({ host, name, index, port: ports.heartbeat_service_port })),
-    );
-    const lacking = declared.flatMap(be => {
-      const isLost = findReachedMachine(machines, be.host)?.be[be.name]?.lost_folders !== undefined;
-      return isLost ? backends.filter(row => isBackendAt(row, be)).map(({ id }) => id) : [];
-    });
-    const scarce = lacking.length > 0 && {
-      at_risk_tablets_by_backend_id: await countTabletsAtRiskByBe(ask, lacking, this.#access.options),
-    };
-    const stay = declared.filter(({ index }) => index !== 'cn');
-    const leaves = backends.some(
-      row => row.is_compute_node !== true && !row.system_decommissioned && !stay.some(be => isBackendAt(row, be)),
-    );
-    if (leaves)
-      this.#tablesNeedingMoreBes ??= await findTablesWithTooManyReplicas(ask, stay.length, this.#access.options);
-    const wide = leaves &&
-      this.#tablesNeedingMoreBes !== null && { tables_needing_more_bes: this.#tablesNeedingMoreBes };
     const drains = backends.some(row => row.system_decommissioned && row.tablet_num > 0);
-    const clone_error = drains ? await this.cloneError(ask.address) : null;
-    return knownValue({ ...cluster.value, ...scarce, ...wide, ...(clone_error !== null && { clone_error }) });
-  }
-
-  /** Adds to the cluster's state which other BEs have the tablets of this one. That needs a statement for every table. */
-  async withOtherReplicas(cluster: World['cluster'], { row }: BeNode): Promise<World['cluster']> {
-    const ask = cluster.known ? this.#access.routes.ask(cluster.value.answering_fe) : undefined;
-    if (!cluster.known || ask === undefined || row === null) return cluster;
-    const found = await findOtherReplicas(ask, row.id, this.#access.options);
-    return found === null
-      ? cluster
-      : knownValue({ ...cluster.value, other_replicas_by_backend_id: { [row.id]: found } });
-  }
-
-  /** Finds the tables with one or two replicas. Works even if the user has no rights on those tables. */
-  async lowReplicasByPartition({ answering_fe }: ClusterStatusRows): Promise<KnownOrUnknown<readonly string[]>> {
-    const ask = this.#access.routes.ask(answering_fe);
-    return ask === undefined
-      ? unknownWithReason('no FE answers')
-      : findTablesWithLowReplicaPartitions(ask, this.#access.options);
+    const clone_error = drains ? await this.cloneError(leader ?? answering_fe) : null;
+    return clone_error === null ? cluster : knownValue({ ...cluster.value, clone_error });
   }
 
   /** Finds tables that have one or two replicas. */
   async lowReplicasByDefinition(world: World): Promise<KnownOrUnknown<LowReplicaTables>> {
     const way = this.#access.wayToBackends(world);
     return way.known ? findTablesDefinedWithFewReplicas(way.value, this.#access.options) : way;
-  }
-
-  unhealthyTablets(leader: string): Promise<KnownOrUnknown<readonly UnhealthyTablet[]>> {
-    return this.#access.askLeader(leader, readUnhealthyTablets);
   }
 
   /** Returns why StarRocks does not copy tablets, in its own words; null if it does not say. */

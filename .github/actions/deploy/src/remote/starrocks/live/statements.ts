@@ -1,4 +1,4 @@
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../../base/error.ts';
 import type { SetSettingsStatement } from '../../../planner/world/by-sql/settings.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
@@ -82,7 +82,15 @@ export class LiveStatements {
     ]);
     const v = readOnlyView(
       { ...this.#access.desired, hosts },
-      { hosts: {}, cluster, node_answers: answers, leaving_hosts: [], upgrade_overrides_by_fe: {} },
+      {
+        hosts: {},
+        cluster,
+        node_answers: answers,
+        leaving_hosts: [],
+        replicas: NOT_READ,
+        table_replication: NOT_READ,
+        upgrade_overrides_by_fe: {},
+      },
     );
     return (
       [...v.frontends, ...v.backends].find(one => one.service.name === service) ?? { row: null, answersRequests: null }

@@ -6,12 +6,7 @@ import {
   isContainerRunning,
   readOnlyView,
 } from '../../../planner/world/cluster-view.ts';
-import {
-  declaredConfKeys,
-  hasUnhealthyUserTablets,
-  servesTls,
-  tablesOfUnreadableTablets,
-} from '../../../planner/world/health/vitals.ts';
+import { declaredConfKeys, servesTls } from '../../../planner/world/health/vitals.ts';
 import type { ConfTexts } from '../../../planner/world/setting-drift.ts';
 import type { NodeVitals, World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason } from '../cluster-state.ts';
@@ -19,7 +14,6 @@ import { readCertificateExpiry } from '../read-certificate.ts';
 import { readBeMetrics, readFeMetrics } from '../read-metrics.ts';
 import { readBeSettings } from '../read-settings.ts';
 import { errorMessageWithoutPeriod } from '../sql-failure.ts';
-import { readUnhealthyTablets } from '../table-replicas.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
 type VitalsOfNode = readonly [key: string, vitals: NodeVitals];
@@ -38,19 +32,14 @@ export class LiveVitals {
   }
 
   /**
-   * Asks each FE for its metrics and its certificate, and one FE about all BEs and tablets, all at once. Skips nodes
+   * Asks each FE for its metrics and its certificate, and one FE about all BEs, all at once. Skips nodes
    * that are known to be down or silent: they are reported anyway, and would only cost their time limit.
    */
-  async read(world: World, files: ConfTexts): Promise<Pick<World, 'vitals_by_node' | 'unreadable_tablet_tables'>> {
+  async read(world: World, files: ConfTexts): Promise<Pick<World, 'vitals_by_node'>> {
     const v = readOnlyView(this.#access.desired, world);
-    const [frontends, backends, tablets] = await Promise.all([
-      this.#ofFrontends(v, files),
-      this.#ofBackends(v, files),
-      this.#unreadableTablets(v),
-    ]);
+    const [frontends, backends] = await Promise.all([this.#ofFrontends(v, files), this.#ofBackends(v, files)]);
     return {
       vitals_by_node: Object.fromEntries([...frontends, ...backends]),
-      ...(tablets && { unreadable_tablet_tables: tablets }),
     };
   }
 
@@ -99,13 +88,5 @@ export class LiveVitals {
         { metrics: knownValue(own), unknown_conf_keys: knownValue(keysOf(node).filter(key => !listed.has(key))) },
       ];
     });
-  }
-
-  async #unreadableTablets({ rows }: ClusterView): Promise<World['unreadable_tablet_tables']> {
-    if (rows === null) return undefined;
-    if (rows.unhealthy_tablets === null) return unknownWithReason('the leader did not count its tablets in time');
-    if (!hasUnhealthyUserTablets(rows)) return undefined;
-    const tablets = await this.#access.askLeader(rows.leader, readUnhealthyTablets);
-    return tablets.known ? knownValue(tablesOfUnreadableTablets(rows, tablets.value)) : tablets;
   }
 }

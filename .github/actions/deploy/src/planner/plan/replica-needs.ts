@@ -1,0 +1,52 @@
+import { isDeepStrictEqual } from 'node:util';
+import { backendToRejoin } from '../rules/rejoin.ts';
+import { pendingVersionChange } from '../rules/upgrade.ts';
+import {
+  allBackends,
+  type ClusterView,
+  hasLostAllStorage,
+  hasLostData,
+  isComputeNode,
+  needsNewContainerDefinition,
+} from '../world/cluster-view.ts';
+import { mountedDataCopies } from '../world/data-moves.ts';
+import { maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
+import { FLAWLESS_REPLICAS } from '../world/replica-map.ts';
+import type { PlannerDecision } from '../world/step.ts';
+import { decideNext } from './next.ts';
+
+/*
+ * Reading the replicas takes a statement for each table, so a run does it only for a decision. A wrong "no" here is
+ * safe: every rule takes unread replicas for the worst.
+ */
+
+/** Whether the planner, which has made this decision without the replicas, could make another one with them. */
+export const dependsOnReplicas = (v: ClusterView, decision: PlannerDecision): boolean =>
+  v.rows !== null &&
+  !isDeepStrictEqual(decideNext({ ...v, world: { ...v.world, replicas: FLAWLESS_REPLICAS } }), decision);
+
+const mayGiveUpData = (v: ClusterView): boolean =>
+  v.backends.some(node => hasLostData(node) || hasLostAllStorage(node)) ||
+  (v.request.intent === 'rejoin' && backendToRejoin(v) !== null);
+
+/** Whether a decision may depend on where the healthy tablets are, and not only on the unhealthy ones. */
+export const needsReplicaPlaces = (v: ClusterView): boolean =>
+  maxBackendsUnavailable(v.desired) > 1 || mayGiveUpData(v);
+
+/** Whether any step of the plan may depend on the replicas, so that they are read before it is made. */
+export function planNeedsReplicas(v: ClusterView): boolean {
+  const { intent, hosts, service } = v.request;
+  // The stop of the whole cluster has no gate, and must not wait for a slow leader.
+  if (intent === 'stop' && hosts === null && service === null) return false;
+  const chosen = allBackends(v).filter(node => node.isSelectedForRun && node.row !== null && !isComputeNode(node));
+  if (mayGiveUpData(v)) return true;
+  if (intent !== 'converge') return chosen.length > 0 && ['restart', 'reboot', 'stop', 'rejoin'].includes(intent);
+  return (
+    pendingVersionChange(v) !== null ||
+    chosen.some(node =>
+      v.leavingBackends.includes(node)
+        ? node.row?.system_decommissioned === false
+        : needsNewContainerDefinition(node) || mountedDataCopies(node.service, node.machine).length > 0,
+    )
+  );
+}

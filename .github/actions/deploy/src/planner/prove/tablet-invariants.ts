@@ -1,0 +1,53 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { allTabletGroups, countTabletsIn, type TabletGroup, tabletsOnBackend } from '../world/replica-map.ts';
+import type { BackendRow } from '../world/status-rows.ts';
+import type { World } from '../world/world.ts';
+import type { SimulatedClusterState } from './fault.ts';
+
+/** BackendIds of the BEs that a wave stops, and of all that are down then. */
+interface AbsentBackends {
+  readonly stopping: ReadonlySet<string>;
+  readonly away: ReadonlySet<string>;
+}
+
+/** Reports stops that are not known to leave each tablet of a user with three or more replicas its majority. */
+export function tabletViolations(
+  desired: ClusterJson,
+  { world: { replicas }, unhealthy_tablets_before: before }: SimulatedClusterState,
+  { stopping, away }: AbsentBackends,
+): string[] {
+  if (stopping.size === 0) return [];
+  if (!replicas.known) return ['a BE stops although the state of the replicas is unknown'];
+  const torn = countTabletsIn(replicas.value.unhealthy);
+  if (before !== undefined && torn > before)
+    return [`replicas are lost: ${torn} tablets are not whole, ${before} were before`];
+  if (away.size === 1 && desired.allow_outage) return [];
+  const groups = away.size === 1 ? knownValue(replicas.value.unhealthy) : allTabletGroups(replicas);
+  if (!groups.known) return ['several BEs are away although the places of the replicas are unknown'];
+  const hurt = groups.value.find(
+    ({ is_internal, wanted_replicas, complete_backend_ids: ids }) =>
+      !is_internal &&
+      wanted_replicas >= 3 &&
+      ids.some(id => stopping.has(id)) &&
+      2 * ids.filter(id => !away.has(id)).length <= wanted_replicas,
+  );
+  return hurt === undefined ? [] : [`replicas are lost: tablets of ${hurt.tables[0]} would have no majority`];
+}
+
+/**
+ * Whether each tablet of the BE `own` is known to have a complete replica on another one of `holders`.
+ * @param copies how many are needed, of a tablet that should have more than that
+ */
+export function areTabletsAlsoOn(
+  { replicas }: World,
+  own: BackendRow,
+  holders: readonly BackendRow[],
+  copies = 1,
+): boolean {
+  const tablets = tabletsOnBackend(replicas, own.id);
+  const others = new Set(holders.flatMap(row => (row === own ? [] : row.id)));
+  const isCopied = ({ complete_backend_ids, wanted_replicas }: TabletGroup) =>
+    complete_backend_ids.filter(id => others.has(id)).length >= (wanted_replicas > copies ? copies : 1);
+  return tablets.known && tablets.value.every(isCopied);
+}

@@ -1,0 +1,44 @@
+import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import type { ClusterView } from '../world/cluster-view.ts';
+import { tablesWithAtMostReplicas } from '../world/replica-map.ts';
+import type { Step } from '../world/step.ts';
+import { spreadingProperty, unspreadTableAdvice } from '../world/unspread-tables.ts';
+
+/** Warns of tables that suffer from these steps, or slow them down. */
+export function replicaDangers(v: ClusterView, steps: readonly Step[]): string[] {
+  const stopsBackends = steps.some(({ gates }) => gates.some(({ kind }) => kind === 'replicas-without'));
+  return [
+    ...(stopsBackends ? [...unreadReplicas(v), ...singleReplicas(v), ...narrowedWaves(v)] : []),
+    ...newLabels(v, steps),
+  ];
+}
+
+const unreadReplicas = ({ world: { replicas } }: ClusterView): string[] =>
+  replicas.known || replicas === NOT_READ
+    ? []
+    : [`The state of the replicas is unknown (${replicas.reason}). No BE stops until the leader shows it.`];
+
+function singleReplicas({ world: { table_replication } }: ClusterView): string[] {
+  const tables = table_replication.known ? tablesWithAtMostReplicas(table_replication.value, 1) : [];
+  return tables.length === 0
+    ? []
+    : [`A table with one replica is unavailable while its BE is down: ${abbreviateList(tables, 3)}.`];
+}
+
+function narrowedWaves(v: ClusterView): string[] {
+  const advice = (v.desired.max_unavailable ?? 1) > 1 ? unspreadTableAdvice(v) : [];
+  return advice.length === 0
+    ? []
+    : [['Fewer BEs may stop together than `max_unavailable` allows.', ...advice].join(' ')];
+}
+
+/** A table follows labels only if a BE had one when it was created (PropertyAnalyzer.analyzeLocation). */
+function newLabels({ rows, backends }: ClusterView, steps: readonly Step[]): string[] {
+  const locations = backends.flatMap(({ host }) => host.location ?? []);
+  const hadNone = rows !== null && rows.backends.length > 0 && rows.backends.every(row => row.location === '');
+  if (!hadNone || locations.length === 0 || steps.every(({ action }) => action !== 'label')) return [];
+  return [
+    `Existing tables ignore the new labels. Spread each with \`ALTER TABLE … SET ${spreadingProperty(locations)}\`. Colocated tables cannot be spread.`,
+  ];
+}

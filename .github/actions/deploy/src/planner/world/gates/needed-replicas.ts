@@ -1,0 +1,89 @@
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import {
+  allBackends,
+  type BeNode,
+  blacklistedBackends,
+  type ClusterView,
+  isNodeDown,
+  isNodeUp,
+  undeclaredBackendMembers,
+  unhealthyTabletBaseline,
+} from '../cluster-view.ts';
+import { memoize } from '../memoize.ts';
+import { countTabletsIn, replicasToKeepUp, type TabletGroup, tablesOfGroups } from '../replica-map.ts';
+
+/** Why the tablets do not let BEs stop. */
+export interface ReplicaObstacle {
+  /** One clause. */
+  readonly reason: string;
+  /** A wait may end `unread` and `unhealthy`. With `placement`, healthy tablets have too many replicas on these BEs. */
+  readonly kind: 'unread' | 'unhealthy' | 'placement';
+}
+
+const TABLES_SHOWN = 3;
+
+/** BackendIds of the BEs whose replicas take writes now. */
+const workingBackendIds = memoize((v: ClusterView): ReadonlySet<string> => {
+  const listed = new Set(blacklistedBackends(v));
+  const up = allBackends(v).filter(node => isNodeUp(node, v.progress) && !listed.has(node));
+  const rows = [...up.flatMap(node => node.row ?? []), ...undeclaredBackendMembers(v).filter(row => row.alive)];
+  return new Set(rows.map(row => row.id));
+});
+
+const groupsByBackendId = memoize((groups: readonly TabletGroup[]): ReadonlyMap<string, readonly TabletGroup[]> => {
+  const found = new Map<string, TabletGroup[]>();
+  for (const group of groups) {
+    for (const id of group.complete_backend_ids) {
+      if (!found.has(id)) found.set(id, []);
+      found.get(id)?.push(group);
+    }
+  }
+  return found;
+});
+
+/**
+ * Returns those tablets with a complete replica on `node` that would have too few without all of `stopping`. A tablet
+ * that has too few already needs its remaining ones all the more.
+ */
+export function tabletsThatNeedBackend(
+  v: ClusterView,
+  groups: readonly TabletGroup[],
+  node: BeNode,
+  stopping: readonly BeNode[],
+): TabletGroup[] {
+  const own = node.row === null || isNodeDown(node) ? undefined : groupsByBackendId(groups).get(node.row.id);
+  if (own === undefined) return [];
+  const [working, gone] = [workingBackendIds(v), new Set(stopping.map(({ row }) => row?.id))];
+  const left = (group: TabletGroup) => group.complete_backend_ids.filter(id => working.has(id) && !gone.has(id)).length;
+  return own.filter(group => left(group) < replicasToKeepUp(group));
+}
+
+/**
+ * Returns why the tablets need these BEs; null if they do not.
+ * @param awayCount how many BEs would be down, with those that are down already. A healthy tablet can spare any one.
+ */
+export function findReplicaObstacle(
+  v: ClusterView,
+  wave: readonly BeNode[],
+  awayCount: number,
+): ReplicaObstacle | null {
+  const { replicas } = v.world;
+  if (!replicas.known) return { kind: 'unread', reason: `the state of the replicas is unknown (${replicas.reason})` };
+  const { unhealthy, healthy } = replicas.value;
+  const obstacleIn = (groups: readonly TabletGroup[], kind: ReplicaObstacle['kind']): ReplicaObstacle | null => {
+    const needy = [...new Set(wave.flatMap(node => tabletsThatNeedBackend(v, groups, node, wave)))];
+    if (needy.length === 0) return null;
+    const tablets = `${plural(countTabletsIn(needy), 'tablet')} of ${abbreviateList(tablesOfGroups(needy), TABLES_SHOWN)}`;
+    return { kind, reason: `${tablets} would be left without a majority of healthy replicas` };
+  };
+  const [count, before] = [countTabletsIn(unhealthy), unhealthyTabletBaseline(v)];
+  if (count > before)
+    return { kind: 'unhealthy', reason: `${count} tablets are unhealthy, compared with ${before} before this run` };
+  // `allow_outage` accepts an outage that no order avoids, and not one that only saves time.
+  if (v.desired.allow_outage && awayCount === 1) return null;
+  const damaged = obstacleIn(unhealthy, 'unhealthy');
+  if (damaged !== null || awayCount === 1) return damaged;
+  return healthy.known
+    ? obstacleIn(healthy.value, 'placement')
+    : { kind: 'unread', reason: `the places of the replicas are unknown (${healthy.reason})` };
+}

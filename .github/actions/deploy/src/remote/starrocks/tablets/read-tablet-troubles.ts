@@ -1,0 +1,77 @@
+import type { TabletsByTable, TabletTroubles } from '#compiler/health/health-check.ts';
+import { groupBy } from '../../../base/group-by.ts';
+import { qualifiedTableName } from '../../../planner/world/replica-map.ts';
+import type { BackendRow } from '../../../planner/world/status-rows.ts';
+import type { ListedDataTable } from '../replicas.ts';
+import { isTableOfUser, type LeaderConnections, queryEachTable } from './each-table.ts';
+import type { TabletStatistic } from './statistic.ts';
+import { readSweepContext, TableTablets, type TabletReplica } from './table-tablets.ts';
+
+export const NO_TABLET_TROUBLES: TabletTroubles = { unreadable: {}, lacking_replica: {}, in_error_state: {} };
+
+/** Whether anything points at a trouble. StarRocks counts the tablets of a dead BE only after 15 minutes. */
+export const mayHaveTabletTroubles = (
+  { totals, errorStateTabletIds }: TabletStatistic,
+  backends: readonly BackendRow[],
+): boolean =>
+  totals.unhealthy > totals.unhealthy_internal ||
+  errorStateTabletIds.size > 0 ||
+  backends.some(row => !row.alive && row.tablet_num > 0);
+
+/** Finds the tablets of users that the health checks name. @throws SqlFailure */
+export async function readTabletTroubles(
+  leader: LeaderConnections,
+  tables: readonly ListedDataTable[],
+  backends: readonly Pick<BackendRow, 'id' | 'alive'>[],
+  statistic: TabletStatistic,
+): Promise<TabletTroubles> {
+  const context = await readSweepContext(leader.sql, backends, statistic);
+  const alive = new Set(backends.flatMap(row => (row.alive ? row.id : [])));
+  const counts = await queryEachTable(leader, tables.filter(isTableOfUser), async (sql, table) => {
+    const found = await countTroubles(new TableTablets(sql, table, context), alive);
+    // StarRocks waits for a BE that has just stopped, and so does this warning.
+    const lacking_replica = statistic.unhealthyDatabases.has(table.database) ? found.lacking_replica : 0;
+    return { ...found, lacking_replica, name: qualifiedTableName(table) };
+  });
+  const byTable = (kind: keyof TabletTroubles): TabletsByTable =>
+    Object.fromEntries(counts.filter(one => one[kind] > 0).map(one => [one.name, one[kind]]));
+  return {
+    unreadable: byTable('unreadable'),
+    lacking_replica: byTable('lacking_replica'),
+    in_error_state: byTable('in_error_state'),
+  };
+}
+
+/** Reads the healthy replicas of a table only if some tablet may have none. */
+async function countTroubles(
+  reader: TableTablets,
+  alive: ReadonlySet<string>,
+): Promise<Record<keyof TabletTroubles, number>> {
+  const isReadable = ({ flaw, backendId }: TabletReplica) => flaw === null && alive.has(backendId);
+  const isLost = ({ flaw, backendId }: TabletReplica) => flaw === 'bad' || !alive.has(backendId);
+  const odd = await reader.oddReplicas();
+  if (odd !== null) {
+    const hit = [
+      ...groupBy(
+        odd.filter(replica => !isReadable(replica)),
+        ({ tabletId }) => tabletId,
+      ).values(),
+    ];
+    const most = hit.reduce((count, replicas) => Math.max(count, replicas.length), 0);
+    if (most === 0 || (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > most))
+      return {
+        unreadable: 0,
+        lacking_replica: hit.filter(replicas => replicas.some(isLost)).length,
+        in_error_state: 0,
+      };
+  }
+  const tablets = await reader.all();
+  const readable = tablets.filter(({ replicas }) => replicas.some(isReadable));
+  return {
+    unreadable: tablets.length - readable.length,
+    lacking_replica: readable.filter(
+      one => one.replicas.filter(replica => !isLost(replica)).length < one.wantedReplicas,
+    ).length,
+    in_error_state: tablets.filter(({ replicas }) => replicas.some(({ flaw }) => flaw === 'error-state')).length,
+  };
+}

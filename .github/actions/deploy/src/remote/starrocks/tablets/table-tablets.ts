@@ -1,0 +1,217 @@
+import { groupBy } from '../../../base/group-by.ts';
+import type { BackendRow } from '../../../planner/world/status-rows.ts';
+import type { SqlConnection } from '../client.ts';
+import { sqlName } from '../quoting.ts';
+import {
+  type DataTable,
+  type ListedDataTable,
+  parseTablePartitions,
+  quotedTableName,
+  sanitizeNumericId,
+  type TablePartition,
+} from '../replicas.ts';
+import { type SqlRow, SqlRowReader } from '../rows.ts';
+import { emptyRowsOnNotFoundError, SqlFailure } from '../sql-failure.ts';
+import type { TabletStatistic } from './statistic.ts';
+
+/** `missing` stands for a replica that the tablet should have and lacks, or whose BE was dropped. */
+type ReplicaFlaw = 'bad' | 'error-state' | 'lagging' | 'cloning' | 'missing';
+
+export interface TabletReplica {
+  readonly tabletId: string;
+  readonly backendId: string;
+  /** null if the replica is complete. Its BE may be down. */
+  readonly flaw: ReplicaFlaw | null;
+  /** How many writes it lacks. */
+  readonly versionsBehind: number;
+}
+
+export interface TabletWithReplicas {
+  readonly wantedReplicas: number;
+  readonly replicas: readonly TabletReplica[];
+}
+
+/** Facts of the whole cluster that the rows of one table do not show. */
+export interface SweepContext {
+  readonly registeredBackendIds: ReadonlySet<string>;
+  /** By the `procPath` of their table, and then by id: the path under '/dbs' of each tablet in error state. */
+  readonly errorStatePaths: ReadonlyMap<string, ReadonlyMap<string, string>>;
+  /** Tablets of materialized views that may have a bad replica. */
+  readonly unhealthyTabletIds: ReadonlySet<string>;
+}
+
+/** A statement holds the read lock of its database while it makes its rows, so a large table is read in parts. */
+const REPLICAS_PER_STATEMENT = 5000;
+
+/** Returns the statement that lists the replicas of a table. @param partitions null for all */
+export const showReplicaStatusStatement = (table: DataTable, partitions: readonly string[] | null): string =>
+  `ADMIN SHOW REPLICA STATUS FROM ${quotedTableName(table)}${partitions === null ? '' : ` PARTITION (${partitions.map(name => sqlName(name)).join(', ')})`}`;
+
+/** Lists the replicas that are bad, lag or are missing, and those on dead and on decommissioned BEs. */
+export const showOddReplicasStatement = (table: DataTable, partitions: readonly string[] | null): string =>
+  `${showReplicaStatusStatement(table, partitions)} WHERE STATUS != "OK"`;
+
+const isGone = (error: unknown): boolean => error instanceof SqlFailure && error.kind === 'does-not-exist';
+
+/** Reads the replicas of one table or materialized view, with statements that share no state with other callers. */
+export class TableTablets {
+  readonly #sql: SqlConnection;
+  readonly #table: ListedDataTable;
+  readonly #context: SweepContext;
+  #partitions: readonly TablePartition[] | null = null;
+
+  constructor(sql: SqlConnection, table: ListedDataTable, context: SweepContext) {
+    this.#sql = sql;
+    this.#table = table;
+    this.#context = context;
+  }
+
+  /** Returns [] if the table was dropped. */
+  async partitions(): Promise<readonly TablePartition[]> {
+    this.#partitions ??= parseTablePartitions(await this.#showProc(`${this.#table.procPath}/partitions`));
+    return this.#partitions;
+  }
+
+  /**
+   * Returns the replicas that StarRocks does not call OK: for a healthy table one statement, and no row. Returns null
+   * if that would not tell all, so that the caller has to read `all`.
+   */
+  async oddReplicas(): Promise<TabletReplica[] | null> {
+    const table = this.#table;
+    if (table.isMaterializedView || this.#context.errorStatePaths.has(table.procPath)) return null;
+    const parts = table.replicaCount <= REPLICAS_PER_STATEMENT ? [{ names: null }] : await this.#parts();
+    const found: TabletReplica[][] = [];
+    try {
+      for (const { names } of parts) found.push(await this.#replicaStatus(showOddReplicasStatement(table, names)));
+    } catch (error) {
+      if (isGone(error)) return null;
+      throw error;
+    }
+    return found.flat();
+  }
+
+  /** Returns every tablet; [] if the table was dropped. */
+  async all(): Promise<TabletWithReplicas[]> {
+    // ADMIN SHOW REPLICA STATUS refuses materialized views.
+    if (this.#table.isMaterializedView) return this.#allById(id => this.#context.unhealthyTabletIds.has(id));
+    try {
+      return await this.#allByName();
+    } catch (error) {
+      if (!isGone(error)) throw error;
+      // The table may only have been renamed, or have lost one partition.
+      this.#partitions = null;
+      return this.#allById(() => true);
+    }
+  }
+
+  async #allByName(): Promise<TabletWithReplicas[]> {
+    const found: TabletWithReplicas[] = [];
+    for (const { names, wantedReplicas } of await this.#parts()) {
+      const rows = await this.#replicaStatus(showReplicaStatusStatement(this.#table, names));
+      for (const [id, listed] of groupBy(rows, replica => replica.tabletId))
+        found.push({ wantedReplicas, replicas: await this.#withHiddenFlaws(listed, this.#errorStatePath(id)) });
+    }
+    return found;
+  }
+
+  /** @param mayBeBad chooses the tablets that get a statement of their own, because an index does not show IsBad */
+  async #allById(mayBeBad: (tabletId: string) => boolean): Promise<TabletWithReplicas[]> {
+    const found: TabletWithReplicas[] = [];
+    for (const { id: partitionId, wantedReplicas, visibleVersion } of await this.partitions()) {
+      const partition = `${this.#table.procPath}/partitions/${partitionId}`;
+      for (const { IndexId: indexId = '', State: state } of await this.#showProc(partition)) {
+        // A schema change is still building such an index.
+        if (state === 'SHADOW') continue;
+        const index = `${partition}/${sanitizeNumericId(indexId)}`;
+        const rows = (await this.#showProc(index)).map(row => {
+          const columns = new SqlRowReader("SHOW PROC '/dbs/…/partitions/…'", row);
+          return this.#replicaOf(columns, visibleVersion, columns.number('LstFailedVersion'));
+        });
+        for (const [id, listed] of groupBy(rows, replica => replica.tabletId)) {
+          const path = mayBeBad(id) ? `${index}/${sanitizeNumericId(id)}` : this.#errorStatePath(id);
+          found.push({ wantedReplicas, replicas: await this.#withHiddenFlaws(listed, path) });
+        }
+      }
+    }
+    return found;
+  }
+
+  /** Divides the partitions into parts of a limited size, each with one number of replicas. `names` is null for all. */
+  async #parts(): Promise<{ readonly names: string[] | null; readonly wantedReplicas: number }[]> {
+    const parts: { names: string[]; wantedReplicas: number; size: number }[] = [];
+    for (const [wantedReplicas, alike] of groupBy(await this.partitions(), one => one.wantedReplicas)) {
+      for (const [name, physical] of groupBy(alike, one => one.name)) {
+        const size = physical.reduce((sum, { buckets }) => sum + buckets * wantedReplicas, 0);
+        const last = parts.at(-1);
+        if (last?.wantedReplicas === wantedReplicas && last.size + size <= REPLICAS_PER_STATEMENT) {
+          last.names.push(name);
+          last.size += size;
+        } else parts.push({ names: [name], wantedReplicas, size });
+      }
+    }
+    return parts.map(part => (parts.length === 1 ? { ...part, names: null } : part));
+  }
+
+  /** The column Status does not tell a bad replica from one on a dead or decommissioned BE: all three are DEAD. */
+  async #replicaStatus(statement: string): Promise<TabletReplica[]> {
+    return (await this.#sql.query(statement)).map(row => {
+      const columns = new SqlRowReader('ADMIN SHOW REPLICA STATUS', row);
+      const replica = this.#replicaOf(columns, columns.number('CommittedVersion'), columns.number('LastFailedVersion'));
+      const isBad = replica.flaw !== 'missing' && (columns.flag('IsBad') || columns.text('Status') === 'SCHEMA_ERROR');
+      return isBad ? { ...replica, flaw: 'bad' } : replica;
+    });
+  }
+
+  #replicaOf(columns: SqlRowReader, visibleVersion: number, failedVersion: number): TabletReplica {
+    const [tabletId, backendId] = [columns.text('TabletId'), columns.text('BackendId')];
+    if (!this.#context.registeredBackendIds.has(backendId))
+      return { tabletId, backendId, flaw: 'missing', versionsBehind: 0 };
+    if (columns.text('State') === 'CLONE') return { tabletId, backendId, flaw: 'cloning', versionsBehind: 0 };
+    // A replica that has missed a write does not count for later ones (OlapTableTxnStateListener.preCommit).
+    const versionsBehind = Math.max(visibleVersion - columns.number('Version'), failedVersion > 0 ? 1 : 0);
+    return { tabletId, backendId, flaw: versionsBehind > 0 ? 'lagging' : null, versionsBehind };
+  }
+
+  #errorStatePath(tabletId: string): string | undefined {
+    return this.#context.errorStatePaths.get(this.#table.procPath)?.get(tabletId);
+  }
+
+  /** Adds the flaws that only the tablet's own rows show, if it has a `path` at which to ask for them. */
+  async #withHiddenFlaws(
+    replicas: readonly TabletReplica[],
+    path: string | undefined,
+  ): Promise<readonly TabletReplica[]> {
+    if (path === undefined) return replicas;
+    const flaws = new Map<string, ReplicaFlaw>();
+    for (const row of await this.#showProc(path)) {
+      const columns = new SqlRowReader("SHOW PROC '/dbs/…/partitions/…/TabletId'", row);
+      if (columns.flag('IsBad')) flaws.set(columns.text('BackendId'), 'bad');
+      else if (columns.flag('IsErrorState')) flaws.set(columns.text('BackendId'), 'error-state');
+    }
+    return replicas.map(replica => ({ ...replica, flaw: flaws.get(replica.backendId) ?? replica.flaw }));
+  }
+
+  /** A path consists of ids, so one that does not exist belongs to something that was dropped. */
+  #showProc(path: string): Promise<SqlRow[]> {
+    return this.#sql.query(`SHOW PROC '/dbs/${path}'`).catch(emptyRowsOnNotFoundError);
+  }
+}
+
+/** Finds the tables of the tablets in error state, with one statement for each. */
+export async function readSweepContext(
+  sql: SqlConnection,
+  backends: readonly Pick<BackendRow, 'id'>[],
+  { errorStateTabletIds, unhealthyTabletIds }: Pick<TabletStatistic, 'errorStateTabletIds' | 'unhealthyTabletIds'>,
+): Promise<SweepContext> {
+  const errorStatePaths = new Map<string, Map<string, string>>();
+  for (const id of errorStateTabletIds) {
+    const [row = {}] = await sql.query(`SHOW TABLET ${sanitizeNumericId(id)}`);
+    const place = new SqlRowReader('SHOW TABLET', row);
+    // The tablet was dropped in the meantime.
+    if (place.number('IndexId') === -1) continue;
+    const table = `${place.number('DbId')}/${place.number('TableId')}`;
+    const path = `${table}/partitions/${place.number('PartitionId')}/${place.number('IndexId')}/${id}`;
+    errorStatePaths.set(table, (errorStatePaths.get(table) ?? new Map()).set(id, path));
+  }
+  return { registeredBackendIds: new Set(backends.map(row => row.id)), errorStatePaths, unhealthyTabletIds };
+}

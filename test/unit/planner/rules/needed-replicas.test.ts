@@ -1,0 +1,87 @@
+import { describe, expect, it } from 'vitest';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { decideNext } from '#deploy/planner/plan/next.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
+import { buildView, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import type { World } from '#deploy/planner/world/world.ts';
+import {
+  cluster,
+  deployed,
+  everything,
+  meets,
+  plannedSteps,
+  tabletOn,
+  withLateReplicas,
+  withTablets,
+} from '../plan/worlds.ts';
+
+const three = cluster([{}, {}, {}]);
+const healthy = deployed(three);
+
+function decide(world: World, intent: RunRequest['intent'] = 'restart', desired = three) {
+  const request: RunRequest = { intent, hosts: new Set(['10.0.0.1']), service: 'starrocks-be' };
+  return decideNext(buildView({ desired, world, request, progress: initialRunProgress(world) }));
+}
+
+describe('the stop of a BE', () => {
+  it('waits while it would cost a tablet its majority, though the tablet was unhealthy before the run', () => {
+    expect(decide(withTablets(healthy, tabletOn([1, 2])))).toMatchObject({
+      kind: 'wait',
+      tablets_left: 1,
+      replica_obstacle: expect.stringContaining('1 tablet of shop.orders'),
+    });
+  });
+
+  it('waits if it has the last complete replica of a tablet that should have more', () => {
+    expect(decide(withTablets(healthy, tabletOn([1]))).kind).toBe('wait');
+    expect(decide(withTablets(healthy, tabletOn([1], { wanted_replicas: 2 }))).kind).toBe('wait');
+  });
+
+  it('waits while the leader does not show the replicas', () => {
+    const late = withLateReplicas(healthy);
+    const decisions = [decide(late), decide(late, 'stop'), decide(late, 'restart', { ...three, allow_outage: true })];
+    for (const decision of decisions)
+      expect(decision).toMatchObject({ kind: 'wait', replica_obstacle: expect.stringContaining('no answer in time') });
+  });
+
+  it.each([
+    ['its own replica is the one that lags', tabletOn([2, 3])],
+    ['the table has two replicas', tabletOn([1, 2], { wanted_replicas: 2 })],
+    ['the table has one replica', tabletOn([1], { wanted_replicas: 1 })],
+    ["the table is one of StarRocks' own", tabletOn([1, 2], { is_internal: true })],
+  ])('does not wait if %s', (_why, tablet) => {
+    expect(decide(withTablets(healthy, tablet)).kind).toBe('wave');
+  });
+
+  it('does not wait for a repair if cluster.yaml allows an outage', () => {
+    expect(decide(withTablets(healthy, tabletOn([1, 2])), 'restart', { ...three, allow_outage: true }).kind).toBe(
+      'wave',
+    );
+  });
+
+  it('is refused by the proof if the replicas are unknown, or a tablet needs the BE', () => {
+    const decision = decide(healthy);
+    const wrong = (world: World) =>
+      invariantViolations(three, { world, downMachinesByAddress: {} }, decision.kind === 'wave' ? decision.steps : []);
+    expect([healthy, withLateReplicas(healthy), withTablets(healthy, tabletOn([1, 2]))].map(wrong)).toEqual([
+      [],
+      ['a BE stops although the state of the replicas is unknown'],
+      ['replicas are lost: tablets of shop.orders would have no majority'],
+    ]);
+  });
+});
+
+it('an upgrade keeps tablet repair on for a tablet that was unhealthy before, if a BE has to wait for it', () => {
+  const newer = cluster([{}, {}, {}], { version: '3.3.19' });
+  const steps = plannedSteps(newer, withTablets(meets(newer, healthy), tabletOn([1, 2])));
+  expect(steps.filter(({ action }) => action === 'upgrade')).toHaveLength(6);
+});
+
+it('the data of a BE does not move while it is unknown whether a table has one replica', () => {
+  const moved = cluster([{ data: '/data1' }, {}, {}]);
+  const world = { ...meets(moved, healthy), table_replication: unknownWithReason('too slow') };
+  expect(makePlan(moved, world, everything).postponed).toMatchObject([
+    { code: 'E_OUTAGE', message: expect.stringContaining('too slow') },
+  ]);
+});

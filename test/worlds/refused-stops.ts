@@ -1,0 +1,200 @@
+/**
+ * Two properties that know no rule of the planner. They ask it for a stop, and if it refuses, ask again in a world that
+ * shows less, or has one more fault. It must refuse again.
+ */
+import fc from 'fast-check';
+import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import type { PlannerIntent } from '#deploy/base/verbs.ts';
+import { decideNext } from '#deploy/planner/plan/next.ts';
+import { updateMachine } from '#deploy/planner/world/build-world.ts';
+import { buildView, initialRunProgress, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { recordOperationInRunProgress, worldAfterOperation } from '#deploy/planner/world/operation.ts';
+import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
+import { allTabletGroups } from '#deploy/planner/world/replica-map.ts';
+import { stoppedNodes } from '#deploy/planner/world/step.ts';
+import {
+  findReachedMachine,
+  isNodeResponding,
+  nodeKey,
+  reachedMachines,
+  type World,
+} from '#deploy/planner/world/world.ts';
+import { tabletOn, withLateReplicas, withMachine, withTablets } from '../unit/planner/plan/worlds.ts';
+import { damaged } from './damaged.ts';
+import { recipe } from './recipe.ts';
+import { triple } from './triple.ts';
+
+interface Target {
+  readonly host: string;
+  readonly service: ServiceName;
+}
+
+/** Whether a run for this node alone would stop it now: before any wait, which may end a trouble. */
+function stopsNow(desired: ClusterJson, start: World, { host, service }: Target, intent: PlannerIntent): boolean {
+  const request = { intent, hosts: new Set([host]), service: intent === 'reboot' ? null : service };
+  const progress = initialRunProgress(start);
+  for (let world = start, turn = 0; turn < 10; turn += 1) {
+    const decision = decideNext(buildView({ desired, world, request, progress }));
+    if (decision.kind !== 'wave') return false;
+    const operations = decision.steps.flatMap(step => step.operations);
+    if (stoppedNodes(operations).has(nodeKey(host, service))) return true;
+    // No heartbeat comes in between, so hidden facts stay hidden.
+    for (const operation of operations) {
+      recordOperationInRunProgress(progress, operation, world);
+      world = worldAfterOperation(operation, desired, world);
+    }
+  }
+  return false;
+}
+
+const HIDDEN = unknownWithReason('hidden');
+
+/** Returns the world once for each fact in it, with that fact unknown. So a new fact is covered without a word here. */
+function* withOneFactHidden(part: unknown, path: string): Generator<readonly [what: string, changed: unknown]> {
+  if (typeof part !== 'object' || part === null || Array.isArray(part)) return;
+  if ('known' in part && part.known === true) yield [path, HIDDEN];
+  for (const [key, inner] of Object.entries(part))
+    for (const [what, changed] of withOneFactHidden(inner, `${path}.${key}`)) yield [what, { ...part, [key]: changed }];
+}
+
+function* hidings(world: World): Generator<readonly [what: string, world: World]> {
+  yield* withOneFactHidden(world, 'world') as Generator<readonly [string, World]>;
+  for (const [host, { disks }] of reachedMachines(world.hosts)) {
+    const sizeless = disks.map(disk => ({ ...disk, free_bytes: 0, total_bytes: 0 }));
+    if (disks.length > 0)
+      yield [`the disks of ${host}`, withMachine(world, host, one => ({ ...one, disks: sizeless }))];
+  }
+}
+
+/** Makes one complete replica of one tablet bad. */
+function withBadReplica(world: World, at: number): World {
+  const groups = allTabletGroups(world.replicas);
+  if (!groups.known) return world;
+  const spoiled = groups.value.map((group, index) => {
+    const bad = group.complete_backend_ids[at % group.complete_backend_ids.length];
+    if (index !== at % groups.value.length || bad === undefined) return group;
+    const complete_backend_ids = group.complete_backend_ids.filter(id => id !== bad);
+    return { ...group, complete_backend_ids, flawed_backend_ids: [...group.flawed_backend_ids, bad] };
+  });
+  return withTablets(world, ...spoiled);
+}
+
+const FAULTS = [
+  ...(['no-room', 'far-behind', 'wrong-clock', 'bad-replica', 'late-replicas', 'silent', 'unreachable'] as const),
+  ...(['answer-lost', 'blacklisted', 'storage-lost', 'storage-lost-unnoticed', 'older-copy', 'row-late'] as const),
+  ...(['container-removed', 'partial-metadata', 'reinstalled'] as const),
+];
+
+interface Fault {
+  readonly kind: (typeof FAULTS)[number];
+  readonly at: number;
+}
+
+function withFault(desired: ClusterJson, world: World, { kind, at }: Fault): World {
+  if (kind === 'bad-replica') return withBadReplica(world, at);
+  if (kind === 'late-replicas') return withLateReplicas(world);
+  if (kind !== 'wrong-clock') return damaged(desired, { world, downMachinesByAddress: {} }, { kind, at }).world;
+  // Two clocks that are wrong in the same way would agree with each other.
+  const index = at % desired.hosts.length;
+  return updateMachine(world, desired.hosts[index]?.address ?? '', one => ({
+    ...one,
+    clock_skew_ms: 60_000 * (index + 1),
+  }));
+}
+
+/** Lists what the node gives to the cluster, unless that is gone for certain: its process, its vote, its replicas. */
+function contributionOf(desired: ClusterJson, world: World, { host, service }: Target): string {
+  const [machine, answer] = [findReachedMachine(world.hosts, host), world.node_answers[nodeKey(host, service)]];
+  if (answer?.known === true && !answer.value) return '';
+  if (service === 'starrocks-fe') {
+    const disks = [...(machine?.disks ?? []), ...(machine?.disks_of_old_folders ?? [])];
+    return disks.some(({ free_bytes }) => free_bytes < 5e9) ? 'answers' : 'votes';
+  }
+  if (machine?.be[service]?.storage === 'empty') return '';
+  const id = readOnlyView(desired, world).backends.find(node => node.key === nodeKey(host, service))?.row?.id ?? '';
+  const groups = world.replicas.known ? world.replicas.value.unhealthy : [];
+  return `serves, but for ${groups.filter(group => group.flawed_backend_ids.includes(id)).length} replicas`;
+}
+
+const place = fc.nat({ max: 59 });
+const fault = fc.record({ kind: fc.constantFrom(...FAULTS.slice(0, 4), ...FAULTS), at: place });
+
+const trial = fc.record({
+  recipe,
+  /** Half of the clusters get three followers with a BE each, because smaller ones refuse nearly every stop. */
+  isHighlyAvailable: fc.boolean(),
+  max_unavailable: fc.option(fc.integer({ min: 1, max: 4 }), { freq: 2 }),
+  /** For each tablet, the BEs that have it. */
+  tablets: fc.array(fc.array(place, { minLength: 1, maxLength: 5 }), { maxLength: 3 }),
+  faults: fc.array(fault, { minLength: 1, maxLength: 2 }),
+  further: fc.array(fault, { minLength: 24, maxLength: 24 }),
+  intent: fc.constantFrom<PlannerIntent>('restart', 'stop', 'converge', 'reboot'),
+  target: place,
+});
+
+type Trial = typeof trial extends fc.Arbitrary<infer T> ? T : never;
+
+function setUp({ recipe: drawn, isHighlyAvailable, max_unavailable, tablets, faults }: Trial) {
+  const core = [1, 2, 3].map(rack => ({ fe: 'follower' as const, be: 1, rack }));
+  const hosts = [...core, ...drawn.hosts.slice(1, 4).map(host => ({ ...host, fe: null, be: 1 }))];
+  const met = triple(isHighlyAvailable ? { ...drawn, hosts, replication: 3, before: [], after: [] } : drawn);
+  const desired = { ...met.desired, ...(max_unavailable !== null && { max_unavailable }) };
+  const { cluster } = met.truth.world;
+  const ids = cluster.known ? cluster.value.backends.flatMap(row => (row.tablet_num > 0 ? row.id : [])) : [];
+  const groups = tablets.map(places => {
+    const complete_backend_ids = [...new Set(places.flatMap(at => ids[at % ids.length] ?? []))];
+    return tabletOn([], { complete_backend_ids, wanted_replicas: complete_backend_ids.length });
+  });
+  const world = faults.reduce(
+    (before, one) => withFault(desired, before, one),
+    withTablets(met.truth.world, ...groups),
+  );
+  return { desired, world };
+}
+
+export type StopProperty = 'hidden fact' | 'further fault';
+
+export interface StopOutcome {
+  /** Clusters in which the planner has refused a stop. */
+  readonly refusals: number;
+  /** Worlds with a hidden fact or a further fault in which it was asked again. */
+  readonly worlds: number;
+  /** The first trial that fails, in words; null if none does. */
+  readonly failure: string | null;
+}
+
+/** Tries a property on this many random clusters; the same seed gives the same ones. */
+export function checkRefusedStops(property: StopProperty, seed: number, numRuns: number): StopOutcome {
+  let [refusals, worlds] = [0, 0];
+  const holds = (one: Trial): void => {
+    const { desired, world } = setUp(one);
+    const all = desired.hosts.flatMap(host =>
+      nodeServicesOf(host).map(({ name }) => ({ host: host.address, service: name })),
+    );
+    const first = one.target % Math.max(1, all.length);
+    const target = [...all.slice(first), ...all.slice(0, first)].find(
+      node =>
+        isNodeResponding(world.node_answers, nodeKey(node.host, node.service)) &&
+        !stopsNow(desired, world, node, one.intent),
+    );
+    if (target === undefined) return;
+    refusals += 1;
+    const gives = contributionOf(desired, world, target);
+    const worse = () =>
+      one.further
+        .map(further => [`${further.kind} ${further.at}`, withFault(desired, world, further)] as const)
+        .filter(
+          ([, other]) => other !== world && (!other.replicas.known || contributionOf(desired, other, target) === gives),
+        );
+    for (const [what, other] of property === 'hidden fact' ? hidings(world) : worse()) {
+      worlds += 1;
+      if (stopsNow(desired, other, target, one.intent))
+        throw new Error(`a ${property} lets ${one.intent} stop ${nodeKey(target.host, target.service)}: ${what}`);
+    }
+  };
+  const { counterexample, errorInstance } = fc.check(fc.property(trial, holds), { seed, numRuns, endOnFailure: true });
+  const failure =
+    counterexample && `seed ${seed}: ${errorInstance}\n${JSON.stringify({ ...counterexample[0], further: undefined })}`;
+  return { refusals, worlds, failure };
+}
