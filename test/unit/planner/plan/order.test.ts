@@ -47,8 +47,8 @@ describe('the planner first handles the node that blocks others', () => {
     const now = cluster([{}, {}, { fe: 'observer' }]);
     const world = stopped(becomes(now, was), '10.0.0.4', 'starrocks-fe');
     const lines = story(now, world);
-    expect(first(lines, 'remove starrocks-fe on 10.0.0.4')).toBe(0);
-    expect(first(lines, 'take starrocks-fe on 10.0.0.3 out')).toBeGreaterThan(0);
+    expect(first(lines, 'remove starrocks-fe on 10.0.0.4')).toBe(1);
+    expect(first(lines, 'take starrocks-fe on 10.0.0.3 out')).toBeGreaterThan(1);
   });
 
   it('a dead, leaving BE is removed before other BEs restart', () => {

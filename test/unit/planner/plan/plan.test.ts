@@ -460,7 +460,8 @@ describe('a node that is down', () => {
       (world, { address }) => stopped(stopped(world, address, 'starrocks-fe'), address, 'starrocks-be'),
       was,
     );
-    expect(story(desired, { ...all, cluster: unknownWithReason('connection refused') }).slice(0, 3)).toEqual([
+    expect(story(desired, { ...all, cluster: unknownWithReason('connection refused') }).slice(0, 4)).toEqual([
+      ['prepare 10.0.0.4'],
       [1, 2, 4].map(host => `start starrocks-fe on 10.0.0.${host}`),
       ['start starrocks-fe on 10.0.0.3'],
       [1, 2, 3, 4].map(host => `start starrocks-be on 10.0.0.${host}`),

@@ -376,12 +376,13 @@ describe('an FE whose role changes', () => {
   it('is removed and joins again, from follower to observer and the other way round', () => {
     const [to, from] = [becomes(voting, observing), becomes(observing, voting)];
     const order = [
+      ['prepare 10.0.0.4'],
       ['stop starrocks-fe on 10.0.0.4'],
       ['take starrocks-fe on 10.0.0.4 out, to change its role'],
       ['join starrocks-fe on 10.0.0.4'],
     ];
-    expect(story(voting, to).slice(0, 3)).toEqual(order);
-    expect(story(observing, from).slice(0, 3)).toEqual(order);
+    expect(story(voting, to).slice(0, 4)).toEqual(order);
+    expect(story(observing, from).slice(0, 4)).toEqual(order);
     const { worldAfter } = simulateRun(observing, from, everything);
     expect(rowsOf(worldAfter).frontends.map(row => row.role)).toEqual(['LEADER', 'FOLLOWER', 'FOLLOWER', 'OBSERVER']);
   });
@@ -389,7 +390,8 @@ describe('an FE whose role changes', () => {
   it('is stopped before it is dropped and joins again, also if it is the leader', () => {
     const after = cluster([{ fe: 'observer' }, {}, {}, {}], { master_host: '10.0.0.2' });
     const titles = story(after, becomes(after, voting)).flat();
-    expect(titles.slice(0, 3)).toEqual([
+    expect(titles.slice(0, 4)).toEqual([
+      'prepare 10.0.0.1',
       'stop starrocks-fe on 10.0.0.1',
       'take starrocks-fe on 10.0.0.1 out, to change its role',
       'join starrocks-fe on 10.0.0.1',

@@ -148,3 +148,13 @@ describe('changed settings that StarRocks can apply without a restart', () => {
     expect(without('announce')).toEqual([expect.stringContaining('nobody would know of them if the run were killed')]);
   });
 });
+
+it.each(['fe_conf: { qe_slow_log_ms: 3000 }', 'be_conf: { tablet_max_versions: 900 }'])(
+  'a node whose restart would be an outage gets its files uploaded for the live change %s',
+  line => {
+    const alone = (more: string) => new Compiled(`default_replication_num: 1\n${more}`, { hosts: [first] });
+    const to = alone(`defaults: { ${line} }\n`);
+    const operations = plannedSteps(to.desired.cluster, meets(to, alone(''))).flatMap(step => step.operations);
+    expect(operations.map(({ kind }) => kind).slice(0, 4)).toEqual(['stage', 'announce', 'sql', 'settle']);
+  },
+);

@@ -20,6 +20,7 @@ import {
   type RunRequest,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
+import { firstRefusedOperation } from '../world/machine-refusals.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { type Operation, worldAfterOperation, worldAfterOperations } from '../world/operation.ts';
 import { allServicesOf } from '../world/placement.ts';
@@ -68,7 +69,10 @@ export interface Plan {
  */
 const MAX_WAVES_EACH = 8;
 
-/** Returns everything that a run would do from this world; throws if the planner repeats itself. */
+/**
+ * Returns everything that a run would do from this world. Throws if the planner repeats itself, or asks of a machine
+ * what that would refuse.
+ */
 export function makePlan(desired: ClusterJson, world: World, request: RunRequest): Plan {
   const { problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery, ...unfolded } = withUrgentStop(
     simulateRun(desired, world, request),
@@ -158,7 +162,14 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
     const operations = decision.steps.flatMap(step => step.operations);
     at = all?.worldAfter ?? worldAfterOperations(operations, desired, at, progress);
   }
+  for (const wave of waves) assertMachinesAccept(desired, wave);
   return { waves, problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery, worldAfter: at };
+}
+
+function assertMachinesAccept(desired: ClusterJson, { title, steps, worldBefore }: ParallelStepWave): void {
+  const operations = steps.flatMap(step => step.operations);
+  const refusal = firstRefusedOperation(operations, desired, worldBefore);
+  if (refusal !== null) throw new Error(`the plan cannot ${title}: ${refusal}`);
 }
 
 type WaveDecision = Extract<PlannerDecision, { kind: 'wave' }>;

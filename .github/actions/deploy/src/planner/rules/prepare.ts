@@ -1,9 +1,14 @@
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../../base/group-by.ts';
+import { takesNewConfLive } from '../world/by-sql/settings.ts';
 import {
-  type ClusterNode,
+  type BeNode,
   type ClusterView,
+  type FeNode,
+  frontendRoleDiffers,
   isContainerRunning,
   isContainerUpToDate,
+  isFrontend,
   isSelectedAndReachable,
   staleFiles,
 } from '../world/cluster-view.ts';
@@ -32,7 +37,9 @@ export function uploadFilesAndPullImagesRule(v: ClusterView): PlannerDecision | 
     const upload = nodes.some(node => needsUpload(v, node, machine));
     if (images.length === 0 && !upload) return [];
     const reasons = [
-      ...(upload ? [stale.length === 1 ? '1 file differs' : `${stale.length} files differ`] : []),
+      ...(upload
+        ? [stale.length === 0 ? 'the upload is missing' : plural(stale.length, 'file differs', 'files differ')]
+        : []),
       ...images.map(image => `${image} is missing`),
     ];
     const operations = [
@@ -45,19 +52,25 @@ export function uploadFilesAndPullImagesRule(v: ClusterView): PlannerDecision | 
 }
 
 /** Whether this run may start or restart the node with its declared container definition. */
-const startsAnew = (v: ClusterView, node: ClusterNode): boolean =>
-  !keepsOldContainerDefinition(v, node) && !(isContainerUpToDate(node) && isContainerRunning(node));
+function startsAnew(v: ClusterView, node: FeNode | BeNode): boolean {
+  if (isFrontend(node) && frontendRoleDiffers(node)) return true;
+  if (isContainerUpToDate(node) && isContainerRunning(node)) return false;
+  // A node that is no member serves no client, so no outage holds it back.
+  return node.row === null || !keepsOldContainerDefinition(v, node);
+}
 
-function lacksSomething(v: ClusterView, node: ClusterNode): boolean {
+function lacksSomething(v: ClusterView, node: FeNode | BeNode): boolean {
   const { machine, service } = node;
   if (machine === null) return false;
   return (startsAnew(v, node) && !machine.image_ids_by_reference[service.image]) || needsUpload(v, node, machine);
 }
 
-/** Whether the host's files must be uploaded: to start this node, or to replace files that need no restart. */
-function needsUpload(v: ClusterView, node: ClusterNode, machine: ObservedMachine): boolean {
-  const { host } = node;
-  if (machine.staged_digests.includes(host.digest)) return false;
-  if (!startsAnew(v, node)) return filesReplaceableWithoutRestart(v, host, machine).length > 0;
-  return !isContainerUpToDate(node) || staleFiles(host, machine).length > 0;
-}
+/**
+ * Whether the host's files must be uploaded: to start this node, or to replace files that need no restart. A start
+ * takes its files from the upload even if none differs.
+ */
+const needsUpload = (v: ClusterView, node: FeNode | BeNode, machine: ObservedMachine): boolean =>
+  !machine.staged_digests.includes(node.host.digest) &&
+  (startsAnew(v, node) ||
+    takesNewConfLive(v, node) ||
+    filesReplaceableWithoutRestart(v, node.host, machine).length > 0);

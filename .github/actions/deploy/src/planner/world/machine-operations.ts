@@ -69,6 +69,7 @@ const kind = <Fields = unknown>(one: MachineOperationKind<Fields>) => one;
 /**
  * Defines every operation that a run can do on a machine, and simulates its effect. None deletes a data or metadata
  * folder. `remote/machine/` builds the arguments of each one, and files.sh or containers.sh there carries it out.
+ * machine-refusals.ts says when a machine refuses one.
  */
 export const machineOperations = {
   /** Upload the host's compiled folder beside the running files. No file moves into place yet. */
@@ -98,7 +99,7 @@ export const machineOperations = {
     stopsService: true,
     machineAfter: (machine, operation, desired) => {
       const { host, service: name, digest } = operation;
-      const service = allServicesOf(hostOf(desired, host)).find(one => one.name === name);
+      const service = allServicesOf(declaredHostAt(desired, host)).find(one => one.name === name);
       const moved = withFiles(machine, operation, desired);
       if (service === undefined) return moved;
       const mounts =
@@ -110,7 +111,7 @@ export const machineOperations = {
     },
     statesIfCutOff: (machine, operation, desired) => {
       const { host, service: name, graceful } = operation;
-      const service = nodeServicesOf(hostOf(desired, host)).find(one => one.name === name);
+      const service = nodeServicesOf(declaredHostAt(desired, host)).find(one => one.name === name);
       const old = machine.containers.find(one => one.service === name);
       // If the service gives up a disk, its container stops first. Then the files move into place. The old container
       // still exists at that moment, or Compose has just removed it to create the new one.
@@ -131,7 +132,7 @@ export const machineOperations = {
   refresh: kind<{ readonly digest: string; readonly only_paths?: readonly string[] }>({
     nameInErrors: 'replacing files',
     machineAfter: (machine, { host, only_paths }, desired) => {
-      const moved = hostOf(desired, host).files.filter(
+      const moved = declaredHostAt(desired, host).files.filter(
         ({ path }) => only_paths === undefined || only_paths.includes(path),
       );
       return { ...machine, file_hashes: { ...(only_paths !== undefined && machine.file_hashes), ...sums(moved) } };
@@ -422,7 +423,8 @@ const STARTED = { state: 'running', health: 'starting', started_at: 'now' } as c
 
 const hostsByAddress = memoize((desired: ClusterJson) => new Map(desired.hosts.map(host => [host.address, host])));
 
-function hostOf(desired: ClusterJson, address: string): CompiledHost {
+/** Throws for a machine that cluster.yaml does not name. */
+export function declaredHostAt(desired: ClusterJson, address: string): CompiledHost {
   const host = hostsByAddress(desired).get(address);
   if (host === undefined) throw new Error(`${address} is not in cluster.json`);
   return host;
@@ -435,7 +437,7 @@ function withFiles(
   { host, service }: OnHost & OnService,
   desired: ClusterJson,
 ): ObservedMachine {
-  const moved = hostOf(desired, host).files.filter(file => file.service === null || file.service === service);
+  const moved = declaredHostAt(desired, host).files.filter(file => file.service === null || file.service === service);
   return { ...machine, file_hashes: { ...machine.file_hashes, ...sums(moved) } };
 }
 
@@ -445,7 +447,7 @@ function withPaths(
   desired: ClusterJson,
   paths: readonly string[],
 ): ObservedMachine {
-  const moved = hostOf(desired, host).files.filter(({ path }) => paths.includes(path));
+  const moved = declaredHostAt(desired, host).files.filter(({ path }) => paths.includes(path));
   return { ...machine, file_hashes: { ...machine.file_hashes, ...sums(moved) } };
 }
 

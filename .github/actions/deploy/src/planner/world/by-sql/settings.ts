@@ -99,6 +99,10 @@ export function canChangeSettingsLive(v: ClusterView, node: ClusterNode): boolea
     : mayUpdate(v, row);
 }
 
+/** Whether this run gives the running node a changed conf file without a restart. */
+export const takesNewConfLive = (v: ClusterView, node: ClusterNode): boolean =>
+  !isContainerUpToDate(node) && differenceOf(v, node) !== null;
+
 function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<SetSettingsStatement> | null {
   const { key, host, service, container } = node;
   const change = changeOf(v, node);
