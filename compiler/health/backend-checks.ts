@@ -1,10 +1,13 @@
 /** The health checks of BEs. Their metrics are those of StarRocks 3.4 to 4.2 (starrocks_metrics.cpp). */
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '../contract/known-or-unknown.ts';
 import {
+  type AlertContext,
   type FolderDisk,
   failure,
   formatGigabytes,
   type HealthCheck,
   judgeReading,
+  type MetricSample,
   type NodeFacts,
   sampleValue,
   warning,
@@ -13,14 +16,29 @@ import {
 /** Up to this share the data cache may fill a disk. Above it, the cache gives way (disk_high_level of the BE). */
 const FILLING = 0.9;
 
-/** A BE takes no load into a disk that is beyond both limits. The leader's own limits have the same defaults. */
+/** A BE takes no load into a disk that is beyond both limits. */
 const FLOOD_STAGE = { storage_flood_stage_usage_percent: 95, storage_flood_stage_left_capacity_bytes: 100 * 2 ** 30 };
+
+/** The leader plans no load into a disk that is beyond both of its own limits (DiskInfo.exceedLimit). */
+const HARD_LIMIT = { storage_usage_hard_limit_percent: 95, storage_usage_hard_limit_reserve_bytes: 100 * 2 ** 30 };
+
+const loadLimits = (setting: NodeFacts['runningSettingValue']): { percent: number; freeBytes: number }[] => [
+  {
+    percent: setting('storage_flood_stage_usage_percent'),
+    freeBytes: setting('storage_flood_stage_left_capacity_bytes'),
+  },
+  {
+    percent: setting('storage_usage_hard_limit_percent'),
+    freeBytes: setting('storage_usage_hard_limit_reserve_bytes'),
+  },
+];
 
 const usedShare = ({ free_bytes, total_bytes }: FolderDisk): number => 1 - free_bytes / total_bytes;
 
 const refusesLoads = (disk: FolderDisk, setting: NodeFacts['runningSettingValue']): boolean =>
-  100 * usedShare(disk) >= setting('storage_flood_stage_usage_percent') &&
-  disk.free_bytes <= setting('storage_flood_stage_left_capacity_bytes');
+  loadLimits(setting).some(
+    ({ percent, freeBytes }) => 100 * usedShare(disk) >= percent && disk.free_bytes <= freeBytes,
+  );
 
 const describeDisk = (address: string, disk: FolderDisk): string =>
   `The disk of ${disk.path} on ${address} is ${Math.floor(100 * usedShare(disk))} % full, with ${formatGigabytes(disk.free_bytes)} free.`;
@@ -36,6 +54,7 @@ const DISK_FILLING: HealthCheck<'be'> = {
   whyItMatters: 'Loads fail when it is full.',
   wayOut: MAKE_ROOM,
   settingDefaults: FLOOD_STAGE,
+  leaderSettingDefaults: HARD_LIMIT,
   judge: ({ address, disks, runningSettingValue }) =>
     judgeReading(disks, `the disks of ${address}`, all => {
       const disk = all.find(one => usedShare(one) > FILLING && !refusesLoads(one, runningSettingValue));
@@ -52,31 +71,53 @@ const DISK_FILLING: HealthCheck<'be'> = {
   }),
 };
 
+function diskFullExpression({ metricSelector, lowestSettingValue }: AlertContext): string {
+  const [free, total] = [
+    metricSelector('starrocks_be_disks_avail_capacity'),
+    metricSelector('starrocks_be_disks_total_capacity'),
+  ];
+  const beyond = loadLimits(lowestSettingValue).map(
+    ({ percent, freeBytes }) =>
+      `${free} < ${freeBytes / 2 ** 30} * 2^30\n  and ${free} / ${total} < ${(100 - percent) / 100}`,
+  );
+  return [...new Set(beyond)].join('\nor\n');
+}
+
 export const DISK_FULL: HealthCheck<'be'> = {
   name: 'disk-full',
   subject: 'be',
   code: 'D_STORAGE_DISK',
   healthyStateText: 'room for its data',
-  failsWhen: 'at the limits of the BE, `storage_flood_stage_…`: 95 % full and less than 100 GiB free',
+  failsWhen:
+    'at the limits of the BE, `storage_flood_stage_…`, or of the leader, `storage_usage_hard_limit_…`: by default 95 % full and less than 100 GiB free',
   whyItMatters: 'StarRocks refuses every load into a table with a replica there.',
   wayOut: MAKE_ROOM,
   settingDefaults: FLOOD_STAGE,
+  leaderSettingDefaults: HARD_LIMIT,
   judge: ({ address, disks, runningSettingValue }) =>
     judgeReading(disks, `the disks of ${address}`, all => {
       const disk = all.find(one => refusesLoads(one, runningSettingValue));
       return disk === undefined ? null : failure(describeDisk(address, disk));
     }),
-  alert: ({ metricSelector, lowestSettingValue }) => ({
+  alert: context => ({
     name: 'StarRocksDiskFull',
     severity: 'critical',
-    expr: `${metricSelector('starrocks_be_disks_avail_capacity')} < ${lowestSettingValue('storage_flood_stage_left_capacity_bytes') / 2 ** 30} * 2^30
-  and ${metricSelector('starrocks_be_disks_avail_capacity')} / ${metricSelector('starrocks_be_disks_total_capacity')} < ${(100 - lowestSettingValue('storage_flood_stage_usage_percent')) / 100}`,
+    expr: diskFullExpression(context),
     for: '1m',
     summary:
       'The disk of {{ $labels.service }} on {{ $labels.host }} has {{ $value | humanize1024 }}B left, and StarRocks loads nothing more into it ({{ $labels.path }} in the container).',
     comment: 'These are the limits of StarRocks itself (storage_flood_stage_usage_percent and …_left_capacity_bytes).',
   }),
 };
+
+function brokenDisks(samples: readonly MetricSample[]): KnownOrUnknown<string[]> {
+  const states = samples.filter(({ name, value }) => name === 'starrocks_be_disks_state' && Number.isFinite(value));
+  if (states.length === 0) return unknownWithReason('its metrics lack starrocks_be_disks_state');
+  // Until its first report, a BE shows 0 for the state and for the size of every disk.
+  if (!samples.some(({ name, value }) => name === 'starrocks_be_disks_total_capacity' && value > 0))
+    return unknownWithReason('it has not reported them since its start');
+  return knownValue(states.flatMap(({ labels, value }) => (value === 0 ? (labels['path'] ?? '') : [])));
+}
 
 export const DISK_BROKEN: HealthCheck<'be'> = {
   name: 'disk-broken',
@@ -87,14 +128,11 @@ export const DISK_BROKEN: HealthCheck<'be'> = {
   wayOut: 'Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk.',
   metricNames: ['starrocks_be_disks_state', 'starrocks_be_disks_total_capacity'],
   judge: ({ address, metrics }) =>
-    judgeReading(metrics, `the metrics of the BE on ${address}`, samples => {
-      const pathsWith = (metric: string, isMeant: (value: number) => boolean) =>
-        samples.flatMap(({ name, labels, value }) => (name === metric && isMeant(value) ? (labels['path'] ?? []) : []));
-      // Until its first report, a BE shows 0 for the state and for the size of every disk.
-      const hasReported = pathsWith('starrocks_be_disks_total_capacity', bytes => bytes > 0).length > 0;
-      const [broken] = hasReported ? pathsWith('starrocks_be_disks_state', state => state === 0) : [];
-      return broken === undefined ? null : failure(`The BE on ${address} no longer uses the disk ${broken}.`);
-    }),
+    judgeReading(metrics, `the metrics of the BE on ${address}`, samples =>
+      judgeReading(brokenDisks(samples), `the state of the disks of the BE on ${address}`, ([broken]) =>
+        broken === undefined ? null : failure(`The BE on ${address} no longer uses the disk ${broken}.`),
+      ),
+    ),
   alert: ({ metricSelector }) => ({
     name: 'StarRocksDiskBroken',
     severity: 'critical',
@@ -120,15 +158,16 @@ const TABLET_VERSIONS: HealthCheck<'be'> = {
   metricNames: ['starrocks_be_max_tablet_rowset_num'],
   settingDefaults: { tablet_max_versions: 1000 },
   judge: ({ address, metrics, runningSettingValue }) =>
-    judgeReading(metrics, `the metrics of the BE on ${address}`, samples => {
-      const [most, limit] = [
-        sampleValue(samples, 'starrocks_be_max_tablet_rowset_num'),
-        runningSettingValue('tablet_max_versions'),
-      ];
-      const says = `A tablet of the BE on ${address} has ${most} of at most ${limit} versions.`;
-      if (most > limit) return failure(says);
-      return most >= MANY_VERSIONS * limit ? warning(says) : null;
-    }),
+    judgeReading(
+      sampleValue(metrics, 'starrocks_be_max_tablet_rowset_num'),
+      `the metrics of the BE on ${address}`,
+      most => {
+        const limit = runningSettingValue('tablet_max_versions');
+        const says = `A tablet of the BE on ${address} has ${most} of at most ${limit} versions.`;
+        if (most > limit) return failure(says);
+        return most >= MANY_VERSIONS * limit ? warning(says) : null;
+      },
+    ),
   alert: ({ metricSelector, lowestSettingValue }) => ({
     name: 'StarRocksTooManyVersions',
     severity: 'warning',

@@ -24,11 +24,12 @@ export const WRONG_CLOCK: HealthCheck<'machine'> = {
   whyItMatters: `FEs refuse each other if their clocks differ by more than ${MAX_CLOCK_DELTA_MS / 1000} s, and times in logs and rows are wrong.`,
   wayOut: 'Start chrony or another NTP client on all machines, and correct the clock.',
   frontendLoses: 'start',
-  judge: ({ address, hasFrontend, clockOffset }) => {
-    if (clockOffset === undefined) return null;
-    const says = `The clock of ${address} is ${(clockOffset.ms / 1000).toFixed(1)} s away from that of ${clockOffset.comparedWith}.`;
-    return hasFrontend ? failure(says) : warning(says);
-  },
+  judge: ({ address, hasFrontend, clockOffset }) =>
+    judgeReading(clockOffset, `the clock of ${address}`, offset => {
+      if (offset === null) return null;
+      const says = `The clock of ${address} is ${(offset.ms / 1000).toFixed(1)} s away from that of ${offset.comparedWith}.`;
+      return hasFrontend ? failure(says) : warning(says);
+    }),
 };
 
 const OLDER_COPY: HealthCheck<'machine'> = {
@@ -38,7 +39,10 @@ const OLDER_COPY: HealthCheck<'machine'> = {
   warnsWhen: 'when a node runs, and its machine shows an older copy in the place of its data',
   whyItMatters: 'The node would not start again.',
   wayOut: 'Mount the disk that is missing there.',
-  judge: ({ olderCopyMessages = [] }) => (olderCopyMessages.length === 0 ? null : warning(olderCopyMessages.join(' '))),
+  judge: ({ address, olderCopyMessages }) =>
+    judgeReading(olderCopyMessages, `the data folders of ${address}`, all =>
+      all.length === 0 ? null : warning(all.join(' ')),
+    ),
 };
 
 const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({

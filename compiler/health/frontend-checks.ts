@@ -4,12 +4,16 @@
  */
 import { plural } from '../diagnostics/message-text.ts';
 import {
+  DOES_NOT_APPLY,
   failure,
   formatCount,
   formatGigabytes,
   type HealthCheck,
   judgeReading,
+  type NodeFacts,
   sampleValue,
+  type Trouble,
+  type UserConnections,
   warning,
 } from './health-check.ts';
 
@@ -56,11 +60,11 @@ const LAGGING: HealthCheck<'fe'> = {
     'Stop no other FE until it has caught up. If it stays behind, look for a slow disk under its metadata and a slow network to the leader.',
   frontendLoses: 'vote',
   judge: ({ address, journal }) =>
-    journal?.isAlive === true && journal.entriesBehindLeader > MAX_ENTRIES_BEHIND
-      ? failure(
-          `The FE on ${address} is ${formatCount(journal.entriesBehindLeader)} journal entries behind the leader.`,
-        )
-      : null,
+    judgeReading(journal, `the journal of the FE on ${address}`, ({ isAlive, entriesBehindLeader }) =>
+      isAlive && entriesBehindLeader > MAX_ENTRIES_BEHIND
+        ? failure(`The FE on ${address} is ${formatCount(entriesBehindLeader)} journal entries behind the leader.`)
+        : null,
+    ),
   alert: ({ metricSelector }) => ({
     name: 'StarRocksFollowerBehind',
     severity: 'warning',
@@ -89,34 +93,42 @@ const JOURNAL_KEPT: HealthCheck<'fe'> = {
   settingDefaults: IMAGE_INTERVAL,
   // CheckpointController.deleteOldJournals keeps all that any FE, dead or alive, has not replayed.
   judge: ({ address, journal, runningSettingValue }) =>
-    journal?.isAlive === false && journal.entriesBehindLeader >= runningSettingValue('edit_log_roll_num')
-      ? warning(
-          `The FE on ${address} is away, and has missed ${formatCount(journal.entriesBehindLeader)} journal entries.`,
-        )
-      : null,
+    judgeReading(journal, `the journal of the FE on ${address}`, ({ isAlive, entriesBehindLeader }) =>
+      !isAlive && entriesBehindLeader >= runningSettingValue('edit_log_roll_num')
+        ? warning(`The FE on ${address} is away, and has missed ${formatCount(entriesBehindLeader)} journal entries.`)
+        : null,
+    ),
 };
+
+/** A large image takes minutes, in which a busy leader writes more than `edit_log_roll_num` further entries. */
+const OLD_IMAGE_MINUTES = 30;
 
 const CHECKPOINT: HealthCheck<'fe'> = {
   name: 'checkpoint',
   subject: 'fe',
   healthyStateText: 'a recent image of the metadata',
-  warnsWhen: 'when the journal has twice `edit_log_roll_num` entries since the last image',
+  warnsWhen: `when the last image is ${OLD_IMAGE_MINUTES} minutes old, and the journal has twice \`edit_log_roll_num\` entries since`,
   whyItMatters: 'Without a new image the journal fills the disk, and each start of an FE replays all of it.',
   wayOut:
     'Look for `checkpoint` in fe.log of each FE. An image needs a second copy of the metadata in the heap: raise `fe_heap` if that is scarce.',
   settingDefaults: IMAGE_INTERVAL,
-  judge: ({ address, entriesSinceImage = 0, runningSettingValue }) =>
-    entriesSinceImage > 2 * runningSettingValue('edit_log_roll_num')
-      ? warning(
-          `The leader on ${address} has written ${formatCount(entriesSinceImage)} journal entries since its last image.`,
-        )
-      : null,
+  judge: ({ address, sinceImage, runningSettingValue }) => {
+    const what = `the last image of the FE on ${address}`;
+    return judgeReading(sinceImage, what, ({ entries, seconds }) => {
+      if (entries <= 2 * runningSettingValue('edit_log_roll_num')) return null;
+      const trouble = warning(
+        `The leader on ${address} has written ${formatCount(entries)} journal entries since its last image.`,
+      );
+      if (seconds === DOES_NOT_APPLY) return trouble;
+      return judgeReading(seconds, what, age => (age >= OLD_IMAGE_MINUTES * 60 ? trouble : null));
+    });
+  },
   alert: ({ metricSelector, lowestSettingValue }) => ({
     name: 'StarRocksCheckpointStandsStill',
     severity: 'warning',
     expr: `${metricSelector('starrocks_fe_meta_log_count')} > ${2 * lowestSettingValue('edit_log_roll_num')}
   and on (host) ${metricSelector('node_info', { type: 'is_master' })}`,
-    for: '30m',
+    for: `${OLD_IMAGE_MINUTES}m`,
     summary:
       'The leader on {{ $labels.host }} has written {{ $value | printf "%.0f" }} journal entries since its last image.',
   }),
@@ -124,10 +136,31 @@ const CHECKPOINT: HealthCheck<'fe'> = {
 
 /**
  * Shares of the heap that old objects take. They include garbage, which a healthy G1 removes below 85 % and without a
- * full collection.
+ * full collection. The count of full collections never falls, so even the lower limit must spare a healthy heap.
  */
 const HEAP_FULL = 0.9;
-const HEAP_FULL_AFTER_COLLECTION = 0.8;
+const HEAP_FULL_AFTER_COLLECTION = 0.85;
+/** The share for the lowest use within 10 minutes, which includes little garbage. */
+const HEAP_STAYS_FULL = 0.8;
+
+function judgeHeap({ address, metrics }: NodeFacts): Trouble | null {
+  const judgeSample = (name: string, type: string, judge: (value: number) => Trouble | null): Trouble | null =>
+    judgeReading(sampleValue(metrics, name, type), `the metrics of the FE on ${address}`, judge);
+  const judgeOldObjects = (heap: number): Trouble | null =>
+    judgeSample('jvm_old_size_bytes', 'used', old =>
+      judgeSample('jvm_old_gc', 'count', collections => {
+        const limit = collections > 0 ? HEAP_FULL_AFTER_COLLECTION : HEAP_FULL;
+        const left = `${Math.round((heap - old) / 2 ** 20)} of ${Math.round(heap / 2 ** 20)} MiB`;
+        return old / heap >= limit ? warning(`The FE on ${address} has ${left} of its heap left.`) : null;
+      }),
+    );
+  // ZGC has no metrics of old objects (GcNames.java). They are not needed while all objects together leave room.
+  return judgeSample('jvm_heap_size_bytes', 'max', heap =>
+    judgeSample('jvm_heap_size_bytes', 'used', used =>
+      used / heap < HEAP_FULL_AFTER_COLLECTION ? null : judgeOldObjects(heap),
+    ),
+  );
+}
 
 const HEAP: HealthCheck<'fe'> = {
   name: 'heap',
@@ -137,19 +170,12 @@ const HEAP: HealthCheck<'fe'> = {
   whyItMatters: 'An FE with a full heap pauses for seconds, and then ends.',
   wayOut: 'Raise `fe_heap` under `resources`, and deploy.',
   metricNames: ['jvm_heap_size_bytes', 'jvm_old_size_bytes', 'jvm_old_gc'],
-  judge: ({ address, metrics }) =>
-    judgeReading(metrics, `the metrics of the FE on ${address}`, samples => {
-      const heap = sampleValue(samples, 'jvm_heap_size_bytes', 'max');
-      const old = sampleValue(samples, 'jvm_old_size_bytes', 'used');
-      const limit = sampleValue(samples, 'jvm_old_gc', 'count') > 0 ? HEAP_FULL_AFTER_COLLECTION : HEAP_FULL;
-      const left = `${Math.round((heap - old) / 2 ** 20)} of ${Math.round(heap / 2 ** 20)} MiB`;
-      return old / heap >= limit ? warning(`The FE on ${address} has ${left} of its heap left.`) : null;
-    }),
+  judge: judgeHeap,
   alert: ({ metricSelector }) => ({
     name: 'StarRocksHeapFull',
     severity: 'warning',
     expr: `min_over_time(${metricSelector('jvm_heap_size_bytes', { type: 'used' })}[10m])
-  / ignoring (type) ${metricSelector('jvm_heap_size_bytes', { type: 'max' })} > ${HEAP_FULL_AFTER_COLLECTION}`,
+  / ignoring (type) ${metricSelector('jvm_heap_size_bytes', { type: 'max' })} > ${HEAP_STAYS_FULL}`,
     for: '5m',
     summary:
       'The heap of the FE on {{ $labels.host }} has stayed {{ $value | humanizePercentage }} full for 10 minutes.',
@@ -172,13 +198,11 @@ const CONNECTIONS: HealthCheck<'fe'> = {
   settingDefaults: { qe_max_connection: 4096 },
   judge: ({ address, metrics, runningSettingValue, loginRefusal }) => {
     // StarRocks goes on with counts and its own address, which differ between FEs that have the same trouble.
-    const answer = loginRefusal?.replace(/, connectionMap\..*/, '');
+    const answer = loginRefusal.known ? loginRefusal.value?.replace(/, connectionMap\..*/, '') : undefined;
     if (answer !== undefined) return failure(`The FE on ${address} refuses logins: "${answer}".`);
-    return judgeReading(metrics, `the metrics of the FE on ${address}`, samples => {
-      const [open, limit] = [
-        sampleValue(samples, 'starrocks_fe_connection_total'),
-        runningSettingValue('qe_max_connection'),
-      ];
+    const total = sampleValue(metrics, 'starrocks_fe_connection_total');
+    return judgeReading(total, `the metrics of the FE on ${address}`, open => {
+      const limit = runningSettingValue('qe_max_connection');
       const says = `The FE on ${address} has ${Math.max(0, limit - open)} of ${limit} connections left.`;
       if (open >= limit) return failure(says);
       return open >= MANY_CONNECTIONS * limit ? warning(says) : null;
@@ -191,6 +215,41 @@ const CONNECTIONS: HealthCheck<'fe'> = {
     for: '2m',
     summary: `The FE on {{ $labels.host }} has {{ $value }} of ${lowestSettingValue('qe_max_connection')} connections in use.`,
   }),
+};
+
+/** Fewer connections than these are far from the default of `max_user_connections`, 1,024 (UserProperty.java). */
+export const MANY_CONNECTIONS_OF_A_USER = MANY_CONNECTIONS * 1024;
+
+function judgeUser(address: string, { user, open, limit }: UserConnections): Trouble | null {
+  // A deploy user may not read the limits of others, which would be a warning in every run.
+  if (!limit.known && open < MANY_CONNECTIONS_OF_A_USER) return null;
+  return judgeReading(
+    limit,
+    `the limit of the user ${user}, who has ${open} connections to the FE on ${address}`,
+    most =>
+      open >= MANY_CONNECTIONS * most
+        ? warning(
+            `The user ${user} has ${Math.max(0, most - open)} of ${most} connections to the FE on ${address} left.`,
+          )
+        : null,
+  );
+}
+
+/** It never fails, because a low limit may be there to hold a user back. */
+const USER_CONNECTIONS: HealthCheck<'fe'> = {
+  name: 'user-connections',
+  subject: 'fe',
+  healthyStateText: 'free connections for each user',
+  warnsWhen: `when a user has ${100 * MANY_CONNECTIONS} % of its \`max_user_connections\` on one FE`,
+  whyItMatters: 'At that limit the FE refuses this user, although it has free connections.',
+  wayOut:
+    "Close idle connections in that user's clients, or raise the limit: `SET PROPERTY FOR 'USER' 'max_user_connections' = '2000'`.",
+  judge: ({ address, userConnections }) =>
+    judgeReading(userConnections, `the connections of the FE on ${address}`, users => {
+      const found = users.flatMap(one => judgeUser(address, one) ?? []);
+      const level = found.some(one => one.level === 'warn') ? 'warn' : 'unknown';
+      return found.length === 0 ? null : { level, message: found.map(({ message }) => message).join(' ') };
+    }),
 };
 
 /** Less than the 30 days before which ACME clients renew, so that a renewed certificate has time to be deployed. */
@@ -219,5 +278,6 @@ export const FRONTEND_CHECKS: readonly HealthCheck<'fe'>[] = [
   LAGGING,
   HEAP,
   CONNECTIONS,
+  USER_CONNECTIONS,
   CERTIFICATE,
 ];

@@ -1,5 +1,10 @@
-/** What a health check is, and the facts that it may read. A fact that nobody has tried to read is `undefined`. */
-import type { KnownOrUnknown } from '../contract/known-or-unknown.ts';
+/** What a health check is, and the facts that it may read. */
+import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '../contract/known-or-unknown.ts';
+
+/** Stands for a fact that the node does not have, such as the certificate of an FE without TLS. */
+export const DOES_NOT_APPLY = 'does-not-apply';
+
+type FactOfSomeNodes<T> = KnownOrUnknown<T> | typeof DOES_NOT_APPLY;
 
 /** One value of a metric, under the name that Prometheus scrapes. */
 export interface MetricSample {
@@ -18,34 +23,53 @@ export interface FolderDisk {
 export interface NodeFacts {
   /** The address of the node's machine. */
   readonly address: string;
-  /** Returns the value with which the node runs, of a setting that a check names in `settingDefaults`. */
+  /**
+   * Returns the value of a setting that a check names in `settingDefaults` or `leaderSettingDefaults`: as the node
+   * reports it, or else as it has started with.
+   */
   readonly runningSettingValue: (name: string) => number;
   /** The disks of an FE's metadata, or of a BE's data. */
-  readonly disks?: KnownOrUnknown<readonly FolderDisk[]> | undefined;
-  /** The samples of the metrics that checks name in `metricNames`. */
-  readonly metrics?: KnownOrUnknown<readonly MetricSample[]> | undefined;
+  readonly disks: KnownOrUnknown<readonly FolderDisk[]>;
+  /** The samples of the metrics that checks name in `metricNames`. None of them is about a compute node. */
+  readonly metrics: FactOfSomeNodes<readonly MetricSample[]>;
   /** Keys of `fe_conf` or `be_conf` that the running node does not list among its settings. */
-  readonly unknownConfKeys?: KnownOrUnknown<readonly string[]> | undefined;
+  readonly unknownConfKeys: KnownOrUnknown<readonly string[]>;
+}
+
+/** The connections of one user to one FE. */
+export interface UserConnections {
+  readonly user: string;
+  readonly open: number;
+  /** The user's `max_user_connections`. */
+  readonly limit: KnownOrUnknown<number>;
 }
 
 export interface FrontendFacts extends NodeFacts {
-  /** The FE's place in the journal, by the leader's rows. */
-  readonly journal?: { readonly isAlive: boolean; readonly entriesBehindLeader: number } | undefined;
-  /** For the leader: journal entries since its newest image of the metadata. */
-  readonly entriesSinceImage?: number | undefined;
-  /** StarRocks' words, if it has refused the program's login for a limit of connections. */
-  readonly loginRefusal?: string | undefined;
-  /** Negative once the certificate has expired. */
-  readonly certificateDaysLeft?: KnownOrUnknown<number> | undefined;
+  /** For an FE that has joined: its place in the journal, by the leader's rows. */
+  readonly journal: FactOfSomeNodes<{ readonly isAlive: boolean; readonly entriesBehindLeader: number }>;
+  /** For the leader: the journal entries and the time since its newest image of the metadata, if it has one. */
+  readonly sinceImage: FactOfSomeNodes<{ readonly entries: number; readonly seconds: FactOfSomeNodes<number> }>;
+  /** StarRocks' words, if it has refused the program's login for a limit of connections; otherwise null. */
+  readonly loginRefusal: KnownOrUnknown<string | null>;
+  /** The users with the most connections. */
+  readonly userConnections: KnownOrUnknown<readonly UserConnections[]>;
+  /** For an FE with TLS. Negative once the certificate has expired. */
+  readonly certificateDaysLeft: FactOfSomeNodes<number>;
+}
+
+/** By how much a clock is ahead of the clock of the FE machine `comparedWith`. */
+export interface ClockOffset {
+  readonly ms: number;
+  readonly comparedWith: string;
 }
 
 export interface MachineFacts {
   readonly address: string;
   readonly hasFrontend: boolean;
-  /** By how much its clock is ahead of the clock of the FE machine `comparedWith`; undefined if the clocks agree. */
-  readonly clockOffset: { readonly ms: number; readonly comparedWith: string } | undefined;
+  /** Null if the clocks agree. */
+  readonly clockOffset: KnownOrUnknown<ClockOffset | null>;
   /** A sentence for each running node whose data folder on the machine is older than the one that it runs with. */
-  readonly olderCopyMessages?: readonly string[];
+  readonly olderCopyMessages: KnownOrUnknown<readonly string[]>;
 }
 
 /** Numbers of tablets, by `database.table`. */
@@ -83,6 +107,11 @@ export interface Trouble {
   readonly level: HealthLevel;
   /** One sentence that names the place and says how much is left. */
   readonly message: string;
+  /**
+   * The fact is unknown because nobody has asked for it: the command does not need it, or its node is reported as away.
+   * Reports leave such a finding out.
+   */
+  readonly wasNotAsked?: true;
 }
 
 export const warning = (says: string): Trouble => ({ level: 'warn', message: says });
@@ -90,19 +119,24 @@ export const failure = (says: string): Trouble => ({ level: 'fail', message: say
 
 /** Judges a reading that has succeeded. A failed one is a trouble of its own, and never counts as healthy. */
 export function judgeReading<T>(
-  reading: KnownOrUnknown<T> | undefined,
+  reading: FactOfSomeNodes<T>,
   what: string,
   judge: (value: T) => Trouble | null,
 ): Trouble | null {
-  if (reading === undefined) return null;
-  return reading.known
-    ? judge(reading.value)
-    : { level: 'unknown', message: `Could not read ${what}: ${reading.reason}.` };
+  if (reading === DOES_NOT_APPLY) return null;
+  if (reading.known) return judge(reading.value);
+  const message = `Could not read ${what}: ${reading.reason}.`;
+  return { level: 'unknown', message, ...(reading === NOT_READ && { wasNotAsked: true }) };
 }
 
-/** Returns the value of the first sample with this name and `type` label; NaN, which exceeds no limit, without one. */
-export const sampleValue = (samples: readonly MetricSample[], name: string, type?: string): number =>
-  samples.find(one => one.name === name && one.labels['type'] === type)?.value ?? Number.NaN;
+/** Returns the value of the first sample with this name and `type` label; unknown if there is none. */
+export function sampleValue(metrics: NodeFacts['metrics'], name: string, type?: string): FactOfSomeNodes<number> {
+  if (metrics === DOES_NOT_APPLY || !metrics.known) return metrics;
+  const sample = metrics.value.find(one => one.name === name && one.labels['type'] === type);
+  return sample !== undefined && Number.isFinite(sample.value)
+    ? knownValue(sample.value)
+    : unknownWithReason(`they lack ${name}`);
+}
 
 export const formatGigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`;
 
@@ -130,7 +164,7 @@ export interface AlertContext {
     labels?: Readonly<Record<string, string>>,
     matchers?: readonly string[],
   ) => string;
-  /** Returns the lowest value that cluster.yaml gives a node for one of the check's `settingDefaults`. */
+  /** Returns the lowest value that cluster.yaml gives a node for one of the check's settings. */
   readonly lowestSettingValue: (name: string) => number;
 }
 
@@ -153,6 +187,8 @@ interface HealthCheckDefinition<Subject extends HealthSubject> {
   readonly metricNames?: readonly string[];
   /** Settings that it reads of each node, with the values that StarRocks gives them by default. */
   readonly settingDefaults?: Readonly<Record<string, number>>;
+  /** The same for settings that it reads of the leader. */
+  readonly leaderSettingDefaults?: Readonly<Record<string, number>>;
   /**
    * An FE that fails this check does not count for the majority. With `start`, it could not start again either. A BE
    * counts as up as long as it answers, because its replicas still serve queries.

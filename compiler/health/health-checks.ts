@@ -1,8 +1,9 @@
+import { NOT_READ } from '../contract/known-or-unknown.ts';
 import { NODE_DOWN_CHECKS, STALLED_WORK_CHECKS } from './alert-only-checks.ts';
 import { BACKEND_CHECKS } from './backend-checks.ts';
 import { CLUSTER_CHECKS } from './cluster-checks.ts';
 import { FRONTEND_CHECKS } from './frontend-checks.ts';
-import type { FactsBySubject, HealthCheck, HealthSubject, Trouble } from './health-check.ts';
+import type { FactsBySubject, FrontendFacts, HealthCheck, HealthSubject, NodeFacts, Trouble } from './health-check.ts';
 
 /** Every trouble of a running cluster that this program knows, in the order of the manual. */
 export const HEALTH_CHECKS: readonly HealthCheck[] = [
@@ -36,15 +37,48 @@ export const healthMetricNames = (kind: 'fe' | 'be'): string[] => [
 
 const SETTING_DEFAULTS: Readonly<Record<string, number>> = Object.assign(
   {},
-  ...HEALTH_CHECKS.map(one => one.settingDefaults),
+  ...HEALTH_CHECKS.flatMap(one => [one.settingDefaults, one.leaderSettingDefaults]),
+);
+
+/** The settings that checks of other nodes read of the leader. */
+export const LEADER_SETTING_NAMES: ReadonlySet<string> = new Set(
+  HEALTH_CHECKS.flatMap(({ leaderSettingDefaults = {} }) => Object.keys(leaderSettingDefaults)),
 );
 
 /** Returns the names of the settings that the checks read of this kind of node. */
 export const healthSettingNames = (kind: 'fe' | 'be'): string[] => [
   ...new Set(checksOf(kind).flatMap(({ settingDefaults = {} }) => Object.keys(settingDefaults))),
+  ...(kind === 'fe' ? LEADER_SETTING_NAMES : []),
 ];
 
-export const defaultHealthSetting = (name: string): number => SETTING_DEFAULTS[name] ?? Number.NaN;
+/** Throws for a setting that no check names. */
+export function defaultHealthSetting(name: string): number {
+  const value = SETTING_DEFAULTS[name];
+  if (value === undefined) throw new Error(`no health check names the setting ${name}`);
+  return value;
+}
+
+type SettingTexts = Readonly<Record<string, string>> | undefined;
+
+/** Returns the `runningSettingValue` of a node, from its own settings and those of the leader. */
+export const healthSettingReader =
+  (own: SettingTexts, ofLeader: SettingTexts): NodeFacts['runningSettingValue'] =>
+  name =>
+    healthSettingValue(name, (LEADER_SETTING_NAMES.has(name) ? ofLeader : own)?.[name]);
+
+/** Returns the facts of an FE or BE of which nothing was read. A caller replaces those that it has. */
+export const unreadNodeFacts = (address: string): FrontendFacts => ({
+  address,
+  runningSettingValue: defaultHealthSetting,
+  disks: NOT_READ,
+  metrics: NOT_READ,
+  unknownConfKeys: NOT_READ,
+  journal: NOT_READ,
+  sinceImage: NOT_READ,
+  loginRefusal: NOT_READ,
+  userConnections: NOT_READ,
+  certificateDaysLeft: NOT_READ,
+});
 
 /** Returns the number in a setting's text, or StarRocks' default if the text is absent or no number. */
 export function healthSettingValue(name: string, text: string | undefined): number {

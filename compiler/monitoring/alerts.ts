@@ -1,7 +1,7 @@
 import { type BackupSettings, backupOverdueSeconds } from '../contract/cluster-json.ts';
 import { GENERATED_NOTICE } from '../emit/mounted-file.ts';
 import type { AlertRule } from '../health/health-check.ts';
-import { HEALTH_CHECKS, healthSettingValue } from '../health/health-checks.ts';
+import { HEALTH_CHECKS, healthSettingValue, LEADER_SETTING_NAMES } from '../health/health-checks.ts';
 import type { Cluster } from '../model/cluster.ts';
 import { seriesSelector } from './prometheus.ts';
 
@@ -88,8 +88,12 @@ export function healthAlertRules({ name: cluster, hosts, accept_warnings }: Aler
     const own = check.subject === 'fe' || check.subject === 'be' ? confs[check.subject] : [];
     const rule = check.alert({
       metricSelector: (metric, labels = {}, matchers = []) => seriesSelector(metric, { cluster, ...labels }, matchers),
-      lowestSettingValue: name =>
-        Math.min(...new Set((own.length === 0 ? [NO_CONF] : own).map(conf => healthSettingValue(name, conf[name])))),
+      lowestSettingValue: name => {
+        const all = LEADER_SETTING_NAMES.has(name) ? confs.fe : own;
+        return Math.min(
+          ...new Set((all.length === 0 ? [NO_CONF] : all).map(conf => healthSettingValue(name, conf[name]))),
+        );
+      },
     });
     return [{ ...rule, advice: check.wayOut }];
   });

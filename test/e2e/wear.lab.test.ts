@@ -161,6 +161,23 @@ describeInLab('the health checks of a running cluster', () => {
     await isWellAgain();
   });
 
+  it("warn that a user has no connection left until that user's limit is raised", async () => {
+    const host = cluster.host(1);
+    const setLimit = (limit: number) => cluster.sql(host, `SET PROPERTY FOR 'app' 'max_user_connections' = '${limit}'`);
+    await cluster.sql(host, "CREATE USER 'app' IDENTIFIED BY 'of-a-test'");
+    await setLimit(5);
+    const idle: Connection[] = [];
+    try {
+      while (idle.length < 5)
+        idle.push(await createConnection({ host: host.address, port: QUERY_PORT, user: 'app', password: 'of-a-test' }));
+      expect((await allCommandsFind('warn user-connections')).issue).toContain('app has 0 of 5 connections');
+      await setLimit(20);
+      await isWellAgain();
+    } finally {
+      for (const connection of idle) connection.destroy();
+    }
+  });
+
   it('warn of a tablet with many versions until tablet_max_versions is raised', async () => {
     const compaction = (threads: number) =>
       cluster.sql(
@@ -220,7 +237,10 @@ describeInLab('the health checks of a running cluster', () => {
     session.on('error', () => undefined);
     await (isReal
       ? fillHeap(host, session)
-      : playMetrics(host, 'fe', { 'jvm_old_size_bytes{type="used"}': 0.92 * 2 ** 30 }));
+      : playMetrics(host, 'fe', {
+          'jvm_heap_size_bytes{type="used"}': 0.95 * 2 ** 30,
+          'jvm_old_size_bytes{type="used"}': 0.92 * 2 ** 30,
+        }));
     await driftFinds('warn heap');
     expect(await cluster.sql(host, 'SELECT 1')).toHaveLength(1);
     declare({ fe_heap: '768M', be_conf: { tablet_max_versions: 5000 } });
@@ -231,7 +251,7 @@ describeInLab('the health checks of a running cluster', () => {
 });
 
 /**
- * Keeps texts in variables of one session until a full collection leaves 82 % of the heap, or 91 % are old. A session
+ * Keeps texts in variables of one session until a full collection leaves 87 % of the heap, or 91 % are old. A session
  * has at most 1,024 variables.
  */
 async function fillHeap(host: LabHost, session: Connection): Promise<void> {
@@ -241,7 +261,7 @@ async function fillHeap(host: LabHost, session: Connection): Promise<void> {
     const text = await (await fetch(`http://${host.address}:8030/metrics`)).text();
     const value = (sample: string) => Number(text.split(`\n${sample} `)[1]?.split('\n')[0]);
     const old = value('jvm_old_size_bytes{type="used"}') / value('jvm_heap_size_bytes{type="max"}');
-    if (old >= (value('jvm_old_gc{type="count"}') > 0 ? 0.82 : 0.91)) return;
+    if (old >= (value('jvm_old_gc{type="count"}') > 0 ? 0.87 : 0.91)) return;
     for (let at = 0; at < 10; at++) await session.query(`SET @text_${count}_${at} = concat(@filler, '${at}')`);
   }
 }

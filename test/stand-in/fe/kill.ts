@@ -3,10 +3,9 @@ import { SqlError } from './sql-error.ts';
 
 /** Ends what a connection waits for, by the number of the connection. */
 const waiting = new Map<number, AbortController>();
-const open = new Set<number>();
 
-/** The connections of this FE, which alone knows them (ConnectScheduler). */
-export const connections: Pick<Set<number>, 'add' | 'delete' | 'size'> = open;
+/** The user of each connection of this FE, which alone knows them (ConnectScheduler). */
+export const connections = new Map<number, string>();
 
 /** Waits in a query of this connection. Throws SqlError if somebody kills the query. */
 export async function waitIn(connection: number, ms: number): Promise<void> {
@@ -23,6 +22,6 @@ export async function waitIn(connection: number, ms: number): Promise<void> {
 
 /** KILL QUERY (StmtExecutor.handleKill). */
 export function killQuery(connection: number): void {
-  if (!open.has(connection)) throw new SqlError(`Unknown thread id: ${connection}`, 1094);
+  if (!connections.has(connection)) throw new SqlError(`Unknown thread id: ${connection}`, 1094);
   waiting.get(connection)?.abort(`killed by kill statement : KILL QUERY ${connection}`);
 }

@@ -13,7 +13,7 @@ import { checksumRow, columnRows, countRows } from './definition-rows.ts';
 import { forwardToLeader } from './forward.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { type HostPort, readHostPort } from './host-port.ts';
-import { killQuery, waitIn } from './kill.ts';
+import { connections, killQuery, waitIn } from './kill.ts';
 import { refuseIfBlacklisted } from './limits.ts';
 import { partitionRows, storedCounts } from './partition-rows.ts';
 import { activeRoles, authorize, seesVolumes } from './privileges.ts';
@@ -61,6 +61,7 @@ const local: ReadonlySet<Statement['kind']> = new Set([
   'showRestore',
   'select',
   'killQuery',
+  'showProcesslist',
   'setSession',
   'use',
   'executeAs',
@@ -165,6 +166,8 @@ async function answerHere(session: Session, statement: Statement): Promise<Resul
         columns: statement.columns,
         rows: [statement.columns.map(column => selected(session, column))],
       };
+    case 'showProcesslist':
+      return { columns: ['Id', 'User'], rows: [...connections].map(([id, user]) => [String(id), user]) };
     case 'killQuery':
       killQuery(statement.connection);
       return null;

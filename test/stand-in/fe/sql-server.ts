@@ -129,7 +129,7 @@ async function logIn(fe: FrontendProcess, stream: PacketStream, id: number, aske
   }
   const known = fe.replication.state?.users[user];
   if (known !== undefined && isTokenOf(known.password_hash, token, scramble)) {
-    connections.add(id);
+    connections.set(id, user);
     stream.send(ok);
     return user;
   }

@@ -47,6 +47,7 @@ export type Statement =
   | { readonly kind: 'persistConfig' | 'decommissionDisk' }
   | { readonly kind: 'transferLeader'; readonly node: string }
   | { readonly kind: 'select'; readonly columns: readonly string[] }
+  | { readonly kind: 'showProcesslist' }
   | { readonly kind: 'killQuery'; readonly connection: number }
   /** Values by name; null for DEFAULT. */
   | { readonly kind: 'setSession'; readonly values: Readonly<Record<string, string | null>> }
@@ -114,6 +115,7 @@ const blacklistRules = (type: Backend['kind'], since = '0'): Rule[] => [
 
 /** Leaves out groups that did not match: of `"a"` and `'a'`, only one did. */
 const grammar: readonly Rule[] = [
+  ['SHOW PROCESSLIST', () => ({ kind: 'showProcesslist' })],
   ['KILL QUERY (\\d+)', ([connection = '']) => ({ kind: 'killQuery', connection: Number(connection) })],
   ['SHOW FRONTENDS', () => ({ kind: 'showFrontends' })],
   ['SHOW BACKENDS', () => ({ kind: 'showBackends' })],

@@ -1,14 +1,36 @@
 import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
-import { defaultHealthSetting, HEALTH_CHECKS, judgeHealth } from '#compiler/health/health-checks.ts';
+import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { DOES_NOT_APPLY } from '#compiler/health/health-check.ts';
+import { defaultHealthSetting, HEALTH_CHECKS, judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
 
 const GIB = 2 ** 30;
 const read = (value: unknown) => ({ known: true, value });
 const disk = (free: number, total = 500) => ({
   disks: read([{ path: '/data', free_bytes: free * GIB, total_bytes: total * GIB }]),
 });
-const metrics = (...all: [name: string, value: number, labels?: object][]) => ({
+type Sample = [name: string, value: number, labels?: object];
+const onlyMetrics = (...all: Sample[]) => ({
   metrics: read(all.map(([name, value, labels = {}]) => ({ name, value, labels }))),
+});
+const IDLE: readonly Sample[] = [
+  ['jvm_heap_size_bytes', GIB, { type: 'max' }],
+  ['jvm_heap_size_bytes', 0.1 * GIB, { type: 'used' }],
+  ['starrocks_fe_connection_total', 1],
+  ['starrocks_be_max_tablet_rowset_num', 1],
+  ['starrocks_be_disks_state', 1, { path: '/data' }],
+  ['starrocks_be_disks_total_capacity', GIB, { path: '/data' }],
+];
+/** The metrics of an idle node, apart from these. */
+const metrics = (...all: Sample[]) =>
+  onlyMetrics(...all, ...IDLE.filter(([name]) => all.every(([own]) => own !== name)));
+const heapOfZgc = (usedShare: number) =>
+  metrics(['jvm_heap_size_bytes', GIB, { type: 'max' }], ['jvm_heap_size_bytes', usedShare * GIB, { type: 'used' }]);
+const denied = { known: false, reason: 'access denied' };
+const user = (open: number, limit: object) => ({ userConnections: read([{ user: 'app', open, limit }]) });
+const image = (entries: number, seconds: unknown) => ({ sinceImage: read({ entries, seconds }) });
+const limitsAt = (percent: number) => ({
+  runningSettingValue: (name: string) => (name.endsWith('_percent') ? percent : defaultHealthSetting(name)),
 });
 const heap = (oldShare: number, fullCollections: number) =>
   metrics(
@@ -24,11 +46,13 @@ const diskState = (state: number, size: number) =>
     ['starrocks_be_disks_state', state, { path: '/data' }],
     ['starrocks_be_disks_total_capacity', size, { path: '/data' }],
   );
-const journal = (isAlive: boolean, entriesBehindLeader: number) => ({ journal: { isAlive, entriesBehindLeader } });
+const journal = (isAlive: boolean, entriesBehindLeader: number) => ({
+  journal: read({ isAlive, entriesBehindLeader }),
+});
 const set = (name: string, value: number) => ({
   runningSettingValue: (one: string) => (one === name ? value : defaultHealthSetting(one)),
 });
-const sixSecondsAhead = { clockOffset: { ms: 6000, comparedWith: '10.0.0.2' } };
+const sixSecondsAhead = { clockOffset: read({ ms: 6000, comparedWith: '10.0.0.2' }) };
 
 const tablets = (troubles: object, inconsistent = 0) => ({
   tabletTroubles: read({ unreadable: {}, lacking_replica: {}, in_error_state: {}, ...troubles }),
@@ -51,13 +75,25 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     { ...journal(false, 600), ...set('edit_log_roll_num', 500) },
     'warn journal-kept',
   ],
-  ['fe', 'that is writing its next image', { entriesSinceImage: 70_000 }, ''],
-  ['fe', 'that has skipped two images', { entriesSinceImage: 100_001 }, 'warn checkpoint'],
+  ['fe', 'that is writing its next image', image(70_000, read(86_400)), ''],
+  ['fe', 'that has skipped two images', image(100_001, read(1800)), 'warn checkpoint'],
+  ['fe', 'that is busy while it writes a large image', image(150_000, read(500)), ''],
+  ['fe', 'that has never written an image', image(100_001, DOES_NOT_APPLY), 'warn checkpoint'],
+  ['fe', 'whose image has no known age', image(100_001, denied), 'unknown checkpoint'],
   ['fe', 'with a busy heap', heap(0.84, 0), ''],
   ['fe', 'with room after a full collection', heap(0.5, 3), ''],
-  ['fe', 'without room after a full collection', heap(0.84, 3), 'warn heap'],
+  ['fe', 'without room after a full collection', heap(0.86, 3), 'warn heap'],
+  ['fe', 'with a busy heap long after a full collection', heap(0.84, 1), ''],
   ['fe', 'whose heap is full of old objects', heap(0.91, 0), 'warn heap'],
-  ['fe', 'whose collector has no old generation', metrics(['jvm_heap_size_bytes', GIB, { type: 'max' }]), ''],
+  ['fe', 'whose collector has no old generation', heapOfZgc(0.5), ''],
+  ['fe', 'whose full heap has no old generation', heapOfZgc(0.95), 'unknown heap'],
+  ['fe', 'whose metrics are missing', onlyMetrics(), 'unknown heap, unknown connections'],
+  ['fe', 'whose count of connections is no number', connections(Number.NaN), 'unknown connections'],
+  ['fe', 'with 800 connections of one user', user(800, read(1024)), ''],
+  ['fe', 'with 1,024 connections of one user', user(1024, read(1024)), 'warn user-connections'],
+  ['fe', 'with 1,024 connections of a user who may have more', user(1024, read(2000)), ''],
+  ['fe', 'with few connections of a user whose limit is hidden', user(30, denied), ''],
+  ['fe', 'with many connections of a user whose limit is hidden', user(900, denied), 'unknown user-connections'],
   ['fe', 'with 3,000 connections', connections(3000), ''],
   ['fe', 'with 3,300 connections', connections(3300), 'warn connections'],
   ['fe', 'with 50 of 50 connections', { ...connections(50), ...set('qe_max_connection', 50) }, 'fail connections'],
@@ -78,11 +114,13 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
   ['be', 'with 200 GiB left on a disk that is 98 % full', disk(200, 10_000), 'warn disk-filling'],
   [
     'be',
-    'that takes loads up to 99 %',
+    'that would take loads up to 99 %, unlike the leader',
     { ...disk(20), ...set('storage_flood_stage_usage_percent', 99) },
-    'warn disk-filling',
+    'fail disk-full',
   ],
-  ['be', 'that has not reported its disks yet', diskState(0, 0), ''],
+  ['be', 'that takes loads up to 99 %, as the leader does', { ...disk(20), ...limitsAt(99) }, 'warn disk-filling'],
+  ['be', 'whose metrics are missing', onlyMetrics(), 'unknown disk-broken, unknown tablet-versions'],
+  ['be', 'that has not reported its disks yet', diskState(0, 0), 'unknown disk-broken'],
   ['be', 'that has given up a disk', diskState(0, GIB), 'fail disk-broken'],
   ['be', 'with 499 versions of a tablet', versions(499), ''],
   ['be', 'with 500 versions of a tablet', versions(500), 'warn tablet-versions'],
@@ -93,13 +131,13 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     'fail tablet-versions',
   ],
   ['be', 'that does not know a key', { unknownConfKeys: read(['no_such']) }, 'warn unknown-be-setting'],
-  ['machine', 'with the clock of the FEs', { hasFrontend: true }, ''],
+  ['machine', 'with the clock of the FEs', { hasFrontend: true, clockOffset: read(null) }, ''],
   ['machine', 'without an FE and with a wrong clock', { hasFrontend: false, ...sixSecondsAhead }, 'warn wrong-clock'],
   ['machine', 'with an FE and a wrong clock', { hasFrontend: true, ...sixSecondsAhead }, 'fail wrong-clock'],
   [
     'machine',
     'that shows an older copy of the data of a running node',
-    { olderCopyMessages: ['/data1 is older.'] },
+    { olderCopyMessages: read(['/data1 is older.']) },
     'warn older-copy',
   ],
   ['cluster', 'whose tablets can all be read', tablets({}), ''],
@@ -119,8 +157,15 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
   ],
 ];
 
+const UNREAD = {
+  ...unreadNodeFacts('10.0.0.1'),
+  hasFrontend: true,
+  clockOffset: NOT_READ,
+  olderCopyMessages: NOT_READ,
+};
+
 const judge = (subject: string, facts: object) =>
-  judgeHealth(subject as never, { address: '10.0.0.1', runningSettingValue: defaultHealthSetting, ...facts } as never);
+  judgeHealth(subject as never, { ...UNREAD, ...facts } as never).filter(({ wasNotAsked }) => !wasNotAsked);
 
 describe('the health checks', () => {
   it.each(cases.map(([subject, what, facts, found]) => [subject, what, found || 'nothing', facts, found] as const))(
@@ -151,6 +196,13 @@ describe('the health checks', () => {
     expect([...seen].sort()).toEqual(promised.sort());
   });
 
+  it.each(['fe', 'be', 'machine'] as const)('all say unknown for the %s of which nothing was read', subject => {
+    const checks = HEALTH_CHECKS.filter(check => check.subject === subject && check.judge !== undefined);
+    expect(judgeHealth(subject, UNREAD).map(({ level, check }) => `${level} ${check.name}`)).toEqual(
+      checks.map(({ name }) => `unknown ${name}`),
+    );
+  });
+
   it('have unique names', () => {
     expect(new Set(HEALTH_CHECKS.map(({ name }) => name)).size).toBe(HEALTH_CHECKS.length);
   });
@@ -169,6 +221,13 @@ describe('cluster.yaml', () => {
     const text = alerts('defaults: { fe_conf: { qe_max_connection: 500 }, be_conf: { tablet_max_versions: 5000 } }');
     expect(text).toContain('starrocks_fe_connection_total{cluster="a"} >= 0.8 * 500');
     expect(text).toContain('starrocks_be_max_tablet_rowset_num{cluster="a"} >= 0.5 * 5000');
+  });
+
+  it("alerts of a full disk at the leader's limit too", () => {
+    const text = alerts(
+      'defaults: { fe_conf: { storage_usage_hard_limit_percent: 97 }, be_conf: { storage_flood_stage_usage_percent: 99 } }',
+    );
+    expect(text).toMatch(/< 0\.01\s+or\s.*\s.*< 0\.03\n/);
   });
 
   it('with accept_warnings drops the alert for that warning, and changes no file of any host', () => {

@@ -159,6 +159,7 @@ const machine = (fe: string | null, be: string | null, clock_skew_ms = 0) =>
     clock_skew_ms,
     fe: {
       metadata: 'whole',
+      image_journal_id: null,
       cluster_id: fe,
       state: {
         joined_cluster_id: fe,

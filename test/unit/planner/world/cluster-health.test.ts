@@ -55,16 +55,35 @@ describe('the health check of a cluster', () => {
     expect(found(seen)).toEqual([['health-unread', 'warning', key]]);
   });
 
+  it("judges a BE's disk by the limits of the leader, not of another FE", () => {
+    const stores = host(three);
+    const folders = [{ use: 'storage', host: '/data', container: '/opt/starrocks/be/storage' } as const];
+    const wanted = desired([host(one), host(two), { ...stores, be: stores.be.map(be => ({ ...be, folders })) }]);
+    const lowLimitOn = (address: string) =>
+      world(rows(), {
+        hosts: { [three]: knownValue({ ...emptyMachine(), disks: [{ ...diskOf('/data', 15), access: 'writable' }] }) },
+        vitals_by_node: { [`${address}/starrocks-fe`]: { settings: { storage_usage_hard_limit_percent: '80' } } },
+      });
+    expect(found(lowLimitOn(two), wanted)).toEqual([]);
+    expect(found(lowLimitOn(one), wanted)).toEqual([['disk-full', 'error', `${three}/starrocks-be`]]);
+  });
+
   it("warns of a stalled checkpoint if the leader's newest metadata image is far behind the journal", () => {
     const frontends = [one, two, three].map(address =>
       feRow(address, { role: address === one ? 'LEADER' : 'FOLLOWER', replayed_journal_id: 900_000 }),
     );
-    const withImage = (image: number) => {
+    const withImage = (image: number, age_seconds = 3600) => {
       const machine = emptyMachine();
       return world(rows({ frontends }), {
-        hosts: { [one]: knownValue({ ...machine, fe: { ...machine.fe, image_journal_id: image } }) },
+        hosts: {
+          [one]: knownValue({
+            ...machine,
+            fe: { ...machine.fe, image_journal_id: image, image_file: { bytes: 1, age_seconds } },
+          }),
+        },
       });
     };
+    expect(found(withImage(50_000, 120))).toEqual([]);
     expect(found(withImage(850_000))).toEqual([]);
     expect(found(withImage(50_000))).toEqual([['checkpoint', 'warning', `${one}/starrocks-fe`]]);
   });

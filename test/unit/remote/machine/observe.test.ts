@@ -218,6 +218,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     expect(world.fe).toEqual({
       metadata: 'whole',
       image_journal_id: 112,
+      image_file: { bytes: 1, age_seconds: expect.toSatisfy(age => age >= 0 && age < 600) },
       cluster_id: '12345',
       node_name: '10.0.0.2_9010_1764',
       role: 'FOLLOWER',

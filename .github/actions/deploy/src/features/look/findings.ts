@@ -1,9 +1,9 @@
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DISK_BROKEN } from '#compiler/health/backend-checks.ts';
-import type { NodeFacts } from '#compiler/health/health-check.ts';
-import { healthSettingValue, type JudgedCheck, judgeHealth } from '#compiler/health/health-checks.ts';
+import type { FolderDisk, NodeFacts } from '#compiler/health/health-check.ts';
+import { healthSettingReader, type JudgedCheck, judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
@@ -121,47 +121,63 @@ function tabletFindings({ tablets: seen }: ClusterSurvey): AssessmentFinding[] {
 }
 
 /** Converts what the health checks have found. */
-export const findingsOfHealthChecks = (found: readonly JudgedCheck[]): AssessmentFinding[] =>
-  found.map(({ check, level, message }) =>
-    (level === 'fail' ? failureFinding : warningFinding)(check.name, message, check.wayOut),
-  );
-
-const settingReader =
-  (values: SettingValues = {}): NodeFacts['runningSettingValue'] =>
-  name =>
-    healthSettingValue(name, values[name]);
-
-function frontendHealth({ frontends, fe_settings, has_leader }: ClusterSurvey): AssessmentFinding[] {
-  const leader = has_leader ? leaderRow(frontends) : undefined;
-  return frontends.flatMap(row => {
-    const settings = fe_settings[row.host];
-    const setting = settingReader(settings?.known === true ? settings.value : undefined);
-    return findingsOfHealthChecks(
-      judgeHealth('fe', { address: row.host, runningSettingValue: setting, journal: journalOf(row, leader) }),
-    );
-  });
+export function findingsOfHealthChecks(found: readonly JudgedCheck[]): AssessmentFinding[] {
+  const unread = new Set(found.flatMap(one => (one.level === 'unknown' && !one.wasNotAsked ? one.message : [])));
+  return [
+    ...found.flatMap(({ check, level, message }) =>
+      level === 'unknown'
+        ? []
+        : (level === 'fail' ? failureFinding : warningFinding)(check.name, message, check.wayOut),
+    ),
+    ...[...unread].map(message => warningFinding('health-unread', message, 'Look again later.')),
+  ];
 }
 
-function backendHealth({ backends, disks: seen, be_settings }: ClusterSurvey): AssessmentFinding[] {
+function frontendSettings({ fe_settings }: ClusterSurvey, host: string | undefined): SettingValues | undefined {
+  const settings = fe_settings[host ?? ''];
+  return settings?.known === true ? settings.value : undefined;
+}
+
+function frontendHealth(survey: ClusterSurvey): AssessmentFinding[] {
+  const leader = survey.has_leader ? leaderRow(survey.frontends) : undefined;
+  return survey.frontends.flatMap(row =>
+    findingsOfHealthChecks(
+      judgeHealth('fe', {
+        ...unreadNodeFacts(row.host),
+        runningSettingValue: healthSettingReader(
+          frontendSettings(survey, row.host),
+          frontendSettings(survey, leader?.host),
+        ),
+        journal: journalOf(row, leader),
+      }),
+    ),
+  );
+}
+
+function disksInBytes(shown: readonly Readonly<Record<'path' | 'free' | 'total', string>>[]): NodeFacts['disks'] {
+  const disks: FolderDisk[] = [];
+  for (const { path, free, total } of shown) {
+    const [free_bytes, total_bytes] = [parseStarRocksByteSize(free), parseStarRocksByteSize(total)];
+    if (free_bytes === null || !total_bytes) return unknownWithReason(`the leader shows no size for ${path}`);
+    disks.push({ path, free_bytes, total_bytes });
+  }
+  return knownValue(disks);
+}
+
+function backendHealth(survey: ClusterSurvey): AssessmentFinding[] {
+  const { frontends, backends, disks: seen, be_settings } = survey;
+  const ofLeader = frontendSettings(survey, leaderRow(frontends)?.host);
   return backends.flatMap(({ id, host: address }): AssessmentFinding[] => {
     const answer = seen[id];
     if (answer?.known !== true) return [];
     const broken = answer.value.filter(({ state }) => state !== 'ONLINE');
-    const disks = answer.value.flatMap(({ path, state, free, total }) =>
-      state === 'ONLINE'
-        ? {
-            path,
-            free_bytes: parseStarRocksByteSize(free) ?? Number.NaN,
-            total_bytes: parseStarRocksByteSize(total) ?? Number.NaN,
-          }
-        : [],
-    );
-    const setting = settingReader(be_settings.known ? be_settings.value[id] : undefined);
+    const disks = disksInBytes(answer.value.filter(({ state }) => state === 'ONLINE'));
+    const runningSettingValue = healthSettingReader(be_settings.known ? be_settings.value[id] : undefined, ofLeader);
     return [
       ...broken.map(({ path, state }) =>
         failureFinding(DISK_BROKEN.name, `The disk ${path} of the BE on ${address} is ${state}.`, DISK_BROKEN.wayOut),
       ),
-      ...findingsOfHealthChecks(judgeHealth('be', { address, runningSettingValue: setting, disks: knownValue(disks) })),
+      ...findingsOfHealthChecks(judgeHealth('be', { ...unreadNodeFacts(address), runningSettingValue, disks })),
     ];
   });
 }

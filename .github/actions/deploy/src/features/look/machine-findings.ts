@@ -1,6 +1,6 @@
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
-import { defaultHealthSetting, judgeHealth } from '#compiler/health/health-checks.ts';
+import { judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import { HUGE_PAGES_FILE } from '../../planner/conditions/hardware-and-kernel.ts';
 import { javaOptionsOf, parseHandWrittenConf } from '../../planner/world/conf-values.ts';
 import type { InventoryByAddress, MachineInventory, RunningNode } from '../../remote/machine/inventory-types.ts';
@@ -35,11 +35,7 @@ const metadataDiskFindings = (reached: ReachedMachines): AssessmentFinding[] =>
       metadataFolder === null
         ? []
         : findingsOfHealthChecks(
-            judgeHealth('fe', {
-              address,
-              runningSettingValue: defaultHealthSetting,
-              disks: knownValue([metadataFolder]),
-            }),
+            judgeHealth('fe', { ...unreadNodeFacts(address), disks: knownValue([metadataFolder]) }),
           ),
     ),
   );

@@ -1,7 +1,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { META_DISK } from '#compiler/health/frontend-checks.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
-import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
+import { unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { dataDisksOf } from '../world/health/health-facts.ts';
 import type { Disk } from '../world/observed-machine.ts';
@@ -78,7 +78,7 @@ export const META_DISK_HAS_SPACE: MachineCondition = {
   findFault: ({ host: { address, fe }, machine }) => {
     const disks = fe === null ? undefined : dataDisksOf({ service: fe, machine, container: null });
     if (disks?.known !== true || disks.value.length === 0) return null;
-    const trouble = META_DISK.judge?.({ address, disks, runningSettingValue: defaultHealthSetting });
+    const trouble = META_DISK.judge?.({ ...unreadNodeFacts(address), disks });
     return trouble?.level === 'fail' && trouble.message;
   },
   whyItMatters: META_DISK.whyItMatters,

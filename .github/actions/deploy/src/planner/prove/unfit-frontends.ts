@@ -1,9 +1,9 @@
 /** Tells the proof which FEs fail a health check. It shares the checks with the planner, and picks their facts itself. */
 import type { ClusterJson, FeService } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
-import { defaultHealthSetting, judgeHealth } from '#compiler/health/health-checks.ts';
+import { judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { servicePlacementsOf } from '../world/placement.ts';
 import { findReachedMachine, type World } from '../world/world.ts';
@@ -38,8 +38,13 @@ export function failedChecksOfFrontend(
   const [nearest] = clocks.toSorted((a, b) => Math.abs(a.ms) - Math.abs(b.ms));
   const clockOffset = Math.abs(nearest?.ms ?? 0) > MAX_CLOCK_DELTA_MS ? nearest : undefined;
   return [
-    ...judgeHealth('fe', { address, runningSettingValue: defaultHealthSetting, disks, journal }),
-    ...judgeHealth('machine', { address, hasFrontend: true, clockOffset }),
+    ...judgeHealth('fe', { ...unreadNodeFacts(address), disks, ...(journal && { journal: knownValue(journal) }) }),
+    ...judgeHealth('machine', {
+      address,
+      hasFrontend: true,
+      clockOffset: knownValue(clockOffset ?? null),
+      olderCopyMessages: NOT_READ,
+    }),
   ].flatMap(({ check, level }) => (level === 'fail' && check.frontendLoses !== undefined ? check : []));
 }
 

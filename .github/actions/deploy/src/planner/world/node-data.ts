@@ -26,6 +26,8 @@ export interface FeData {
   readonly metadata: 'empty' | 'partial' | 'whole';
   /** Journal id of the newest metadata image; null if there is none. */
   readonly image_journal_id: number | null;
+  /** The file of that image; absent without one, or if the FE has just replaced it. */
+  readonly image_file?: { readonly bytes: number; readonly age_seconds: number };
   /** Journal id of the newest image that describes the object storage; absent if the cluster has no such storage. */
   readonly storage_image_journal_id?: number | null;
   /** clusterId in the VERSION file. */

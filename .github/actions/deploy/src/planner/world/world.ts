@@ -1,6 +1,6 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
-import type { MetricSample, TabletTroubles } from '#compiler/health/health-check.ts';
+import type { FrontendFacts, MetricSample, TabletTroubles } from '#compiler/health/health-check.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import type { ReplicaMap, TableReplication, TabletTotals } from './replica-map.ts';
 import type { ClusterStatusRows, FrontendRow } from './status-rows.ts';
@@ -70,7 +70,8 @@ export interface NodeVitals {
   readonly metrics?: KnownOrUnknown<readonly MetricSample[]>;
   /** Keys of `fe_conf` or `be_conf` that the node does not list among its settings. */
   readonly unknown_conf_keys?: KnownOrUnknown<readonly string[]>;
-  readonly certificate_days_left?: KnownOrUnknown<number>;
+  readonly certificate_days_left?: FrontendFacts['certificateDaysLeft'];
+  readonly user_connections?: FrontendFacts['userConnections'];
 }
 
 /** Whether a node does its work. With an `error`, the node runs even if it does not. */

@@ -167,7 +167,7 @@ export function parseObservedMachine(
     ...(found('taken') !== null && { occupied_new_folders: lines(text('taken')) }),
     ...(found('brought') !== null && { folders_moved_by_hand: lines(text('brought')) }),
     ...(found('unmounted') !== null && { unmounted_folders: lines(text('unmounted')) }),
-    fe: parseFeData(text('fe')),
+    fe: parseFeData(text('fe'), Number(clock)),
     be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host))),
     listeners: parsePortListeners(host, text('listening'), text('holders'), pids),
     ...keepalivedOf(text('keepalived')),

@@ -220,6 +220,8 @@ look_fe() { # META STATE COPY
   fi
   # Since 3.5 the image is only in image/v2 (GlobalStateMgr.saveImage).
   newest image "$1"/image/image.[0-9]* "$1"/image/v2/image.[0-9]*
+  [ "$highest" = -1 ] ||
+    told=$told$(find "$1/image/image.$highest" "$1/image/v2/image.$highest" -printf 'last-image %s %Ts\n' 2>/dev/null)$line_end
   newest storage-image "$1"/image/starmgr/image.[0-9]*
   each "$1/image/ROLE" role
   each "$1/image/VERSION" version

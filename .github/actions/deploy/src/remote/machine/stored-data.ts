@@ -6,12 +6,15 @@ import type { Disk, ObservedMachine } from '../../planner/world/observed-machine
 import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '../../planner/world/upgrade-overrides.ts';
 import { splitIntoLineGroups } from './command-output.ts';
 
-export function parseFeData(text: string): FeData {
+/** @param clock the machine's time, in seconds */
+export function parseFeData(text: string, clock: number): FeData {
   const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
   const [meta, changed] = [value('meta'), value('changed-settings')];
+  const [, bytes, written] = /^last-image (\d+) (\d+)$/m.exec(text) ?? [];
   return {
     metadata: meta === 'whole' || meta === 'partial' ? meta : 'empty',
     image_journal_id: value('image') === null ? null : Number(value('image')),
+    ...(bytes !== undefined && { image_file: { bytes: Number(bytes), age_seconds: clock - Number(written) } }),
     cluster_id: /^version clusterId=([0-9-]*)/m.exec(text)?.[1] ?? null,
     ...(/^version runMode=shared_data$/m.test(text) && {
       shared_data: true,

@@ -1,17 +1,12 @@
-import type { HealthCheck, HealthLevel } from '#compiler/health/health-check.ts';
 import { type JudgedCheck, judgeHealth } from '#compiler/health/health-checks.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
 import { clusterFactsOf, frontendFactsOf, machineFactsOf, nodeFactsOf, olderCopiesOn } from './health-facts.ts';
 
 /** The result of one health check for one node, one machine or the cluster. */
-export interface HealthFinding {
-  readonly check: HealthCheck;
-  readonly level: HealthLevel;
+export interface HealthFinding extends JudgedCheck {
   /** `address/service`, the address of a machine, or null for the whole cluster. */
   readonly node: string | null;
-  /** One sentence that names the place and says how much is left. */
-  readonly message: string;
 }
 
 const at = (node: string | null, found: readonly JudgedCheck[]): HealthFinding[] =>
@@ -31,7 +26,7 @@ export function healthFindingsOf(v: ClusterView): HealthFinding[] {
       ),
     ),
     ...at(null, tablet_health === undefined ? [] : judgeHealth('cluster', clusterFactsOf(tablet_health))),
-  ].filter(({ check, level }) => level === 'fail' || !accepted.includes(check.name));
+  ].filter(({ check, level, wasNotAsked }) => !wasNotAsked && (level === 'fail' || !accepted.includes(check.name)));
 }
 
 /** A check whose facts are unread counts as failed here, because these findings decide about stops. */

@@ -1,16 +1,23 @@
 /** Picks from the observed world the facts that the health checks read. */
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { knownValue, mapKnown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, mapKnown, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
-import type { ClusterFacts, FrontendFacts, MachineFacts, NodeFacts } from '#compiler/health/health-check.ts';
-import { healthSettingValue } from '#compiler/health/health-checks.ts';
+import {
+  type ClockOffset,
+  type ClusterFacts,
+  DOES_NOT_APPLY,
+  type FrontendFacts,
+  type MachineFacts,
+  type NodeFacts,
+} from '#compiler/health/health-check.ts';
+import { healthSettingReader } from '#compiler/health/health-checks.ts';
 import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';
 import { leaderRow } from '../member-rows.ts';
 import type { ObservedMachine } from '../observed-machine.ts';
 import { findOlderCopy } from '../older-copies.ts';
-import { servicePlacementsOf } from '../placement.ts';
+import { isComputeService, servicePlacementsOf } from '../placement.ts';
 import type { FrontendRow } from '../status-rows.ts';
-import { errorAnswerOf, isAtConnectionLimit, type MachinesByAddress, type World } from '../world.ts';
+import { errorAnswerOf, type MachinesByAddress, nodeKey, type World } from '../world.ts';
 
 type NodeOnMachine = Pick<ClusterNode, 'service' | 'machine' | 'container'>;
 
@@ -19,7 +26,7 @@ type NodeOnMachine = Pick<ClusterNode, 'service' | 'machine' | 'container'>;
  * The two differ until a deploy has moved the data.
  */
 export function dataDisksOf({ service, machine, container }: NodeOnMachine): NodeFacts['disks'] {
-  if (machine === null) return undefined;
+  if (machine === null) return NOT_READ;
   const diskAt = (path: string | undefined) =>
     machine.disks.find(disk => disk.path === path) ?? machine.disks_of_old_folders?.find(disk => disk.path === path);
   const disks = service.folders.flatMap(folder =>
@@ -31,33 +38,53 @@ export function dataDisksOf({ service, machine, container }: NodeOnMachine): Nod
   return unread === undefined ? knownValue(disks) : unknownWithReason(`df shows no size for ${unread.path}`);
 }
 
-export function nodeFactsOf({ world }: ClusterView, node: ClusterNode): NodeFacts {
+export function nodeFactsOf({ world, rows }: ClusterView, node: ClusterNode): NodeFacts {
   const vitals = world.vitals_by_node?.[node.key];
+  const ofLeader = rows?.leader == null ? undefined : world.vitals_by_node?.[nodeKey(rows.leader, 'starrocks-fe')];
   return {
     address: node.host.address,
-    runningSettingValue: name => healthSettingValue(name, vitals?.settings?.[name]),
+    runningSettingValue: healthSettingReader(vitals?.settings, ofLeader?.settings),
     disks: dataDisksOf(node),
-    metrics: vitals?.metrics,
-    unknownConfKeys: vitals?.unknown_conf_keys,
+    metrics: isComputeService(node.service) ? DOES_NOT_APPLY : (vitals?.metrics ?? NOT_READ),
+    unknownConfKeys: vitals?.unknown_conf_keys ?? NOT_READ,
   };
 }
 
-/** Returns an FE's place in the journal; undefined without a leader, and before the FE has joined. */
-export const journalOf = (row: FrontendRow, leader: FrontendRow | undefined): FrontendFacts['journal'] =>
-  leader === undefined || !row.join
-    ? undefined
-    : { isAlive: row.alive, entriesBehindLeader: leader.replayed_journal_id - row.replayed_journal_id };
+/** Returns an FE's place in the journal, which only a leader can tell. */
+export function journalOf(row: FrontendRow | null, leader: FrontendRow | undefined): FrontendFacts['journal'] {
+  if (leader === undefined) return NOT_READ;
+  if (row === null || !row.join) return DOES_NOT_APPLY;
+  return knownValue({ isAlive: row.alive, entriesBehindLeader: leader.replayed_journal_id - row.replayed_journal_id });
+}
+
+function sinceImageOf({ row, machine }: FeNode, leader: FrontendRow | undefined): FrontendFacts['sinceImage'] {
+  if (leader === undefined || machine === null) return NOT_READ;
+  if (row !== leader) return DOES_NOT_APPLY;
+  const { image_journal_id, image_file } = machine.fe;
+  if (image_journal_id === null) return knownValue({ entries: leader.replayed_journal_id, seconds: DOES_NOT_APPLY });
+  return knownValue({
+    entries: leader.replayed_journal_id - image_journal_id,
+    seconds:
+      image_file === undefined ? unknownWithReason('its file shows no time') : knownValue(image_file.age_seconds),
+  });
+}
+
+function loginRefusalOf({ world }: ClusterView, { key }: FeNode): FrontendFacts['loginRefusal'] {
+  if (world.node_answers[key]?.known !== true) return NOT_READ;
+  const error = errorAnswerOf(world, key);
+  return knownValue(error?.kind === 'connection-limit' ? error.text : null);
+}
 
 export function frontendFactsOf(v: ClusterView, node: FeNode): FrontendFacts {
-  const { row, machine } = node;
+  const vitals = v.world.vitals_by_node?.[node.key];
   const leader = leaderRow(v.rows?.frontends ?? []);
   return {
     ...nodeFactsOf(v, node),
-    journal: row === null ? undefined : journalOf(row, leader),
-    entriesSinceImage:
-      row === leader && machine !== null ? leader.replayed_journal_id - (machine.fe.image_journal_id ?? 0) : undefined,
-    certificateDaysLeft: v.world.vitals_by_node?.[node.key]?.certificate_days_left,
-    loginRefusal: isAtConnectionLimit(v.world, node.key) ? errorAnswerOf(v.world, node.key)?.text : undefined,
+    journal: journalOf(node.row, leader),
+    sinceImage: sinceImageOf(node, leader),
+    certificateDaysLeft: vitals?.certificate_days_left ?? NOT_READ,
+    userConnections: vitals?.user_connections ?? NOT_READ,
+    loginRefusal: loginRefusalOf(v, node),
   };
 }
 
@@ -74,16 +101,19 @@ interface DeclaredAndObservedMachines {
 export const machineFactsOf = (fleet: DeclaredAndObservedMachines, { address, fe }: CompiledHost): MachineFacts => ({
   address,
   hasFrontend: fe !== null,
-  clockOffset: clockOffsetFromFrontends(address, fleet) ?? undefined,
+  clockOffset: fleet.machines.has(address) ? knownValue(clockOffsetFromFrontends(address, fleet)) : NOT_READ,
+  olderCopyMessages: NOT_READ,
 });
 
 /** Leaves out nodes that are down: they are reported as down, and their diagnosis names the older copy. */
-export const olderCopiesOn = (v: ClusterView, host: CompiledHost): string[] =>
-  [...v.frontends, ...v.backends].flatMap(node =>
-    node.host === host && node.answersRequests === true ? (findOlderCopy(node)?.message ?? []) : [],
-  );
-
-type ClockOffset = NonNullable<MachineFacts['clockOffset']>;
+export const olderCopiesOn = (v: ClusterView, host: CompiledHost): MachineFacts['olderCopyMessages'] =>
+  v.machines.has(host.address)
+    ? knownValue(
+        [...v.frontends, ...v.backends].flatMap(node =>
+          node.host === host && node.answersRequests === true ? (findOlderCopy(node)?.message ?? []) : [],
+        ),
+      )
+    : NOT_READ;
 
 /**
  * Compares a machine's clock with the clocks of the FEs. The runner's clock does not matter to StarRocks.

@@ -2,11 +2,13 @@
 
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { USER_CONF_SECTION_HEADING } from '#compiler/emit/conf.ts';
+import { MANY_CONNECTIONS_OF_A_USER } from '#compiler/health/frontend-checks.ts';
+import { DOES_NOT_APPLY, type NodeFacts, sampleValue } from '#compiler/health/health-check.ts';
 import { healthSettingNames } from '#compiler/health/health-checks.ts';
 import { type ClusterNode, type ClusterView, observedReleases } from '../cluster-view.ts';
 import { parseCompiledConf } from '../conf-values.ts';
 import { type ConfTexts, confOf, type RunningSettings } from '../setting-drift.ts';
-import type { NodeVitals, World } from '../world.ts';
+import { isAtConnectionLimit, type NodeVitals, type World } from '../world.ts';
 
 /**
  * Returns the keys of `fe_conf` or `be_conf` that this node should know. Keys in capitals are for its start script. A
@@ -20,6 +22,21 @@ export function declaredConfKeys({ desired }: ClusterView, node: ClusterNode, { 
 
 export const servesTls = (node: ClusterNode, { deployedText }: ConfTexts): boolean =>
   Boolean(parseCompiledConf(confOf(node, deployedText), {}).get('ssl_keystore_location'));
+
+/**
+ * Whether to ask this FE for its connections. It collects those of all FEs, and waits for one whose machine is off. So
+ * while an FE is away, only an FE with enough connections to reach a user's default limit is asked.
+ */
+export function shouldListConnections(v: ClusterView, { key }: ClusterNode, metrics: NodeFacts['metrics']): boolean {
+  if (v.rows === null || isAtConnectionLimit(v.world, key)) return false;
+  if (
+    v.rows.frontends.every(row => row.alive) &&
+    v.frontends.every(one => one.row === null || one.answersRequests === true)
+  )
+    return true;
+  const total = sampleValue(metrics, 'starrocks_fe_connection_total');
+  return total !== DOES_NOT_APPLY && total.known && total.value >= MANY_CONNECTIONS_OF_A_USER;
+}
 
 /**
  * Returns for each node the settings that health checks read: as it reports them, or else as its conf file has them. An

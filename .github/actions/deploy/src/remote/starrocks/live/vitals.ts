@@ -1,4 +1,5 @@
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { DOES_NOT_APPLY } from '#compiler/health/health-check.ts';
 import { healthMetricNames } from '#compiler/health/health-checks.ts';
 import {
   type BeNode,
@@ -6,7 +7,7 @@ import {
   isContainerRunning,
   readOnlyView,
 } from '../../../planner/world/cluster-view.ts';
-import { declaredConfKeys, servesTls } from '../../../planner/world/health/vitals.ts';
+import { declaredConfKeys, servesTls, shouldListConnections } from '../../../planner/world/health/vitals.ts';
 import type { ConfTexts } from '../../../planner/world/setting-drift.ts';
 import type { NodeVitals, World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason } from '../cluster-state.ts';
@@ -14,6 +15,7 @@ import { readCertificateExpiry } from '../read-certificate.ts';
 import { readBeMetrics, readFeMetrics } from '../read-metrics.ts';
 import { readBeSettings } from '../read-settings.ts';
 import { errorMessageWithoutPeriod } from '../sql-failure.ts';
+import { readUserConnections } from '../user-connections.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
 type VitalsOfNode = readonly [key: string, vitals: NodeVitals];
@@ -32,7 +34,7 @@ export class LiveVitals {
   }
 
   /**
-   * Asks each FE for its metrics and its certificate, and one FE about all BEs, all at once. Skips nodes
+   * Asks each FE for its metrics, certificate and users, and one FE about all BEs, all at once. Skips nodes
    * that are known to be down or silent: they are reported anyway, and would only cost their time limit.
    */
   async read(world: World, files: ConfTexts): Promise<Pick<World, 'vitals_by_node'>> {
@@ -43,9 +45,9 @@ export class LiveVitals {
     };
   }
 
-  #ofFrontends({ frontends }: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
+  #ofFrontends(v: ClusterView, files: ConfTexts): Promise<VitalsOfNode[]> {
     const { routes, options } = this.#access;
-    const running = frontends.flatMap(node => {
+    const running = v.frontends.flatMap(node => {
       const ask = node.answersRequests === true && isContainerRunning(node) ? routes.ask(node.host.address) : undefined;
       return ask === undefined ? [] : { node, ask };
     });
@@ -60,7 +62,12 @@ export class LiveVitals {
           reading(readFeMetrics(ask, healthMetricNames('fe'), options)),
           servesTls(node, files) ? reading(daysLeft()) : undefined,
         ]);
-        return [node.key, { metrics, ...(certificate && { certificate_days_left: certificate }) }];
+        const name = node.row?.name;
+        const user_connections =
+          name !== undefined && shouldListConnections(v, node, metrics)
+            ? await queryFeOrFailureReason(ask, options, sql => readUserConnections(sql, name))
+            : NOT_READ;
+        return [node.key, { metrics, certificate_days_left: certificate ?? DOES_NOT_APPLY, user_connections }];
       }),
     );
   }
