@@ -52,8 +52,8 @@ jobs:
       matrix:
         # The newest patch of each series that gets fixes, and that of the series after it.
         pair:
-          - { release: 3.5.21, next: 4.0.16 }
-          - { release: 4.0.16, next: 4.1.8 }
+          - { release: 3.5.21, next: 4.0.18 }
+          - { release: 4.0.18, next: 4.1.8 }
           - { release: 4.1.8, next: 4.2.0 }
           - { release: 4.2.0, next: '' }
         shard: [1/3, 2/3, 3/3]

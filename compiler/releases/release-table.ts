@@ -29,7 +29,7 @@ export const RELEASE_SERIES: readonly ReleaseSeries[] = [
   { name: '3.3', newestPatch: '3.3.22', newestPatchDate: '2026-01-27', maintained: false, javaVersion: 11 },
   { name: '3.4', newestPatch: '3.4.10', newestPatchDate: '2026-01-12', maintained: false, javaVersion: 11 },
   { name: '3.5', newestPatch: '3.5.21', newestPatchDate: '2026-09-08', maintained: true, javaVersion: 17 },
-  { name: '4.0', newestPatch: '4.0.16', newestPatchDate: '2026-09-30', maintained: true, javaVersion: 17 },
+  { name: '4.0', newestPatch: '4.0.18', newestPatchDate: '2026-11-13', maintained: true, javaVersion: 17 },
   { name: '4.1', newestPatch: '4.1.8', newestPatchDate: '2026-11-18', maintained: true, javaVersion: 17 },
   { name: '4.2', newestPatch: '4.2.0', newestPatchDate: '2026-11-27', maintained: true, javaVersion: 21 },
 ];

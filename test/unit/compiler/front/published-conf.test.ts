@@ -185,9 +185,9 @@ describe('a file that a JVM option names', () => {
 });
 
 it.each([
-  ['4.0-latest', '4.0.16'],
+  ['4.0-latest', '4.0.18'],
   ['3.5.x', '3.5.21'],
-  ['4.0', '4.0.16'],
+  ['4.0', '4.0.18'],
   ['"v3.4"', '3.4.10'],
   ['latest', '4.1.8'],
 ])('the inexact version %s is refused with a matching release as the example: %s', (written, release) => {
