@@ -64,6 +64,7 @@ export const DIAGNOSTIC_TITLES = {
   W_PASSWORD_NAME: 'Perhaps a password in the file',
   W_USER_NAME: 'User that looks like root',
   W_FOLLOWERS_EVEN: 'Even number of followers',
+  W_FOLLOWERS_LOCATION: 'The quorum depends on one location',
   W_FOLLOWERS_MANY: 'More than seven followers',
   W_REPLICATION_HOSTS: 'More replicas than machines with a BE',
   W_VERSION_UNTRIED: 'Version not tried',

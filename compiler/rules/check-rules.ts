@@ -21,7 +21,13 @@ import { checkProxy } from './proxy.ts';
 import { checkConfSecrets, checkPassword } from './secret-variables.ts';
 import { checkSharedData } from './shared-data.ts';
 import { checkSsh } from './ssh.ts';
-import { checkFollowers, checkMasterHost, checkReplication, checkServices } from './topology.ts';
+import {
+  checkFollowerLocations,
+  checkFollowers,
+  checkMasterHost,
+  checkReplication,
+  checkServices,
+} from './topology.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 import { checkValueCharacters } from './value-characters.ts';
 import { checkVariableValues } from './variable-values.ts';
@@ -32,6 +38,7 @@ const rules: readonly ((draft: UnvalidatedCluster) => ClusterYamlFinding[])[] = 
   checkIpv6,
   checkMasterHost,
   checkFollowers,
+  checkFollowerLocations,
   checkReplication,
   checkSharedData,
   checkBackupSettings,

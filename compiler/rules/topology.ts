@@ -64,6 +64,29 @@ export function checkFollowers({ hosts, hostsKeyAt }: UnvalidatedCluster): Clust
 }
 
 /**
+ * Warns if the followers outside one location have no quorum, because the labels then protect the data but not the
+ * service. A single follower, or a cluster in a single location, promises no such protection.
+ */
+export function checkFollowerLocations({ hosts }: UnvalidatedCluster): ClusterYamlFinding[] {
+  const followers = hosts.filter(({ fe }) => fe === 'follower');
+  const locations = new Set(hosts.flatMap(({ labels }) => labels.location?.value ?? []));
+  if (locations.size < 2 || !hasNoAddressRanges(hosts)) return [];
+  return [...locations].flatMap((location): ClusterYamlFinding[] => {
+    const there = followers.flatMap(({ labels }) => (labels.location?.value === location ? labels.location : []));
+    const [, second] = there;
+    if (second === undefined || 2 * there.length < followers.length) return [];
+    return [
+      {
+        code: 'W_FOLLOWERS_LOCATION',
+        at: second.at,
+        message: `${there.length} of ${followers.length} followers are in ${location}: if that location fails, the cluster has no quorum and stops.`,
+        hint: 'Spread the followers over three locations, with fewer than half in each. A machine with `be: none` suffices for the third.',
+      },
+    ];
+  });
+}
+
+/**
  * Refuses a cluster with fewer BEs than `default_replication_num`, because every CREATE TABLE would fail. The compiler
  * never lowers the number by itself; the hint tells the user which number to write.
  */
@@ -145,7 +168,7 @@ function checkHasService({ fe, be, at, address }: UnvalidatedHost): ClusterYamlF
 /** The codes of findings that depend on counting machines or adding up memory. */
 const CLUSTER_WIDE_CODES: ReadonlySet<DiagnosticCode> = new Set<DiagnosticCode>([
   ...(['E_REPLICATION', 'W_REPLICATION_HOSTS', 'E_NO_BE'] as const),
-  ...(['W_FOLLOWERS_EVEN', 'W_FOLLOWERS_MANY', 'E_MEMORY', 'W_MEMORY_SHARED'] as const),
+  ...(['W_FOLLOWERS_EVEN', 'W_FOLLOWERS_MANY', 'W_FOLLOWERS_LOCATION', 'E_MEMORY', 'W_MEMORY_SHARED'] as const),
 ]);
 
 /** The codes of errors that mean that the compiler could not understand a line. */

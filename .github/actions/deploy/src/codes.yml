@@ -720,6 +720,9 @@ warnings:
     W_FOLLOWERS_EVEN:
       means: "An even number of followers survives no more failures than one follower less."
       do: "Use three or five, and make the others observers."
+    W_FOLLOWERS_LOCATION:
+      means: "Half of the followers or more share a `location`, so the cluster stops if that location fails."
+      do: "Spread the followers over three locations."
     W_FOLLOWERS_MANY:
       means: "There are more than seven followers, and every change of metadata waits for most of them."
       do: "Write `defaults: { fe: none }`, and `fe: follower` at three or five hosts."
