@@ -12,7 +12,12 @@ const crashing = { container: { state: 'restarting', health: 'starting', restart
 async function failedDeploy(log: string): Promise<string> {
   const v = readOnlyView(desired, worldWith(BE, crashing));
   const wait = { reason: `the leader shows ${BE} alive`, hosts_to_observe: ['10.0.0.2'], limit_seconds: 0 };
-  const over = new WaitTimer().timeoutProblem({ kind: 'wait', service: 'starrocks-be', ...wait });
+  const over = new WaitTimer().timeoutProblem({
+    kind: 'wait',
+    service: 'starrocks-be',
+    limit_key: 'be_ready',
+    ...wait,
+  });
   if (over === null) throw new Error('the wait goes on');
   const nodes = v.backends.filter(({ key }) => key === BE);
   const problem = await addNodeDiagnosisToProblem({ logs: async () => log }, over, nodes, v);
@@ -21,11 +26,11 @@ async function failedDeploy(log: string): Promise<string> {
 
 it('the screen of a failed start shows the whole line that names the cause, and what to change', async () => {
   expect(await failedDeploy(FEW_FILES)).toMatchInlineSnapshot(`
-    "analytics: deploy failed on 10.0.0.2: Timed out after 0 s waiting until the
-    leader shows 10.0.0.2/starrocks-be alive.
+    "analytics: deploy failed on 10.0.0.2: Timed out after 0 s (\`timeouts.be_ready\`)
+    waiting until the leader shows 10.0.0.2/starrocks-be alive.
 
-    ✗ Timed out after 0 s waiting until the leader shows 10.0.0.2/starrocks-be
-      alive. E_NOT_READY
+    ✗ Timed out after 0 s (\`timeouts.be_ready\`) waiting until the leader shows
+      10.0.0.2/starrocks-be alive. E_NOT_READY
       | 10.0.0.2/starrocks-be: Alive=false; container restarting, starting; from its
         log:
       | File descriptor number is less than 60000. Please use (ulimit -n) to set a
@@ -54,11 +59,11 @@ it('the screen of a failed start shows the end of the log if the log contains no
 
 it('the screen of a failed start has no log section if the log is empty', async () => {
   expect(await failedDeploy('')).toMatchInlineSnapshot(`
-    "analytics: deploy failed on 10.0.0.2: Timed out after 0 s waiting until the
-    leader shows 10.0.0.2/starrocks-be alive.
+    "analytics: deploy failed on 10.0.0.2: Timed out after 0 s (\`timeouts.be_ready\`)
+    waiting until the leader shows 10.0.0.2/starrocks-be alive.
 
-    ✗ Timed out after 0 s waiting until the leader shows 10.0.0.2/starrocks-be
-      alive. E_NOT_READY
+    ✗ Timed out after 0 s (\`timeouts.be_ready\`) waiting until the leader shows
+      10.0.0.2/starrocks-be alive. E_NOT_READY
       | 10.0.0.2/starrocks-be: Alive=false; container restarting, starting
       Find the cause with \`npm run repair -- diagnose\` and \`logs\`, fix it, and
       deploy again.

@@ -563,7 +563,7 @@ describe('the deploy loop', () => {
     ])('is waited for until the timeout if %s', async (_, log, more) => {
       const { problem } = await waits(log, more);
       expect(problem?.message).toMatch(
-        /^Timed out after 2 s waiting until the leader shows 10\.0\.0\.3\/starrocks-be alive/,
+        /^Timed out after 2 s \(`timeouts\.be_ready`\) waiting until the leader shows 10\.0\.0\.3\/starrocks-be alive/,
       );
     });
   });

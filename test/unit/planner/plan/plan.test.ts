@@ -441,6 +441,7 @@ describe('a node that is down', () => {
       hosts_to_observe: [],
       service: null,
       limit_seconds: desired.timeouts.be_ready,
+      limit_key: 'be_ready',
       tablets_left: 4,
       replica_obstacle: '4 tablets are unhealthy, compared with 0 before this run',
     });

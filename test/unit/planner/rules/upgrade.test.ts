@@ -157,6 +157,7 @@ describe('an upgrade', () => {
       kind: 'wait',
       reason: 'the new image of the metadata is on 10.0.0.3',
       limit_seconds: newer.timeouts.image,
+      limit_key: 'image',
     });
     expect(
       decideNext(buildView({ desired: newer, world: image(pushed, '10.0.0.3', 9), request: everything, progress })),

@@ -147,7 +147,7 @@ function lockedError({ host, owner }: LockedByOtherRun, limitSeconds: number): D
     host: host.address,
     step: 'lock',
     message: `${host.address} is locked by ${who}. This run waited ${limitSeconds} s for the lock.`,
-    hint: 'Wait until that run ends, or cancel it. Its lock becomes free once the steps that it started have finished.',
+    hint: 'Wait until that run ends, or cancel it. Its lock becomes free once the steps that it started have finished. `timeouts.lock` sets the wait.',
   });
 }
 

@@ -6,7 +6,7 @@ import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { approvalForPlan } from '../planner/plan/approval.ts';
 import { availabilityImpactPerWave } from '../planner/plan/impact.ts';
 import { makePlan } from '../planner/plan/plan.ts';
-import { planTimeline } from '../planner/plan/timeline.ts';
+import { expectedSecondsIn, planTimeline } from '../planner/plan/timeline.ts';
 import { rolloutDangers, summarizeLivePlan } from '../planner/review/headline.ts';
 import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { monitoringTableRows, proxyTableRows } from '../planner/verify/service-deviations.ts';
@@ -126,7 +126,10 @@ function waves({ desired }: ReportOptions, { plan }: RunState): WaveReport[] {
   const impact = availabilityImpactPerWave(desired.cluster, plan);
   return plan.waves.map((wave, at) => ({
     title: wave.title,
-    steps: wave.steps.map(toPlannedStepReport),
+    steps: wave.steps.map(step => ({
+      ...toPlannedStepReport(step),
+      seconds: expectedSecondsIn(wave.worldBefore, step),
+    })),
     impact: impact[at] ?? null,
   }));
 }

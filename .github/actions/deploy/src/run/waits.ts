@@ -32,6 +32,7 @@ export class WaitTimer {
   timeoutProblem({
     reason,
     limit_seconds,
+    limit_key,
     tablets_left: left = Number.POSITIVE_INFINITY,
     replica_obstacle: obstacle,
     hosts_to_observe,
@@ -47,7 +48,7 @@ export class WaitTimer {
       code: 'E_NOT_READY',
       host: hosts_to_observe[0] ?? null,
       step: 'wait',
-      message: `Timed out after ${limit_seconds} s waiting until ${reason}${obstacle === undefined ? '' : `: ${obstacle}`}.`,
+      message: `Timed out after ${limit_seconds} s${limit_key === null ? '' : ` (\`timeouts.${limit_key}\`)`} waiting until ${reason}${obstacle === undefined ? '' : `: ${obstacle}`}.`,
       hint: DIAGNOSE_HINT,
     };
   }
@@ -232,7 +233,7 @@ const jobsRunningProblem = (jobs: KnownOrUnknown<RunningJobs>, seconds: number):
   host: null,
   step: 'wait',
   message: `Nodes were not restarted, because these still ran after ${seconds} s: ${listed(jobs)}.`,
-  hint: 'Deploy again when they have finished. To restart nodes all the same, remove `interrupt_jobs: false` from cluster.yaml.',
+  hint: 'Deploy again when they have finished, or raise `timeouts.jobs`. To restart nodes all the same, remove `interrupt_jobs: false` from cluster.yaml.',
 });
 
 const areNone = (jobs: KnownOrUnknown<RunningJobs>): boolean => jobs.known && jobs.value.size === 0;

@@ -1,6 +1,8 @@
 import { nodeKindOfService } from '#compiler/emit/kept-digests.ts';
+import { catalogLoadSeconds } from '../world/catalog-size.ts';
 import type { Operation } from '../world/operation.ts';
 import { RESTART_ACTIONS, type Step, type StepAction } from '../world/step.ts';
+import type { World } from '../world/world.ts';
 import type { ParallelStepWave } from './plan.ts';
 
 /** The expected time of one step, in seconds after the start of the plan. */
@@ -101,17 +103,24 @@ export const expectedSeconds = ({
     0,
   );
 
+const startsFrontend = (one: Operation): boolean =>
+  (one.kind === 'activate' || one.kind === 'restart') && one.service === 'starrocks-fe';
+
+/** Returns the expected seconds of one step in this cluster, whose catalog makes the start of an FE longer. */
+export const expectedSecondsIn = (world: World, step: Step): number =>
+  expectedSeconds(step) + (step.operations.some(startsFrontend) ? catalogLoadSeconds(world) : 0);
+
 /** When each step is expected to run. The steps of a wave start together, after the previous wave. */
-export function planTimeline(waves: readonly Pick<ParallelStepWave, 'steps' | 'isLeftToLaterRun'>[]): TimelineBar[] {
+export function planTimeline(waves: readonly ParallelStepWave[]): TimelineBar[] {
   let from = 0;
   return waves
     .filter(wave => !wave.isLeftToLaterRun)
-    .flatMap(({ steps }) => {
+    .flatMap(({ steps, worldBefore }) => {
       const bars: TimelineBar[] = [];
       for (const step of steps.filter(({ action }) => SECONDS[action] > 0)) {
         const { host, service, action, waitsForEarlierSteps } = step;
         const begin = waitsForEarlierSteps ? Math.max(from, ...bars.map(bar => bar.to)) : from;
-        bars.push({ host, service, action, from: begin, to: begin + expectedSeconds(step) });
+        bars.push({ host, service, action, from: begin, to: begin + expectedSecondsIn(worldBefore, step) });
       }
       from = Math.max(from, ...bars.map(bar => bar.to));
       return bars.map(bar =>

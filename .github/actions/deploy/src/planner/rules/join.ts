@@ -36,6 +36,7 @@ import {
   stopOperation,
 } from './step-builders.ts';
 import { nodeNeedsVersionChange } from './upgrade.ts';
+import { waitLimit } from './wait-limit.ts';
 import { peerListDifference } from './without-restart.ts';
 
 export function moveMetadataAsideStep(node: FeNode, reason: string, gates: readonly SafetyGate[]): Step {
@@ -129,7 +130,7 @@ const joining = (v: ClusterView): readonly FeNode[] =>
   );
 
 const awaitJoining = (v: ClusterView): PlannerDecision | null =>
-  awaitNodes(joining(v), 'starrocks-fe', v.desired.timeouts.fe_ready);
+  awaitNodes(joining(v), 'starrocks-fe', waitLimit(v, 'fe_ready'));
 
 /**
  * Returns the FEs that may join now: one at a time if the cluster holds data, otherwise all together. StarRocks counts

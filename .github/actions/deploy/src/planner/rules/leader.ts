@@ -17,6 +17,7 @@ import { planProblem, refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisi
 import { canBeStarted, describeWhyNodeStarts, startWithOldContainerDefinition } from './start-nodes.ts';
 import { composeUpOperation, moveDataAndComposeUpOperations, nodeStep } from './step-builders.ts';
 import { isBalancingSuspended, nodeNeedsVersionChange } from './upgrade.ts';
+import { waitLimit } from './wait-limit.ts';
 
 const founderOf = (v: ClusterView): FeNode | undefined =>
   v.frontends.find(node => node.host.address === v.desired.master_host);
@@ -153,7 +154,7 @@ export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {
       reason: 'a leader answers',
       hosts_to_observe: awake.map(node => node.host.address),
       service: 'starrocks-fe',
-      limit_seconds: v.desired.timeouts.fe_ready,
+      ...waitLimit(v, 'fe_ready'),
     };
   }
   const message = `No FE of ${v.desired.cluster} answers, and none can be started: ${why}.`;

@@ -27,6 +27,7 @@ import { tableNameForSql } from '../world/unspread-tables.ts';
 import { frontendStopOrder } from './restart-strategies.ts';
 import { nodeProblem, postponeChanges, runStepsDecisionOrNull } from './rule.ts';
 import { nodeStep, removeContainerOperation, stopOperation } from './step-builders.ts';
+import { waitLimit } from './wait-limit.ts';
 import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
 
 /*
@@ -107,7 +108,7 @@ function dropSecondOfTwo(
   const gates: SafetyGate[] =
     transfer.length > 0 ? [both] : [both, { kind: 'leader-elsewhere', address: node.host.address }];
   const why = whyAnyGateFails(gates, v);
-  if (why !== null) return waitOrPostpone(v, node, why, v.desired.timeouts.fe_ready, 'taken out');
+  if (why !== null) return waitOrPostpone(v, node, why, 'fe_ready', 'taken out');
   const operations = [...transfer, dropStatement(node), ...then.operations];
   return runStepsDecisionOrNull('take one of two followers out', [
     nodeStep(node, then.action, then.reason, operations, gates),
@@ -148,7 +149,7 @@ export function stopFrontendIfQuorumHolds(
 ): PlannerDecision | null {
   const gate: SafetyGate = { kind: 'quorum-without', node: node.key };
   const why = whyGateFails(gate, v);
-  if (why !== null) return waitOrPostpone(v, node, why, v.desired.timeouts.fe_ready, words.actionParticiple);
+  if (why !== null) return waitOrPostpone(v, node, why, 'fe_ready', words.actionParticiple);
   return runStepsDecisionOrNull(words.waveTitle, [
     nodeStep(node, 'stop', words.reason, withGracefulExit(v, node, [stopOperation(node)]), [gate]),
   ]);
@@ -157,7 +158,7 @@ export function stopFrontendIfQuorumHolds(
 function dropFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   const gate: SafetyGate = { kind: 'frontend-gone', node: node.key };
   const reason = whyGateFails(gate, v);
-  if (reason !== null) return waitOrPostpone(v, node, reason, v.desired.timeouts.fe_ready, 'removed');
+  if (reason !== null) return waitOrPostpone(v, node, reason, 'fe_ready', 'removed');
   const operations = [...clearFrontend(node, 'removed'), dropStatement(node)];
   return runStepsDecisionOrNull('remove an FE', [nodeStep(node, 'remove', NO_LONGER_DECLARED, operations, [gate])]);
 }
@@ -203,7 +204,7 @@ function drain(v: ClusterView, nodes: readonly BeNode[]): PlannerDecision | null
   const reason = whyGateFails(gate, v);
   if (reason !== null)
     return waitOrPostponeNodes(v, due, () => reason, {
-      limitSeconds: v.desired.timeouts.be_ready,
+      limitKey: 'be_ready',
       actionParticiple: 'removed',
     });
   return runStepsDecisionOrNull(
@@ -322,7 +323,7 @@ export function awaitBackendsDrained(v: ClusterView, draining: readonly BeNode[]
     reason: `no tablet is left on ${draining.map(node => node.key).join(', ')}`,
     hosts_to_observe: [],
     service: null,
-    limit_seconds: v.desired.timeouts.drain,
+    ...waitLimit(v, 'drain'),
     may_take_days: true,
   };
 }
@@ -354,7 +355,7 @@ export function changeFrontendRolesRule(v: ClusterView): PlannerDecision | null 
   }
   const gate: SafetyGate = { kind: 'frontend-gone', node: first.key };
   const why = whyGateFails(gate, v);
-  if (why !== null) return waitOrPostpone(v, first, why, v.desired.timeouts.fe_ready, 'taken out to change its role');
+  if (why !== null) return waitOrPostpone(v, first, why, 'fe_ready', 'taken out to change its role');
   const out: Operation[] = [aside, dropStatement(first)];
   const operations = isContainerRunning(first) ? [stopOperation(first), ...out] : out;
   return runStepsDecisionOrNull('take an FE out', [nodeStep(first, 'convert', reason, operations, [gate])]);

@@ -29,6 +29,7 @@ import type { PlannerDecision } from '../world/step.ts';
 import { describeOutageOfRestart } from './outage.ts';
 import { nodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { nodeStep, stopOperation } from './step-builders.ts';
+import { waitLimit } from './wait-limit.ts';
 
 /*
  * A BE whose storage folder had data and is empty now does not start by itself, because the disk may only be unmounted.
@@ -109,7 +110,7 @@ export const awaitSecondTabletReport = (v: ClusterView, node: BeNode): PlannerDe
   reason: `${node.key} has reported its tablets twice`,
   hosts_to_observe: [],
   service: null,
-  limit_seconds: v.desired.timeouts.be_ready,
+  ...waitLimit(v, 'be_ready'),
 });
 
 /** Holds the deploy after a BE has started without its data, so that no safety check counts replicas that are gone. */

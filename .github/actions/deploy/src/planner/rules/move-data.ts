@@ -29,6 +29,7 @@ import { describeDataMoves } from './restart-reasons.ts';
 import { nodeProblem, planProblem, postponeChanges, runStepsDecisionOrNull } from './rule.ts';
 import { nodeStep } from './step-builders.ts';
 import { pendingVersionChange } from './upgrade.ts';
+import { waitLimit } from './wait-limit.ts';
 
 /*
  * These rules move existing data when cluster.yaml names another folder for it. The data does not contain its own path,
@@ -114,7 +115,7 @@ export function renameOldDataFoldersRule(v: ClusterView): PlannerDecision | null
       reason: `the leader shows all tablets of ${first.node.key} again`,
       hosts_to_observe: [first.node.host.address],
       service: first.node.service.name,
-      limit_seconds: v.desired.timeouts.be_ready,
+      ...waitLimit(v, 'be_ready'),
     };
   }
   return runStepsDecisionOrNull(

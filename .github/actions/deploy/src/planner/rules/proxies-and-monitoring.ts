@@ -31,6 +31,7 @@ import {
   stopOperation,
   uploadFilesOperation,
 } from './step-builders.ts';
+import { waitLimit } from './wait-limit.ts';
 import { replaceFilesStep } from './without-restart.ts';
 
 /*
@@ -162,7 +163,7 @@ function awaitSome(v: ClusterView, reason: string, proxies: boolean): PlannerDec
     reason,
     hosts_to_observe: [...new Set(coming.map(({ host }) => host.address))],
     service: coming[0]?.service.name ?? null,
-    limit_seconds: v.desired.timeouts.be_ready,
+    ...waitLimit(v, 'be_ready'),
     optional: true,
   };
 }

@@ -210,7 +210,7 @@ export function rebootNextMachineRule(v: ClusterView): PlannerDecision | null {
     const what = 'stopped for the reboot';
     const closed = gates.find(gate => whyGateFails(gate, v) !== null);
     const repair = closed?.kind === 'replicas-without' ? awaitReplicasBeforeStop(v, closed, what) : null;
-    return repair ?? waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, what);
+    return repair ?? waitOrPostpone(v, first, reason, 'be_ready', what);
   }
   const leader = frontend === undefined ? null : leaderThatNeeds(v, frontend);
   const held =

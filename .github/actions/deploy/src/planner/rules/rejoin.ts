@@ -34,6 +34,7 @@ import { refusalsOfRun } from './refusals.ts';
 import { nodeProblem, planProblem, refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { awaitNodes } from './start-nodes.ts';
 import { nodeStep, restartOperation, stopOperation } from './step-builders.ts';
+import { waitLimit } from './wait-limit.ts';
 import { awaitReplicas } from './wait-or-postpone.ts';
 
 /*
@@ -110,8 +111,7 @@ export function rejoinNodeRule(v: ClusterView): PlannerDecision | null {
   const [node] = chosenNodes(v);
   if (node === undefined || isNodeUp(node, v.progress)) return null;
   if (isUnderWay(v, node) || !isNodeDown(node)) {
-    const { fe_ready, be_ready } = v.desired.timeouts;
-    return awaitNodes([node], node.service.name, isFrontend(node) ? fe_ready : be_ready);
+    return awaitNodes([node], node.service.name, waitLimit(v, `${node.service.kind}_ready`));
   }
   return isFrontend(node) ? rejoinFrontend(v, node) : rejoinBackend(v, node);
 }

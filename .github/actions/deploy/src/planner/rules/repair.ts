@@ -147,10 +147,7 @@ function stopBackends(v: ClusterView, backends: readonly BeNode[]): PlannerDecis
   const gate = gateToStopBackends(together);
   const reason = whyGateFails(gate, v);
   if (reason !== null)
-    return (
-      awaitReplicasBeforeStop(v, gate, 'stopped') ??
-      waitOrPostpone(v, first, reason, v.desired.timeouts.be_ready, 'stopped')
-    );
+    return awaitReplicasBeforeStop(v, gate, 'stopped') ?? waitOrPostpone(v, first, reason, 'be_ready', 'stopped');
   const steps = together.map(node => stopStep(v, node, 'requested for this run', [gate]));
   return (
     refuseStopOfTooMany(v, backends) ?? runStepsDecisionOrNull(together.length === 1 ? 'stop a BE' : 'stop BEs', steps)

@@ -199,7 +199,7 @@ const waitOrPostponeBackends = <N extends ClusterNode>(
   v: ClusterView,
   nodes: readonly N[],
   why: (node: N) => string,
-): PlannerDecision | null => waitOrPostponeNodes(v, nodes, why, { limitSeconds: v.desired.timeouts.be_ready });
+): PlannerDecision | null => waitOrPostponeNodes(v, nodes, why, { limitKey: 'be_ready' });
 
 /**
  * Returns the draining BEs that this run cannot reach, and that are worth waiting for: once empty, they no longer block
@@ -248,7 +248,7 @@ function rollFrontend(v: ClusterView, node: FeNode, roll: RestartStrategy): Plan
     const operations = withGracefulExit(v, node, step.operations);
     return runStepsDecisionOrNull(last ? 'restart the leader' : 'restart an FE', [{ ...step, operations }]);
   }
-  return waitOrPostpone(v, node, reason, v.desired.timeouts.fe_ready);
+  return waitOrPostpone(v, node, reason, 'fe_ready');
 }
 
 /**

@@ -16,11 +16,12 @@ import {
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand, needsDataCopyBeforeRestart } from '../world/data-moves.ts';
 import type { SafetyGate } from '../world/gates/gates.ts';
-import type { PlannerDecision, Step } from '../world/step.ts';
+import type { PlannerDecision, Step, WaitLimit } from '../world/step.ts';
 import { restartStep } from './restart-strategies.ts';
 import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { moveDataAndComposeUpOperations, nodeStep, restartOperation } from './step-builders.ts';
 import { mayChangeRelease, nodeNeedsVersionChange, restartWithDeclaredVersion } from './upgrade.ts';
+import { waitLimit } from './wait-limit.ts';
 
 /**
  * Whether starting the node can help: it is down, it is not joining, and Docker is not already restarting it with its
@@ -109,7 +110,7 @@ export function startBackendsThatAreDownRule(v: ClusterView): PlannerDecision | 
 export const awaitNodes = (
   nodes: readonly ClusterNode[],
   service: ServiceName,
-  limit: number,
+  limit: WaitLimit,
 ): PlannerDecision | null => {
   if (nodes.length === 0) return null;
   const names = nodes.map(node => node.key).join(', ');
@@ -118,7 +119,7 @@ export const awaitNodes = (
     reason: `the leader shows ${names} alive`,
     hosts_to_observe: nodes.map(node => node.host.address),
     service,
-    limit_seconds: limit,
+    ...limit,
   };
 };
 
@@ -138,10 +139,10 @@ const onlyNeedsTime = (v: ClusterView, node: ClusterNode): boolean =>
   isContainerUpToDate(node) || mayFrontendBeJoining(node) || v.progress.started_nodes[node.key] !== undefined;
 
 /** Waits for FEs or BEs, with the timeout for the kind of the first node. */
-function awaitReady({ desired: { timeouts } }: ClusterView, nodes: readonly ClusterNode[]): PlannerDecision | null {
+function awaitReady(v: ClusterView, nodes: readonly ClusterNode[]): PlannerDecision | null {
   const [first] = nodes;
   if (first === undefined) return null;
-  return awaitNodes(nodes, first.service.name, first.service.kind === 'fe' ? timeouts.fe_ready : timeouts.be_ready);
+  return awaitNodes(nodes, first.service.name, waitLimit(v, `${first.service.kind}_ready`));
 }
 
 /** Waits for every node that this run started, even if its definition is not the current one. */
@@ -175,7 +176,7 @@ export function awaitFirstHeartbeatsRule(v: ClusterView): PlannerDecision | null
       isSelectedAndReachable(node) && isContainerRunning(node) && node.row !== null && node.row.last_heartbeat === null,
   );
   const [first] = coming;
-  return first === undefined ? null : awaitNodes(coming, first.service.name, v.desired.timeouts.fe_ready);
+  return first === undefined ? null : awaitNodes(coming, first.service.name, waitLimit(v, 'fe_ready'));
 }
 
 export function awaitBackendsRule(v: ClusterView): PlannerDecision | null {

@@ -24,13 +24,14 @@ import { tabletsThatNeedBackend } from '../world/gates/needed-replicas.ts';
 import { memoize } from '../world/memoize.ts';
 import type { Operation } from '../world/operation.ts';
 import { countTabletsIn } from '../world/replica-map.ts';
-import type { PlannerDecision, Step } from '../world/step.ts';
+import type { PlannerDecision, Step, WaitLimit } from '../world/step.ts';
 import { areUpgradeSettingsEqual, type SettingsOverriddenForUpgrade } from '../world/upgrade-overrides.ts';
 import type { World } from '../world/world.ts';
 import { nodesWhoseRestartCausesOutage, OUTAGE_HINT } from './outage.ts';
 import { type RestartStrategy, restartWithNewContainerDefinition } from './restart-strategies.ts';
 import { nodeProblem, planProblem, postponeChanges, type Rule, runStepsDecisionOrNull } from './rule.ts';
 import { machineStep, nodeStep, observedContainerRef } from './step-builders.ts';
+import { waitLimit } from './wait-limit.ts';
 
 /*
  * Upgrades change BEs first, downgrades change FEs first (StarRocks' documentation). Rows and containers show what is
@@ -294,7 +295,7 @@ export const saveBalancingSettingsRule: Rule = v => {
   const now = before ?? v.world.upgrade_overrides_by_fe[v.rows?.leader ?? ''];
   if (now === undefined) {
     const reason = 'the leader reports its tablet balancing settings';
-    return { kind: 'wait', reason, hosts_to_observe: [], service: null, limit_seconds: v.desired.timeouts.query };
+    return { kind: 'wait', reason, hosts_to_observe: [], service: null, ...waitLimit(v, 'query') };
   }
   const unhealthy = before === null ? unhealthyTabletsAtRunStart(v) : unhealthyTabletBaseline(v);
   return runStepsDecisionOrNull(
@@ -339,7 +340,7 @@ export const suspendBalancingRule: Rule = v => {
       reason,
       hosts_to_observe: hosts,
       service: 'starrocks-fe',
-      limit_seconds: v.desired.timeouts.query,
+      ...waitLimit(v, 'query'),
     };
   }
   const name = 'tablet_sched_max_scheduling_tablets';
@@ -452,16 +453,16 @@ function imageOn(
       const now = node.machine === null ? -1 : (newestMetadataImages(node.machine.fe)[which] ?? -1);
       return now > before ? [] : [node.host.address];
     });
-  const wait = (hosts: readonly string[], what: string, limit_seconds: number) => ({
+  const wait = (hosts: readonly string[], what: string, limit: WaitLimit) => ({
     kind: 'wait' as const,
     reason: `the new image of ${what} is on ${hosts.join(', ')}`,
     hosts_to_observe: hosts,
     service: 'starrocks-fe' as const,
-    limit_seconds,
+    ...limit,
   });
   const [metadata, storage] = [behind(0), behind(1)];
-  if (metadata.length > 0) return wait(metadata, 'the metadata', v.desired.timeouts.image);
-  const second = wait(storage, 'the object storage', STORAGE_IMAGE_SECONDS);
+  if (metadata.length > 0) return wait(metadata, 'the metadata', waitLimit(v, 'image'));
+  const second = wait(storage, 'the object storage', { limit_seconds: STORAGE_IMAGE_SECONDS, limit_key: null });
   return storage.length === 0 || v.progress.abandoned_waits_and_tools?.includes(second.reason)
     ? null
     : { ...second, optional: true };

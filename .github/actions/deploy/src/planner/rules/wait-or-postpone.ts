@@ -16,18 +16,19 @@ import type { GateNodes } from '../world/gates/gate-subjects.ts';
 import { findStopObstacle } from '../world/gates/stopping-backends.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { countUnhealthyTablets } from '../world/replica-map.ts';
-import type { PlannerDecision } from '../world/step.ts';
+import type { PlannerDecision, TimeoutKey } from '../world/step.ts';
 import { nodeProblem, postponeChanges } from './rule.ts';
+import { waitLimit } from './wait-limit.ts';
 
 /**
- * Decides what to do when a safety check blocks a step. Waits up to `limit` seconds if a node is recovering,
+ * Decides what to do when a safety check blocks a step. Waits up to the timeout `limit` if a node is recovering,
  * so that the check may pass later. Otherwise postpones the step, because the wait would never end.
  */
 export function waitOrPostpone(
   v: ClusterView,
   node: ClusterNode,
   reason: string,
-  limit: number,
+  limit: TimeoutKey,
   what = 'restarted',
 ): PlannerDecision {
   const recovering = [...v.frontends, ...v.backends].filter(
@@ -44,7 +45,7 @@ export function waitOrPostpone(
       reason: `${node.key} may be ${what}`,
       hosts_to_observe: recovering.map(other => other.host.address),
       service: null,
-      limit_seconds: limit,
+      ...waitLimit(v, limit),
     };
   }
   return postponeChanges([closedGateProblem(node, reason, what)]);
@@ -58,7 +59,7 @@ export function awaitReplicas(v: ClusterView, reason: string, obstacle: string):
     reason,
     hosts_to_observe: [],
     service: null,
-    limit_seconds: v.desired.timeouts.be_ready,
+    ...waitLimit(v, 'be_ready'),
     replica_obstacle: obstacle,
     ...(unhealthy.known && { tablets_left: unhealthy.value }),
   };
@@ -102,11 +103,11 @@ export function waitOrPostponeNodes<N extends ClusterNode>(
   v: ClusterView,
   nodes: readonly N[],
   why: (node: N) => string,
-  { limitSeconds, actionParticiple }: { readonly limitSeconds: number; readonly actionParticiple?: string },
+  { limitKey, actionParticiple }: { readonly limitKey: TimeoutKey; readonly actionParticiple?: string },
 ): PlannerDecision | null {
   const [first] = nodes;
   if (first === undefined) return null;
-  const answer = waitOrPostpone(v, first, why(first), limitSeconds, actionParticiple);
+  const answer = waitOrPostpone(v, first, why(first), limitKey, actionParticiple);
   return answer.kind === 'blocked'
     ? postponeChanges(nodes.map(node => closedGateProblem(node, why(node), actionParticiple)))
     : answer;

@@ -1,4 +1,4 @@
-import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../../base/error.ts';
 import { SQL_STEP_TITLES } from './by-sql/reconcilers.ts';
 import type { SafetyGate } from './gates/gates.ts';
@@ -98,6 +98,8 @@ export type PlannerDecision =
       readonly hosts_to_observe: readonly string[];
       readonly service: ServiceName | null;
       readonly limit_seconds: number;
+      /** The key under `timeouts` that raises the limit; null only for an `optional` wait, whose end is no failure. */
+      readonly limit_key: TimeoutKey | null;
       /** Number of tablets that still await repair. The time limit starts again whenever this number falls. */
       readonly tablets_left?: number;
       /** Set if the run waits for tablets: how they keep it from going on, as one clause. */
@@ -135,3 +137,7 @@ export const stoppedNodes = (operations: readonly Operation[]): ReadonlySet<stri
 /** Returns one sentence for each step that takes something away from clients while it runs. */
 export const describeOutages = (steps: readonly Pick<Step, 'action' | 'host' | 'service' | 'outage'>[]): string[] =>
   steps.flatMap(step => (step.outage === null ? [] : [`${stepTitle(step)} causes an outage of ${step.outage}.`]));
+
+export type TimeoutKey = keyof ClusterJson['timeouts'];
+
+export type WaitLimit = Pick<Extract<PlannerDecision, { kind: 'wait' }>, 'limit_seconds' | 'limit_key'>;

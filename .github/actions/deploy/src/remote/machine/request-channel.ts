@@ -132,7 +132,7 @@ export class ShellRequestChannel {
       code: 'E_SSH_TIMEOUT',
       host: this.#address,
       message: `${this.#address} did not answer within ${limitSeconds} s while ${description}.`,
-      hint: 'Check whether the machine is overloaded or its Docker hangs, then deploy again: the next run checks the machine and continues.',
+      hint: 'Check whether the machine is overloaded or its Docker hangs, then deploy again: the next run checks the machine and continues. `timeouts.query` sets the limit of a check, and `timeouts.pull` that of a pull.',
     });
     this.#pendingRequests.shift()?.reject(error);
     this.#end();

@@ -294,7 +294,7 @@ async function watchForHarm(first: NodeHealth, trial: SettingsRollbackOptions): 
     if (heard.add(row.last_heartbeat).size > HEARTBEATS) return null;
     trial.onProgress?.(`well for ${heard.size - 1} of ${HEARTBEATS} heartbeats`);
   }
-  return `was not seen well for ${HEARTBEATS} heartbeats within ${trial.watchPolicy.limitMs / 1000} s`;
+  return `was not seen well for ${HEARTBEATS} heartbeats within ${trial.watchPolicy.limitMs / 1000} s (\`timeouts.fe_ready\` or \`be_ready\`)`;
 }
 
 /** Gives a node its old settings back as soon as it responds, and returns whether it is healthy again. */

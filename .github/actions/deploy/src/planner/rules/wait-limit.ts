@@ -1,0 +1,12 @@
+import { catalogLoadSeconds } from '../world/catalog-size.ts';
+import type { ClusterView } from '../world/cluster-view.ts';
+import type { TimeoutKey, WaitLimit } from '../world/step.ts';
+
+/** An FE on an overloaded machine loads its catalog so many times more slowly. */
+const OVERLOAD_FACTOR = 4;
+
+/** Returns the limit of a wait. That for an FE grows with the catalog, which the FE loads before it answers. */
+export const waitLimit = ({ desired, world }: ClusterView, key: TimeoutKey): WaitLimit => ({
+  limit_seconds: desired.timeouts[key] + (key === 'fe_ready' ? OVERLOAD_FACTOR * catalogLoadSeconds(world) : 0),
+  limit_key: key,
+});
