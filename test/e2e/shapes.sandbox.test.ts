@@ -105,6 +105,8 @@ describe.each(SHAPES)('$name', async shape => {
   const declare = (change: Partial<Change>, policy = {}): void =>
     cluster.declare({
       ...change,
+      // Without a limit of its own, a BE gets what the heap leaves, and restarts with the FE.
+      defaults: { be: { mem_limit: '800M' }, ...change.defaults },
       hosts: change.addsMachine ? cluster.hosts : members,
       host: (_, index) => (index < shape.fe ? {} : { fe: 'none' }),
       more: { default_replication_num: shape.be, ...change.more, ...policy },
