@@ -29,12 +29,15 @@ export function healthFindingsOf(v: ClusterView): HealthFinding[] {
   ].filter(({ check, level, wasNotAsked }) => !wasNotAsked && (level === 'fail' || !accepted.includes(check.name)));
 }
 
-/** A check whose facts are unread counts as failed here, because these findings decide about stops. */
+/**
+ * A check whose facts are unread counts as failed here, because these findings decide about stops. Facts that nobody
+ * could ask for are left to the gates, which have their own rules for an unreachable machine and for a missing leader.
+ */
 const failuresOfFrontend = (v: ClusterView, node: FeNode): HealthFinding[] =>
   [
     ...at(node.key, judgeHealth('fe', frontendFactsOf(v, node))),
     ...at(node.host.address, judgeHealth('machine', machineFactsOf(v, node.host))),
-  ].filter(({ level }) => level !== 'warn');
+  ].filter(({ level, wasNotAsked }) => level !== 'warn' && !wasNotAsked);
 
 /** The planner asks again for each gate, and the proof for thousands of views. */
 const failuresByFrontend = memoize((_: ClusterView) => new Map<FeNode, HealthFinding[]>());
