@@ -1,5 +1,7 @@
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
-import { cluster, deployed, emptyWorld, everything } from '../unit/planner/plan/worlds.ts';
+import { cluster, deployed, emptyWorld, everything, tabletOn } from '../unit/planner/plan/worlds.ts';
 import { seconds, shown } from './median.ts';
 
 /**
@@ -13,10 +15,30 @@ export async function planMany(): Promise<string[]> {
   const one = cluster(hosts.map(index => sketch(index === 7 ? 'changed' : '', index)));
   const all = cluster(hosts.map(index => sketch('changed', index)));
   const running = deployed(plain);
+  const racked = hosts.map(index => ({ ...sketch('', index), location: `rack:r${index % 3}` }));
+  // No two of these tablets share all their BEs, which is the most that a map of 300,000 can hold.
+  const groups = Array.from({ length: 300_000 }, (_, at) =>
+    tabletOn([
+      1 + 3 * (at % 100),
+      2 + 3 * (Math.floor(at / 100) % 100),
+      3 + 3 * ((at + Math.floor(at / 10_000)) % 100),
+    ]),
+  );
+  const replicas = knownValue({ unhealthy: [], healthy: knownValue(groups), versions_behind_by_table: {} });
+  const loaded = { ...deployed(cluster(racked)), replicas };
+  const upgrade = async (policy: Partial<ClusterJson>): Promise<string> => {
+    const plan = () => makePlan(cluster(racked, { ...policy, version: '3.3.19' }), loaded, everything);
+    const waves = plan().waves.filter(
+      ({ steps: [step] }) => step?.action === 'upgrade' && step.service === 'starrocks-be',
+    );
+    return `${waves.length} waves of BEs, planned in ${shown(await seconds(3, plan))}`;
+  };
   return [
     `first bootstrap: ${shown(await seconds(5, () => makePlan(plain, emptyWorld(plain), everything)))}`,
     `nothing to do: ${shown(await seconds(5, () => makePlan(plain, running, everything)))}`,
     `one changed BE: ${shown(await seconds(5, () => makePlan(one, running, everything)))}`,
     `a rollout over 300 BEs, one by one: ${shown(await seconds(3, () => makePlan(all, running, everything)))}`,
+    `an upgrade of 3 racks with 300,000 tablets: ${await upgrade({})}`,
+    `the same with max_unavailable: 100: ${await upgrade({ max_unavailable: 100 })}`,
   ];
 }

@@ -12,7 +12,7 @@ import { buildView, initialRunProgress, readOnlyView } from '#deploy/planner/wor
 import { recordOperationInRunProgress, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import { allTabletGroups } from '#deploy/planner/world/replica-map.ts';
-import { stoppedNodes } from '#deploy/planner/world/step.ts';
+import { type PlannerDecision, stoppedNodes } from '#deploy/planner/world/step.ts';
 import {
   findReachedMachine,
   isNodeResponding,
@@ -30,22 +30,27 @@ interface Target {
   readonly service: ServiceName;
 }
 
-/** Whether a run for this node alone would stop it now: before any wait, which may end a trouble. */
-function stopsNow(desired: ClusterJson, start: World, { host, service }: Target, intent: PlannerIntent): boolean {
+/** Returns the answer of a run for this node alone; null if it stops the node before any wait, which may end a trouble. */
+function refusalOfStop(
+  desired: ClusterJson,
+  start: World,
+  { host, service }: Target,
+  intent: PlannerIntent,
+): PlannerDecision | null {
   const request = { intent, hosts: new Set([host]), service: intent === 'reboot' ? null : service };
   const progress = initialRunProgress(start);
   for (let world = start, turn = 0; turn < 10; turn += 1) {
     const decision = decideNext(buildView({ desired, world, request, progress }));
-    if (decision.kind !== 'wave') return false;
+    if (decision.kind !== 'wave') return decision;
     const operations = decision.steps.flatMap(step => step.operations);
-    if (stoppedNodes(operations).has(nodeKey(host, service))) return true;
+    if (stoppedNodes(operations).has(nodeKey(host, service))) return null;
     // No heartbeat comes in between, so hidden facts stay hidden.
     for (const operation of operations) {
       recordOperationInRunProgress(progress, operation, world);
       world = worldAfterOperation(operation, desired, world);
     }
   }
-  return false;
+  return { kind: 'done' };
 }
 
 const HIDDEN = unknownWithReason('hidden');
@@ -111,11 +116,23 @@ function contributionOf(desired: ClusterJson, world: World, { host, service }: T
     const disks = [...(machine?.disks ?? []), ...(machine?.disks_of_old_folders ?? [])];
     return disks.some(({ free_bytes }) => free_bytes < 5e9) ? 'answers' : 'votes';
   }
-  if (machine?.be[service]?.storage === 'empty') return '';
+  if (machine?.be[service]?.storage === 'empty') return 'answers';
   const id = readOnlyView(desired, world).backends.find(node => node.key === nodeKey(host, service))?.row?.id ?? '';
   const groups = world.replicas.known ? world.replicas.value.unhealthy : [];
   return `serves, but for ${groups.filter(group => group.flawed_backend_ids.includes(id)).length} replicas`;
 }
+
+/** Whether an FE has gone down that may have had BEs on its blacklist. The list ends with it, so that is a cure. */
+const endsBlacklist = (before: World, after: World): boolean =>
+  Object.entries(after.node_answers).some(([key, answer]) => {
+    const [[host = '', service], earlier] = [key.split('/'), before.node_answers[key]];
+    if (service !== 'starrocks-fe' || answer === earlier || !answer.known || answer.value) return false;
+    const list = before.blacklists_by_fe?.[host];
+    return earlier?.known !== true || list?.known !== true || list.value.length > 0;
+  });
+
+const isRefusal = (decision: PlannerDecision | null): boolean =>
+  decision !== null && (decision.kind !== 'done' || decision.postponed !== undefined);
 
 const place = fc.nat({ max: 59 });
 const fault = fc.record({ kind: fc.constantFrom(...FAULTS.slice(0, 4), ...FAULTS), at: place });
@@ -164,8 +181,8 @@ export interface StopOutcome {
   readonly failure: string | null;
 }
 
-/** Tries a property on this many random clusters; the same seed gives the same ones. */
-export function checkRefusedStops(property: StopProperty, seed: number, numRuns: number): StopOutcome {
+/** Tries a property until it has held in this many worlds; the same seed gives the same ones. */
+export function checkRefusedStops(property: StopProperty, seed: number, wanted: number): StopOutcome {
   let [refusals, worlds] = [0, 0];
   const holds = (one: Trial): void => {
     const { desired, world } = setUp(one);
@@ -176,25 +193,37 @@ export function checkRefusedStops(property: StopProperty, seed: number, numRuns:
     const target = [...all.slice(first), ...all.slice(0, first)].find(
       node =>
         isNodeResponding(world.node_answers, nodeKey(node.host, node.service)) &&
-        !stopsNow(desired, world, node, one.intent),
+        isRefusal(refusalOfStop(desired, world, node, one.intent)),
     );
     if (target === undefined) return;
     refusals += 1;
-    const gives = contributionOf(desired, world, target);
+    const stopping = one.intent === 'reboot' ? all.filter(({ host }) => host === target.host) : [target];
+    const keepsContribution = (other: World) =>
+      stopping.every(node => contributionOf(desired, other, node) === contributionOf(desired, world, node));
     const worse = () =>
       one.further
         .map(further => [`${further.kind} ${further.at}`, withFault(desired, world, further)] as const)
         .filter(
-          ([, other]) => other !== world && (!other.replicas.known || contributionOf(desired, other, target) === gives),
+          ([, other]) =>
+            other !== world &&
+            !endsBlacklist(world, other) &&
+            keepsContribution(other.replicas.known ? other : { ...other, replicas: world.replicas }),
         );
     for (const [what, other] of property === 'hidden fact' ? hidings(world) : worse()) {
       worlds += 1;
-      if (stopsNow(desired, other, target, one.intent))
-        throw new Error(`a ${property} lets ${one.intent} stop ${nodeKey(target.host, target.service)}: ${what}`);
+      if (refusalOfStop(desired, other, target, one.intent) === null)
+        throw new Error(
+          `a ${property} lets ${one.intent} stop ${nodeKey(target.host, target.service)}: ${what}. Before: ${JSON.stringify(refusalOfStop(desired, world, target, one.intent))}`,
+        );
     }
   };
-  const { counterexample, errorInstance } = fc.check(fc.property(trial, holds), { seed, numRuns, endOnFailure: true });
-  const failure =
-    counterexample && `seed ${seed}: ${errorInstance}\n${JSON.stringify({ ...counterexample[0], further: undefined })}`;
-  return { refusals, worlds, failure };
+  // A cluster gives about 15 worlds.
+  for (const one of fc.sample(trial, { seed, numRuns: Math.ceil(wanted / 5) })) {
+    try {
+      if (worlds < wanted) holds(one);
+    } catch (error) {
+      return { refusals, worlds, failure: `seed ${seed}: ${error}\n${JSON.stringify({ ...one, further: undefined })}` };
+    }
+  }
+  return { refusals, worlds, failure: null };
 }

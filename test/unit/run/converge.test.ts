@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '#deploy/base/error.ts';
 import { approvalForPlan } from '#deploy/planner/plan/approval.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
@@ -16,10 +16,13 @@ import {
   deployed,
   emptyWorld,
   everything,
+  type HostSketch,
   meets,
   stopped,
   withBackends,
+  withLateReplicas,
   withMachine,
+  withTablets,
   withUnhealthy,
 } from '../planner/plan/worlds.ts';
 
@@ -263,6 +266,56 @@ describe('the deploy loop', () => {
     });
     expect(told).toContain('waiting until 10.0.0.2/starrocks-be may be restarted: shop.orders lags by 7 versions');
     expect(problems).toMatchObject([{ code: 'E_NOT_READY', hint: 'Pause the loads.' }]);
+  });
+
+  describe('reads the replicas', () => {
+    /** Deploys with a leader that shows them as `shown` says. Returns the readings and restarts in their order. */
+    async function eventsOf(
+      change: HostSketch,
+      shown: (world: World, how: string) => World = world => withTablets(world),
+    ) {
+      const desired = cluster([change, change, change], { timeouts: { ...three.timeouts, be_ready: 1 } });
+      const model = new ModelFleet(desired, { ...meets(desired, deployed(three)), replicas: NOT_READ });
+      const events: string[] = [];
+      const fleet: FleetOperations = {
+        lockedHosts: model.lockedHosts,
+        logs: async () => '',
+        run(operation) {
+          if (operation.kind === 'activate') events.push('restart');
+          return model.run(operation);
+        },
+        async observe(_, { replicas: how }) {
+          if (how === 'read') events.push('read');
+          const world = await model.observe();
+          return how === undefined ? { ...world, replicas: NOT_READ } : shown(world, how);
+        },
+      };
+      const { problems } = await converge(desired, fleet, model.world, everything, {
+        approved: null,
+        onProgress() {},
+        signal: never,
+      });
+      return { events, problems };
+    }
+
+    it('once before each BE stops, and never for an FE', async () => {
+      expect((await eventsOf({ be_conf: 'x' })).events.join(' ')).toBe('read restart read restart read restart');
+      expect((await eventsOf({ fe_conf: 'x' })).events.join(' ')).toBe('restart restart restart');
+    });
+
+    it('until the time limit if the answer is late, and then refuses with the cause', async () => {
+      expect(await eventsOf({ be_conf: 'x' }, withLateReplicas)).toMatchObject({
+        events: ['read'],
+        problems: [{ code: 'E_NOT_READY', message: expect.stringContaining('no answer in time') }],
+      });
+    });
+
+    it('of all tables again when those that it has waited for are repaired', async () => {
+      const { events, problems } = await eventsOf({ be_conf: 'x' }, (world, how) =>
+        withUnhealthy(world, Number(how === 'read')),
+      );
+      expect([new Set(events), problems[0]?.code]).toEqual([new Set(['read']), 'E_NOT_READY']);
+    });
   });
 
   it('begins no step after a cancellation', async () => {

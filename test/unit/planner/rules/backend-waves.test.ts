@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
@@ -82,6 +83,20 @@ describe('with max_unavailable', () => {
   it('BEs that share a tablet do not stop together, even with allow_outage', () => {
     const world = withTablets(six, ...SPREAD, tabletOn([1, 4, 2]), tabletOn([3, 6], { wanted_replicas: 2 }));
     expect(wavesOf(racks(6, { ...TWO, allow_outage: true }), world, RESTART).join(' ')).toBe('1 2,5 3 4 6');
+  });
+
+  it('each BE restarts once, and no tablet loses its majority, wherever the replicas are', () => {
+    const nine = deployed(racks(9));
+    const places = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { minLength: 3, maxLength: 5 });
+    fc.assert(
+      fc.property(fc.array(places), fc.integer({ min: 1, max: 4 }), (tablets, max_unavailable) => {
+        const world = withTablets(nine, ...tablets.map(on => tabletOn(on, { wanted_replicas: on.length })));
+        const waves = wavesOf(racks(9, { max_unavailable }), world, RESTART);
+        expect(waves.flat().sort().join('')).toBe('123456789');
+        for (const wave of waves)
+          for (const on of tablets) expect(2 * on.filter(at => wave.includes(at)).length).toBeLessThan(on.length);
+      }),
+    );
   });
 
   it('no BE stops beside another while the places of the replicas are unread', () => {

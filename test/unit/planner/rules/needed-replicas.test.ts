@@ -3,7 +3,8 @@ import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
-import { buildView, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import { buildView, initialRunProgress, type RunRequest, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
@@ -84,4 +85,21 @@ it('the data of a BE does not move while it is unknown whether a table has one r
   expect(makePlan(moved, world, everything).postponed).toMatchObject([
     { code: 'E_OUTAGE', message: expect.stringContaining('too slow') },
   ]);
+});
+
+it('no BE stops while a live FE cannot be asked for its blacklist, until its machine is in maintenance', () => {
+  const of = (maintenance: boolean) => cluster([{}, {}, { be: 0, maintenance }, { fe: null }]);
+  const world = deployed(of(false));
+  const lost = unknownWithReason('no route');
+  const cut = {
+    ...world,
+    hosts: { ...world.hosts, '10.0.0.3': lost },
+    node_answers: { ...world.node_answers, '10.0.0.3/starrocks-fe': lost },
+  };
+  expect([false, true].map(maintenance => decide(cut, 'restart', of(maintenance)).kind)).toEqual(['blocked', 'wave']);
+});
+
+it('without a leader, the other nodes do not count as healthy', () => {
+  const v = readOnlyView(three, { ...healthy, cluster: unknownWithReason('no FE answers') });
+  expect(whyGateFails({ kind: 'others-healthy', nodes: ['10.0.0.1/starrocks-be'] }, v)).not.toBeNull();
 });

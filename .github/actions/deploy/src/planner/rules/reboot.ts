@@ -213,8 +213,9 @@ export function rebootNextMachineRule(v: ClusterView): PlannerDecision | null {
     return repair ?? waitOrPostpone(v, first, reason, 'be_ready', what);
   }
   const leader = frontend === undefined ? null : leaderThatNeeds(v, frontend);
+  const unregistered = v.frontends.filter(node => node.host.address === address && node.row === null);
   const held =
-    postponeIfCouldNotStartAgain(v, leader === null ? nodes : [...nodes, leader]) ??
+    postponeIfCouldNotStartAgain(v, [...nodes, ...unregistered, ...(leader === null ? [] : [leader])]) ??
     (leader === null ? null : postponeIfLeaderCannotStop(leader));
   if (held !== null) return held;
   const outage = outages.length > 0 ? outages.join(' and of ') : null;

@@ -13,13 +13,24 @@ export function whyNodeCouldNotStartAgain(
   node: FeNode | BeNode,
   container: NextContainer = v.request.intent === 'converge' ? 'new' : 'same',
 ): { readonly message: string; readonly hint: string } | null {
-  if (isNodeDown(node)) return null;
+  // A reboot waits for the machine's FE afterwards, even for one that was down before.
+  if (isNodeDown(node) && !(v.request.intent === 'reboot' && isFrontend(node))) return null;
   if (!isFrontend(node)) return findOlderCopy(node);
   const now = container === 'same' ? whyNodeDoesNotCount(v, node) : null;
   const found = now?.check.frontendLoses === 'start' ? now : whyNodeCouldNotStart(v, node);
   return found === null
-    ? findOlderCopy(node)
+    ? (findOlderCopy(node) ?? uncomparedClock(v, node))
     : { message: `${found.message} ${found.check.whyItMatters}`, hint: found.check.wayOut };
+}
+
+/** A follower needs no such check: its gate already asks for other followers whose machines answer. */
+function uncomparedClock({ frontends }: ClusterView, node: FeNode): ReturnType<typeof whyNodeCouldNotStartAgain> {
+  const others = frontends.filter(one => one !== node);
+  if (node.row?.role !== 'OBSERVER' || others.some(one => one.machine !== null)) return null;
+  return {
+    message: 'No machine of another FE answers, so it is unknown whether their clocks agree.',
+    hint: 'Make the machine of a follower reachable, and run again.',
+  };
 }
 
 /** Postpones the restart of those nodes that could not start again, so that they run on; null if all could. */

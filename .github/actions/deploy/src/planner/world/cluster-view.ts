@@ -353,6 +353,8 @@ export function isNodeUp(node: ClusterNode, memory: RunProgress): boolean {
   const { row } = node;
   if (row === null || !row.alive || node.answersRequests !== true) return false;
   if (node.missesHeartbeats) return false;
+  // Only its machine shows an emptied or a full disk.
+  if (node.machine === null) return false;
   if (hasLostData(node)) return false;
   if ('join' in row && !row.join) return false;
   const before = memory.started_nodes[node.key];

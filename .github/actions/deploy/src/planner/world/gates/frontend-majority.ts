@@ -69,6 +69,7 @@ export function whyNotBothFollowersVote(v: ClusterView): string | null {
 }
 
 export function whyOtherNodesAreUnhealthy(v: ClusterView, { nodes: keys }: GateNodes): string | null {
+  if (v.rows === null) return 'no leader answers, so it is unknown whether the other nodes are healthy';
   const sick = [...allFrontends(v), ...allBackends(v)].find(
     node => node.row !== null && !keys.includes(node.key) && !isNodeUp(node, v.progress),
   );

@@ -3,11 +3,13 @@ import { abbreviateList, joinWithAnd } from '#compiler/diagnostics/message-text.
 import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../blacklists.ts';
 import {
   allBackends,
+  allFrontends,
   type BeNode,
   blacklistedBackends,
   type ClusterView,
   holdsNoTablets,
   isComputeNode,
+  isContainerRunning,
   isNodeDown,
   isNodeUp,
   undeclaredBackendMembers,
@@ -98,8 +100,12 @@ const blacklistClauses = (v: ClusterView, keys: readonly string[]): string =>
     })
     .join('');
 
-function unreadBlacklist({ world }: ClusterView): string | null {
-  const [frontend] = frontendsWithUnknownBlacklist(world);
+/** An FE that the run cannot ask may still serve clients. With `maintenance: true`, a person has vouched for it. */
+function unreadBlacklist(v: ClusterView): string | null {
+  const unasked = allFrontends(v).find(
+    node => !node.host.maintenance && node.answersRequests === null && (node.row?.alive ?? isContainerRunning(node)),
+  );
+  const [frontend = unasked?.host.address] = frontendsWithUnknownBlacklist(v.world);
   return frontend === undefined ? null : `it is unknown which BEs the FE ${frontend} has on its blacklist`;
 }
 

@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest';
+import { compile } from '#compiler/compile.ts';
+
+const hosts = Array.from(
+  { length: 10 },
+  (_, at) => `  - { address: 10.0.0.${at + 1}, fe: ${at < 3 ? 'follower' : 'none'} }\n`,
+);
+const compiled = (line: string) =>
+  compile({
+    file: 'cluster.yaml',
+    text: `cluster: shop\nstarrocks: { version: 4.1.8 }\nmaster_host: 10.0.0.1\nhosts:\n${hosts.join('')}${line}\n`,
+    previous: null,
+  });
+
+it.each([
+  ['4', 4],
+  ['"4"', 4],
+  ['39%', 3],
+  ['50 %', 5],
+  ['50 percent', 5],
+  ['1%', 1],
+  ['100%', 10],
+])('max_unavailable: %s of ten BEs is %i', (written, count) => {
+  expect(compiled(`max_unavailable: ${written}`).clusterJson?.max_unavailable).toBe(count);
+});
+
+it.each(['0', '0%', '-1', '101%', '33.3%', '0.5', '1/3', 'rack', 'true'])('max_unavailable: %s is refused', written => {
+  const { clusterJson, diagnostics } = compiled(`max_unavailable: ${written}`);
+  expect(clusterJson).toBeNull();
+  expect(diagnostics.map(({ message, hint }) => `${message} ${hint}`)).toMatchSnapshot();
+});
+
+it('max_unavailable changes no file of a machine', () => {
+  const [without, set] = [compiled(''), compiled('max_unavailable: 4')].map(({ clusterJson }) => clusterJson);
+  expect(without).not.toHaveProperty('max_unavailable');
+  expect(set?.hosts).toEqual(without?.hosts);
+});
