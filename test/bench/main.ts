@@ -9,12 +9,14 @@ import { compileMany } from './compile-many.ts';
 import { deployFiles } from './deploy-files.ts';
 import { killedRuns } from './killed-runs.ts';
 import { lookUpHosts } from './known-hosts.ts';
+import { largeCatalog } from './large-catalog.ts';
 import { liveSettings } from './live-settings.ts';
 import { planMany } from './plan-many.ts';
 import { provePlans } from './prove-plans.ts';
+import { replicaStates } from './replica-states.ts';
 import { rollouts } from './rollouts.ts';
 import { statusBesideOlder } from './status-beside-older.ts';
-import { changeOfRelease, restartsOfBackends } from './under-writes.ts';
+import { changeOfRelease, restartsByRack, restartsOfBackends } from './under-writes.ts';
 
 const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<string>>> = {
   compile: compileMany,
@@ -25,6 +27,9 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   status: statusBesideOlder,
   rollouts,
   'be-restarts': restartsOfBackends,
+  racks: restartsByRack,
+  'large-catalog': largeCatalog,
+  'replica-states': replicaStates,
   'patch-release': changeOfRelease,
   'first-deploy': firstDeploy,
   settings: liveSettings,

@@ -1,5 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
 import { parseTabletTotals, SHOW_STATISTIC } from '#deploy/remote/starrocks/tablets/statistic.ts';
 import { interruptionText } from '#deploy/report/interruption-text.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
@@ -11,18 +9,30 @@ import { ask } from '../faults/ask.ts';
 import { labAvailable } from '../lab/available.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
-import { isReal, patience, storyRelease, storyReleases } from '../lab/real-images.ts';
+import { isReal, storyRelease, storyReleases } from '../lab/real-images.ts';
 import { importReleases, importStarRocks } from '../lab/starrocks-images.ts';
 import { median, rounds } from './median.ts';
 import { failuresText, KINDS, longestPause, type Sent, underSteadyClient } from './steady-client.ts';
+import { timed, until, waitForOwnTables } from './waits.ts';
 
-/** How long a wait by hand may take. */
-const LIMIT_MS = patience(60_000);
-const OWN_TABLES_MS = 600_000;
-/** Longer than StarRocks needs from the first of its own tables to the last. */
-const CREATION_MS = 35_000;
+interface Shape {
+  readonly machines: number;
+  readonly options: ClusterOptions;
+}
+
+const THREE_OF_EACH: Shape = { machines: 3, options: {} };
+
+/** One FE, because only BEs restart. Its shorter delay lets a new cluster spread StarRocks' own tables sooner. */
+const THREE_RACKS: Shape = {
+  machines: 6,
+  options: {
+    host: (_host, at) => ({ labels: { location: `rack:r${(at % 3) + 1}` }, ...(at > 0 && { fe: 'none' }) }),
+    defaults: { fe_conf: { tablet_sched_repair_delay_factor_second: '1' } },
+  },
+};
 
 interface Stage {
+  readonly shape: Shape;
   readonly lab: Lab;
   readonly project: Project;
 }
@@ -52,7 +62,7 @@ const UNTUNED = {
  */
 export function restartsOfBackends(): AsyncGenerator<string> {
   const version = storyRelease('4.1.8');
-  return onCluster([version], async function* (stage) {
+  return onCluster([version], THREE_OF_EACH, async function* (stage) {
     const [ours, tuned, untuned]: [Deployed[], Measured[], Measured[]] = [[], [], []];
     for (const round of rounds(5)) {
       const run = await deployed(stage, 'restart', { service: 'starrocks-be', reason: 'a benchmark' });
@@ -79,7 +89,7 @@ export function restartsOfBackends(): AsyncGenerator<string> {
 /** A change to the next patch release under steady writes. Every second round goes back. */
 export function changeOfRelease(): AsyncGenerator<string> {
   const releases = storyReleases('4.1.8', '4.1.9');
-  return onCluster(releases, async function* (stage) {
+  return onCluster(releases, THREE_OF_EACH, async function* (stage) {
     const runs: Deployed[] = [];
     for (const round of rounds(1)) {
       const version = releases[round % 2] ?? '';
@@ -95,15 +105,49 @@ export function changeOfRelease(): AsyncGenerator<string> {
   });
 }
 
-/** Runs `work` on a new cluster of three FEs and three BEs that has the tables of the client. */
+/** A rolling restart of six BEs in three racks under steady writes: a rack at a time, beside one BE at a time. */
+export function restartsByRack(): AsyncGenerator<string> {
+  const version = storyRelease('4.1.8');
+  const restart = async (stage: Stage, more: NonNullable<ClusterOptions['more']>): Promise<Deployed> => {
+    await deployQuietly(stage, { version, more });
+    return deployed(stage, 'restart', { service: 'starrocks-be', reason: 'a benchmark' });
+  };
+  return onCluster([version], THREE_RACKS, async function* (stage) {
+    const [together, single]: [Deployed[], Deployed[]] = [[], []];
+    for (const round of rounds(3)) {
+      const byRack = await restart(stage, { max_unavailable: 2 });
+      yield* runLines(`round ${round}, max_unavailable: 2, ${wavesText(byRack)}`, byRack);
+      const oneByOne = await restart(stage, {});
+      yield* runLines(`round ${round}, without it, ${wavesText(oneByOne)}`, oneByOne);
+      together.push(byRack);
+      single.push(oneByOne);
+    }
+    yield `a rack at a time: ${totalText(together)}`;
+    yield `one BE at a time: ${totalText(single)}`;
+    yield `a rack at a time takes ${(usualSeconds(together) / usualSeconds(single)).toFixed(2)} of the time`;
+    yield estimateText([...together, ...single]);
+  });
+}
+
+/** Counts the waves that ran, not those of the plan: restarts that overlap are one wave. */
+function wavesText({ report }: Deployed): string {
+  const restarts = report.steps.filter(({ title, outcome }) => title.startsWith('restart ') && outcome === 'done');
+  const firsts = restarts.filter(({ started }, at) =>
+    restarts.slice(0, at).every(({ ended }) => String(ended) <= String(started)),
+  );
+  return `${restarts.length} BEs in ${firsts.length} waves`;
+}
+
+/** Runs `work` on a new cluster that has the tables of the client. */
 async function* onCluster(
   releases: readonly [string] | readonly [string, string],
+  shape: Shape,
   work: (stage: Stage) => AsyncGenerator<string>,
 ): AsyncGenerator<string> {
   const available = await labAvailable();
   if (!available.ok) return yield `not measured: ${available.why}`;
-  const lab = await startLab({ hosts: 3, docker: true });
-  const stage = { lab, project: new Project(lab.privateKey) };
+  const lab = await startLab({ hosts: shape.machines, docker: true });
+  const stage = { lab, shape, project: new Project(lab.privateKey) };
   try {
     await (releases.length === 1 ? importStarRocks(lab, releases[0]) : importReleases(lab, releases));
     await deployQuietly(stage, { version: releases[0] });
@@ -117,8 +161,8 @@ async function* onCluster(
   }
 }
 
-function declare({ lab, project }: Stage, options: ClusterOptions): void {
-  project.compile(clusterYaml(lab, options));
+function declare({ lab, shape, project }: Stage, options: ClusterOptions): void {
+  project.compile(clusterYaml(lab, { ...shape.options, ...options }));
   project.commit('Change the cluster');
 }
 
@@ -166,36 +210,6 @@ async function settle(lab: Lab): Promise<void> {
 async function isHealthy(lab: Lab): Promise<boolean> {
   const totals = parseTabletTotals((await ask(lab.host(0).address, SHOW_STATISTIC)) ?? []);
   return totals.known && totals.value.unhealthy === 0;
-}
-
-/**
- * A new cluster makes its own tables after a minute, within a few seconds. Some begin with one replica, and get the others
- * three minutes later. A restart would wait for that.
- */
-async function waitForOwnTables(lab: Lab): Promise<void> {
-  const areCopied = () => until(() => hasCopiedOwnTables(lab), OWN_TABLES_MS);
-  await areCopied();
-  await sleep(CREATION_MS);
-  if (!(await areCopied())) throw new Error("StarRocks' own tables do not get three replicas.");
-}
-
-async function hasCopiedOwnTables(lab: Lab): Promise<boolean> {
-  const own = (await ask(lab.host(0).address, "SHOW PROC '/statistic'"))?.find(
-    row => row['DbName'] === STATISTICS_DATABASE,
-  );
-  const tablets = Number(own?.['TabletNum']);
-  return tablets > 0 && Number(own?.['ReplicaNum']) >= 3 * tablets;
-}
-
-async function until(holds: () => Promise<boolean>, limitMs = LIMIT_MS): Promise<boolean> {
-  for (const late = performance.now() + limitMs; performance.now() < late; await sleep(500))
-    if (await holds()) return true;
-  return false;
-}
-
-async function timed<T>(work: Promise<T>): Promise<[result: T, seconds: number]> {
-  const start = performance.now();
-  return [await work, (performance.now() - start) / 1000];
 }
 
 /** Returns the statements that ended while the node that the run had last begun to change was a BE. */

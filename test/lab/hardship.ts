@@ -26,6 +26,14 @@ export function losePackets(host: LabHost): Promise<Relief> {
   return filter(host, `iifname != lo ${lost}`, `oifname != lo ${lost}`);
 }
 
+/** Loses each packet to the FE's SQL port that has one of these texts, so that such a statement gets no answer. */
+export async function loseStatements(host: LabHost, texts: readonly string[]): Promise<Relief> {
+  const rules = texts.map(text => `INPUT -p tcp --dport 9030 -m string --algo bm --string ${shellQuote(text)} -j DROP`);
+  const apply = (action: string) => must(host, rules.map(rule => `iptables -w ${action} ${rule}`).join(' && '));
+  await apply('-A');
+  return () => apply('-D');
+}
+
 /** Holds back each packet to a machine, each time differently long. */
 export async function delayPackets(host: LabHost, { least, most }: Milliseconds): Promise<Relief> {
   const queue = 1;

@@ -40,15 +40,18 @@ const allowFewFiles = (file: string): Promise<unknown> =>
     echo 'min_file_descriptor_number = 1024' >>"$conf" && tar --delete -f ${file} "$conf" && tar -rf ${file} "$conf"`;
 
 const importReal = (lab: Engines, version: string): Promise<void> =>
-  importBoth(lab, async (kind, file) => {
-    const [name, { root, config }] = [imageOf(kind, version), realImage(kind, version)];
-    // An engine keeps equal layers once, so this empty one has a file with the name of its image.
-    await shell({ cwd: dirname(file) })`echo ${name} >.lab-image && tar -cf ${file} .lab-image`;
-    return { file, name, config, linksTo: root };
-  });
+  importBoth(lab, (kind, file) => linkedRealImage(kind, version, file));
+
+/** Writes the tar file of a real image, whose files an engine then gets as links. */
+export async function linkedRealImage(kind: Kind, version: string, file: string): Promise<Image> {
+  const [name, { root, config }] = [imageOf(kind, version), realImage(kind, version)];
+  // An engine keeps equal layers once, so this empty one has a file with the name of its image.
+  await shell({ cwd: dirname(file) })`echo ${name} >.lab-image && tar -cf ${file} .lab-image`;
+  return { file, name, config, linksTo: root };
+}
 
 /** @param make writes the tar file of an image */
-async function importBoth(lab: Engines, make: (kind: Kind, file: string) => Promise<Image>): Promise<void> {
+export async function importBoth(lab: Engines, make: (kind: Kind, file: string) => Promise<Image>): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'lab-images-'));
   try {
     for (const kind of KINDS) await lab.importImage(await make(kind, join(folder, `${kind}.tar`)));

@@ -1,0 +1,122 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createConnection } from 'mysql2/promise';
+import { must } from '../lab/hardship.ts';
+import { type BookkeepingCluster, type CommandRun, onBookkeepers, TOLERATED_SECONDS } from './bookkeeper/cluster.ts';
+import { rounds } from './median.ts';
+import { unsafeRestarts } from './unsafe-restarts.ts';
+import { timed, waitForOwnTables, waitUntil } from './waits.ts';
+import { latencyText, percentile, underLockingClient } from './write-lock.ts';
+
+const [PARTITIONS, BUCKETS, DATABASES] = [10, 15, 20];
+const TABLETS = Number(process.env['BENCH_TABLETS'] ?? 300_000);
+
+/** Every second table is in the first database. */
+const TABLES = Array.from(
+  { length: Math.ceil(TABLETS / PARTITIONS / BUCKETS) },
+  (_, at) => `d${at % 2 === 0 ? 0 : 1 + (at % (DATABASES - 1))}.t${at}`,
+);
+
+/** The FE collects the tablets of each BE once in this time, so a shorter measurement could miss that work. */
+const PERIOD_SECONDS = 60;
+
+/** The safety and the cost of runs on a real FE with `BENCH_TABLETS` tablets. */
+export const largeCatalog = (): AsyncGenerator<string> =>
+  onBookkeepers(async function* (cluster) {
+    for (const part of [createCatalog, unsafeRestarts, writersInRestart, statusWithDeadBackend, writersInDrain])
+      yield* part(cluster);
+  });
+
+export async function* createCatalog(cluster: BookkeepingCluster): AsyncGenerator<string> {
+  for (let at = 0; at < DATABASES; at += 1) await cluster.sql(`CREATE DATABASE d${at}`);
+  const layout = `PARTITION BY RANGE (id) (START ("0") END ("${PARTITIONS}") EVERY (1)) DISTRIBUTED BY HASH (id) BUCKETS ${BUCKETS}`;
+  const left = TABLES.values();
+  const create = async (): Promise<void> => {
+    for (const table of left) await cluster.sql(`CREATE TABLE ${table} (id INT) ${layout}`);
+  };
+  await Promise.all(Array.from({ length: 4 }, create));
+  await waitForOwnTables(cluster.lab);
+  yield `${await cluster.total('TabletNum')} tablets in ${await cluster.total('TableNum')} tables`;
+}
+
+export async function* writersInRestart(cluster: BookkeepingCluster): AsyncGenerator<string> {
+  await settle(cluster);
+  yield* writersBeside(cluster, 'a restart of all BEs', [
+    'restart',
+    '--service',
+    'starrocks-be',
+    '--reason',
+    'a benchmark',
+  ]);
+}
+
+/** The drain of a large catalog goes on after the run, so both measurements have StarRocks' own work for it. */
+export async function* writersInDrain(cluster: BookkeepingCluster): AsyncGenerator<string> {
+  await settle(cluster);
+  await cluster.declare(cluster.lab.hosts.slice(0, 3));
+  yield* writersBeside(cluster, 'a drain', ['deploy', '--timeouts', `drain=${PERIOD_SECONDS}`]);
+}
+
+async function* writersBeside(
+  cluster: BookkeepingCluster,
+  name: string,
+  command: readonly string[],
+): AsyncGenerator<string> {
+  const measure = <T>(work: () => Promise<T>) => underLockingClient(cluster.frontend.address, 'd0.t0', work);
+  // The FE's compiler warms up.
+  for (let time = 0; time < 500; time += 1) await cluster.sql('ALTER TABLE d0.t0 COMMENT = "warm"');
+  const [run, during] = await measure(() => cluster.run(...command));
+  const [, without] = await measure(() => sleep(1000 * PERIOD_SECONDS));
+  yield `${name}: a writer's p90 is ${(percentile(during, 90) / percentile(without, 90)).toFixed(2)} times that without a run`;
+  yield `  during the run: ${latencyText(during)}`;
+  yield `  after it: ${latencyText(without)}`;
+  yield `  the run: ${runsText([run])}`;
+  yield* run.report.problems.map(({ code, message }) => `  ${code}: ${message}`);
+}
+
+export async function* statusWithDeadBackend(cluster: BookkeepingCluster): AsyncGenerator<string> {
+  const [host, others] = [cluster.lab.host(3), cluster.lab.hosts.slice(0, 3)];
+  const [healthy, dead, sweeps]: [CommandRun[], CommandRun[], number[]] = [[], [], []];
+  await settle(cluster);
+  for (const _round of rounds(5)) healthy.push(await cluster.run('status'));
+  await cluster.tell(others, { clones: 'held' });
+  await must(host, 'docker kill starrocks-be');
+  await sleep(1000 * TOLERATED_SECONDS);
+  await waitUntil('tablets are unhealthy', async () => (await cluster.total('UnhealthyTabletNum')) > TABLETS / 2);
+  for (const _round of rounds(5)) {
+    sweeps.push((await timed(bareSweep(cluster)))[1]);
+    dead.push(await cluster.run('status'));
+  }
+  const [beyond, sweep] = [usualSeconds(dead) - usualSeconds(healthy), percentile(sweeps, 50)];
+  const namings = dead.flatMap(({ report }) => /[^"]*\bd\d+\.t\d+[^"]*/.exec(JSON.stringify(report)) ?? []);
+  yield `status with a BE long dead: ${(beyond / sweep).toFixed(2)} times the bare sweep (${sweep.toFixed(1)} s) beyond a healthy status`;
+  yield `  healthy: ${runsText(healthy)}`;
+  yield `  with the dead BE: ${runsText(dead)}`;
+  yield `  ${namings.length} of ${dead.length} name tables: ${namings[0]?.slice(0, 300) ?? ''}`;
+  await must(host, 'docker start starrocks-be');
+  await waitUntil('the BE is back', async () => (await cluster.backend(host))['Alive'] === 'true');
+  await cluster.tell(others, { clones: 'released' });
+}
+
+/** One statement for each table, over one connection without SSH. */
+async function bareSweep(cluster: BookkeepingCluster): Promise<void> {
+  const connection = await createConnection({ host: cluster.frontend.address, port: 9030, user: 'root' });
+  try {
+    for (const table of TABLES) await connection.query(`ADMIN SHOW REPLICA STATUS FROM ${table} WHERE STATUS != "OK"`);
+  } finally {
+    connection.destroy();
+  }
+}
+
+const settle = (cluster: BookkeepingCluster): Promise<void> =>
+  waitUntil('all tablets are healthy', async () => (await cluster.total('UnhealthyTabletNum')) === 0);
+
+const usualSeconds = (runs: readonly CommandRun[]): number =>
+  percentile(
+    runs.map(({ seconds }) => seconds),
+    50,
+  );
+
+function runsText(runs: readonly CommandRun[]): string {
+  const ends = new Set(runs.map(({ report, code }) => `${report.outcome}, exit ${code}`));
+  return `${[...ends].join(' or ')}, ${usualSeconds(runs).toFixed(1)} s, at most ${Math.max(...runs.map(run => run.megabytes))} MB`;
+}
