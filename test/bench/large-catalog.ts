@@ -39,7 +39,7 @@ export async function* createCatalog(cluster: BookkeepingCluster): AsyncGenerato
 }
 
 export async function* writersInRestart(cluster: BookkeepingCluster): AsyncGenerator<string> {
-  await settle(cluster);
+  await cluster.settle();
   yield* writersBeside(cluster, 'a restart of all BEs', [
     'restart',
     '--service',
@@ -51,7 +51,7 @@ export async function* writersInRestart(cluster: BookkeepingCluster): AsyncGener
 
 /** The drain of a large catalog goes on after the run, so both measurements have StarRocks' own work for it. */
 export async function* writersInDrain(cluster: BookkeepingCluster): AsyncGenerator<string> {
-  await settle(cluster);
+  await cluster.settle();
   await cluster.declare(cluster.lab.hosts.slice(0, 3));
   yield* writersBeside(cluster, 'a drain', ['deploy', '--timeouts', `drain=${PERIOD_SECONDS}`]);
 }
@@ -76,7 +76,7 @@ async function* writersBeside(
 export async function* statusWithDeadBackend(cluster: BookkeepingCluster): AsyncGenerator<string> {
   const [host, others] = [cluster.lab.host(3), cluster.lab.hosts.slice(0, 3)];
   const [healthy, dead, sweeps]: [CommandRun[], CommandRun[], number[]] = [[], [], []];
-  await settle(cluster);
+  await cluster.settle();
   for (const _round of rounds(5)) healthy.push(await cluster.run('status'));
   await cluster.tell(others, { clones: 'held' });
   await must(host, 'docker kill starrocks-be');
@@ -106,9 +106,6 @@ async function bareSweep(cluster: BookkeepingCluster): Promise<void> {
     connection.destroy();
   }
 }
-
-const settle = (cluster: BookkeepingCluster): Promise<void> =>
-  waitUntil('all tablets are healthy', async () => (await cluster.total('UnhealthyTabletNum')) === 0);
 
 const usualSeconds = (runs: readonly CommandRun[]): number =>
   percentile(

@@ -48,3 +48,5 @@ for (const [name, bench] of Object.entries(benches)) {
   process.stdout.write(`${name}\n`);
   for await (const line of await bench()) process.stdout.write(`  ${line}\n`);
 }
+// A connection that was closing when its lab went would keep this process for minutes.
+process.exit();

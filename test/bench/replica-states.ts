@@ -11,7 +11,7 @@ import { waitUntil } from './waits.ts';
 
 const FILE = join(import.meta.dirname, '../stand-in/transcripts/4.1/replicas.txt');
 
-const HEAD = `# One real FE over four BEs that only keep books, with repairs held. The cells are those that mysql2 reads.
+const HEAD = `# One real FE over four BEs that only keep books, with repairs held. StarRocks drops a bad colocated replica even so.
 # An answer is left out if it is the same as the last one shown for its statement.
 # The user for deploys sent each statement too. Its answer is shown only where it differs from root's.`;
 
@@ -23,6 +23,7 @@ const CATALOG = [
   `CREATE TABLE shop.rolled (id INT, n INT) DUPLICATE KEY (id) ${SPREAD} ROLLUP (by_n (n, id))`,
   `CREATE TABLE shop.paired (id INT) ${SPREAD} PROPERTIES ("colocate_with" = "pair")`,
   `CREATE MATERIALIZED VIEW shop.totals ${SPREAD} REFRESH DEFERRED MANUAL AS SELECT id, SUM(n) AS n FROM shop.orders GROUP BY id`,
+  `CREATE TABLE shop.daily (id INT, day DATE) PARTITION BY date_trunc("day", day) ${SPREAD}`,
   'CREATE VIEW shop.plain AS SELECT id FROM shop.orders',
 ];
 
@@ -80,6 +81,7 @@ async function surveyCatalog(cluster: BookkeepingCluster, backendId: string): Pr
       const replicas = await proc(`${path}/${IndexId}`);
       const troubled = Number(replicas.find(({ BackendId }) => BackendId === backendId)?.['TabletId']);
       survey.tablets.push(...replicas.map(({ TabletId }) => Number(TabletId)));
+      if (Number.isNaN(troubled)) continue;
       survey.troubled.push(troubled);
       survey.statements.push(`SHOW TABLET ${troubled}`);
       await proc(`${path}/${IndexId}/${troubled}`);
@@ -109,15 +111,14 @@ async function surveyCatalog(cluster: BookkeepingCluster, backendId: string): Pr
 async function* states(cluster: BookkeepingCluster, id: string, survey: Survey): AsyncGenerator<string> {
   const host = cluster.lab.host(3);
   const node = `BACKEND "${host.address}:9050"`;
-  const configure = (key: string, value: unknown) => cluster.sql(`ADMIN SET FRONTEND CONFIG ("${key}" = "${value}")`);
   const counted = (column: string) =>
     waitUntil(`${column} rises`, async () =>
       (await cluster.sql("SHOW PROC '/statistic'")).some(row => row['DbName'] === 'shop' && Number(row[column]) > 0),
     );
-  await configure('tablet_collect_interval_seconds', 1);
-  await configure('tablet_sched_max_scheduling_tablets', -1);
-  await configure('tablet_sched_disable_balance', true);
-  await configure('tablet_sched_disable_colocate_balance', true);
+  await cluster.configure('tablet_collect_interval_seconds', 1);
+  await cluster.configure('tablet_sched_max_scheduling_tablets', -1);
+  await cluster.configure('tablet_sched_disable_balance', true);
+  await cluster.configure('tablet_sched_disable_colocate_balance', true);
   yield* statesOfReplicas(cluster, id, survey);
   await cluster.sql(`ADMIN CHECK TABLET (${survey.troubled}) PROPERTIES ("type" = "consistency")`);
   await counted('InconsistentTabletNum');
@@ -128,14 +129,14 @@ async function* states(cluster: BookkeepingCluster, id: string, survey: Survey):
   await must(host, 'docker kill starrocks-be');
   await waitUntil('the BE is dead', async () => (await cluster.backend(host))['Alive'] === 'false');
   yield 'the BE has just died';
-  await configure('tablet_sched_be_down_tolerate_time_s', 1);
+  await cluster.configure('tablet_sched_be_down_tolerate_time_s', 1);
   await counted('UnhealthyTabletNum');
   yield 'the BE is dead for longer than tablet_sched_be_down_tolerate_time_s';
   await cluster.sql(`ALTER SYSTEM DROP ${node} FORCE`);
   yield 'the BE is dropped';
   await cluster.tell(cluster.lab.hosts.slice(0, 3), { clones: 'held' });
-  await configure('tablet_sched_slot_num_per_path', 64);
-  await configure('tablet_sched_max_scheduling_tablets', 10_000);
+  await cluster.configure('tablet_sched_slot_num_per_path', 64);
+  await cluster.configure('tablet_sched_max_scheduling_tablets', 10_000);
   await waitUntil('a clone runs', async () =>
     (await cluster.sql('SHOW TABLET FROM shop.orders')).some(({ State }) => State === 'CLONE'),
   );
@@ -177,6 +178,10 @@ async function* statesOfReplicas(
   await mark('ok');
   await report({ fault: 'bad' });
   yield 'bad: reported by the BE';
+  await report({ fault: null });
+  await cluster.configure('tablet_sched_max_scheduling_tablets', 10_000);
+  await cluster.settle();
+  await cluster.configure('tablet_sched_max_scheduling_tablets', -1);
   await report({ fault: 'error-state' });
   yield 'in error state';
   for (const partition of partitions)
@@ -197,7 +202,9 @@ async function answer(cluster: BookkeepingCluster, sql: string, login: { readonl
   });
   try {
     const [rows, fields] = await connection.query({ sql, rowsAsArray: true });
-    return [fields.map(({ name }) => name), ...(rows as unknown[][])].map(cells => cells.join('\t')).join('\n');
+    // The row of a missing replica ends early, and mysql2 reads on into the next packet.
+    const lines = (rows as unknown[][]).map(cells => cells.join('\t').replace(/(?<=\tMISSING)\t.*/s, ''));
+    return [fields.map(({ name }) => name).join('\t'), ...lines].join('\n');
   } catch (error) {
     const { errno, sqlState, message } = error as { errno: number; sqlState: string; message: string };
     return `ERROR ${errno} (${sqlState}): ${message}`;

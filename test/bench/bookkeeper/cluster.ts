@@ -9,7 +9,7 @@ import { Project } from '../../e2e/project.ts';
 import { query, type Row } from '../../faults/ask.ts';
 import { type Lab, type LabHost, startLab } from '../../lab/lab.ts';
 import { isReal, storyRelease } from '../../lab/real-images.ts';
-import { timed } from '../waits.ts';
+import { timed, waitUntil } from '../waits.ts';
 import { importBookkeepers } from './image.ts';
 import type { Order } from './main.ts';
 
@@ -66,6 +66,14 @@ export class BookkeepingCluster {
   /** Returns a column of the last row of `/statistic`. It is right only while nobody else asks. */
   async total(column: string): Promise<number> {
     return Number((await this.sql("SHOW PROC '/statistic'")).at(-1)?.[column]);
+  }
+
+  settle(): Promise<void> {
+    return waitUntil('all tablets are healthy', async () => (await this.total('UnhealthyTabletNum')) === 0);
+  }
+
+  async configure(key: string, value: number | boolean): Promise<void> {
+    await this.sql(`ADMIN SET FRONTEND CONFIG ("${key}" = "${value}")`);
   }
 
   async tell(hosts: readonly LabHost[], order: Order): Promise<void> {
