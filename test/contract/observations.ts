@@ -1,9 +1,11 @@
+import { showOddReplicasStatement } from '#deploy/remote/starrocks/tablets/table-tablets.ts';
 import { BE_PORT, becomes, closes, opens } from '../e2e/cluster.ts';
 import type { LabCluster } from '../e2e/lab-cluster.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
+import type { Row } from '../faults/ask.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { DEPLOYER } from './questions.ts';
+import { DEPLOYER, ORDERS } from './questions.ts';
 
 interface Hosts {
   readonly leader: LabHost;
@@ -89,11 +91,23 @@ async function* backendStops(cluster: LabCluster, { leader, other }: Hosts): Asy
   await becomes(async () => (await row()).startsWith('Alive=false'), true);
   yield ['SIGTERM to a BE: its row later', await row(), read];
   await becomes(unhealthy, true);
+  yield ['A BE is down and has missed writes: the replicas that are not OK', await laggingReplicas(cluster, leader)];
   await must(other, 'docker start starrocks-be');
   await opens(other, BE_PORT);
   await (await cluster.client()).end();
   await becomes(unhealthy, false);
   yield ['A BE is back, and its replicas have caught up: its row', await row(), read];
+}
+
+/** Waits until the statement of the gates shows a replica that lags, and returns how such rows look. */
+async function laggingReplicas(cluster: LabCluster, leader: LabHost): Promise<string> {
+  const lags = (row: Row): boolean => Number(row['Version']) < Number(row['CommittedVersion']);
+  const lagging = async () => (await cluster.sql(leader, showOddReplicasStatement(ORDERS, null))).filter(lags);
+  await becomes(async () => (await lagging()).length > 0, true);
+  const lines = (await lagging()).map(row =>
+    ['IsBad', 'State', 'Status'].map(name => `${name}=${row[name]}`).join(' | '),
+  );
+  return [...new Set(lines)].sort().join('\n');
 }
 
 async function* backendFails(host: LabHost): AsyncGenerator<Seen> {

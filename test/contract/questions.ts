@@ -44,7 +44,7 @@ export const DEPLOYER = { user: 'deployer', password: 'secret' } as const;
 /** That of `secret`. */
 const HASH = '*14E65567ABDB5135D0CFD9A70B3032C179A49EE7';
 
-const ORDERS = {
+export const ORDERS = {
   database: CLIENT_DATABASE,
   table: 'orders',
   procPath: '{database}/{table}',
@@ -98,13 +98,21 @@ const TABLES: readonly Question[] = [
   {
     sql: "SHOW PROC '/statistic'",
     values: 'DbName',
-    forms: 'DbId TabletNum ReplicaNum UnhealthyTabletNum',
+    forms: 'DbId TabletNum ReplicaNum UnhealthyTabletNum InconsistentTabletNum ErrorStateTabletNum',
     rowsVary: true,
   },
   { sql: "SHOW PROC '/dbs'", values: 'DbName', forms: 'DbId', rowsVary: true },
-  { sql: "SHOW PROC '/dbs/{database}'", values: 'TableName State Type', forms: 'TableId' },
-  { sql: showPartitionsStatement(ORDERS), values: 'PartitionName PartitionKey ReplicationNum' },
-  { sql: showReplicaStatusStatement(ORDERS, null), values: 'Status', forms: 'TabletId BackendId' },
+  { sql: "SHOW PROC '/dbs/{database}'", values: 'TableName State Type', forms: 'TableId ReplicaCount' },
+  {
+    sql: showPartitionsStatement(ORDERS),
+    values: 'PartitionName PartitionKey ReplicationNum',
+    forms: 'PartitionId VisibleVersion Buckets',
+  },
+  {
+    sql: showReplicaStatusStatement(ORDERS, null),
+    values: 'LastFailedVersion IsBad State Status',
+    forms: 'TabletId BackendId Version CommittedVersion',
+  },
   { sql: showReplicaStatusStatement(ORDERS, ['orders']), values: 'Status' },
   { sql: `CREATE TABLE IF NOT EXISTS ${CLIENT_DATABASE}.thin (id BIGINT) PROPERTIES ("replication_num" = "1")` },
   { sql: lowReplicaTablesStatement(10), values: 'TABLE_SCHEMA TABLE_NAME REPLICAS' },
@@ -132,7 +140,7 @@ const TABLES: readonly Question[] = [
 ];
 
 const TABLETS: readonly Question[] = [
-  { sql: "SHOW PROC '/statistic/{database}'", values: 'UnhealthyTablets' },
+  { sql: "SHOW PROC '/statistic/{database}'", values: 'UnhealthyTablets ErrorStateTablets' },
   { sql: 'SHOW TABLET {tablet}', values: 'DbName TableName', forms: 'DbId TableId PartitionId IndexId' },
   { sql: 'SHOW TABLET 999999', values: 'DbName IndexId' },
   {
@@ -140,7 +148,18 @@ const TABLETS: readonly Question[] = [
     values: 'State LstFailedVersion',
     forms: 'TabletId ReplicaId BackendId Version',
   },
-  { sql: showOddReplicasStatement(ORDERS, null) },
+  { sql: "SHOW PROC '/dbs/{database}/{table}/partitions/{partition}'", values: 'State', forms: 'IndexId' },
+  {
+    sql: "SHOW PROC '/dbs/{database}/{table}/partitions/{partition}/{index}/{tablet}'",
+    values: 'IsBad IsErrorState',
+    forms: 'BackendId',
+  },
+  ...each(
+    showOddReplicasStatement(ORDERS, null),
+    showOddReplicasStatement(ORDERS, ['orders']),
+    showOddReplicasStatement({ ...ORDERS, table: 'dropped' }, null),
+    "SHOW PROC '/colocation_group'",
+  ),
   { sql: "SHOW PROC '/cluster_balance/pending_tablets'", where: ['TabletId', /^$/] },
   { sql: "SHOW PROC '/transactions'", values: 'DbName', forms: 'DbId', rowsVary: true },
   { sql: "SHOW PROC '/transactions/{database}/running'", where: ['TransactionId', /^$/] },
@@ -227,6 +246,7 @@ const USERS: readonly Question[] = [
     },
     { sql: "SHOW DATABASES LIKE 'starrocks_ha_write_check'" },
     { sql: 'SHOW BACKEND BLACKLIST' },
+    { sql: showReplicaStatusStatement(ORDERS, null), values: 'Status' },
     ...each(
       `SET PASSWORD = '${HASH}'`,
       `CREATE TABLE IF NOT EXISTS ${ROWS} (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("replication_num" = "3")`,
