@@ -264,7 +264,8 @@ function restartNeededFollower(
   const alone = restartWithOutage(v, [node], roll);
   const leader = leaderThatNeeds(v, node);
   const [step] = alone?.kind === 'wave' ? alone.steps : [];
-  if (step === undefined || leader === null) return alone;
+  if (leader === null) return alone;
+  if (step === undefined) return postponeIfLeaderCannotStop(leader) ?? alone;
   const elsewhere: SafetyGate = { kind: 'leader-elsewhere', address: node.host.address };
   const last = due.length === 2 && due.includes(leader) ? restartStep(leader, roll, [], step.outage) : undefined;
   const steps = withLeaderStopped(leader, { ...step, gates: [...step.gates, elsewhere] }, { finalStep: last });

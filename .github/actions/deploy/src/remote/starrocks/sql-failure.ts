@@ -38,7 +38,10 @@ const FAULT_PATTERNS: readonly (readonly [SqlFailureKind, RegExp])[] = [
   ['already-exists', /already exists?\b/i],
   ['leader-protected', /can not (?:drop|modify) current master node/i],
   ['partly', /set config for fe\[/i],
-  ['does-not-exist', /does not exists?\b|\bnot found\b|unknown table\b|unknown (?:database|partition) id or name/i],
+  [
+    'does-not-exist',
+    /does not exists?\b|\bnot found\b|unknown table\b|unknown (?:database|partition) id or name|invalid db id/i,
+  ],
   [
     'no-leader',
     /socket is closed by peer|connection refused|connection reset|broken pipe|connect timed out|read timed out|sockettimeoutexception|connectexception|noroutetohost|ttransportexception|internal error processing forward|commit policy: simple_majority|insufficientreplicas|unknownmaster|no leader|not ready/i,

@@ -48,7 +48,7 @@ async function countTroubles(
   alive: ReadonlySet<string>,
 ): Promise<Record<keyof TabletTroubles, number>> {
   const isReadable = ({ flaw, backendId }: TabletReplica) => flaw === null && alive.has(backendId);
-  const isLost = ({ flaw, backendId }: TabletReplica) => flaw === 'bad' || !alive.has(backendId);
+  const isLost = ({ flaw, backendId }: TabletReplica) => flaw === 'bad' || flaw === 'cloning' || !alive.has(backendId);
   const odd = await reader.oddReplicas();
   if (odd !== null) {
     const hit = [
@@ -58,7 +58,9 @@ async function countTroubles(
       ).values(),
     ];
     const most = hit.reduce((count, replicas) => Math.max(count, replicas.length), 0);
-    if (most === 0 || (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > most))
+    // Only all replicas tell whether a clone replaces a lost one, or just moves one for balance.
+    const isPlain = odd.every(({ flaw }) => flaw !== 'cloning');
+    if (most === 0 || (isPlain && (await reader.partitions()).every(({ wantedReplicas }) => wantedReplicas > most)))
       return {
         unreadable: 0,
         lacking_replica: hit.filter(replicas => replicas.some(isLost)).length,

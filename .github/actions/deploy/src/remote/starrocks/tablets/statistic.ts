@@ -3,7 +3,7 @@ import type { TabletTotals } from '../../../planner/world/replica-map.ts';
 import type { SqlConnection } from '../client.ts';
 import { sanitizeNumericId } from '../replicas.ts';
 import { type SqlRow, SqlRowReader, unreadableAnswerError } from '../rows.ts';
-import { SqlFailure } from '../sql-failure.ts';
+import { emptyRowsOnNotFoundError, SqlFailure } from '../sql-failure.ts';
 import { isTableOfUser } from './each-table.ts';
 
 /*
@@ -107,7 +107,9 @@ async function readOnce(
   for (const { id, database, unhealthy, inErrorState } of databases) {
     const mayHideBadReplicas = unhealthy > 0 && (await hasViews(database));
     if (inErrorState === 0 && !mayHideBadReplicas) continue;
-    const [row = {}] = await sql.query(`SHOW PROC '/statistic/${sanitizeNumericId(id)}'`);
+    const [row] = await sql.query(`SHOW PROC '/statistic/${sanitizeNumericId(id)}'`).catch(emptyRowsOnNotFoundError);
+    // The database was dropped in the meantime.
+    if (row === undefined) continue;
     const collect = (column: string, expected: number, into: Set<string>): void => {
       const listed = new SqlRowReader("SHOW PROC '/statistic/…'", row).text(column).match(/\d+/g) ?? [];
       if (listed.length < expected) throw disturbed();

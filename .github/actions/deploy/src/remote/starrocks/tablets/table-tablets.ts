@@ -136,8 +136,11 @@ export class TableTablets {
     return found;
   }
 
-  /** Divides the partitions into parts of a limited size, each with one number of replicas. `names` is null for all. */
-  async #parts(): Promise<{ readonly names: string[] | null; readonly wantedReplicas: number }[]> {
+  /**
+   * Divides the partitions into parts of a limited size, each with one number of replicas. Naming them leaves out the
+   * hidden, empty partition of a table that is partitioned by an expression, whose number nothing shows.
+   */
+  async #parts(): Promise<{ readonly names: string[]; readonly wantedReplicas: number }[]> {
     const parts: { names: string[]; wantedReplicas: number; size: number }[] = [];
     for (const [wantedReplicas, alike] of groupBy(await this.partitions(), one => one.wantedReplicas)) {
       for (const [name, physical] of groupBy(alike, one => one.name)) {
@@ -149,7 +152,7 @@ export class TableTablets {
         } else parts.push({ names: [name], wantedReplicas, size });
       }
     }
-    return parts.map(part => (parts.length === 1 ? { ...part, names: null } : part));
+    return parts;
   }
 
   /** The column Status does not tell a bad replica from one on a dead or decommissioned BE: all three are DEAD. */
