@@ -433,9 +433,11 @@ describe('a BE setting that writes data which the older release series cannot re
   const problems = (from = now, to = old, irreversible_settings: readonly string[] = ['plain_offset']) =>
     from === undefined || to === undefined
       ? null
-      : makePlan(to, { ...meets(to, deployed(from)), irreversible_settings }, everything).problems.map(
-          one => one.message,
-        );
+      : makePlan(
+          to,
+          { ...meets(to, deployed(from)), irreversible_settings: knownValue(irreversible_settings) },
+          everything,
+        ).problems.map(one => one.message);
 
   it('makes the planner refuse a downgrade to that series', () => {
     expect(problems()).toEqual([
@@ -600,4 +602,12 @@ it('another image of the same release is no change of the version', () => {
       .filter(title => title.includes('fe on')),
   ).toEqual([]);
   expect(switched(meets(desired, deployed(three)), desired)).toEqual([]);
+});
+
+it('a downgrade is refused while running BEs do not show their settings, but not if they have all crashed', () => {
+  const [newer, older] = [cluster([{}, {}, {}], { version: '3.3.19' }), cluster([{}, {}, {}])];
+  const world: World = { ...meets(older, deployed(newer)), irreversible_settings: unknownWithReason('no answer') };
+  const crashed = older.hosts.reduce((before, { address }) => stopped(before, address, 'starrocks-be'), world);
+  const codes = (met: World) => makePlan(older, met, everything).problems.map(({ code }) => code);
+  expect([codes(world), codes(crashed)]).toEqual([['E_VERSION_PATH'], []]);
 });

@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { findDowngradeBlockers } from '#deploy/remote/repository/earlier-settings.ts';
 import { cluster, deployed } from '../../planner/plan/worlds.ts';
 import { gitIn } from './git-in.ts';
@@ -26,18 +27,20 @@ function commit(line: string): void {
 }
 
 const asked: (readonly string[])[] = [];
-async function found(from: string, to: string, value = 'false'): Promise<readonly string[]> {
+async function found(from: string, to: string, value: string | null = 'false') {
   asked.length = 0;
   const [before, after] = [from, to].map(version => cluster([{}], { version }));
   if (before === undefined || after === undefined) throw new Error('two releases');
-  return findDowngradeBlockers(join(folder, 'generated'), after, deployed(before), async names => {
+  const blockers = await findDowngradeBlockers(join(folder, 'generated'), after, deployed(before), async names => {
     asked.push(names);
-    return names.map(name => [name, value]);
+    return value === null ? unknownWithReason('no answer') : knownValue(names.map(name => [name, value] as const));
   });
+  return blockers.known ? blockers.value : blockers.reason;
 }
 
 it('a BE setting that blocks a downgrade is found if it is on now, or was on in the git history', async () => {
   expect(await found('4.2.0', '4.1.9')).toEqual([]);
+  expect(await found('4.2.0', '4.1.9', null)).toBe('no answer');
   // A BE prints true as 1.
   for (const on of ['true', '1']) expect(await found('4.2.0', '4.1.9', on)).toEqual([NAME]);
   commit(`${NAME} = true`);

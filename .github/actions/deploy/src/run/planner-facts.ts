@@ -32,7 +32,9 @@ export async function gatherFactsForPlanner(
     findHostsAwaitingRemoval(generatedFolder, cluster, seen),
     findRemovedHostsRunningAgain(options, seen),
     findRemovedLocationLabels(generatedFolder, cluster, seen),
-    findDowngradeBlockers(generatedFolder, cluster, seen, names => machines.liveCluster.settings.beSettings(names)),
+    findDowngradeBlockers(generatedFolder, cluster, seen, names =>
+      machines.liveCluster.settings.beSettings(seen, names),
+    ),
   ]);
   const returned = back.filter(({ address }) => known.every(host => host.address !== address));
   const leaving = [...known, ...returned];

@@ -1,4 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { compareReleases, seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../../base/error.ts';
@@ -10,6 +11,7 @@ import {
   frontendRoleDiffers,
   isComputeNode,
   isContainerRunning,
+  isNodeDown,
   isNodeUp,
   isSelectedAndReachable,
   type MetadataCheckpointPhase,
@@ -189,7 +191,22 @@ function pathProblems(
     }),
   );
   const [newest] = releasesOf(v, v.backends).toReversed();
-  const [setting] = v.world.irreversible_settings ?? [];
+  const { irreversible_settings: settings = knownValue([]) } = v.world;
+  const [setting] = settings.known ? settings.value : [];
+  // BEs that crash with the newer release cannot tell, and must be able to roll back.
+  const couldTell = () =>
+    releasesOf(
+      v,
+      v.backends.filter(node => !isNodeDown(node)),
+    ).some(one => isNewer(v, one));
+  if (newest !== undefined && !settings.known && couldTell()) {
+    const why = `it is unknown whether BEs write data that ${seriesOf(v.desired.version)} cannot read (${settings.reason})`;
+    ways.unshift({
+      fromRelease: newest,
+      why,
+      advice: 'Stop each BE that hangs, or raise `timeouts.query`, and deploy again.',
+    });
+  }
   if (newest !== undefined && setting !== undefined && isNewer(v, newest)) {
     const why = `BEs have written data with \`${setting}\`, which ${seriesOf(v.desired.version)} cannot read`;
     const advice = `Stay on ${seriesOf(newest)}. To go back, found a cluster of the older release, and copy the tables.`;

@@ -46,7 +46,7 @@ export interface World {
   /** Read once, and only if a BE may have to stop or leave. */
   readonly table_replication: KnownOrUnknown<readonly TableReplication[]>;
   /** Settings with which BEs have written data that the declared release cannot read. */
-  readonly irreversible_settings?: readonly string[];
+  readonly irreversible_settings?: KnownOrUnknown<readonly string[]>;
   /** Whether the node itself answers (FE: SQL on its own query_port; BE: GET /api/health), by `address/service`. */
   readonly node_answers: Readonly<Record<string, NodeAnswer>>;
   /** The balancing settings of each FE that answers, by address. Observed only until a release change restores them. */

@@ -1,4 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { compareReleases, type IrreversibleSetting, releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { settingsBlockingDowngrade } from '#compiler/releases/upgrade-path.ts';
@@ -77,25 +78,29 @@ export async function findRemovedGlobalVariables(
  * setting counts if it is on now or was ever in cluster.yaml, because the data stays.
  * @param generated the compiled folder, inside a clone
  * @param running returns the names and values of these settings on the running BEs
- * @returns the names of the settings; empty unless this is a downgrade
+ * @returns the names of the settings; empty unless this is a downgrade; unknown if git has none and the BEs do not tell
  */
 export async function findDowngradeBlockers(
   generated: string,
   { version }: ClusterJson,
   { cluster }: World,
-  running: (names: readonly string[]) => Promise<readonly (readonly [name: string, value: string])[]>,
-): Promise<readonly string[]> {
+  running: (names: readonly string[]) => Promise<KnownOrUnknown<readonly (readonly [name: string, value: string])[]>>,
+): Promise<KnownOrUnknown<readonly string[]>> {
   const releases = cluster.known
     ? cluster.value.backends.flatMap(row => row.version ?? []).map(releaseWithoutBuild)
     : [];
   const newest = releases.toSorted(compareReleases).at(-1);
   const closing = newest === undefined ? [] : settingsBlockingDowngrade(newest, version);
-  if (closing.length === 0) return [];
+  if (closing.length === 0) return knownValue([]);
   const now = await running(closing.map(({ name }) => name));
   const isOn = (one: IrreversibleSetting): boolean =>
-    now.some(([name, value]) => name === one.name && (value === one.value || (value === '1' && one.value === 'true')));
+    now.known &&
+    now.value.some(
+      ([name, value]) => name === one.name && (value === one.value || (value === '1' && one.value === 'true')),
+    );
   const found = await Promise.all(closing.map(async one => isOn(one) || (await wasWritten(generated, one))));
-  return closing.filter((_, at) => found[at]).map(({ name }) => name);
+  const names = closing.filter((_, at) => found[at]).map(({ name }) => name);
+  return now.known || names.length > 0 ? knownValue(names) : now;
 }
 
 const wasWritten = async (generated: string, { name, value }: IrreversibleSetting): Promise<boolean> =>

@@ -1,4 +1,4 @@
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
 import { isProxyOrMonitoringService, nodeServicesOf } from '../../../planner/world/placement.ts';
 import type { RunningSettings } from '../../../planner/world/setting-drift.ts';
@@ -73,9 +73,12 @@ export class LiveSettings {
     return Object.fromEntries((await Promise.all([Promise.all(frontends), backends()])).flat());
   }
 
-  /** Reads these settings of the BEs that run, through the first FE that was reached; [] if that fails. */
-  async beSettings(names: readonly string[]): ReturnType<typeof readBeSettings> {
-    const [ask] = this.#access.frontends();
-    return (ask && (await queryFeOrNull(ask, this.#access.options, sql => readBeSettings(sql, names)))) ?? [];
+  /** Reads these settings of the BEs that run. */
+  async beSettings(
+    world: World,
+    names: readonly string[],
+  ): Promise<KnownOrUnknown<Awaited<ReturnType<typeof readBeSettings>>>> {
+    const way = this.#access.wayToBackends(world);
+    return way.known ? queryFeOrFailureReason(way.value, this.#access.options, sql => readBeSettings(sql, names)) : way;
   }
 }
