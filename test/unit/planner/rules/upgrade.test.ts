@@ -604,10 +604,8 @@ it('another image of the same release is no change of the version', () => {
   expect(switched(meets(desired, deployed(three)), desired)).toEqual([]);
 });
 
-it('a downgrade is refused while running BEs do not show their settings, but not if they have all crashed', () => {
+it('a downgrade is refused while running BEs do not show their settings', () => {
   const [newer, older] = [cluster([{}, {}, {}], { version: '3.3.19' }), cluster([{}, {}, {}])];
   const world: World = { ...meets(older, deployed(newer)), irreversible_settings: unknownWithReason('no answer') };
-  const crashed = older.hosts.reduce((before, { address }) => stopped(before, address, 'starrocks-be'), world);
-  const codes = (met: World) => makePlan(older, met, everything).problems.map(({ code }) => code);
-  expect([codes(world), codes(crashed)]).toEqual([['E_VERSION_PATH'], []]);
+  expect(makePlan(older, world, everything).problems).toMatchObject([{ code: 'E_VERSION_PATH' }]);
 });

@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { findDowngradeBlockers } from '#deploy/remote/repository/earlier-settings.ts';
-import { cluster, deployed } from '../../planner/plan/worlds.ts';
+import { cluster, deployed, stopped } from '../../planner/plan/worlds.ts';
 import { gitIn } from './git-in.ts';
 
 const NAME = 'enable_binary_plain_delta_offset';
@@ -56,4 +56,12 @@ it('BE settings are queried only for a downgrade to a series that cannot read th
     ['4.1.8', '4.0.16'],
   ] as const)
     expect([await found(from, to), asked]).toEqual([[], []]);
+});
+
+it('a BE that has crashed with the newer release is not asked, so that it can roll back', async () => {
+  const crashed = stopped(deployed(cluster([{}], { version: '4.2.0' })), '10.0.0.1', 'starrocks-be');
+  const older = cluster([{}], { version: '4.1.9' });
+  expect(await findDowngradeBlockers(join(folder, 'generated'), older, crashed, async () => NOT_READ)).toEqual(
+    knownValue([]),
+  );
 });

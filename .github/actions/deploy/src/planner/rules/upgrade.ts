@@ -11,7 +11,6 @@ import {
   frontendRoleDiffers,
   isComputeNode,
   isContainerRunning,
-  isNodeDown,
   isNodeUp,
   isSelectedAndReachable,
   type MetadataCheckpointPhase,
@@ -193,13 +192,7 @@ function pathProblems(
   const [newest] = releasesOf(v, v.backends).toReversed();
   const { irreversible_settings: settings = knownValue([]) } = v.world;
   const [setting] = settings.known ? settings.value : [];
-  // BEs that crash with the newer release cannot tell, and must be able to roll back.
-  const couldTell = () =>
-    releasesOf(
-      v,
-      v.backends.filter(node => !isNodeDown(node)),
-    ).some(one => isNewer(v, one));
-  if (newest !== undefined && !settings.known && couldTell()) {
+  if (newest !== undefined && !settings.known && isNewer(v, newest)) {
     const why = `it is unknown whether BEs write data that ${seriesOf(v.desired.version)} cannot read (${settings.reason})`;
     ways.unshift({
       fromRelease: newest,

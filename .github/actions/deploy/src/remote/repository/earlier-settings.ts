@@ -3,6 +3,7 @@ import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unk
 import { jsonField, parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { compareReleases, type IrreversibleSetting, releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import { settingsBlockingDowngrade } from '#compiler/releases/upgrade-path.ts';
+import type { BackendRow } from '../../planner/world/status-rows.ts';
 import type { World } from '../../planner/world/world.ts';
 import { commitsChangingPath, readClusterJsonAtCommit } from './git-history.ts';
 
@@ -92,7 +93,11 @@ export async function findDowngradeBlockers(
   const newest = releases.toSorted(compareReleases).at(-1);
   const closing = newest === undefined ? [] : settingsBlockingDowngrade(newest, version);
   if (closing.length === 0) return knownValue([]);
-  const now = await running(closing.map(({ name }) => name));
+  // BEs that crash with the newer release cannot tell, and must be able to roll back.
+  const runsNewest = ({ alive, version: own }: BackendRow) =>
+    alive && own !== null && releaseWithoutBuild(own) === newest;
+  const canTell = cluster.known && cluster.value.backends.some(runsNewest);
+  const now = canTell ? await running(closing.map(({ name }) => name)) : knownValue([]);
   const isOn = (one: IrreversibleSetting): boolean =>
     now.known &&
     now.value.some(
