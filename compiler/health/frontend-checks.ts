@@ -243,7 +243,7 @@ const USER_CONNECTIONS: HealthCheck<'fe'> = {
   warnsWhen: `when a user has ${100 * MANY_CONNECTIONS} % of its \`max_user_connections\` on one FE`,
   whyItMatters: 'At that limit the FE refuses this user, although it has free connections.',
   wayOut:
-    "Close idle connections in that user's clients, or raise the limit: `SET PROPERTY FOR 'USER' 'max_user_connections' = '2000'`.",
+    "Close idle connections in that user's clients, or raise the limit, at most to `qe_max_connection`: `SET PROPERTY FOR 'USER' 'max_user_connections' = '2000'`.",
   judge: ({ address, userConnections }) =>
     judgeReading(userConnections, `the connections of the FE on ${address}`, users => {
       const found = users.flatMap(one => judgeUser(address, one) ?? []);

@@ -75,10 +75,10 @@ const CHANGES: readonly Change[] = [
   { name: 'a start setting of FEs', restarts: ['fe'], ...feSetting('qe_max_connection', '2000') },
   { name: 'a start setting of BEs', restarts: ['be'], ...beSetting('load_process_max_memory_limit_percent', '21') },
   {
-    name: 'another heap',
-    restarts: ['fe'],
-    defaults: { resources: { memory: '2G', fe_heap: '640M' } },
-    isInEffect: fileHas('conf/fe/fe.conf', '-Xmx640m'),
+    name: 'more memory',
+    restarts: ['fe', 'be'],
+    defaults: { resources: { memory: '3G', fe_heap: '640M' } },
+    isInEffect: fileHas('starrocks-fe.env', 'FE_HEAP_MIB=640'),
   },
   {
     name: 'a patch release',
@@ -105,8 +105,6 @@ describe.each(SHAPES)('$name', async shape => {
   const declare = (change: Partial<Change>, policy = {}): void =>
     cluster.declare({
       ...change,
-      // Without a limit of its own, a BE gets what the heap leaves, and restarts with the FE.
-      defaults: { be: { mem_limit: '800M' }, ...change.defaults },
       hosts: change.addsMachine ? cluster.hosts : members,
       host: (_, index) => (index < shape.fe ? {} : { fe: 'none' }),
       more: { default_replication_num: shape.be, ...change.more, ...policy },
@@ -126,6 +124,8 @@ describe.each(SHAPES)('$name', async shape => {
   it('is bootstrapped', async () => {
     declare({});
     expect(await deploy(['fe', 'be'])).toEqual([0, []]);
+    // Otherwise the table of the stand-in gets one more replica with each new BE.
+    await cluster.sql(cluster.host(0), `ALTER TABLE shop.orders SET ("replication_num" = "${shape.be}")`);
   });
 
   it('starts a stopped BE whose upload somebody has deleted', async () => {
@@ -140,11 +140,14 @@ describe.each(SHAPES)('$name', async shape => {
 
     if (isOutage) {
       it(`leaves ${name} for later, because it is an outage, and forgets it after a revert`, async () => {
+        // Other nodes restart all the same, unless that would mix two releases.
+        const later = restarts.filter(kind => change.version !== undefined || shape.irreplaceable.includes(kind));
+        const now = restarts.filter(kind => !later.includes(kind));
         declare(change);
-        expect(await deploy([])).toEqual([2, nodesOf(restarts).map(node => `E_OUTAGE ${node.split(' ')[0]}`)]);
+        expect(await deploy(now)).toEqual([2, nodesOf(later).map(node => `E_OUTAGE ${node.split(' ')[0]}`)]);
         expect(await isInEffect(cluster, shape)).toBe(false);
         declare({});
-        expect(await deploy([])).toEqual([0, []]);
+        expect(await deploy(now)).toEqual([0, []]);
       });
     }
 

@@ -24,7 +24,7 @@ export const servesTls = (node: ClusterNode, { deployedText }: ConfTexts): boole
   Boolean(parseCompiledConf(confOf(node, deployedText), {}).get('ssl_keystore_location'));
 
 /**
- * Whether to ask this FE for its connections. It collects those of all FEs, and waits for one whose machine is off. So
+ * Whether to ask this FE for its connections. It collects those of all FEs, and waits 10 s for one that is cut off. So
  * while an FE is away, only an FE with enough connections to reach a user's default limit is asked.
  */
 export function shouldListConnections(v: ClusterView, { key }: ClusterNode, metrics: NodeFacts['metrics']): boolean {

@@ -1,0 +1,222 @@
+/**
+ * Feeds answers of real StarRocks in trouble through the parsers, and sees each signal fire.
+ *
+ * Not seen on real StarRocks:
+ * - a running Broker Load or Spark Load in the leader's metrics: the recorded BEs had no readers for external storage;
+ * - a compute node on a blacklist: no recorded cluster had a failing one.
+ */
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { HEALTH_CHECKS, healthMetricNames } from '#compiler/health/health-checks.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
+import { healthFindingsOf } from '#deploy/planner/world/health/cluster-health.ts';
+import { shouldListConnections } from '#deploy/planner/world/health/vitals.ts';
+import { isVoter } from '#deploy/planner/world/member-rows.ts';
+import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { NodeVitals } from '#deploy/planner/world/world.ts';
+import { parseFeData } from '#deploy/remote/machine/stored-data.ts';
+import { parseMetricSamples } from '#deploy/remote/starrocks/read-metrics.ts';
+import { parseBackendRows, parseFrontendRows } from '#deploy/remote/starrocks/rows.ts';
+import { countRunningBackups } from '#deploy/remote/starrocks/running-jobs.ts';
+import { classifySqlError } from '#deploy/remote/starrocks/sql-failure.ts';
+import { readUserConnections } from '#deploy/remote/starrocks/user-connections.ts';
+import { emptyMachine } from '../../planner/plan/worlds.ts';
+import { desired, host, rows, world } from '../../planner/verify/cluster.ts';
+import { recordedConnection, recordedRows, recordedText } from './recorded-troubles.ts';
+
+const LEADER = '10.99.0.1';
+const [LAGS, DEAD] = ['the FE on 10.99.0.2 does not replay', 'the FE on 10.99.0.2 is dead'];
+const USER_FULL = 'a user has all its connections';
+const settings = { qe_max_connection: '50', edit_log_roll_num: '3000', tablet_max_versions: '10' };
+
+const frontendsIn = (state: string) => parseFrontendRows(recordedRows(state, 'SHOW FRONTENDS'));
+
+/** Every node answers, so that only the recorded answer can be the trouble. */
+const answering = (addresses: readonly string[], service: string, ofLeader = emptyMachine()) => ({
+  hosts: Object.fromEntries(addresses.map(one => [one, knownValue(one === LEADER ? ofLeader : emptyMachine())])),
+  node_answers: Object.fromEntries(addresses.map(one => [`${one}/${service}`, knownValue(true)])),
+});
+
+/** The recorded FEs, with these facts of the leader and its machine. */
+function viewOf(state: string, vitals: NodeVitals = {}, machine?: ObservedMachine) {
+  const frontends = frontendsIn(state);
+  const addresses = frontends.map(row => row.host);
+  const seen = world(rows({ leader: LEADER, frontends, backends: [] }), {
+    ...answering(addresses, 'starrocks-fe', machine),
+    vitals_by_node: Object.fromEntries(
+      addresses.map(one => [`${one}/starrocks-fe`, { settings, ...(one === LEADER && vitals) }]),
+    ),
+  });
+  return readOnlyView(desired(addresses.map(address => host(address))), seen);
+}
+
+function viewOfBackends(state: string) {
+  const backends = parseBackendRows(recordedRows(state, 'SHOW BACKENDS'));
+  const addresses = backends.map(row => row.host);
+  return readOnlyView(
+    desired(addresses.map(address => host(address))),
+    world(rows({ backends }), answering(addresses, 'starrocks-be')),
+  );
+}
+
+const metricsIn = (state: string) =>
+  knownValue(parseMetricSamples(recordedText(state, 'GET /metrics'), healthMetricNames('fe')));
+const findingsWithMetrics = (state: string) => healthFindingsOf(viewOf('healthy', { metrics: metricsIn(state) }));
+const usersIn = (state: string) =>
+  readUserConnections(recordedConnection(state), frontendsIn(USER_FULL).find(row => row.host === LEADER)?.name ?? '');
+
+/** The recording did not wait for the image to grow old, so the clock is an hour later here. */
+function findingsWithStuckImage() {
+  const state = 'the leader cannot write its image';
+  const fe = parseFeData(recordedText(state, '(the image on its machine)'), Date.parse('2026-12-28T11:10:35Z') / 1000);
+  return healthFindingsOf(viewOf(state, {}, { ...emptyMachine(), fe }));
+}
+
+const RECORDED = [
+  ['lagging', 'fail', '10,451 journal entries behind', () => healthFindingsOf(viewOf(LAGS))],
+  ['journal-kept', 'warn', 'missed 10,459', () => healthFindingsOf(viewOf(DEAD))],
+  ['checkpoint', 'warn', '10,532 journal entries since', findingsWithStuckImage],
+  ['heap', 'warn', '45 of 512 MiB', () => findingsWithMetrics('the heap is nearly full')],
+  ['connections', 'fail', '0 of 50', () => findingsWithMetrics('all connections are taken')],
+  [
+    'user-connections',
+    'warn',
+    'app has 0 of 5',
+    async () => healthFindingsOf(viewOf(USER_FULL, { user_connections: knownValue(await usersIn(USER_FULL)) })),
+  ],
+] as const;
+
+type Test = readonly [file: string, words: string];
+
+const story = (name: string, words: string): Test => [`test/e2e/${name}.lab.test.ts`, words];
+const replicas = (words: string): Test => ['test/unit/remote/starrocks/live-replicas.test.ts', words];
+
+/**
+ * Health checks that another test provokes. The stories run on real nodes: their signals are facts of a machine, a TLS
+ * handshake, or the absence of a row.
+ */
+const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
+  'meta-disk': story('wear', 'fail meta-disk'),
+  'disk-filling': story('wear', 'warn disk-filling'),
+  'disk-full': story('wear', 'fail disk-full'),
+  certificate: story('wear', 'warn certificate'),
+  'tablet-versions': story('wear', 'warn tablet-versions'),
+  'unknown-fe-setting': story('wear', 'warn unknown-fe-setting'),
+  'unknown-be-setting': story('wear', 'warn unknown-be-setting'),
+  'unreadable-tablets': story('wear', 'fail unreadable-tablets'),
+  'wrong-clock': story('diagnose', 'D_CLOCK'),
+  // The story reads the same stamps, but of nodes that are down.
+  'older-copy': story('missing-disks', 'a stale copy of its data'),
+  'missing-replicas': replicas("'missing-replicas', 'bad: marked'"),
+  'replica-error-state': replicas("'replica-error-state', 'in error state'"),
+  'replicas-differ': replicas("'replicas-differ', 'inconsistent'"),
+};
+
+const CHECKS_NOT_SEEN: Readonly<Record<string, string>> = {
+  'disk-broken': 'with the default of max_percentage_of_error_disk, a BE exits at its first broken disk',
+};
+
+const GATE_SIGNALS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
+  'a node that does not answer': story('hardship', 'while another one hangs'),
+  'a leader that the followers do not confirm': story('hardship', 'the leader is cut off'),
+  'no leader': story('diagnose', 'names a lost FE majority'),
+  'the roles that full FEs name over HTTP': story('connections', 'does not block the deploy that raises'),
+  'a row with another name than the metadata': story('fault', 'dropped and added again'),
+  'traces of an earlier cluster': story('fault', 'creates no new cluster'),
+  'an emptied disk, and a leader that does not know of it yet': story('missing-disks', 'whose disk was emptied'),
+  'a BE that a person has blacklisted': story('blacklist', 'stops no other BE while it exists'),
+  'a replica that is bad, in error state or behind': replicas("'bad: reported', 'in error state', 'lagging'"),
+  'a missing replica': replicas('are missing if'),
+};
+
+describe('the health checks, on answers of real StarRocks,', () => {
+  it.each(RECORDED)('report %s as %s: %s', async (name, level, words, find) => {
+    expect((await find()).filter(({ check }) => check.name === name)).toMatchObject([
+      { level, message: expect.stringContaining(words) },
+    ]);
+  });
+
+  it.each(['healthy', 'ZGC'])('report nothing of FEs in the state "%s"', state => {
+    expect(findingsWithMetrics(state)).toEqual([]);
+  });
+
+  it('have all been seen to fire: record the trouble of a new one', () => {
+    const listed = [
+      ...RECORDED.map(([name]) => name),
+      ...Object.keys({ ...CHECKS_SEEN_ELSEWHERE, ...CHECKS_NOT_SEEN }),
+    ];
+    expect(listed.sort()).toEqual(HEALTH_CHECKS.flatMap(({ name, judge }) => (judge === undefined ? [] : name)).sort());
+  });
+});
+
+describe('the connections of a real FE', () => {
+  it('are counted without those of other FEs, also by a user who may not read the limits of others', async () => {
+    expect(await usersIn('the same, asked with only')).toMatchObject([
+      { user: 'app', open: 5, limit: { known: false, reason: expect.stringContaining('GRANT') } },
+      { user: 'root', open: 1, limit: { known: false } },
+      { user: 'dep', open: 1, limit: knownValue(40) },
+    ]);
+  });
+
+  it('are listed beside a dead FE, for which the list waits, only if they are many', () => {
+    const lists = (state: string, value: number) => {
+      const v = viewOf(state);
+      const metrics = knownValue([{ name: 'starrocks_fe_connection_total', labels: {}, value }]);
+      return v.frontends.some(node => shouldListConnections(v, node, metrics));
+    };
+    expect([lists('healthy', 5), lists(DEAD, 5), lists(DEAD, 900)]).toEqual([true, false, true]);
+  });
+
+  it.each([
+    [USER_FULL, 'app'],
+    ['all connections are taken', 'root'],
+  ])('are known as the cause of a refused login if %s', (state, user) => {
+    expect(classifySqlError(recordedText(state, `(login as ${user})`))).toBe('connection-limit');
+  });
+});
+
+describe('the gates, on answers of real StarRocks,', () => {
+  const whyFollowerStays = (state: string) =>
+    whyGateFails({ kind: 'quorum-without', node: '10.99.0.3/starrocks-fe' }, viewOf(state));
+
+  it('keep a follower running while another one lags or is dead', () => {
+    expect(whyFollowerStays('healthy')).toBeNull();
+    expect(whyFollowerStays(LAGS)).toContain('lagging');
+    expect(whyFollowerStays(DEAD)).toContain('not healthy: 10.99.0.2');
+  });
+
+  it('count no vote for a follower that has not joined', () => {
+    expect(frontendsIn('two FEs were added').filter(isVoter)).toMatchObject([{ host: LEADER }]);
+  });
+
+  it.each([
+    ['a BE is dead', '10.213.125.13'],
+    ['a BE shuts down', '10.213.145.11'],
+  ])('close if %s', (state, address) => {
+    expect(whyGateFails({ kind: 'others-healthy', nodes: [] }, viewOfBackends(state))).toBe(
+      `${address}/starrocks-be is not healthy`,
+    );
+  });
+
+  it('see a backup and a restore that run', async () => {
+    expect(Object.fromEntries(await countRunningBackups(recordedConnection('a backup runs')))).toEqual({
+      backup: 1,
+      restore: 1,
+    });
+  });
+
+  it('keep a draining BE that still holds tablets', () => {
+    expect(
+      whyGateFails({ kind: 'drained', node: '10.213.145.13/starrocks-be' }, viewOfBackends('a BE drains')),
+    ).toContain('still holds 110 tablets');
+  });
+});
+
+it.each(Object.entries({ ...CHECKS_SEEN_ELSEWHERE, ...GATE_SIGNALS_SEEN_ELSEWHERE }))(
+  'the test that provokes %s still exists',
+  (_, [file, words]) => {
+    expect(readFileSync(file, 'utf8').includes(words)).toBe(true);
+  },
+);
