@@ -11,15 +11,17 @@ if (!Number.isSafeInteger(wanted) || wanted < 1 || !Number.isSafeInteger(first))
 /** Small enough that a person can repeat one slice. */
 const SLICE = 10_000;
 
-for (const property of ['hidden fact', 'further fault'] as const) {
-  let [worlds, refusals] = [0, 0];
-  for (let at = 0; at * SLICE < wanted; at += 1) {
-    const outcome = checkRefusedStops(property, first + at, Math.min(SLICE, wanted));
-    worlds += outcome.worlds;
-    refusals += outcome.refusals;
-    if (outcome.failure === null) continue;
-    process.stdout.write(`WRONG: ${outcome.failure}\n`);
+const totals = (['hidden fact', 'further fault'] as const).map(property => ({ property, worlds: 0, refusals: 0 }));
+for (let at = 0; at * SLICE < wanted; at += 1) {
+  for (const total of totals) {
+    const { worlds, refusals, failure } = checkRefusedStops(total.property, first + at, Math.min(SLICE, wanted));
+    total.worlds += worlds;
+    total.refusals += refusals;
+    if (failure === null) continue;
+    process.stdout.write(`WRONG: ${failure}\n`);
     process.exitCode = 1;
   }
-  process.stdout.write(`${property}: ${refusals} refused stops, asked again in ${worlds} worlds, from seed ${first}\n`);
+  if (at % 10 === 9) process.stderr.write(`${(at + 1) * SLICE} worlds\n`);
 }
+for (const { property, worlds, refusals } of totals)
+  process.stdout.write(`${property}: ${refusals} refused stops, asked again in ${worlds} worlds, from seed ${first}\n`);

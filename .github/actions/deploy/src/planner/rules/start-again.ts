@@ -1,4 +1,5 @@
 import { type BeNode, type ClusterView, type FeNode, isFrontend, isNodeDown } from '../world/cluster-view.ts';
+import { votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { findOlderCopy } from '../world/older-copies.ts';
 import { asFailingPostponedChange, type PlannerDecision } from '../world/step.ts';
@@ -23,13 +24,15 @@ export function whyNodeCouldNotStartAgain(
     : { message: `${found.message} ${found.check.whyItMatters}`, hint: found.check.wayOut };
 }
 
-/** A follower needs no such check: its gate already asks for other followers whose machines answer. */
-function uncomparedClock({ frontends }: ClusterView, node: FeNode): ReturnType<typeof whyNodeCouldNotStartAgain> {
-  const others = frontends.filter(one => one !== node);
-  if (node.row?.role !== 'OBSERVER' || others.some(one => one.machine !== null)) return null;
+/** Beside other voters, a follower needs no such check: its gate asks for some whose machines answer. */
+function uncomparedClock(v: ClusterView, node: FeNode): ReturnType<typeof whyNodeCouldNotStartAgain> {
+  const others = v.frontends.filter(one => one !== node && !one.host.maintenance);
+  const voters = votingFrontendRows(v);
+  if (voters.length > 1 && voters.some(row => row === node.row)) return null;
+  if (others.length === 0 || others.some(one => one.machine !== null)) return null;
   return {
     message: 'No machine of another FE answers, so it is unknown whether their clocks agree.',
-    hint: 'Make the machine of a follower reachable, and run again.',
+    hint: 'Make one of these machines reachable, or set `maintenance: true` for them, and run again.',
   };
 }
 

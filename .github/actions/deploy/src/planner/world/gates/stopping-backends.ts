@@ -54,7 +54,7 @@ export const whyReplicasNeedBackends = (v: ClusterView, gate: GateNodes): string
   findStopObstacle(v, gate)?.reason ?? null;
 
 export const whyOtherBackendsCannotStandIn = (v: ClusterView, { nodes: keys }: GateNodes): string | null =>
-  whyTooManyWouldBeDown(v, keys, maxBackendsDown(v.desired.default_replication_num));
+  whyTooManyWouldBeDown(v, keys, maxBackendsDown(v.desired.default_replication_num)) ?? unreadBlacklist(v);
 
 /** Returns the location of each BE that is down or has one of these keys, by its name. */
 function locationsOfAbsentBackends(v: ClusterView, keys: readonly string[]): ReadonlyMap<string, string | null> {
