@@ -3,12 +3,13 @@
  * shows less, or has one more fault. It must refuse again.
  */
 import fc from 'fast-check';
-import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { updateMachine } from '#deploy/planner/world/build-world.ts';
-import { buildView, initialRunProgress, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { allBackends, buildView, initialRunProgress, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { leaderRow } from '#deploy/planner/world/member-rows.ts';
 import { recordOperationInRunProgress, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import { allTabletGroups } from '#deploy/planner/world/replica-map.ts';
@@ -52,6 +53,9 @@ function refusalOfStop(
   }
   return { kind: 'done' };
 }
+
+const nodesOf = (hosts: readonly CompiledHost[]): Target[] =>
+  hosts.flatMap(host => nodeServicesOf(host).map(({ name }) => ({ host: host.address, service: name })));
 
 const HIDDEN = unknownWithReason('hidden');
 
@@ -117,7 +121,7 @@ function contributionOf(desired: ClusterJson, world: World, { host, service }: T
     return disks.some(({ free_bytes }) => free_bytes < 5e9) ? 'answers' : 'votes';
   }
   if (machine?.be[service]?.storage === 'empty') return 'answers';
-  const id = readOnlyView(desired, world).backends.find(node => node.key === nodeKey(host, service))?.row?.id ?? '';
+  const id = allBackends(readOnlyView(desired, world)).find(node => node.key === nodeKey(host, service))?.row?.id ?? '';
   const groups = world.replicas.known ? world.replicas.value.unhealthy : [];
   return `serves, but for ${groups.filter(group => group.flawed_backend_ids.includes(id)).length} replicas`;
 }
@@ -130,6 +134,14 @@ const endsBlacklist = (before: World, after: World): boolean =>
     const list = before.blacklists_by_fe?.[host];
     return earlier?.known !== true || list?.known !== true || list.value.length > 0;
   });
+
+/** Whether an FE that lagged has become the leader. It replays its journal first, so that is a cure too. */
+function electsLaggard(before: World, after: World): boolean {
+  const [old, elected] = [before, after].map(({ cluster }) =>
+    cluster.known ? leaderRow(cluster.value.frontends) : undefined,
+  );
+  return old !== undefined && elected !== undefined && elected.replayed_journal_id < old.replayed_journal_id;
+}
 
 const isRefusal = (decision: PlannerDecision | null): boolean =>
   decision !== null && (decision.kind !== 'done' || decision.postponed !== undefined);
@@ -186,18 +198,19 @@ export function checkRefusedStops(property: StopProperty, seed: number, wanted: 
   let [refusals, worlds] = [0, 0];
   const holds = (one: Trial): void => {
     const { desired, world } = setUp(one);
-    const all = desired.hosts.flatMap(host =>
-      nodeServicesOf(host).map(({ name }) => ({ host: host.address, service: name })),
-    );
-    const first = one.target % Math.max(1, all.length);
-    const target = [...all.slice(first), ...all.slice(0, first)].find(
+    const declared = nodesOf(desired.hosts);
+    const first = one.target % Math.max(1, declared.length);
+    const target = [...declared.slice(first), ...declared.slice(0, first)].find(
       node =>
         isNodeResponding(world.node_answers, nodeKey(node.host, node.service)) &&
         isRefusal(refusalOfStop(desired, world, node, one.intent)),
     );
     if (target === undefined) return;
     refusals += 1;
-    const stopping = one.intent === 'reboot' ? all.filter(({ host }) => host === target.host) : [target];
+    const stopping =
+      one.intent === 'reboot'
+        ? [...declared, ...nodesOf(world.leaving_hosts)].filter(({ host }) => host === target.host)
+        : [target];
     const keepsContribution = (other: World) =>
       stopping.every(node => contributionOf(desired, other, node) === contributionOf(desired, world, node));
     const worse = () =>
@@ -207,6 +220,7 @@ export function checkRefusedStops(property: StopProperty, seed: number, wanted: 
           ([, other]) =>
             other !== world &&
             !endsBlacklist(world, other) &&
+            !electsLaggard(world, other) &&
             keepsContribution(other.replicas.known ? other : { ...other, replicas: world.replicas }),
         );
     for (const [what, other] of property === 'hidden fact' ? hidings(world) : worse()) {
