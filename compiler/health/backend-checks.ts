@@ -123,7 +123,8 @@ export const DISK_BROKEN: HealthCheck<'be'> = {
   name: 'disk-broken',
   subject: 'be',
   healthyStateText: 'disks that work',
-  failsWhen: 'when the BE has given up a disk that it cannot read or write',
+  failsWhen:
+    'when the BE has given up a disk that it cannot read or write. With the default of `max_percentage_of_error_disk`, the BE exits instead',
   whyItMatters: 'StarRocks rebuilds its replicas on other disks, as far as there are others.',
   wayOut: 'Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk.',
   metricNames: ['starrocks_be_disks_state', 'starrocks_be_disks_total_capacity'],

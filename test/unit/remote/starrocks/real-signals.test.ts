@@ -1,9 +1,11 @@
 /**
  * Feeds answers of real StarRocks in trouble through the parsers, and sees each signal fire.
  *
- * Not seen on real StarRocks:
- * - a running Broker Load or Spark Load in the leader's metrics: the recorded BEs had no readers for external storage;
- * - a compute node on a blacklist: no recorded cluster had a failing one.
+ * These signals of gates and waits have no recorded bad state:
+ * - a running Broker Load or Spark Load in the leader's metrics: the recorded BEs have no readers for external storage;
+ * - an FE that is alive with an old heartbeat: a real one that was cut off was dead in the first row with an old one;
+ * - the same for a BE, an automatic entry on a blacklist, a running schema change or rollup, an open load, the tasks of a
+ *   backup, and too little room for a drain: these can be provoked on real BEs, and are not recorded yet.
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -115,7 +117,7 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
 };
 
 const CHECKS_NOT_SEEN: Readonly<Record<string, string>> = {
-  'disk-broken': 'with the default of max_percentage_of_error_disk, a BE exits at its first broken disk',
+  'disk-broken': 'it needs a higher max_percentage_of_error_disk: by default, a BE exits at its first broken disk',
 };
 
 const GATE_SIGNALS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
@@ -142,7 +144,7 @@ describe('the health checks, on answers of real StarRocks,', () => {
     expect(findingsWithMetrics(state)).toEqual([]);
   });
 
-  it('have all been seen to fire: record the trouble of a new one', () => {
+  it('have each been seen to fire, or have a reason: record the trouble of a new one', () => {
     const listed = [
       ...RECORDED.map(([name]) => name),
       ...Object.keys({ ...CHECKS_SEEN_ELSEWHERE, ...CHECKS_NOT_SEEN }),
