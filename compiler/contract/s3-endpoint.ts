@@ -13,6 +13,10 @@ export const AWS_REGION = /\b(?:[a-z]{2}|eusc)(?:-[a-z]+)+-\d+|\baws-global/;
 const AWS_S3_HOST =
   /(?:^|[./])(s3(?:[.-][a-z0-9.-]+)?)(?<!\.elb(?:\.[a-z0-9-]+)?)\.amazonaws\.(?:com|com\.cn|eu)(?::\d+)?(?:\/|$)/;
 
+/** Returns the domain of AWS' services in a region. China and the European Sovereign Cloud have their own. */
+export const awsDomainOf = (region: string): string =>
+  `${region}.amazonaws.${region.startsWith('cn-') ? 'com.cn' : region.startsWith('eusc-') ? 'eu' : 'com'}`;
+
 /** Whether an endpoint, with or without a scheme, is AWS' own S3. */
 export const isAwsEndpoint = (endpoint: string): boolean => AWS_S3_HOST.test(endpoint.toLowerCase());
 

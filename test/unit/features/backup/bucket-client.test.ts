@@ -43,6 +43,21 @@ async function namesIn(client: BucketClient): Promise<string[]> {
   return found;
 }
 
+it.each([
+  ['eu-central-1', 'amazonaws.com'],
+  ['cn-north-1', 'amazonaws.com.cn'],
+  ['eusc-de-east-1', 'amazonaws.eu'],
+])('without an endpoint, a bucket in %s is looked for under %s', async (region, domain) => {
+  const asked: string[] = [];
+  const forward: MachineRoute['forward'] = async host => {
+    asked.push(host);
+    throw new Error('connection refused');
+  };
+  const settings = { ...settingsOf('a'), properties: { 'aws.s3.region': region } };
+  await expect(checkStorage({ ...machine, forward }, settings, { key: 'backup', timeoutMs: 30_000 })).rejects.toThrow();
+  expect(asked[0]).toBe(`s3.${region}.${domain}`);
+});
+
 it.each(['prod+dr', 'cluster#1', 'my%20cluster', 'ü=,@'])(
   'objects in the folder %s can be written, listed, read and deleted',
   async folder => {

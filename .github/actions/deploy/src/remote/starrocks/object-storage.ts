@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import aws4 from 'aws4';
-import { type BucketKey, resolveS3Endpoint, s3RegionOf } from '#compiler/contract/s3-endpoint.ts';
+import { awsDomainOf, type BucketKey, resolveS3Endpoint, s3RegionOf } from '#compiler/contract/s3-endpoint.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import type { MachineRoute } from './cluster-state.ts';
@@ -105,7 +105,7 @@ function endpointOf(settings: VolumeSettings, key: BucketKey): URL | null {
   const [, scheme = '', rest = ''] = /^([a-z0-9]+):\/\/([^/]*)/.exec(location) ?? [];
   if (!(scheme in ENDPOINTS)) return /:\d+$/.test(rest) ? new URL(`tcp://${rest}`) : null;
   const region = properties['aws.s3.region'] ?? 'us-east-1';
-  const aws = `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  const aws = `https://s3.${awsDomainOf(region)}`;
   const byDefault = { s3: aws, gs: 'https://storage.googleapis.com' }[scheme];
   const endpoint = properties[ENDPOINTS[scheme] ?? ''] || byDefault;
   if (endpoint === undefined) return null;
@@ -247,7 +247,7 @@ async function assumeRole(
 ): Promise<StorageKeys> {
   const { 'aws.s3.sts.endpoint': named, 'aws.s3.external_id': external } = properties;
   const region = properties['aws.s3.sts.region'] || own.region;
-  const endpoint = named || `sts.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  const endpoint = named || `sts.${awsDomainOf(region)}`;
   const form = new URLSearchParams({
     Action: 'AssumeRole',
     Version: '2011-06-15',

@@ -58,7 +58,7 @@ export async function checkStorage(
   throw new DeployError({
     code: 'E_STORAGE',
     message: `The FEs cannot write to ${location}: it demands a checksum with each upload, as AWS does for Object Lock, and they send none.`,
-    hint: 'Set `fs.s3a.create.checksum.algorithm` to CRC32 in a `core-site.xml` under `fe_files`, and deploy. .github/actions/deploy/docs/backup-bucket.md shows how.',
+    hint: 'Set `fs.s3a.create.checksum.algorithm` to CRC32 in a `core-site.xml` under `fe_files`, and deploy. .github/actions/deploy/docs/backup-bucket.md shows how. StarRocks 3.5.12 and older ignore that property: upgrade first.',
   });
 }
 
