@@ -81,6 +81,10 @@ describe('removing secrets from saved definitions', () => {
     ],
     ['VIEW', view('a', 'SELECT a FROM FILES("fs.azure.account.key.a.dfs.core.windows.net" = "sesame")')],
     ['JDBC', external('t",\n"gcp.gcs.service_account_private_key" = "a"sesame')],
+    ['VIEW', view('a', 'SELECT a FROM FILES("path" = "p", "fs.azure.sas.c.a.blob.core.windows.net" = "sesame"\n)')],
+    ['VIEW', view('a', "SELECT a FROM FILES('my-own.path' /* new */ = -- since May\n 'sesame')")],
+    ['VIEW', view('a', 'SELECT a FROM FILES("path" = "wasbs://c@a/b?sv=1&sig=sesame")')],
+    ['JDBC', external('t",\n"kerberos_keytab_content"  =  "sesame')],
     ['JDBC', external('https://me:sesame@host/')],
   ])('masks the secret of a %s, which a restore then leaves out: %j', (type, text) => {
     const kept = viewWithoutSecrets(definition(type, text)).text;
@@ -90,6 +94,7 @@ describe('removing secrets from saved definitions', () => {
 
   it.each([
     view('a', 'SELECT a FROM FILES("path" = "s3://b/c", "aws.s3.use_web_identity_token_file" = "true")'),
+    view('a', "SELECT a FROM FILES('PATH'='s3://b/?.csv', 'csv.column_separator' = '=', 'format'='csv') WHERE a = 'x'"),
     view('a', 'SELECT a FROM t WHERE "password" = "***"'),
   ])('leaves a view without secrets unchanged: %j', text => {
     expect(changeOf('VIEW', viewWithoutSecrets(definition('VIEW', text)).text).statements.at(-1)).toBe(

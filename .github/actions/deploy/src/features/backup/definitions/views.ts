@@ -20,14 +20,40 @@ export const viewLabel = (view: ViewDefinition): string =>
 
 const mayHoldSecrets = (view: ViewDefinition): boolean => isExternal(view) || /\bFILES\s*\(/i.test(view.text);
 
-/** A secret property with its value. StarRocks escapes nothing in the value of a property that has a line of its own. */
-const SECRET =
-  /((?:password|secret|token|credential|[._]key\b)[\w.]*["']\s*=\s*)(?!.(?:true|false|)["'][,)\s])(".*"(?=,\n"|\n\))|(?:"(?:[^"\\]|\\[\s\S])*")+|(?:'(?:[^'\\]|\\[\s\S])*')+)/gi;
+/** The properties of external tables and of FILES() that are known to hold no secret. People can set any key. */
+const HARMLESS_KEYS = [
+  /hosts?|port|user(name)?|database|table|resource|index|type|transport|broker_name/,
+  /enable_(docvalue_scan|keyword_sniff|recursive_listing|wildcards)|max_docvalue_fields|es\.(nodes\.wan\.only|net\.ssl)/,
+  /hive\.(metastore\.(uris|type)|table\.(serde\.lib|input\.format|column\.(names|types)))/,
+  /path|format|compression|columns_from_path|fill_mismatch_column_with|list_(files_only|recursively)/,
+  /auto_detect_(sample_(files|rows)|types)/,
+  /(csv\.)?(column_separator|(row|line)_delimiter|skip_header|enclose|escape|trim_space)/,
+  /aws\.s3\.(region|endpoint|iam_role_arn)|hadoop\.security\.authentication|kerberos_principal/,
+  /azure\.\w+\.(storage_account|container|oauth2_(tenant|client)_id)|gcp\.gcs\.service_account_email/,
+  /replication_num|storage_(format|medium)|bucket_size|bloom_filter_columns|colocate_with|resource_group/,
+]
+  .map(({ source }) => source.replaceAll('(', '(?:'))
+  .join('|');
 
-/** Masks the keys and passwords of an external table, or of a view on FILES(). StarRocks masks only some of them. */
+const SPACE_OR_COMMENTS = /(?:\s|--.*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*/.source;
+
+/** Any other property, unless it is a switch. StarRocks escapes nothing in a value that has a line of its own. */
+const SECRET = new RegExp(
+  [
+    `(["'](?!(?:${HARMLESS_KEYS})["'])[^"'\\n]*\\w[^"'\\w\\n]*["']${SPACE_OR_COMMENTS}=${SPACE_OR_COMMENTS})`,
+    /(?!.(?:true|false|)["'][,)\s])/.source,
+    /(?:".*"(?=,\n"|\n\))|(?:"(?:[^"\\]|\\[\s\S])*")+|(?:'(?:[^'\\]|\\[\s\S])*')+)/.source,
+  ].join(''),
+  'gi',
+);
+
+/** The password of a URL, and its query, which may be a signature. */
+const SECRET_IN_URL = /(?<=:\/\/[^\s/:@]+:)[^\s/]+(?=@)|(?<=:\/\/[^\s"']+\?\w+=)[^\s"']+/g;
+
+/** Masks whatever may be a secret in an external table, or in a view on FILES(). StarRocks masks only some secrets. */
 export const viewWithoutSecrets = (view: ViewDefinition): ViewDefinition =>
   mayHoldSecrets(view)
-    ? { ...view, text: view.text.replace(SECRET, '$1"******"').replace(/(?<=:\/\/[^\s/:@]+:)[^\s/]+(?=@)/g, '******') }
+    ? { ...view, text: view.text.replace(SECRET, '$1"******"').replace(SECRET_IN_URL, '******') }
     : view;
 
 /** What StarRocks writes before the AS of a materialized view, of a view, and of a view before 3.4. */
@@ -85,8 +111,8 @@ export function createViewSqlChange(view: ViewDefinition, backends: number, glob
   const leftOut = (why: string): SqlChange => ({ what, statements: [], whyLeftOut: `${why} Create it again.` });
   const flaw = flawOf(view);
   if (flaw !== null) return leftOut(`The definition of ${what} ${flaw}, so it was not run.`);
-  if (mayHoldSecrets(view) && /"password" = ""|=\s*["'][^"'\n]*\*{3}|:\*{6}@/.test(view.text))
-    return leftOut(`The backup has no password of ${what}.`);
+  if (mayHoldSecrets(view) && /"password" = ""|=\s*["'][^"'\n]*\*{3}|"\*{6}"|:\*{6}@/.test(view.text))
+    return leftOut(`The backup has no password of ${what}, nor any property that may hold one.`);
   const global = (name: string): string => sqlLiteral(globals.get(name)?.value ?? '');
   const text = view.text
     .replace(/;\s*$/, '')
