@@ -16,6 +16,7 @@ import { BackupBucket } from './bucket/backup-bucket.ts';
 import { BucketClient, type BucketClientOptions } from './bucket/bucket-client.ts';
 import {
   type Backup,
+  type BackupHealth,
   backupHealth,
   backupStartTime,
   clusterIdentity,
@@ -54,7 +55,7 @@ export async function checkBackupStatus(
     // whole, so no sample can be tested.
     const isDue = ({ kind }: Deviation) => cluster.shared_data === undefined || kind !== 'no-proven-backup';
     const findings = [
-      ...(flawedNewest === null ? [] : [incompleteBackupWarning(flawedNewest.backup.name, flawedNewest.flaw)]),
+      ...(flawedNewest === null ? [] : [flawWarning(flawedNewest, goodBackups)]),
       ...lateBackupDeviations(backup, all, now).filter(isDue),
     ];
     return { advice: [describeBackupAge(all, now)], findings };
@@ -67,6 +68,12 @@ export async function checkBackupStatus(
       ? { advice: [], findings: [unreadableBucketDeviation(backup, message, hint)] }
       : { advice: [`The age of the last backup is not known. ${message}`], findings: [] };
   }
+}
+
+function flawWarning({ backup, flaw }: NonNullable<BackupHealth['flawedNewest']>, good: readonly Backup[]): Deviation {
+  const warning = incompleteBackupWarning(backup.name, flaw);
+  const hint = 'It counts, but replaces no backup without that gap. `npm run backup` makes another one.';
+  return good.includes(backup) ? { ...warning, hint } : warning;
 }
 
 async function owned(all: readonly Backup[], machines: ClusterMachines): Promise<Backup[]> {
