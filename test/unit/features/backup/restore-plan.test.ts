@@ -113,6 +113,32 @@ describe('choosing the backup to restore', () => {
     });
   });
 
+  const ofSales = { chosen: ['sales'], databases: { sales: copied('orders') } };
+
+  it('is left to a person if a database has a newer backup than the full one, and each can come from its own', () => {
+    const backups = [backup(26, ofSales), backup(25, ofSales), backup(24)];
+    expect(refusal('all', { backups })).toMatchObject({
+      detail: [
+        '2 databases, 3 tables of this cluster:',
+        `  npm run restore -- all --from ${nameOf(24)}`,
+        '1 database, 1 table (only sales) of this cluster:',
+        `  npm run restore -- all --from ${nameOf(26)}`,
+      ],
+    });
+    expect(['sales', 'hr'].map(one => decide('all', { backups }, '', [one]).backup.name)).toEqual([26, 24].map(nameOf));
+  });
+
+  it('takes the full backup if the newer one of a database is damaged', () => {
+    expect(decide('all', { backups: [backup(25, { ...ofSales, damaged }), backup(24)] }).backup.name).toBe(nameOf(24));
+  });
+
+  it("takes this cluster's backup beside the newer one of a later cluster, and names that", () => {
+    expect(decide('hr', { backups: [backup(25, { foreign: true, cluster_id: '9' }), backup(24)] })).toMatchObject({
+      backup: { name: nameOf(24) },
+      notes: [expect.stringContaining(nameOf(25))],
+    });
+  });
+
   it('accepts a damaged backup that is named explicitly, and reports the damage', () => {
     const { results } = decide('hr', { backups: [backup(24, { damaged })] }, nameOf(24));
     expect(results).toMatchObject([{ item: 'backup', name: nameOf(24), kind: 'damaged' }]);
@@ -200,9 +226,25 @@ describe('an interrupted restore', () => {
     ['its tables were dropped', { tables: tablesOf({ hr: [] }) }],
   ])('is not resumed if %s', (_, world) => expect(goesOn(world)).toBe(false));
 
-  it('resumes from its own backup, even if the half-restored cluster has made a newer one', () => {
-    const world = { backups: [backup(25), backup(24)], tables: tablesOf({ hr: ['people'] }), lastJobByDatabase: job() };
-    expect(decide('all', { ...world, restores: [entry()] }).backup.name).toBe(nameOf(24));
+  it('leaves the choice to a person once there is a newer backup, and each choice works', () => {
+    const world = {
+      backups: [backup(25), backup(24)],
+      tables: tablesOf({ hr: ['people'] }),
+      lastJobByDatabase: job(),
+      restores: [entry()],
+    };
+    expect(refusal('hr', world)).toMatchObject({
+      detail: expect.arrayContaining([25, 24].map(day => `  npm run restore -- hr --from ${nameOf(day)}`)),
+    });
+    expect([24, 25].flatMap(day => decide('hr', world, nameOf(day)).steps)).toMatchObject([
+      { restoreToResume: { what: 'hr' } },
+      { restoreToResume: null, plan: { targetDatabase: 'hr_restored' } },
+    ]);
+  });
+
+  it('needs --from if its backup was found damaged since', () => {
+    const backups = [backup(24, { damaged: { why: '__meta is missing', by: 'check' } })];
+    expect(() => goesOn({ backups })).toThrow('is damaged');
   });
 
   it('resumes without repeating the grants if only the row comparison is left', () => {

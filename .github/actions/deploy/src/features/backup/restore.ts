@@ -7,7 +7,7 @@ import { BackupOrRestoreRun, type BackupRunTestOverrides, type RunConclusion } f
 import { checkBackupFilesBeforeRestore, markBackupProven } from './check-backups.ts';
 import { backupHolds, chooseBackup, restoreCommand } from './decide/choose-backup.ts';
 import { decideRestore, type RestoreDecision, type RestoreWorld } from './decide/decide-restore.ts';
-import { type Backup, backupStartTime, utcMinuteText } from './decide/manifest.ts';
+import { backupStartTime, utcMinuteText } from './decide/manifest.ts';
 import {
   parseRestoreScope,
   type RestorePlan,
@@ -18,7 +18,7 @@ import {
   restoresUnderDifferentName,
 } from './decide/restore-plan.ts';
 import type { RestoreJob } from './decide/restore-record.ts';
-import { isGoodResult, provesBackup, restoreHeadline } from './decide/verdict.ts';
+import { isGoodResult, openResult, provesBackup, restoreHeadline } from './decide/verdict.ts';
 import {
   type DefinitionsTarget,
   databasesWithoutSnapshot,
@@ -111,7 +111,7 @@ function adviseRecycleBin({ notes }: BackupOrRestoreRun, scope: RestoreScope, wo
   return () => void notes.splice(at, 1, advice.after);
 }
 
-/** Returns the step for users, grants, views and settings. It does nothing if an earlier run has restored them. */
+/** Returns the step for users, grants, views and settings. It changes nothing if an earlier run has restored them. */
 function definitionsStep(
   run: BackupOrRestoreRun,
   scope: RestoreScope,
@@ -131,7 +131,12 @@ function definitionsStep(
       if (restoresDefinitions) run.notes.push(...(await describeRightsToRestore(sql, saved, targetWithout([]))));
     },
     async restore(failed) {
-      if (!restoresDefinitions) return;
+      if (!restoresDefinitions) {
+        // The record does not say whether that run was of `all`, or of one database without its users.
+        const lacking = scope.kind === 'all' ? await describeRightsToRestore(sql, saved, targetWithout(failed)) : [];
+        if (lacking.length > 0) run.addResults([openResult('left-out', 'users and grants', ONLY_COMPARED)]);
+        return;
+      }
       await run.step([{ item: 'definition', name: 'users, grants, views and settings' }], async () => {
         const results = await restoreDefinitions(sql, saved, targetWithout(failed), doing => run.doing(doing));
         run.addResults(results);
@@ -141,6 +146,9 @@ function definitionsStep(
     },
   };
 }
+
+const ONLY_COMPARED =
+  'This run has only compared the tables of an earlier restore, and the cluster lacks users or rights of the backup. To get these, rename the restored databases, and restore `all` again.';
 
 /** Offers to swap a table with its copy if that equals the backup. */
 function offerSwap(run: BackupOrRestoreRun, scope: RestoreScope, plans: readonly RestorePlan[]): RunConclusion {
@@ -196,15 +204,9 @@ function showDecision(run: BackupOrRestoreRun, scope: RestoreScope, decision: Re
 async function restoreMetadata(run: BackupOrRestoreRun, from: string): Promise<RunConclusion> {
   const { access, options } = run;
   await access.connect();
-  const holdsTarget = ({ metadata }: Backup): boolean => metadata !== undefined;
   const catalog = { backups: await run.backups(), externalSource: options.externalBackups };
-  const wasMeantToHoldTarget = catalog.backups.some(holdsTarget) ? holdsTarget : () => true;
-  const backup = chooseBackup(catalog, {
-    backupName: from,
-    commandArguments: ['--metadata'],
-    wasMeantToHoldTarget,
-    holdsTarget,
-  });
+  const wish = { scope: { kind: 'metadata' }, backupName: from } as const;
+  const backup = chooseBackup(catalog, wish, { restores: [], unfinished: [] });
   const { name } = backup;
   const { destinationText, imageNumber, download } = access.metadataCopier.prepareDownload(backup);
   run.plan([{ title: `write ${destinationText}`, reason: `as of ${utcMinuteText(backupStartTime(backup))}` }]);

@@ -6,13 +6,15 @@ import type { ExternalBackupSource } from '../../../remote/repository/external-b
 import {
   type Backup,
   backupContentsSummary,
+  backupStartTime,
   copiedUserDatabases,
   isManifestLost,
   type SelectedDatabases,
   selectionIncludesDatabases,
   tableNamesOf,
 } from './manifest.ts';
-import { restoreError } from './restore-plan.ts';
+import { planRestoreToOriginalNames, type RestoreScope, restoreError, restoreScopeName } from './restore-plan.ts';
+import type { RecordedRestore } from './restore-record.ts';
 
 /** The backups that a restore can read. */
 export interface BackupCatalog {
@@ -22,44 +24,78 @@ export interface BackupCatalog {
   readonly externalSource?: Pick<ExternalBackupSource, 'location' | 'cluster'> | undefined;
 }
 
-export interface BackupSelector {
-  /** The name of the backup; '' to choose one. */
+export interface BackupWish {
+  readonly scope: RestoreScope | { readonly kind: 'metadata' };
+  /** The value of `--from`; '' to choose a backup. */
   readonly backupName: string;
-  /** The arguments of the command, without `--from`. */
-  readonly commandArguments: readonly string[];
-  /** Whether a backup was meant to hold the wanted part. The newest of these is taken, even if it lacks that part. */
-  readonly wasMeantToHoldTarget: (one: Backup) => boolean;
-  /** Whether a backup does hold it. */
-  readonly holdsTarget: (one: Backup) => boolean;
-  /** Whether this cluster had restored the wanted part of another cluster before it made its own backup. */
-  readonly ownBackupSupersedesOther?: (own: Backup, other: Backup) => boolean;
+  /** The databases that `all` stands for. */
+  readonly databases?: SelectedDatabases;
+}
+
+interface RestoreHistory {
+  /** The recorded restores of this cluster. */
+  readonly restores: readonly RecordedRestore[];
+  /** The backups from which a restore of the wanted part has begun, and has not finished. */
+  readonly unfinished: readonly Backup[];
 }
 
 /**
  * Returns the backup to restore from: the one that is named, or else the newest, if nobody could mean another.
  * @throws DeployError E_RESTORE if there is none, or if two choices are reasonable; it then has the command for each
  */
-export function chooseBackup(catalog: BackupCatalog, wish: BackupSelector): Backup {
+export function chooseBackup(catalog: BackupCatalog, wish: BackupWish, history: RestoreHistory): Backup {
   const { backups } = catalog;
   refuseClusterSnapshots(backups);
-  if (wish.backupName !== '') {
-    const named = backupsNamedBy(wish.backupName, backups).filter(one => !isManifestLost(one));
-    const [only, other] = named;
-    if (only === undefined) throw noSuchBackupError(catalog, wish.backupName);
-    if (other === undefined) return only;
-    throw choiceError(`${named.length} backups are of ${wish.backupName}.`, named, catalog, wish);
-  }
-  const [first, ...rivals] = newestOfEachCluster(backups, wish);
-  if (first === undefined) throw noSuchBackupError(catalog, '');
-  if (first.damaged === undefined && rivals.length === 0) return first;
-  const choices = [first, ...rivals].flatMap(one =>
-    one.damaged === undefined ? one : [one, ...otherBackupsThatHave(backups, one, wish.holdsTarget).slice(0, 1)],
+  if (wish.backupName !== '') return namedBackup(catalog, wish);
+
+  const [newest, ...ofOtherClusters] = newestOfEachCluster(backups, wish, history.restores);
+  if (newest === undefined) throw noSuchBackupError(catalog, '');
+  const unfinished = history.unfinished.filter(one => one !== newest);
+  const ofFewerDatabases = newerSoundBackups(backups.filter(isOfSameCluster(newest)), newest, wish.scope);
+  const choices = [newest, ...ofOtherClusters, ...unfinished, ...ofFewerDatabases].flatMap(one => {
+    const sound = otherBackupsThatHave(backups, one, other => holdsPartOf(other, wish.scope));
+    return one.damaged === undefined ? one : [one, ...sound.slice(0, 1)];
+  });
+  const ask = (why: string): DeployError => choiceError(why, choices, catalog, wish);
+
+  if (newest.damaged !== undefined) throw ask(`The newest backup, ${newest.name}, is damaged: ${newest.damaged.why}.`);
+  if (unfinished[0] !== undefined)
+    throw ask(`A restore from ${unfinished[0].name} is unfinished, and a new one would take ${newest.name}.`);
+  if (ofOtherClusters.length > 0)
+    throw ask(
+      `${ofOtherClusters.length + 1} clusters of this name have backups, and this run cannot know which you mean.`,
+    );
+  if (ofFewerDatabases.length > 0)
+    throw ask(
+      `Some databases have a newer backup than ${newest.name}. With \`--databases\`, each can come from its own.`,
+    );
+  return newest;
+}
+
+function namedBackup(catalog: BackupCatalog, wish: BackupWish): Backup {
+  const named = backupsNamedBy(wish.backupName, catalog.backups).filter(one => !isManifestLost(one));
+  const [only, other] = named;
+  if (only === undefined) throw noSuchBackupError(catalog, wish.backupName);
+  if (other === undefined) return only;
+  throw choiceError(`${named.length} backups are of ${wish.backupName}.`, named, catalog, wish);
+}
+
+const wantedDatabasesIn = (backup: Backup, scope: BackupWish['scope']): string[] =>
+  scope.kind === 'metadata' ? [] : planRestoreToOriginalNames(scope, backup).map(plan => plan.sourceDatabase);
+
+const holdsPartOf = (backup: Backup, scope: BackupWish['scope']): boolean =>
+  scope.kind === 'metadata' ? backup.metadata !== undefined : wantedDatabasesIn(backup, scope).length > 0;
+
+/** Returns, for each wanted table, its newest undamaged backup if that is newer than `than`. */
+export function newerSoundBackups(all: readonly Backup[], than: Backup, scope: BackupWish['scope']): Backup[] {
+  if (scope.kind === 'metadata') return [];
+  const newer = all.filter(one => one.name > than.name && one.damaged === undefined);
+  const byTable = newer.flatMap(one =>
+    planRestoreToOriginalNames(scope, one).flatMap(({ sourceDatabase, tables }) =>
+      tables.map(({ nameInBackup }) => [`${sourceDatabase}.${nameInBackup}`, one] as const),
+    ),
   );
-  const message =
-    first.damaged === undefined
-      ? `${rivals.length + 1} clusters of this name have backups, and this run cannot know which you mean.`
-      : `The newest backup, ${first.name}, is damaged: ${first.damaged.why}.`;
-  throw choiceError(message, choices, catalog, wish);
+  return [...new Set(new Map(byTable.toReversed()).values())];
 }
 
 /** Returns the backups that the value of `--from` may mean: the one of that name, or those of that day or minute. */
@@ -72,14 +108,16 @@ function choiceError(
   message: string,
   choices: readonly Backup[],
   catalog: BackupCatalog,
-  wish: BackupSelector,
+  { scope }: BackupWish,
 ): DeployError {
+  const chosen = scope.kind === 'all' && scope.databases !== null ? ['--databases', scope.databases.join()] : [];
+  const words = scope.kind === 'metadata' ? ['--metadata'] : [restoreScopeName(scope), ...chosen];
   return new DeployError({
     code: 'E_RESTORE',
     message,
     detail: [...new Set(choices)]
       .filter(one => !isManifestLost(one))
-      .flatMap(one => [`${choiceText(one)}:`, `  ${restoreCommand(catalog, wish.commandArguments, one)}`]),
+      .flatMap(one => [`${choiceText(one)}:`, `  ${restoreCommand(catalog, words, one)}`]),
     hint: 'Choose a backup with `--from`. `npm run restore` shows all of them.',
   });
 }
@@ -103,9 +141,10 @@ export function chooseBackupToProve(backups: readonly Backup[], wanted: Selected
  */
 function newestOfEachCluster(
   backups: readonly Backup[],
-  { wasMeantToHoldTarget, holdsTarget, ownBackupSupersedesOther }: BackupSelector,
+  wish: BackupWish,
+  restores: readonly RecordedRestore[],
 ): Backup[] {
-  const fitting = backups.filter(one => wasMeantToHoldTarget(one) || isManifestLost(one));
+  const fitting = backupsMeantFor(wish, backups);
   const own = fitting.find(one => one.foreign !== true);
   const foreign = fitting.filter(one => one.foreign === true);
   const ids = [...new Set(foreign.flatMap(one => one.cluster_id ?? []))];
@@ -114,12 +153,40 @@ function newestOfEachCluster(
   if (own === undefined) return others;
   const firstOwn = backups.findLast(one => one.foreign !== true)?.name ?? '';
   const isEarlier = ({ cluster_id: id }: Backup): boolean => (backups.findLast(isOfCluster(id))?.name ?? '') < firstOwn;
+  const hasMovedIn = (database: string, from: Backup): boolean =>
+    backupHolds(own, database) &&
+    restores
+      .filter(one => one.what === database && one.isVerified === true && !one.isCopy)
+      .filter(one => one.started < backupStartTime(own).toISOString())
+      .some(one => backups.filter(isOfSameCluster(from)).some(({ name }) => name === one.backup));
   const isRival = (other: Backup): boolean =>
     isEarlier(other) &&
-    backups.filter(isOfCluster(other.cluster_id)).some(holdsTarget) &&
-    ownBackupSupersedesOther?.(own, other) !== true;
+    backups.filter(isOfSameCluster(other)).some(one => holdsPartOf(one, wish.scope)) &&
+    (wish.scope.kind === 'metadata' || !wantedDatabasesIn(other, wish.scope).every(name => hasMovedIn(name, other)));
   return [own, ...others.filter(isRival)];
 }
+
+/**
+ * Returns the backups that were meant to hold the wanted part, even if they lack it. If a cluster has none, all its
+ * backups count, so that the run can say what they lack.
+ */
+function backupsMeantFor({ scope, databases }: BackupWish, backups: readonly Backup[]): Backup[] {
+  if (scope.kind === 'metadata') {
+    const hasAny = backups.some(one => holdsPartOf(one, scope));
+    return backups.filter(one => isManifestLost(one) || holdsPartOf(one, scope) || !hasAny);
+  }
+  const wanted = scope.kind === 'all' ? databases : [scope.database];
+  const withData = backups.filter(one => copiedUserDatabases(one).length > 0);
+  const covering = withData.filter(one => selectionIncludesDatabases(one.chosen, wanted));
+  const meant = withData.filter(one => covering.includes(one) || !covering.some(isOfSameCluster(one)));
+  return backups.filter(one => isManifestLost(one) || meant.includes(one));
+}
+
+/** This cluster's backups of format 1 have no id, and its later ones do. */
+export const isOfSameCluster =
+  (backup: Backup) =>
+  (one: Backup): boolean =>
+    backup.foreign === true ? isOfCluster(backup.cluster_id)(one) : one.foreign !== true;
 
 const isOfCluster =
   (id: string | undefined) =>
@@ -128,7 +195,8 @@ const isOfCluster =
 
 function choiceText(one: Backup): string {
   const other = `another cluster${one.cluster_id === undefined ? '' : `, with the id ${one.cluster_id}`}`;
-  return `${one.damaged === undefined ? '' : 'DAMAGED, '}${backupContentsSummary(one)} of ${one.foreign === true ? other : 'this cluster'}`;
+  const only = one.chosen === undefined ? '' : ` (only ${abbreviateList(one.chosen, 5)})`;
+  return `${one.damaged === undefined ? '' : 'DAMAGED, '}${backupContentsSummary(one)}${only} of ${one.foreign === true ? other : 'this cluster'}`;
 }
 
 /** Returns the undamaged backups besides `backup` that have something: first those of its cluster, the newest first. */

@@ -2,13 +2,19 @@ import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 import type { ExistingTables } from '../../../remote/starrocks/databases.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
-import { type BackupCatalog, backupHolds, chooseBackup, otherBackupAdvice } from './choose-backup.ts';
+import {
+  type BackupCatalog,
+  type BackupWish,
+  backupHolds,
+  chooseBackup,
+  isOfSameCluster,
+  newerSoundBackups,
+  otherBackupAdvice,
+} from './choose-backup.ts';
 import {
   type Backup,
-  backupStartTime,
   copiedUserDatabases,
   damagedBackupText,
-  type SelectedDatabases,
   selectionIncludesDatabases,
   tableNamesOf,
 } from './manifest.ts';
@@ -35,12 +41,8 @@ export interface RestoreWorld extends BackupCatalog {
   readonly lastJobByDatabase: ReadonlyMap<string, RestoreJob>;
 }
 
-export interface RestoreIntent {
+export interface RestoreIntent extends BackupWish {
   readonly scope: RestoreScope;
-  /** The name of the backup; '' to choose one. */
-  readonly backupName: string;
-  /** The databases that `all` stands for. */
-  readonly databases: SelectedDatabases;
 }
 
 /** The restore of one database's data. */
@@ -66,7 +68,8 @@ export interface RestoreDecision {
  */
 export function decideRestore(intent: RestoreIntent, world: RestoreWorld): RestoreDecision {
   const { scope } = intent;
-  const backup = backupToRestore(intent, world);
+  const unfinished = world.backups.filter(one => resumableSteps(scope, one, world).length > 0);
+  const backup = chooseBackup(world, intent, { restores: world.restores, unfinished });
   refuseIfBackupLacksScope(scope, backup, world);
   const resumed = resumableSteps(scope, backup, world);
   const others = planRestoreToOriginalNames(scope, backup).filter(plan => !resumed.some(isStepOf(plan)));
@@ -77,46 +80,17 @@ export function decideRestore(intent: RestoreIntent, world: RestoreWorld): Resto
     steps: [...resumed, ...fresh],
     restoresDefinitions: resumed.length === 0 || fresh.length > 0 || resumed.some(owesDefinitions),
     results: [...damageResults(backup), ...leftOutResults(intent, backup, world)],
-    notes: [...foreignBackupNotes(scope, backup, world), ...olderTableNotes(scope, backup, world)],
+    notes: [
+      ...foreignBackupNotes(scope, backup, world),
+      ...newerBackupNotes(intent, backup, world),
+      ...olderTableNotes(scope, backup, world),
+    ],
   };
 }
 
 const isStepOf = (plan: RestorePlan) => (step: RestoreStep) => step.plan.sourceDatabase === plan.sourceDatabase;
 const owesDefinitions = ({ restoreToResume }: RestoreStep): boolean =>
   restoreToResume?.todo.includes('definitions') === true;
-
-function backupToRestore({ scope, backupName, databases }: RestoreIntent, world: RestoreWorld): Backup {
-  // An unfinished restore keeps its backup. A newer one may be that of the half-restored cluster.
-  const unfinished = world.backups.find(one => resumableSteps(scope, one, world).length > 0);
-  if (backupName === '' && unfinished !== undefined) return unfinished;
-  const hasData = (one: Backup): boolean => copiedUserDatabases(one).length > 0;
-  const wanted = scope.kind === 'all' ? databases : [scope.database];
-  const coversAll = (one: Backup): boolean => hasData(one) && selectionIncludesDatabases(one.chosen, wanted);
-  const chosen = scope.kind === 'all' && scope.databases !== null ? ['--databases', scope.databases.join()] : [];
-  return chooseBackup(world, {
-    backupName,
-    commandArguments: [restoreScopeName(scope), ...chosen],
-    wasMeantToHoldTarget: one =>
-      coversAll(one) || (hasData(one) && !world.backups.some(isSameClusterAnd(one, coversAll))),
-    holdsTarget: one => planRestoreToOriginalNames(scope, one).length > 0,
-    ownBackupSupersedesOther: (own, other) =>
-      planRestoreToOriginalNames(scope, other).every(
-        ({ sourceDatabase: database }) =>
-          backupHolds(own, database) &&
-          world.restores.some(one => one.what === database && hasMovedIn(one, other, own, world)),
-      ),
-  });
-}
-
-const isSameClusterAnd = (backup: Backup, test: (one: Backup) => boolean) => (one: Backup) =>
-  one.foreign === backup.foreign && one.cluster_id === backup.cluster_id && test(one);
-
-/** Whether this restore has brought a database of the other cluster here, before this cluster made its backup. */
-const hasMovedIn = (restore: RecordedRestore, other: Backup, own: Backup, { backups }: RestoreWorld): boolean =>
-  restore.isVerified === true &&
-  !restore.isCopy &&
-  restore.started < backupStartTime(own).toISOString() &&
-  backups.some(isSameClusterAnd(other, ({ name }) => name === restore.backup));
 
 /** Returns the restores from this backup that the record calls unfinished, and whose tables are there or on the way. */
 function resumableSteps(
@@ -191,10 +165,16 @@ function foreignBackupNotes(scope: RestoreScope, { name, foreign }: Backup, worl
   return earlier === undefined ? [] : [`${another} ${earlier.name}. \`--from\` takes that one.`];
 }
 
+/** Names the newer backups that `chooseBackup` does not ask about, such as those of a drill beside production. */
+const newerBackupNotes = ({ scope, backupName }: RestoreIntent, backup: Backup, { backups }: RestoreWorld): string[] =>
+  (backupName === '' ? newerSoundBackups(backups, backup, scope) : []).map(
+    ({ name }) => `Another cluster of this name has made the newer backup ${name}. \`--from\` takes that one.`,
+  );
+
 /** Names the tables that only older backups have. Somebody may have dropped them by mistake before this backup. */
 function olderTableNotes(scope: RestoreScope, backup: Backup, world: RestoreWorld): string[] {
   if (scope.kind === 'table') return [];
-  const older = world.backups.filter(isSameClusterAnd(backup, one => one.name < backup.name && !one.damaged));
+  const older = world.backups.filter(isOfSameCluster(backup)).filter(one => one.name < backup.name && !one.damaged);
   const known = new Set([...tableNamesOf(backup), ...backup.missing.map(({ what }) => what)]);
   const gone = [...new Set(older.flatMap(tableNamesOf))].filter(
     name => isInScope(scope, name) && !known.has(name) && !known.has(name.split('.')[0] ?? ''),
