@@ -4,7 +4,11 @@ import timers from 'node:timers/promises';
 /** The time of one sequence. It moves only when somebody says so. */
 export class Clock {
   /** Milliseconds since 1970. */
-  now = Date.parse('2027-01-04T01:00:00Z');
+  now: number;
+
+  constructor(start = '2027-01-04T01:00:00Z') {
+    this.now = Date.parse(start);
+  }
 
   /** Runs `work` while `Date`, `performance.now` and the sleep of node:timers/promises follow this clock. */
   async rule<T>(work: () => Promise<T>): Promise<T> {

@@ -17,6 +17,8 @@ export interface TrueBackup {
   readonly tables: ReadonlyMap<string, Readonly<Table>>;
   /** The tables that it should hold and does not, and `users`, `counts` and `image` if it has none. */
   readonly lacks: readonly string[];
+  /** The tables and databases that its manifest calls missing. */
+  readonly admits: readonly string[];
   /** The rights that people had when it saved its definitions; null if it could not read them. */
   readonly rights: ReadonlySet<string> | null;
   /** The ETag of each file that a restore may need, as it was written. */
@@ -131,7 +133,11 @@ export class Ledger {
   #truthOf(
     place: Pick<TrueBackup, 'name' | 'folder'>,
     { tables: atStart, files, rights, hasCounts }: BegunBackup,
-    manifest: { readonly chosen?: string[]; readonly databases: Record<string, { readonly snapshot: string }> },
+    manifest: {
+      readonly chosen?: string[];
+      readonly missing: { readonly what: string }[];
+      readonly databases: Record<string, { readonly snapshot: string }>;
+    },
   ): TrueBackup {
     const { catalog, snapshots: taken } = this.#starrocks;
     const { chosen, databases } = manifest;
@@ -142,7 +148,7 @@ export class Ledger {
     });
     const all = snapshots.flatMap(one => one.tables.map(table => [`${one.database}.${table.name}`, table] as const));
     const tables = new Map<string, Readonly<Table>>(all.filter(([name]) => isOfUsers(name)));
-    const lasting = [...catalog.tablesByName()].flatMap(([name, table]) => (atStart.get(name) === table ? name : []));
+    const lasting = [...catalog.tablesByName().keys()].filter(name => atStart.has(name));
     const lacks = [
       ...lasting.filter(name => isOfUsers(name) && (chosen?.includes(databaseOf(name)) ?? true) && !tables.has(name)),
       ...(rights === null ? ['users'] : []),
@@ -152,7 +158,18 @@ export class Ledger {
     ];
     const uploaded = snapshots.flatMap(one => one.files.map(({ key, etag }) => [key, etag] as const));
     const clusterId = catalog.id;
-    return { ...place, clusterId, chosen, snapshots, tables, lacks, rights, files: new Map([...files, ...uploaded]) };
+    const admits = manifest.missing.map(({ what }) => what);
+    return {
+      ...place,
+      clusterId,
+      chosen,
+      snapshots,
+      tables,
+      lacks,
+      admits,
+      rights,
+      files: new Map([...files, ...uploaded]),
+    };
   }
 
   /** @returns the key of the file; null if there is no such file */

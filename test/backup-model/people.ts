@@ -3,6 +3,7 @@ import {
   GENERATED_COLUMN,
   type Partition,
   type Row,
+  rename,
   type Table,
   withoutColumn,
 } from './starrocks/catalog.ts';
@@ -54,8 +55,28 @@ export class People {
         return users.delete(act.user);
       case 'leave-write-check':
         return this.#onTable({ kind: 'create-table', table: `${WRITE_CHECK_DATABASE}.acknowledged` });
+      case 'rename-table':
+        return this.#rename(act.table, act.to);
       default:
         return this.#onTable(act);
+    }
+  }
+
+  #rename(from: string, to: string): boolean {
+    const tables = this.#catalog.tablesByName();
+    const table = tables.get(from);
+    if (table === undefined || table.isRestoring || tables.has(to)) return false;
+    rename(table, to.replace(/.*\./, ''));
+    return true;
+  }
+
+  #overwrite(table: Table, kind: TableAct['kind']): void {
+    const written = this.#starrocks.clock.now;
+    if (kind === 'begin-overwrite')
+      table.temporaryPartition = { name: 'overwrite', id: this.#catalog.nextId(), version: 1, written, rows: [] };
+    else {
+      table.temporaryPartition = undefined;
+      table.partitions = table.partitions.map((one, at) => this.#written(table, one, at, 'refill'));
     }
   }
 
@@ -74,6 +95,7 @@ export class People {
     else if (kind === 'grant') this.#catalog.createUser('ann').reads.add(table.id);
     else if (table.isRestoring) return false;
     else if (kind.endsWith('-column')) return this.#alter(table, kind);
+    else if (kind.endsWith('-overwrite')) this.#overwrite(table, kind);
     else table.partitions = table.partitions.map((one, at) => this.#written(table, one, at, kind));
     return true;
   }

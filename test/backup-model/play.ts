@@ -50,6 +50,7 @@ class Stage {
   async play({ steps }: Sequence): Promise<Verdict> {
     let complaint: Complaint | null = null;
     for (const step of steps) {
+      this.#takeASecond();
       if (isCommand(step)) complaint = await this.#run(step);
       else this.#perform(step);
       if (complaint !== null) break;
@@ -64,7 +65,6 @@ class Stage {
   }
 
   #perform(act: Act, when = ''): void {
-    this.#takeASecond();
     const hit = act.kind === 'spoil' ? this.#ledger.spoil(act) : this.#people.do(act);
     if (typeof hit === 'string' && act.kind === 'spoil') this.#story.push(`${when}${hit} ${act.how}`);
     else if (hit === true) this.#story.push(`${when}${plainText(act)}`);
@@ -72,7 +72,6 @@ class Stage {
 
   async #run(command: Command): Promise<Complaint | null> {
     const [starrocks, ledger] = [this.#starrocks, this.#ledger];
-    this.#takeASecond();
     starrocks.work();
     ledger.seeRunStart();
     const { listed } = ledger;
@@ -81,11 +80,13 @@ class Stage {
     const touched = new Set<string>();
     const wire: Wire = new Wire(starrocks, command.trouble, act => {
       if ('table' in act) touched.add(act.table);
+      if (command.trouble?.kind !== 'job') this.#takeASecond();
       this.#perform(act, `  after ${wire.requests.at(-1) ?? 'its start'}: `);
     });
     this.#story.push(`$ ${commandText(command, from?.name)}`);
     try {
       const ending = await this.#program.run(command, from?.name ?? '', wire);
+      wire.endJob();
       const { changes, refused, requests } = wire;
       if (refused !== null) this.#story.push(`  refused: ${refused}`);
       if (ending === null) this.#story.push(`  killed after ${requests.at(-1) ?? 'its start'}`);

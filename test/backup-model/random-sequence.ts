@@ -92,6 +92,13 @@ function episode(dice: Dice): Step[] {
       const backups = [backup(dice), ...dice.some(1, backup)];
       return [{ kind: lost }, ...back, scratch, ...backups, ...dice.some(1, () => DROP_ALL), restore(dice)];
     },
+    () => [...dice.some(1, (): Act => ({ kind: 'create-table', table: `${dice.table()}_tmp` })), besideJob(dice)],
+    () => {
+      const first = restore(dice);
+      const uncounted: Command = { ...first, trouble: { kind: 'refused', query: 'COUNT' } };
+      return [...loss(dice), uncounted, ...acts(), backup(dice), ...acts(), first];
+    },
+    () => [...acts(), { kind: 'backup', databases: [dice.database()] }, ...loss(dice), restore(dice)],
     // The newest proven backup always stays, so only a later one shows what retention does.
     () => [
       backup(dice),
@@ -99,6 +106,38 @@ function episode(dice: Dice): Step[] {
       troubled(dice, backup(dice)),
     ],
   ])();
+}
+
+/** Returns a backup beside a job that builds tables in the ways of dbt. */
+function besideJob(dice: Dice): Command {
+  const build = (): Act[] => {
+    const table = dice.table();
+    const scratch = `${table}_tmp`;
+    return dice.one<Act[]>([
+      [
+        { kind: 'drop-table', table },
+        { kind: 'create-table', table },
+      ],
+      [
+        { kind: 'create-table', table: scratch },
+        { kind: 'drop-table', table: scratch },
+      ],
+      [
+        { kind: 'create-table', table: scratch },
+        { kind: 'drop-table', table },
+        { kind: 'rename-table', table: scratch, to: table },
+      ],
+      [
+        { kind: 'begin-overwrite', table },
+        { kind: 'end-overwrite', table },
+      ],
+    ]);
+  };
+  const acts = [build(), ...dice.some(2, build)].flat();
+  return {
+    ...backup(dice),
+    trouble: { kind: 'job', acts, pause: 1 + dice.below(dice.one([6, 20, 200])), rounds: dice.one([1, 500, 500]) },
+  };
 }
 
 const DROP_ALL: Act = { kind: 'drop-all-databases' };

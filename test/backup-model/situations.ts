@@ -11,6 +11,14 @@ export const SITUATIONS: Readonly<Record<string, (evidence: Evidence) => boolean
     endedWith(one, 'backup', 0) && !sent(one, 'BACKUP') && one.before.tables.size > 0,
   'a backup deletes an old one': one =>
     one.command.kind === 'backup' && one.before.whole.some(old => !one.ledger.isWhole(old)),
+  'a backup beside a job tries again, and ends with 0': one =>
+    endedWith(one, 'backup', 0) &&
+    one.command.trouble?.kind === 'job' &&
+    one.changes.filter(change => change.startsWith('BACKUP')).length > one.catalog.databases.size,
+  'a backup beside a job lacks a table': one =>
+    endedWith(one, 'backup', 1) &&
+    one.command.trouble?.kind === 'job' &&
+    one.ledger.backups[0]?.admits.some(name => one.touched.has(name)) === true,
   'a run finds damage': ({ before, ledger }) =>
     ledger.backups.some(one => !before.marked.includes(one) && ledger.has(one, 'damaged.json')),
   'a proof ends with 0': one => endedWith(one, 'prove', 0),

@@ -30,6 +30,9 @@ export type Act =
   /** `replace-column` drops the last column, and adds one of the same name and type. */
   | { readonly kind: 'add-column' | 'drop-column' | 'replace-column'; readonly table: string }
   | { readonly kind: 'create-table' | 'drop-table'; readonly table: string }
+  | { readonly kind: 'rename-table'; readonly table: string; readonly to: string }
+  /** The two ends of an INSERT OVERWRITE. */
+  | { readonly kind: 'begin-overwrite' | 'end-overwrite'; readonly table: string }
   | { readonly kind: 'grant' | 'revoke'; readonly table: string }
   | { readonly kind: 'drop-database'; readonly database: string }
   | { readonly kind: 'drop-user'; readonly user: string }
@@ -46,6 +49,8 @@ export interface Moment {
 export type Trouble =
   | { readonly kind: 'killed'; readonly at: Moment }
   | { readonly kind: 'meanwhile'; readonly at: Moment; readonly act: Act }
+  /** A job such as dbt repeats its acts, with up to `pause` requests of the run between two of them. */
+  | { readonly kind: 'job'; readonly acts: readonly Act[]; readonly pause: number; readonly rounds: number }
   | { readonly kind: 'refused'; readonly query: 'COUNT' | 'SHOW ROLES' | 'image' };
 
 /** A run of the program. */

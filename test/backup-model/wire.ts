@@ -1,3 +1,4 @@
+import { md5 } from './bucket.ts';
 import type { StarRocks } from './starrocks/starrocks.ts';
 import type { Act, Trouble } from './steps.ts';
 
@@ -5,8 +6,8 @@ import type { Act, Trouble } from './steps.ts';
 export class Killed extends Error {}
 
 const REQUEST_MS = 20;
-/** A run needs a few hundred requests. */
-const MOST_REQUESTS = 10_000;
+/** A run needs a few hundred requests, and about ten more for each table. */
+const MOST_REQUESTS = 30_000;
 
 /** Everything that one run asks of StarRocks, of the bucket and of the machines passes here, and meets its trouble. */
 export class Wire {
@@ -20,11 +21,15 @@ export class Wire {
   readonly #trouble: Trouble | undefined;
   readonly #perform: (act: Act) => void;
   #sinceChanges = 0;
+  /** The acts that the trouble's job has left, and the number of requests after which the next one is due. */
+  readonly #jobActs: Act[];
+  #jobDue = 0;
 
   constructor(starrocks: StarRocks, trouble: Trouble | undefined, perform: (act: Act) => void) {
     this.#starrocks = starrocks;
     this.#trouble = trouble;
     this.#perform = perform;
+    this.#jobActs = trouble?.kind === 'job' ? Array.from({ length: trouble.rounds }, () => trouble.acts).flat() : [];
   }
 
   /** Call it before the request takes effect. @throws Killed */
@@ -35,11 +40,30 @@ export class Wire {
       if (trouble.kind === 'killed') this.isKilled = true;
       else this.#perform(trouble.act);
     }
+    if (trouble?.kind === 'job') this.#runJob(request, trouble.pause);
     if (this.isKilled) throw new Killed();
     if (this.requests.push(request) > MOST_REQUESTS) throw new Error(`The run does not end: ${request}`);
     if (effect === 'changes') this.changes.push(request);
     this.#starrocks.clock.pass(REQUEST_MS);
     this.#starrocks.work();
+  }
+
+  /**
+   * No run can answer for what happens before its first look or after its last. So the job works from the run's first
+   * change until all databases are copied. Its pauses are uneven, or it would keep step with the run's polls.
+   */
+  #runJob(request: string, pause: number): void {
+    if (request.includes('/metadata.tar')) this.endJob();
+    if (this.changes.length === 0 || this.requests.length < this.#jobDue) return;
+    for (const act of this.#jobActs.splice(0, 1)) this.#perform(act);
+    this.#jobDue = this.requests.length + 1 + (Number.parseInt(md5(`${this.#jobDue}`).slice(0, 4), 16) % pause);
+  }
+
+  /** Lets the trouble's job finish its round. */
+  endJob(): void {
+    if (this.#trouble?.kind !== 'job') return;
+    const left = this.#jobActs.splice(0);
+    for (const act of left.slice(0, left.length % this.#trouble.acts.length)) this.#perform(act);
   }
 
   /** Whether this run's trouble refuses the request. */

@@ -1,7 +1,16 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import S3rver from '@20minutes/s3rver';
 import accounts from '@20minutes/s3rver/lib/models/account.js';
 
@@ -27,6 +36,9 @@ export interface S3Server {
   fault: (method: string, url: string, headers: Headers) => S3Fault | undefined;
   /** Names of the files that hold the bucket's objects. */
   objects(): readonly string[];
+  /** These two need no request. */
+  read(key: string): Buffer | undefined;
+  write(key: string, content: string | Buffer): void;
   /** Deletes the objects whose names match, as a lifecycle rule does. @returns what brings them back */
   lose(name: RegExp): () => void;
   /** Writes other bytes of the same length into the objects whose names match. */
@@ -75,6 +87,7 @@ export async function startS3({
     objects()
       .flatMap(file => (name.test(file) ? join(directory, bucket, file) : []))
       .filter(file => statSync(file).isFile());
+  const fileOf = (key: string) => join(directory, bucket, `${key}._S3rver_object`);
   const s3: S3Server = {
     endpoint: `http://${address}:${opened}`,
     bucket,
@@ -82,6 +95,8 @@ export async function startS3({
     reader,
     fault: () => undefined,
     objects,
+    read: key => (existsSync(fileOf(key)) ? readFileSync(fileOf(key)) : undefined),
+    write: (key, content) => writeObject(fileOf(key), content),
     lose: name => {
       const lost = filesOf(name).map(file => [file, readFileSync(file)] as const);
       for (const [file] of lost) rmSync(file);
@@ -90,11 +105,8 @@ export async function startS3({
       };
     },
     overwrite: name => {
-      for (const file of filesOf(name).filter(one => one.endsWith('._S3rver_object'))) {
-        const content = Buffer.alloc(statSync(file).size, '?');
-        writeFileSync(file, content);
-        writeFileSync(`${file}.md5`, createHash('md5').update(content).digest('hex'));
-      }
+      for (const file of filesOf(name).filter(one => one.endsWith('._S3rver_object')))
+        writeObject(file, Buffer.alloc(statSync(file).size, '?'));
     },
     stop: async () => {
       await server.close();
@@ -103,4 +115,10 @@ export async function startS3({
     },
   };
   return s3;
+}
+
+function writeObject(file: string, content: string | Buffer): void {
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, content);
+  writeFileSync(`${file}.md5`, createHash('md5').update(content).digest('hex'));
 }

@@ -1,5 +1,5 @@
 import { databaseOf, isOfUsers, type TrueBackup } from '../ledger.ts';
-import { endedWith, namedBackup, type Rule } from './evidence.ts';
+import { type Evidence, endedWith, namedBackup, type Rule } from './evidence.ts';
 
 /** Whether a person who had `old` loses nothing but its age. */
 function standsInFor(old: TrueBackup, one: TrueBackup): boolean {
@@ -13,7 +13,36 @@ function standsInFor(old: TrueBackup, one: TrueBackup): boolean {
   );
 }
 
+/** Returns the newest backup that the run has made. */
+const madeBackup = ({ before, ledger }: Evidence): TrueBackup | undefined =>
+  ledger.backups.find(one => !before.backups.includes(one));
+
+/** Returns the chosen tables that people had before the run and have after it, and that its backup lacks. */
+function absentTables(evidence: Evidence): string[] {
+  const { before, catalog, command } = evidence;
+  const [now, made] = [catalog.tablesByName(), madeBackup(evidence)];
+  return [...before.tables.values()]
+    .map(({ name }) => name)
+    .filter(name => isOfUsers(name) && (command.databases?.includes(databaseOf(name)) ?? true))
+    .filter(name => now.has(name) && made?.tables.has(name) !== true);
+}
+
 export const BACKUP_RULES: Readonly<Record<string, Rule>> = {
+  'A table that exists before and after a backup is in it, or is named as missing': evidence => {
+    const [made, { ending }] = [madeBackup(evidence), evidence];
+    if (made === undefined || ending === null) return [];
+    const isNamed = (what: string) => made.admits.includes(what) && ending.text.includes(what);
+    const silent = absentTables(evidence).filter(name => !isNamed(name) && !isNamed(databaseOf(name)));
+    return silent.map(name => `${made.name} lacks ${name}`);
+  },
+
+  'Tables that come and go never cost the others their backup': evidence => {
+    const { touched, before } = evidence;
+    // StarRocks backs up no database while it restores into it.
+    if (touched.size === 0 || before.isBusy || !endedWith(evidence, 'backup', 0, 1, 2)) return [];
+    return absentTables(evidence).flatMap(name => (touched.has(name) ? [] : `nobody has touched ${name}`));
+  },
+
   'The last whole backup is never deleted': ({ before, ledger }) =>
     before.whole
       .filter(old => ledger.losses(old).some(key => !ledger.spoiled.has(key)))
@@ -30,13 +59,11 @@ export const BACKUP_RULES: Readonly<Record<string, Rule>> = {
 
   'Exit code 0 of a backup means that a whole backup has every table': evidence => {
     if (!endedWith(evidence, 'backup', 0)) return [];
-    const { before, ledger, catalog, command } = evidence;
-    const made = ledger.backups.find(one => !before.backups.includes(one));
+    const made = madeBackup(evidence);
     if (made === undefined) return ['it made no backup'];
-    const isChosen = (name: string) => isOfUsers(name) && (command.databases?.includes(databaseOf(name)) ?? true);
-    const lasting = [...catalog.tablesByName()].filter(([name, table]) => isChosen(name) && before.tables.has(table));
-    const absent = lasting.map(([name]) => name).filter(name => !made.tables.has(name));
-    return [...made.lacks, ...absent, ...ledger.losses(made)].map(what => `${made.name} lacks ${what}`);
+    return [...made.lacks, ...absentTables(evidence), ...evidence.ledger.losses(made)].map(
+      what => `${made.name} lacks ${what}`,
+    );
   },
 
   'Exit code 0 of a proof means that the backup is whole': evidence => {

@@ -27,12 +27,6 @@ function difference(name: string, now: Table | undefined, saved: Readonly<Table>
   return is === was ? [] : [`${name} has ${is}, and the backup has ${was}`];
 }
 
-/** Whether the run goes on with an earlier restore, which has chosen the backup. */
-function isResumed({ hasLooseEnds, command, changes }: Evidence, backup: TrueBackup): boolean {
-  const databases = new Set(askedTables(command, backup).map(([name]) => databaseOf(name)));
-  return hasLooseEnds && changes.filter(one => one.startsWith('RESTORE')).length < databases.size;
-}
-
 /** Makes a rule about the backup of a restore that ended with one of these codes. */
 const afterRestore =
   (codes: readonly number[], rule: (evidence: Evidence, backup: TrueBackup) => string[]): Rule =>
@@ -62,10 +56,21 @@ export const RESTORE_RULES: Readonly<Record<string, Rule>> = {
     before.marked.includes(backup) || ledger.has(backup, 'damaged.json') ? [`${backup.name} has the mark`] : [],
   ),
 
-  'A backup with known damage is restored only on request': afterRestore([0, 2], (evidence, backup) => {
-    const isChosenByRun = evidence.from === undefined && !isResumed(evidence, backup);
-    return isChosenByRun && evidence.before.marked.includes(backup) ? [`it took ${backup.name}`] : [];
-  }),
+  'A backup with known damage is restored only on request': afterRestore([0, 2], ({ from, before }, backup) =>
+    from === undefined && before.marked.includes(backup) ? [`it took ${backup.name}`] : [],
+  ),
+
+  'Without --from, a restore never passes over a newer sound backup of a wanted table in silence': afterRestore(
+    [0, 2],
+    ({ from, before, command, ending, ledger }, backup) => {
+      const newer = from === undefined ? ledger.listed.filter(one => one.name > backup.name) : [];
+      const named = newer.filter(one => ending?.text.includes(one.name));
+      return newer
+        .filter(one => before.whole.includes(one) && !before.marked.includes(one))
+        .filter(one => askedTables(command, one).some(([table]) => !named.some(({ tables }) => tables.has(table))))
+        .map(one => `it took ${backup.name}, and does not mention ${one.name}`);
+    },
+  ),
 
   'A restore that could not count the rows does not end with 0': afterRestore([0], (evidence, backup) => {
     const { refused, command, ledger } = evidence;
@@ -89,7 +94,7 @@ export const RESTORE_RULES: Readonly<Record<string, Rule>> = {
       const isScratch = [...backup.tables.values()].every(({ bornOn }) => bornOn === backup.clusterId);
       const lost = ledger.listed.filter(one => one.clusterId < backup.clusterId);
       const newest = lost.find(one => one.tables.size > 0);
-      if (from !== undefined || isResumed(evidence, backup) || !isScratch || newest === undefined) return [];
+      if (from !== undefined || !isScratch || newest === undefined) return [];
       const isSilent = lost.every(({ name }) => ending?.text.includes(name) !== true);
       const isWanted = ledger.isWhole(newest) && askedTables(command, newest).length > 0;
       return isSilent && isWanted ? [`it took ${backup.name}, and does not mention ${newest.name}`] : [];
@@ -117,6 +122,17 @@ export const RESTORE_RULES: Readonly<Record<string, Rule>> = {
     const { what = '' } = evidence.command;
     const table = evidence.catalog.tablesByName().get(what);
     return difference(what, table, table?.source?.table);
+  },
+
+  'A swap names the columns that it takes away': evidence => {
+    if (!endedWith(evidence, 'swap', 0, 2)) return [];
+    const { command, before, catalog, ending } = evidence;
+    const [old] = [...before.tables].find(([, { name }]) => name === command.what) ?? [];
+    const known = [
+      ...(catalog.tablesByName().get(command.what ?? '')?.columns ?? []),
+      ...(ending?.text.split(/\W/) ?? []),
+    ];
+    return (old?.columns ?? []).filter(name => !known.includes(name)).map(name => `${name} is gone`);
   },
 
   "The program's own databases are never restored": ({ command, catalog, before }) =>

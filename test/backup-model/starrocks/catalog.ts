@@ -23,6 +23,10 @@ export interface Table {
   schemaVersion: number;
   partitions: readonly Partition[];
   isRestoring: boolean;
+  /** An INSERT OVERWRITE fills it, and then puts it in the place of the others. */
+  temporaryPartition?: Partition | undefined;
+  /** Those that ALTER TABLE has set. */
+  properties?: Readonly<Record<string, string>>;
   /** The id of the cluster on which people created it. A restored table keeps that of its original. */
   readonly bornOn: string;
   /** The table of a snapshot from which StarRocks restored it. */

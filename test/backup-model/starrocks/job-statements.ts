@@ -14,15 +14,19 @@ export const JOB_STATEMENTS: readonly Statement[] = [
     },
   ],
   [
-    /^BACKUP SNAPSHOT (\w+)\.(\w+) TO (\w+)(?: ON \(([\w, ]+)\))? PROPERTIES \(.*\)$/,
+    /^BACKUP SNAPSHOT (\w+)\.(\w+) TO (\w+)(?: ON \((.+?)\))? PROPERTIES \(.*\)$/,
     (starrocks, from, name, repository, only) => {
       const database = idleDatabase(starrocks, from, repository);
       if (starrocks.bucket.keys(snapshotFolder(repository, name)).length > 0)
         throw new Refusal(`Snapshot with name '${name}' already exist in repository`);
       const all = database.tables.map(table => table.name);
-      const tables = only === '' ? all : only.split(', ');
+      // Of names that differ only in their case, a whole database gives one (BackupRestoreAnalyzer.java).
+      const tables =
+        only === '' ? [...new Map(all.map(table => [table.toLowerCase(), table])).values()] : only.split(', ');
       const unknown = tables.find(table => !all.includes(table));
       if (unknown !== undefined) throw analysisError(`Incorrect table name '${unknown}'.`);
+      if (database.tables.some(table => table.temporaryPartition !== undefined && tables.includes(table.name)))
+        throw new Refusal('Do not support backing up table with temp partitions');
       const order = { name, repository, tables };
       database.job = starrocks.begin(new BackupJob(starrocks, database, starrocks.clock.now, order));
     },
@@ -92,7 +96,7 @@ function readSnapshot({ snapshots, bucket }: StarRocks, name: string, timestamp:
 function wantedTables({ name: snapshot, tables }: Snapshot, only: string): WantedTable[] {
   if (only === '') return tables.map(table => ({ table, as: table.name }));
   return only.split(', ').map(text => {
-    const [, name, partition, as] = /^(\w+)(?: PARTITION \((\w+)\))?(?: AS (\w+))?$/.exec(text) ?? [];
+    const [, name, partition, as] = /^(\S+)(?: PARTITION \((\w+)\))?(?: AS (\w+))?$/.exec(text) ?? [];
     const table = tables.find(one => one.name === name);
     if (table === undefined) throw new Refusal(`Table ${name} does not exist in snapshot ${snapshot}`);
     const partitions = table.partitions.filter(one => partition === undefined || one.name === partition);

@@ -10,16 +10,29 @@ import {
 } from './catalog.ts';
 import { type Snapshot, type SnapshotFile, takeSnapshot } from './snapshot.ts';
 
+/** The ways in which a test can make jobs go wrong. */
+export interface JobFaults {
+  /** Keeps a job in its state. @returns the error of its task, '' for none, or undefined to let the job go on */
+  hold?: ((database: string, state: string) => string | undefined) | undefined;
+  /** Changes a table when its restore ends. */
+  onRestored?: ((table: Table) => void) | undefined;
+  /** `file.encoding` of the leader. It then writes `?` for every other character. */
+  encoding?: 'ASCII';
+}
+
 /** The things that a job reads and changes. */
 export interface JobSurroundings {
   readonly catalog: Catalog;
   readonly bucket: Bucket;
+  readonly faults: JobFaults;
   /** Every snapshot that was ever taken, by name. */
   readonly snapshots: Map<string, Snapshot>;
 }
 
 /** The leader moves a job by one state in this time. */
 const STATE_MS = 3000;
+/** These take no time unless a test holds them, which saves each sequence many polls. */
+const BRIEF_STATES = ['SNAPSHOTING', 'UPLOAD_INFO'];
 
 /** A BACKUP or a RESTORE. It goes on by itself, whatever happens to the run that began it. */
 export abstract class Job {
@@ -34,8 +47,8 @@ export abstract class Job {
   #due: number;
   #ended: number | null = null;
 
-  constructor({ catalog, bucket, snapshots }: JobSurroundings, database: Database, now: number) {
-    this.world = { catalog, bucket, snapshots };
+  constructor({ catalog, bucket, snapshots, faults }: JobSurroundings, database: Database, now: number) {
+    this.world = { catalog, bucket, snapshots, faults };
     this.database = database;
     this.created = now;
     this.#due = now + STATE_MS;
@@ -52,13 +65,14 @@ export abstract class Job {
 
   /** Does the work that is due by `now`. */
   advance(now: number): void {
-    for (; this.isRunning && this.#due <= now; this.#due += STATE_MS) {
+    while (this.isRunning && this.#due <= now) {
       if (this.id === -1) this.id = this.world.catalog.nextId();
-      this.taskError = null;
-      const failure = this.work();
+      this.taskError = this.world.faults.hold?.(this.database.name, this.state) ?? null;
+      const failure = this.taskError === null ? this.work() : null;
       if (failure !== null) this.cancel(failure, this.#due);
       else if (this.state === 'FINISHED') this.#ended = this.#due;
-      else if (this.taskError !== null) this.#due = now;
+      else if (this.taskError !== null) this.#due = now + STATE_MS;
+      else if (!BRIEF_STATES.includes(this.state)) this.#due += STATE_MS;
     }
   }
 
@@ -78,7 +92,7 @@ export abstract class Job {
       FinishedTime: timeText(this.state === 'FINISHED' ? this.#ended : null),
       UnfinishedTasks: this.taskError === null ? '' : '11371=10001',
       Progress: '',
-      TaskErrMsg: this.taskError === null ? '' : `[11371: ${this.taskError}]`,
+      TaskErrMsg: !this.taskError ? '' : `[11371: ${this.taskError}]`,
       Status: this.#status,
     };
   }
@@ -110,22 +124,30 @@ export class BackupJob extends Job {
   }
 
   protected work(): string | null {
-    const { name, tables: names } = this.#order;
     const { snapshots, bucket } = this.world;
-    const taken = snapshots.get(name);
-    if (taken !== undefined) {
-      for (const { key, body, etag, partition } of taken.files) if (partition === null) bucket.put(key, body, etag);
-      this.state = 'FINISHED';
-      return null;
+    const files = snapshots.get(this.#order.name)?.files;
+    if (files === undefined) return this.#takeSnapshot();
+    if (this.state === 'UPLOADING') this.state = 'UPLOAD_INFO';
+    else {
+      // The files of the tablets are there during the whole upload, and the leader's two come last.
+      const isLast = this.state === 'UPLOAD_INFO';
+      for (const { key, body, etag, partition } of files)
+        if ((partition === null) === isLast) bucket.put(key, body, etag);
+      this.state = isLast ? 'FINISHED' : 'UPLOADING';
     }
+    return null;
+  }
+
+  #takeSnapshot(): string | null {
+    const { name, tables: names } = this.#order;
+    const { snapshots, faults } = this.world;
     if (this.isDatabaseDropped) return `database ${this.database.id} does not exist`;
     const tables = this.database.tables.filter(table => names.includes(table.name));
     const gone = names.find(one => tables.every(table => table.name !== one));
     if (gone !== undefined) return `table ${gone} does not exist`;
-    const snapshot = takeSnapshot({ ...this.#order, created: this.created }, this.database, tables);
+    const snapshot = takeSnapshot({ ...this.#order, created: this.created }, this.database, tables, faults.encoding);
     snapshots.set(name, snapshot);
-    for (const { key, body, etag, partition } of snapshot.files) if (partition !== null) bucket.put(key, body, etag);
-    this.state = 'UPLOADING';
+    this.state = 'SNAPSHOTING';
     return null;
   }
 }
@@ -223,6 +245,7 @@ export class RestoreJob extends Job {
         isLost(at) ? withoutColumn([one], GENERATED_COLUMN) : one,
       );
       table.isRestoring = false;
+      this.world.faults.onRestored?.(table);
     }
     this.state = 'FINISHED';
   }

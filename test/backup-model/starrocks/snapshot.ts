@@ -30,7 +30,9 @@ export function takeSnapshot(
   { name, repository, created }: { readonly name: string; readonly repository: string; readonly created: number },
   database: Database,
   tables: readonly Table[],
+  encoding: 'ASCII' | 'UTF-8' = 'UTF-8',
 ): Snapshot {
+  const info = infoText(name, database, tables);
   const timestamp = new Date(created).toISOString().slice(0, -1).replaceAll(/\D/g, '-');
   const file = (kind: SnapshotFile['kind'], path: string, body: string, partition: number | null): SnapshotFile => {
     const etag = md5(body);
@@ -50,9 +52,15 @@ export function takeSnapshot(
   const files = [
     ...tables.flatMap(table => table.partitions.flatMap(partition => filesOf(table, partition))),
     file('meta', '__meta', `the definitions of ${name}`, null),
-    file('info', `__info_${timestamp}`, infoText(name, database, tables), null),
+    file('info', `__info_${timestamp}`, encoding === 'ASCII' ? info.replace(/\P{ASCII}/gu, '?') : info, null),
   ];
-  return { name, timestamp, database: database.name, tables: tables.map(table => ({ ...table })), files };
+  return {
+    name,
+    timestamp,
+    database: database.name,
+    tables: tables.map(table => ({ ...table, temporaryPartition: undefined })),
+    files,
+  };
 }
 
 function infoText(name: string, database: Database, tables: readonly Table[]): string {

@@ -3,7 +3,7 @@ import type { Clock } from '../clock.ts';
 import { ACCOUNT_STATEMENTS } from './account-statements.ts';
 import { Catalog } from './catalog.ts';
 import { JOB_STATEMENTS } from './job-statements.ts';
-import type { Job } from './jobs.ts';
+import type { Job, JobFaults } from './jobs.ts';
 import type { Snapshot } from './snapshot.ts';
 import { TABLE_STATEMENTS } from './table-statements.ts';
 
@@ -36,6 +36,7 @@ export class StarRocks {
   readonly clock: Clock;
   /** Every snapshot that was ever taken, also by clusters that are lost. */
   readonly snapshots = new Map<string, Snapshot>();
+  readonly faults: JobFaults = {};
   catalog = new Catalog('1');
   /** The user as whom the session acts. */
   sessionUser = 'root';

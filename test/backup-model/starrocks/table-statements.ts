@@ -61,7 +61,7 @@ export const TABLE_STATEMENTS: readonly Statement[] = [
     },
   ],
   [
-    /^DESC (\w+)\.(\w+)$/,
+    /^DESC (\w+)\.(\S+)$/,
     ({ catalog }, database, name) =>
       catalog.table(database, name).columns.map(column => {
         const isKey = column === 'id';
@@ -69,7 +69,7 @@ export const TABLE_STATEMENTS: readonly Statement[] = [
       }),
   ],
   [
-    /^SHOW CREATE TABLE (\w+)\.(\w+)$/,
+    /^SHOW CREATE TABLE (\w+)\.(\S+)$/,
     ({ catalog }, database, name) => [{ Table: name, 'Create Table': createText(catalog.table(database, name)) }],
   ],
   [
@@ -82,10 +82,17 @@ export const TABLE_STATEMENTS: readonly Statement[] = [
   ],
   [/^DROP DATABASE IF EXISTS (\w+)$/, ({ catalog }, name) => void catalog.databases.delete(name)],
   [
-    /^DROP TABLE IF EXISTS (\w+)\.(\w+) FORCE$/,
+    /^DROP TABLE IF EXISTS (\w+)\.(\S+) FORCE$/,
     ({ catalog }, name, table) => {
       const database = catalog.database(name);
       database.tables = database.tables.filter(one => one.name !== table);
+    },
+  ],
+  [
+    /^ALTER TABLE (\w+)\.(\w+) SET \('([\w.]+)' = '([^']*)'\);?$/,
+    ({ catalog }, database, name, key, value) => {
+      const table = normalTable(catalog, database, name);
+      table.properties = { ...table.properties, [key]: value };
     },
   ],
   [
@@ -127,7 +134,7 @@ function normalTable(catalog: Catalog, database: string, name: string): Table {
 }
 
 const partitionRows = (table: Table): Rows =>
-  table.partitions.map(({ name, id, version, written, rows }) => ({
+  table.partitions.concat(table.temporaryPartition ?? []).map(({ name, id, version, written, rows }) => ({
     TABLE_NAME: table.name,
     PARTITION_NAME: name,
     PARTITION_ID: String(id),
@@ -135,7 +142,7 @@ const partitionRows = (table: Table): Rows =>
     VISIBLE_VERSION_TIME: timeText(written),
     DATA_SIZE: String(100 * rows.length),
     REPLICATION_NUM: '1',
-    IS_TEMP: '0',
+    IS_TEMP: id === table.temporaryPartition?.id ? '1' : '0',
   }));
 
 function countRows(catalog: Catalog, selects: string): Rows {
@@ -147,7 +154,7 @@ function countRows(catalog: Catalog, selects: string): Rows {
 
 /** @param from such as `shop.orders PARTITION (p1)` */
 function readRows(catalog: Catalog, from: string, columns: readonly string[]): Row[] {
-  const [, database, name, partition] = /^(\w+)\.(\w+)(?: PARTITION \((\w+)\))?$/.exec(from) ?? [];
+  const [, database, name, partition] = /^(\w+)\.(\S+)(?: PARTITION \((\w+)\))?$/.exec(from) ?? [];
   if (database === undefined || name === undefined) throw new Error(`The model cannot read from ${from}`);
   const table = normalTable(catalog, database, name);
   const unknown = columns.find(column => !table.columns.includes(column));
@@ -157,7 +164,7 @@ function readRows(catalog: Catalog, from: string, columns: readonly string[]): R
   return partitions.flatMap(({ rows }) => rows);
 }
 
-const createText = ({ name, columns, keys }: Table): string =>
+const createText = ({ name, columns, keys, properties = {} }: Table): string =>
   [
     `CREATE TABLE \`${name}\` (`,
     columns.map(column => `  \`${column}\` int(11) NULL COMMENT ""`).join(',\n'),
@@ -165,6 +172,7 @@ const createText = ({ name, columns, keys }: Table): string =>
     `${keys} KEY(\`id\`)`,
     'DISTRIBUTED BY HASH(`id`) BUCKETS 1 ',
     'PROPERTIES (',
+    ...Object.entries(properties).map(([key, value]) => `"${key}" = "${value}",`),
     '"compression" = "LZ4",',
     '"replication_num" = "1"',
     ');',

@@ -32,7 +32,7 @@ describe('a backup', () => {
       cluster: desired.cluster,
       missing: [],
       databases: {
-        sales: { tables: ['orders', 'items'], timestamp: '2026-12-24-01-00-00-123' },
+        sales: { tables: ['orders', 'items'], timestamp: expect.stringMatching(/^2026-12-24-01-00-00-\d{3}$/) },
         hr: { tables: ['people'] },
       },
     });
@@ -93,7 +93,7 @@ describe('a database that StarRocks refuses to back up', () => {
 });
 
 it('a backup waits for a running BACKUP job that somebody else started', async () => {
-  starrocks.begin('sales', 'monday', { state: 'UPLOADING' });
+  starrocks.beginJob('backup', 'sales', 'monday');
   expect((await run()).outcome).toBe('changed');
   expect((await manifests())[0]?.databases['sales']?.snapshot).toMatch(/^sales_/);
 });
@@ -101,7 +101,8 @@ it('a backup waits for a running BACKUP job that somebody else started', async (
 describe('tables with non-ASCII names', () => {
   const tables = async () => (await manifests())[0]?.databases['sales']?.tables;
   beforeEach(() => {
-    starrocks.databases['sales'] = { orders: 3, 明细: 2, 订单: 1 };
+    starrocks.drop('sales.items');
+    starrocks.load('sales', { 明细: 2, 订单: 1 });
   });
 
   it('are backed up if the leader runs with UTF-8', async () => {
@@ -109,7 +110,7 @@ describe('tables with non-ASCII names', () => {
   });
 
   it('are reported as missing if the leader would garble them, and the other tables are backed up', async () => {
-    starrocks.encoding = 'ASCII';
+    starrocks.faults.encoding = 'ASCII';
     const report = await run();
     expect([report.outcome, report.problems]).toMatchObject([
       'failed',
@@ -126,7 +127,8 @@ describe('tables with non-ASCII names', () => {
 });
 
 it('tables whose names differ only in their case are all in the backup', async () => {
-  starrocks.databases['sales'] = { orders: 3, Orders: 2 };
+  starrocks.drop('sales.items');
+  starrocks.load('sales', { Orders: 2 });
   expect((await run()).problems).toEqual([]);
   expect((await manifests())[0]?.databases['sales']?.tables).toEqual(['orders', 'Orders']);
 });
@@ -136,38 +138,51 @@ describe('the row counts stored with a backup', () => {
     const text = String(await bucketFor(desired.cluster).readBytes(`${(await manifests())[0]?.name}/rows.json`));
     return JSON.parse(text).sales;
   };
-  const partition = (name: string, IS_TEMP: string) => ({
-    TABLE_NAME: 'orders',
-    PARTITION_NAME: name,
-    PARTITION_ID: '99',
-    VISIBLE_VERSION: '2',
-    DATA_SIZE: '0',
-    REPLICATION_NUM: '3',
-    IS_TEMP,
-  });
+  const orders = () => starrocks.catalog.table('sales', 'orders');
+  const partition = (name: string) => ({ name, id: 99, version: 2, written: Date.now(), rows: [{ id: 1 }] });
+  const afterSnapshot = (change: () => void) => {
+    starrocks.faults.hold = (database, state) => void (database === 'sales' && state === 'SNAPSHOTING' && change());
+  };
 
   it('exclude partitions and loads that arrived after the snapshot', async () => {
-    starrocks.stuck = database => {
-      if (database !== 'sales') return undefined;
-      starrocks.partitions['sales'] = [partition('p4', '0')];
-      starrocks.databases['sales'] = { orders: 3, items: 5 };
-      return undefined;
-    };
+    afterSnapshot(() => {
+      orders().partitions = [...orders().partitions, partition('p4')];
+      starrocks.load('sales', { items: 5 });
+    });
     expect((await run()).problems).toEqual([]);
-    expect(await counts()).toEqual({ orders: { p1: [4, 3, starrocks.ids['sales.orders']] }, items: {} });
+    expect(await counts()).toEqual({ orders: { p1: [2, 3, `${orders().partitions[0]?.id}`] }, items: {} });
   });
 
   it('skip temporary partitions, which would fail the count of the others', async () => {
-    starrocks.partitions['sales'] = [partition('overwrite', '1')];
-    starrocks.refuse = sql => (sql.includes('PARTITION (`overwrite`)') ? 'Unknown partition' : undefined);
+    afterSnapshot(() => Object.assign(orders(), { temporaryPartition: partition('overwrite') }));
     await run();
-    expect(await counts()).toMatchObject({ orders: { p1: [4, 3, expect.any(String)] } });
+    expect(await counts()).toMatchObject({ orders: { p1: [2, 3, expect.any(String)] } });
+  });
+
+  it('get a time limit that follows the size of the table, and other statements keep theirs', async () => {
+    const behind = fe.answer;
+    const limits = new Map<string, number>();
+    fe.answer = sql => {
+      const [kind = ''] = /partitions_meta|found FROM `sales`|found FROM `hr`|xx_hash|^SHOW BACKUP/.exec(sql) ?? [];
+      limits.set(kind, Number(/ query_timeout = (\d+)/.exec(fe.sessions.at(-1) ?? '')?.[1]) - desired.timeouts.query);
+      const rows = behind(sql);
+      const isLarge = sql.endsWith("DB_NAME = 'sales'") && Array.isArray(rows);
+      return isLarge ? rows.map(row => ({ ...row, DATA_SIZE: `${21 * 2 ** 30}` })) : rows;
+    };
+    await run();
+    expect(Object.fromEntries(limits)).toMatchObject({
+      partitions_meta: 600,
+      'found FROM `sales`': 6600,
+      'found FROM `hr`': 600,
+      xx_hash: 600,
+      'SHOW BACKUP': 0,
+    });
   });
 });
 
 describe('a stalled BACKUP job', () => {
   it('is cancelled and fails the run at once if the BEs cannot write to the bucket', async () => {
-    starrocks.stuck = (_, state) => (state === 'UPLOADING' ? { error: 'Access Denied.' } : undefined);
+    starrocks.faults.hold = (_, state) => (state === 'UPLOADING' ? 'Access Denied.' : undefined);
     const report = await run();
     expect(report.outcome).toBe('failed');
     expect(report.problems).toMatchSnapshot([{ code: 'E_STORAGE' }]);
@@ -187,14 +202,14 @@ describe('a stalled BACKUP job', () => {
       if (isSlow() && name.startsWith('sales')) yield [{ name: 'large.dat', size: ++readings, etag: '' }];
       else yield* snapshotObjects.call(this, name, begin);
     });
-    starrocks.stuck = (of, state) =>
-      of === 'sales' && state === 'UPLOADING' && isSlow() ? { error: 'SlowDown' } : undefined;
+    starrocks.faults.hold = (of, state) =>
+      of === 'sales' && state === 'UPLOADING' && isSlow() ? 'SlowDown' : undefined;
     expect((await run()).problems).toEqual([]);
     expect([readings, fe.statements.filter(sql => sql.startsWith('CANCEL'))]).toEqual([10, []]);
   });
 
   it('of one database does not stop the backup of the others', async () => {
-    starrocks.stuck = (of, state) => (of === 'sales' && state === 'UPLOADING' ? { error: 'disk broken' } : undefined);
+    starrocks.faults.hold = (of, state) => (of === 'sales' && state === 'UPLOADING' ? 'disk broken' : undefined);
     expect((await run()).problems).toMatchObject([
       { message: 'The database sales is not in the backup: disk broken.' },
     ]);
@@ -202,19 +217,19 @@ describe('a stalled BACKUP job', () => {
   });
 
   it.each(['PENDING', 'UPLOADING'])('that stays in %s without an error is cancelled in the end', async still => {
-    starrocks.stuck = (database, state) => (database === 'sales' && state === still ? { error: '' } : undefined);
+    starrocks.faults.hold = (database, state) => (database === 'sales' && state === still ? '' : undefined);
     expect((await run()).problems).toMatchObject([
       { message: expect.stringContaining(`it has stayed in ${still} without`) },
     ]);
-    expect(starrocks.jobs.get('sales')?.State).toBe('CANCELLED');
+    expect(starrocks.jobOf('sales')['State']).toBe('CANCELLED');
   });
 
   it('left from restored metadata is cancelled if it is ours, and reported if a person started it', async () => {
     const old = snapshotName('sales', new Date(0), false);
-    starrocks.begin('sales', old);
-    starrocks.begin('hr', 'monday');
-    starrocks.stuck = of =>
-      [old, 'monday'].includes(starrocks.jobs.get(of)?.SnapshotName ?? '') ? { error: '' } : undefined;
+    starrocks.beginJob('backup', 'sales', old);
+    starrocks.beginJob('backup', 'hr', 'monday');
+    starrocks.faults.hold = of =>
+      [old, 'monday'].includes(starrocks.jobOf(of)['SnapshotName'] ?? '') ? '' : undefined;
     expect((await run()).problems).toMatchObject([
       {
         message: expect.stringContaining('the backup monday is in the way'),
@@ -227,10 +242,10 @@ describe('a stalled BACKUP job', () => {
 
   it('is started again under a new name after a leader change', async () => {
     let times = 0;
-    starrocks.stuck = (database, state) => {
+    starrocks.faults.hold = (database, state) => {
       if (database !== 'sales' || state !== 'UPLOAD_INFO') return undefined;
       return fe.statements.filter(sql => sql.startsWith('BACKUP SNAPSHOT `sales`')).length === 1 && ++times > 0
-        ? { error: '' }
+        ? ''
         : undefined;
     };
     expect((await run()).outcome).toBe('changed');

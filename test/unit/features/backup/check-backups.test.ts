@@ -7,6 +7,7 @@ import type { Backup } from '#deploy/features/backup/decide/manifest.ts';
 import { backupListText } from '#deploy/features/backup/list-backups.ts';
 import { runTestRestore } from '#deploy/features/backup/test-restore.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
+import { loseRows } from '../../../backup-model/staged-starrocks.ts';
 import {
   bucketFor,
   clusterWithBucket,
@@ -108,12 +109,13 @@ describe('a new backup', () => {
     play.keep = 1;
     await backUp();
     const good = await backUp();
-    starrocks.stuck = (database, state) => {
-      if (database === 'sales' && state === 'SNAPSHOTING') starrocks.databases['sales'] = { orders: 9, items: 0 };
+    starrocks.load('sales', { orders: 4 });
+    starrocks.faults.hold = (database, state) => {
+      if (database === 'sales' && state === 'SNAPSHOTING') starrocks.load('sales', { orders: 9 });
       return undefined;
     };
     const lose = () => {
-      const snapshot = starrocks.jobs.get('sales')?.SnapshotName;
+      const snapshot = starrocks.jobOf('sales')['SnapshotName'];
       s3.lose(new RegExp(`${play.folder}/.*__ss_${snapshot}/.*${DATA}`));
     };
     const report = await run({
@@ -139,9 +141,9 @@ describe('a new backup', () => {
   );
 
   it('whose test restore loses rows stays marked as damaged, although it has all its files', async () => {
-    starrocks.losesRows = true;
+    starrocks.faults.onRestored = loseRows;
     await run();
-    starrocks.losesRows = false;
+    starrocks.faults.onRestored = undefined;
     await run();
     expect((await manifests()).map(({ damaged }) => damaged?.by)).toEqual([undefined, 'restore']);
   });
@@ -212,7 +214,7 @@ describe('the file check before a restore', () => {
 
   it('warns when `all` is restored from a backup of only some databases', async () => {
     await run({ databases: ['hr'] });
-    starrocks.databases = {};
+    starrocks.catalog.databases.clear();
     expect(await restored({ scopeText: 'all' })).toMatchObject({
       outcome: 'differs',
       problems: [],
@@ -261,7 +263,12 @@ describe('an incomplete backup', () => {
     for (const manifest of [{ ...of040, gaps }, of040]) {
       await bucket.writeManifest(manifest as Backup);
       expect(backupListText(await manifests())).toMatch(/\n {2}WITHOUT users, roles and grants$/);
-      expect(await findings()).toMatchObject([{ found: expect.stringMatching(/, has no users, roles and grants$/) }]);
+      expect(await findings()).toMatchObject([
+        {
+          found: expect.stringMatching(/, has no users, roles and grants$/),
+          hint: expect.stringMatching(/^It counts, /),
+        },
+      ]);
     }
   });
 
@@ -270,6 +277,8 @@ describe('an incomplete backup', () => {
     starrocks.refuse = sql => (sql.startsWith('BACKUP SNAPSHOT `sales`') ? 'no healthy replica' : undefined);
     await run();
     expect(backupListText(await manifests())).toMatch(/1 table\n {2}WITHOUT sales\n/);
-    expect(await findings()).toMatchObject([{ found: expect.stringMatching(/, lacks sales$/) }]);
+    expect(await findings()).toMatchObject([
+      { found: expect.stringMatching(/, lacks sales$/), hint: expect.stringMatching(/^It does not count/) },
+    ]);
   });
 });

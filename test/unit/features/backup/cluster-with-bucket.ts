@@ -1,4 +1,4 @@
-import { afterAll, afterEach, beforeAll, beforeEach, expect, vi } from 'vitest';
+import { afterAll, afterEach, aroundEach, beforeAll, beforeEach, expect, vi } from 'vitest';
 import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
 import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
@@ -9,22 +9,28 @@ import { MachineConnections } from '#deploy/remote/machine/connections.ts';
 import type { MachineSession } from '#deploy/remote/machine/session.ts';
 import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/remote/starrocks/live-cluster.ts';
+import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { volumeSettings } from '#deploy/remote/starrocks/storage-volume.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
+import { Bucket, type BucketObject, md5 } from '../../../backup-model/bucket.ts';
+import { Clock } from '../../../backup-model/clock.ts';
+import { StagedStarRocks } from '../../../backup-model/staged-starrocks.ts';
+import { Refusal } from '../../../backup-model/starrocks/catalog.ts';
 import { type S3Server, startS3 } from '../../../sandbox/s3.ts';
 import { parseStatement } from '../../../stand-in/fe/statement.ts';
 import { cluster, deployed, emptyMachine } from '../../planner/plan/worlds.ts';
-import { dial, type FakeFe, fakeFe } from '../../remote/starrocks/fake-fe.ts';
+import { type Answer, dial, type FakeFe, fakeFe } from '../../remote/starrocks/fake-fe.ts';
 import { transcript } from '../../remote/starrocks/transcript.ts';
 import { runOptions } from '../../run/run-options.ts';
-import { FakeBackups } from './fake-backups.ts';
 import { FeDisks } from './fe-disks.ts';
 
 export let s3: S3Server;
 export let fe: FakeFe;
-export let starrocks: FakeBackups;
+export let starrocks: StagedStarRocks;
+/** The only time that the program sees. Its pauses move this clock, and take no real time. */
+export let clock: Clock;
 export let disks: FeDisks;
 export const locked = new Set<string>();
 /** state/restores.json by machine. */
@@ -43,8 +49,8 @@ const rows = transcript('4.1/show-frontends.tsv').map(row =>
   ),
 );
 const frontendsOf = (version: string) => rows.map(row => ({ ...row, Version: version, ClusterId: play.id }));
-/** `deploys`: another run holds the lock of every machine. `id`: of the cluster. */
-export const play = { release: '', deploys: false, keep: 14, id: '', folder: '' };
+/** `deploys`: another run holds the lock of every machine. `id` and `snapshots`: of the cluster. */
+export const play = { release: '', deploys: false, keep: 14, id: '', folder: '', snapshots: [] as SqlRow[] };
 
 /** The stand-in must know what the program says, or a sandbox would test something else. */
 const unknown = new Set<string>();
@@ -56,6 +62,40 @@ const isKnown = (sql: string): boolean => {
   }
 };
 
+/** The test's folder in the real bucket, for the jobs of the model. */
+class ServedBucket extends Bucket {
+  override get(key: string): BucketObject | undefined {
+    const body = s3.read(`${play.folder}/${key}`);
+    return body && { body, etag: md5(body) };
+  }
+
+  override put(key: string, body: string | Buffer): void {
+    super.put(key, body);
+    s3.write(`${play.folder}/${key}`, body);
+  }
+}
+
+/** Answers the statements about nodes and their storage, and leaves the others to the model. */
+function answer(sql: string): Answer {
+  clock.pass(5);
+  starrocks.work();
+  const refusal = starrocks.refuse(sql);
+  if (refusal !== undefined) return { error: refusal };
+  if (sql.startsWith('BACKUP ')) locks.push(locked.size);
+  if (sql === 'SHOW FRONTENDS') return frontendsOf(play.release);
+  if (sql === 'SHOW BACKENDS') return transcript('4.1/show-backends.tsv');
+  if (sql === 'SHOW COMPUTE NODES' || sql === "SHOW PROC '/statistic'") return [];
+  if (sql.endsWith('information_schema.cluster_snapshots')) return play.snapshots;
+  if (sql === 'ALTER SYSTEM CREATE IMAGE') disks.checkpoint();
+  if (/^(ALTER SYSTEM CREATE IMAGE|(CREATE|ALTER) STORAGE VOLUME|ADMIN SET AUTOMATED)/.test(sql)) return 'ok';
+  try {
+    return starrocks.answer(sql);
+  } catch (error) {
+    if (!(error instanceof Refusal)) unknown.add(`${error}`);
+    return { error: error instanceof Error ? error.message : `${error}` };
+  }
+}
+
 /** Before each test: three machines with a StarRocks of two databases, and an empty folder in a real bucket. */
 export function clusterWithBucket(): void {
   beforeAll(async () => {
@@ -64,21 +104,23 @@ export function clusterWithBucket(): void {
   });
   afterAll(async () => {
     await s3.stop();
-    expect([...unknown].toSorted(), 'statements that the stand-in does not know').toEqual([]);
+    expect([...unknown].toSorted(), 'statements that the stand-in or the model does not know').toEqual([]);
+  });
+
+  aroundEach(test => {
+    clock = new Clock('2026-12-24T01:00:00Z');
+    return clock.rule(test);
   });
 
   beforeEach(async () => {
-    starrocks = new FakeBackups();
+    starrocks = new StagedStarRocks(new ServedBucket(), clock);
+    starrocks.load('sales', { orders: 3, items: 0 });
+    starrocks.load('hr', { people: 7 });
     s3.fault = () => undefined;
     disks = new FeDisks(deployed(desired).hosts);
-    Object.assign(play, { release: '4.1.8-70d1c24', deploys: false, keep: 14, id: '1234586577' });
+    Object.assign(play, { release: '4.1.8-70d1c24', deploys: false, keep: 14, id: '1234586577', snapshots: [] });
     play.folder = `test-${++folder}`;
-    fe = await fakeFe(sql => {
-      if (sql.startsWith('BACKUP ')) locks.push(locked.size);
-      const answer = sql === 'SHOW FRONTENDS' ? frontendsOf(play.release) : starrocks.answer(sql);
-      if (sql === 'ALTER SYSTEM CREATE IMAGE' && answer === 'ok') disks.checkpoint();
-      return answer;
-    });
+    fe = await fakeFe(answer);
     const port = Number(new URL(s3.endpoint).port);
     const asks = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].map(
       (address): MachineRoute => ({
@@ -113,8 +155,7 @@ export function clusterWithBucket(): void {
 
   afterEach(async () => {
     vi.restoreAllMocks();
-    // It has no views.
-    for (const sql of fe.statements) if (!isKnown(sql) && !sql.startsWith('CREATE VIEW')) unknown.add(sql);
+    for (const sql of fe.statements) if (!isKnown(sql)) unknown.add(sql);
     await fe.close();
     disks.remove();
     locks.length = 0;
@@ -141,7 +182,7 @@ export function optionsOf(signal: AbortSignal, dryRun: boolean, onProgress: Prog
   return runOptions({ ...desired, backup }, { mode: 'backup', dryRun, onProgress, signal, ...keys });
 }
 
-export const quick = { pollMs: 5, stallLimitMs: 100 };
+export const quick = { pollMs: 3000, stallLimitMs: 30_000 };
 export const gap = { limitMs: 1000, pauseMs: 20 };
 
 export const nobody: ProgressCallback = () => undefined;

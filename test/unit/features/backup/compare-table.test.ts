@@ -9,7 +9,9 @@ import {
 } from '#deploy/features/backup/decide/compare-table.ts';
 
 const partitionsOf = (versions: Readonly<Record<string, number>>, writtenAt = '2026-12-24 01:00:00') =>
-  new Map(Object.entries(versions).map(([name, version]) => [name, { version, subPartitionIds: name, writtenAt }]));
+  new Map(
+    Object.entries(versions).map(([name, version]) => [name, { version, subPartitionIds: name, writtenAt, bytes: 0 }]),
+  );
 
 const VERSIONS = { p1: 5, p2: 2, p3: 9 };
 const COUNTS = { p1: [5, 100], p2: [2, 7], p3: [9, 1] } as const;
@@ -89,6 +91,7 @@ describe('after a killed restore, a table', () => {
       'it was emptied and filled to the same version',
       {
         partitions: new Map(live.partitions).set('p2', {
+          bytes: 0,
           version: 2,
           subPartitionIds: 'new',
           writtenAt: '2026-12-24 03:00:00',

@@ -27,7 +27,8 @@ const left = async () =>
 it('a backup deletes the leftovers of failed runs, and keeps running, resumable and manual snapshots', async () => {
   await failedRun('failed', 2);
   await write('monday');
-  starrocks.begin('running', (await failedRun('running', 3)).snapshot, { state: 'UPLOADING' });
+  starrocks.beginJob('backup', 'running', (await failedRun('running', 3)).snapshot);
+  starrocks.faults.hold = database => (database === 'running' ? '' : undefined);
   const note = async (database: string, hours: number) => {
     const { name, snapshot } = await failedRun(database, hours);
     const snapshots = { [database]: { snapshot, id: '1', tables: [], missing: [], resumed: false } };

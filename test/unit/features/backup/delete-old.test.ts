@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { backupsBeyondRetention } from '#deploy/features/backup/decide/decide-backup.ts';
 import { type Backup, repositoryName } from '#deploy/features/backup/decide/manifest.ts';
+import { loseRows } from '../../../backup-model/staged-starrocks.ts';
 import { bucketFor, clusterWithBucket, desired, manifests, own, play, run, starrocks } from './cluster-with-bucket.ts';
 
 const backup = (day: number, more: Partial<Backup> = {}): Backup => ({
@@ -105,14 +106,15 @@ describe('old backups in the bucket', () => {
 
   it('stay while somebody else restores or backs up', async () => {
     for (const day of [1, 2, 3]) await write(backup(day));
-    starrocks.restores.set('hr', [{ JobId: '1', Label: 'sales_1', State: 'DOWNLOADING', Status: '[OK]' }]);
+    starrocks.beginJob('restore', 'copy', 'sales_1');
+    starrocks.faults.hold = database => (database === 'copy' ? '' : undefined);
     expect((await run()).dangers).toMatchSnapshot();
     expect(await left()).toMatchObject({ backups: [3, 2, 1], data: ['sales_1', 'sales_2', 'sales_3'] });
   });
 
   it('stay if the new backup has lost rows', async () => {
     for (const day of [1, 2, 3]) await write(backup(day));
-    starrocks.losesRows = true;
+    starrocks.faults.onRestored = loseRows;
     expect(await run()).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
     expect(await left()).toMatchObject({ backups: [3, 2, 1] });
   });

@@ -1,10 +1,11 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { runBackup } from '#deploy/features/backup/back-up.ts';
 import { BackupConnections } from '#deploy/features/backup/backup-connections.ts';
 import { filesOfResumableBackups, unfinishedBackups } from '#deploy/features/backup/bucket/unfinished-backup.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
 import {
   bucketFor,
+  clock,
   clusterWithBucket,
   desired,
   fe,
@@ -18,13 +19,10 @@ clusterWithBucket();
 
 const HOUR = 3_600_000;
 /** No job is still, however long a test holds it. */
-const pace = { pollMs: 5, stallLimitMs: HOUR };
-
-beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'], shouldAdvanceTime: true, now: Date.UTC(2026, 11, 24, 1) }));
-afterEach(() => void vi.useRealTimers());
+const pace = { pollMs: 3000, stallLimitMs: HOUR };
 
 const isUpload = (doing: string): boolean => /^backing up .*: uploading/.test(doing);
-const later = (hours: number) => vi.setSystemTime(Date.now() + hours * HOUR);
+const later = (hours: number) => clock.pass(hours * HOUR);
 const begun = () => fe.statements.filter(sql => sql.startsWith('BACKUP')).length;
 const days = async () => (await manifests()).map(({ name }) => name.slice(0, 11));
 
@@ -39,14 +37,14 @@ function backUp(hear: (doing: string, stop: () => void) => void = () => undefine
 
 /** Holds the uploads of all snapshots of a day. */
 function hold(day: string): void {
-  starrocks.stuck = (database, state) =>
-    state === 'UPLOADING' && starrocks.jobs.get(database)?.SnapshotName.includes(day) ? { error: '' } : undefined;
+  starrocks.faults.hold = (database, state) =>
+    state === 'UPLOADING' && starrocks.jobOf(database)['SnapshotName']?.includes(day) ? '' : undefined;
 }
 
 async function interrupted(more: Partial<RunOptions> = {}) {
   hold('20261224');
   const report = await backUp((doing, stop) => isUpload(doing) && stop(), more);
-  starrocks.stuck = () => undefined;
+  starrocks.faults.hold = () => undefined;
   return report;
 }
 
@@ -75,15 +73,15 @@ describe('an interrupted backup run', () => {
 
   it('keeps its row counts, even if rows are written before the next run', async () => {
     await interrupted();
-    starrocks.databases['hr'] = { people: 9 };
+    starrocks.load('hr', { people: 9 });
     await backUp();
     const rows = String(await bucketFor(desired.cluster).readBytes(`${(await manifests())[0]?.name}/rows.json`));
-    expect(JSON.parse(rows).hr.people.p1).toEqual([8, 7, expect.any(String)]);
+    expect(JSON.parse(rows).hr.people.p1).toEqual([2, 7, expect.any(String)]);
   });
 
   it('is completed by the next run, which makes a second backup if a table was created meanwhile', async () => {
     await interrupted();
-    starrocks.databases['hr'] = { people: 7, teams: 1 };
+    starrocks.load('hr', { teams: 1 });
     later(1);
     expect((await backUp()).outcome).toBe('changed');
     expect((await manifests()).map(({ databases }) => databases['hr']?.tables)).toEqual([
@@ -93,17 +91,17 @@ describe('an interrupted backup run', () => {
   });
 
   it('keeps its snapshot of a database that is dropped before the next run', async () => {
-    starrocks.stuck = (database, state) => (database === 'sales' && state === 'UPLOADING' ? { error: '' } : undefined);
+    starrocks.faults.hold = (database, state) => (database === 'sales' && state === 'UPLOADING' ? '' : undefined);
     await backUp((doing, stop) => doing.startsWith('backing up sales: ') && stop());
-    starrocks.stuck = () => undefined;
-    delete starrocks.databases['hr'];
+    starrocks.faults.hold = () => undefined;
+    starrocks.drop('hr');
     expect((await backUp()).problems).toEqual([]);
     expect(await manifests()).toMatchObject([{ databases: { sales: {}, hr: { tables: ['people'] } } }]);
   });
 
   it('whose jobs were cancelled is not resumed: the next backup gets a new name', async () => {
     await interrupted();
-    for (const job of starrocks.jobs.values()) job.State = 'CANCELLED';
+    for (const database of ['sales', 'hr']) starrocks.answer(`CANCEL BACKUP FROM ${database}`);
     later(1);
     expect([(await backUp()).dangers, await days()]).toEqual([[], ['20261224T02']]);
   });
@@ -138,7 +136,7 @@ describe('an interrupted backup run', () => {
 it('if a copy takes 20 hours, each nightly run completes one backup and starts the next', async () => {
   await interrupted();
   for (const day of ['20261225', '20261226']) {
-    vi.setSystemTime(new Date(`2026-12-${day.slice(-2)}T01:00:00Z`));
+    clock.now = Date.parse(`2026-12-${day.slice(-2)}T01:00:00Z`);
     hold(day);
     const before = begun();
     const report = await backUp(doing => begun() > before && isUpload(doing) && later(3));
@@ -176,7 +174,8 @@ it('a long upload reports how many bytes have reached the bucket', async () => {
     told = doing;
     if (doing.includes('so far')) stop();
   });
-  expect(told).toBe('backing up 2 databases: uploading, 0 B so far');
+  const files = [...starrocks.snapshots.values()].flatMap(one => one.files).filter(one => one.partition !== null);
+  expect(told).toBe(`backing up 2 databases: uploading, ${files.map(({ body }) => body).join('').length} B so far`);
 });
 
 describe('a backup of chosen databases', () => {

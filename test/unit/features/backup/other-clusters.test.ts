@@ -84,13 +84,14 @@ describe('the backups of another cluster', () => {
     const from = `s3://starrocks/${play.folder}/${desired.cluster}`;
     const staging = { ...desired, cluster: 'staging' };
     const externalBackups = parseExternalBackupSource(from, staging, { ...keys(), RESTORE_ENDPOINT: s3.endpoint });
-    [play.id, starrocks.databases, starrocks.repository, fe.statements.length] = ['2', {}, null, 0];
+    starrocks.foundAnew();
+    [play.id, fe.statements.length] = ['2', 0];
     const more = { desired: { ...options().desired, cluster: staging }, service_secrets: {} };
     const report = await restored(
       { scopeText: 'hr', backupName: from },
       { ...more, ...(externalBackups && { externalBackups }) },
     );
-    expect([report.problems, starrocks.databases]).toEqual([[], { hr: { people: 7 } }]);
+    expect([report.problems, starrocks.rowCounts]).toEqual([[], { hr: { people: 7 } }]);
     expect(report.dangers.join()).not.toContain('bucket');
     expect(fe.statements.filter(sql => sql.includes('REPOSITORY '))).toEqual([
       expect.stringMatching(`^CREATE REPOSITORY \`backup_${desired.cluster}\` .*${s3.reader.secret_key}`),

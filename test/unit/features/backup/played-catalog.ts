@@ -2,19 +2,17 @@ import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { whoAmI } from '../../../stand-in/fe/accounts.ts';
 import { alter } from '../../../stand-in/fe/alter.ts';
 import { SqlError } from '../../../stand-in/fe/sql-error.ts';
-import { parseStatement, type Statement } from '../../../stand-in/fe/statement.ts';
-import { viewsOf, withViews } from '../../../stand-in/fe/views.ts';
-import { newIds, restoredTable } from '../../../stand-in/fe/written-tables.ts';
+import { parseStatement } from '../../../stand-in/fe/statement.ts';
 import type { Answer } from '../../remote/starrocks/fake-fe.ts';
-import { transcript } from '../../remote/starrocks/transcript.ts';
 import { newCluster, rowsOf } from './catalog-session.ts';
 import { fe, starrocks } from './cluster-with-bucket.ts';
 
-/** Gives the cluster of a test the catalog of the stand-in: users, rights, views, and the properties of its tables. */
+const OF_ACCOUNTS =
+  /^(CREATE USER|GRANT|SET DEFAULT ROLE|SHOW (GRANTS|ROLES|ALL AUTH)|EXECUTE AS|SELECT CONCAT\(CURRENT_)/;
+
+/** Gives the cluster of a test the users and rights of the stand-in, which knows more kinds of them than the model. */
 export class PlayedCatalog {
   #state = newCluster();
-  /** As it was at the last BACKUP. */
-  #saved = this.#state;
   #session = { user: 'root', database: '', leader: '' };
 
   constructor() {
@@ -51,8 +49,7 @@ export class PlayedCatalog {
   /** All machines are new. */
   lose(): void {
     this.#state = newCluster();
-    starrocks.databases = {};
-    starrocks.restores.clear();
+    starrocks.foundAnew();
   }
 
   /** @returns undefined if the statement is also, or only, for the jobs and rows behind this catalog */
@@ -60,14 +57,14 @@ export class PlayedCatalog {
     this.#follow();
     const statement = parseStatement(sql, '4.1.8');
     const session = this.#session;
+    if (/^(dropDatabase|dropTable|renameTable|swapTables)$/.test(statement.kind))
+      this.#state = alter(this.#state, statement, [], session);
+    if (!OF_ACCOUNTS.test(sql)) return undefined;
     switch (statement.kind) {
       case 'askCatalog':
         return rowsOf(statement.answer(this.#state, session));
       case 'changeCatalog':
         this.#state = statement.change(this.#state, session);
-        return 'ok';
-      case 'use':
-        this.#session = { ...session, database: statement.database };
         return 'ok';
       case 'executeAs':
         this.#session = { ...session, user: statement.user };
@@ -75,19 +72,14 @@ export class PlayedCatalog {
       case 'whoAmI':
         this.#session = { ...session, user: 'root' };
         return rowsOf(whoAmI(this.#state, session.user));
-      case 'showBackends':
-        return transcript('4.1/show-backends.tsv');
-      case 'showProc':
-        return this.#folder(statement.path);
       default:
-        this.#note(statement);
         return undefined;
     }
   }
 
   /** The tables are those that the test has given the cluster. */
   #follow(): void {
-    const databases = Object.entries(starrocks.databases).map(([database, tables]) => {
+    const databases = Object.entries(starrocks.rowCounts).map(([database, tables]) => {
       const known = this.#state.databases?.[database];
       const all = Object.keys(tables).map(name => [
         name,
@@ -96,41 +88,5 @@ export class PlayedCatalog {
       return [database, Object.fromEntries(all)];
     });
     this.#state = { ...this.#state, databases: Object.fromEntries(databases) };
-  }
-
-  #note(statement: Statement): void {
-    if (statement.kind === 'createDatabase') starrocks.databases[statement.database] ??= {};
-    if (statement.kind === 'backup') this.#saved = this.#state;
-    if (/^(dropDatabase|dropTable|renameTable|swapTables)$/.test(statement.kind))
-      this.#state = alter(this.#state, statement, [], this.#session);
-    if (statement.kind !== 'restore') return;
-    const { database, name, replicas } = statement;
-    const source = name.replace(/_\d+T.*/, '');
-    const saved = this.#saved.databases?.[source] ?? {};
-    const tables = statement.tables ?? Object.keys(saved).map(table => ({ from: table, to: table }));
-    const made = tables.map(({ from, to }) => [
-      to,
-      restoredTable(this.#state, replicas, saved[from] ?? { backends: [], rows: [], ...newIds(this.#saved) }),
-    ]);
-    const { databases } = this.#state;
-    const all = { ...databases, [database]: { ...databases?.[database], ...Object.fromEntries(made) } };
-    const views = statement.tables === null ? viewsOf(this.#saved, source) : [];
-    this.#state = withViews({ ...this.#state, databases: all }, database, views);
-  }
-
-  #folder(path: string): SqlRow[] | undefined {
-    const [, id, tableId] = /^\/dbs\/(\d+)(?:\/(\d+)\/partitions)?$/.exec(path) ?? [];
-    const database = Object.keys(starrocks.databases)[Number(id) - 1];
-    if (database === undefined) return undefined;
-    const tables = Object.entries(this.#state.databases?.[database] ?? {});
-    const replicas = tables.find(([name]) => starrocks.idOf(database, name) === tableId)?.[1].backends.length;
-    if (tableId !== undefined) return [{ PartitionName: 'p1', PartitionKey: 'day', ReplicationNum: String(replicas) }];
-    const views = (this.#state.views ?? []).flatMap(({ database: of, table, type }, at) =>
-      of === database ? { TableId: String(100 + at), TableName: table, Type: type } : [],
-    );
-    return [
-      ...tables.map(([TableName]) => ({ TableId: starrocks.idOf(database, TableName), TableName, Type: 'OLAP' })),
-      ...views,
-    ];
   }
 }

@@ -4,8 +4,8 @@ import { chooseSamplePartitions, type SamplePartition } from '#deploy/features/b
 import { runTestRestore } from '#deploy/features/backup/test-restore.ts';
 import { isTestRestoreDatabase } from '#deploy/remote/starrocks/databases.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';
+import { loseRows, spoilValues } from '../../../backup-model/staged-starrocks.ts';
 import {
-  bucketFor,
   clusterWithBucket,
   desired,
   fe,
@@ -14,8 +14,10 @@ import {
   nobody,
   optionsOf,
   own,
+  play,
   quick,
   run,
+  s3,
   starrocks,
 } from './cluster-with-bucket.ts';
 
@@ -25,7 +27,7 @@ const prove = (signal = new AbortController().signal) => {
   const options = optionsOf(signal, false, nobody);
   return runTestRestore(options, { polling: quick, access: new BackupConnections(options, gap) });
 };
-const proofs = () => Object.keys(starrocks.databases).filter(isTestRestoreDatabase);
+const proofs = () => Object.keys(starrocks.rowCounts).filter(isTestRestoreDatabase);
 const notes = () => own().filter(name => /proofs\/.*\.json\._S3rver_object$/.test(name));
 const dropped = () => fe.statements.filter(sql => sql.startsWith('DROP') && !sql.includes('REPOSITORY'));
 
@@ -57,7 +59,7 @@ describe('the test restore of a backup', () => {
   });
 
   it('fails if rows are missing, although StarRocks calls the restore finished', async () => {
-    starrocks.losesRows = true;
+    starrocks.faults.onRestored = loseRows;
     const report = await run();
     expect(report).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST' }] });
     expect(report.problems[0]?.message).toMatch(/^\w+\.\w+ of the backup \w+ is not whole: partition p1 has 0 of/);
@@ -66,23 +68,24 @@ describe('the test restore of a backup', () => {
   });
 
   it('fails if the row count matches but the values differ', async () => {
-    starrocks.spoils = true;
+    starrocks.faults.onRestored = spoilValues;
     expect(await run()).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_ROWS_LOST', step: 'prove' }] });
     expect(await manifests()).toMatchObject([{ proven: false }]);
   });
 
   it('compares only row counts if the original table was written to since the backup', async () => {
     await run();
-    starrocks.spoils = true;
+    starrocks.faults.onRestored = spoilValues;
     // INSERT OVERWRITE: as many rows, and the same version.
-    Object.assign(starrocks.ids, { 'sales.orders': '8', 'hr.people': '9' });
+    for (const table of starrocks.catalog.tablesByName().values())
+      table.partitions = table.partitions.map(one => ({ ...one, id: starrocks.catalog.nextId() }));
     const report = await prove();
     expect([report.outcome, report.problems]).toEqual(['changed', []]);
     expect(report.headline).toMatch(/came back with all \d rows$/);
   });
 
   it('only warns during a backup if no table is fit for comparison, so the next backup tries again', async () => {
-    starrocks.databases = { sales: { orders: 0 } };
+    for (const name of ['sales.orders', 'hr']) starrocks.drop(name);
     const report = await run();
     expect([report.outcome, report.steps.at(-1)?.reason]).toEqual([
       'changed',
@@ -96,12 +99,13 @@ describe('the test restore of a backup', () => {
 describe('the scratch database of a test restore', () => {
   const abandoned = `backup_proof_${'ab'.repeat(12)}`;
   const leave = (tables: readonly string[], beat = 0) =>
-    bucketFor(desired.cluster).write(`proofs/${abandoned}.json`, JSON.stringify({ tables, beat }));
+    s3.write(`${play.folder}/${desired.cluster}/proofs/${abandoned}.json`, JSON.stringify({ tables, beat }));
 
   it('is dropped by the next run if its own run was killed, and is never backed up', async () => {
-    await leave(['orders']);
-    starrocks.databases[abandoned] = { orders: 3 };
-    starrocks.restores.set(abandoned, [{ JobId: '1', Label: 'x', State: 'DOWNLOADING', Status: '[OK]' }]);
+    leave(['orders']);
+    starrocks.load(abandoned, { orders: 3 });
+    starrocks.beginJob('restore', abandoned, 'x');
+    starrocks.faults.hold = database => (database === abandoned ? '' : undefined);
     const report = await run();
     expect([report.problems, report.dangers, proofs(), notes()]).toEqual([[], [], [], []]);
     expect(fe.statements).toContain(`CANCEL RESTORE FROM \`${abandoned}\``);
@@ -110,31 +114,28 @@ describe('the scratch database of a test restore', () => {
 
   it('is kept while the run that uses it is alive', async () => {
     await run();
-    await leave(['orders'], 3);
-    starrocks.databases[abandoned] = { orders: 3 };
-    let told: Promise<void> | null = null;
+    leave(['orders'], 3);
+    starrocks.load(abandoned, { orders: 3 });
     const onProgress: ProgressCallback = ({ activity }) => {
-      if (activity?.startsWith('looking whether another run') === true) told ??= leave(['orders'], 4);
+      if (activity?.startsWith('looking whether another run') === true) leave(['orders'], 4);
     };
     const options = optionsOf(new AbortController().signal, false, onProgress);
-    // Time enough for the other run to say that it lives.
-    const polling = { pollMs: 100, stallLimitMs: 5000 };
-    const report = await runTestRestore(options, { polling, access: new BackupConnections(options, gap) });
-    expect([told === null, report.outcome, proofs()]).toEqual([false, 'changed', [abandoned]]);
+    const report = await runTestRestore(options, { polling: quick, access: new BackupConnections(options, gap) });
+    expect([report.outcome, proofs()]).toEqual(['changed', [abandoned]]);
   });
 
   it('is kept with any table that a person has created in it', async () => {
-    await leave(['orders']);
-    starrocks.databases[abandoned] = { orders: 3, mine: 1 };
+    leave(['orders']);
+    starrocks.load(abandoned, { orders: 3, mine: 1 });
     const report = await run();
     expect(report.dangers).toContain(`The database ${abandoned} stays, because somebody has made mine in it.`);
-    expect(starrocks.databases[abandoned]).toEqual({ mine: 1 });
+    expect(starrocks.rowCounts[abandoned]).toEqual({ mine: 1 });
   });
 
   it('is identified by its marker in the bucket, so a database with only a similar name is kept', async () => {
-    starrocks.databases[abandoned] = { orders: 3 };
+    starrocks.load(abandoned, { orders: 3 });
     await run();
-    expect(starrocks.databases[abandoned]).toEqual({ orders: 3 });
+    expect(starrocks.rowCounts[abandoned]).toEqual({ orders: 3 });
     expect(dropped().filter(sql => sql.includes(abandoned))).toEqual([]);
   });
 });

@@ -15,11 +15,11 @@ async function exitCodes(...steps: Step[]): Promise<number[]> {
 
 describe('random sequences of backups and restores', () => {
   it('break no safety rule, and cover every tracked situation', { timeout: 120_000 }, async () => {
-    const { counts, failures } = await checkSequences({ seed: 1, runs: 300, mostFailures: 1 });
+    const { counts, failures } = await checkSequences({ seed: 1, runs: 600, mostFailures: 1 });
     expect(failures, failures[0]).toEqual([]);
     expect(Object.entries(counts).filter(([, count]) => count < 2)).toEqual([]);
-    expect(counts['a backup ends with 0']).toBeGreaterThan(300);
-    expect(counts['a table comes back with 0']).toBeGreaterThan(50);
+    expect(counts['a backup ends with 0']).toBeGreaterThan(600);
+    expect(counts['a table comes back with 0']).toBeGreaterThan(100);
   });
 
   it("break no safety rule with this test run's seed", async () => {
@@ -117,6 +117,19 @@ describe('regression cases from random backup sequences', () => {
       { kind: 'restore', what: 'all', databases: ['hr'] },
     );
     expect(codes).toEqual([0, 2, 0, 1]);
+  });
+
+  it('`restore all` does not end with 0 if it only compares a database that came back without its users', async () => {
+    const all = { kind: 'restore', what: 'all', databases: ['shop'] } as const;
+    const uncounted = { kind: 'restore', what: 'shop', trouble: { kind: 'refused', query: 'COUNT' } } as const;
+    expect(
+      await exitCodes(BACKUP, { kind: 'found-anew' }, uncounted, all, { kind: 'drop-all-databases' }, all),
+    ).toEqual([0, 2, 2, 0]);
+  });
+
+  it("a backup of only the program's own database replaces none with data", async () => {
+    const emptied: Step[] = [{ kind: 'drop-all-databases' }, { kind: 'leave-write-check' }];
+    expect(await exitCodes(BACKUP, BACKUP, ...emptied, BACKUP)).toEqual([0, 0, 0]);
   });
 
   it('a resumed restore does not list the built-in information_schema grant as one that it may have given', async () => {

@@ -1,6 +1,8 @@
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { loseRows, spoilValues } from '../../../backup-model/staged-starrocks.ts';
 import {
   bucketFor,
+  clock,
   clusterWithBucket,
   desired,
   fe,
@@ -62,7 +64,7 @@ describe('a restore', () => {
 
   it('fails if rows are lost, although StarRocks calls it finished', async () => {
     await backUp();
-    starrocks.losesRows = true;
+    starrocks.faults.onRestored = loseRows;
     const report = await restore('sales.orders');
     expect(report).toMatchObject({
       outcome: 'failed',
@@ -78,7 +80,7 @@ describe('a restore', () => {
     const { outcome, dangers, results } = await restore('sales.orders');
     expect([outcome, dangers[0]]).toEqual(['differs', expect.stringContaining('is damaged: rows.json is missing')]);
     expect(results).toContainEqual(expect.objectContaining({ name: 'sales.orders_restored', kind: 'not-compared' }));
-    expect(starrocks.databases['sales']).toMatchObject({ orders_restored: 3 });
+    expect(starrocks.rowCounts['sales']).toMatchObject({ orders_restored: 3 });
   });
 
   it('that cannot count rows exits with 2, and the next run compares without restoring again', async () => {
@@ -111,7 +113,7 @@ describe('a restore', () => {
   });
 
   it('from a backup that failed its test restore needs --from, and never exits with 0', async () => {
-    starrocks.spoils = true;
+    starrocks.faults.onRestored = spoilValues;
     await run();
     const { name = '' } = (await manifests())[0] ?? {};
     expect((await restore('hr')).outcome).toBe('refused');
@@ -149,14 +151,14 @@ describe('a restore', () => {
     await bucketFor(desired.cluster).remove(`${(await manifests())[0]?.name}/definitions.json`);
     catalog.lose();
     const { outcome, dangers } = await restore('all');
-    expect([outcome, starrocks.databases]).toEqual(['differs', starrocks.kept]);
+    expect([outcome, starrocks.rowCounts]).toEqual(['differs', { sales: { orders: 3, items: 0 }, hr: { people: 7 } }]);
     expect(dangers).toContainEqual(expect.stringContaining('The backup has no users, grants, views or settings'));
   });
 
   it('says when the offsets of routine loads were read, and when the rows were copied', async () => {
     const behind = fe.answer;
     const load = { Name: 'from_kafka', TableName: 'people', State: 'PAUSED', Progress: '{"0":"499"}' };
-    fe.answer = sql => (sql === 'SHOW ROUTINE LOAD FROM `hr`' ? [load] : behind(sql));
+    fe.answer = sql => (/^SHOW (ROUTINE LOAD FROM|CREATE ROUTINE LOAD) `hr`/.test(sql) ? [load] : behind(sql));
     await backUp();
     catalog.lose();
     expect((await restore('hr')).dangers).toContainEqual(
@@ -174,10 +176,10 @@ describe('a restore', () => {
 
   it('checks again right before it writes, and stops if the table was created meanwhile', async () => {
     await backUp();
-    starrocks.databases = {};
+    starrocks.catalog.databases.clear();
     const stop = fe.answer;
     fe.answer = sql => {
-      if (sql.startsWith('CREATE DATABASE')) starrocks.databases = { hr: { people: 1 }, ...starrocks.databases };
+      if (sql.startsWith('CREATE DATABASE')) starrocks.load('hr', { people: 1 });
       return stop(sql);
     };
     const report = await restore('hr.people');
@@ -220,8 +222,7 @@ describe('restoring a dropped table', () => {
     await backUp();
     const [older] = await manifests();
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
-    vi.setSystemTime(Date.now() + 60_000);
-    await run().finally(() => vi.useRealTimers());
+    await run();
     const { problems, dangers } = await restore('sales.orders');
     expect(problems).toMatchObject([{ code: 'E_RESTORE', hint: expect.stringContaining(`--from ${older?.name}`) }]);
     expect(dangers).toEqual([expect.stringContaining('RECOVER TABLE')]);
@@ -265,7 +266,7 @@ describe('if a restore is killed after its RESTORE statement, the next run', () 
   it('counts the restored rows, and fails if some are lost', async () => {
     catalog.lose();
     await killed('all');
-    starrocks.lost.add('sales.orders');
+    loseRows(starrocks.catalog.table('sales', 'orders'));
     expect((await restore('all')).problems).toMatchObject([{ code: 'E_ROWS_LOST' }]);
     expect((await manifests()).map(({ proven, damaged }) => [proven, damaged])).toMatchObject([
       [false, { by: 'restore' }],
@@ -273,11 +274,12 @@ describe('if a restore is killed after its RESTORE statement, the next run', () 
   });
 
   it.each([
-    ['written to', () => Object.assign(starrocks, { written: '2026-12-24 03:00:00' })],
-    ['altered', () => starrocks.schemaVersion++],
+    ['written to', () => starrocks.load('sales', { orders: 3 })],
+    ['altered', () => starrocks.catalog.table('sales', 'orders').schemaVersion++],
   ])('does not verify a table that was %s since, and leaves its partition expiry alone', async (_, change) => {
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
     await killed('sales.orders');
+    clock.pass(60_000);
     change();
     const { outcome, results } = await restore('sales.orders');
     expect([outcome, results?.[0]?.kind]).toEqual(['differs', 'not-compared']);
@@ -297,7 +299,7 @@ describe('if a restore is killed after its RESTORE statement, the next run', () 
 
   it('does not mistake tables that existed all along for restored ones', async () => {
     await restore('sales.items');
-    starrocks.databases = { sales: starrocks.databases['sales'] ?? {} };
+    starrocks.drop('hr');
     expect((await restore('all')).problems).toMatchObject([
       { message: expect.stringContaining('has tables in sales') },
     ]);
@@ -307,7 +309,7 @@ describe('if a restore is killed after its RESTORE statement, the next run', () 
   it('starts a new restore once somebody has written to the table', async () => {
     catalog.sql('DROP TABLE IF EXISTS `sales`.`orders` FORCE');
     await restore('sales.orders');
-    starrocks.databases['sales'] = { ...starrocks.databases['sales'], orders: 9 };
+    starrocks.load('sales', { orders: 9 });
     expect((await restore('sales.orders')).beside).toBe('sales.orders');
   });
 });

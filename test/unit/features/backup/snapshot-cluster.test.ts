@@ -39,7 +39,7 @@ it('backing up a shared-data cluster switches on automated snapshots, and lists 
   expect(fe.statements).toContain('ADMIN SET AUTOMATED CLUSTER SNAPSHOT ON STORAGE VOLUME `backup_volume`');
   starrocks.refuse = sql => (sql.startsWith('ADMIN SET AUTOMATED') ? ALREADY_ON : undefined);
   for (const day of ['2026-12-23', '2026-12-24', '2026-12-24']) {
-    starrocks.snapshots = [snapshot(`${day}T01:00:00Z`)];
+    play.snapshots = [snapshot(`${day}T01:00:00Z`)];
     const next = options();
     const report = await runBackup(next, means(next));
     expect(report.dangers).toEqual([expect.stringContaining('saves a lost cluster, and no single table')]);
@@ -52,7 +52,7 @@ it('backing up a shared-data cluster switches on automated snapshots, and lists 
 it.each([false, true])(
   'a backup is refused if cluster snapshots go to another location (dry run: %s)',
   async dryRun => {
-    starrocks.snapshots = [{ ...snapshot('2026-12-24T01:00:00Z'), place: 's3://old/a/service/meta/image/one' }];
+    play.snapshots = [{ ...snapshot('2026-12-24T01:00:00Z'), place: 's3://old/a/service/meta/image/one' }];
     const of = { ...options(), dryRun };
     expect(await runBackup(of, means(of))).toMatchObject({ outcome: 'refused', problems: [{ code: 'E_BACKUP' }] });
     expect(await manifests()).toEqual([]);
@@ -60,7 +60,7 @@ it.each([false, true])(
 );
 
 it('a restore from a cluster snapshot is refused, since it holds only the whole cluster', async () => {
-  starrocks.snapshots = [snapshot('2026-12-24T01:00:00Z')];
+  play.snapshots = [snapshot('2026-12-24T01:00:00Z')];
   const of = options();
   await runBackup(of, means(of));
   const report = await runRestore({ ...of, mode: 'restore' }, { scopeText: 'all', backupName: '' }, means(of));

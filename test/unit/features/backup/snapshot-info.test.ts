@@ -25,7 +25,7 @@ const infoOf = (
 /** Answers with rows of partitions_meta. */
 const sqlWith = (...rows: readonly (readonly [name: string, id: number, version: number])[]) =>
   ({
-    query: async () =>
+    once: async () =>
       rows.map(([PARTITION_NAME, id, version]) => ({
         TABLE_NAME: 'orders',
         PARTITION_NAME,
@@ -46,7 +46,9 @@ it('a partition with sub-partitions gets the same combined version from the clus
   expect(snapshotPartitionVersions(info).get('orders')).toEqual(
     new Map([['p1', { version: 4, subPartitionIds: '9 10' }]]),
   );
-  expect(now.get('orders')).toEqual(new Map([['p1', { version: 4, subPartitionIds: '9 10', writtenAt: '' }]]));
+  expect(now.get('orders')).toEqual(
+    new Map([['p1', { version: 4, subPartitionIds: '9 10', writtenAt: '', bytes: 0 }]]),
+  );
 });
 
 it('garbled names of tables, partitions, rollups and views are detected, but a real question mark is not flagged', () => {

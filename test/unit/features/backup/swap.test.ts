@@ -1,5 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import { confirmationQuestion } from '#deploy/report/run-screen.ts';
+import { loseRows } from '../../../backup-model/staged-starrocks.ts';
 import { clusterWithBucket, fe, play, restored, restoreRecords, run, starrocks } from './cluster-with-bucket.ts';
 import { PlayedCatalog } from './played-catalog.ts';
 
@@ -7,9 +8,9 @@ clusterWithBucket();
 let catalog: PlayedCatalog;
 beforeEach(async () => {
   catalog = new PlayedCatalog();
-  starrocks.databases = { sales: { orders: 3 } };
+  for (const name of ['sales.items', 'hr']) starrocks.drop(name);
   await run();
-  starrocks.databases = { sales: { orders: 5 } };
+  starrocks.load('sales', { orders: 5 });
   await restoreBeside();
 });
 
@@ -40,15 +41,22 @@ it("a swap's confirmation names the table and both row counts, and nothing chang
   expect(report.dangers).toEqual([expect.stringContaining('from_kafka goes on writing into the old table')]);
 });
 
+it('a swap names the columns that were added since the backup, in its question and in its report', async () => {
+  starrocks.catalog.table('sales', 'orders').columns = ['id', 'tax', 'v', 'note'];
+  const warning = 'sales.orders loses 2 columns that the backup lacks: tax and note.';
+  expect(confirmationQuestion(await swap('sales.orders', true))).toContain(warning);
+  expect((await swap()).dangers).toContain(warning);
+});
+
 it('a swap first gives the restored table exactly the grants of the old table', async () => {
-  starrocks.databases = { ...starrocks.databases, hr: { orders: 1 } };
+  starrocks.load('hr', { orders: 1 });
   catalog.sql(
     'CREATE USER ann',
     'GRANT SELECT, INSERT ON TABLE sales.orders TO USER ann WITH GRANT OPTION',
     'GRANT DROP ON TABLE hr.orders TO USER ann',
     'GRANT SELECT ON TABLE sales.orders TO ROLE public',
   );
-  expect([(await swap()).outcome, starrocks.databases['sales']]).toEqual(['changed', SWAPPED.sales]);
+  expect([(await swap()).outcome, starrocks.rowCounts['sales']]).toEqual(['changed', SWAPPED.sales]);
   expect(changes()).toEqual([
     'GRANT SELECT ON TABLE `sales`.`orders_restored` TO ROLE `public`',
     "GRANT INSERT ON TABLE `sales`.`orders_restored` TO USER 'ann'@'%' WITH GRANT OPTION",
@@ -59,11 +67,14 @@ it('a swap first gives the restored table exactly the grants of the old table', 
 });
 
 it("a swap keeps the old table's colocation, and prints how to switch partition expiry on again", async () => {
-  catalog.sql("ALTER TABLE sales.orders SET ('colocate_with' = 'g1', 'partition_ttl' = '2 DAY')");
+  catalog.sql(
+    "ALTER TABLE sales.orders SET ('colocate_with' = 'g1')",
+    "ALTER TABLE sales.orders SET ('partition_ttl' = '2 DAY')",
+  );
   const { outcome, dangers } = await swap('`sales`.`orders`');
   expect([outcome, catalog.propertiesOf('sales.orders')]).toEqual([
     'changed',
-    { colocate_with: 'g1', replication_num: '3' },
+    { colocate_with: 'g1', compression: 'LZ4', replication_num: '1' },
   ]);
   expect(dangers.at(-1)).toContain("ALTER TABLE `sales`.`orders` SET ('partition_ttl' = '2 DAY');");
 });
@@ -81,15 +92,15 @@ it("a swap is not repeated, and so undone, when StarRocks' answer gets lost", as
     const given = answer(sql);
     return sql.includes(' SWAP ') && changes().length === 2 ? 'cut' : given;
   };
-  expect([(await swap()).outcome, starrocks.databases]).toEqual(['changed', SWAPPED]);
+  expect([(await swap()).outcome, starrocks.rowCounts]).toEqual(['changed', SWAPPED]);
 });
 
 it('a swap that failed halfway is finished by the next run, and a third run does not undo it', async () => {
   starrocks.refuse = sql => (sql.includes(' SWAP ') ? 'The table is busy' : undefined);
   expect((await swap()).problems).toMatchObject([{ message: 'sales.orders was not replaced: The table is busy.' }]);
   starrocks.refuse = () => undefined;
-  expect([(await swap()).outcome, starrocks.databases]).toEqual(['changed', SWAPPED]);
-  expect([(await swap()).outcome, starrocks.databases]).toEqual(['refused', SWAPPED]);
+  expect([(await swap()).outcome, starrocks.rowCounts]).toEqual(['changed', SWAPPED]);
+  expect([(await swap()).outcome, starrocks.rowCounts]).toEqual(['refused', SWAPPED]);
 });
 
 it.each([
@@ -98,7 +109,7 @@ it.each([
   ['sales.items', { items: 1 }, 'there is no sales.items_restored'],
   ['sales.orders', { orders_replaced: 1 }, 'sales.orders_replaced is there already'],
 ])('a swap of %s with the extra tables %j is refused: %s', async (what, more, why) => {
-  starrocks.databases = { sales: { ...starrocks.databases['sales'], ...more } };
+  starrocks.load('sales', more);
   expect([(await swap(what)).problems.map(({ message }) => message), changes()]).toEqual([
     [`${what} was not replaced: ${why}.`],
     [],
@@ -106,8 +117,12 @@ it.each([
 });
 
 it.each([
-  ['was emptied', () => Object.assign(starrocks.databases['sales'] ?? {}, { orders_restored: 0 }), 'has changed since'],
-  ['has lost a column', () => starrocks.columns.pop(), 'has changed since'],
+  ['was emptied', () => starrocks.load('sales', { orders_restored: 0 }), 'has changed since'],
+  [
+    'has lost a column',
+    () => Object.assign(starrocks.catalog.table('sales', 'orders_restored'), { columns: ['id'] }),
+    'has changed since',
+  ],
   ['is in no record', () => restoreRecords.clear(), 'was not found equal'],
 ])('a swap is refused if the restored copy %s', async (_, change, why) => {
   change();
@@ -115,7 +130,7 @@ it.each([
 });
 
 it.each([
-  ['has lost rows', () => starrocks.lost.add('sales.orders_restored'), 'failed'],
+  ['has lost rows', () => Object.assign(starrocks.faults, { onRestored: loseRows }), 'failed'],
   ['could not be counted', () => Object.assign(starrocks, { refuse: refuseCounts }), 'differs'],
 ])('a swap is neither offered nor done if the restored copy %s', async (_, spoil, outcome) => {
   catalog.sql('DROP TABLE IF EXISTS `sales`.`orders_restored` FORCE');

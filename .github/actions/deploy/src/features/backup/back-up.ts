@@ -1,5 +1,4 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
-import { makeProblem } from '../../base/error.ts';
 import { listUserDatabases } from '../../remote/starrocks/databases.ts';
 import { isJobRunning } from '../../remote/starrocks/running-jobs.ts';
 import type { ItemResult } from '../../report/item-result.ts';
@@ -15,6 +14,7 @@ import {
   type Backup,
   backupStartTime,
   copiedUserDatabases,
+  MANIFEST_FORMAT_VERSION,
   type OmittedTableOrDatabase,
   type SavedFeMetadata,
   tableNamesOf,
@@ -22,6 +22,8 @@ import {
 } from './decide/manifest.ts';
 import { openResult } from './decide/verdict.ts';
 import { readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
+import { readEarlierCounts } from './earlier-counts.ts';
+import { reportMissingTables, tablesOwedBy } from './missing-tables.ts';
 import { finalizeBackup, unusedBackupName } from './new-backup.ts';
 import { checkAndPruneBackups } from './retention.ts';
 import { BackupCopier } from './starrocks/copier.ts';
@@ -30,12 +32,7 @@ import {
   type BackupOrRestoreJobContext,
   type FinishedDatabaseCopy,
 } from './starrocks/copy-database.ts';
-import {
-  backupFailureHint,
-  DatabaseNotCopiedError,
-  lastBackupJob,
-  readDataTableNames,
-} from './starrocks/snapshot-job.ts';
+import { DatabaseNotCopiedError, lastBackupJob, readDataTableNames } from './starrocks/snapshot-job.ts';
 import { cleanUpKilledTestRestores, testRestoreBackup } from './test-restore.ts';
 
 /**
@@ -96,7 +93,7 @@ async function observeAndDecide(run: BackupOrRestoreRun): Promise<BackupDecision
   const clusterId = cluster.identity.id ?? '';
   const databases: BackupWorld['databases'][number][] = [];
   for (const one of await listUserDatabases(sql))
-    databases.push({ ...one, hasData: (await readDataTableNames(sql, one)).length > 0 });
+    databases.push({ ...one, tables: await readDataTableNames(sql, one) });
   const unfinished: BackupWorld['unfinishedBackups'][number][] = [];
   for (const record of await unfinishedBackups(bucket))
     unfinished.push({ record, hasSnapshot: record.cluster_id === clusterId && (await hasSnapshot(run, record)) });
@@ -164,12 +161,16 @@ async function beginBackup(
     run.doing('reading users, grants and views');
     await bucket.writeJson(`${name}/${BACKUP_FILE_NAMES.catalog}`, await readDefinitions(sql));
   }
+  const { definitions } = await bucket.definitionsOf({ name, format: MANIFEST_FORMAT_VERSION });
+  const backups = await run.backups();
+  const owed = databases.map(one => ({ ...one, tables: tablesOwedBy(one, definitions, backups) }));
+  const earlierCountsByDatabase = await readEarlierCounts(bucket, backups);
   return {
     decision,
     jobContext,
     record,
     saveMetadata,
-    copier: new BackupCopier(databases, record, { ...jobContext, bucket }),
+    copier: new BackupCopier(owed, record, { ...jobContext, bucket, earlierCountsByDatabase }),
   };
 }
 
@@ -187,13 +188,16 @@ async function completeBackup(
   // If no database could be copied, write no manifest: it would look like a backup.
   if (copiesByDatabase.size > 0 || missing.length === 0) {
     const { selectedDatabases } = decision;
+    const image = await copyMetadata(run, saveMetadata);
+    const lacking = [...copiesByDatabase.values()].flatMap(copy => copy.missing);
+    missing.push(...(await reportMissingTables(run, lacking)));
     const about = {
       name: record.name,
       repository: jobContext.repository,
       missing,
       ...(selectedDatabases && { chosen: selectedDatabases }),
     };
-    backup = await finalizeBackup(run, { ...about, ...(await copyMetadata(run, saveMetadata)) }, copiesByDatabase);
+    backup = await finalizeBackup(run, { ...about, ...image }, copiesByDatabase);
   }
   await deleteProgressRecord(bucket, record);
   if (backup === null) {
@@ -222,7 +226,6 @@ async function copyDatabases(
         throw error;
       });
       copies.set(database.name, copy);
-      missing.push(...copy.missing);
       run.addResults(resultsOfCopy(database.name, copy));
       return `${plural(copy.tables.length, 'table')} as of ${utcMinuteText(copy.as_of)}`;
     });
@@ -236,25 +239,14 @@ async function copyDatabases(
   return { copiesByDatabase: copies, missing };
 }
 
-function resultsOfCopy(database: string, { tables, missing, uncounted = {} }: FinishedDatabaseCopy): ItemResult[] {
+function resultsOfCopy(database: string, { tables, uncounted = {} }: FinishedDatabaseCopy): ItemResult[] {
   const [why] = Object.values(uncounted);
   const names = Object.keys(uncounted).map(table => `${database}.${table}`);
   const message = `The backup has no numbers of rows for ${abbreviateList(names, 5)}, so no restore can compare them: ${why}.`;
-  return [
-    ...tables.map((table): ItemResult => {
-      const item = { item: 'table', name: `${database}.${table}` } as const;
-      return Object.hasOwn(uncounted, table) ? { ...item, kind: 'not-compared', message } : { ...item, kind: 'saved' };
-    }),
-    ...missing.map(({ what: name, why: cause }): ItemResult => {
-      const told = { message: `The table ${name} is not in the backup: ${cause}.`, hint: backupFailureHint(cause) };
-      return {
-        item: 'table',
-        name,
-        kind: 'failed',
-        problem: makeProblem({ code: 'E_BACKUP', step: 'backup', ...told }),
-      };
-    }),
-  ];
+  return tables.map((table): ItemResult => {
+    const item = { item: 'table', name: `${database}.${table}` } as const;
+    return Object.hasOwn(uncounted, table) ? { ...item, kind: 'not-compared', message } : { ...item, kind: 'saved' };
+  });
 }
 
 async function copyMetadata(

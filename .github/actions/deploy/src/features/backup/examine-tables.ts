@@ -22,7 +22,8 @@ import {
   readPartitionExpiry,
 } from './definitions/tables-and-views.ts';
 import { type BackupSql, resultOrSqlFailure } from './starrocks/backup-sql.ts';
-import { countPartitionRows, readLiveTables } from './starrocks/partitions.ts';
+import { readLiveTables } from './starrocks/partitions.ts';
+import { countPartitionRows } from './starrocks/row-counts.ts';
 
 /** A backup with its row counts by database; they are null if the bucket has lost them. */
 export interface CountedBackup {
@@ -75,12 +76,10 @@ export async function examineRestoredTables(
   }
   const expiry = await suspendExpiry(sql, plan.targetDatabase, [...intact.keys()]);
   const partitions = new Map([...intact].map(([name, table]) => [name, table.partitions]));
-  const { counts, failuresByTable } = await countPartitionRows(
-    sql,
-    plan.targetDatabase,
-    [...intact.keys()],
+  const { counts, failuresByTable } = await countPartitionRows(sql, plan.targetDatabase, [...intact.keys()], {
     partitions,
-  );
+    bytes: backup.databases[plan.sourceDatabase]?.files?.bytes,
+  });
   const [counted, failed] = [new Map(Object.entries(counts)), new Map(Object.entries(failuresByTable))];
   const loss = await checkBackupFilesAfterRestore(run, backup, plan);
   const doubt = loss === null ? {} : { whyCountsProveNothing: loss };

@@ -1,4 +1,4 @@
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { listDatabases, readExistingTables } from '../../remote/starrocks/databases.ts';
 import { sqlName } from '../../remote/starrocks/quoting.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
@@ -15,8 +15,9 @@ import {
   tableSettingChanges,
 } from './definitions/tables-and-views.ts';
 import { readRestoreRecord } from './restore-data.ts';
-import { type BackupSql, queryWithinTimeLimit, resultOrSqlFailure } from './starrocks/backup-sql.ts';
-import { countRowsStatement, readLiveTables } from './starrocks/partitions.ts';
+import { type BackupSql, resultOrSqlFailure, scan } from './starrocks/backup-sql.ts';
+import { readColumnTypes, readLiveTables } from './starrocks/partitions.ts';
+import { countRowsStatement } from './starrocks/row-counts.ts';
 
 /**
  * Replaces a table with its restored copy, which gets the same grants. Deletes nothing.
@@ -30,10 +31,20 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
   const decision = await observeAndDecide(run, what);
   const { database, original, copy, newNameOfOriginal, backupName } = decision;
   const name = `${database}.${original.name}`;
-  const [now, then] = [await rowCountText(sql, database, original.name), await rowCountText(sql, database, copy.name)];
+  // StarRocks learns the size of a restored table minutes later.
+  const bytes = [original, copy].flatMap(one => [...one.partitions.values()]).reduce((sum, one) => sum + one.bytes, 0);
+  const [now, then] = [
+    await rowCountText(sql, database, original.name, bytes),
+    await rowCountText(sql, database, copy.name, bytes),
+  ];
   run.plan([{ title: `swap ${name} with ${database}.${copy.name}`, reason: `${now} now, ${then} in the copy` }]);
-  run.notes.push(...(await routineLoadWarnings(sql, database, original.name)));
-  const question = `${name} has ${now}, and the restored table ${then}. The old one stays as ${newNameOfOriginal}. Replace ${name}?`;
+  const losses = await lostColumnWarnings(sql, decision);
+  run.notes.push(...losses, ...(await routineLoadWarnings(sql, database, original.name)));
+  const question = [
+    `${name} has ${now}, and the restored table ${then}.`,
+    ...losses,
+    `The old one stays as ${newNameOfOriginal}. Replace ${name}?`,
+  ].join(' ');
   if (run.options.dryRun)
     return { headline: `a swap would put ${database}.${copy.name} in the place of ${name}`, question };
   const isSwapped = await run.step([{ item: 'table', name }], () =>
@@ -105,9 +116,18 @@ async function exchangeTables(
 
 const ONLY_OF_COPY = 'Only the copy had this right, and the table has it now';
 
-async function rowCountText(sql: BackupSql, database: string, name: string): Promise<string> {
-  const rows = await resultOrSqlFailure(queryWithinTimeLimit(sql, countRowsStatement(database, name, [null])));
+async function rowCountText(sql: BackupSql, database: string, name: string, bytes: number): Promise<string> {
+  const rows = await resultOrSqlFailure(scan(sql, countRowsStatement(database, name, [null]), bytes));
   return rows instanceof SqlFailure ? 'rows that could not be counted' : plural(Number(rows[0]?.['found']), 'row');
+}
+
+async function lostColumnWarnings(sql: BackupSql, { database, original, copy }: SwapDecision): Promise<string[]> {
+  const kept = await readColumnTypes(sql, database, copy.name);
+  const lost = [...(await readColumnTypes(sql, database, original.name)).keys()].filter(name => !kept.has(name));
+  if (lost.length === 0) return [];
+  return [
+    `${database}.${original.name} loses ${plural(lost.length, 'column')} that the backup lacks: ${joinWithAnd(lost)}.`,
+  ];
 }
 
 /** A routine load refers to its table by id, so it keeps writing into the old table after a swap. */

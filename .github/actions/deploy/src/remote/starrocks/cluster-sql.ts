@@ -25,19 +25,24 @@ export class ClusterSql {
   readonly #options: Options;
   readonly #feChoice = new FeChoice(() => this.#options.frontends());
   readonly #session = new SqlSession({
-    logIn: () => this.#feChoice.logIn(this.#options),
+    logIn: () => this.#feChoice.logIn({ ...this.#options, timeoutMs: this.#timeoutMs }),
     shouldDisconnectAfter: error => !(error instanceof SqlFailure) || isTransientFailure(error),
   });
+  /** The time limit of the current connection, in this client and in StarRocks. */
+  #timeoutMs: number;
 
   constructor(options: Options) {
+    this.#timeoutMs = options.timeoutMs;
     this.#options = options;
   }
 
   /**
    * Sends a statement, and retries while no FE leads or answers, so the statement may arrive twice.
+   * @param extraMs the time that this statement gets beyond the usual limit; each change of it costs a login
    * @throws DeployError if StarRocks refuses, or after the limit of `retry` without an answer
    */
-  query(statement: string): Promise<SqlRow[]> {
+  query(statement: string, extraMs = 0): Promise<SqlRow[]> {
+    this.#allow(extraMs);
     const policy: RetryPolicy = { ...this.#options.retry, shouldRetry: error => this.#recoverFrom(error) };
     return this.#session.retrying(policy, sql => sql.query(statement));
   }
@@ -55,15 +60,23 @@ export class ClusterSql {
 
   /**
    * Sends a statement that must not arrive twice, without a retry.
+   * @param extraMs as in `query`
    * @throws DeployError, also if only the answer was lost
    */
-  once(statement: string): Promise<SqlRow[]> {
+  once(statement: string, extraMs = 0): Promise<SqlRow[]> {
+    this.#allow(extraMs);
     return this.#session.once(sql => sql.query(statement));
   }
 
   /** Closes the connection. The next statement logs in again. */
   close(): void {
     this.#session.disconnect();
+  }
+
+  #allow(extraMs: number): void {
+    const timeoutMs = this.#options.timeoutMs + extraMs;
+    if (timeoutMs !== this.#timeoutMs) this.close();
+    this.#timeoutMs = timeoutMs;
   }
 
   /** Connects to the machines again if the failure was one of SSH. @returns whether another attempt may succeed */

@@ -83,12 +83,18 @@ export function savedTablesOf(
   );
 }
 
+export interface LivePartition extends PartitionVersion {
+  /** The time of its version, in the form of `RestoreJob.finishedAt`. */
+  readonly writtenAt: string;
+  /** Its size at the last report of the BEs; 0 before the first. */
+  readonly bytes: number;
+}
+
 /** A table as the cluster has it. */
 export interface LiveTable {
   readonly name: string;
   readonly id: number;
-  /** `writtenAt` is the time of a partition's version, in the form of `RestoreJob.finished`. */
-  readonly partitions: ReadonlyMap<string, PartitionVersion & { readonly writtenAt: string }>;
+  readonly partitions: ReadonlyMap<string, LivePartition>;
   readonly schema: TableSchema;
 }
 

@@ -23,7 +23,7 @@ export interface StartedSnapshot {
   readonly snapshot: string;
   /** The id of the database. */
   readonly id: string;
-  /** The tables that the database had when the snapshot began. */
+  /** The tables that the snapshot should hold, except those in `missing`. */
   readonly tables: readonly string[];
   readonly missing: readonly OmittedTableOrDatabase[];
   /** By table. A table is left out if it was altered around the moment of the snapshot. */
@@ -47,12 +47,16 @@ export interface UnfinishedBackup {
 export const isTooOldToResume = (one: Pick<UnfinishedBackup, 'name'>, now: Date): boolean =>
   now.getTime() - backupStartTime(one).getTime() > 1000 * (BACKUP_JOB_TIMEOUT_SECONDS + 86_400);
 
+export interface DatabaseWithTables extends Database {
+  readonly tables: readonly string[];
+}
+
 /** Everything that a backup observes before it decides. */
 export interface BackupWorld {
   readonly now: Date;
   readonly clusterId: string;
-  /** The databases of users. `hasData`: it has a table. */
-  readonly databases: readonly (Database & { readonly hasData: boolean })[];
+  /** The databases of users. */
+  readonly databases: readonly DatabaseWithTables[];
   /** The newest first. */
   readonly backups: readonly Backup[];
   /** The newest first. `hasSnapshot`: StarRocks is working on one of its snapshots, or has finished one. */
@@ -62,7 +66,7 @@ export interface BackupWorld {
 export interface BackupDecision {
   readonly selectedDatabases: SelectedDatabases;
   /** The databases to copy. */
-  readonly databases: readonly Database[];
+  readonly databases: readonly DatabaseWithTables[];
   /** Databases that have data but were not chosen. */
   readonly unchosenDatabases: readonly string[];
   /** Databases that cluster.yaml names but the cluster does not have. */
@@ -88,7 +92,7 @@ export function decideBackup(
   world: BackupWorld,
 ): BackupDecision {
   const chosen = named ?? declared?.databases;
-  const withData = world.databases.filter(({ hasData }) => hasData).map(({ name, id }) => ({ name, id }));
+  const withData = world.databases.filter(({ tables }) => tables.length > 0);
   const names = withData.map(({ name }) => name);
   const absent = (chosen ?? []).filter(name => !world.databases.some(one => one.name === name));
   if (named !== undefined && absent.length > 0) {
@@ -104,7 +108,7 @@ export function decideBackup(
   const isChosen = (name: string): boolean => chosen?.includes(name) ?? true;
   const { backupToResume, backupsToAbandon } = sortUnfinishedBackups(chosen, world);
   // A resumed backup also copies the databases that were dropped since: its snapshots may have their last rows.
-  const begun = Object.entries(backupToResume?.snapshots ?? {}).map(([name, { id }]) => ({ name, id }));
+  const begun = Object.entries(backupToResume?.snapshots ?? {}).map(([name, { id, tables }]) => ({ name, id, tables }));
   const databases = [
     ...withData.filter(({ name }) => isChosen(name)),
     ...begun.filter(one => !names.includes(one.name)),

@@ -5,12 +5,21 @@ import { isTransientFailure, SqlFailure } from '../../../remote/starrocks/sql-fa
 /** The SQL session of a backup or a restore. */
 export type BackupSql = Pick<ClusterSql, 'query' | 'ofLeader' | 'once' | 'close'>;
 
-/** Sends a query that may be too slow for the time limit. It is sent again only if the FE was lost. */
-export const queryWithinTimeLimit = (sql: BackupSql, statement: string): Promise<SqlRow[]> =>
-  sql.once(statement).catch(error => {
+/** The limit grows in large steps, because the sizes that StarRocks knows are minutes old. */
+const SCAN_STEP = { bytes: 2 * 2 ** 30, ms: 600_000 };
+const MAX_SCAN_MS = 86_400_000;
+
+/**
+ * Sends a query whose time depends on the data, with a time limit to match. It is sent again only if the FE was lost.
+ * @param bytes the size of the partitions that it reads
+ */
+export function scan(sql: BackupSql, statement: string, bytes: number): Promise<SqlRow[]> {
+  const extraMs = Math.min(SCAN_STEP.ms * (1 + Math.floor(bytes / SCAN_STEP.bytes)), MAX_SCAN_MS);
+  return sql.once(statement, extraMs).catch(error => {
     if (error instanceof SqlFailure && (isTooSlow(error) || !isTransientFailure(error))) throw error;
-    return sql.query(statement);
+    return sql.query(statement, extraMs);
   });
+}
 
 export const isTooSlow = ({ kind, message }: SqlFailure): boolean =>
   kind === 'timeout' || /time(d )?out/i.test(message);

@@ -2,6 +2,7 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, nullOnDeployError } from '../../../base/error.ts';
 import type { Database } from '../../../remote/starrocks/databases.ts';
 import type { BackupProgressRecord } from '../bucket/unfinished-backup.ts';
+import type { DatabaseWithTables } from '../decide/decide-backup.ts';
 import {
   BACKUP_INTERRUPTED_PROBLEM,
   BUCKET_ACCESS_HINT,
@@ -24,7 +25,7 @@ export class BackupCopier {
   #lastProgressText = '';
   #lastProgressAt = performance.now();
 
-  constructor(databases: readonly Database[], note: BackupProgressRecord, to: DatabaseCopyContext) {
+  constructor(databases: readonly DatabaseWithTables[], note: BackupProgressRecord, to: DatabaseCopyContext) {
     this.#copies = databases.map(one => new DatabaseCopy(one, note.snapshots.get(one.name) ?? null, to));
     this.#progressRecord = note;
     this.#context = to;

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, type Problem } from '../../../base/error.ts';
 import { roughDuration } from '../../../planner/verify/time-span.ts';
-import type { Database } from '../../../remote/starrocks/databases.ts';
 import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
@@ -9,19 +8,23 @@ import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sq
 import type { BackupBucket } from '../bucket/backup-bucket.ts';
 import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from '../bucket/snapshot-info.ts';
 import type { RowCounts } from '../decide/compare-table.ts';
-import type { StartedSnapshot } from '../decide/decide-backup.ts';
+import type { DatabaseWithTables, StartedSnapshot } from '../decide/decide-backup.ts';
 import type { CopiedDatabase, OmittedTableOrDatabase } from '../decide/manifest.ts';
+import { SnapshotSelection } from '../decide/snapshot-selection.ts';
+import { type EarlierCounts, rowsOfUnchanged } from '../earlier-counts.ts';
 import type { BackupSql } from './backup-sql.ts';
-import { countPartitionRows, readTableSchemas, stillValidRowCounts } from './partitions.ts';
+import { readTableSchemas } from './partitions.ts';
+import { countPartitionRows, stillValidRowCounts } from './row-counts.ts';
 import {
   beginSnapshot,
   DatabaseNotCopiedError,
-  type ExcludedTables,
   jobProgress,
   LEADER_LACKS_UTF_8_MESSAGE,
   lastBackupJob,
   progressFingerprint,
+  REBUILT_MESSAGE,
   snapshotStartTime,
+  vanishedTableIn,
 } from './snapshot-job.ts';
 
 export interface BackupOrRestoreJobContext {
@@ -36,6 +39,7 @@ export interface BackupOrRestoreJobContext {
 
 export interface DatabaseCopyContext extends BackupOrRestoreJobContext {
   readonly bucket: BackupBucket;
+  readonly earlierCountsByDatabase: ReadonlyMap<string, EarlierCounts>;
 }
 
 export interface JobPollingSettings {
@@ -68,10 +72,10 @@ const BE_WORK_FACTOR = 6;
 
 /**
  * The copy of one database into the bucket. Resumes the snapshot of an interrupted run, and retries once if StarRocks
- * cancels a snapshot, for example after a change of leader.
+ * cancels a snapshot, for example after a change of leader. Tables that come and go get more tries.
  */
 export class DatabaseCopy {
-  readonly database: Database;
+  readonly database: DatabaseWithTables;
   /** The snapshot that was started for this database; null before it starts and between attempts. */
   startedSnapshot: StartedSnapshot | null;
   /** The result; null until the copy has ended. */
@@ -84,14 +88,21 @@ export class DatabaseCopy {
   isReadyForSnapshot = false;
   readonly #context: DatabaseCopyContext;
   #jobRow: SqlRow | undefined;
-  #attemptCount = 0;
-  #excludedTables: ExcludedTables | null = null;
+  readonly #selection: SnapshotSelection;
+  /** The schemas before this run's first try; undefined for as long as it follows the snapshot of an earlier run. */
+  #schemas: StartedSnapshot['schemas'];
+  #failureCount = 0;
 
   /** @param begun the snapshot that an interrupted run began, if any */
-  constructor(database: Database, begun: StartedSnapshot | null, to: DatabaseCopyContext) {
+  constructor(database: DatabaseWithTables, begun: StartedSnapshot | null, to: DatabaseCopyContext) {
     this.database = database;
     this.startedSnapshot = begun;
     this.#context = to;
+    this.#selection = new SnapshotSelection([...database.tables, ...(begun?.tables ?? [])]);
+  }
+
+  get #isResumed(): boolean {
+    return this.#schemas === undefined;
   }
 
   /** A text that changes whenever the backup job makes progress. Comparing it over time reveals a stalled job. */
@@ -123,8 +134,10 @@ export class DatabaseCopy {
   begin(): Promise<void> {
     return this.#alone(async () => {
       this.isReadyForSnapshot = false;
-      this.#attemptCount++;
-      this.startedSnapshot = await beginSnapshot(this.database, this.#context, this.#excludedTables);
+      this.#schemas ??= await readTableSchemas(this.#context.sql, this.database.name, this.database.tables);
+      const begun = await beginSnapshot(this.database, this.#context, this.#selection);
+      if (begun === null) this.activity = 'waiting for tables that are being rebuilt';
+      else this.startedSnapshot = { ...begun, schemas: this.#schemas };
     });
   }
 
@@ -167,8 +180,13 @@ export class DatabaseCopy {
     if (row === undefined || now === null)
       return this.#finish(begun, 'another backup or a restore has taken its place');
     if (now.kind === 'finished') return this.#finish(begun, 'the bucket does not have it');
-    if (now.kind === 'cancelled') return this.#again(now.why);
+    if (now.kind === 'cancelled') return this.#afterCancellation(now.why);
     if (now.kind !== 'running') return this.#giveUp(now.why, row);
+    // A BE repeats this task for ever if it has deleted the tablet of an overwritten partition (snapshot_manager.cpp).
+    if (row['State'] === 'SNAPSHOTING' && now.error?.includes('tablet not found') === true) {
+      await this.#cancel();
+      return this.#afterSetback([], now.error);
+    }
     const overdue = this.#overdue(row, stillMs);
     if (overdue !== null) {
       await this.#cancel();
@@ -196,17 +214,34 @@ export class DatabaseCopy {
     await this.#context.sql.query(`CANCEL BACKUP FROM ${sqlName(this.database.name)}`);
   }
 
+  #afterCancellation(why: string): void {
+    const vanished = vanishedTableIn(why);
+    if (vanished === undefined) this.#again(why);
+    else this.#afterSetback([vanished], why);
+  }
+
+  #afterSetback(culprits: readonly string[], why: string): void {
+    if (!this.#selection.noteSetback(culprits, REBUILT_MESSAGE)) throw new DatabaseNotCopiedError(this.database, why);
+    this.#forgetSnapshot();
+  }
+
   #again(why: string): void {
-    if (this.#attemptCount >= TRIES) throw new DatabaseNotCopiedError(this.database, why);
+    if (!this.#isResumed && ++this.#failureCount >= TRIES) throw new DatabaseNotCopiedError(this.database, why);
+    this.#forgetSnapshot();
+  }
+
+  #forgetSnapshot(): void {
     [this.startedSnapshot, this.activity, this.subtaskError] = [null, 'beginning again', null];
   }
 
   async #counted(begun: StartedSnapshot): Promise<StartedSnapshot> {
     if (begun.rows !== undefined) return begun;
-    const [{ sql }, { name }] = [this.#context, this.database];
+    const [{ sql, earlierCountsByDatabase }, { name }] = [this.#context, this.database];
     const now = Object.entries(await readTableSchemas(sql, name, begun.tables));
     const schemas = Object.fromEntries(now.filter(([table, one]) => `${begun.schemas?.[table]}` === `${one}`));
-    const { counts: rows, failuresByTable: uncounted } = await countPartitionRows(sql, name, begun.tables);
+    const earlier = earlierCountsByDatabase.get(name);
+    const known = earlier === undefined ? {} : { rowsOf: rowsOfUnchanged(earlier, schemas) };
+    const { counts: rows, failuresByTable: uncounted } = await countPartitionRows(sql, name, begun.tables, known);
     this.startedSnapshot = { ...begun, schemas, rows, uncounted };
     return this.startedSnapshot;
   }
@@ -222,15 +257,11 @@ export class DatabaseCopy {
     const { timestamp } = info;
     const spoilt = tablesWithGarbledNames(info, begun.tables);
     if (spoilt !== null) {
-      this.#excludedTables = {
-        tables: [...(this.#excludedTables?.tables ?? []), ...spoilt],
-        why: LEADER_LACKS_UTF_8_MESSAGE,
-      };
+      this.#selection.exclude(spoilt, LEADER_LACKS_UTF_8_MESSAGE);
       return this.#again(LEADER_LACKS_UTF_8_MESSAGE);
     }
     const versions = snapshotPartitionVersions(info);
     const absentees = begun.tables.filter(table => !versions.has(table));
-    const why = 'StarRocks has left it out of the snapshot';
     const { schemas = {}, rows = {}, uncounted = {} } = await this.#counted(begun);
     this.result = {
       schemas,
@@ -238,10 +269,13 @@ export class DatabaseCopy {
       snapshot,
       timestamp,
       as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
-      wasResumed: this.#attemptCount === 0,
+      wasResumed: this.#isResumed,
       tables: begun.tables.filter(table => versions.has(table)),
       rowCounts: stillValidRowCounts(rows, versions),
-      missing: [...begun.missing, ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why }))],
+      missing: [
+        ...begun.missing,
+        ...absentees.map(table => ({ what: `${this.database.name}.${table}`, why: REBUILT_MESSAGE })),
+      ],
     };
   }
 }

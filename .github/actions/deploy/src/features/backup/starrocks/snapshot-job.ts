@@ -4,9 +4,9 @@ import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from '../decide/decide-backup.ts';
-import type { OmittedTableOrDatabase } from '../decide/manifest.ts';
+import type { SnapshotSelection } from '../decide/snapshot-selection.ts';
 import { type BackupSql, resultOrSqlFailure } from './backup-sql.ts';
-import { readTableSchemas } from './partitions.ts';
+import { readTablesWithTemporaryPartitions } from './partitions.ts';
 
 /** The suffix in the name of a snapshot that holds only selected tables instead of a whole database. */
 const PARTIAL_SUFFIX = '_part';
@@ -122,47 +122,58 @@ export const readDataTableNames = async (sql: BackupSql, database: Database): Pr
     .filter(({ isMaterializedView }) => !isMaterializedView)
     .map(({ table }) => table);
 
-/** Tables that a snapshot must not hold. */
-export interface ExcludedTables {
-  readonly tables: readonly string[];
-  readonly why: string;
-}
+/** The reason for omitting a table that people have dropped, renamed or replaced around the moment of the snapshot. */
+export const REBUILT_MESSAGE = 'it was being rebuilt when the snapshot was taken';
+
+const OVERWRITTEN_MESSAGE = 'it has a temporary partition, as during an INSERT OVERWRITE';
 
 /**
- * Makes StarRocks begin a snapshot of the database. Leaves out tables that StarRocks cannot back up.
- * @param without if given, the snapshot holds only the other tables, and no view
+ * Returns the table or view whose absence has made StarRocks refuse or cancel a backup; undefined for any other error
+ * (BackupRestoreAnalyzer.java, BackupHandler.java, BackupJob.java).
+ */
+export const vanishedTableIn = (error: string): string | undefined =>
+  (/^table (.+) does not exist$/s.exec(error) ?? /(?:Incorrect table name|Unknown table) '(.+)'$/s.exec(error))?.[1];
+
+/**
+ * Makes StarRocks begin a snapshot of the database. Leaves out tables that StarRocks cannot back up: a single one makes
+ * it refuse the whole statement.
+ * @returns null if people are changing tables, and a later try may get more of them
  * @throws DeployError E_BACKUP if no table is left
  */
 export async function beginSnapshot(
   database: Database,
   to: Repository,
-  without: ExcludedTables | null,
-): Promise<StartedSnapshot> {
-  const all = await readDataTableNames(to.sql, database);
-  const schemas = await readTableSchemas(to.sql, database.name, all);
-  // If table names differ only in case, StarRocks backs up just one of them unless the statement lists them all.
-  const hasTwins = new Set(all.map(name => name.toLowerCase())).size < all.length;
-  const missing: OmittedTableOrDatabase[] = [];
-  let tables = all;
-  // Retry without the offending tables until StarRocks accepts the statement: a single table that it cannot back up
-  // makes it refuse the whole database.
-  for (let bad = without; ; ) {
-    if (bad !== null) {
-      const { tables: names, why } = bad;
-      missing.push(...names.map(table => ({ what: `${database.name}.${table}`, why })));
-      tables = tables.filter(table => !names.includes(table));
-      if (tables.length === 0) throw new DatabaseNotCopiedError(database, why);
-    }
-    const isWhole = bad === null && !hasTwins;
+  selection: SnapshotSelection,
+): Promise<StartedSnapshot | null> {
+  const { owedTables, whyByExcludedTable: excluded } = selection;
+  for (;;) {
+    const choice = selection.choose(await readDataTableNames(to.sql, database));
+    if (choice === null) return null;
+    const { tables, isWhole } = choice;
+    if (tables.length === 0)
+      throw new DatabaseNotCopiedError(database, [...excluded.values()].at(-1) ?? 'its tables were dropped');
     const answer = await submitBackup(database, isWhole ? null : tables, to);
-    if (!(answer instanceof SqlFailure)) return { snapshot: answer, id: database.id, tables, missing, schemas };
-    bad = {
-      tables: await findRefusedTables(database.name, tables, answer.message, to.sql),
-      why: bareStarRocksErrorText(answer.message),
-    };
+    if (!(answer instanceof SqlFailure))
+      return {
+        snapshot: answer,
+        id: database.id,
+        tables: [...new Set([...tables, ...owedTables])].filter(table => !excluded.has(table)),
+        missing: [...excluded].map(([table, why]) => ({ what: `${database.name}.${table}`, why })),
+      };
+    const why = bareStarRocksErrorText(answer.message);
+    const setback = await findChangingTables(to.sql, database, tables, why);
+    if (setback !== null) {
+      const excludedBefore = excluded.size;
+      if (!selection.noteSetback(setback.tables, setback.why)) throw new DatabaseNotCopiedError(database, why);
+      // Without the culprits, try at once: after a pause, a job may have gone on to its next table.
+      if (excluded.size > excludedBefore) continue;
+      return null;
+    }
     // If the error names no table, a view or an external table may be the cause. These hold no data, so try once more
     // with only the data tables listed, and give up if that has failed too.
-    if (bad.tables.length === 0 && !isWhole) throw new DatabaseNotCopiedError(database, bad.why);
+    const refused = tablesMentionedInError(why, tables);
+    if (refused.length === 0 && !isWhole) throw new DatabaseNotCopiedError(database, why);
+    selection.exclude(refused, why);
   }
 }
 
@@ -182,19 +193,19 @@ async function submitBackup(
   return answer;
 }
 
-async function findRefusedTables(
-  name: string,
-  tables: readonly string[],
-  why: string,
+/** Returns the tables whose change has made StarRocks refuse a BACKUP; null if the refusal has another cause. */
+async function findChangingTables(
   sql: BackupSql,
-): Promise<string[]> {
-  // Most errors name the table at fault. The error about temporary partitions does not, so ask each table for them.
-  if (!/temp(orary)? partition/i.test(why)) return tablesMentionedInError(why, tables);
-  const found: string[] = [];
-  for (const table of tables) {
-    if ((await sql.query(`SHOW TEMPORARY PARTITIONS FROM ${sqlName(name, table)}`)).length > 0) found.push(table);
-  }
-  return found;
+  { name }: Database,
+  tables: readonly string[],
+  refusal: string,
+): Promise<{ readonly tables: readonly string[]; readonly why: string } | null> {
+  const vanished = vanishedTableIn(refusal);
+  if (vanished !== undefined) return { tables: [vanished], why: REBUILT_MESSAGE };
+  if (!/temp(orary)? partition/i.test(refusal)) return null;
+  // This error names no table, and the INSERT OVERWRITE may have ended by now.
+  const overwritten = new Set(await readTablesWithTemporaryPartitions(sql, name));
+  return { tables: tables.filter(table => overwritten.has(table)), why: OVERWRITTEN_MESSAGE };
 }
 
 /** The error for a database that cannot be copied. Other databases are not affected. */
@@ -212,8 +223,15 @@ export class DatabaseNotCopiedError extends DeployError {
 /** The reason for omitting a table that has a non-ASCII character in its name, or in that of a partition or rollup. */
 export const LEADER_LACKS_UTF_8_MESSAGE = 'the leader does not run with UTF-8, and would spoil its names';
 
+const HINTS_BY_REASON: ReadonlyMap<string, string> = new Map([
+  [
+    LEADER_LACKS_UTF_8_MESSAGE,
+    'FEs take over UTF-8 at their next restart. Deploy, run `npm run repair -- restart`, and back up again.',
+  ],
+  [REBUILT_MESSAGE, 'Back up again, at an hour when no job rebuilds this table.'],
+  [OVERWRITTEN_MESSAGE, 'Back up again when that has ended. If no load runs, drop the temporary partition first.'],
+]);
+
 /** Returns the hint for a table or database that a backup lacks for this reason. */
 export const backupFailureHint = (why: string): string =>
-  why === LEADER_LACKS_UTF_8_MESSAGE
-    ? 'FEs take over UTF-8 at their next restart. Deploy, run `npm run repair -- restart`, and back up again.'
-    : 'Fix that, and run the backup again.';
+  HINTS_BY_REASON.get(why) ?? 'Fix that, and run the backup again.';

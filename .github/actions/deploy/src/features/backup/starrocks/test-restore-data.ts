@@ -8,7 +8,7 @@ import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { BackupBucket } from '../bucket/backup-bucket.ts';
 import { isRowCountStillValid, type RowCounts } from '../decide/compare-table.ts';
 import { type BackupManifest, copiedUserDatabases } from '../decide/manifest.ts';
-import { type BackupSql, queryWithinTimeLimit } from './backup-sql.ts';
+import { type BackupSql, scan } from './backup-sql.ts';
 import { readColumnTypes, readPartitions } from './partitions.ts';
 
 /** A partition that a test restore can use as a sample, because the backup recorded its row count. */
@@ -128,6 +128,7 @@ export interface PartitionRef {
   readonly table: string;
   /** null for the whole table. */
   readonly partition: string | null;
+  readonly bytes: number;
 }
 
 /**
@@ -162,9 +163,10 @@ export async function partitionsHaveSameValues(
 async function checksum(sql: BackupSql, place: PartitionRef, columns: readonly string[]): Promise<string> {
   const values = columns.map(name => `IFNULL(CAST(${sqlName(name)} AS STRING), '~')`);
   const partition = place.partition === null ? '' : ` PARTITION (${sqlName(place.partition)})`;
-  const [row] = await queryWithinTimeLimit(
+  const [row] = await scan(
     sql,
     `SELECT COUNT(*) AS found, SUM(CAST(xx_hash3_64(${values.join(', ')}) AS LARGEINT)) AS hash FROM ${sqlName(place.database, place.table)}${partition}`,
+    place.bytes,
   );
   return `${row?.['found']} ${row?.['hash']}`;
 }
