@@ -2,11 +2,11 @@
  * `check-backup-task.ts PORT TASK`: one task of the benchmark `backup-check`, in a process of its own so that the peak of
  * its memory is that of the task. Prints a `TaskResult` as JSON.
  */
-import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { BackupBucket } from '#deploy/features/backup/bucket/backup-bucket.ts';
 import { BucketClient } from '#deploy/features/backup/bucket/bucket-client.ts';
 import { checkSnapshotFiles, recordSnapshotFiles } from '#deploy/features/backup/bucket/snapshot-files.ts';
+import { peakMib } from './peak-memory.ts';
 
 export type Task = keyof typeof tasks;
 
@@ -52,6 +52,4 @@ const tasks = {
 const start = performance.now();
 await tasks[task as Task]();
 const seconds = (performance.now() - start) / 1000;
-// Not `maxRSS` of getrusage, which begins with the memory of the parent.
-const kib = Number(/^VmHWM:\s*(\d+) kB/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
-process.stdout.write(JSON.stringify({ seconds, mib: Math.ceil(kib / 1024) } satisfies TaskResult));
+process.stdout.write(JSON.stringify({ seconds, mib: peakMib() } satisfies TaskResult));

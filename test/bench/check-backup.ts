@@ -2,23 +2,23 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Task, TaskResult } from './check-backup-task.ts';
 import { startListingServer } from './listing-server.ts';
+import { BACKUP_LIMIT_MIB } from './peak-memory.ts';
 
 const OBJECTS = 1_000_000;
-const LIMIT_MIB = 512;
 /** For each request: none, which shows our own work most, and that of a quick service. */
 const DELAYS_MS = [0, 30];
 
 /**
  * The check of a backup with a million objects, beside the bare listing of them. Needs Linux.
- * @throws Error if a task takes `LIMIT_MIB` of memory or more
+ * @throws Error if a task takes `BACKUP_LIMIT_MIB` of memory or more
  */
 export async function* checkBackup(): AsyncGenerator<string> {
   const server = await startListingServer(OBJECTS);
   const measure = async (task: Task): Promise<TaskResult> => {
     const words = ['compiler/run.mjs', 'test/bench/check-backup-task.ts', `${server.port}`, task];
     const result: TaskResult = JSON.parse((await promisify(execFile)(process.execPath, words)).stdout);
-    if (result.mib >= LIMIT_MIB)
-      throw new Error(`The task ${task} took ${result.mib} MiB. The limit is ${LIMIT_MIB} MiB.`);
+    if (result.mib >= BACKUP_LIMIT_MIB)
+      throw new Error(`The task ${task} took ${result.mib} MiB. The limit is ${BACKUP_LIMIT_MIB} MiB.`);
     return result;
   };
   try {

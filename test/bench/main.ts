@@ -1,7 +1,8 @@
 /**
- * `npm run bench [-- NAME …]`: the project's figures, as ratios and counts of one run. Only `backup-check` has a limit.
+ * `npm run bench [-- NAME …]`: the project's figures, as ratios and counts of one run. A few have a limit.
  */
 import { aroundBackup } from './around-backup.ts';
+import { backUpManyTables } from './backup-tables.ts';
 import { bootstrapLab, firstDeploy } from './bootstrap-lab.ts';
 import { bootstrapSandbox } from './bootstrap-sandbox.ts';
 import { checkBackup } from './check-backup.ts';
@@ -35,6 +36,7 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   settings: liveSettings,
   kills: killedRuns,
   'backup-check': checkBackup,
+  'backup-tables': backUpManyTables,
   backup: aroundBackup,
   'bootstrap-lab': bootstrapLab,
   'bootstrap-sandbox': bootstrapSandbox,

@@ -16,6 +16,11 @@ function existingIn(state: ClusterState, database?: string, name?: string): Writ
   return found;
 }
 
+function truncated(state: ClusterState, database?: string, name?: string): ClusterState {
+  const { partition } = newIds(state);
+  return afterNewIds(withTable(state, named(database, name), one => ({ ...one, rows: [], behind: {}, partition })));
+}
+
 /** A table of some size. */
 const schemaChangeMs = scaled(60_000);
 
@@ -62,13 +67,19 @@ export const TABLE_RULES: readonly CatalogRule[] = [
   ],
   [
     `TRUNCATE TABLE ${TABLE}`,
-    ([database, name]) =>
-      changes(onTable(named(database, name), 'DELETE'), state => {
-        const { partition } = newIds(state);
-        return afterNewIds(
-          withTable(state, named(database, name), one => ({ ...one, rows: [], behind: {}, partition })),
-        );
-      }),
+    ([database, name]) => changes(onTable(named(database, name), 'DELETE'), state => truncated(state, database, name)),
+  ],
+  // It replaces the partition in one step, so no BACKUP meets the temporary one.
+  [
+    `INSERT OVERWRITE ${TABLE} VALUES \\((\\d+)\\)`,
+    ([database, name, row]) =>
+      changes(onTable(named(database, name), 'INSERT'), state =>
+        alterTables(truncated(state, database, name), {
+          kind: 'insertRow',
+          ...named(database, name),
+          row: Number(row),
+        }),
+      ),
   ],
   // A change of columns leaves the version of a partition alone. DESC shows it at once; only the metrics show a job.
   [
