@@ -220,7 +220,7 @@ describeInLab('the health checks of a running cluster', () => {
     );
     await must(holder, 'docker stop -t 1 starrocks-be');
     await must(cluster.hosts.find(host => host !== leader) as LabHost, 'docker stop -t 1 starrocks-fe');
-    await driftFinds('fail unreadable-tablets', 'warn journal-kept');
+    await driftFinds('fail unreadable-tablets', 'warn journal-kept', 'warn missing-replicas');
     const { diagnoses } = await cluster.run('diagnose');
     expect(diagnoses).toContainEqual(
       expect.objectContaining({ code: 'D_HEALTH', seen: '1 tablet has no readable replica, in scratch.single.' }),
