@@ -325,7 +325,8 @@ const emptied = (world: World, host: string, service: string): World =>
 /** Plays a machine with a new Linux, on which no disk with data is mounted. */
 function reinstalled(world: World, host: string): World {
   const services = findReachedMachine(world.hosts, host)?.containers.map(({ service }) => service) ?? [];
-  return services.reduce((at, service) => quiet(at, host, service), updateMachine(world, host, emptyMachine));
+  const blank = updateMachine(world, host, ({ clock_skew_ms }) => ({ ...emptyMachine(), clock_skew_ms }));
+  return services.reduce((at, service) => quiet(at, host, service), blank);
 }
 
 /** Plays a node that is down, and whose folder shows an older copy of its data. */

@@ -236,7 +236,8 @@ export function replicaStatusRows(
   { database, table, but }: Extract<Statement, { readonly kind: 'replicaStatus' }>,
 ): Table {
   const defined = definedTables(state).find(one => one.database === database && one.table === table);
-  if (defined?.type !== 'OLAP') throw new SqlError(`Table does not exist or is not OLAP table: ${table}`);
+  if (defined?.type !== 'OLAP')
+    throw new SqlError(`Getting analyzing error. Detail message: Table does not exist or is not OLAP table: ${table}.`);
   const written = state.databases?.[database]?.[table];
   const holders = state.backends.filter(be => be.kind === 'backend').map(({ id }) => id);
   const backends = written?.backends ?? holders.slice(0, defined.replicas);
