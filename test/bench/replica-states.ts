@@ -173,6 +173,9 @@ async function* statesOfReplicas(
   };
   await collected();
   yield 'healthy';
+  await cluster.sql('ALTER TABLE shop.orders MODIFY PARTITION (*) SET ("replication_num" = "4")');
+  yield 'missing: orders is to have a fourth replica';
+  await cluster.sql('ALTER TABLE shop.orders MODIFY PARTITION (*) SET ("replication_num" = "3")');
   await mark('bad');
   yield 'bad: marked with ADMIN SET REPLICA STATUS';
   await mark('ok');
