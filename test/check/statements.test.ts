@@ -16,8 +16,13 @@ const UNRECORDED: Readonly<Record<string, string>> = {
   'SELECT SNAPSHOT_NAME AS found, STORAGE_PATH AS place FROM information_schema.cluster_snapshots': OBJECT_STORAGE,
 };
 
-/** Texts that begin as a statement does, and are parts of messages. */
-const MESSAGES = ['SHOW BACKENDS does not show it', 'SHOW FRONTENDS returned no rows'];
+/** Texts that begin as a statement does, and are parts of messages, or only recognise a statement. */
+const MESSAGES = [
+  'SHOW BACKENDS does not show it',
+  'SHOW FRONTENDS returned no rows',
+  "SHOW PROC '/dbs/…/partitions/…/TabletId'",
+  'ADMIN SHOW REPLICA STATUS ',
+];
 
 /** Lines of the transcripts; a statement has a line of its own there. */
 const recorded = readdirSync(TRANSCRIPTS, { recursive: true, encoding: 'utf8' })
