@@ -33,6 +33,7 @@ import monitoring from '../../../docs/monitoring.md';
 import objectStorage from '../../../docs/object-storage.md';
 import passwords from '../../../docs/passwords.md';
 import prepareMachines from '../../../docs/prepare-machines.md';
+import racks from '../../../docs/racks.md';
 import refusals from '../../../docs/refusals.md';
 import repair from '../../../docs/repair.md';
 import restarts from '../../../docs/restarts.md';
@@ -84,6 +85,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'object-storage.md': objectStorage,
   'passwords.md': passwords,
   'prepare-machines.md': prepareMachines,
+  'racks.md': racks,
   'refusals.md': refusals,
   'repair.md': repair,
   'restarts.md': restarts,

@@ -7,6 +7,7 @@ import {
   type BeNode,
   blacklistedBackends,
   type ClusterView,
+  type FeNode,
   holdsNoTablets,
   isComputeNode,
   isContainerRunning,
@@ -102,8 +103,10 @@ const blacklistClauses = (v: ClusterView, keys: readonly string[]): string =>
 
 /** An FE that the run cannot ask may still serve clients. With `maintenance: true`, a person has vouched for it. */
 function unreadBlacklist(v: ClusterView): string | null {
+  const seemsAlive = (node: FeNode): boolean =>
+    v.rows?.frontends.find(row => row.host === node.host.address)?.alive ?? isContainerRunning(node);
   const unasked = allFrontends(v).find(
-    node => !node.host.maintenance && node.answersRequests === null && (node.row?.alive ?? isContainerRunning(node)),
+    node => !node.host.maintenance && node.answersRequests === null && seemsAlive(node),
   );
   const [frontend = unasked?.host.address] = frontendsWithUnknownBlacklist(v.world);
   return frontend === undefined ? null : `it is unknown which BEs the FE ${frontend} has on its blacklist`;
