@@ -61,7 +61,8 @@ const STATEMENT_WITH_SHORT_ROWS = 'ADMIN SHOW REPLICA STATUS ';
 
 function namedValues(names: readonly string[], values: readonly string[]): SqlRow {
   const row: Record<string, string> = {};
-  for (const [at, name] of names.entries()) row[name] = values[at] ?? 'NULL';
+  let at = 0;
+  for (const name of names) row[name] = values[at++] ?? 'NULL';
   return row;
 }
 
@@ -104,7 +105,9 @@ interface Packet {
   readonly offset: number;
   readonly end: number;
   isEOF(): boolean;
-  readLengthCodedString(encoding: string): string | null;
+  readonly buffer: Buffer;
+  readLengthCodedNumber(): number | null;
+  skip(bytes: number): void;
 }
 type Next = ((this: unknown, packet: Packet, connection: unknown) => Next) | null;
 
@@ -125,8 +128,15 @@ function readRowsInto(query: Query, rows: string[][]): void {
   const { row } = reader;
   reader.row = function read(packet, own) {
     if (packet.isEOF()) return row.call(query, packet, own);
+    // The values are ASCII, and one decoding for a row is cheaper than one for each value.
+    const [start, text] = [packet.offset, packet.buffer.toString('latin1', packet.offset, packet.end)];
     const values: string[] = [];
-    while (packet.offset < packet.end) values.push(packet.readLengthCodedString('utf8') ?? 'NULL');
+    while (packet.offset < packet.end) {
+      const length = packet.readLengthCodedNumber();
+      const at = packet.offset - start;
+      values.push(length === null ? 'NULL' : text.slice(at, at + length));
+      packet.skip(length ?? 0);
+    }
     rows.push(values);
     return read;
   };

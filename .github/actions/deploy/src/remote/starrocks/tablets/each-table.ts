@@ -1,5 +1,6 @@
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
 import type { SqlConnection } from '../client.ts';
+import { FORWARD_TO_LEADER } from '../probe-statements.ts';
 import { type ListedDataTable, parseDataTables, SHOW_PROC_DBS, showTablesStatement } from '../replicas.ts';
 import { emptyRowsOnNotFoundError } from '../sql-failure.ts';
 import { SqlSession } from '../sql-session.ts';
@@ -7,8 +8,9 @@ import { SqlSession } from '../sql-session.ts';
 /** Opens a connection that the leader answers, because a follower may lag. Its owner closes it. */
 export type OpenLeaderConnection = () => Promise<SqlConnection>;
 
-/** Each table needs a round trip of its own. More connections would keep a database's read lock taken without a gap. */
-const PARALLEL_CONNECTIONS = 4;
+const MOST_CONNECTIONS = 8;
+/** About the time that the leader works on the statement for one table. */
+const WORK_PER_TABLE_MS = 3;
 /** A login takes several round trips, so a further connection needs this many tables to pay off. */
 const TABLES_PER_CONNECTION = 16;
 
@@ -29,11 +31,29 @@ export interface LeaderConnections {
   readonly open: OpenLeaderConnection;
 }
 
-/** Runs `ask` for every table, over several connections if they are many. Returns the answers in no order. */
+/**
+ * Returns how many connections keep the leader busy with one statement at a time. Further ones only bridge the round
+ * trips of a distant runner: statements that overlap would hold a database's read lock without a gap.
+ */
+async function connectionsForDistance(sql: SqlConnection): Promise<number> {
+  let roundTripMs = Number.POSITIVE_INFINITY;
+  for (let tries = 0; tries < 5; tries += 1) {
+    const began = performance.now();
+    await sql.query(FORWARD_TO_LEADER);
+    roundTripMs = Math.min(roundTripMs, performance.now() - began);
+  }
+  return Math.ceil(roundTripMs / WORK_PER_TABLE_MS);
+}
+
+/**
+ * Runs `ask` for every table. Returns the answers in no order.
+ * @param atOnce how many statements the leader may work on at the same time
+ */
 export async function queryEachTable<T>(
   { sql, open }: LeaderConnections,
   tables: readonly ListedDataTable[],
   ask: (sql: SqlConnection, table: ListedDataTable) => Promise<T>,
+  atOnce = 1,
 ): Promise<T[]> {
   const left = tables[Symbol.iterator]();
   const answers: T[] = [];
@@ -41,7 +61,8 @@ export async function queryEachTable<T>(
     // All connections take from the same iterator.
     for (const table of left) answers.push(await ask(own, table));
   };
-  const further = Math.min(PARALLEL_CONNECTIONS - 1, Math.floor(tables.length / TABLES_PER_CONNECTION));
+  const useful = Math.min(MOST_CONNECTIONS, Math.ceil(tables.length / TABLES_PER_CONNECTION));
+  const further = useful > 1 ? Math.min(useful, atOnce * (await connectionsForDistance(sql))) - 1 : 0;
   // If an FE has no further connection to give, the first one asks for all tables.
   await Promise.all([work(sql), ...Array.from({ length: further }, () => open().then(work, () => undefined))]);
   return answers;

@@ -2,10 +2,14 @@ import type { TabletsByTable, TabletTroubles } from '#compiler/health/health-che
 import { groupBy } from '../../../base/group-by.ts';
 import { qualifiedTableName } from '../../../planner/world/replica-map.ts';
 import type { BackendRow } from '../../../planner/world/status-rows.ts';
+import type { SqlConnection } from '../client.ts';
 import type { ListedDataTable } from '../replicas.ts';
 import { isTableOfUser, type LeaderConnections, queryEachTable } from './each-table.ts';
 import type { TabletStatistic } from './statistic.ts';
 import { readSweepContext, TableTablets, type TabletReplica } from './table-tablets.ts';
+
+/** A person waits for this sweep, and it happens once, on a cluster that is in trouble already. */
+const STATEMENTS_AT_ONCE = 3;
 
 export const NO_TABLET_TROUBLES: TabletTroubles = { unreadable: {}, lacking_replica: {}, in_error_state: {} };
 
@@ -27,12 +31,13 @@ export async function readTabletTroubles(
 ): Promise<TabletTroubles> {
   const context = await readSweepContext(leader.sql, backends, statistic);
   const alive = new Set(backends.flatMap(row => (row.alive ? row.id : [])));
-  const counts = await queryEachTable(leader, tables.filter(isTableOfUser), async (sql, table) => {
+  const count = async (sql: SqlConnection, table: ListedDataTable) => {
     const found = await countTroubles(new TableTablets(sql, table, context), alive);
     // StarRocks waits for a BE that has just stopped, and so does this warning.
     const lacking_replica = statistic.unhealthyDatabases.has(table.database) ? found.lacking_replica : 0;
     return { ...found, lacking_replica, name: qualifiedTableName(table) };
-  });
+  };
+  const counts = await queryEachTable(leader, tables.filter(isTableOfUser), count, STATEMENTS_AT_ONCE);
   const byTable = (kind: keyof TabletTroubles): TabletsByTable =>
     Object.fromEntries(counts.filter(one => one[kind] > 0).map(one => [one.name, one[kind]]));
   return {
