@@ -132,7 +132,7 @@ const endsBlacklist = (before: World, after: World): boolean =>
     const [[host = '', service], earlier] = [key.split('/'), before.node_answers[key]];
     if (service !== 'starrocks-fe' || answer === earlier || !answer.known || answer.value) return false;
     const list = before.blacklists_by_fe?.[host];
-    return earlier?.known !== true || list?.known !== true || list.value.length > 0;
+    return earlier?.known !== true || !earlier.value || list?.known !== true || list.value.length > 0;
   });
 
 /** Whether an FE that lagged has become the leader. It replays its journal first, so that is a cure too. */
