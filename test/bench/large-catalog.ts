@@ -26,7 +26,7 @@ export const largeCatalog = (): AsyncGenerator<string> =>
       yield* part(cluster);
   });
 
-export async function* createCatalog(cluster: BookkeepingCluster): AsyncGenerator<string> {
+async function* createCatalog(cluster: BookkeepingCluster): AsyncGenerator<string> {
   for (let at = 0; at < DATABASES; at += 1) await cluster.sql(`CREATE DATABASE d${at}`);
   const layout = `PARTITION BY RANGE (id) (START ("0") END ("${PARTITIONS}") EVERY (1)) DISTRIBUTED BY HASH (id) BUCKETS ${BUCKETS}`;
   const left = TABLES.values();
@@ -38,7 +38,7 @@ export async function* createCatalog(cluster: BookkeepingCluster): AsyncGenerato
   yield `${await cluster.total('TabletNum')} tablets in ${await cluster.total('TableNum')} tables`;
 }
 
-export async function* writersInRestart(cluster: BookkeepingCluster): AsyncGenerator<string> {
+async function* writersInRestart(cluster: BookkeepingCluster): AsyncGenerator<string> {
   await cluster.settle();
   yield* writersBeside(cluster, 'a restart of all BEs', [
     'restart',
@@ -50,7 +50,7 @@ export async function* writersInRestart(cluster: BookkeepingCluster): AsyncGener
 }
 
 /** The drain of a large catalog goes on after the run, so both measurements have StarRocks' own work for it. */
-export async function* writersInDrain(cluster: BookkeepingCluster): AsyncGenerator<string> {
+async function* writersInDrain(cluster: BookkeepingCluster): AsyncGenerator<string> {
   await cluster.settle();
   await cluster.declare(cluster.lab.hosts.slice(0, 3));
   yield* writersBeside(cluster, 'a drain', ['deploy', '--timeouts', `drain=${PERIOD_SECONDS}`]);
@@ -73,7 +73,7 @@ async function* writersBeside(
   yield* run.report.problems.map(({ code, message }) => `  ${code}: ${message}`);
 }
 
-export async function* statusWithDeadBackend(cluster: BookkeepingCluster): AsyncGenerator<string> {
+async function* statusWithDeadBackend(cluster: BookkeepingCluster): AsyncGenerator<string> {
   const [host, others] = [cluster.lab.host(3), cluster.lab.hosts.slice(0, 3)];
   const [healthy, dead, sweeps]: [CommandRun[], CommandRun[], number[]] = [[], [], []];
   await cluster.settle();

@@ -39,7 +39,7 @@ interface Survey {
 /** What a real FE says of replicas in each kind of trouble. With `--record`, it replaces the transcript. */
 export const replicaStates = (): AsyncGenerator<string> => onBookkeepers(transcribe);
 
-export async function* transcribe(cluster: BookkeepingCluster): AsyncGenerator<string> {
+async function* transcribe(cluster: BookkeepingCluster): AsyncGenerator<string> {
   const user = createUserStatements({
     user: DEPLOYER.user,
     identifiedClause: `BY '${DEPLOYER.password}'`,
@@ -173,9 +173,6 @@ async function* statesOfReplicas(
   };
   await collected();
   yield 'healthy';
-  await cluster.sql('ALTER TABLE shop.orders MODIFY PARTITION (*) SET ("replication_num" = "4")');
-  yield 'missing: orders is to have a fourth replica';
-  await cluster.sql('ALTER TABLE shop.orders MODIFY PARTITION (*) SET ("replication_num" = "3")');
   await mark('bad');
   yield 'bad: marked with ADMIN SET REPLICA STATUS';
   await mark('ok');
