@@ -9,8 +9,8 @@ import {
   type ClusterView,
   EMPTY_RUN_PROGRESS,
   hasLostData,
-  isNodeUp,
   readOnlyView,
+  seemsNodeUp,
 } from '../planner/world/cluster-view.ts';
 import { allServicesOf } from '../planner/world/placement.ts';
 import { isAtConnectionLimit, type World } from '../planner/world/world.ts';
@@ -105,7 +105,8 @@ const ONLY_WARNINGS = /\/(?:fe\.warn\.log|(?:be|cn)\.WARNING)$/;
 /** Returns the unhealthy nodes, except those on machines in maintenance. */
 export const unhealthyNodes = (v: ClusterView): ClusterNode[] =>
   [...v.frontends, ...v.backends].filter(
-    node => !node.host.maintenance && !isNodeUp(node, EMPTY_RUN_PROGRESS) && !(v.rows === null && isWellAlone(v, node)),
+    node =>
+      !node.host.maintenance && !seemsNodeUp(node, EMPTY_RUN_PROGRESS) && !(v.rows === null && isWellAlone(v, node)),
   );
 
 /**

@@ -345,16 +345,18 @@ export const isNodeDown = (node: ClusterNode): boolean =>
 export const isContainerHealthy = (node: ClusterNode): boolean =>
   isContainerRunning(node) && node.container?.health === 'healthy';
 
+/** Whether the node is known to work. That needs its machine, which alone shows an emptied or a full disk. */
+export const isNodeUp = (node: ClusterNode, memory: RunProgress): boolean =>
+  node.machine !== null && seemsNodeUp(node, memory);
+
 /**
- * Whether the node works: the leader shows it alive with a recent heartbeat, it answers, and it has its data. If this
- * run has started the node, the row must also be newer than that start.
+ * Whether the node shows no trouble: the leader shows it alive with a recent heartbeat, it answers, and no data is seen
+ * to be lost. If this run has started the node, the row must also be newer than that start.
  */
-export function isNodeUp(node: ClusterNode, memory: RunProgress): boolean {
+export function seemsNodeUp(node: ClusterNode, memory: RunProgress): boolean {
   const { row } = node;
   if (row === null || !row.alive || node.answersRequests !== true) return false;
   if (node.missesHeartbeats) return false;
-  // Only its machine shows an emptied or a full disk.
-  if (node.machine === null) return false;
   if (hasLostData(node)) return false;
   if ('join' in row && !row.join) return false;
   const before = memory.started_nodes[node.key];
