@@ -1,4 +1,4 @@
-/** What a health check is, and the facts that it may read. */
+/** Defines a health check, and the facts that it may read. */
 import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '../contract/known-or-unknown.ts';
 
 /** Stands for a fact that the node does not have, such as the certificate of an FE without TLS. */

@@ -36,7 +36,7 @@ interface Survey {
   readonly troubled: number[];
 }
 
-/** What a real FE says of replicas in each kind of trouble. With `--record`, it replaces the transcript. */
+/** Asks a real FE for replicas in each kind of trouble. With `--record`, it replaces the transcript. */
 export const replicaStates = (): AsyncGenerator<string> => onBookkeepers(transcribe);
 
 async function* transcribe(cluster: BookkeepingCluster): AsyncGenerator<string> {
