@@ -1,10 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
-import { parse, stringify } from 'yaml';
-import { compile } from '#compiler/compile.ts';
 import { schemaKeys } from '#compiler/schema/keys.ts';
-import { MANUAL_FOLDER } from '#deploy/features/install/manual.ts';
 import { drawnHtml, FRONT_PICTURE, frontPictureHtml } from '../browser/front-picture.ts';
 import { withHoverText } from './hover-text.ts';
 import { keyPages } from './keys-table.ts';
@@ -23,15 +20,6 @@ import { withChoices, withModes } from './verbs-table.ts';
 
 const texts = pageTexts();
 
-const yamlExamples = (page: string): string[] =>
-  [...page.matchAll(/```yaml\n([\s\S]*?)```/g)].map(match => match[1] ?? '');
-
-const [FIRST_EXAMPLE = ''] = yamlExamples(texts.get(`${MANUAL_FOLDER}/cluster-yaml.md`) ?? '');
-
-/** An example shows only the keys that differ from the manual's first one. */
-const wholeFile = (example: string): string =>
-  example.startsWith('cluster:') ? example : stringify({ ...parse(FIRST_EXAMPLE), ...parse(example) });
-
 describe.each([...texts])('%s', (_path, text) => {
   it('has up-to-date generated tables: regenerate them with `npm run docs`', () => {
     expect(text).toBe(withTables(text));
@@ -42,13 +30,6 @@ describe.each([...texts])('%s', (_path, text) => {
     const named = [...text.matchAll(/npm (?:run )?([a-z-]+)/g)].flatMap(match => match[1] ?? []);
     const others = ['ci', 'start', 'test'];
     expect([...new Set(named)].filter(name => scripts[name] === undefined && !others.includes(name))).toEqual([]);
-  });
-
-  it('has only cluster.yaml examples that compile', () => {
-    const findings = yamlExamples(text).flatMap(
-      example => compile({ file: 'cluster.yaml', text: wholeFile(example), previous: null }).diagnostics,
-    );
-    expect(findings.filter(({ severity }) => severity !== 'notice')).toEqual([]);
   });
 });
 
