@@ -1,12 +1,23 @@
 /** A fact, or the reason why it is unknown. An unknown fact never permits stopping a node. */
-export type KnownOrUnknown<T> =
+export type KnownOrUnknown<T, Cause extends string = string> =
   | { readonly known: true; readonly value: T }
-  | { readonly known: false; readonly reason: string };
+  | {
+      readonly known: false;
+      /** A clause for people. Code that tells reasons apart reads `cause`. */
+      readonly reason: string;
+      readonly cause?: Cause;
+    };
 
-export const knownValue = <T>(value: T): KnownOrUnknown<T> => ({ known: true, value });
-export const unknownWithReason = (reason: string): KnownOrUnknown<never> => ({
+export const knownValue = <T>(value: T): KnownOrUnknown<T, never> => ({ known: true, value });
+export const unknownWithReason = (reason: string): KnownOrUnknown<never, never> => ({
   known: false,
   reason,
+});
+
+export const unknownWithCause = <Cause extends string>(cause: Cause, reason: string): KnownOrUnknown<never, Cause> => ({
+  known: false,
+  reason,
+  cause,
 });
 
 /** A fact that nobody has tried to read, because nothing has depended on it so far. */

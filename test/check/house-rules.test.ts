@@ -174,6 +174,23 @@ describe('the sources', () => {
     expect([...exporters].filter(([, files]) => files.length > 1)).toEqual([]);
   });
 
+  it('never compare one of their own sentences with a literal, so that each can be reworded', () => {
+    const sentence = String.raw`\b(?:title|reason|hint|headline|problem\.message)`;
+    const comparison = new RegExp(
+      String.raw`${sentence}(?: [!=]== |\??\.(?:includes|startsWith|endsWith)\()'[^']*[a-z]{2}|[a-z]{2}/i?\.test\([\w.?]*${sentence}\)`,
+    );
+    expect(
+      ["title === 'restart the leader'", '/podman/.test(docker.reason)'].map(line => comparison.test(line)),
+    ).toEqual([true, true]);
+    expect(
+      sources().flatMap(file =>
+        readFileSync(file, 'utf8')
+          .split('\n')
+          .filter(line => comparison.test(line)),
+      ),
+    ).toEqual([]);
+  });
+
   it('contain no `...{` spread of an object literal, a trick that defeats the formatter', () => {
     expect(sources().filter(file => /\.\.\.\{/.test(readFileSync(file, 'utf8')))).toEqual([]);
   });

@@ -86,9 +86,9 @@ PATH=\${PATH#*:}
 exec grep "$@"
 `;
 
-/** A `docker` that is there only once somebody has installed it. */
+/** A `docker` that is there only once somebody has installed it. Until then, it gives observe.sh's name for that. */
 const WITHOUT_DOCKER = `#!/bin/sh
-[ -e "$HOME/machine/docker" ] || { echo 'docker is not installed' >&2; exit 127; }
+[ -e "$HOME/machine/docker" ] || { echo not-installed >&2; exit 127; }
 exec docker-client "$@"
 `;
 

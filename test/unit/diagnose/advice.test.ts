@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
@@ -54,7 +54,7 @@ function requestFor(verb: Extract<Deed, string>, advice: string): RunRequest {
 /** Returns the world as a run with this cluster.yaml sees it. */
 function observed({ reached }: Advised, desired: ClusterJson, world: World): World {
   if (reached === undefined || desired.hosts.some(host => host.address === SICK && reached[0](host))) return world;
-  return { ...world, hosts: { ...world.hosts, [SICK]: unknownWithReason(reached[1]) } };
+  return { ...world, hosts: { ...world.hosts, [SICK]: unknownWithCause(reached[1], reached[1]) } };
 }
 
 describe('a person who follows the advice of diagnose has a healthy cluster again', () => {

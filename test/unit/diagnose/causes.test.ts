@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
-import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import type { ObservedMachine, UnobservedCause } from '#deploy/planner/world/observed-machine.ts';
 import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replica-map.ts';
 import type { FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import { cluster, deployed, emptyMachine, withMachine } from '../planner/plan/worlds.ts';
@@ -818,25 +818,24 @@ describe('when the answering FE shows a cluster id that other FEs do not have, d
 });
 
 describe('a machine', () => {
-  const away = (reason: string) => ({ ...healthy, hosts: { ...healthy.hosts, '10.0.0.2': unknownWithReason(reason) } });
+  const away = (cause: UnobservedCause, reason: string) => ({
+    ...healthy,
+    hosts: { ...healthy.hosts, '10.0.0.2': unknownWithCause(cause, reason) },
+  });
 
   it.each([
-    [
-      '10.0.0.2 shows the ssh-ed25519 host key SHA256:a, and known_hosts says SHA256:b: another machine answers',
-      'D_HOST_KEY',
-    ],
-    ['10.0.0.2 shows the ssh-ed25519 key SHA256:a, and nobody has said that it is the right one', 'D_HOST_KEY'],
-    ['10.0.0.2 shows the host key SHA256:a, which known_hosts revokes', 'D_HOST_KEY'],
-    ['10.0.0.2 does not let root in with the key of this run (SHA256:a)', 'D_LOGIN'],
-    ['10.0.0.2 does not let root in with the 2 keys in ssh-agent', 'D_LOGIN'],
-    ['sudo on 10.0.0.2 does not let deployer run commands without a password: sudo: a password is required', 'D_SUDO'],
-    ['The user visitor may not look into /opt/starrocks-ha on 10.0.0.2, so nobody knows what is there', 'D_PERMISSION'],
-    ['The SSH server of 10.0.0.2 forwards no ports, and StarRocks is asked through it', 'D_NO_FORWARDING'],
-    ['10.0.0.2 cannot be reached over SSH: connect ETIMEDOUT', 'D_UNREACHABLE'],
-    ['10.0.0.2 cannot be reached over SSH: ECONNREFUSED', 'D_SSH_REFUSED'],
-    ['Cannot reach 10.0.0.2 through the bastion gate: gate cannot be reached over SSH: ECONNREFUSED.', 'D_BASTION'],
-  ])('that cannot be inspected over SSH gets the matching diagnosis code: %s', (reason, code) => {
-    expect(diagnoseCluster(desired, away(reason), new Map())).toEqual([
+    ['E_HOST_KEY_CHANGED', 'any words', 'D_HOST_KEY'],
+    ['E_HOST_KEY_UNKNOWN', 'any words', 'D_HOST_KEY'],
+    ['E_HOST_KEY_REVOKED', 'any words', 'D_HOST_KEY'],
+    ['E_AUTH', 'any words', 'D_LOGIN'],
+    ['E_SUDO', 'any words', 'D_SUDO'],
+    ['E_PERMISSION', 'any words', 'D_PERMISSION'],
+    ['no-forwarding', 'any words', 'D_NO_FORWARDING'],
+    ['E_UNREACHABLE', 'connect ETIMEDOUT', 'D_UNREACHABLE'],
+    ['E_UNREACHABLE', 'ECONNREFUSED', 'D_SSH_REFUSED'],
+    ['bastion', 'ECONNREFUSED', 'D_BASTION'],
+  ] as const)('that cannot be inspected over SSH gets the matching diagnosis code: %s, %s', (cause, reason, code) => {
+    expect(diagnoseCluster(desired, away(cause, reason), new Map())).toEqual([
       expect.objectContaining({ node: '10.0.0.2', code, seen: reason }),
     ]);
   });
@@ -869,7 +868,11 @@ describe('a machine', () => {
   it('in maintenance gets no diagnosis', () => {
     const resting = cluster([{}, { maintenance: true }, {}]);
     expect(
-      diagnoseCluster(resting, { ...deployed(desired), hosts: away('it is in maintenance').hosts }, new Map()),
+      diagnoseCluster(
+        resting,
+        { ...deployed(desired), hosts: away('E_UNREACHABLE', 'it is in maintenance').hosts },
+        new Map(),
+      ),
     ).toEqual([]);
   });
 });

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import {
   evaluateAllMachineConditions,
   evaluatePreflight,
@@ -142,7 +142,7 @@ describe('in `doctor`, a machine', () => {
     ['yes', /^# To be root there, write `ssh: \{ user: root, sudo: true \}`/],
     ['no', /sudoers\.d\/starrocks-ha {3}# To be root there, write `ssh:/],
   ])('whose SSH user lacks root gets only that finding; sudo allowed: %s', (sudo, mend) => {
-    const docker = unknownWithReason('the SSH user may not use it (permission denied on its socket)');
+    const docker = unknownWithCause('forbidden', 'the SSH user may not use it (permission denied on its socket)');
     expect(checksOf({ sudo, swap_kib: '9' }, { ...wellMachine(), docker, is_without_root: true })).toEqual([
       {
         host: '10.0.0.1',
@@ -221,8 +221,11 @@ describe("the free-space check of a BE's disk", () => {
 });
 
 describe('the install advice of `doctor` fits the Linux distribution', () => {
-  const bare = { ...wellMachine(), docker: unknownWithReason('docker is not installed') };
-  const old = { ...wellMachine(), docker: unknownWithReason('the Compose plugin (docker compose, v2) is missing') };
+  const bare = { ...wellMachine(), docker: unknownWithCause('not-installed', 'docker is not installed') };
+  const old = {
+    ...wellMachine(),
+    docker: unknownWithCause('no-compose', 'the Compose plugin (docker compose, v2) is missing'),
+  };
   const mend = (system: string, machine: ObservedMachine, check: string, facts = {}) =>
     checksOf({ system, ...facts }, machine)
       .find(one => one.check === check)

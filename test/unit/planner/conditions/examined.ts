@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import { type MachineCheck, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
 import type { ConnectResult, MachineCheckInput } from '#deploy/planner/conditions/condition.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
@@ -110,7 +110,7 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
   ],
   [
     'Docker Engine',
-    { machine: { docker: unknownWithReason('docker is not installed') } },
+    { machine: { docker: unknownWithCause('not-installed', 'docker is not installed') } },
     'fail',
     'not installed',
     'docker.io',

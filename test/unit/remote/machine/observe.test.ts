@@ -12,6 +12,7 @@ import {
   parseObservedMachine,
   readMachineStateCommand,
 } from '#deploy/remote/machine/observation.ts';
+import type { AuditRecord } from '#deploy/report/run-report.ts';
 import { cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from './machine.ts';
 
 const machines: Machine[] = [];
@@ -513,7 +514,8 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const m = machine(shell);
     m.set('said', said);
     const world = await look(m);
-    expect(world.docker).toEqual({ known: false, reason: expect.stringMatching(reason) });
+    expect(world.docker).toMatchObject({ known: false, reason: expect.stringMatching(reason) });
+    expect(!world.docker.known && world.docker.cause === 'forbidden').toBe(said.includes('permission denied'));
     expect(world.fe?.metadata).toBe('empty');
   });
 
@@ -521,7 +523,11 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const m = machine(shell);
     m.set('no-compose', '');
     const world = await look(m);
-    expect(world.docker).toEqual({ known: false, reason: 'the Compose plugin (docker compose, v2) is missing' });
+    expect(world.docker).toEqual({
+      known: false,
+      cause: 'no-compose',
+      reason: 'the Compose plugin (docker compose, v2) is missing',
+    });
     expect(world.fe?.metadata).toBe('empty');
   });
 
@@ -530,6 +536,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     m.set('version', 'podman version 5.8.6');
     expect((await look(m)).docker).toEqual({
       known: false,
+      cause: 'podman',
       reason: 'its command docker is podman, and Docker Engine is not installed',
     });
   });
@@ -538,7 +545,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const m = machine(shell);
     m.set('compose-version', '2.5.1');
     const reason = 'the Compose plugin is 2.5.1, but a deploy needs 2.6 or later';
-    expect((await look(m)).docker).toEqual({ known: false, reason });
+    expect((await look(m)).docker).toEqual({ known: false, cause: 'no-compose', reason });
     m.set('compose-version', 'v2.6.0');
     expect((await look(m)).docker.known).toBe(true);
   });
@@ -575,6 +582,19 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     });
   });
 
+  it('finds the machines that were removed while unreachable, also in the records of 0.5.0', async () => {
+    const m = machine(shell);
+    const history = join(m.deploy, 'state/history');
+    mkdirSync(history, { recursive: true });
+    const records: Partial<AuditRecord>[] = [
+      { notes: ['10.0.0.4 leaves the cluster unseen: it is off.'] },
+      { removed_while_unreachable: ['10.0.0.5', 'fd00::6'], problems: ['10.0.0.7'] },
+      { why: '"removed_while_unreachable":["10.0.0.8"]' },
+    ];
+    for (const [at, record] of records.entries()) writeFileSync(join(history, `${at}.json`), JSON.stringify(record));
+    expect((await look(m)).hosts_removed_while_unreachable).toEqual(['10.0.0.4', '10.0.0.5', 'fd00::6']);
+  });
+
   it('skips lines of `docker ps` that have an unexpected form', async () => {
     const m = machine(shell);
     const theirs = { Id: id, Names: ['starrocks-fe'], Image: 'starrocks/fe-ubuntu:3.3.18', Labels: { a: 'b' } };
@@ -586,12 +606,12 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const m = machine(shell);
     const { stdout } = await m.exec(readMachineStateCommand(m.host));
     const facts = factsIn(stdout);
-    const reason = 'docker is not installed';
+    const reason = 'not-installed';
     const changed = facts.replace('docker 13\n28.5.2\n2.40.0\n', `docker-error ${reason.length}\n${reason}\n`);
     expect(changed).not.toBe(facts);
     const without = `seen ${Buffer.from(changed).toString('base64')}\n`;
     const world = parseObservedMachine(m.host, cluster, { stdout: without, stderr: '', exitCode: 0 }, 0);
-    expect(world.docker).toEqual({ known: false, reason: 'docker is not installed' });
+    expect(world.docker).toEqual({ known: false, cause: 'not-installed', reason: 'docker is not installed' });
   });
 
   it('limits each docker command to 8 s, so that a hanging Docker does not hang the whole check', async () => {

@@ -27,7 +27,7 @@ import {
 } from '../planner/world/cluster-view.ts';
 import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
 import { memberEndpoint } from '../planner/world/member-rows.ts';
-import type { ObservedMachine } from '../planner/world/observed-machine.ts';
+import type { ObservedMachine, UnobservedCause } from '../planner/world/observed-machine.ts';
 import { type UndeclaredMember, undeclaredMembers } from '../planner/world/unmatched-members.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ProbeAnswer } from '../remote/machine/probe.ts';
@@ -212,75 +212,73 @@ const containerText = ({ container }: ClusterNode): string =>
   container === null ? 'no container' : `container ${container.state}, ${container.health}`;
 
 interface UnreachedCause {
-  readonly errorPattern: RegExp;
+  /** A pattern is only for the words of the operating system or of an SSH server. */
+  readonly sign: UnobservedCause | RegExp;
   readonly code: Diagnosis['code'];
   readonly cause: string;
   readonly advice: string;
 }
 
-/**
- * The reasons why a machine could not be inspected over SSH. Each is recognised by a pattern in this tool's own error
- * message, because nothing else is known about such a machine. The first match wins.
- */
+/** The reasons why a machine could not be inspected over SSH. The first match wins. */
 const UNREACHED: readonly UnreachedCause[] = [
   {
-    errorPattern: /through the bastion/,
+    sign: 'bastion',
     code: 'D_BASTION',
     cause: 'The bastion in front of the machine cannot be used, so nobody asked the machine itself.',
     advice: 'Fix the way to the bastion, or correct `ssh.bastion` in cluster.yaml.',
   },
   {
-    errorPattern: /another machine answers/,
+    sign: 'E_HOST_KEY_CHANGED',
     code: 'D_HOST_KEY',
     cause: 'The machine shows another host key than before: it was reinstalled, or another machine answers.',
     advice:
       'Compare the fingerprint at the machine’s own console. If it was reinstalled, delete its old key (its lines in known_hosts, or `host_key` in cluster.yaml), then run `npm run trust`.',
   },
   {
-    errorPattern: /known_hosts revokes/,
+    sign: 'E_HOST_KEY_REVOKED',
     code: 'D_HOST_KEY',
     cause: 'Somebody has revoked the host key that the machine shows.',
     advice: 'Give the machine a new host key, then run `npm run trust`.',
   },
   {
-    errorPattern: /shows the \S+ key/,
+    sign: 'E_HOST_KEY_UNKNOWN',
     code: 'D_HOST_KEY',
     cause: 'Nobody has confirmed the host key of the machine yet.',
     advice: 'Compare the fingerprint at the machine’s own console, then run `npm run trust`.',
   },
   {
-    errorPattern: /does not let \S+ in with the /,
+    sign: 'E_AUTH',
     code: 'D_LOGIN',
     cause: 'The SSH server of the machine refuses the key of this run.',
     advice: 'Put the public key into ~/.ssh/authorized_keys of that user there, or correct `ssh.user`.',
   },
   {
-    errorPattern: /ECONNREFUSED|connection refused/i,
+    sign: /ECONNREFUSED|connection refused/i,
     code: 'D_SSH_REFUSED',
     cause: 'The machine is up, but nothing listens on its SSH port.',
     advice: 'Start the SSH server at the machine’s console (`systemctl start ssh` or `sshd`), or correct `ssh.port`.',
   },
   {
-    errorPattern: /forwards no ports/,
+    sign: 'no-forwarding',
     code: 'D_NO_FORWARDING',
     cause: SSH_FORWARDS_PORTS.whyItMatters,
     advice: formatFixAdvice(SSH_FORWARDING_FIX),
   },
   {
-    errorPattern: /^sudo on /,
+    sign: 'E_SUDO',
     code: 'D_SUDO',
     cause: 'The SSH user may not run commands as root without a password.',
     advice: 'Add a file with NOPASSWD to /etc/sudoers.d there, or remove `sudo: true` from cluster.yaml.',
   },
   {
-    errorPattern: /may not look into/,
+    sign: 'E_PERMISSION',
     code: 'D_PERMISSION',
     cause: 'The SSH user may not read the data folders, so their content is unknown.',
     advice: 'Set `ssh: { sudo: true }` in cluster.yaml, or let that user read them.',
   },
 ];
 
-const SILENT: Omit<UnreachedCause, 'errorPattern'> = {
+const SILENT: Omit<UnreachedCause, 'sign'> = {
   code: 'D_UNREACHABLE',
   cause: 'The machine does not answer over SSH: it is down, or its network is.',
   advice: 'Look at the machine’s console; set `maintenance: true` for it while it is away.',
@@ -305,7 +303,8 @@ function diagnoseMachine(
   const { address: node } = host;
   if (answer?.known !== true) {
     const seen = answer?.reason ?? 'it was not asked';
-    const { code, cause, advice } = UNREACHED.find(({ errorPattern }) => errorPattern.test(seen)) ?? SILENT;
+    const { code, cause, advice } =
+      UNREACHED.find(({ sign }) => (sign instanceof RegExp ? sign.test(seen) : sign === answer?.cause)) ?? SILENT;
     return { node, code, seen: seen.slice(0, 300), cause, todo: advice };
   }
   const examined = { host, machine: answer.value, fleet };

@@ -2,6 +2,7 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 import { groupBy } from '../base/group-by.ts';
 import { type Deviation, isHealthTrouble, isUnreadFact } from '../planner/verify/deviation.ts';
+import { stepTitle } from '../planner/world/step.ts';
 import { addressRangesAsMarkdown, removeAddressFromText } from './addresses.ts';
 import {
   allOrNothingPageSection,
@@ -49,7 +50,7 @@ export function driftRows(report: RunReport): DriftRow[] {
     .filter(({ outcome, address }) => outcome === 'failed' && !told.has(address))
     .map(host => ({ place: host.address, description: host.why, stableId: 'not reached' }));
   const steps = report.steps
-    .filter(step => !step.title.startsWith('prepare '))
+    .filter(step => step.title !== stepTitle({ action: 'prepare', host: step.host, service: null }))
     .map(({ host, title, reason }) => {
       const stableId = `a deploy would ${title}`;
       return { place: host ?? 'cluster', description: `${stableId}: ${reason}`, stableId };

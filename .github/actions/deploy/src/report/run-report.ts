@@ -195,6 +195,8 @@ export interface AuditRecord {
   readonly problems: readonly string[];
   /** One sentence each, about an outage, an unreachable machine or a freed lock. */
   readonly notes?: readonly string[];
+  /** Addresses of removed machines that still have their containers. observe.sh searches the records for this field. */
+  readonly removed_while_unreachable?: readonly string[];
   readonly interruption?: ClientInterruption;
   /** Rows of SHOW FRONTENDS and SHOW BACKENDS with StarRocks' own columns. */
   readonly before: { readonly frontends: Rows; readonly backends: Rows };

@@ -34,10 +34,13 @@ export async function recordRun(
   state: RunState,
   report: () => RunReport,
 ): Promise<{ readonly record?: AuditRecord }> {
-  const { hostsWithFreedLock } = state;
+  const { hostsWithFreedLock, removedWhileUnreachable = [] } = state;
   const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
   if (hostsWithFreedLock.length === 0 && begun.length === 0) return {};
-  const record = redactData(auditRecord(report(), provenance.repository, state.worldBefore), secrets);
+  const record: AuditRecord = {
+    ...redactData(auditRecord(report(), provenance.repository, state.worldBefore), secrets),
+    ...(removedWhileUnreachable.length > 0 && { removed_while_unreachable: removedWhileUnreachable }),
+  };
   // Writing a record needs the machine's lock, so lock the machines whose stale locks `unlock` has just freed.
   const locking = hostsWithFreedLock.map(host =>
     nullOnDeployError(machines.open(host).then(session => session.lock())),

@@ -4,7 +4,7 @@ import { DeployError } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { readOnlyView } from '../planner/world/cluster-view.ts';
 import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
-import { hasNewAddress } from '../planner/world/moved-machines.ts';
+import { unreachableLeavingHosts } from '../planner/world/moved-machines.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
 import { declaredBeSettingNames, findSettingDrift } from '../planner/world/setting-drift.ts';
 import { reachedMachines, type World } from '../planner/world/world.ts';
@@ -25,7 +25,11 @@ export async function gatherFactsForPlanner(
   options: RunOptions,
   machines: ClusterMachines,
   seen: World,
-): Promise<{ readonly world: World; readonly notes: readonly string[] }> {
+): Promise<{
+  readonly world: World;
+  readonly notes: readonly string[];
+  readonly removedWhileUnreachable: readonly string[];
+}> {
   const { desired, generatedFolder } = options;
   const { cluster } = desired;
   const [known, back, old_locations_by_host, irreversible_settings] = await Promise.all([
@@ -48,16 +52,16 @@ export async function gatherFactsForPlanner(
     leaving,
   );
   const world = machines.planNeedsReplicas(followed) ? await machines.withReplicas(followed, 'read') : followed;
-  const notes = world.leaving_hosts.flatMap(host => {
-    const { address } = host;
-    const answer = world.hosts[address];
-    if (answer?.known !== false || cluster.hosts.some(one => one.address === address)) return [];
-    if (hasNewAddress(cluster.hosts, world, address)) return [];
-    return [
-      `${address} ${OFFLINE_HOST_REMOVAL_MARKER}: ${answer.reason}. If it gets power again, its containers start again: run ${removalCommand(host)} there.`,
-    ];
-  });
-  return { world, notes: [...notes, ...returned.map(returnedHostNote)] };
+  const unreachable = unreachableLeavingHosts(cluster.hosts, world);
+  const notes = unreachable.map(
+    ({ host, reason }) =>
+      `${host.address} leaves the cluster while it is unreachable: ${reason}. If it gets power again, its containers start again: run ${removalCommand(host)} there.`,
+  );
+  return {
+    world,
+    notes: [...notes, ...returned.map(returnedHostNote)],
+    removedWhileUnreachable: unreachable.map(({ host }) => host.address),
+  };
 }
 
 const removalCommand = (host: CompiledHost): string =>
@@ -112,12 +116,6 @@ export async function addFactsOfRunningNodes(
     ),
   };
 }
-
-/**
- * The phrase by which an audit record notes that a machine was removed from the cluster while it was unreachable.
- * observe.sh searches the records for this exact text.
- */
-const OFFLINE_HOST_REMOVAL_MARKER = 'leaves the cluster unseen';
 
 /** The timeout for contacting a machine that was removed while unreachable. It is short, as most never come back. */
 const LIMIT_MS = 4000;

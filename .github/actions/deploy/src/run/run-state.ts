@@ -64,6 +64,8 @@ export interface RunState {
   interruption?: ClientInterruption;
   /** Warnings for the report, one sentence each. */
   notes: readonly string[];
+  /** Addresses of the machines that leave the cluster while the run cannot reach them. */
+  removedWhileUnreachable?: readonly string[];
   /** Advice for the report that is not urgent, one sentence each. */
   advice: readonly string[];
   /** The outcome, if the command sets it directly; null if it is to be derived from the run's problems and steps. */

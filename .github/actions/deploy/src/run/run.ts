@@ -88,8 +88,8 @@ async function carryOut(run: Run): Promise<void> {
   onProgress({ host: null, service: null, activity: 'observing' });
   const seen = await machines.connect(await findRemovedGlobalVariables(options.generatedFolder, desired.cluster));
   updateRunState(state, { problems: unreachedMachineProblems(machines.unreached, request.hosts) });
-  const { world: observed, notes } = await gatherFactsForPlanner(options, machines, seen);
-  updateRunState(state, { worldBefore: observed, world: observed, notes });
+  const { world: observed, ...news } = await gatherFactsForPlanner(options, machines, seen);
+  updateRunState(state, { worldBefore: observed, world: observed, ...news });
   if (mode === 'logs') return updateRunState(state, { logs: await collectLogs(options, machines) });
   if (mode === 'unlock') return updateRunState(state, await freeLocksOfDeadRuns(options, machines, observed));
   if (VERB_DESCRIPTIONS[mode].watchesDrift && isLocked(observed))

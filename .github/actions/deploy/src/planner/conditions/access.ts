@@ -103,7 +103,7 @@ export const sshUserLacksRoot = (
 ): boolean =>
   is_without_root === true &&
   !hasNoNodes(host) &&
-  ((!docker.known && /permission denied/.test(docker.reason)) ||
+  ((!docker.known && docker.cause === 'forbidden') ||
     disks.some(({ access }) => access === 'forbidden') ||
     listeners.some(({ owner_process }) => owner_process === '?'));
 

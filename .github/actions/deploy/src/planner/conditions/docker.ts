@@ -32,10 +32,10 @@ function repairDocker(examined: MachineCheckInput): ConditionFix {
   const { docker } = examined.machine;
   if (docker.known) return updateCompose(examined);
   if (docker.fix !== undefined) return { todo: docker.fix.replace(/\.$/, ''), command: '' };
-  if (docker.reason.includes('Compose plugin')) return updateCompose(examined);
+  if (docker.cause === 'no-compose') return updateCompose(examined);
   // Installing Docker would replace podman's `docker` command, and podman may run other containers.
-  const isFree = /not installed/.test(docker.reason) && !/podman/.test(docker.reason);
-  if (!isFree && !/podman/.test(docker.reason)) return automaticFix('Start Docker, also at each boot', [START_DOCKER]);
+  const isFree = docker.cause === 'not-installed';
+  if (!isFree && docker.cause !== 'podman') return automaticFix('Start Docker, also at each boot', [START_DOCKER]);
   const { sourcePhrase, changes } = isFree ? installDocker(examined) : { sourcePhrase: '', changes: [] };
   const outlive =
     changes.length > 0 && examined.probeAnswer?.machineFacts['docker_conf'] === 'none' ? LIVE_RESTORE : [];

@@ -1,5 +1,6 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import type { ParallelStepWave } from '../plan/plan.ts';
 import { expectedSeconds } from '../plan/timeline.ts';
 import { pendingVersionChange, upgradeWarnings } from '../rules/upgrade.ts';
 import { roughDuration } from '../verify/time-span.ts';
@@ -9,7 +10,14 @@ import { hasNewAddress } from '../world/moved-machines.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { isProxy, isProxyOrMonitoringService } from '../world/placement.ts';
 import { groupDrift } from '../world/setting-drift.ts';
-import { describeOutages, RESTART_ACTIONS, type Step, type StepAction, stoppedNodes } from '../world/step.ts';
+import {
+  describeOutages,
+  REQUESTED_REASON,
+  RESTART_ACTIONS,
+  type Step,
+  type StepAction,
+  stoppedNodes,
+} from '../world/step.ts';
 import type { World } from '../world/world.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { replicaDangers } from './replica-dangers.ts';
@@ -43,11 +51,12 @@ export function planHeadline(
   const watching = steps.filter(({ service }) => service !== null && isProxyOrMonitoringService(service));
   const watchers = new Set(watching.flatMap(({ host }) => (host === null || whole.has(host) ? [] : host)));
   const others = steps.filter(({ host }) => host !== null && !whole.has(host) && !watchers.has(host));
+  const ofNodes = steps.filter(step => step.host !== null && !whole.has(step.host) && !watching.includes(step));
   const parts = [
     ...releaseText(base, head, steps),
     ...addedTexts(added),
     ...(gone.length === 0 ? [] : [`removes ${listed(hostsOf(gone))}`]),
-    ...nodeTexts(steps.filter(step => step.host !== null && !whole.has(step.host) && !watching.includes(step))),
+    ...nodeTexts(ofNodes),
     ...dataMoveClauses(steps, nodesOf),
     ...toolTexts(watching.filter(({ host }) => host !== null && !whole.has(host))),
     ...liveText(steps.filter(({ action }) => action === 'set')),
@@ -61,7 +70,7 @@ export function planHeadline(
   const restarts = steps.filter(step => RESTART_ACTIONS.has(step.action));
   if (restarts.length > 0) return [...parts, `restarts ${nodesOf(restarts)}${reasonOf(restarts)}`].join('; ');
   // The headline of a stop, start or reboot need not add "restarts no node".
-  const isTask = parts.some(part => /^(stops|starts|reboots) /.test(part));
+  const isTask = stepsOfStayingNodes(ofNodes).some(({ action }) => ['stop', 'start', 'reboot'].includes(action));
   if (parts.length > 0) return [...parts, ...(isTask ? [] : ['restarts no node'])].join('; ');
   const touched = new Set(steps.flatMap(step => step.host ?? []));
   return steps.length === 0 ? 'changes nothing on any machine' : `changes ${plural(touched.size, 'machine')}`;
@@ -104,22 +113,26 @@ export function summarizeLivePlan(
 }
 
 /** Returns what the restarts of a plan risk, one sentence each: outages, no way back, and a pause for an election. */
-export function rolloutDangers(
-  desired: ClusterJson,
-  world: World,
-  waves: readonly { readonly title: string; readonly steps: readonly Step[] }[],
-): string[] {
+export function rolloutDangers(desired: ClusterJson, world: World, waves: readonly ParallelStepWave[]): string[] {
   const steps = waves.flatMap(wave => wave.steps);
   const changesRelease = steps.some(({ action }) => action === 'upgrade' || action === 'downgrade');
   const noWayBack = upgradeWarnings(desired, world);
   return [
     ...describeOutages(steps),
     ...(changesRelease && noWayBack.length === 0 ? [RELEASE_CHANGE_WARNING] : noWayBack),
-    ...(waves.some(({ title }) => title === 'restart the leader') ? [LEADER_RESTART_WARNING] : []),
+    ...(waves.some(restartsLeader) ? [LEADER_RESTART_WARNING] : []),
     ...lostSettings(desired, world, steps),
     ...replicaDangers(readOnlyView(desired, world), steps),
   ];
 }
+
+/** A restart with an outage has a warning of its own. */
+const restartsLeader = ({ steps, worldBefore: { cluster } }: ParallelStepWave): boolean =>
+  cluster.known &&
+  steps.some(
+    ({ action, host, service, outage }) =>
+      RESTART_ACTIONS.has(action) && service === 'starrocks-fe' && host === cluster.value.leader && outage === null,
+  );
 
 /** Warns of running values that are not in cluster.yaml, because a restart loses them. */
 function lostSettings(desired: ClusterJson, world: World, steps: readonly Step[]): string[] {
@@ -175,6 +188,12 @@ function toolTexts(steps: readonly Step[]): string[] {
   ];
 }
 
+/** Leaves out the nodes that are removed or change their role: their stop is a part of that. */
+function stepsOfStayingNodes(steps: readonly Step[]): Step[] {
+  const leaving = steps.filter(({ action }) => action === 'convert' || action === 'remove' || action === 'drop');
+  return steps.filter(step => !leaving.some(({ host, service }) => host === step.host && service === step.service));
+}
+
 /** Nodes that are added, removed, converted, stopped or started on machines that stay. */
 function nodeTexts(steps: readonly Step[]): string[] {
   const nodes = (...actions: StepAction[]): string[] =>
@@ -184,9 +203,7 @@ function nodeTexts(steps: readonly Step[]): string[] {
   const clause = (verb: string, names: readonly string[], after = ''): string[] =>
     names.length === 0 ? [] : [`${verb} ${listed(names)}${after}`];
   const counts = (verb: string, action: StepAction, after = ''): string[] => {
-    const all = steps.filter(
-      step => step.action === action && ![...converted, ...removed].includes(`${step.service} on ${step.host}`),
-    );
+    const all = stepsOfStayingNodes(steps).filter(step => step.action === action);
     return all.length === 0 ? [] : [`${verb} ${nodesOf(all)}${after}`];
   };
   return [
@@ -230,7 +247,7 @@ function nodesOf(steps: readonly Step[]): string {
 /** Returns the reason of the restarts in brackets, if it is the same change for all nodes; otherwise ''. */
 function reasonOf(steps: readonly Step[]): string {
   const [reason, ...others] = new Set(steps.map(step => step.reason));
-  const isChange = steps.every(({ action }) => action === 'restart') && reason !== 'requested for this run';
+  const isChange = steps.every(({ action }) => action === 'restart') && reason !== REQUESTED_REASON;
   return isChange && others.length === 0 ? ` (${reason})` : '';
 }
 

@@ -189,7 +189,7 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
       ...booleanSpellingWarnings(sides),
       ...settings.flatMap(setting => setting.dangerWarning ?? []),
       ...dangers(waves, hosts),
-      ...rolloutDangers(head, world, waves),
+      ...rolloutDangers(head, world, plan.waves),
     ],
     problems,
     postponed,

@@ -1,7 +1,7 @@
 import type { Problem } from '../../base/error.ts';
 import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
-import type { HandMadeContainer } from '../world/observed-machine.ts';
+import { foreignContainerPrefix, type HandMadeContainer } from '../world/observed-machine.ts';
 import { declaredAndReportedPorts, isComputeService } from '../world/placement.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
@@ -110,7 +110,8 @@ function misnamedContainerProblems(v: ClusterView): Problem[] {
   return [...machines].flatMap(([host, machine]) =>
     (machine?.foreign_starrocks ?? [])
       .filter(
-        stranger => !machine?.hand_made_containers.some(hand => stranger.startsWith(`the container ${hand.service} `)),
+        stranger =>
+          !machine?.hand_made_containers.some(hand => stranger.startsWith(foreignContainerPrefix(hand.service))),
       )
       .map(stranger =>
         notAdopted(

@@ -20,7 +20,7 @@ import { votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
 import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
 import { withGracefulExit } from '../world/operation.ts';
-import type { PlannerDecision, Step } from '../world/step.ts';
+import { type PlannerDecision, REQUESTED_REASON, type Step } from '../world/step.ts';
 import { gateToStopBackends } from './backend-waves.ts';
 import { blacklistOperations } from './blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
@@ -135,7 +135,7 @@ export function markMachinesForRebootRule(v: ClusterView): PlannerDecision | nul
   if (v.progress.hosts_prepared_for_reboot !== undefined) return null;
   const isCutOff = wasCutOff(v);
   const step = ({ address: host }: CompiledHost) =>
-    machineStep(host, 'track', isCutOff ? 'an interrupted run has left it' : 'requested for this run', [
+    machineStep(host, 'track', isCutOff ? 'an interrupted run has left it' : REQUESTED_REASON, [
       { kind: 'planReboot', host },
     ]);
   return runStepsDecisionOrNull(
@@ -247,7 +247,7 @@ export function rebootNextMachineRule(v: ClusterView): PlannerDecision | null {
       services: nodes.filter(isRunningOrRestarting).map(node => node.service.name),
     },
   ];
-  const step = machineStep(address, 'reboot', 'requested for this run', operations, gates, outage);
+  const step = machineStep(address, 'reboot', REQUESTED_REASON, operations, gates, outage);
   return runStepsDecisionOrNull(
     'reboot a machine',
     leader === null

@@ -21,7 +21,7 @@ import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { memberEndpoint } from '../world/member-rows.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
 import type { BackendRow, FrontendRow } from '../world/status-rows.ts';
-import type { PlannerDecision, Step } from '../world/step.ts';
+import { type PlannerDecision, REQUESTED_REASON, type Step } from '../world/step.ts';
 import { machineAddressOfMember, membersRegisteredByHostName } from '../world/unmatched-members.ts';
 import { unspreadTableAdvice } from '../world/unspread-tables.ts';
 import { gateToStopBackends, widestBackendWave } from './backend-waves.ts';
@@ -148,7 +148,7 @@ function stopBackends(v: ClusterView, backends: readonly BeNode[]): PlannerDecis
   const reason = whyGateFails(gate, v);
   if (reason !== null)
     return awaitReplicasBeforeStop(v, gate, 'stopped') ?? waitOrPostpone(v, first, reason, 'be_ready', 'stopped');
-  const steps = together.map(node => stopStep(v, node, 'requested for this run', [gate]));
+  const steps = together.map(node => stopStep(v, node, REQUESTED_REASON, [gate]));
   return (
     refuseStopOfTooMany(v, backends) ?? runStepsDecisionOrNull(together.length === 1 ? 'stop a BE' : 'stop BEs', steps)
   );
@@ -179,7 +179,7 @@ function stopFrontend(v: ClusterView, frontends: readonly FeNode[]): PlannerDeci
   if (first === undefined) return null;
   return stopFrontendIfQuorumHolds(v, first, {
     waveTitle: 'stop an FE',
-    reason: withWarning(v, first, 'requested for this run'),
+    reason: withWarning(v, first, REQUESTED_REASON),
     actionParticiple: 'stopped',
   });
 }

@@ -1,7 +1,7 @@
 import type { ClusterNode, ClusterView, FeNode } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import type { SafetyGate } from '../world/gates/gates.ts';
-import type { Step } from '../world/step.ts';
+import { REQUESTED_REASON, type Step } from '../world/step.ts';
 import { describeDataMoves, describeNodeChange } from './restart-reasons.ts';
 import { moveDataAndComposeUpOperations, nodeStep, restartOperation } from './step-builders.ts';
 
@@ -21,7 +21,7 @@ export const restartWithNewContainerDefinition =
 
 export const restartExistingContainer: RestartStrategy = node => ({
   action: 'restart',
-  reason: 'requested for this run',
+  reason: REQUESTED_REASON,
   operations: [restartOperation(node)],
 });
 

@@ -9,7 +9,7 @@ import type { DataMove } from './data-moves.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { memoize } from './memoize.ts';
 import type { BeData, DataFolderCopy } from './node-data.ts';
-import type { Container, ObservedMachine } from './observed-machine.ts';
+import { type Container, foreignContainerPrefix, type ObservedMachine } from './observed-machine.ts';
 import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './placement.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 import { nodeKey } from './world.ts';
@@ -231,7 +231,9 @@ export const machineOperations = {
         }),
         hand_made_containers: machine.hand_made_containers.filter(one => one !== found),
         // `strangers` lists the same container by its name.
-        foreign_starrocks: machine.foreign_starrocks.filter(one => !one.startsWith(`the container ${found.service} `)),
+        foreign_starrocks: machine.foreign_starrocks.filter(
+          one => !one.startsWith(foreignContainerPrefix(found.service)),
+        ),
       };
     },
     statesIfCutOff: (machine, operation, desired) => [withFiles(machine, operation, desired)],

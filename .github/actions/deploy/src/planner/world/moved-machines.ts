@@ -135,3 +135,14 @@ export function possibleOldBackendRows(v: ClusterView, node: BeNode): readonly B
  */
 export const mustKeepTabletsOnReaddress = (v: ClusterView, node: BeNode): boolean =>
   !isComputeNode(node) && v.desired.shared_data === undefined && nodeDataMatchesClusterId(v, node);
+
+/** Returns the machines that leave the cluster although the run cannot reach them, so that their containers stay. */
+export const unreachableLeavingHosts = (
+  declared: readonly CompiledHost[],
+  world: World,
+): { readonly host: CompiledHost; readonly reason: string }[] =>
+  world.leaving_hosts.flatMap(host => {
+    const answer = world.hosts[host.address];
+    if (answer?.known !== false || declared.some(({ address }) => address === host.address)) return [];
+    return hasNewAddress(declared, world, host.address) ? [] : [{ host, reason: answer.reason }];
+  });

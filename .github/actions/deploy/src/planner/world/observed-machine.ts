@@ -5,7 +5,15 @@ import type { BeData, DataFolderCopy, FeData } from './node-data.ts';
 /** The versions of Docker and Compose on a machine, or why Docker is unusable there, with advice in `fix` if needed. */
 type Docker =
   | { readonly known: true; readonly value: { readonly engine_version: string; readonly compose_version: string } }
-  | { readonly known: false; readonly reason: string; readonly fix?: string };
+  | { readonly known: false; readonly reason: string; readonly cause?: DockerFault; readonly fix?: string };
+
+export type DockerFault = 'not-installed' | 'podman' | 'no-compose' | 'forbidden';
+
+/** Why a machine was not observed: the code of the error, unless its bastion or its SSH server's settings are at fault. */
+export type UnobservedCause = `E_${string}` | 'bastion' | 'no-forwarding';
+
+/** The start of a container's entry in `foreign_starrocks`. */
+export const foreignContainerPrefix = (name: string): string => `the container ${name} `;
 
 /** Everything that one observation found on one machine. */
 export interface ObservedMachine {

@@ -48,6 +48,9 @@ const TITLES = {
 
 export type StepAction = keyof typeof TITLES;
 
+/** The reason of a step that a person has asked for, although nothing differs. */
+export const REQUESTED_REASON = 'requested for this run';
+
 /** Actions that stop a running node and start it again. The node may fail to come back. */
 export const RESTART_ACTIONS: ReadonlySet<StepAction> = new Set(['restart', 'move', 'upgrade', 'downgrade']);
 

@@ -1,13 +1,18 @@
 import { isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import {
+  type KnownOrUnknown,
+  knownValue,
+  unknownWithCause,
+  unknownWithReason,
+} from '#compiler/contract/known-or-unknown.ts';
 import { Semaphore, withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { sshForwardingDisabledError } from '../../planner/conditions/network.ts';
-import type { ObservedMachine } from '../../planner/world/observed-machine.ts';
+import type { ObservedMachine, UnobservedCause } from '../../planner/world/observed-machine.ts';
 import type { World } from '../../planner/world/world.ts';
-import { type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';
+import { BastionError, type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';
 import { ConnectionPool } from '../ssh/connection-pool.ts';
 import type { SshLoginOptions } from '../ssh/login.ts';
 import type { MachineRoute } from '../starrocks/cluster-state.ts';
@@ -82,7 +87,12 @@ export class MachineConnections {
   failed(address: string, error: unknown): KnownOrUnknown<never> {
     if (!(error instanceof DeployError)) throw error;
     this.errorsByAddress.set(address, error);
-    return unknownWithReason(error.problem.message.replace(/\.$/, ''));
+    return unknownWithCause(this.#causeOf(address, error), error.problem.message.replace(/\.$/, ''));
+  }
+
+  #causeOf(address: string, error: DeployError): UnobservedCause {
+    if (error instanceof BastionError) return 'bastion';
+    return this.#hostsWithoutForwarding.has(address) ? 'no-forwarding' : error.problem.code;
   }
 
   /** Returns the facts about a machine that do not change within a run. */

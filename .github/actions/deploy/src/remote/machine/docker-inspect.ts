@@ -1,6 +1,12 @@
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { parseHandWrittenConf } from '../../planner/world/conf-values.ts';
-import type { Container, HandMadeContainer, ObservedMachine } from '../../planner/world/observed-machine.ts';
+import {
+  type Container,
+  type DockerFault,
+  foreignContainerPrefix,
+  type HandMadeContainer,
+  type ObservedMachine,
+} from '../../planner/world/observed-machine.ts';
 import { parseJsonOrNull } from './command-output.ts';
 import type { whyDockerIsUnfit } from './unfit-docker.ts';
 
@@ -10,21 +16,32 @@ export function parseDockerStatus(
   before: ObservedMachine['docker'],
   unfit: ReturnType<typeof whyDockerIsUnfit>,
 ): ObservedMachine['docker'] {
-  if (there === null) return unknownWithReason(dockerComplaint(error ?? ''));
+  if (there === null) return unusableDocker(error ?? '');
   if (before.known) return before;
   if (unfit !== null) return { known: false, ...unfit };
   const [engine = '', compose = ''] = there.split('\n');
   // Compose has `up --pull` since 2.6.
   if (/^v?2\.[0-5]\./.test(compose))
-    return unknownWithReason(`the Compose plugin is ${compose}, but a deploy needs 2.6 or later`);
+    return unknownWithCause('no-compose', `the Compose plugin is ${compose}, but a deploy needs 2.6 or later`);
   return knownValue({ engine_version: engine, compose_version: compose });
 }
 
-/** Shortens docker's error message for three common causes, whose original texts are full of sockets and URLs. */
-function dockerComplaint(said: string): string {
-  if (/permission denied/i.test(said)) return 'the SSH user may not use it (permission denied on its socket)';
-  if (/cannot connect to the docker daemon|is the docker daemon running/i.test(said)) return 'its daemon does not run';
-  return said.trim().replace(/\s+/g, ' ').replace(/\.$/, '') || 'its daemon does not answer';
+/** The faults that observe.sh reports by name. */
+const NAMED_FAULTS: readonly (readonly [DockerFault, string])[] = [
+  ['not-installed', 'docker is not installed'],
+  ['podman', 'its command docker is podman, and Docker Engine is not installed'],
+  ['no-compose', 'the Compose plugin (docker compose, v2) is missing'],
+];
+
+/** @param said the name of a fault, or docker's own error. The common ones are full of sockets and URLs. */
+function unusableDocker(said: string): ObservedMachine['docker'] {
+  const named = NAMED_FAULTS.find(([name]) => name === said.trim());
+  if (named !== undefined) return unknownWithCause(...named);
+  if (/permission denied/i.test(said))
+    return unknownWithCause('forbidden', 'the SSH user may not use it (permission denied on its socket)');
+  if (/cannot connect to the docker daemon|is the docker daemon running/i.test(said))
+    return unknownWithReason('its daemon does not run');
+  return unknownWithReason(said.trim().replace(/\s+/g, ' ').replace(/\.$/, '') || 'its daemon does not answer');
 }
 
 /** The fields of `docker inspect` that this file reads. */
@@ -264,8 +281,8 @@ export function unmanagedStarRocksContainers(text: string, cluster: string, own:
       /(^|\/)(starrocks|fe-ubuntu|be-ubuntu|cn-ubuntu|allin1-ubuntu)\b/.test(one.Image) ||
       /start_[fbc]en?\.sh|[fbc]en?_entrypoint\.sh/.test(one.Command);
     const [, other] = /(?:^|,)starrocks-ha\.cluster=([^,]*)/.exec(one.Labels) ?? [];
-    if (other !== undefined) return [`the container ${one.Names} of the cluster ${other} of this program`];
-    return starrocks ? [`the container ${one.Names} (${one.Image})`] : [];
+    if (other !== undefined) return [`${foreignContainerPrefix(one.Names)}of the cluster ${other} of this program`];
+    return starrocks ? [`${foreignContainerPrefix(one.Names)}(${one.Image})`] : [];
   });
 }
 

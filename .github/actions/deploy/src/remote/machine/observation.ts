@@ -147,7 +147,7 @@ export function parseObservedMachine(
     file_hashes: asCompiled(filesOf(text('files')), text('definitions')),
     ...(found('text') !== null && { differing_file_texts: Object.fromEntries(all('text').map(splitNamedFact)) }),
     ...(found('left') !== null && {
-      hosts_removed_while_unreachable: lines(text('left')).map(note => note.split(' ')[0] ?? ''),
+      hosts_removed_while_unreachable: lines(text('left')).flatMap(addressesInRecordExcerpt),
     }),
     staged_digests: text('staged')
       .split('\n')
@@ -281,6 +281,10 @@ function asCompiled(files: Record<string, string>, definitions: string): Record<
     ? files
     : { ...files, 'docker-compose.yml': compiled };
 }
+
+/** Reads `"field":["a","b"`, or a sentence of an older record, which begins with one address. */
+const addressesInRecordExcerpt = (excerpt: string): string[] =>
+  excerpt.startsWith('"') ? (excerpt.split('[')[1]?.match(/[^",]+/g) ?? []) : excerpt.split(' ', 1);
 
 const imagesOf = (text: string): Record<string, string | null> =>
   Object.fromEntries(

@@ -60,13 +60,13 @@ is_podman() {
 }
 usable=''
 if ! command -v docker >/dev/null 2>&1; then
-  fact docker-error 'docker is not installed'
+  fact docker-error not-installed
 elif [ -z "$again" ] && is_podman; then
-  fact docker-error 'its command docker is podman, and Docker Engine is not installed'
+  fact docker-error podman
 elif [ -z "$again" ] && ! { try version --format '{{.Server.Version}}' && engine=${said##*"$line_end"}; }; then
   fact docker-error "$(printf %.1000s "$said")"
 elif [ -z "$again" ] && ! { try compose version --short && compose=${said##*"$line_end"}; }; then
-  fact docker-error 'the Compose plugin (docker compose, v2) is missing'
+  fact docker-error no-compose
 elif ! try ps -a --no-trunc --format '{{json .}}'; then
   fact docker-error "$(printf %.1000s "$said")"
 elif all=$said && ! inspect; then
@@ -149,7 +149,8 @@ if cd "$dir" 2>/dev/null; then
     (at == wanted && $3 == "LOCAL") || (front != "" && $1 == front back) { print "holds"; exit }' /proc/net/fib_trie)"
   # Notes of earlier runs, which planner-facts.ts reads once, before a session begins.
   if [ -z "$inside" ]; then
-    text=$(grep -hoE '[^" ]+ leaves the cluster unseen' state/history/*.json 2>/dev/null) && fact left "$text"
+    # Records of 0.5.0 and earlier have a fixed sentence instead of the field.
+    text=$(grep -hoE '"removed_while_unreachable":[^]]*|[^" ]+ leaves the cluster unseen' state/history/*.json 2>/dev/null) && fact left "$text"
   fi
   # This shared lock lasts a moment and fails only while a run holds the machine.
   if [ -z "$inside" ] && [ -r .lock ] && ! flock -n -s 9 9<.lock; then

@@ -88,13 +88,16 @@ async function connectToBastion(access: SshTarget, options: SshConnectOptions): 
     forget();
     if (!(error instanceof DeployError)) throw error;
     const { problem } = error;
-    throw new DeployError({
+    throw new BastionError({
       ...problem,
       host: address,
       message: `Cannot reach ${address} through the bastion ${name}: ${problem.message}`,
     });
   }
 }
+
+/** The login to a machine's bastion has failed, so the machine itself was not tried. */
+export class BastionError extends DeployError {}
 
 /**
  * Opens a stream to the SSH port of a machine behind its bastion.

@@ -196,13 +196,19 @@ export function readPrivateKey(keyText: string, passphrase: string | null): Pars
   return lastKey.key;
 }
 
+class PassphraseError extends DeployError {
+  constructor(message: string, hint: string) {
+    super(keyFormatError(message, hint).problem);
+  }
+}
+
 /** Returns true if the key is encrypted, and this passphrase is missing or wrong. */
 export function needsPassphrase(given: string, passphrase: string | null): boolean {
   try {
     readPrivateKey(given, passphrase);
     return false;
   } catch (error) {
-    return error instanceof DeployError && error.problem.message.includes('passphrase');
+    return error instanceof PassphraseError;
   }
 }
 
@@ -252,13 +258,13 @@ function parsePrivateKey(given: string, passphrase: string | null): ParsedKey {
   if (!(key instanceof Error) && key.isPrivateKey()) return key;
   const why = key instanceof Error ? key.message : '';
   if (/no passphrase given/i.test(why)) {
-    throw keyFormatError(
+    throw new PassphraseError(
       'The SSH key is protected by a passphrase, and none was given.',
       'Give the input ssh-passphrase (in a terminal SSH_PASSPHRASE), or a key without one.',
     );
   }
   if (/bad passphrase|integrity check|bad decrypt/i.test(why))
-    throw keyFormatError('The passphrase of the SSH key is wrong.', 'Correct ssh-passphrase.');
+    throw new PassphraseError('The passphrase of the SSH key is wrong.', 'Correct ssh-passphrase.');
   throw keyFormatError(
     'The SSH key cannot be read: it is damaged, or of a kind that is not supported.',
     `Use an Ed25519 or RSA key in OpenSSH format. ${PASTE_HINT}`,

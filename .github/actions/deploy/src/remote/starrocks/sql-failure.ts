@@ -153,7 +153,7 @@ export const isErrorOfStarRocks = (error: unknown): error is SqlFailure =>
  */
 export const bareStarRocksErrorText = (message: string): string =>
   message
-    .replace(/^StarRocks answers: /, '')
+    .replace(new RegExp(`^${STARROCKS_ANSWERS}`), '')
     .replace(/\s+/g, ' ')
     .trim()
     .replace(/\.+$/, '');
