@@ -72,7 +72,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'unit',
-          setupFiles: ['test/seed.ts'],
+          setupFiles: ['test/seed.ts', 'test/ways-out-serializer.ts'],
           include: ['test/unit/**/*.test.ts', 'test/faults/*.test.ts'],
           exclude: ['**/*.{search,kills,sandbox,lab}.test.ts'],
           testTimeout: 120_000,
@@ -100,7 +100,7 @@ export default defineConfig({
         test: {
           name: 'search',
           include: ['test/unit/**/*.{search,kills}.test.ts'],
-          setupFiles: ['test/seed.ts'],
+          setupFiles: ['test/seed.ts', 'test/ways-out-serializer.ts'],
           testTimeout: 900_000,
         },
       },

@@ -3,6 +3,7 @@
  * at once, as a difference from cluster.yaml. The leader's metrics are 0 on all other FEs.
  */
 import type { AlertContext, HealthCheck } from './health-check.ts';
+import { anyOf, byHand, command, manualWay, way, worded } from './way-out.ts';
 
 const leader = ({ metricSelector }: AlertContext): string => metricSelector('node_info', { type: 'is_master' });
 
@@ -20,8 +21,7 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     healthyStateText: 'a leader',
     failsWhen: 'when no FE has led for a minute',
     whyItMatters: 'Nobody can load data or change a table.',
-    wayOut:
-      'Run `npm run repair -- diagnose`: it says which followers are missing, and why. The cluster elects a leader as soon as a majority of them runs.',
+    advice: way`Run ${command('diagnose')}: it says which followers are missing, and why. The cluster elects a leader as soon as a majority of them runs.`,
     alert: context => ({
       name: 'StarRocksNoLeader',
       severity: 'critical',
@@ -36,7 +36,10 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     healthyStateText: 'an answer from each FE',
     failsWhen: 'when an FE that is not in maintenance has not answered for 2 minutes',
     whyItMatters: 'The cluster stops when half of its followers are down.',
-    wayOut: 'Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts an FE that is stopped.',
+    advice: anyOf(
+      way`Run ${command('diagnose')} for the cause.`,
+      way`${command('deploy')} starts an FE that is stopped.`,
+    ),
     alert: ({ metricSelector }) => ({
       name: 'StarRocksFeDown',
       severity: 'critical',
@@ -51,7 +54,10 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     healthyStateText: 'an answer from each BE',
     failsWhen: 'when a BE that is not in maintenance has not answered for 5 minutes',
     whyItMatters: 'Its tablets lack a replica.',
-    wayOut: 'Run `npm run repair -- diagnose` for the cause. `npm run deploy` starts a BE that is stopped.',
+    advice: anyOf(
+      way`Run ${command('diagnose')} for the cause.`,
+      way`${command('deploy')} starts a BE that is stopped.`,
+    ),
     alert: ({ metricSelector }) => ({
       name: 'StarRocksBeDown',
       severity: 'critical',
@@ -67,8 +73,7 @@ export const NODE_DOWN_CHECKS: readonly HealthCheck<'cluster'>[] = [
     healthyStateText: 'a heartbeat from each BE',
     failsWhen: 'when the leader has not heard a running BE for 5 minutes',
     whyItMatters: 'The leader does not use that BE.',
-    wayOut:
-      'Run `npm run status`: it shows which node is not alive. Look for a firewall between the leader and heartbeat_service_port of that node.',
+    advice: way`Run ${command('status')}: it shows which node is not alive. Look for a firewall between the leader and heartbeat_service_port of that node.`,
     alert: context => ({
       name: 'StarRocksBeWithoutHeartbeat',
       severity: 'critical',
@@ -90,8 +95,7 @@ export const STALLED_WORK_CHECKS: readonly HealthCheck<'cluster'>[] = [
     healthyStateText: 'repairs of tablets that end',
     warnsWhen: 'when StarRocks has been repairing tablets for 30 minutes',
     whyItMatters: 'Another failure may cost the last replica.',
-    wayOut:
-      "Run `npm run status` to see whether a BE is missing. `SHOW PROC '/statistic'` names the databases with unhealthy tablets.",
+    advice: way`Run ${command('status')} to see whether a BE is missing. \`SHOW PROC '/statistic'\` names the databases with unhealthy tablets.`,
     alert: context => ({
       name: 'StarRocksUnhealthyTablets',
       severity: 'warning',
@@ -113,8 +117,9 @@ export const STALLED_WORK_CHECKS: readonly HealthCheck<'cluster'>[] = [
     healthyStateText: 'transactions that succeed',
     warnsWhen: 'when more than a tenth of the transactions of 15 minutes have failed',
     whyItMatters: 'Their rows are missing.',
-    wayOut:
+    advice: manualWay(
       "Run `SHOW PROC '/transactions'` for the databases, then `SHOW PROC '/transactions/DbId/finished'`: Reason says why each was aborted. Those in `_statistics_` are StarRocks' own, and may fail while a BE is down.",
+    ),
     alert: ({ metricSelector }) => ({
       name: 'StarRocksLoadsFail',
       severity: 'warning',
@@ -135,8 +140,9 @@ sum by (cluster) (increase(${metricSelector('starrocks_fe_txn_failed')}[15m]))
     healthyStateText: 'routine loads that run',
     warnsWhen: 'when a routine load has been paused for 15 minutes',
     whyItMatters: 'It loads nothing until somebody resumes it.',
-    wayOut:
+    advice: manualWay(
       'Run `SHOW ROUTINE LOAD` in each database: ReasonOfStateChanged has the reason. Then run `RESUME ROUTINE LOAD`, or `STOP ROUTINE LOAD` for a job that nobody needs.',
+    ),
     alert: ({ metricSelector }) => ({
       name: 'StarRocksRoutineLoadPaused',
       severity: 'warning',
@@ -152,8 +158,10 @@ sum by (cluster) (increase(${metricSelector('starrocks_fe_txn_failed')}[15m]))
     healthyStateText: 'a drain that goes on',
     warnsWhen: 'when no tablet has left a draining BE for 30 minutes',
     whyItMatters: 'The BE cannot leave the cluster.',
-    wayOut:
-      'Look for tables with more replicas than there are other BEs, and for full disks. `npm run drift` shows how many tablets are left. To keep the BE, put it back into `cluster.yaml` and run `npm run deploy`.',
+    advice: anyOf(
+      way`${byHand('other', 'look for tables with more replicas than there are other BEs, and for full disks')}. ${command('drift')} shows how many tablets are left.`,
+      way`To keep the BE, ${worded({ edit: 'revert' }, 'put it back into `cluster.yaml`')} and run ${command('deploy')}.`,
+    ),
     alert: context => ({
       name: 'StarRocksDrainStuck',
       severity: 'warning',

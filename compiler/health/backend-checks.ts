@@ -12,6 +12,7 @@ import {
   sampleValue,
   warning,
 } from './health-check.ts';
+import { anyOf, DEPLOY, manualWay, way, yamlKey, yamlKeyUnder } from './way-out.ts';
 
 /** Up to this share the data cache may fill a disk. Above it, the cache gives way (disk_high_level of the BE). */
 const FILLING = 0.9;
@@ -43,8 +44,10 @@ const refusesLoads = (disk: FolderDisk, setting: NodeFacts['runningSettingValue'
 const describeDisk = (address: string, disk: FolderDisk): string =>
   `The disk of ${disk.path} on ${address} is ${Math.floor(100 * usedShare(disk))} % full, with ${formatGigabytes(disk.free_bytes)} free.`;
 
-const MAKE_ROOM =
-  'Drop tables or partitions with `DROP … FORCE`, which skips the recycle bin. Or add a disk to `be.storage`, or a machine, and deploy.';
+const MAKE_ROOM = anyOf(
+  manualWay('Drop tables or partitions with `DROP … FORCE`, which skips the recycle bin.', 'free-space'),
+  way`Or add a disk to ${yamlKey('be.storage')}, or a machine, and ${DEPLOY}.`,
+);
 
 const DISK_FILLING: HealthCheck<'be'> = {
   name: 'disk-filling',
@@ -52,7 +55,7 @@ const DISK_FILLING: HealthCheck<'be'> = {
   healthyStateText: 'room for its data',
   warnsWhen: `when a disk of its data is more than ${100 * FILLING} % full`,
   whyItMatters: 'Loads fail when it is full.',
-  wayOut: MAKE_ROOM,
+  advice: MAKE_ROOM,
   settingDefaults: FLOOD_STAGE,
   leaderSettingDefaults: HARD_LIMIT,
   judge: ({ address, disks, runningSettingValue }) =>
@@ -91,7 +94,7 @@ export const DISK_FULL: HealthCheck<'be'> = {
   failsWhen:
     'at the limits of the BE, `storage_flood_stage_…`, or of the leader, `storage_usage_hard_limit_…`: by default 95 % full and less than 100 GiB free',
   whyItMatters: 'StarRocks refuses every load into a table with a replica there.',
-  wayOut: MAKE_ROOM,
+  advice: MAKE_ROOM,
   settingDefaults: FLOOD_STAGE,
   leaderSettingDefaults: HARD_LIMIT,
   judge: ({ address, disks, runningSettingValue }) =>
@@ -126,7 +129,7 @@ export const DISK_BROKEN: HealthCheck<'be'> = {
   failsWhen:
     'when the BE has given up a disk that it cannot read or write. With the default of `max_percentage_of_error_disk`, the BE exits instead',
   whyItMatters: 'StarRocks rebuilds its replicas on other disks, as far as there are others.',
-  wayOut: 'Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk.',
+  advice: manualWay('Look for I/O errors in be.WARNING and `dmesg` there, and repair or replace the disk.'),
   metricNames: ['starrocks_be_disks_state', 'starrocks_be_disks_total_capacity'],
   judge: ({ address, metrics }) =>
     judgeReading(metrics, `the metrics of the BE on ${address}`, samples =>
@@ -154,8 +157,10 @@ const TABLET_VERSIONS: HealthCheck<'be'> = {
   warnsWhen: `when a tablet has ${100 * MANY_VERSIONS} % of \`tablet_max_versions\``,
   failsWhen: 'beyond that limit',
   whyItMatters: 'Loads add versions faster than compaction merges them, and fail at the limit.',
-  wayOut:
-    'Load in fewer and larger batches, and look for `compaction` in be.WARNING. To gain time, raise `tablet_max_versions` under `be_conf` and deploy.',
+  advice: anyOf(
+    manualWay('Load in fewer and larger batches, and look for `compaction` in be.WARNING.'),
+    way`To gain time, raise ${yamlKeyUnder('be_conf', 'tablet_max_versions')} and ${DEPLOY}.`,
+  ),
   metricNames: ['starrocks_be_max_tablet_rowset_num'],
   settingDefaults: { tablet_max_versions: 1000 },
   judge: ({ address, metrics, runningSettingValue }) =>

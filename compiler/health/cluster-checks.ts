@@ -10,6 +10,7 @@ import {
   type Trouble,
   warning,
 } from './health-check.ts';
+import { anyOf, byHand, command, manualWay, phrase, way, worded, yamlKey } from './way-out.ts';
 
 /** The largest allowed clock difference between FEs. Their journal (BDB JE) refuses more (max_bdbje_clock_delta_ms). */
 export const MAX_CLOCK_DELTA_MS = 5000;
@@ -22,7 +23,7 @@ export const WRONG_CLOCK: HealthCheck<'machine'> = {
   warnsWhen: `when the clock of a machine is more than ${MAX_CLOCK_DELTA_MS / 1000} s away from those of the FEs`,
   failsWhen: 'if that machine has an FE',
   whyItMatters: `FEs refuse each other if their clocks differ by more than ${MAX_CLOCK_DELTA_MS / 1000} s, and times in logs and rows are wrong.`,
-  wayOut: 'Start chrony or another NTP client on all machines, and correct the clock.',
+  advice: manualWay('Start chrony or another NTP client on all machines, and correct the clock.', 'set-clock'),
   frontendLoses: 'start',
   judge: ({ address, hasFrontend, clockOffset }) =>
     judgeReading(clockOffset, `the clock of ${address}`, offset => {
@@ -38,7 +39,7 @@ const OLDER_COPY: HealthCheck<'machine'> = {
   healthyStateText: 'the data folders with which its nodes have started',
   warnsWhen: 'when a node runs, and its machine shows an older copy in the place of its data',
   whyItMatters: 'The node would not start again.',
-  wayOut: 'Mount the disk that is missing there.',
+  advice: manualWay('Mount the disk that is missing there.', 'mount'),
   judge: ({ address, olderCopyMessages }) =>
     judgeReading(olderCopyMessages, `the data folders of ${address}`, all =>
       all.length === 0 ? null : warning(all.join(' ')),
@@ -51,7 +52,7 @@ const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
   healthyStateText: `only keys under ${subject}_conf that StarRocks has`,
   warnsWhen: `of a key under \`${subject}_conf\` that the running ${subject.toUpperCase()} does not list`,
   whyItMatters: 'StarRocks ignores such a line without a word.',
-  wayOut: `Correct the name under \`${subject}_conf\`, or delete the line.`,
+  advice: way`Correct the name under ${yamlKey(`${subject}_conf`)}, or delete the line.`,
   judge: ({ address, unknownConfKeys }: NodeFacts) =>
     judgeReading(unknownConfKeys, `the settings of the ${subject.toUpperCase()} on ${address}`, keys =>
       keys.length === 0
@@ -70,14 +71,20 @@ const judgeTablets =
       return count === 0 ? null : trouble(`${plural(count, 'tablet has', 'tablets have')} ${has}, in ${tables}.`);
     });
 
+const START_BACKENDS = worded({ run: 'start' }, 'start the BEs that are down');
+
+export const RESTORE_TABLES = phrase`restore each of these tables from a backup: ${command('restore', {}, { '': 'DATABASE.TABLE' })}`;
+
 const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
   name: 'unreadable-tablets',
   subject: 'cluster',
   healthyStateText: 'a readable replica of each tablet',
   failsWhen: "when a tablet of a user's table or materialized view has no complete replica on a living BE",
   whyItMatters: 'Queries that read them fail.',
-  wayOut:
-    'Start the BEs that are down, and mount the disks that are missing. If the data is lost for good, restore these tables from a backup.',
+  advice: anyOf(
+    way`${START_BACKENDS}, and ${byHand('mount', 'mount the disks that are missing')}.`,
+    way`If the data is lost for good, ${RESTORE_TABLES}.`,
+  ),
   judge: judgeTablets('unreadable', failure, 'no readable replica'),
 };
 
@@ -88,7 +95,7 @@ const MISSING_REPLICAS: HealthCheck<'cluster'> = {
   warnsWhen:
     'when StarRocks counts unhealthy tablets in a database, and a replica there is marked bad, is gone, or is on a dead BE',
   whyItMatters: 'One more failure can stop the writes into these tables.',
-  wayOut: 'Start the BEs that are down. StarRocks copies the replicas by itself if a machine without one has room.',
+  advice: way`${START_BACKENDS}. StarRocks copies the replicas by itself if a machine without one has room.`,
   judge: judgeTablets('lacking_replica', warning, 'too few replicas'),
 };
 
@@ -98,8 +105,9 @@ const ERROR_STATE: HealthCheck<'cluster'> = {
   healthyStateText: 'no replica in error state',
   warnsWhen: 'when a replica of a primary-key table is in error state',
   whyItMatters: 'Such a replica serves no query and takes no write, and StarRocks counts its tablet as healthy.',
-  wayOut:
+  advice: manualWay(
     "`SHOW PROC '/statistic/DbId'` lists these tablets, and the DetailCmd of `SHOW TABLET` their replicas. If another replica is intact, set the broken one to bad with `ADMIN SET REPLICA STATUS`: StarRocks then replaces it.",
+  ),
   judge: judgeTablets('in_error_state', warning, 'a replica in error state'),
 };
 
@@ -109,8 +117,9 @@ const REPLICAS_DIFFER: HealthCheck<'cluster'> = {
   healthyStateText: 'the same data in all replicas of a tablet',
   warnsWhen: 'when the nightly comparison of StarRocks has found replicas with different data',
   whyItMatters: 'Queries may return either data.',
-  wayOut:
+  advice: manualWay(
     "`SHOW PROC '/statistic/DbId'` lists these tablets. Find the wrong replica, and set its status to bad with `ADMIN SET REPLICA STATUS`: StarRocks then copies a good one.",
+  ),
   judge: ({ inconsistentTablets }) =>
     judgeReading(inconsistentTablets, 'the replicas of the tablets', count =>
       count === 0 ? null : warning(`${plural(count, 'tablet has', 'tablets have')} replicas with different data.`),

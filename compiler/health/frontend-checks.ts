@@ -16,6 +16,19 @@ import {
   type UserConnections,
   warning,
 } from './health-check.ts';
+import {
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  manualWay,
+  singleWay,
+  waiting,
+  way,
+  worded,
+  yamlKey,
+  yamlKeyUnder,
+} from './way-out.ts';
 
 /**
  * Bytes that an FE needs free on the disk of its metadata: the default of FREE_DISK in BDB JE. With less, a running FE
@@ -32,7 +45,10 @@ export const META_DISK: HealthCheck<'fe'> = {
   warnsWhen: `with less than ${formatGigabytes(AMPLE_META_FREE_BYTES)} free on the disk of the metadata`,
   failsWhen: `below ${formatGigabytes(MIN_META_FREE_BYTES)}`,
   whyItMatters: `With less than ${formatGigabytes(MIN_META_FREE_BYTES)} for its metadata, an FE neither writes its journal nor starts.`,
-  wayOut: 'Free some space there, or set `folders.fe_meta` to a folder on a larger disk and deploy.',
+  advice: anyOf(
+    manualWay('Free some space there,', 'free-space'),
+    way`or set ${yamlKey('folders.fe_meta')} to a folder on a larger disk and ${DEPLOY}.`,
+  ),
   frontendLoses: 'start',
   stopsJournal: true,
   judge: ({ address, disks }) =>
@@ -56,8 +72,10 @@ const LAGGING: HealthCheck<'fe'> = {
   healthyStateText: `ReplayedJournalId within ${MAX_ENTRIES_BEHIND} of the leader's`,
   failsWhen: `when a living FE is more than ${formatCount(MAX_ENTRIES_BEHIND)} journal entries behind the leader`,
   whyItMatters: 'It answers with old metadata, and could not lead at once.',
-  wayOut:
-    'Stop no other FE until it has caught up. If it stays behind, look for a slow disk under its metadata and a slow network to the leader.',
+  advice: anyOf(
+    way`Stop no other FE ${waiting('until it has caught up')}.`,
+    manualWay('If it stays behind, look for a slow disk under its metadata and a slow network to the leader.'),
+  ),
   frontendLoses: 'vote',
   judge: ({ address, journal }) =>
     judgeReading(journal, `the journal of the FE on ${address}`, ({ isAlive, entriesBehindLeader }) =>
@@ -89,7 +107,10 @@ const JOURNAL_KEPT: HealthCheck<'fe'> = {
   healthyStateText: 'a journal that is deleted after each image',
   warnsWhen: 'when an FE that is down or in maintenance has missed `edit_log_roll_num` journal entries',
   whyItMatters: 'The other FEs delete no journal that it lacks, so the disks of their metadata fill.',
-  wayOut: 'Start that FE, or take it out of cluster.yaml and deploy.',
+  advice: anyOf(
+    singleWay({ run: 'start' }, 'Start that FE,'),
+    way`or ${worded({ edit: 'remove-host' }, 'take it out of cluster.yaml')} and ${DEPLOY}.`,
+  ),
   settingDefaults: IMAGE_INTERVAL,
   // CheckpointController.deleteOldJournals keeps all that any FE, dead or alive, has not replayed.
   judge: ({ address, journal, runningSettingValue }) =>
@@ -109,8 +130,10 @@ const CHECKPOINT: HealthCheck<'fe'> = {
   healthyStateText: 'a recent image of the metadata',
   warnsWhen: `when the last image is ${OLD_IMAGE_MINUTES} minutes old, and the journal has twice \`edit_log_roll_num\` entries since`,
   whyItMatters: 'Without a new image the journal fills the disk, and each start of an FE replays all of it.',
-  wayOut:
-    'Look for `checkpoint` in fe.log of each FE. An image needs a second copy of the metadata in the heap: raise `fe_heap` if that is scarce.',
+  advice: anyOf(
+    manualWay('Look for `checkpoint` in fe.log of each FE.'),
+    way`An image needs a second copy of the metadata in the heap: raise ${worded({ edit: 'set', key: 'resources.fe_heap' }, '`fe_heap`')} if that is scarce.`,
+  ),
   settingDefaults: IMAGE_INTERVAL,
   judge: ({ address, sinceImage, runningSettingValue }) => {
     const what = `the last image of the FE on ${address}`;
@@ -168,7 +191,7 @@ const HEAP: HealthCheck<'fe'> = {
   healthyStateText: 'room in its heap',
   warnsWhen: `when old objects take ${100 * HEAP_FULL} % of the heap, or ${100 * HEAP_FULL_AFTER_COLLECTION} % after a full collection`,
   whyItMatters: 'An FE with a full heap pauses for seconds, and then ends.',
-  wayOut: 'Raise `fe_heap` under `resources`, and deploy.',
+  advice: way`Raise ${yamlKeyUnder('resources', 'fe_heap')}, and ${DEPLOY}.`,
   metricNames: ['jvm_heap_size_bytes', 'jvm_old_size_bytes', 'jvm_old_gc'],
   judge: judgeHeap,
   alert: ({ metricSelector }) => ({
@@ -183,6 +206,8 @@ const HEAP: HealthCheck<'fe'> = {
   }),
 };
 
+const RESTART_FRONTENDS = command('restart', { service: 'starrocks-fe' });
+
 const MANY_CONNECTIONS = 0.8;
 
 const CONNECTIONS: HealthCheck<'fe'> = {
@@ -192,8 +217,12 @@ const CONNECTIONS: HealthCheck<'fe'> = {
   warnsWhen: `at ${100 * MANY_CONNECTIONS} % of \`qe_max_connection\``,
   failsWhen: 'when all are taken, or the FE refuses this program for a limit of connections',
   whyItMatters: 'An FE without a free connection refuses every login, also that of root.',
-  wayOut:
-    'Close idle connections in the clients, or raise `qe_max_connection` under `fe_conf` and deploy. `npm run repair -- restart --service starrocks-fe` ends all connections. Both commands work without a free one.',
+  advice: anyOf(
+    manualWay('Close idle connections in the clients,'),
+    way`or raise ${yamlKeyUnder('fe_conf', 'qe_max_connection')} and ${DEPLOY}.`,
+    way`${RESTART_FRONTENDS} ends all connections.`,
+    'Both commands work without a free one.',
+  ),
   metricNames: ['starrocks_fe_connection_total'],
   settingDefaults: { qe_max_connection: 4096 },
   judge: ({ address, metrics, runningSettingValue, loginRefusal }) => {
@@ -242,8 +271,9 @@ const USER_CONNECTIONS: HealthCheck<'fe'> = {
   healthyStateText: 'free connections for each user',
   warnsWhen: `when a user has ${100 * MANY_CONNECTIONS} % of its \`max_user_connections\` on one FE`,
   whyItMatters: 'At that limit the FE refuses this user, although it has free connections.',
-  wayOut:
+  advice: manualWay(
     "Close idle connections in that user's clients, or raise the limit, at most to `qe_max_connection`: `SET PROPERTY FOR 'USER' 'max_user_connections' = '2000'`.",
+  ),
   judge: ({ address, userConnections }) =>
     judgeReading(userConnections, `the connections of the FE on ${address}`, users => {
       const found = users.flatMap(one => judgeUser(address, one) ?? []);
@@ -262,7 +292,7 @@ const CERTIFICATE: HealthCheck<'fe'> = {
   warnsWhen: `${CERTIFICATE_WARNING_DAYS} days before the certificate of an FE with \`ssl_keystore_location\` expires`,
   failsWhen: 'once it has expired',
   whyItMatters: 'Clients that check an expired certificate cannot connect.',
-  wayOut: 'Put a new key store on the machines, then run `npm run repair -- restart --service starrocks-fe`.',
+  advice: way`${byHand('other', 'put a new key store on the machines')}, then run ${RESTART_FRONTENDS}.`,
   judge: ({ address, certificateDaysLeft }) =>
     judgeReading(certificateDaysLeft, `the certificate of the FE on ${address}`, days => {
       const [subject, span] = [`The certificate of the FE on ${address}`, plural(Math.trunc(Math.abs(days)), 'day')];

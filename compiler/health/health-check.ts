@@ -1,5 +1,6 @@
 /** Defines a health check, and the facts that it may read. */
 import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '../contract/known-or-unknown.ts';
+import type { Advice } from './way-out.ts';
 
 /** Stands for a fact that the node does not have, such as the certificate of an FE without TLS. */
 export const DOES_NOT_APPLY = 'does-not-apply';
@@ -181,8 +182,8 @@ interface HealthCheckDefinition<Subject extends HealthSubject> {
   readonly failsWhen?: string;
   /** One sentence: why it matters. */
   readonly whyItMatters: string;
-  /** One or two sentences: what ends the trouble. */
-  readonly wayOut: string;
+  /** What ends the trouble, in one or two sentences. */
+  readonly advice: Advice;
   /** Metrics that it reads of each node. */
   readonly metricNames?: readonly string[];
   /** Settings that it reads of each node, with the values that StarRocks gives them by default. */

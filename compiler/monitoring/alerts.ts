@@ -95,7 +95,7 @@ export function healthAlertRules({ name: cluster, hosts, accept_warnings }: Aler
         );
       },
     });
-    return [{ ...rule, advice: check.wayOut }];
+    return [{ ...rule, advice: check.advice.hint }];
   });
 }
 

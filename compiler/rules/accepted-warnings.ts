@@ -11,7 +11,12 @@ export const checkAcceptedWarnings = ({ accept_warnings = [] }: UnvalidatedClust
     const check = HEALTH_CHECKS.find(({ name }) => name === value);
     if (check !== undefined)
       return [
-        { code: 'E_VALUE', at, message: `\`${value}\` is a failure, which cannot be accepted.`, hint: check.wayOut },
+        {
+          code: 'E_VALUE',
+          at,
+          message: `\`${value}\` is a failure, which cannot be accepted.`,
+          hint: check.advice.hint,
+        },
       ];
     const near = nearestMatch(value, ACCEPTABLE_CHECK_NAMES, 3);
     const hint = near === undefined ? `These warn: ${ACCEPTABLE_CHECK_NAMES.join(', ')}.` : `Did you mean \`${near}\`?`;

@@ -25,7 +25,7 @@ export const healthChecksText = (): string =>
   [
     '## Checks of all commands',
     ...HEALTH_CHECKS.filter(({ judge }) => judge !== undefined).map(
-      check => `${description(check)}\n\n${check.wayOut}`,
+      check => `${description(check)}\n\n${check.advice.hint}`,
     ),
     '## Checks that only Prometheus has',
     'They need the history of a metric, and each alert says what to do. Commands report a node that is down at once.',

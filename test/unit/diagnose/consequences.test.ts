@@ -47,7 +47,7 @@ describe('an FE that crashes because of its fe.conf', () => {
     expect(found.map(({ node, code }) => [node, code])).toEqual([['10.0.0.1/starrocks-fe', 'D_CRASHES']]);
     expect(found[0]?.seen).toContain('Invalid edit log type: LOCALLY');
     expect(found[0]?.cause).toContain('conf/fe/fe.conf differs');
-    expect(found[0]?.todo).toMatch(/^Take that change back and deploy/);
+    expect(found[0]?.todo).toMatch(/^Revert that change and deploy/);
   });
 
   it('is not diagnosed as a lost majority by the run that waits for it', () => {

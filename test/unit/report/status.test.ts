@@ -39,8 +39,9 @@ describe('while one machine is off and the other FEs do not answer in time', () 
       10.0.0.3  down  down  3.3.18         it is down already
 
       ✗ 10.0.0.3: The machine does not answer over SSH: it is down, or its network is.
-        Look at the machine’s console; set \`maintenance: true\` for it while it is
-        away.
+        Look at the machine’s console. If it is gone for good, replace its address in
+        cluster.yaml with that of a new machine, and deploy. If it is away for a
+        while, set \`maintenance: true\` for it.
       ✗ 10.0.0.1–2: The node did not answer in time: it is busy, waits for a machine
         that is off, or hangs.
         | no answer within 20 s
@@ -64,8 +65,9 @@ describe('while one machine is off and the other FEs do not answer in time', () 
       10.0.0.3  unknown  unknown  ?              not known: no answer
 
       ✗ 10.0.0.3: The machine does not answer over SSH: it is down, or its network is.
-        Look at the machine’s console; set \`maintenance: true\` for it while it is
-        away.
+        Look at the machine’s console. If it is gone for good, replace its address in
+        cluster.yaml with that of a new machine, and deploy. If it is away for a
+        while, set \`maintenance: true\` for it.
       ✗ 10.0.0.1–2: The node did not answer in time: it is busy, waits for a machine
         that is off, or hangs.
         | no answer within 20 s

@@ -416,7 +416,10 @@ describe('a half-done upgrade from a release that is too old to downgrade to', (
   it('cannot be reverted once an FE is upgraded; the error names a release that works, and that one does', () => {
     const world = begun('starrocks-fe');
     expect(makePlan(old, meets(old, world), everything).problems).toMatchObject([
-      { code: 'E_VERSION_PATH', hint: 'Write 3.5.11 or a later release of 3.5.' },
+      {
+        code: 'E_VERSION_PATH',
+        hint: 'Write 3.5.11 or a later release of 3.5. To stay on 4.0, set `starrocks.version` to 4.0.16 again.',
+      },
     ]);
     expect(changes(between, world)).toEqual([
       'downgrade starrocks-fe on 10.0.0.2',

@@ -1,22 +1,40 @@
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { DISK_FULL } from '#compiler/health/backend-checks.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  manualWay,
+  phrase,
+  type RemedyPhrase,
+  revertKey,
+  singleWay,
+  waiting,
+  way,
+  worded,
+  yamlKey,
+  yamlKeyUnder,
+} from '#compiler/health/way-out.ts';
 import { CLOCK_MATCHES_FRONTENDS } from '../planner/conditions/clock.ts';
-import { fixForCondition, formatFixAdvice, type MachineCondition } from '../planner/conditions/condition.ts';
+import { adviceOfFix, fixForCondition, type MachineCondition, refusalCodeOf } from '../planner/conditions/condition.ts';
 import { META_DISK_HAS_SPACE } from '../planner/conditions/disks.ts';
 import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../planner/conditions/docker.ts';
 import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-kernel.ts';
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
 import {
-  type ClusterNode,
   emptiedStorageFolders,
   hasLostData,
   isContainerRunning,
   isRunningWithLostData,
   lacksTabletsThatLeaderCounts,
 } from '../planner/world/cluster-view.ts';
+import { dockerStop, MOUNT_IT, rejoinCommand } from '../planner/world/node-advice.ts';
 import { findOlderCopy } from '../planner/world/older-copies.ts';
 import { serviceStateFolder } from '../planner/world/placement.ts';
+import { placeOfNode } from '../planner/world/refusal.ts';
 import { errorAnswerOf } from '../planner/world/world.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
@@ -53,7 +71,7 @@ export interface KnownCause {
   readonly code: Diagnosis['code'];
   readonly symptom: Symptom;
   readonly cause: string;
-  readonly advice: string | ((evidence: NodeEvidence) => string);
+  readonly advice: Advice | ((evidence: NodeEvidence) => Advice);
 }
 
 /**
@@ -71,7 +89,9 @@ const causeFromCondition = (
   cause,
   advice: evidence => {
     const examined = machineEvidenceOf(evidence);
-    return examined === null ? 'Run `npm run doctor`.' : formatFixAdvice(fixForCondition(condition, examined));
+    return examined === null
+      ? way`Run ${command('doctor')}.`
+      : adviceOfFix(fixForCondition(condition, examined), refusalCodeOf(condition, examined));
   },
 });
 
@@ -80,32 +100,35 @@ const emptyFolders: Symptom = ({ node }) => {
   return hasLostData(node) ? `${emptiedStorageFolders(node).join(' and ')} is empty` : null;
 };
 
-const rejoinCommand = ({ host, service }: ClusterNode, reason: string): string =>
-  `\`npm run repair -- rejoin --hosts ${host.address} --service ${service.name} --reason ${reason}\``;
+export const LOGS = worded({ run: 'logs' }, '`logs`');
+const LOOK_AGAIN = waiting('look again in a minute');
+const SKIP_UNKNOWN = 'metadata_ignore_unknown_operation_type';
 
-const rejoinAdvice = ({ node }: NodeEvidence): string =>
-  `Run ${rejoinCommand(node, 'damaged')}: it moves the data aside, and the node copies everything from the others.`;
+const rejoinDamaged = ({ node }: NodeEvidence): RemedyPhrase =>
+  phrase`run ${rejoinCommand(node, 'damaged')}: it moves the data aside, and the node copies everything from the others`;
+
+const rejoinAdvice = (evidence: NodeEvidence): Advice => way`${rejoinDamaged(evidence)}.`;
 
 /** Returns what starts a node that has no data left. `rejoin` first checks that the others have everything. */
-const startEmpty = ({ node }: NodeEvidence): string =>
-  node.row === null || node.container === null ? 'deploy' : `run ${rejoinCommand(node, 'empty')}`;
+const startEmpty = ({ node }: NodeEvidence): RemedyPhrase =>
+  node.row === null || node.container === null ? DEPLOY : phrase`run ${rejoinCommand(node, 'empty')}`;
 
 const keepsSomeData = ({ node: { machine, service } }: NodeEvidence): boolean =>
   machine?.be[service.name]?.storage === 'partial';
 
 /** The files `member` must go with the data, because they name the other cluster too. */
-function foreignDataAdvice(evidence: NodeEvidence): string {
+function foreignDataAdvice(evidence: NodeEvidence): Advice {
   const { host, service } = evidence.node;
   const folders = (...uses: readonly string[]) =>
     service.folders.flatMap(folder => (uses.includes(folder.use) ? folder.host : []));
   const members = [serviceStateFolder(host, service.name), ...folders('state-copy')].map(state => `${state}/member`);
   const paths = joinWithAnd([...folders('meta', 'storage'), ...members]);
-  return `Check that disk and machine are the right ones. If nobody needs that data, stop the container, move ${paths} aside by hand, and ${startEmpty(evidence)}.`;
+  return way`Check that disk and machine are the right ones. If nobody needs that data, ${byHand('move-data-aside', `stop the container, move ${paths} aside by hand`)}, and ${startEmpty(evidence)}.`;
 }
 
 /** A deploy only waits for a container that runs, so the node must stop before it gets the compiled files back. */
-const editedFilesAdvice = ({ node }: NodeEvidence): string =>
-  `Run \`docker stop ${node.service.name}\` on that machine, then deploy: that puts the compiled files back, and starts the node.`;
+const editedFilesAdvice = ({ node }: NodeEvidence): Advice =>
+  way`Run ${dockerStop(node)} on that machine, then ${DEPLOY}: that puts the compiled files back, and starts the node.`;
 
 const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
@@ -125,8 +148,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
         : null,
     ),
     cause: 'There is no container: the image could not be pulled, or no deploy has reached this machine yet.',
-    advice:
-      'Deploy. If the pull fails, run `docker pull` for that image on the machine: the error shows whether the registry, the name or the login is wrong.',
+    advice: way`${DEPLOY}. If the pull fails, run \`docker pull\` for that image on the machine: the error shows whether the registry, the name or the login is wrong.`,
   },
   causeFromCondition(DOCKER_ALLOWS_ULIMITS, 'D_ULIMIT', dockerErrorSymptom(NO_LIMITS)),
   {
@@ -136,14 +158,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
         ? dockerErrorSymptom(/\S/)(evidence)
         : null,
     cause: 'Docker could not start its container.',
-    advice: 'Fix the error that Docker reports on that machine, then deploy.',
+    advice: way`${byHand('other', 'fix the error that Docker reports on that machine')}, then ${DEPLOY}.`,
   },
   {
     code: 'D_OPEN_FILES',
     symptom: symptomOnlyForNodeKind('be', logLineSymptom(/File descriptor number is less than/)),
     cause: 'Its container may open fewer files than a BE demands.',
-    advice:
-      'Raise `ulimits.nofile` in cluster.yaml to `min_file_descriptor_number` or more: 60000, unless `be_conf` sets it.',
+    advice: way`Raise ${yamlKey('ulimits.nofile')} in cluster.yaml to \`min_file_descriptor_number\` or more: 60000, unless \`be_conf\` sets it.`,
   },
   causeFromCondition(
     HAS_ENOUGH_MEMORY,
@@ -160,7 +181,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_OTHER_PROCESSOR',
     symptom: logLineSymptom(/exec format error/i),
     cause: 'Its image is for another kind of processor.',
-    advice: 'Delete the container and its image on that machine (`docker rm -f`, `docker image rm -f`), then deploy.',
+    advice: way`${byHand('remove-container', 'delete the container and its image on that machine (`docker rm -f`, `docker image rm -f`)')}, then ${DEPLOY}.`,
   },
   causeFromCondition(
     PORTS_ARE_FREE,
@@ -182,8 +203,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       /Permission denied(?!: user=)|java\.nio\.file\.AccessDeniedException|\/(?:meta|storage|log|state)\b.*Operation not permitted|Operation not permitted, .*\/(?:meta|storage|log|state)\b/i,
     ),
     cause: 'The process may not write to one of its folders.',
-    advice:
+    advice: manualWay(
       'Check owner, mode and attributes (`lsattr`) of the data and log folders on the machine; SELinux needs the label container_file_t.',
+    ),
   },
   causeFromCondition(
     META_DISK_HAS_SPACE,
@@ -207,13 +229,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'A storage disk of the BE is full.',
-    advice: DISK_FULL.wayOut,
+    advice: DISK_FULL.advice,
   },
   {
     code: 'D_STORAGE_UNWRITABLE',
     symptom: symptomOnlyForNodeKind('be', logLineSymptom(/read write test file failed/)),
     cause: 'The BE cannot write to a storage folder: its disk is full, read-only or broken.',
-    advice: 'Look at that disk with `df -h` and `dmesg` on the machine.',
+    advice: manualWay('Look at that disk with `df -h` and `dmesg` on the machine.'),
   },
   causeFromCondition(DOCKER_HAS_SPACE, 'D_ENGINE_DISK', fullDockerDiskSymptom),
   {
@@ -227,7 +249,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       stillWaitingLogSymptom(/is not KEY=value|must be (?:a port|an IPv[46] address|0 or 1)/),
     ),
     cause: 'The process does not understand a line of its conf.',
-    advice: 'Correct `fe_conf` or `be_conf` in cluster.yaml.',
+    advice: ({ node }) => way`Correct ${yamlKey(`${node.service.kind}_conf`)} in cluster.yaml.`,
   },
   {
     code: 'D_JVM',
@@ -236,7 +258,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(/Unrecognized VM option|Could not create the Java Virtual Machine|OutOfMemoryError/),
     ),
     cause: 'The JVM does not start with these options, or its heap is too small.',
-    advice: 'Correct `fe_java_options`, or give the FE more `fe_heap`.',
+    advice: anyOf(way`Correct ${yamlKey('fe_java_options')},`, way`or raise ${yamlKeyUnder('resources', 'fe_heap')}.`),
   },
   // --- Causes in a node's metadata, or in the cluster id and token that it has stored
   {
@@ -248,7 +270,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'This FE was dropped from the cluster and still has the metadata of its old identity.',
-    advice: 'Deploy: it moves that metadata aside and lets the FE join again.',
+    advice: way`${DEPLOY}: it moves that metadata aside and lets the FE join again.`,
   },
   {
     code: 'D_META_PARTIAL',
@@ -262,14 +284,16 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'Its metadata is incomplete: a join was interrupted, or files were lost.',
-    advice: 'Deploy: it moves the broken metadata aside and lets the FE join again from the others.',
+    advice: way`${DEPLOY}: it moves the broken metadata aside and lets the FE join again from the others.`,
   },
   {
     code: 'D_NEWER_META',
     symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/UNKNOWN Operation Type/)),
     cause: 'A newer release wrote a journal entry that the release of this FE cannot read.',
-    advice:
-      'Go back to the newer release. Or set `metadata_ignore_unknown_operation_type: true` in `fe_conf`, deploy, and remove it once all FEs run.',
+    advice: anyOf(
+      way`${revertKey('starrocks.version', 'return to the newer release')}.`,
+      way`Or set ${worded({ edit: 'set', key: `fe_conf.${SKIP_UNKNOWN}`, value: true }, `\`${SKIP_UNKNOWN}: true\` in \`fe_conf\``)}, ${DEPLOY}, and remove it once all FEs run.`,
+    ),
   },
   {
     code: 'D_META_UNREADABLE',
@@ -282,7 +306,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     ),
     cause: 'It cannot read its own metadata: a file is damaged, or another release wrote it.',
     advice: evidence =>
-      `If its release has just changed, go back to the one that it last ran. ${rejoinAdvice(evidence).replace('Run', 'Otherwise run')}`,
+      anyOf(
+        way`If its release has just changed, ${revertKey('starrocks.version', 'roll back to the one that it last ran')}.`,
+        way`Otherwise ${rejoinDamaged(evidence)}.`,
+      ),
   },
   {
     code: 'D_JOURNAL_DAMAGED',
@@ -311,14 +338,17 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       stillWaitingLogSymptom(/NOT STARTED: .* holds an older copy/),
     ),
     cause: 'It does not start with older data than it last ran with.',
-    advice: ({ node }) => findOlderCopy(node)?.hint ?? 'If a disk is not mounted, mount it.',
+    advice: ({ node }) => findOlderCopy(node)?.advice ?? way`If a disk is not mounted, ${MOUNT_IT}.`,
   },
   {
     code: 'D_DATA_LOST',
     symptom: evidence => (isRunningWithLostData(evidence.node) ? emptyFolders(evidence) : null),
     cause: 'It runs without the data that it had in a folder, so queries that read there may fail.',
     advice: evidence =>
-      `If a disk is not mounted, mount it. Otherwise deploy now: that stops the BE first.${keepsSomeData(evidence) ? '' : ` If it stays down, ${startEmpty(evidence)}.`}`,
+      anyOf(
+        way`If a disk is not mounted, ${MOUNT_IT}.`,
+        way`Otherwise ${DEPLOY} now: that stops the BE first.${keepsSomeData(evidence) ? '' : phrase` If it stays down, ${startEmpty(evidence)}.`}`,
+      ),
   },
   {
     code: 'D_DATA_LOST',
@@ -331,7 +361,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
           )(evidence),
     cause: 'It was part of this cluster, but a data folder of it is empty now.',
     advice: evidence =>
-      `If a disk is not mounted, mount it and restart the container. If the data is lost for good, ${keepsSomeData(evidence) ? 'deploy' : startEmpty(evidence)}: the node starts without that data if the other nodes have it.`,
+      anyOf(
+        way`If a disk is not mounted, ${MOUNT_IT} and restart the container.`,
+        way`If the data is lost for good, ${keepsSomeData(evidence) ? DEPLOY : startEmpty(evidence)}: the node starts without that data if the other nodes have it.`,
+      ),
   },
   {
     code: 'D_ROLE_CONFLICT',
@@ -346,8 +379,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_WRONG_MODE',
     symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/The FQDN of the parsed address/i)),
     cause: 'It was started with another host type (IP or FQDN) than the one in its metadata.',
-    advice:
-      'Write its `address` in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.',
+    advice: way`Write its ${yamlKey('address')} in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.`,
   },
   {
     code: 'D_SECOND_CLUSTER',
@@ -358,8 +390,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     ),
     cause:
       'Two clusters exist: an FE of this one was once started with empty metadata and no helper, and founded its own.',
-    advice:
-      'Stop that FE with `docker stop starrocks-fe`. Move its metadata folder aside by hand, and both files `member`: in state/fe, and in the state folder beside the metadata. Then deploy: it joins again.',
+    advice: way`Stop that FE with ${byHand('stop-container', '`docker stop starrocks-fe`')}. ${byHand('move-data-aside', 'move its metadata folder aside by hand, and both files `member`')}: in state/fe, and in the state folder beside the metadata. Then ${DEPLOY}: it joins again.`,
   },
   {
     code: 'D_CLUSTER_ID',
@@ -396,20 +427,21 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       addressMismatchSymptom,
     ),
     cause: 'It uses another address of the machine than the one it is registered with.',
-    advice: 'Run `ip address` on that machine: the address in cluster.yaml must be on one of its interfaces.',
+    advice: manualWay(
+      'Run `ip address` on that machine: the address in cluster.yaml must be on one of its interfaces.',
+    ),
   },
   {
     code: 'D_OLD_ADDRESS',
     symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/Conflicting hostnames for replica id/)),
     cause: 'Its metadata is that of an FE with another address.',
-    advice:
-      'If the machine has a new address, deploy: the FE joins again under that one, or the deploy says what to do if no other FE can lead.',
+    advice: way`If the machine has a new address, ${DEPLOY}: the FE joins again under that one, or the deploy says what to do if no other FE can lead.`,
   },
   {
     code: 'D_NODE_TYPE',
     symptom: errMsgColumnSymptom(/Unmatched node type/i),
     cause: 'It is registered as a BE and runs as a compute node, or the other way round.',
-    advice: 'Drop the row that was added by hand, and deploy: that registers the node as what it is.',
+    advice: way`${byHand('other', 'drop the row that was added by hand')}, and ${DEPLOY}: that registers the node as what it is.`,
   },
   {
     code: 'D_FE_PORTS_DIFFER',
@@ -418,7 +450,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       return ports.size > 1 ? `edit_log_port differs between the FEs: ${[...ports].join(', ')}` : null;
     }),
     cause: 'FEs of one cluster have different ports: they ask each other on their own http_port and edit_log_port.',
-    advice: 'Stop the FE with the other port, remove its row with `npm run repair -- drop --reason port`, and deploy.',
+    advice: way`${byHand('stop-container', 'stop the FE with the other port')}, remove its row with ${command('drop', {}, { reason: 'port' })}, and ${DEPLOY}.`,
   },
   causeFromCondition(
     CLOCK_MATCHES_FRONTENDS,
@@ -445,15 +477,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'No majority of followers is up, so none of them opens its ports.',
-    advice:
-      'Run `npm run repair -- start`: it starts all FEs together. If a majority is lost for good, follow StarRocks’ guide to metadata recovery.',
+    advice: way`Run ${command('start')}: it starts all FEs together. If a majority is lost for good, follow StarRocks’ guide to metadata recovery.`,
   },
   {
     code: 'D_LOST_LEADERSHIP',
     symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/transfer FE type from LEADER to \w+\. exit/)),
     cause: 'It lost the leadership. An FE exits then, and Docker restarts it.',
-    advice:
-      'Look again in a minute. If it happens often, look for a slow metadata disk, long pauses of the JVM, or a bad network.',
+    advice: way`${LOOK_AGAIN}. If it happens often, look for a slow metadata disk, long pauses of the JVM, or a bad network.`,
   },
   causeFromCondition(REACHES_OTHER_MACHINES, 'D_BLOCKED', blockedConnectionsSymptom),
   {
@@ -463,7 +493,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
         ? errMsgColumnSymptom(/No route to host|Connect timed out/)(evidence)
         : null,
     cause: 'It answers on its machine, but the leader does not reach it.',
-    advice: 'Run `npm run doctor`: the network may be cut, or the leader may know an old address for its name.',
+    advice: way`Run ${command('doctor')}: the network may be cut, or the leader may know an old address for its name.`,
   },
   {
     code: 'D_WAITS_TO_BE_ADDED',
@@ -475,7 +505,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
           : null,
     ),
     cause: 'It runs and waits to be registered.',
-    advice: 'Run `register`, or deploy.',
+    advice: anyOf(way`Run ${command('register')},`, way`or ${DEPLOY}.`),
   },
   {
     code: 'D_WRONG_HELPER',
@@ -501,13 +531,13 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'It waits for an FE to join, and none of the FEs that it knows is ready.',
-    advice: 'Start one of those FEs first; `diagnose` shows why it is down.',
+    advice: singleWay({ run: 'start' }, 'Start one of those FEs first; `diagnose` shows why it is down.'),
   },
   {
     code: 'D_LEADER_UNREACHABLE',
     symptom: symptomOnlyForNodeKind('fe', refusedConnectionSymptom),
     cause: 'The FE that it wants to join is not up yet.',
-    advice: 'Start that FE first; `diagnose` shows why it is down.',
+    advice: singleWay({ run: 'start' }, 'Start that FE first; `diagnose` shows why it is down.'),
   },
   // --- a BE cannot register
   {
@@ -523,49 +553,56 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       stillWaitingLogSymptom(/waiting for the FE cluster|Can't connect to (?:MySQL|server)|ERROR 2003/),
     ),
     cause: 'The BE waits for an FE to register it, and no FE answers.',
-    advice: 'Start the FEs first. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.',
+    advice: singleWay(
+      { run: 'start' },
+      'Start the FEs first. Check that FE_HOST and FE_QUERY_PORT in its starrocks-be.env name one of them.',
+    ),
   },
   {
     code: 'D_ERROR_ANSWER',
     symptom: ({ view: v, node }) => errorAnswerOf(v.world, node.key)?.text ?? null,
     cause: 'The FE runs, but answers with an error.',
-    advice: 'Look for that error in its log (`logs`).',
+    advice: way`Look for that error in its log (${LOGS}).`,
   },
   {
     code: 'D_STOPPING',
     symptom: evidence => (isContainerRunning(evidence.node) ? errMsgColumnSymptom(/is shutting down/)(evidence) : null),
     cause: 'It has told the leader that it stops, and has not come back yet.',
-    advice: 'Look again in a minute.',
+    advice: way`${LOOK_AGAIN}.`,
   },
   {
     code: 'D_NOT_LISTENING',
     symptom: portNotListeningSymptom,
     cause: 'The container runs, but its process does not listen: it is starting, or it hangs.',
-    advice: 'Wait a minute; then read its log (`logs`).',
+    advice: way`${waiting('wait a minute')}; then read its log (${LOGS}).`,
   },
   {
     code: 'D_CRASHES',
     symptom: crashLoopSymptom,
     cause: 'The process exits soon after each start.',
-    advice: 'Read its log (`logs`) from the end: the reason is among the errors of its last start.',
+    advice: way`Read its log (${LOGS}) from the end: the reason is among the errors of its last start.`,
   },
   {
     code: 'D_SLOW',
     symptom: healthCheckTimeoutSymptom,
     cause: 'The node did not answer in time: it is busy, waits for a machine that is off, or hangs.',
-    advice: 'Look again in a minute. If it stays silent, read its `logs`, and restart it.',
+    advice: ({ node }) =>
+      anyOf(
+        way`${LOOK_AGAIN}.`,
+        way`If it stays silent, read its ${LOGS}, and ${worded({ run: 'restart', ...placeOfNode(node) }, 'restart it')}.`,
+      ),
   },
   {
     code: 'D_STOPPED',
     symptom: containerStoppedSymptom,
     cause: 'Somebody stopped it, or the machine was restarted while it was stopped.',
-    advice: 'Run `npm run repair -- start`, or deploy.',
+    advice: anyOf(way`Run ${command('start')},`, way`or ${DEPLOY}.`),
   },
   {
     code: 'D_NOT_DEPLOYED',
     symptom: ({ node }) => (node.machine !== null && node.container === null ? 'there is no container' : null),
     cause: 'It was never deployed to this machine, or its container was removed.',
-    advice: 'Deploy.',
+    advice: way`${DEPLOY}.`,
   },
   {
     code: 'D_STARTING',
@@ -574,6 +611,6 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
         ? `health: starting. ${statusRowError}`.trim()
         : null,
     cause: 'It was started a short while ago.',
-    advice: 'Look again in a minute.',
+    advice: way`${LOOK_AGAIN}.`,
   },
 ];

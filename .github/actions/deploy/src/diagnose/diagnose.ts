@@ -1,11 +1,24 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  manualWay,
+  singleWay,
+  way,
+  worded,
+  yamlKey,
+  yamlLine,
+} from '#compiler/health/way-out.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../planner/conditions/access.ts';
 import {
+  adviceOfFix,
   evaluateCondition,
-  formatFixAdvice,
   type MachineCheckInput,
   type MachineCondition,
 } from '../planner/conditions/condition.ts';
@@ -27,12 +40,13 @@ import {
 } from '../planner/world/cluster-view.ts';
 import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
 import { memberEndpoint } from '../planner/world/member-rows.ts';
+import { replaceGoneMachine, USE_SUDO } from '../planner/world/node-advice.ts';
 import type { ObservedMachine, UnobservedCause } from '../planner/world/observed-machine.ts';
 import { type UndeclaredMember, undeclaredMembers } from '../planner/world/unmatched-members.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ProbeAnswer } from '../remote/machine/probe.ts';
-import { KNOWN_CAUSES } from './causes.ts';
-import type { Diagnosis } from './diagnosis.ts';
+import { KNOWN_CAUSES, LOGS } from './causes.ts';
+import { adviceOfDiagnosis, asTodo, type Diagnosis } from './diagnosis.ts';
 import { collectNodeEvidence, type NodeEvidence, unhealthyNodes } from './evidence.ts';
 import { firstLogError } from './logs.ts';
 import { containerStoppedSymptom, isInPersistentCrashLoop } from './symptoms.ts';
@@ -76,21 +90,21 @@ export function diagnoseCluster(
 /** Adds the failures of health checks, which also nodes have that answer, unless a node's diagnosis names them already. */
 function withHealthFailures(v: ClusterView, found: readonly Diagnosis[]): Diagnosis[] {
   const failures = healthFindingsOf(v).flatMap(({ check, level, node, message }): Diagnosis[] => {
-    const { name, code = 'D_HEALTH', whyItMatters: cause, wayOut: todo } = check;
+    const { name, code = 'D_HEALTH', whyItMatters: cause, advice } = check;
     const isTold = found.some(one => one.code === code && (one.node === node || one.node.startsWith(`${node}/`)));
     return level !== 'fail' || isTold
       ? []
-      : [{ node: node ?? 'cluster', code, check: name, seen: message, cause, todo }];
+      : [{ node: node ?? 'cluster', code, check: name, seen: message, cause, ...asTodo(advice) }];
   });
   return [...failures, ...found];
 }
 
-const diagnoseRenamedRow = ({ row, candidateNodes, message: cause, hint }: UndeclaredMember): Diagnosis => ({
+const diagnoseRenamedRow = ({ row, candidateNodes, message: cause, ...advice }: UndeclaredMember): Diagnosis => ({
   node: candidateNodes.length === 1 ? (candidateNodes[0]?.key ?? '') : memberEndpoint(row),
   code: 'D_RENAMED',
   seen: `the row ${memberEndpoint(row)}, Alive=${row.alive}`,
   cause,
-  todo: hint,
+  ...asTodo(advice),
 });
 
 /**
@@ -128,7 +142,7 @@ function diagnoseBlockedRoutes(
       node,
       code: 'D_BLOCKED',
       cause: REACHES_OTHER_MACHINES.whyItMatters,
-      todo: formatFixAdvice(OPEN_PORTS_FIX),
+      ...asTodo(adviceOfFix(OPEN_PORTS_FIX)),
       seen: shortenText(seen.join(', '), 300),
     };
   });
@@ -169,7 +183,7 @@ function diagnoseNode(evidence: NodeEvidence, change?: string): Diagnosis[] {
   const matching = KNOWN_CAUSES.flatMap(({ code, symptom, cause, advice }): Diagnosis[] => {
     const seen = symptom(evidence);
     if (seen === null) return [];
-    return [{ node: node.key, code, seen, cause, todo: typeof advice === 'string' ? advice : advice(evidence) }];
+    return [{ node: node.key, code, seen, cause, ...asTodo(typeof advice === 'function' ? advice(evidence) : advice) }];
   });
   const isBroken = matching.some(({ code }) => code === 'D_CRASHES' || !(VAGUE.has(code) || CONSEQUENCES.has(code)));
   const found = isBroken ? matching.filter(({ code }) => !ASK_FOR_PATIENCE.has(code)) : matching;
@@ -184,13 +198,18 @@ const NOT_DEPLOYED: Omit<Diagnosis, 'node'> = {
   code: 'D_NOT_DEPLOYED',
   seen: 'there is neither a container nor data',
   cause: 'No deploy has reached it yet.',
-  todo: 'Run `npm run deploy`.',
+  ...asTodo(way`Run ${command('deploy')}.`),
 };
 
 const afterChange = (one: Diagnosis, change: string): Diagnosis => ({
   ...one,
   cause: `${one.cause} This run had just restarted it: ${change}.`,
-  todo: `Take that change back and deploy, or correct it: ${one.todo.charAt(0).toLowerCase()}${one.todo.slice(1)}`,
+  ...asTodo(
+    anyOf(
+      way`${worded({ edit: 'revert-commit' }, 'revert that change')} and ${DEPLOY}, or correct it.`,
+      adviceOfDiagnosis(one),
+    ),
+  ),
 });
 
 function unknownCause({ node, statusRowError, logSinceLastUp }: NodeEvidence): Diagnosis {
@@ -204,7 +223,7 @@ function unknownCause({ node, statusRowError, logSinceLastUp }: NodeEvidence): D
     code: 'D_UNKNOWN',
     seen: [row, containerText(node), line].filter(part => part !== '').join('; '),
     cause: 'The cause is unknown: its row, container and log match none of the known causes.',
-    todo: 'Fetch its logs (`logs`), and read them from the end.',
+    ...asTodo(way`Fetch its logs (${LOGS}), and read them from the end.`),
   };
 }
 
@@ -216,7 +235,7 @@ interface UnreachedCause {
   readonly sign: UnobservedCause | RegExp;
   readonly code: Diagnosis['code'];
   readonly cause: string;
-  readonly advice: string;
+  readonly advice: Advice;
 }
 
 /** The reasons why a machine could not be inspected over SSH. The first match wins. */
@@ -225,64 +244,79 @@ const UNREACHED: readonly UnreachedCause[] = [
     sign: 'bastion',
     code: 'D_BASTION',
     cause: 'The bastion in front of the machine cannot be used, so nobody asked the machine itself.',
-    advice: 'Fix the way to the bastion, or correct `ssh.bastion` in cluster.yaml.',
+    advice: anyOf(
+      manualWay('Fix the route to the bastion,', 'reconnect'),
+      way`or correct ${yamlKey('ssh.bastion')} in cluster.yaml.`,
+    ),
   },
   {
     sign: 'E_HOST_KEY_CHANGED',
     code: 'D_HOST_KEY',
     cause: 'The machine shows another host key than before: it was reinstalled, or another machine answers.',
-    advice:
-      'Compare the fingerprint at the machine’s own console. If it was reinstalled, delete its old key (its lines in known_hosts, or `host_key` in cluster.yaml), then run `npm run trust`.',
+    advice: way`Compare the fingerprint at the machine’s own console. If it was reinstalled, delete its old key (its lines in known_hosts, or ${worded({ edit: 'set', key: 'ssh.host_key' }, '`host_key`')} in cluster.yaml), then run ${command('trust')}.`,
   },
   {
     sign: 'E_HOST_KEY_REVOKED',
     code: 'D_HOST_KEY',
     cause: 'Somebody has revoked the host key that the machine shows.',
-    advice: 'Give the machine a new host key, then run `npm run trust`.',
+    advice: way`${byHand('other', 'give the machine a new host key')}, then run ${command('trust')}.`,
   },
   {
     sign: 'E_HOST_KEY_UNKNOWN',
     code: 'D_HOST_KEY',
     cause: 'Nobody has confirmed the host key of the machine yet.',
-    advice: 'Compare the fingerprint at the machine’s own console, then run `npm run trust`.',
+    advice: way`Compare the fingerprint at the machine’s own console, then run ${command('trust')}.`,
   },
   {
     sign: 'E_AUTH',
     code: 'D_LOGIN',
     cause: 'The SSH server of the machine refuses the key of this run.',
-    advice: 'Put the public key into ~/.ssh/authorized_keys of that user there, or correct `ssh.user`.',
+    advice: anyOf(
+      manualWay('Put the public key into ~/.ssh/authorized_keys of that user there,', 'reconnect'),
+      way`or correct ${yamlKey('ssh.user')}.`,
+    ),
   },
   {
     sign: /ECONNREFUSED|connection refused/i,
     code: 'D_SSH_REFUSED',
     cause: 'The machine is up, but nothing listens on its SSH port.',
-    advice: 'Start the SSH server at the machine’s console (`systemctl start ssh` or `sshd`), or correct `ssh.port`.',
+    advice: anyOf(
+      manualWay('Start the SSH server at the machine’s console (`systemctl start ssh` or `sshd`),', 'reconnect'),
+      way`or correct ${yamlKey('ssh.port')}.`,
+    ),
   },
   {
     sign: 'no-forwarding',
     code: 'D_NO_FORWARDING',
     cause: SSH_FORWARDS_PORTS.whyItMatters,
-    advice: formatFixAdvice(SSH_FORWARDING_FIX),
+    advice: adviceOfFix(SSH_FORWARDING_FIX),
   },
   {
     sign: 'E_SUDO',
     code: 'D_SUDO',
     cause: 'The SSH user may not run commands as root without a password.',
-    advice: 'Add a file with NOPASSWD to /etc/sudoers.d there, or remove `sudo: true` from cluster.yaml.',
+    advice: anyOf(
+      manualWay('Add a file with NOPASSWD to /etc/sudoers.d there,', 'reconnect'),
+      singleWay({ edit: 'set', key: 'ssh.sudo', value: false }, 'or remove `sudo: true` from cluster.yaml.'),
+    ),
   },
   {
     sign: 'E_PERMISSION',
     code: 'D_PERMISSION',
     cause: 'The SSH user may not read the data folders, so their content is unknown.',
-    advice: 'Set `ssh: { sudo: true }` in cluster.yaml, or let that user read them.',
+    advice: anyOf(way`Set ${USE_SUDO} in cluster.yaml,`, manualWay('or let that user read them.', 'reconnect')),
   },
 ];
 
-const SILENT: Omit<UnreachedCause, 'sign'> = {
+const silentMachine = (host: string): Omit<UnreachedCause, 'sign'> => ({
   code: 'D_UNREACHABLE',
   cause: 'The machine does not answer over SSH: it is down, or its network is.',
-  advice: 'Look at the machine’s console; set `maintenance: true` for it while it is away.',
-};
+  advice: anyOf(
+    manualWay('Look at the machine’s console.', 'reconnect'),
+    replaceGoneMachine(host),
+    way`If it is away for a while, set ${yamlLine('maintenance', true)} for it.`,
+  ),
+});
 
 /**
  * Requirements on a machine without which none of its nodes can be inspected, each with its diagnosis code. The first
@@ -304,8 +338,9 @@ function diagnoseMachine(
   if (answer?.known !== true) {
     const seen = answer?.reason ?? 'it was not asked';
     const { code, cause, advice } =
-      UNREACHED.find(({ sign }) => (sign instanceof RegExp ? sign.test(seen) : sign === answer?.cause)) ?? SILENT;
-    return { node, code, seen: seen.slice(0, 300), cause, todo: advice };
+      UNREACHED.find(({ sign }) => (sign instanceof RegExp ? sign.test(seen) : sign === answer?.cause)) ??
+      silentMachine(node);
+    return { node, code, seen: seen.slice(0, 300), cause, ...asTodo(advice) };
   }
   const examined = { host, machine: answer.value, fleet };
   for (const [code, condition] of HIDING) {
@@ -317,7 +352,7 @@ function diagnoseMachine(
       code,
       seen: (condition.findFault(examined) || '').slice(0, 300),
       cause: condition.whyItMatters,
-      todo: formatFixAdvice(found),
+      ...asTodo(adviceOfFix(found)),
     };
   }
   return null;

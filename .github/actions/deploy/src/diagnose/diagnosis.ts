@@ -1,3 +1,5 @@
+import type { Advice } from '#compiler/health/way-out.ts';
+
 /** A problem of one node or machine: what was seen, the most likely cause, and what to do next. */
 export interface Diagnosis {
   /** `address/service`, the address of a machine, or `cluster`. */
@@ -12,7 +14,13 @@ export interface Diagnosis {
   readonly cause: string;
   /** One sentence: the next thing to do. */
   readonly todo: string;
+  /** `todo` as values. Absent in the records of versions before 0.6.0. */
+  readonly ways_out?: Advice['ways_out'];
 }
+
+export const asTodo = ({ hint, ways_out }: Advice): Pick<Diagnosis, 'todo' | 'ways_out'> => ({ todo: hint, ways_out });
+
+export const adviceOfDiagnosis = ({ todo, ways_out = [] }: Diagnosis): Advice => ({ hint: todo, ways_out });
 
 /**
  * Returns the text that explains a diagnosis to the user: its cause, preceded by the evidence (`seen`) if that is a

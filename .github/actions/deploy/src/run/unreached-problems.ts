@@ -32,7 +32,7 @@ const CONSEQUENCES: ReadonlySet<Problem['code']> = new Set(['E_FOUNDING_REFUSED'
  * Removes the problems of a plan that only follow from machines that were not reached, because those are reported
  * already.
  */
-export const omitSideEffectsOfUnreachableHosts = (
-  planned: readonly Problem[],
+export const omitSideEffectsOfUnreachableHosts = <P extends Problem>(
+  planned: readonly P[],
   unreached: readonly Problem[],
-): readonly Problem[] => (unreached.length === 0 ? planned : planned.filter(({ code }) => !CONSEQUENCES.has(code)));
+): readonly P[] => (unreached.length === 0 ? planned : planned.filter(({ code }) => !CONSEQUENCES.has(code)));

@@ -127,7 +127,7 @@ export function findingsOfHealthChecks(found: readonly JudgedCheck[]): Assessmen
     ...found.flatMap(({ check, level, message }) =>
       level === 'unknown'
         ? []
-        : (level === 'fail' ? failureFinding : warningFinding)(check.name, message, check.wayOut),
+        : (level === 'fail' ? failureFinding : warningFinding)(check.name, message, check.advice.hint),
     ),
     ...[...unread].map(message => warningFinding('health-unread', message, 'Look again later.')),
   ];
@@ -175,7 +175,11 @@ function backendHealth(survey: ClusterSurvey): AssessmentFinding[] {
     const runningSettingValue = healthSettingReader(be_settings.known ? be_settings.value[id] : undefined, ofLeader);
     return [
       ...broken.map(({ path, state }) =>
-        failureFinding(DISK_BROKEN.name, `The disk ${path} of the BE on ${address} is ${state}.`, DISK_BROKEN.wayOut),
+        failureFinding(
+          DISK_BROKEN.name,
+          `The disk ${path} of the BE on ${address} is ${state}.`,
+          DISK_BROKEN.advice.hint,
+        ),
       ),
       ...findingsOfHealthChecks(judgeHealth('be', { ...unreadNodeFacts(address), runningSettingValue, disks })),
     ];

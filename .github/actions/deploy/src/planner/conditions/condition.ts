@@ -1,11 +1,13 @@
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
+import { type Advice, type ManualTask, manualWay } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { hasNoNodes } from '../world/placement.ts';
+import { machineProblem, type Refusal } from '../world/refusal.ts';
 
 /** The result of an attempt to connect. */
 export const CONNECT_RESULTS = ['open', 'refused', 'timeout', 'unreachable', 'unknown'] as const;
@@ -116,7 +118,7 @@ export const fixForCondition = ({ fix }: MachineCondition, examined: MachineChec
 /** Returns null if the condition does not matter on this machine. */
 export function evaluateCondition(condition: MachineCondition, examined: MachineCheckInput): ConditionResult | null {
   const { host } = examined;
-  const { name, appliesTo, whyItMatters, refusalCode } = condition;
+  const { name, appliesTo, whyItMatters } = condition;
   if (
     !{
       all: true,
@@ -129,16 +131,27 @@ export function evaluateCondition(condition: MachineCondition, examined: Machine
     return null;
   const wrong = condition.findFault(examined);
   if (!wrong) return { name, level: wrong === null ? 'unknown' : 'ok', code: null, says: '', todo: '', command: '' };
-  const code = typeof refusalCode === 'function' ? refusalCode(examined) : refusalCode;
+  const code = refusalCodeOf(condition, examined);
   const level = code === null ? 'warn' : 'fail';
   return { name, level, code, says: `${wrong} ${whyItMatters}`, ...fixForCondition(condition, examined) };
 }
 
 /** Returns a problem for each result that makes a deploy refuse. */
-export const blockingConditionProblems = (host: string, found: readonly ConditionResult[]): Problem[] =>
-  found.flatMap(one =>
-    one.code === null ? [] : [{ code: one.code, host, step: 'plan', message: one.says, hint: formatFixAdvice(one) }],
-  );
+export const blockingConditionProblems = (host: string, found: readonly ConditionResult[]): Refusal[] =>
+  found.flatMap(one => (one.code === null ? [] : machineProblem(one.code, host, one.says, adviceOfFix(one, one.code))));
+
+const TASKS_BY_CODE: Readonly<Partial<Record<string, ManualTask>>> = {
+  E_DISK_FULL: 'free-space',
+  E_CLOCK: 'set-clock',
+  E_NOT_MOUNTED: 'mount',
+};
+
+/** Returns the fix of a condition as a way out. @param code with which a deploy refuses */
+export const adviceOfFix = (fix: ConditionFix, code: Code = null): Advice =>
+  manualWay(formatFixAdvice(fix), TASKS_BY_CODE[code ?? '']);
+
+export const refusalCodeOf = ({ refusalCode }: MachineCondition, examined: MachineCheckInput): Code =>
+  typeof refusalCode === 'function' ? refusalCode(examined) : refusalCode;
 
 /** A change that root makes on a machine. Its values are data: no shell reads them. */
 export type MachineChange =
@@ -162,8 +175,8 @@ export interface ConditionFix {
 }
 
 /** Returns the way out of a health check as a fix. @param command helps with it */
-export const fixOfHealthCheck = ({ wayOut }: HealthCheck, command: string): ConditionFix => ({
-  todo: wayOut.replace(/\.$/, ''),
+export const fixOfHealthCheck = ({ advice }: HealthCheck, command: string): ConditionFix => ({
+  todo: advice.hint.replace(/\.$/, ''),
   command,
 });
 

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
-import type { Problem } from '../../base/error.ts';
 import { isChangeUntried } from '../rules/backend-waves.ts';
 import { unblacklistWaveAfterSteps } from '../rules/blacklist.ts';
 import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/lost-disks.ts';
@@ -24,6 +23,7 @@ import { firstRefusedOperation } from '../world/machine-refusals.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { type Operation, worldAfterOperation, worldAfterOperations } from '../world/operation.ts';
 import { allServicesOf } from '../world/placement.ts';
+import type { Refusal } from '../world/refusal.ts';
 import type { BackendRow } from '../world/status-rows.ts';
 import {
   asFailingPostponedChange,
@@ -49,7 +49,7 @@ export interface ParallelStepWave {
 export interface Plan {
   readonly waves: readonly ParallelStepWave[];
   /** Reasons why the plan cannot run, or cannot finish; [] if it can. */
-  readonly problems: readonly Problem[];
+  readonly problems: readonly Refusal[];
   /** Changes that are left for a later run, each with the reason and with what would allow it. */
   readonly postponed: readonly PostponedChange[];
   /** Digest of what people approve: the compiled files, and each service's action and new digest. */
@@ -119,7 +119,7 @@ const isPreparation = ({ steps }: ParallelStepWave): boolean => steps.every(({ a
 export function simulateRun(desired: ClusterJson, world: World, request: RunRequest): SimulatedRun {
   const waves: ParallelStepWave[] = [];
   const progress = initialRunProgress(world);
-  let problems: readonly Problem[] = [];
+  let problems: readonly Refusal[] = [];
   let postponed: readonly PostponedChange[] = [];
   let isStuckWaiting = false;
   let waitsForDrain = false;

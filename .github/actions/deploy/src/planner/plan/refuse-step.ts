@@ -1,6 +1,9 @@
+import { type Advice, DEPLOY, way } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
+import { ALLOW_OUTAGE } from '../rules/outage.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import { whyAnyGateFails } from '../world/gates/gates.ts';
+import { planProblem, type Refusal } from '../world/refusal.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 
 /**
@@ -9,27 +12,24 @@ import { type Step, stepTitle } from '../world/step.ts';
  * @param locked addresses of the hosts whose lock this run holds
  * @returns why the step must not start; null: it may
  */
-export function whyStepMustNotStart(step: Step, v: ClusterView, locked: ReadonlySet<string>): Problem | null {
+export function whyStepMustNotStart(step: Step, v: ClusterView, locked: ReadonlySet<string>): Refusal | null {
   const title = stepTitle(step);
-  const refuse = (code: Problem['code'], message: string, hint: string): Problem => ({
-    code,
-    host: step.host,
+  const refuse = (code: Problem['code'], message: string, advice: Advice): Refusal => ({
+    ...planProblem(code, step.host, message, advice),
     step: title,
-    message,
-    hint,
   });
   const reason = whyAnyGateFails(step.gates, v);
   if (reason !== null)
     return refuse(
       'E_GATE',
       `The step "${title}" was not started: ${reason}.`,
-      'The cluster changed during this run. Deploy again.',
+      way`The cluster changed during this run. ${DEPLOY} again.`,
     );
   if (step.outage !== null && !v.desired.allow_outage)
     return refuse(
       'E_OUTAGE',
       `${title} causes an outage of ${step.outage}.`,
-      'Set `allow_outage: true` in cluster.yaml if that is acceptable now.',
+      way`Set ${ALLOW_OUTAGE} in cluster.yaml if that is acceptable now.`,
     );
   // The row of a node whose machine is gone is dropped by SQL alone, which needs no lock there.
   const touches = step.operations.some(operation => operation.kind !== 'sql');
@@ -37,7 +37,7 @@ export function whyStepMustNotStart(step: Step, v: ClusterView, locked: Readonly
     return refuse(
       'E_PLAN_CHANGED',
       `This run now has to ${title}, but it does not hold the lock of that machine.`,
-      'Deploy again: the next run makes a new plan.',
+      way`${DEPLOY} again: the next run makes a new plan.`,
     );
   return null;
 }

@@ -1,8 +1,9 @@
-import type { Problem } from '../../base/error.ts';
+import { type Advice, byHand, manualWay, way, worded } from '#compiler/health/way-out.ts';
 import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
 import { foreignContainerPrefix, type HandMadeContainer } from '../world/observed-machine.ts';
 import { declaredAndReportedPorts, isComputeService } from '../world/placement.ts';
+import { planProblem, type Refusal } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { nodeStep } from './step-builders.ts';
@@ -20,12 +21,11 @@ const adoptionCandidates = (v: ClusterView): AdoptionCandidate[] =>
       : [{ node, handMadeContainer }];
   });
 
-const notAdopted = (host: string, message: string, hint: string): Problem => ({
-  code: 'E_ADOPT',
-  host,
+const ADOPT_AGAIN = worded({ run: 'again' }, 'adopt again');
+
+const notAdopted = (host: string, message: string, advice: Advice): Refusal => ({
+  ...planProblem('E_ADOPT', host, message, advice),
   step: 'adopt',
-  message,
-  hint,
 });
 
 /** Returns each difference between the running container and the one that a deploy would create, as a clause. */
@@ -87,7 +87,7 @@ function portsOf({ service, row }: ClusterNode): string[] {
 }
 
 /** Services on an unreachable machine cannot be compared with cluster.yaml, so they cannot be adopted. */
-function unreachableProblems(v: ClusterView): Problem[] {
+function unreachableProblems(v: ClusterView): Refusal[] {
   const nodes = [...v.frontends, ...v.backends].filter(
     node => node.isSelectedForRun && node.machine === null && !node.host.maintenance,
   );
@@ -95,7 +95,7 @@ function unreachableProblems(v: ClusterView): Problem[] {
     notAdopted(
       host,
       `${host} did not answer, so its services cannot be compared with cluster.yaml.`,
-      'Make the machine reachable and adopt again. Nothing was changed.',
+      way`${byHand('reconnect', 'make the machine reachable')} and ${ADOPT_AGAIN}. Nothing was changed.`,
     ),
   );
 }
@@ -103,7 +103,7 @@ function unreachableProblems(v: ClusterView): Problem[] {
 /**
  * Reports StarRocks that runs outside a container named after its service. Compose would start a second one beside it.
  */
-function misnamedContainerProblems(v: ClusterView): Problem[] {
+function misnamedContainerProblems(v: ClusterView): Refusal[] {
   const machines = new Map(
     [...v.frontends, ...v.backends].filter(isSelectedAndReachable).map(node => [node.host.address, node.machine]),
   );
@@ -117,7 +117,9 @@ function misnamedContainerProblems(v: ClusterView): Problem[] {
         notAdopted(
           host,
           `StarRocks on ${host} cannot be adopted as it runs now: ${stranger}.`,
-          'Rename the container to its service (`docker rename OLD starrocks-fe`, `starrocks-be`, `starrocks-be-1` …, `starrocks-cn`) and adopt again. If StarRocks runs without a container, `npm run look -- ADDRESS` lists the steps that bring it over.',
+          manualWay(
+            'Rename the container to its service (`docker rename OLD starrocks-fe`, `starrocks-be`, `starrocks-be-1` …, `starrocks-cn`) and adopt again. If StarRocks runs without a container, `npm run look -- ADDRESS` lists the steps that bring it over.',
+          ),
         ),
       ),
   );
@@ -132,8 +134,8 @@ export function refuseAdoptingMismatchedContainersRule(v: ClusterView): PlannerD
   const [first] = adoptionCandidates(v);
   if (first !== undefined && v.rows === null) {
     const message = 'No FE answers, so the cluster that these containers belong to is unknown.';
-    const hint = 'Start the cluster the usual way, check that root can log in, and adopt again.';
-    return refuseIfAnyProblems([notAdopted(first.node.host.address, message, hint)]);
+    const advice = way`${byHand('other', 'start the cluster the usual way, check that root can log in')}, and ${ADOPT_AGAIN}.`;
+    return refuseIfAnyProblems([notAdopted(first.node.host.address, message, advice)]);
   }
   const problems = adoptionCandidates(v).flatMap(one => {
     const differ = differences(v, one);
@@ -142,7 +144,7 @@ export function refuseAdoptingMismatchedContainersRule(v: ClusterView): PlannerD
     return notAdopted(
       host.address,
       `${service.name} on ${host.address} differs from cluster.yaml: ${differ.join('; ')}.`,
-      'Change cluster.yaml to match the machine, run `npm run compile`, and adopt again. Nothing was changed.',
+      way`${worded({ edit: 'revert' }, 'change cluster.yaml to match the machine')}, run \`npm run compile\`, and ${ADOPT_AGAIN}. Nothing was changed.`,
     );
   });
   return refuseIfAnyProblems(problems);

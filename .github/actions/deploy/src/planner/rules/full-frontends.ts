@@ -1,3 +1,4 @@
+import { anyOf, command, DEPLOY, manualWay, way } from '#compiler/health/way-out.ts';
 import {
   type ClusterView,
   type FeNode,
@@ -36,7 +37,10 @@ export function restartOneFullFrontendRule(v: ClusterView): PlannerDecision | nu
       node,
       'E_GATE',
       `No FE has a free connection, and the FE on ${node.host.address} cannot be restarted now: ${reason}.`,
-      'Close connections in the clients. Or, with an outage, run `npm run repair -- stop`, and then deploy.',
+      anyOf(
+        manualWay('Close connections in the clients.'),
+        way`Or, with an outage, run ${command('stop')}, and then ${DEPLOY}.`,
+      ),
     );
   const roll = v.request.intent === 'restart' ? restartExistingContainer : restartWithNewContainerDefinition(v);
   const step = restartStep(node, roll, [gate], null);

@@ -17,6 +17,7 @@ import {
 } from '../world/cluster-view.ts';
 import { needsDataCopyBeforeRestart } from '../world/data-moves.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
+import { adviceForUnhealthyMember, DIAGNOSE } from '../world/node-advice.ts';
 import { hasMetadataOfDroppedFe } from '../world/node-data.ts';
 import { type Operation, sqlOperationForNode } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
@@ -60,7 +61,7 @@ export function moveAsideUnusableMetadataRule(v: ClusterView): PlannerDecision |
   if (first === undefined) return null;
   const joins: SafetyGate = { kind: 'intact-majority', node: first.key };
   const why = whyGateFails(joins, v);
-  if (why !== null) return lostMajority(first, why);
+  if (why !== null) return lostMajority(v, first, why);
   const gates: SafetyGate[] = [{ kind: 'already-down', node: first.key }, joins];
   return runStepsDecisionOrNull('move aside the metadata of an interrupted join', [
     moveMetadataAsideStep(first, 'join was cut off', gates),
@@ -174,19 +175,22 @@ const startToJoin = (v: ClusterView, node: FeNode): Operation[] => [
 function joinAgain(v: ClusterView, node: FeNode): PlannerDecision | null {
   const gate: SafetyGate = { kind: 'intact-majority', node: node.key };
   const why = whyGateFails(gate, v);
-  if (why !== null) return lostMajority(node, why);
+  if (why !== null) return lostMajority(v, node, why);
   const reason = 'its metadata is empty: it joins again under its name';
   return runStepsDecisionOrNull('join an FE', [
     nodeStep(node, 'join', reason, [...startToJoin(v, node), addFrontend(node)], [gate]),
   ]);
 }
 
-const lostMajority = (node: FeNode, why: string): PlannerDecision =>
+const lostMajority = (v: ClusterView, node: FeNode, why: string): PlannerDecision =>
   refuseWithNodeProblem(
     node,
     'E_MAJORITY_LOST',
     `${node.key} has ${isFrontendWithoutMetadata(node) ? 'lost its metadata' : 'metadata of an interrupted join'} and cannot join again: ${why}.`,
-    'Start the followers that still have their metadata, then deploy again. If none has it, follow StarRocks’ metadata recovery by hand.',
+    adviceForUnhealthyMember(
+      v,
+      allFrontends(v).filter(one => one !== node),
+    ) ?? DIAGNOSE,
   );
 
 export function addBackendsRule(v: ClusterView): PlannerDecision | null {

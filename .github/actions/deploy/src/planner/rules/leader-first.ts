@@ -1,8 +1,11 @@
+import { anyOf, command, manualWay, way } from '#compiler/health/way-out.ts';
 import { allFrontends, type ClusterView, type FeNode, isNodeDown } from '../world/cluster-view.ts';
 import { majority, votingFrontendRows } from '../world/gates/frontend-majority.ts';
+import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import type { Operation } from '../world/operation.ts';
+import { stopProblem } from '../world/refusal.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
-import { nodeProblem, postponeChanges } from './rule.ts';
+import { postponeChanges } from './rule.ts';
 import { nodeStep, restartOperation, stopOperation } from './step-builders.ts';
 
 /*
@@ -29,11 +32,14 @@ export const postponeIfLeaderCannotStop = (leader: FeNode): PlannerDecision | nu
   leader.container !== null
     ? null
     : postponeChanges([
-        nodeProblem(
+        stopProblem(
           leader,
           'E_GATE',
           `The leader on ${leader.host.address} would lose its majority, which can cost an acknowledged write, and this run cannot stop it first.`,
-          'Make its machine reachable, end its maintenance or adopt its container, then run this again. Or stop that FE by hand.',
+          anyOf(
+            leader.machine === null ? adviceForAbsentMachine(leader.host) : way`Run ${command('adopt')} first.`,
+            manualWay('Or stop that FE by hand.', 'stop-container'),
+          ),
         ),
       ]);
 

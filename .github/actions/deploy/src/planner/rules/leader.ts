@@ -1,3 +1,4 @@
+import { anyOf, byHand, DEPLOY, manualWay, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
 import { objectStorageWriteTestOperations } from '../world/by-sql/reconcilers.ts';
 import {
   type ClusterView,
@@ -11,9 +12,10 @@ import {
 import { majority } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { formerAddress } from '../world/moved-machines.ts';
+import { planProblem } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { moveMetadataAsideStep } from './join.ts';
-import { planProblem, refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { canBeStarted, describeWhyNodeStarts, startWithOldContainerDefinition } from './start-nodes.ts';
 import { composeUpOperation, moveDataAndComposeUpOperations, nodeStep } from './step-builders.ts';
 import { isBalancingSuspended, nodeNeedsVersionChange } from './upgrade.ts';
@@ -81,6 +83,8 @@ export function bootstrapNewClusterRule(v: ClusterView): PlannerDecision | null 
 const hasUnreachedMachine = (v: ClusterView): boolean =>
   v.desired.hosts.some(({ address }) => !v.machines.has(address));
 
+const REACH_ALL = byHand('reconnect', 'make every machine reachable');
+
 const blockedFounding = (v: ClusterView, reason: string): PlannerDecision => ({
   kind: 'blocked',
   problems: [
@@ -89,9 +93,13 @@ const blockedFounding = (v: ClusterView, reason: string): PlannerDecision => ({
       host: v.desired.master_host,
       step: 'found',
       message: `No leader answers, and a new cluster cannot be founded: ${reason}.`,
-      hint: hasUnreachedMachine(v)
-        ? 'A new cluster could take over the machines of an existing one. Make every machine reachable, then deploy to all hosts.'
-        : 'A new cluster could take over the machines of an existing one. Mount their disks, or move old data away by hand, then deploy to all hosts.',
+      blocks: 'run',
+      ...anyOf(
+        'A new cluster could take over the machines of an existing one.',
+        hasUnreachedMachine(v)
+          ? way`${REACH_ALL}, then ${DEPLOY} to all hosts.`
+          : way`${byHand('mount', 'mount their disks, or move old data away by hand')}, then ${DEPLOY} to all hosts.`,
+      ),
     },
   ],
 });
@@ -114,7 +122,10 @@ export function refuseIfMetadataMajorityLostRule(v: ClusterView): PlannerDecisio
     first,
     'E_MAJORITY_LOST',
     `No leader answers, and ${wiped.length} of ${voters.length} followers have lost their metadata: ${names}.`,
-    'Mount their disks again. If the data is lost, follow StarRocks’ metadata recovery by hand: start the FE with the newest journal once with bdbje_reset_election_group = true in fe.conf, then remove that line. After that, deploy again: the others join it. If no FE has any, found a new cluster, and bring the data back with `npm run restore -- all`.',
+    manualWay(
+      'Mount their disks again. If the data is lost, follow StarRocks’ metadata recovery by hand: start the FE with the newest journal once with bdbje_reset_election_group = true in fe.conf, then remove that line. After that, deploy again: the others join it. If no FE has any, found a new cluster, and bring the data back with `npm run restore -- all`.',
+      'mount',
+    ),
   );
 }
 
@@ -159,8 +170,10 @@ export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {
   }
   const message = `No FE of ${v.desired.cluster} answers, and none can be started: ${why}.`;
   const hint = hasUnreachedMachine(v)
-    ? 'Make every machine reachable, then run this again.'
-    : 'Restore the FE metadata. If a majority has lost it for good, follow StarRocks’ metadata recovery by hand.';
+    ? way`${REACH_ALL}, then ${RUN_AGAIN}.`
+    : manualWay(
+        'Restore the FE metadata. If a majority has lost it for good, follow StarRocks’ metadata recovery by hand.',
+      );
   return refuseIfAnyProblems([planProblem('E_NO_LEADER', null, message, hint)]);
 }
 

@@ -1,5 +1,5 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
-import type { Problem } from '../../base/error.ts';
+import { anyOf, byHand, DEPLOY, manualWay, singleWay, way } from '#compiler/health/way-out.ts';
 import {
   allFrontends,
   type BeNode,
@@ -20,12 +20,14 @@ import {
 import { dataFoldersOf } from '../world/data-moves.ts';
 import { votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
+import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { leaderTransferOperations, type Operation, sqlOperationForNode, withGracefulExit } from '../world/operation.ts';
+import { type Refusal, stopProblem } from '../world/refusal.ts';
 import { qualifiedTableName, type TableReplication } from '../world/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { tableNameForSql } from '../world/unspread-tables.ts';
 import { frontendStopOrder } from './restart-strategies.ts';
-import { nodeProblem, postponeChanges, runStepsDecisionOrNull } from './rule.ts';
+import { postponeChanges, runStepsDecisionOrNull } from './rule.ts';
 import { nodeStep, removeContainerOperation, stopOperation } from './step-builders.ts';
 import { waitLimit } from './wait-limit.ts';
 import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
@@ -68,11 +70,19 @@ const isStopped = (node: ClusterNode): boolean =>
 function stopFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   if (node.machine === null) {
     return postponeChanges([
-      nodeProblem(
+      stopProblem(
         node,
         'E_UNREACHABLE',
         `${node.key} must stop before it leaves the cluster, but its machine cannot be reached.`,
-        'Make the machine reachable, or stop that FE by hand: a dropped FE that still runs answers from old metadata.',
+        anyOf(
+          node.host.maintenance
+            ? adviceForAbsentMachine(node.host)
+            : manualWay('Make the machine reachable.', 'reconnect'),
+          manualWay(
+            'Or stop that FE by hand: a dropped FE that still runs answers from old metadata.',
+            'stop-container',
+          ),
+        ),
       ),
     ]);
   }
@@ -127,11 +137,14 @@ function postponeIfWrongLeader(v: ClusterView): PlannerDecision | null {
   const { address } = stays.host;
   const pause = votingFrontendRows(v).length > 2 ? '' : ' The cluster does not answer meanwhile.';
   return postponeChanges([
-    nodeProblem(
+    stopProblem(
       leader,
       'E_LEADER',
       `Only ${address} is to stay a follower, but ${leader.host.address} leads, and StarRocks cannot drop its leader.`,
-      `Keep ${leader.host.address} as the follower instead. Or run \`docker restart starrocks-fe\` on the machine of the leader until ${address} leads, and deploy again.${pause}`,
+      anyOf(
+        way`Run ${byHand('move-leader', `\`docker restart starrocks-fe\` on the machine of the leader until ${address} leads`, { host: address })}, and ${DEPLOY} again.${pause}`,
+        singleWay({ edit: 'revert' }, `Or keep ${leader.host.address} as the follower instead.`),
+      ),
     ),
   ]);
 }
@@ -365,7 +378,7 @@ export function changeFrontendRolesRule(v: ClusterView): PlannerDecision | null 
 const NAMED = 5;
 
 /** Returns why a BE cannot leave: StarRocks refuses that while a table has more replicas than there would be BEs. */
-function tableReplicasProblem(v: ClusterView, node: BeNode): Problem | null {
+function tableReplicasProblem(v: ClusterView, node: BeNode): Refusal | null {
   const { table_replication } = v.world;
   // Without the list, StarRocks' own refusal of the statement names the first such table.
   if (!table_replication.known) return null;
@@ -376,11 +389,15 @@ function tableReplicasProblem(v: ClusterView, node: BeNode): Problem | null {
   const [statement, ...more] = tables.flatMap(table => lowerReplicasSql(table, stay));
   const single = more.length === 0 && !statement?.includes('`');
   return {
-    code: 'E_TABLE_REPLICAS',
-    host: node.host.address,
-    step: 'plan',
-    message: `${node.service.name} on ${node.host.address} cannot leave: ${plural(stay, 'BE')} would stay, and these tables need more replicas: ${abbreviateList(named, NAMED)}.`,
-    hint: `${single ? `Run \`${statement}\`` : 'Run these statements'}, then deploy again; or keep the BE in cluster.yaml.`,
+    ...stopProblem(
+      node,
+      'E_TABLE_REPLICAS',
+      `${node.service.name} on ${node.host.address} cannot leave: ${plural(stay, 'BE')} would stay, and these tables need more replicas: ${abbreviateList(named, NAMED)}.`,
+      anyOf(
+        way`Run ${byHand('other', single ? `\`${statement}\`` : 'these statements')}, then ${DEPLOY} again;`,
+        singleWay({ edit: 'revert' }, 'or keep the BE in cluster.yaml.'),
+      ),
+    ),
     ...(!single && { detail: [statement ?? '', ...more] }),
   };
 }

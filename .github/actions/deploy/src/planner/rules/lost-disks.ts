@@ -1,6 +1,16 @@
 import { DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '#compiler/contract/cluster-json.ts';
 import { capitalize, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
-import type { Problem } from '../../base/error.ts';
+import {
+  type Advice,
+  anyOf,
+  DEPLOY,
+  manualWay,
+  phrase,
+  singleWay,
+  waiting,
+  way,
+  yamlLine,
+} from '#compiler/health/way-out.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -22,12 +32,14 @@ import { dataFoldersOf, pendingDataMoves } from '../world/data-moves.ts';
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
 import { describeUnmountedDisks } from '../world/gates/giving-up-replicas.ts';
 import { memoize } from '../world/memoize.ts';
+import { dockerStop, MOUNT_IT } from '../world/node-advice.ts';
 import { findOlderCopy } from '../world/older-copies.ts';
 import { gatesOfOperations, type Operation } from '../world/operation.ts';
 import { hasConfirmedTablets } from '../world/other-replicas.ts';
+import { type Refusal, startProblem, stopProblem } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { describeOutageOfRestart } from './outage.ts';
-import { nodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { runStepsDecisionOrNull } from './rule.ts';
 import { nodeStep, stopOperation } from './step-builders.ts';
 import { waitLimit } from './wait-limit.ts';
 
@@ -36,6 +48,9 @@ import { waitLimit } from './wait-limit.ts';
  * If StarRocks starts without that data, the leader forgets those replicas and copies them from other BEs. So a deploy
  * lets it start only if other BEs have the tablets, or if cluster.yaml says that the data is lost.
  */
+
+const MOUNT_AND_DEPLOY = way`If a disk is not mounted, ${MOUNT_IT} and ${DEPLOY} again.`;
+const DISKS_LOST = yamlLine('disks_lost', true);
 
 const backendsRunningWithoutData = (v: ClusterView): readonly BeNode[] =>
   unhealthyBackends(v).filter(node => isSelectedAndReachable(node) && isRunningWithLostData(node));
@@ -127,18 +142,21 @@ export function awaitReportsOfEmptiedBackendsRule(v: ClusterView): PlannerDecisi
  * Reports BEs that have lost a disk whose tablets other BEs cannot replace. Returns [] until all other nodes have
  * started, because they may have the tablets.
  */
-function neededDiskProblems(v: ClusterView): Problem[] {
+function neededDiskProblems(v: ClusterView): Refusal[] {
   const lost = candidates(v);
   if (lost.length === 0 || lost.some(node => whyDisksAreNeeded(v, node) === null)) return [];
   if (othersComeFirst(v, lost)) return [];
   return lost
     .filter(node => !mayBeElsewhere(node))
     .map(node =>
-      nodeProblem(
+      startProblem(
         node,
         'E_DISK_LOST',
         `${hadData(node)}, and cannot start without it: ${whyDisksAreNeeded(v, node)}.`,
-        `If a disk is not mounted, mount it and deploy again. If its data is lost for good, write \`disks_lost: true\` at ${node.host.address} in cluster.yaml and deploy: the BE starts without that data, and StarRocks copies what other BEs have.`,
+        anyOf(
+          MOUNT_AND_DEPLOY,
+          way`If its data is lost for good, write ${DISKS_LOST} at ${node.host.address} in cluster.yaml and ${DEPLOY}: the BE starts without that data, and StarRocks copies what other BEs have.`,
+        ),
       ),
     );
 }
@@ -157,13 +175,17 @@ const othersComeFirst = (v: ClusterView, lost: readonly BeNode[]): boolean =>
  * Returns a problem for each BE whose storage is empty but had data. Starting it would hide whether a disk is only
  * unmounted or the data is lost.
  */
-export const lostStorageProblems = (v: ClusterView, nodes: readonly BeNode[]): Problem[] =>
+export const lostStorageProblems = (v: ClusterView, nodes: readonly BeNode[]): Refusal[] =>
   nodes.filter(hasLostAllStorage).map(node => {
-    return nodeProblem(
+    return startProblem(
       node,
       'E_STORAGE_LOST',
       describeLostStorage(v, node),
-      `If a disk is not mounted, mount it and deploy again. If the data was moved, name its new folder in cluster.yaml. If it is lost, ${lostStorageAdvice(v)} at this host in cluster.yaml and deploy: the BE starts empty, and StarRocks copies what other BEs have.`,
+      anyOf(
+        MOUNT_AND_DEPLOY,
+        singleWay({ edit: 'set', key: 'be.storage' }, 'If the data was moved, name its new folder in cluster.yaml.'),
+        lostStorageAdvice(v),
+      ),
     );
   });
 
@@ -185,10 +207,10 @@ function describeLostStorage(v: ClusterView, node: BeNode): string {
 }
 
 /** Returns a problem for each chosen node that is silent, and would start with an older copy of its data. */
-export const olderCopyProblems = memoize(({ frontends, backends }: ClusterView): readonly Problem[] =>
+export const olderCopyProblems = memoize(({ frontends, backends }: ClusterView): readonly Refusal[] =>
   [...frontends, ...backends].flatMap(node => {
     const copy = node.isSelectedForRun && node.answersRequests !== true ? findOlderCopy(node) : null;
-    return copy === null ? [] : nodeProblem(node, 'E_OLDER_COPY', copy.message, copy.hint);
+    return copy === null ? [] : startProblem(node, 'E_OLDER_COPY', copy.message, copy.advice);
   }),
 );
 
@@ -196,20 +218,24 @@ export const olderCopyProblems = memoize(({ frontends, backends }: ClusterView):
  * Returns the advice for a BE that has lost its storage. StarRocks copies the tablets of colocated tables only after
  * tablet_sched_colocate_be_down_tolerate_time_s, which is 12 hours by default.
  */
-function lostStorageAdvice({ desired, backends }: ClusterView): string {
+function lostStorageAdvice({ desired, backends }: ClusterView): Advice {
   const others = backends.filter(node => !isComputeNode(node)).length - 1;
   const { default_replication_num: replicas, be_awaited_seconds: seconds = DEFAULT_BE_DOWN_TOLERANCE_SECONDS } =
     desired;
+  const giveUp = phrase`write ${DISKS_LOST} at this host in cluster.yaml and ${DEPLOY}: the BE starts empty, and StarRocks copies what other BEs have`;
   return others < replicas
-    ? `waiting does not help, with only ${plural(others, 'other BE')} for ${plural(replicas, 'replica')}. Write \`disks_lost: true\``
-    : `deploy again when other BEs have all its tablets. StarRocks begins to copy them ${plural(Math.ceil(seconds / 60), 'minute')} after the BE stopped, and those of colocated tables hours later. To go on sooner, write \`disks_lost: true\``;
+    ? way`If it is lost, waiting does not help, with only ${plural(others, 'other BE')} for ${plural(replicas, 'replica')}. ${giveUp}.`
+    : anyOf(
+        way`If it is lost, ${waiting('wait until other BEs have all its tablets')}, and ${DEPLOY} again. StarRocks begins to copy them ${plural(Math.ceil(seconds / 60), 'minute')} after the BE stopped, and those of colocated tables hours later.`,
+        way`To go on sooner, ${giveUp}.`,
+      );
 }
 
 /**
  * Reports BEs that have lost all their storage, unless other BEs have all their tablets: `replaceLostBackendsRule` then
  * registers them anew. Returns [] while another node has yet to start, because it may have the tablets.
  */
-function neededStorageProblems(v: ClusterView): Problem[] {
+function neededStorageProblems(v: ClusterView): Refusal[] {
   // `neededDiskProblems` reports the machines that have `disks_lost` set.
   const lost = unhealthyBackends(v).filter(node => hasLostAllStorage(node) && node.host.disks_lost !== true);
   if (lost.length === 0 || othersComeFirst(v, lost)) return [];
@@ -222,7 +248,7 @@ function neededStorageProblems(v: ClusterView): Problem[] {
 }
 
 /** Reports BEs that run with lost data and cannot be stopped safely. Returns [] while another node has yet to start. */
-function stillRunning(v: ClusterView): Problem[] {
+function stillRunning(v: ClusterView): Refusal[] {
   const running = backendsRunningWithoutData(v);
   if (running.length === 0) return [];
   const isComing = unhealthyBackends(v).some(
@@ -230,26 +256,32 @@ function stillRunning(v: ClusterView): Problem[] {
   );
   if (isComing || othersComeFirst(v, v.backends.filter(hasLostData))) return [];
   return running.map(node =>
-    nodeProblem(
+    stopProblem(
       node,
       'E_DISK_LOST',
       `${hadData(node)}. It still runs, and cannot be stopped: ${whyCannotStop(v, node)}.`,
-      `If a disk is not mounted, mount it and deploy again. If the data is lost, queries that read it fail: accept the outage with \`docker stop ${node.service.name}\` on that machine, and deploy again.`,
+      anyOf(
+        MOUNT_AND_DEPLOY,
+        way`If the data is lost, queries that read it fail: accept the outage with ${dockerStop(node)} on that machine, and ${DEPLOY} again.`,
+      ),
     ),
   );
 }
 
 /** Returns the problems with lost data that block a deploy; [] while the deploy can still stop a BE without data. */
-export const lostDataProblems = (v: ClusterView): Problem[] =>
+export const lostDataProblems = (v: ClusterView): Refusal[] =>
   stopBackendThatLostDataRule(v) === null
     ? [...stillRunning(v), ...neededStorageProblems(v), ...neededDiskProblems(v)]
     : [];
 
 /** Returns the problem that refuses a restart or reboot: a data folder is empty, so the node would not start again. */
-export const dataMissingProblem = (node: ClusterNode): Problem =>
-  nodeProblem(
+export const dataMissingProblem = (node: ClusterNode): Refusal =>
+  startProblem(
     node,
     'E_DATA_MISSING',
     `A data folder of ${node.service.name} on ${node.host.address} is empty and was not.`,
-    'Check whether its disk is mounted there. If the data is lost or was moved, deploy, which says what can be done.',
+    anyOf(
+      manualWay('Check whether its disk is mounted there.', 'mount'),
+      way`If the data is lost or was moved, ${DEPLOY}, which says what can be done.`,
+    ),
   );

@@ -1,5 +1,5 @@
 import type { BeService, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
-import type { Problem } from '../../base/error.ts';
+import { type Advice, anyOf, DEPLOY, revertKey, singleWay, way, yamlLine } from '#compiler/health/way-out.ts';
 import { backendDataBytes } from '../world/byte-sizes.ts';
 import {
   type BeNode,
@@ -19,14 +19,16 @@ import {
   needsDataCopyBeforeRestart,
   pendingDataMoves,
 } from '../world/data-moves.ts';
+import { MOUNT_IT } from '../world/node-advice.ts';
 import type { DataFolderCopy } from '../world/node-data.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import { nodeServicesOf, undeclaredStorageFolders } from '../world/placement.ts';
+import { machineProblem, type Refusal, stopProblem } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { nodesWhoseRestartCausesOutage } from './outage.ts';
 import { describeDataMoves } from './restart-reasons.ts';
-import { nodeProblem, planProblem, postponeChanges, runStepsDecisionOrNull } from './rule.ts';
+import { postponeChanges, runStepsDecisionOrNull } from './rule.ts';
 import { nodeStep } from './step-builders.ts';
 import { pendingVersionChange } from './upgrade.ts';
 import { waitLimit } from './wait-limit.ts';
@@ -80,12 +82,17 @@ function missingRoom({ service, machine, row }: BeNode): string | null {
   return free > needs ? null : `${Math.ceil(needs / GB)} GB must go there, and ${Math.floor(free / GB)} GB are free`;
 }
 
+const otherFolder = (hint: string): Advice => singleWay({ edit: 'set', key: 'folders' }, hint);
+
 const tooSmall = (node: BeNode) =>
-  nodeProblem(
+  stopProblem(
     node,
     'E_DATA_MOVED',
     `The data of ${node.service.name} on ${node.host.address} cannot move to ${pendingDataMoves(node.service, node.machine)[0]?.newFolder}: ${missingRoom(node)}.`,
-    'Name a folder on a larger disk in cluster.yaml, or the old folder again.',
+    anyOf(
+      otherFolder('Name a folder on a larger disk in cluster.yaml,'),
+      way`or ${revertKey('folders', 'the old folder again')}.`,
+    ),
   );
 
 /** Whether the node is up again and, if it is a BE, the leader shows all the tablets that it had before the move. */
@@ -131,7 +138,7 @@ export function renameOldDataFoldersRule(v: ClusterView): PlannerDecision | null
 }
 
 /** Returns one problem for each data folder of the machine that cluster.yaml changes, and that no deploy can move. */
-export const unmovableDataProblems = (host: CompiledHost, machine: ObservedMachine, request: RunRequest): Problem[] =>
+export const unmovableDataProblems = (host: CompiledHost, machine: ObservedMachine, request: RunRequest): Refusal[] =>
   nodeServicesOf(host)
     .filter(({ name }) => requestIncludesService(request, name))
     .flatMap(service => [
@@ -139,15 +146,17 @@ export const unmovableDataProblems = (host: CompiledHost, machine: ObservedMachi
         const why = whyDataCannotMove(host, machine, service, move);
         return why === null
           ? []
-          : [problemOf(host, service, move.oldFolder, `${why.reason}, so it cannot move`, why.hint)];
+          : [problemOf(host, service, move.oldFolder, `${why.reason}, so it cannot move`, why.advice)];
       }),
       ...tabletsLeft(service, machine).map(folder =>
-        problemOf(host, service, folder, 'cluster.yaml says nothing about that folder', TABLETS_LEFT_HINT),
+        problemOf(host, service, folder, 'cluster.yaml says nothing about that folder', TABLETS_LEFT_ADVICE),
       ),
     ]);
 
-const TABLETS_LEFT_HINT =
-  'Put the folder back: it holds tablets, or this could not be checked. Only a folder without tablets can be removed. To remove its disk anyway, take the BE out (`be: none`), deploy until it is drained and gone, and add it again without that folder.';
+const TABLETS_LEFT_ADVICE = anyOf(
+  way`${revertKey('folders', 'put the folder back')}: it holds tablets, or this could not be checked. Only a folder without tablets can be removed.`,
+  way`To remove its disk anyway, take the BE out (${yamlLine('be', 'none')}), ${DEPLOY} until it is drained and gone, and add it again without that folder.`,
+);
 
 function tabletsLeft(service: FeService | BeService, machine: ObservedMachine): string[] {
   const container = machine.containers.find(one => one.service === service.name);
@@ -162,9 +171,9 @@ const problemOf = (
   { name }: FeService | BeService,
   folder: string,
   reason: string,
-  hint: string,
-): Problem =>
-  planProblem('E_DATA_MOVED', address, `${name} on ${address} keeps data in ${folder}, but ${reason}.`, hint);
+  advice: Advice,
+): Refusal =>
+  machineProblem('E_DATA_MOVED', address, `${name} on ${address} keeps data in ${folder}, but ${reason}.`, advice);
 
 /** Returns why the data cannot move there by itself, and what to write instead; null if it can. */
 function whyDataCannotMove(
@@ -172,50 +181,63 @@ function whyDataCannotMove(
   machine: ObservedMachine,
   service: FeService | BeService,
   { oldFolder, newFolder }: DataMove,
-): { readonly reason: string; readonly hint: string } | null {
+): { readonly reason: string; readonly advice: Advice } | null {
   const { address } = host;
-  const back = `put the old folder back: ${oldFolder}.`;
+  const back = revertKey('folders', `put the old folder back: ${oldFolder}`);
   const copy = findDataCopyByPath(machine, newFolder);
   if (machine.occupied_new_folders?.includes(newFolder) || (copy !== undefined && copy.old_folder !== oldFolder)) {
     const key = service.kind === 'fe' ? 'image/VERSION' : 'cluster_id';
     const own = `If you have copied the data there while the node was stopped, name the folder that has the file ${key}, and give ${oldFolder} another name.`;
-    return { reason: `${newFolder} is not empty`, hint: `Name an empty folder in cluster.yaml, or ${back} ${own}` };
+    return {
+      reason: `${newFolder} is not empty`,
+      advice: anyOf(otherFolder('Name an empty folder in cluster.yaml,'), way`or ${back}.`, otherFolder(own)),
+    };
   }
   if (
     machine.containers.some(({ mount_sources_by_target }) => Object.values(mount_sources_by_target).includes(newFolder))
   ) {
     const hint = `Data folders are known by their places in the list. Keep their order, or name an empty folder.`;
-    return { reason: `${newFolder} is in use`, hint };
+    return { reason: `${newFolder} is in use`, advice: otherFolder(hint) };
   }
   if (nodeServicesOf(host).some(({ folders }) => folders.some(folder => folder.host === oldFolder))) {
     const hint = `Data folders are known by their places in the list. To add a folder, write it behind the others: ${oldFolder} comes first.`;
-    return { reason: `${oldFolder} would be used as well`, hint };
+    return { reason: `${oldFolder} would be used as well`, advice: otherFolder(hint) };
   }
   if (`${newFolder}/`.startsWith(`${oldFolder}/`)) {
-    return { reason: `${newFolder} is inside of it`, hint: `Name a folder outside in cluster.yaml, or ${back}` };
+    return {
+      reason: `${newFolder} is inside of it`,
+      advice: anyOf(otherFolder('Name a folder outside in cluster.yaml,'), way`or ${back}.`),
+    };
   }
   if (machine.containers.some(one => one.service === service.name && one.digest === service.digest)) {
     return {
       reason: `somebody has changed that by hand, because cluster.yaml says ${newFolder}`,
-      hint: `In cluster.yaml, ${back}`,
+      advice: way`In cluster.yaml, ${back}.`,
     };
   }
   if (onRootDisk(host, machine, newFolder)) {
     return {
       reason: `${newFolder} is on the root disk`,
-      hint: `If a disk belongs there, mount it. If the data is to be on the root disk, write \`root_disk: true\` at ${address}. Otherwise, ${back}`,
+      advice: anyOf(
+        way`If a disk belongs there, ${MOUNT_IT}.`,
+        way`If the data is to be on the root disk, write ${yamlLine('root_disk', true)} at ${address}.`,
+        way`Otherwise, ${back}.`,
+      ),
     };
   }
   if (leavesState(service, machine)) {
     const key = service.kind === 'fe' ? 'folders: { fe_meta: /disk/meta }' : 'be: { storage: [{ path: /disk/be }] }';
     return {
       reason: 'deploy_dir has changed',
-      hint: `Put the old deploy_dir back. To move only the data, name its new folder at ${address}: \`${key}\`.`,
+      advice: way`${revertKey('deploy_dir', 'put the old deploy_dir back')}. To move only the data, name its new folder at ${address}: \`${key}\`.`,
     };
   }
   const state = service.kind === 'fe' ? machine.fe.metadata : machine.be[service.name]?.storage;
   if (state === 'whole') return null;
-  return { reason: 'a part of it is missing', hint: `For now, ${back} The data can move when the node works again.` };
+  return {
+    reason: 'a part of it is missing',
+    advice: way`For now, ${back}. The data can move when the node works again.`,
+  };
 }
 
 /** Whether the new folder is on the root disk without `root_disk: true`. The intended disk may just be unmounted. */

@@ -1,4 +1,4 @@
-import type { Problem } from '../../base/error.ts';
+import { anyOf, byHand, DEPLOY, manualWay, revertKey, way, yamlLine } from '#compiler/health/way-out.ts';
 import { type ClusterView, isFrontend, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { majority } from '../world/gates/frontend-majority.ts';
 import { memberEndpoint, renameHostSql } from '../world/member-rows.ts';
@@ -11,6 +11,7 @@ import {
   mustKeepTabletsOnReaddress,
   possibleOldBackendRows,
 } from '../world/moved-machines.ts';
+import { placeOfNode, type Refusal } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { nodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { nodeStep } from './step-builders.ts';
@@ -37,7 +38,7 @@ export function updateBackendAddressesRule(v: ClusterView): PlannerDecision | nu
 }
 
 /** Returns the address changes that a deploy cannot pass on to StarRocks, or whose facts are unclear. */
-export const addressChangeProblems = (v: ClusterView): Problem[] => [
+export const addressChangeProblems = (v: ClusterView): Refusal[] => [
   ...aliveAtOldAddress(v),
   ...withOtherPorts(v),
   ...partlyMovedMachines(v),
@@ -49,7 +50,7 @@ export const addressChangeProblems = (v: ClusterView): Problem[] => [
  * Reports nodes with a new address that are still alive at the old one. A deploy would stop them as if they were
  * unused.
  */
-const aliveAtOldAddress = (v: ClusterView): Problem[] =>
+const aliveAtOldAddress = (v: ClusterView): Refusal[] =>
   movedNodes(v)
     .filter(({ node, row }) => node.isSelectedForRun && hasRecentHeartbeat(v, row))
     .map(({ node, row }) =>
@@ -57,11 +58,11 @@ const aliveAtOldAddress = (v: ClusterView): Problem[] =>
         node,
         'E_ADDRESS_ALIVE',
         `${node.service.name} on ${node.host.address} is registered as ${row.host}, and alive.`,
-        `Write \`address: ${row.host}\` again, and \`ssh: { ssh_host: ${node.host.address} }\` if SSH reaches the machine there. An address changes once the machine no longer has the old one.`,
+        way`Write ${yamlLine('address', row.host)} again, and \`ssh: { ssh_host: ${node.host.address} }\` if SSH reaches the machine there. An address changes once the machine no longer has the old one.`,
       ),
     );
 
-const withOtherPorts = (v: ClusterView): Problem[] =>
+const withOtherPorts = (v: ClusterView): Refusal[] =>
   v.backends.flatMap(node => {
     const from =
       node.row === null && isSelectedAndReachable(node) && mustKeepTabletsOnReaddress(v, node)
@@ -74,7 +75,7 @@ const withOtherPorts = (v: ClusterView): Problem[] =>
       node,
       'E_BE_PORT_MOVED',
       `${node.service.name} on ${node.host.address} was registered with heartbeat_service_port ${ports.join(' or ')}, but cluster.yaml has another port.`,
-      `Write \`ports: { heartbeat_service_port: ${ports[0]} }\` at this host, and deploy again.`,
+      way`Write ${revertKey('ports', `\`ports: { heartbeat_service_port: ${ports[0]} }\``)} at this host, and ${DEPLOY} again.`,
     );
   });
 
@@ -82,7 +83,7 @@ const withOtherPorts = (v: ClusterView): Problem[] =>
  * Refuses a new address for only some BEs of a machine. The SQL statement that changes an address takes no port, so
  * StarRocks might move the BE that should stay.
  */
-const partlyMovedMachines = (v: ClusterView): Problem[] =>
+const partlyMovedMachines = (v: ClusterView): Refusal[] =>
   movedNodes(v).flatMap(({ node, row }) => {
     const others =
       !isFrontend(node) && isSelectedAndReachable(node) && mustKeepTabletsOnReaddress(v, node)
@@ -94,11 +95,11 @@ const partlyMovedMachines = (v: ClusterView): Problem[] =>
       node,
       'E_ADDRESS_MOVED',
       `${node.service.name} on ${node.host.address} was ${row.host}, and this deploy leaves out another BE of that machine: heartbeat_service_port ${ports}.`,
-      'Deploy the new address for all BEs of the machine together. Remove one in a later deploy.',
+      way`${revertKey('be', 'keep all BEs of the machine')}, and ${DEPLOY} their new address together. Remove one in a later deploy.`,
     );
   });
 
-const unknownFormerAddress = (v: ClusterView): Problem[] =>
+const unknownFormerAddress = (v: ClusterView): Refusal[] =>
   v.backends.filter(isSelectedAndReachable).flatMap(node => {
     const [row] = possibleOldBackendRows(v, node);
     if (row === undefined) return [];
@@ -106,7 +107,10 @@ const unknownFormerAddress = (v: ClusterView): Problem[] =>
       node,
       'E_ADDRESS_MOVED',
       `${node.service.name} on ${node.host.address} has tablets and is not registered. It may be the BE ${memberEndpoint(row)}, which is dead.`,
-      `If it is, run \`${renameHostSql('BACKEND', row.host, 'NAME')}\`, with a host name that all machines know for ${node.host.address}, and deploy again: it keeps its tablets. If not, move its data folder to a safe place.`,
+      anyOf(
+        way`If it is, run ${byHand('other', `\`${renameHostSql('BACKEND', row.host, 'NAME')}\``)}, with a host name that all machines know for ${node.host.address}, and ${DEPLOY} again: it keeps its tablets.`,
+        way`If not, ${byHand('move-data-aside', 'move its data folder to a safe place', placeOfNode(node))}.`,
+      ),
     );
   });
 
@@ -114,7 +118,7 @@ const unknownFormerAddress = (v: ClusterView): Problem[] =>
  * Refuses new addresses for followers if there is no leader and the other followers cannot elect one. An FE starts only
  * at the address in its metadata.
  */
-function withoutLeader(v: ClusterView): Problem[] {
+function withoutLeader(v: ClusterView): Refusal[] {
   if (v.rows !== null) return [];
   const voters = v.frontends.filter(
     ({ service, machine }) => service.role === 'follower' && machine?.fe.state.joined_cluster_id !== null,
@@ -127,7 +131,9 @@ function withoutLeader(v: ClusterView): Problem[] {
       node,
       'E_ADDRESS_MOVED',
       `No leader answers, and the FE on ${node.host.address} can start only as ${formerAddress(node)}.`,
-      `Give the machine its address ${formerAddress(node)} back, also in cluster.yaml, and deploy. An address can change while other FEs are a majority, as two of three are. If the old address is gone for good, make one FE the only follower in cluster.yaml. Follow StarRocks’ metadata recovery for it, with bdbje_reset_election_group = true in a container of your own, remove that container once the FE leads, and deploy. Or found a new cluster, and \`npm run restore -- all\` brings back a backup.`,
+      manualWay(
+        `Give the machine its address ${formerAddress(node)} back, also in cluster.yaml, and deploy. An address can change while other FEs are a majority, as two of three are. If the old address is gone for good, make one FE the only follower in cluster.yaml. Follow StarRocks’ metadata recovery for it, with bdbje_reset_election_group = true in a container of your own, remove that container once the FE leads, and deploy. Or found a new cluster, and \`npm run restore -- all\` brings back a backup.`,
+      ),
     ),
   );
 }

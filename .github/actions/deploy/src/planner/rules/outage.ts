@@ -1,5 +1,6 @@
 import { mapKnown } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { anyOf, manualWay, singleWay, way, yamlLine } from '#compiler/health/way-out.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -14,8 +15,9 @@ import { pendingDataMoves } from '../world/data-moves.ts';
 import { majority, votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
 import { memoize } from '../world/memoize.ts';
+import { stopProblem } from '../world/refusal.ts';
 import { tablesWithAtMostReplicas } from '../world/replica-map.ts';
-import { nodeProblem, postponeChanges, type Rule } from './rule.ts';
+import { postponeChanges, type Rule } from './rule.ts';
 
 /*
  * Some restarts cause an outage in any order, because no other node can take over. They need `allow_outage: true`,
@@ -77,14 +79,16 @@ export const postponeRestartsCausingOutage =
     const waiting = nodes.flatMap(node => {
       const outage = nodesWhoseRestartCausesOutage(v).get(node);
       const what = `Restarting ${node.service.name} on ${node.host.address} causes an outage of ${outage}.`;
-      const hint = outage === outageOfMove(v, node) ? MOVE_HINT : OUTAGE_HINT;
-      return outage === undefined ? [] : [nodeProblem(node, 'E_OUTAGE', what, hint)];
+      const advice = outage === outageOfMove(v, node) ? MOVE_ADVICE : OUTAGE_ADVICE;
+      return outage === undefined ? [] : [stopProblem(node, 'E_OUTAGE', what, advice)];
     });
     return waiting.length === 0 ? null : postponeChanges(waiting);
   };
 
-const MOVE_HINT =
-  'Write `allow_outage: true` into cluster.yaml if that is acceptable now, or give these tables more replicas first.';
+export const ALLOW_OUTAGE = yamlLine('allow_outage', true);
 
-export const OUTAGE_HINT =
-  'Write `allow_outage: true` into cluster.yaml if that is acceptable now, or add machines first.';
+const ACCEPT_OUTAGE = way`Write ${ALLOW_OUTAGE} into cluster.yaml if that is acceptable now,`;
+
+const MOVE_ADVICE = anyOf(ACCEPT_OUTAGE, manualWay('or give these tables more replicas first.'));
+
+export const OUTAGE_ADVICE = anyOf(ACCEPT_OUTAGE, singleWay({ edit: 'add-host' }, 'or add machines first.'));

@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { Problem } from '../../base/error.ts';
+import { anyOf, command, manualWay, singleWay, way, worded } from '#compiler/health/way-out.ts';
 import {
   allBackends,
   allFrontends,
@@ -19,15 +19,17 @@ import {
 import { votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
 import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
+import { USE_SUDO } from '../world/node-advice.ts';
 import { withGracefulExit } from '../world/operation.ts';
+import { planProblem, type Refusal } from '../world/refusal.ts';
 import { type PlannerDecision, REQUESTED_REASON, type Step } from '../world/step.ts';
 import { gateToStopBackends } from './backend-waves.ts';
 import { blacklistOperations } from './blacklist.ts';
 import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from './leader-first.ts';
 import { dataMissingProblem } from './lost-disks.ts';
-import { describeOutageIfFollowerStops, describeUnavailableData, OUTAGE_HINT } from './outage.ts';
+import { describeOutageIfFollowerStops, describeUnavailableData, OUTAGE_ADVICE } from './outage.ts';
 import { startContainerStep } from './repair.ts';
-import { planProblem, refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { postponeIfCouldNotStartAgain } from './start-again.ts';
 import { isFrontendWithoutMetadata } from './start-nodes.ts';
 import { machineStep, stopOperation } from './step-builders.ts';
@@ -60,7 +62,7 @@ export function refuseRebootRule(v: ClusterView): PlannerDecision | null {
   ]);
 }
 
-const inMaintenance = (v: ClusterView): Problem[] =>
+const inMaintenance = (v: ClusterView): Refusal[] =>
   v.desired.hosts
     .filter(host => host.maintenance && v.request.hosts?.has(host.address) === true)
     .map(({ address }) =>
@@ -68,12 +70,18 @@ const inMaintenance = (v: ClusterView): Problem[] =>
         'E_MAINTENANCE',
         address,
         `${address} is in maintenance, so no run touches it.`,
-        'Reboot it by hand, or take `maintenance: true` out of cluster.yaml first.',
+        anyOf(
+          manualWay('Reboot it by hand,'),
+          singleWay(
+            { edit: 'set', key: 'maintenance', value: false },
+            'or take `maintenance: true` out of cluster.yaml first.',
+          ),
+        ),
       ),
     );
 
 /** Refuses to reboot the machine that this run executes on: the run would end before it could start the nodes again. */
-function ownMachine(v: ClusterView): Problem[] {
+function ownMachine(v: ClusterView): Refusal[] {
   const all = toReboot(v);
   const others = all.filter(({ machine }) => machine.is_runner_machine !== true).map(({ host }) => host.address);
   return all
@@ -83,25 +91,28 @@ function ownMachine(v: ClusterView): Problem[] {
         'E_OWN_MACHINE',
         address,
         `This run works on ${address} itself: a reboot would end it, and the nodes there would stay down.`,
-        `Reboot ${address} from another machine.${others.length === 0 ? '' : ` From here, reboot the others: \`--hosts ${others.join(',')}\`.`}`,
+        way`${worded({ run: 'reboot', host: address }, `reboot ${address}`)} from another machine.${others.length === 0 ? '' : ` From here, reboot the others: \`--hosts ${others.join(',')}\`.`}`,
       ),
     );
 }
 
-function rebootRightsProblems({ host: { address, ssh } }: ReachedMachine): Problem[] {
+function rebootRightsProblems({ host: { address, ssh } }: ReachedMachine): Refusal[] {
   if (ssh.sudo || ssh.user === 'root') return [];
   return [
     planProblem(
       'E_REBOOT_RIGHTS',
       address,
       `The user ${ssh.user} may not reboot ${address}.`,
-      'Log in as root, or set `ssh: { sudo: true }` in cluster.yaml.',
+      anyOf(
+        singleWay({ edit: 'set', key: 'ssh.user', value: 'root' }, 'Log in as root,'),
+        way`or set ${USE_SUDO} in cluster.yaml.`,
+      ),
     ),
   ];
 }
 
 /** Refuses to reboot a machine with a node that this tool did not start, and so cannot stop cleanly first. */
-const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Problem[] =>
+const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Refusal[] =>
   [...allFrontends(v), ...allBackends(v)]
     .filter(node => node.host.address === address && node.row !== null && node.container === null && !isNodeDown(node))
     .map(node =>
@@ -109,7 +120,7 @@ const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Prob
         'E_FOREIGN_STARROCKS',
         address,
         `${node.service.name} on ${address} runs, but this tool did not start it, so it cannot stop it before the reboot.`,
-        'Take it over first: `npm run repair -- adopt`.',
+        way`Take it over first: ${command('adopt')}.`,
       ),
     );
 
@@ -117,7 +128,7 @@ const madeByHand = (v: ClusterView, { host: { address } }: ReachedMachine): Prob
  * Refuses to reboot a machine with a node whose data is missing. Its disk may only be unmounted, and an FE would then
  * copy all metadata to the root disk.
  */
-const withoutData = (v: ClusterView, { host: { address } }: ReachedMachine): Problem[] =>
+const withoutData = (v: ClusterView, { host: { address } }: ReachedMachine): Refusal[] =>
   [
     ...v.frontends.filter(
       node => isFrontendWithoutMetadata(node) && node.machine?.fe.state.joined_cluster_id !== null && isNodeDown(node),
@@ -198,7 +209,7 @@ export function rebootNextMachineRule(v: ClusterView): PlannerDecision | null {
       first,
       'E_OUTAGE',
       `Rebooting ${address} causes an outage of ${outages.join(' and of ')}.`,
-      OUTAGE_HINT,
+      OUTAGE_ADVICE,
     );
   }
   const gates: SafetyGate[] =

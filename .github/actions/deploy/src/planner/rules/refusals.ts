@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { Problem } from '../../base/error.ts';
+import { anyOf, byHand, DEPLOY, manualWay, revertKey, singleWay, way } from '#compiler/health/way-out.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER, sshUserLacksRoot } from '../conditions/access.ts';
 import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';
@@ -35,6 +35,7 @@ import { renameHostSql } from '../world/member-rows.ts';
 import { memoize } from '../world/memoize.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/placement.ts';
+import { planProblem, type Refusal } from '../world/refusal.ts';
 import { asFailingPostponedChange, type PostponedChange } from '../world/step.ts';
 import {
   deployMarkerOfOtherCluster,
@@ -46,14 +47,13 @@ import type { World } from '../world/world.ts';
 import { dataMissingProblem, lostDataProblems, lostStorageProblems, olderCopyProblems } from './lost-disks.ts';
 import { unmovableDataProblems } from './move-data.ts';
 import { addressChangeProblems } from './new-address.ts';
-import { planProblem } from './rule.ts';
 import { pendingVersionChange, versionProblems } from './upgrade.ts';
 
 /** A check that returns reasons to refuse a run. `chosen` are the reachable machines that the run may change. */
-type Refusal = (v: ClusterView, chosen: readonly ReachedMachine[]) => readonly Problem[];
+type Guard = (v: ClusterView, chosen: readonly ReachedMachine[]) => readonly Refusal[];
 
 /** Finds the reasons against a deploy in the observation of one machine. */
-type MachineRefusal = (one: ReachedMachine, v: ClusterView) => readonly Problem[];
+type MachineRefusal = (one: ReachedMachine, v: ClusterView) => readonly Refusal[];
 
 /** The most that a run does with nodes, from least to most demanding. It passes the guards of all earlier tasks too. */
 const RUN_TASKS = ['anything', 'start', 'restart', 'deploy'] as const;
@@ -77,7 +77,7 @@ const tasksOfRun = ({ intent }: RunRequest): readonly RunTask[] =>
   RUN_TASKS.slice(0, RUN_TASKS.indexOf(TASK_BY_INTENT[intent]) + 1);
 
 /** Returns the problems for which the whole run is refused before it changes any machine. */
-export const refusalsOfRun = memoize((v: ClusterView): readonly Problem[] => {
+export const refusalsOfRun = memoize((v: ClusterView): readonly Refusal[] => {
   const all = allProblems(v);
   if (all.length === 0 || !maySkipMachines(v)) return all;
   const own = new Set(problemsOfSingleMachines(v).map(({ problem }) => problem));
@@ -93,7 +93,7 @@ export const problemsOfSkippedMachines = memoize((v: ClusterView): readonly Post
     : [],
 );
 
-const problemsOfSingleMachines = (v: ClusterView): { readonly problem: Problem; readonly blocksMachine: boolean }[] => [
+const problemsOfSingleMachines = (v: ClusterView): { readonly problem: Refusal; readonly blocksMachine: boolean }[] => [
   ...problemsOfEach(v).flatMap(({ blockingThisMachine, needingPerson }) =>
     [...blockingThisMachine, ...needingPerson].map(problem => ({
       problem,
@@ -103,7 +103,7 @@ const problemsOfSingleMachines = (v: ClusterView): { readonly problem: Problem; 
   ...olderCopyProblems(v).map(problem => ({ problem, blocksMachine: true })),
 ];
 
-function allProblems(v: ClusterView): Problem[] {
+function allProblems(v: ClusterView): Refusal[] {
   const all = selectedMachines(v);
   const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
   // If machines belong to another cluster, report only that: their other problems would be about that cluster.
@@ -114,7 +114,7 @@ function allProblems(v: ClusterView): Problem[] {
 }
 
 /** All FEs share their ports, so a changed port is reported once, however many FEs there are. */
-function movedPortsOnce(problems: Problem[]): Problem[] {
+function movedPortsOnce(problems: Refusal[]): Refusal[] {
   const moved = problems.filter(({ code }) => code === 'E_FE_PORT_MOVED');
   const [first] = moved;
   if (first === undefined || moved.length === 1) return problems;
@@ -124,7 +124,7 @@ function movedPortsOnce(problems: Problem[]): Problem[] {
 }
 
 /** Refuses to start a node without its data. Only a deploy can tell whether the cluster can do without that data. */
-const missingData: Refusal = v =>
+const missingData: Guard = v =>
   v.request.intent === 'converge'
     ? lostDataProblems(v)
     : [...lostStorageProblems(v, v.backends), ...startsWithoutData(v).map(dataMissingProblem)];
@@ -144,7 +144,7 @@ function unmetConditions(
   v: ClusterView,
   { host, machine }: ReachedMachine,
   conditions: readonly MachineCondition[],
-): readonly Problem[] {
+): readonly Refusal[] {
   const examined = { host, machine, fleet: v };
   const needed = conditions.filter(({ checkedBefore, appliesTo }) =>
     tasksOf(v.request, { host, machine }, appliesTo).some(task => task === checkedBefore),
@@ -190,17 +190,17 @@ interface CachedProblems {
 
 interface MachineProblems {
   /** Problems that may mean that cluster.yaml names the wrong machines. They block the whole deploy. */
-  readonly blockingWholeDeploy: readonly Problem[];
+  readonly blockingWholeDeploy: readonly Refusal[];
   /** Faults that block the deploy on this machine only. */
-  readonly blockingThisMachine: readonly Problem[];
+  readonly blockingThisMachine: readonly Refusal[];
   /** Changes that only a person can make, such as some data moves. They block the deploy on this machine only. */
-  readonly needingPerson: readonly Problem[];
+  readonly needingPerson: readonly Refusal[];
 }
 
 /** Caches the problems of each observed machine, because the planner asks often and most machines do not change. */
 const problemCache = new WeakMap<ObservedMachine, CachedProblems>();
 
-const ofMachines: Refusal = (v, chosen) =>
+const ofMachines: Guard = (v, chosen) =>
   chosen.flatMap(one => {
     const { blockingWholeDeploy, blockingThisMachine, needingPerson } = ofMachine(one, v);
     return [...blockingWholeDeploy, ...blockingThisMachine, ...needingPerson];
@@ -249,7 +249,7 @@ function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
 }
 
 /** Whether the problem is a StarRocks that this tool did not start: cluster.yaml may then name the wrong machines. */
-const blocksWholeDeploy = ({ code }: Problem): boolean => code === 'E_FOREIGN_STARROCKS';
+const blocksWholeDeploy = ({ code }: Refusal): boolean => code === 'E_FOREIGN_STARROCKS';
 
 /** Conditions that a normal observation of one machine can decide. */
 const PER_MACHINE_CONDITIONS = MACHINE_CONDITIONS.filter(
@@ -266,7 +266,7 @@ const CONDITIONS_OF_EXISTING_CONTAINERS = PER_MACHINE_CONDITIONS.filter(
 );
 
 /** Reports the machines whose SSH user lacks root rights, with one problem for each user name. */
-function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Problem[] {
+function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Refusal[] {
   const found = all.filter(({ host, machine }) => sshUserLacksRoot(host, machine));
   const first = new Map(found.map(one => [one.host.ssh.user, one]));
   return [...first.values()].flatMap(one => {
@@ -280,37 +280,36 @@ function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Problem[] {
 }
 
 /** Reports only the first clock problem: its sentence names both clocks, and either may be wrong. */
-const clocks: Refusal = (v, chosen) =>
+const clocks: Guard = (v, chosen) =>
   requestIncludesService(v.request, 'starrocks-fe')
     ? chosen.flatMap(one => unmetConditions(v, one, [CLOCK_MATCHES_FRONTENDS])).slice(0, 1)
     : [];
 
 /** Refuses to deploy while the cluster has members that neither cluster.yaml nor its history in git names. */
-const unknownMembers: Refusal = v =>
+const unknownMembers: Guard = v =>
   // An FE that this tool did not start may belong to another cluster, and then so do all its rows.
   (didForeignStarRocksAnswer(v) ? [] : undeclaredMembers(v)).map(one =>
-    planProblem(one.code, machineAddressOfMember(one), one.message, one.hint),
+    planProblem(one.code, machineAddressOfMember(one), one.message, one),
   );
 
 /** Refuses a change of the FE ports: all FEs share them, and the leader asks every FE at the leader's http_port. */
-const movedFrontendPorts: Refusal = v => {
+const movedFrontendPorts: Guard = v => {
   // Suspect a changed port only if no running FE answers. A single silent FE may have exited before Docker noticed.
   const silent = v.frontends.filter(isContainerRunning).every(node => node.answersRequests === false);
   return v.frontends.flatMap(node => {
     const { http_port, query_port } = node.service.ports;
-    const hint =
-      'All FEs must use the same ports, so the ports cannot change one FE at a time. Put the old ports back.';
+    const advice = way`All FEs must use the same ports, so the ports cannot change one FE at a time. ${revertKey('ports', 'put the old ports back')}.`;
     // An FE that listens on the declared port has not changed it. It may be silent because the majority was just lost.
     const listens = node.machine?.listeners.some(one => one.port === query_port && one.service === node.service.name);
     // The FE is healthy on its old ports, and silent on the declared one.
     if (silent && listens !== true && node.isSelectedForRun && isContainerHealthy(node) && !isContainerUpToDate(node)) {
       const message = `The FE of ${node.host.address} is healthy but does not answer on query_port ${query_port}.`;
-      return [planProblem('E_FE_PORT_MOVED', node.host.address, message, hint)];
+      return [planProblem('E_FE_PORT_MOVED', node.host.address, message, advice)];
     }
     const asked = Number(node.row?.raw_columns['HttpPort'] ?? 0);
     if (asked <= 0 || asked === http_port) return [];
     const message = `The FE of ${node.host.address} is registered with http_port ${asked}, and cluster.yaml says ${http_port}.`;
-    return [planProblem('E_FE_PORT_MOVED', node.host.address, message, hint)];
+    return [planProblem('E_FE_PORT_MOVED', node.host.address, message, advice)];
   });
 };
 
@@ -324,7 +323,10 @@ const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
         'E_UNDECLARED',
         host.address,
         `${container.service} exists on ${host.address}, but it is neither in cluster.yaml nor in its git history.`,
-        'Add it to cluster.yaml, or remove that container by hand if the cluster does not need it.',
+        anyOf(
+          singleWay({ edit: 'revert' }, 'Add it to cluster.yaml,'),
+          way`or ${byHand('remove-container', 'remove that container by hand')} if the cluster does not need it.`,
+        ),
       ),
     );
 };
@@ -332,7 +334,7 @@ const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
 const stateFoldersOf = ({ service }: ClusterNode): string[] =>
   service.folders.flatMap(({ use, host }) => (use === 'state' || use === 'state-copy' ? host : []));
 
-const otherClusterId: Refusal = v => {
+const otherClusterId: Guard = v => {
   const id = v.rows?.frontends[0]?.cluster_id;
   if (id === undefined) return [];
   const foreign = (node: ClusterNode): boolean =>
@@ -345,7 +347,10 @@ const otherClusterId: Refusal = v => {
         'E_FOREIGN_CLUSTER_ID',
         node.host.address,
         `${node.service.name} on ${node.host.address} has data of cluster id ${clusterIdOf(node)}, but this cluster has id ${id}.`,
-        `Nothing was changed. To let it join this cluster, move that data to a safe place by hand, and its files \`member\` below ${stateFoldersOf(node).join(' and ')} too.`,
+        manualWay(
+          `Nothing was changed. To let it join this cluster, move that data to a safe place by hand, and its files \`member\` below ${stateFoldersOf(node).join(' and ')} too.`,
+          'move-data-aside',
+        ),
       ),
     );
 };
@@ -354,7 +359,7 @@ const otherClusterId: Refusal = v => {
  * Refuses an empty BE that is registered under another name of its machine. Its start script would register it by the
  * address in cluster.yaml, and the cluster would have it twice.
  */
-const emptyByAnotherName: Refusal = v =>
+const emptyByAnotherName: Guard = v =>
   v.backends.flatMap(({ host, service, machine, row }) => {
     const data = machine?.be[service.name];
     if (row?.registered_host === undefined || data?.storage !== 'empty' || data.joined_cluster_id !== null) return [];
@@ -365,7 +370,7 @@ const emptyByAnotherName: Refusal = v =>
         'E_RENAMED',
         host.address,
         message,
-        `Give it the address of cluster.yaml, \`${rename}\`, and deploy.`,
+        way`Give it the address of cluster.yaml, ${byHand('other', `\`${rename}\``)}, and ${DEPLOY}.`,
       ),
     ];
   });
@@ -374,7 +379,7 @@ const emptyByAnotherName: Refusal = v =>
  * The guards of all runs, by the task from which on they apply. Each step has two more: whether the cluster can
  * spare its node (`world/gates/`), and whether that node could start again (`start-again.ts`).
  */
-const GUARDS: Readonly<Record<RunTask, readonly Refusal[]>> = {
+const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
   anything: [
     // The conditions of a machine depend on the task there.
     ofMachines,
@@ -407,7 +412,7 @@ export const deselectMachinesWithProblems = memoize((v: ClusterView): ClusterVie
  * Refuses a change of where the cluster keeps its data. An FE exits if its run mode differs from that of its metadata,
  * and tables stay where they were created.
  */
-function storageMismatchProblems(v: ClusterView): readonly Problem[] {
+function storageMismatchProblems(v: ClusterView): readonly Refusal[] {
   const wanted = v.desired.shared_data;
   const founded = v.frontends.find(({ machine }) => machine?.fe.metadata === 'whole');
   const isShared = founded?.machine?.fe.shared_data === true;
@@ -419,7 +424,7 @@ function storageMismatchProblems(v: ClusterView): readonly Problem[] {
         isShared
           ? 'The cluster keeps its data on object storage, but cluster.yaml has no `shared_data`.'
           : 'The cluster keeps its data on BEs, but cluster.yaml has `shared_data`.',
-        `${isShared ? 'Put `shared_data` back' : 'Delete `shared_data`'}. A cluster cannot change this: found a new one on other machines, and copy the tables.`,
+        way`${revertKey('shared_data', isShared ? 'put `shared_data` back' : 'delete `shared_data`')}. A cluster cannot change this: found a new one on other machines, and copy the tables.`,
       ),
     ];
   }
@@ -430,7 +435,7 @@ function storageMismatchProblems(v: ClusterView): readonly Problem[] {
       'E_OTHER_STORAGE',
       null,
       `The cluster keeps its data in ${there.location}, but cluster.yaml says ${wanted.location}.`,
-      'Put the old location back: a deploy moves no data between buckets. For another one, found a new cluster, and copy the tables.',
+      way`${revertKey('shared_data.location', 'put the old location back')}: a deploy moves no data between buckets. For another one, found a new cluster, and copy the tables.`,
     ),
   ];
 }

@@ -1,6 +1,19 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { defaultHealthSetting } from '#compiler/health/health-checks.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  RUN_AGAIN,
+  revertKey,
+  singleWay,
+  waiting,
+  way,
+} from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import { backendDataBytes } from '../world/byte-sizes.ts';
 import {
@@ -24,14 +37,16 @@ import { dataFoldersOf } from '../world/data-moves.ts';
 import { majority, votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
+import { adviceForAbsentMachine, adviceForUnhealthyMember, DIAGNOSE, MOUNT_IT } from '../world/node-advice.ts';
 import type { Operation } from '../world/operation.ts';
 import { hasConfirmedTablets } from '../world/other-replicas.ts';
 import { undeclaredStorageFolders } from '../world/placement.ts';
+import { placeOfNode, planProblem, type Refusal, startProblem } from '../world/refusal.ts';
 import { allTabletGroups, countUnhealthyTablets } from '../world/replica-map.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { awaitSecondTabletReport } from './lost-disks.ts';
 import { refusalsOfRun } from './refusals.ts';
-import { nodeProblem, planProblem, refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
+import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { awaitNodes } from './start-nodes.ts';
 import { nodeStep, restartOperation, stopOperation } from './step-builders.ts';
 import { waitLimit } from './wait-limit.ts';
@@ -60,39 +75,48 @@ export function refuseRejoinRule(v: ClusterView): PlannerDecision | null {
       v.request.hosts === null
         ? 'rejoin takes one node, and no host is chosen.'
         : `rejoin takes one node, and ${keys.length === 0 ? 'none is' : `${abbreviateList(keys, 3)} are`} chosen.`;
-    const hint = 'Name one host that is not in maintenance (--hosts), and its service (--service).';
-    return refuseIfAnyProblems([planProblem('E_INPUT', null, message, hint)]);
+    const advice = singleWay(
+      { run: 'rejoin' },
+      'Name one host that is not in maintenance (--hosts), and its service (--service).',
+    );
+    return refuseIfAnyProblems([planProblem('E_INPUT', null, message, advice)]);
   }
   // An empty storage folder is no obstacle here: a killed run leaves one, and the other BEs are checked anyway.
   const unsafe = refusalsOfRun(v).filter(({ code }) => code !== 'E_STORAGE_LOST');
   return refuseIfAnyProblems(unsafe.length > 0 ? unsafe : whyNodeIsUnfit(v, node));
 }
 
-const cannotRejoin = (node: ClusterNode, code: Problem['code'], why: string, hint: string): Problem[] => [
-  nodeProblem(node, code, `${node.key} cannot join anew: ${why}.`, hint),
+const cannotRejoin = (node: ClusterNode, code: Problem['code'], why: string, advice: Advice): Refusal[] => [
+  startProblem(node, code, `${node.key} cannot join anew: ${why}.`, advice),
 ];
 
-function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Problem[] {
-  const unfit = (why: string, hint: string) => cannotRejoin(node, 'E_REJOIN', why, hint);
-  if (!isFrontend(node) && isComputeNode(node)) return unfit('a compute node has only a cache', 'Restart it.');
+function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Refusal[] {
+  const unfit = (why: string, advice: Advice) => cannotRejoin(node, 'E_REJOIN', why, advice);
+  if (!isFrontend(node) && isComputeNode(node))
+    return unfit('a compute node has only a cache', way`Restart it: ${command('restart', placeOfNode(node))}.`);
   if (isUnderWay(v, node)) return [];
-  if (node.machine === null) return unfit('its machine does not answer', 'Make the machine reachable first.');
+  if (node.machine === null) return unfit('its machine does not answer', adviceForAbsentMachine(node.host));
   if (v.rows === null) {
-    const hint = 'Start the other followers first: `npm run repair -- diagnose` says why they are down.';
-    return cannotRejoin(node, 'E_NO_LEADER', 'no leader answers, so its data may be the newest', hint);
+    const advice = way`Start the other followers first: ${command('diagnose')} says why they are down.`;
+    return cannotRejoin(node, 'E_NO_LEADER', 'no leader answers, so its data may be the newest', advice);
   }
-  if (node.container === null) return unfit('it has no container', 'Deploy.');
-  if (node.row === null) return unfit('it is not registered', 'Deploy.');
+  if (node.container === null) return unfit('it has no container', way`${DEPLOY}.`);
+  if (node.row === null) return unfit('it is not registered', way`${DEPLOY}.`);
   const { mount_sources_by_target } = node.container;
   const isMoved = dataFoldersOf(node.service).some(
     ({ container, host }) => mount_sources_by_target[container] !== host,
   );
   if (isMoved || undeclaredStorageFolders(node.service, node.container).length > 0)
-    return unfit('cluster.yaml names other data folders than it has', 'Put the old folders back until it works again.');
-  if (isRunningWithLostData(node)) return unfit('it still runs', 'Deploy: that stops it. Then rejoin.');
+    return unfit(
+      'cluster.yaml names other data folders than it has',
+      way`${revertKey('folders', 'put the old folders back')} until it works again.`,
+    );
+  if (isRunningWithLostData(node)) return unfit('it still runs', way`${DEPLOY}: that stops it. Then ${RUN_AGAIN}.`);
   if (node.answersRequests !== true && !isNodeDown(node)) {
-    const stop = `npm run repair -- stop --hosts ${node.host.address} --service ${node.service.name}`;
-    return unfit('it runs, and may only be slow', `If it hangs, stop it first: \`${stop}\`.`);
+    return unfit(
+      'it runs, and may only be slow',
+      way`If it hangs, stop it first: ${command('stop', placeOfNode(node))}.`,
+    );
   }
   return [];
 }
@@ -122,7 +146,7 @@ function refuseUnmounted(node: ClusterNode): PlannerDecision | null {
   const absent = dataFolders(node).filter(path => node.machine?.unmounted_folders?.includes(path));
   if (absent.length === 0) return null;
   const why = `/etc/fstab has a disk for ${absent.join(' and ')}, and it is not mounted`;
-  return refuseIfAnyProblems(cannotRejoin(node, 'E_NOT_MOUNTED', why, 'Mount it: its data may be intact.'));
+  return refuseIfAnyProblems(cannotRejoin(node, 'E_NOT_MOUNTED', why, way`${MOUNT_IT}: its data may be intact.`));
 }
 
 const rejoinWave = (node: ClusterNode, reason: string, aside: readonly Operation[], gates: readonly SafetyGate[]) =>
@@ -141,7 +165,17 @@ function rejoinFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   const intact: SafetyGate = { kind: 'intact-majority', node: node.key };
   const why = whyGateFails(intact, v) ?? whyMajorityIsUnsound(v);
   if (why !== null)
-    return refuseIfAnyProblems(cannotRejoin(node, 'E_QUORUM', why, 'Repair the other followers first.'));
+    return refuseIfAnyProblems(
+      cannotRejoin(
+        node,
+        'E_QUORUM',
+        why,
+        adviceForUnhealthyMember(
+          v,
+          allFrontends(v).filter(one => one !== node),
+        ) ?? DIAGNOSE,
+      ),
+    );
   const isEmpty = node.machine?.fe.metadata === 'empty';
   // The list of FEs comes first: the founding FE must never find itself empty and alone.
   const operations: Operation[] = [
@@ -168,7 +202,7 @@ function whyMajorityIsUnsound(v: ClusterView): string | null {
   return `the other followers are no sound majority, because ${abbreviateList(unfit, 3)}`;
 }
 
-function frontendMachineProblems(v: ClusterView, node: FeNode): Problem[] {
+function frontendMachineProblems(v: ClusterView, node: FeNode): Refusal[] {
   const { machine } = node;
   if (machine === null) return [];
   const [folder] = dataFolders(node);
@@ -176,11 +210,11 @@ function frontendMachineProblems(v: ClusterView, node: FeNode): Problem[] {
     machine.fe.metadata !== 'empty' &&
     machine.disks.some(({ path, mount_point }) => path === folder && mount_point === folder)
   ) {
-    const hint = 'Stop the FE, move everything in that folder to another disk, and rejoin again.';
-    return cannotRejoin(node, 'E_REJOIN', `${folder} is a mount point, which cannot be renamed`, hint);
+    const advice = way`${byHand('move-data-aside', 'stop the FE, move everything in that folder to another disk')}, and ${RUN_AGAIN}.`;
+    return cannotRejoin(node, 'E_REJOIN', `${folder} is a mount point, which cannot be renamed`, advice);
   }
   const trouble = whyNodeCouldNotStart(v, node);
-  return trouble === null ? [] : [nodeProblem(node, 'E_REJOIN', trouble.message, trouble.check.wayOut)];
+  return trouble === null ? [] : [startProblem(node, 'E_REJOIN', trouble.message, trouble.check.advice)];
 }
 
 function rejoinBackend(v: ClusterView, node: BeNode): PlannerDecision | null {
@@ -195,14 +229,21 @@ function rejoinBackend(v: ClusterView, node: BeNode): PlannerDecision | null {
   );
 }
 
-function dataIsNeeded(v: ClusterView, node: BeNode, why: string): Problem[] {
-  const refuse = (hint: string) => cannotRejoin(node, 'E_ONLY_REPLICA', why, hint);
+function dataIsNeeded(v: ClusterView, node: BeNode, why: string): Refusal[] {
+  const refuse = (advice: Advice) => cannotRejoin(node, 'E_ONLY_REPLICA', why, advice);
   if (!allTabletGroups(v.world.replicas).known)
-    return refuse('The leader did not show all tables. Run again, with `--timeouts query=300` if it is slow.');
+    return refuse(way`The leader did not show all tables. ${RUN_AGAIN}, with \`--timeouts query=300\` if it is slow.`);
   const [early] = unconfirmedBackends(v);
-  if (early !== undefined) return refuse(`Run again in a minute: ${early.key} has yet to confirm its tablets.`);
+  if (early !== undefined)
+    return refuse(way`${waiting('wait a minute')}, and ${RUN_AGAIN}: ${early.key} has yet to confirm its tablets.`);
   return refuse(
-    'Start the other BEs that are down. If a table has no other replica, drop it, rejoin, and restore it from a backup.',
+    anyOf(
+      adviceForUnhealthyMember(
+        v,
+        allBackends(v).filter(one => one !== node),
+      ),
+      way`If a table has no other replica, ${byHand('drop-tables', 'drop it')}, ${RUN_AGAIN}, and ${RESTORE_TABLES}.`,
+    ),
   );
 }
 
@@ -217,7 +258,7 @@ const reserveOf = (total: number): number =>
   );
 
 /** Checks that the new replicas fit beside the old data, because one full BE makes loads into the whole cluster fail. */
-function storageDiskProblems(v: ClusterView, node: BeNode): Problem[] {
+function storageDiskProblems(v: ClusterView, node: BeNode): Refusal[] {
   const folders = dataFolders(node);
   const own = node.machine?.disks.filter(({ path }) => folders.includes(path)) ?? [];
   const disks = [...new Map(own.map(disk => [disk.mount_point ?? disk.path, disk])).values()];
@@ -231,7 +272,7 @@ function storageDiskProblems(v: ClusterView, node: BeNode): Problem[] {
     node,
     'E_DISK_FULL',
     `it needs about ${formatGigabytes(needs)} beside its old data, and has room for ${formatGigabytes(room)}`,
-    `Free some space there. Other BEs have all its tablets, so you may stop it and empty ${folders.join(' and ')} yourself. Then rejoin again.`,
+    way`${byHand('free-space', 'free some space there')}. Other BEs have all its tablets, so you may stop it and empty ${folders.join(' and ')} yourself. Then ${RUN_AGAIN}.`,
   );
 }
 

@@ -1,5 +1,15 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { Problem } from '../../base/error.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  singleWay,
+  way,
+  worded,
+  yamlLine,
+} from '#compiler/health/way-out.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -19,6 +29,8 @@ import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { findStopObstacle, maxBackendsDown, maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { memberEndpoint } from '../world/member-rows.ts';
+import { adviceForUnhealthyMember, DIAGNOSE } from '../world/node-advice.ts';
+import { placeOfNode, planProblem, type Refusal } from '../world/refusal.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
 import type { BackendRow, FrontendRow } from '../world/status-rows.ts';
 import { type PlannerDecision, REQUESTED_REASON, type Step } from '../world/step.ts';
@@ -29,7 +41,7 @@ import { inOrder, postponeIfLeaderCannotStop, runningLeader } from './leader-fir
 import { stopFrontendIfQuorumHolds } from './leave.ts';
 import { describeOutageOfRestart } from './outage.ts';
 import { frontendStopOrder } from './restart-strategies.ts';
-import { planProblem, refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { whyNodeCouldNotStartAgain } from './start-again.ts';
 import { addBackendOperation, machineStep, nodeStep, restartOperation, stopOperation } from './step-builders.ts';
 import { awaitReplicasBeforeStop, waitOrPostpone } from './wait-or-postpone.ts';
@@ -46,7 +58,7 @@ export function refuseNodesRegisteredByHostNameRule(v: ClusterView): PlannerDeci
         ? !mustBeDropped && requestIncludesHost(request, row.host)
         : candidateNodes.some(node => node.isSelectedForRun),
     )
-    .map(one => planProblem('E_RENAMED', machineAddressOfMember(one), one.message, one.hint));
+    .map(one => planProblem('E_RENAMED', machineAddressOfMember(one), one.message, one));
   return refuseIfAnyProblems(problems);
 }
 
@@ -140,7 +152,7 @@ function stopBackends(v: ClusterView, backends: readonly BeNode[]): PlannerDecis
       first,
       'E_OUTAGE',
       `Stopping ${first.key} makes its data unavailable: there are too few replicas of each tablet.`,
-      'To stop the whole cluster instead, run stop without choosing hosts.',
+      way`To stop the whole cluster instead, run ${command('stop')} without choosing hosts.`,
     );
   }
   const together = v.desired.max_unavailable === undefined ? [first] : widestBackendWave(v, first, backends);
@@ -160,16 +172,20 @@ function refuseStopOfTooMany(v: ClusterView, chosen: readonly BeNode[]): Planner
   const [first, second] = nodes;
   const obstacle = findStopObstacle(v, gateToStopBackends(nodes));
   if (first === undefined || second === undefined || obstacle === null) return null;
-  const refuse = (hint: string) =>
-    refuseWithNodeProblem(first, 'E_GATE', `These BEs cannot all be stopped: ${obstacle.reason}.`, hint);
-  if (obstacle.kind === 'placement') return refuse(['Stop fewer BEs.', ...unspreadTableAdvice(v)].join(' '));
+  const fewer = (hint: string) => singleWay({ run: 'stop', ...placeOfNode(first) }, hint);
+  const refuse = (advice: Advice) =>
+    refuseWithNodeProblem(first, 'E_GATE', `These BEs cannot all be stopped: ${obstacle.reason}.`, advice);
+  if (obstacle.kind === 'placement') return refuse(anyOf(fewer('Stop fewer BEs.'), ...unspreadTableAdvice(v)));
   if (nodes.some(node => node.host.location !== first.host.location))
     return nodes.length > maxBackendsDown(v.desired.default_replication_num)
-      ? refuse('Stop only BEs of one location.')
+      ? refuse(fewer('Stop only BEs of one location.'))
       : null;
   return nodes.length > maxBackendsUnavailable(v.desired)
     ? refuse(
-        `Stop fewer BEs, or set \`max_unavailable: ${nodes.length}\` in cluster.yaml and compile. The run then checks where the replicas are.`,
+        anyOf(
+          fewer('Stop fewer BEs,'),
+          way`or set ${yamlLine('max_unavailable', nodes.length)} in cluster.yaml and compile. The run then checks where the replicas are.`,
+        ),
       )
     : awaitReplicasBeforeStop(v, gateToStopBackends(nodes), 'stopped');
 }
@@ -222,7 +238,7 @@ const dropBackend = ({ host, heartbeat_port: port, is_compute_node }: BackendRow
 /**
  * Refuses `drop` for selected hosts that are still in cluster.yaml. Their nodes must be removed with a deploy instead.
  */
-const stillDeclared = (v: ClusterView): Problem[] =>
+const stillDeclared = (v: ClusterView): Refusal[] =>
   v.desired.hosts
     .filter(({ address }) => v.request.hosts?.has(address) === true)
     .filter(({ address }) =>
@@ -234,7 +250,7 @@ const stillDeclared = (v: ClusterView): Problem[] =>
         'E_DECLARED',
         address,
         `${address} is in cluster.yaml, so it is not dropped.`,
-        'Remove it from cluster.yaml first.',
+        singleWay({ edit: 'remove-host' }, 'Remove it from cluster.yaml first.'),
       ),
     );
 
@@ -244,7 +260,10 @@ const undeclaredAt = (v: ClusterView, address: string): boolean => {
   return all.some(row => row.host === address && !declared.has(row));
 };
 
-function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
+const STOP_PROCESS = byHand('stop-container', 'stop its process');
+const DROP_AGAIN = worded({ run: 'again' }, 'run drop again');
+
+function frontendDropProblems(v: ClusterView, row: FrontendRow): Refusal[] {
   const at = memberEndpoint(row);
   if (row.host === v.rows?.leader) {
     return [
@@ -252,7 +271,7 @@ function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
         'E_LEADER',
         row.host,
         `The FE ${at} is the leader, so it cannot be dropped.`,
-        'Stop its process, so that another FE is elected, and run drop again.',
+        way`${STOP_PROCESS}, so that another FE is elected, and ${DROP_AGAIN}.`,
       ),
     ];
   }
@@ -262,7 +281,7 @@ function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
         'E_STILL_RUNS',
         row.host,
         `The FE ${at} still runs. If it is dropped now, it keeps answering from old metadata.`,
-        'Stop its process on that machine, and run drop again.',
+        way`${STOP_PROCESS} on that machine, and ${DROP_AGAIN}.`,
       ),
     ];
   }
@@ -276,14 +295,15 @@ function frontendDropProblems(v: ClusterView, row: FrontendRow): Problem[] {
       'E_QUORUM',
       row.host,
       `Without ${at}, ${up} of ${others.length} followers are up, but a majority needs ${needed}.`,
-      'Start the other followers first.',
+      adviceForUnhealthyMember(v, v.frontends) ?? DIAGNOSE,
     ),
   ];
 }
 
-function backendDropProblems(v: ClusterView, row: BackendRow): Problem[] {
+function backendDropProblems(v: ClusterView, row: BackendRow): Refusal[] {
   if (row.is_compute_node === true) return [];
   const at = memberEndpoint(row);
+  const drain = byHand('other', `drain it with ALTER SYSTEM DECOMMISSION BACKEND "${at}"`);
   // Refuse while the BE has any tablet. StarRocks itself protects only tablets with a single replica.
   if (row.tablet_num > 0) {
     return [
@@ -291,7 +311,9 @@ function backendDropProblems(v: ClusterView, row: BackendRow): Problem[] {
         'E_TABLETS',
         row.host,
         `The BE ${at} still holds ${row.tablet_num} tablets, so it cannot be dropped.`,
-        'A deploy drains it (DECOMMISSION) and drops it when none is left.',
+        v.leavingBackends.some(node => node.row === row)
+          ? way`A ${DEPLOY} drains it (DECOMMISSION) and drops it when none is left.`
+          : way`${drain}, and ${DROP_AGAIN} when none is left.`,
       ),
     ];
   }
@@ -301,7 +323,7 @@ function backendDropProblems(v: ClusterView, row: BackendRow): Problem[] {
         'E_STILL_RUNS',
         row.host,
         `The BE ${at} still runs and can receive tablets at any moment.`,
-        `Stop its process, or drain it with ALTER SYSTEM DECOMMISSION BACKEND "${at}", and run drop again.`,
+        anyOf(way`${STOP_PROCESS},`, way`or ${drain}, and ${DROP_AGAIN}.`),
       ),
     ];
   }
@@ -312,7 +334,7 @@ function backendDropProblems(v: ClusterView, row: BackendRow): Problem[] {
       'E_REPLICAS',
       row.host,
       `Without ${at}, ${left} BEs are alive, but each tablet needs ${v.desired.default_replication_num} replicas.`,
-      'Start more BEs first.',
+      adviceForUnhealthyMember(v, v.backends) ?? singleWay({ edit: 'add-host' }, 'Add more BEs first.'),
     ),
   ];
 }

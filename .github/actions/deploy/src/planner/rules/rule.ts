@@ -1,5 +1,7 @@
+import type { Advice } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import type { ClusterNode, ClusterView } from '../world/cluster-view.ts';
+import { planProblem, type Refusal } from '../world/refusal.ts';
 import type { PlannerDecision, PostponedChange, Step } from '../world/step.ts';
 
 /** A planner rule: returns what to do next in the cluster, or null to let the next rule decide. */
@@ -8,20 +10,12 @@ export type Rule = (v: ClusterView) => PlannerDecision | null;
 export const runStepsDecisionOrNull = (title: string, steps: readonly Step[]): PlannerDecision | null =>
   steps.length > 0 ? { kind: 'wave', title, steps } : null;
 
-/** Builds a problem that was found while planning. `host` is null if it concerns the whole cluster. */
-export const planProblem = (code: Problem['code'], host: string | null, message: string, hint: string): Problem => ({
-  code,
-  host,
-  step: 'plan',
-  message,
-  hint,
-});
-
-export const nodeProblem = (node: ClusterNode, code: Problem['code'], message: string, hint: string): Problem =>
-  planProblem(code, node.host.address, message, hint);
+/** Builds a refusal of the whole run, whose cause is at this node. */
+export const nodeProblem = (node: ClusterNode, code: Problem['code'], message: string, advice: Advice): Refusal =>
+  planProblem(code, node.host.address, message, advice);
 
 /** Ends the run before its first step if there are problems. */
-export const refuseIfAnyProblems = (problems: readonly Problem[]): PlannerDecision | null =>
+export const refuseIfAnyProblems = (problems: readonly Refusal[]): PlannerDecision | null =>
   problems.length > 0 ? { kind: 'blocked', problems } : null;
 
 /** Ends the run before its first step. */
@@ -29,10 +23,10 @@ export const refuseWithNodeProblem = (
   node: ClusterNode,
   code: Problem['code'],
   message: string,
-  hint: string,
+  advice: Advice,
 ): PlannerDecision => ({
   kind: 'blocked',
-  problems: [nodeProblem(node, code, message, hint)],
+  problems: [nodeProblem(node, code, message, advice)],
 });
 
 /** Leaves these changes for a later run. A deploy goes on with the following rules; a repair command ends here. */

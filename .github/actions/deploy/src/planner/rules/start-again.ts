@@ -1,9 +1,12 @@
+import { type Advice, anyOf, way, yamlLine } from '#compiler/health/way-out.ts';
 import { type BeNode, type ClusterView, type FeNode, isFrontend, isNodeDown } from '../world/cluster-view.ts';
 import { votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
+import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { findOlderCopy } from '../world/older-copies.ts';
+import { stopProblem } from '../world/refusal.ts';
 import { asFailingPostponedChange, type PlannerDecision } from '../world/step.ts';
-import { nodeProblem, postponeChanges } from './rule.ts';
+import { postponeChanges } from './rule.ts';
 
 /** Whether a node starts in a `new` container, with the folders of cluster.yaml, or in the `same` one. */
 type NextContainer = 'new' | 'same';
@@ -13,7 +16,7 @@ export function whyNodeCouldNotStartAgain(
   v: ClusterView,
   node: FeNode | BeNode,
   container: NextContainer = v.request.intent === 'converge' ? 'new' : 'same',
-): { readonly message: string; readonly hint: string } | null {
+): { readonly message: string; readonly advice: Advice } | null {
   // A reboot waits for the machine's FE afterwards, even for one that was down before.
   if (isNodeDown(node) && !(v.request.intent === 'reboot' && isFrontend(node))) return null;
   if (!isFrontend(node)) return findOlderCopy(node);
@@ -21,7 +24,7 @@ export function whyNodeCouldNotStartAgain(
   const found = now?.check.frontendLoses === 'start' ? now : whyNodeCouldNotStart(v, node);
   return found === null
     ? (findOlderCopy(node) ?? uncomparedClock(v, node))
-    : { message: `${found.message} ${found.check.whyItMatters}`, hint: found.check.wayOut };
+    : { message: `${found.message} ${found.check.whyItMatters}`, advice: found.check.advice };
 }
 
 /** Beside other voters, a follower needs no such check: its gate asks for some whose machines answer. */
@@ -29,10 +32,14 @@ function uncomparedClock(v: ClusterView, node: FeNode): ReturnType<typeof whyNod
   const others = v.frontends.filter(one => one !== node && !one.host.maintenance);
   const voters = votingFrontendRows(v);
   if (voters.length > 1 && voters.some(row => row === node.row)) return null;
-  if (others.length === 0 || others.some(one => one.machine !== null)) return null;
+  const [first] = others;
+  if (first === undefined || others.some(one => one.machine !== null)) return null;
   return {
     message: 'No machine of another FE answers, so it is unknown whether their clocks agree.',
-    hint: 'Make one of these machines reachable, or set `maintenance: true` for them, and run again.',
+    advice: anyOf(
+      adviceForAbsentMachine(first.host),
+      way`To go on without these machines, set ${yamlLine('maintenance', true, { host: first.host.address })} for them.`,
+    ),
   };
 }
 
@@ -46,7 +53,7 @@ export function postponeIfCouldNotStartAgain(
     const why = whyNodeCouldNotStartAgain(v, node, container);
     if (why === null) return [];
     const message = `${node.service.name} on ${node.host.address} is not stopped, because it could not start again. ${why.message}`;
-    return asFailingPostponedChange(nodeProblem(node, 'E_CANNOT_START', message, why.hint));
+    return asFailingPostponedChange(stopProblem(node, 'E_CANNOT_START', message, why.advice));
   });
   return problems.length === 0 ? null : postponeChanges(problems);
 }

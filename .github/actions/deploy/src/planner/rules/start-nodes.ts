@@ -1,4 +1,5 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { DEPLOY, way } from '#compiler/health/way-out.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -20,7 +21,13 @@ import type { PlannerDecision, Step, WaitLimit } from '../world/step.ts';
 import { restartStep } from './restart-strategies.ts';
 import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { moveDataAndComposeUpOperations, nodeStep, restartOperation } from './step-builders.ts';
-import { mayChangeRelease, nodeNeedsVersionChange, restartWithDeclaredVersion } from './upgrade.ts';
+import {
+  mayChangeRelease,
+  nodeNeedsVersionChange,
+  pendingVersionChange,
+  restartWithDeclaredVersion,
+  setRelease,
+} from './upgrade.ts';
 import { waitLimit } from './wait-limit.ts';
 
 /**
@@ -89,7 +96,7 @@ export const refuseMissingContainerDuringUpgrade = (v: ClusterView, node: Cluste
     node,
     'E_VERSION_AND_MORE',
     `${node.key} lost its container${isFrontendWithoutMetadata(node) ? ' and its metadata' : ''} while the cluster changes to release ${v.desired.version}.`,
-    'Set `starrocks.version` to the release that the other nodes run and deploy. Then set the new release again.',
+    way`${setRelease(pendingVersionChange(v)?.fromRelease ?? v.desired.version)}, and ${DEPLOY}. Then set the new release again.`,
   );
 
 export function startBackendsThatAreDownRule(v: ClusterView): PlannerDecision | null {

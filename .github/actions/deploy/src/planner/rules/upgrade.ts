@@ -1,8 +1,17 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
+import {
+  type Advice,
+  anyOf,
+  DEPLOY,
+  manualWay,
+  type RemedyPhrase,
+  way,
+  worded,
+  yamlKey,
+} from '#compiler/health/way-out.ts';
 import { compareReleases, seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
-import type { Problem } from '../../base/error.ts';
 import {
   type BeNode,
   type ClusterNode,
@@ -23,14 +32,16 @@ import {
 import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
 import { tabletsThatNeedBackend } from '../world/gates/needed-replicas.ts';
 import { memoize } from '../world/memoize.ts';
+import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import type { Operation } from '../world/operation.ts';
+import { planProblem, type Refusal, stopProblem } from '../world/refusal.ts';
 import { countTabletsIn } from '../world/replica-map.ts';
 import type { PlannerDecision, Step, WaitLimit } from '../world/step.ts';
 import { areUpgradeSettingsEqual, type SettingsOverriddenForUpgrade } from '../world/upgrade-overrides.ts';
 import type { World } from '../world/world.ts';
-import { nodesWhoseRestartCausesOutage, OUTAGE_HINT } from './outage.ts';
+import { nodesWhoseRestartCausesOutage, OUTAGE_ADVICE } from './outage.ts';
 import { type RestartStrategy, restartWithNewContainerDefinition } from './restart-strategies.ts';
-import { nodeProblem, planProblem, postponeChanges, type Rule, runStepsDecisionOrNull } from './rule.ts';
+import { postponeChanges, type Rule, runStepsDecisionOrNull } from './rule.ts';
 import { machineStep, nodeStep, observedContainerRef } from './step-builders.ts';
 import { waitLimit } from './wait-limit.ts';
 
@@ -104,11 +115,11 @@ export const postponeReleaseChangeForOutageRule: Rule = v => {
   const outage = [...nodesWhoseRestartCausesOutage(v)].find(([node]) => nodeNeedsVersionChange(v, node))?.[1];
   return postponeChanges(
     pending<ClusterNode>(v, [...v.frontends, ...v.backends]).map(node =>
-      nodeProblem(
+      stopProblem(
         node,
         'E_OUTAGE',
         `${node.service.name} on ${node.host.address} keeps release ${releaseAt(node)}, because the change to ${v.desired.version} causes an outage of ${outage}.`,
-        OUTAGE_HINT,
+        OUTAGE_ADVICE,
       ),
     ),
   );
@@ -124,7 +135,7 @@ export function mayChangeRelease(v: ClusterView, node: ClusterNode): boolean {
 }
 
 /** Returns all reasons why the release cannot change now; [] if it can. */
-export function versionProblems(v: ClusterView): Problem[] {
+export function versionProblems(v: ClusterView): Refusal[] {
   const change = pendingVersionChange(v);
   if (change === null) return [];
   const { version } = v.desired;
@@ -136,7 +147,7 @@ export function versionProblems(v: ClusterView): Problem[] {
         'E_VERSION_MIXED',
         older.host.address,
         message,
-        'Set `starrocks.version` to one of the two running releases and deploy that first.',
+        way`${setRelease(change.fromRelease)}, and ${DEPLOY} that first.`,
       ),
     ];
   }
@@ -150,7 +161,7 @@ export function versionProblems(v: ClusterView): Problem[] {
             'E_VERSION_PART',
             null,
             `The change from ${change.fromRelease} to ${version} must cover all machines, not only some of them.`,
-            'Deploy to all hosts and services.',
+            way`${DEPLOY} to all hosts and services.`,
           ),
         ]
       : [];
@@ -161,7 +172,7 @@ export function versionProblems(v: ClusterView): Problem[] {
         'E_VERSION_AWAY',
         host.address,
         `The change from ${change.fromRelease} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyUnseen(v, host.address)}.`,
-        'Bring that machine back first: a release change covers all machines in a fixed order.',
+        adviceForAbsentMachine(host),
       ),
     );
   return [
@@ -173,20 +184,27 @@ export function versionProblems(v: ClusterView): Problem[] {
         'E_VERSION_AND_MORE',
         what.host,
         `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.changeText}.`,
-        'Deploy one of these changes first, then the other.',
+        way`${worded({ edit: 'revert' }, 'revert that edit for now')}, and ${DEPLOY} the release first.`,
       ),
     ),
   ];
 }
 
+export const setRelease = (release: string): RemedyPhrase =>
+  worded({ edit: 'set', key: 'starrocks.version', value: release }, `set \`starrocks.version\` to ${release}`);
+
+const stayOn = (release: string): Advice => way`To stay on ${seriesOf(release)}, ${setRelease(release)} again.`;
+
 /** The first reason for each running release that cannot change to the declared one. */
 function pathProblems(
   v: ClusterView,
-): { readonly fromRelease: string; readonly why: string; readonly advice: string }[] {
+): { readonly fromRelease: string; readonly why: string; readonly advice: Advice }[] {
   const ways = (['fe', 'be'] as const).flatMap(kind =>
     releasesOf(v, kind === 'fe' ? v.frontends : v.backends).flatMap(from => {
-      const way = directVersionChangeObstacle(kind, from, v.desired.version);
-      return way === null ? [] : [{ fromRelease: from, ...way }];
+      const obstacle = directVersionChangeObstacle(kind, from, v.desired.version);
+      return obstacle === null
+        ? []
+        : [{ fromRelease: from, why: obstacle.why, advice: anyOf(obstacle.advice, stayOn(from)) }];
     }),
   );
   const [newest] = releasesOf(v, v.backends).toReversed();
@@ -197,15 +215,21 @@ function pathProblems(
     ways.unshift({
       fromRelease: newest,
       why,
-      advice: 'Stop each BE that hangs, or raise `timeouts.query`, and deploy again.',
+      advice: anyOf(
+        manualWay('Stop each BE that hangs,'),
+        way`or raise ${yamlKey('timeouts.query')}, and ${DEPLOY} again.`,
+      ),
     });
   }
   if (newest !== undefined && setting !== undefined && isNewer(v, newest)) {
     const why = `BEs have written data with \`${setting}\`, which ${seriesOf(v.desired.version)} cannot read`;
-    const advice = `Stay on ${seriesOf(newest)}. To go back, found a cluster of the older release, and copy the tables.`;
+    const advice = anyOf(
+      stayOn(newest),
+      'To roll back, bootstrap a cluster of the older release, and copy the tables.',
+    );
     ways.unshift({ fromRelease: newest, why, advice });
   }
-  return ways.filter((way, at) => ways.findIndex(one => one.fromRelease === way.fromRelease) === at);
+  return ways.filter(({ fromRelease }, at) => ways.findIndex(one => one.fromRelease === fromRelease) === at);
 }
 
 function whyUnseen(v: ClusterView, address: string): string {

@@ -1,7 +1,9 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import type { Problem } from '../../base/error.ts';
+import { DEPLOY, way, worded } from '#compiler/health/way-out.ts';
 import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../world/blacklists.ts';
 import {
+  allBackends,
+  allFrontends,
   type BeNode,
   blacklistedBackends,
   type ClusterNode,
@@ -15,9 +17,11 @@ import {
 import type { GateNodes } from '../world/gates/gate-subjects.ts';
 import { findStopObstacle } from '../world/gates/stopping-backends.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
+import { adviceForUnhealthyMember, DIAGNOSE } from '../world/node-advice.ts';
+import { type Refusal, stopProblem } from '../world/refusal.ts';
 import { countUnhealthyTablets } from '../world/replica-map.ts';
 import type { PlannerDecision, TimeoutKey } from '../world/step.ts';
-import { nodeProblem, postponeChanges } from './rule.ts';
+import { postponeChanges } from './rule.ts';
 import { waitLimit } from './wait-limit.ts';
 
 /**
@@ -48,7 +52,7 @@ export function waitOrPostpone(
       ...waitLimit(v, limit),
     };
   }
-  return postponeChanges([closedGateProblem(node, reason, what)]);
+  return postponeChanges([closedGateProblem(v, node, reason, what)]);
 }
 
 /** Returns a wait until the replicas are read or repaired. Its time limit starts again with each repaired tablet. */
@@ -109,14 +113,18 @@ export function waitOrPostponeNodes<N extends ClusterNode>(
   if (first === undefined) return null;
   const answer = waitOrPostpone(v, first, why(first), limitKey, actionParticiple);
   return answer.kind === 'blocked'
-    ? postponeChanges(nodes.map(node => closedGateProblem(node, why(node), actionParticiple)))
+    ? postponeChanges(nodes.map(node => closedGateProblem(v, node, why(node), actionParticiple)))
     : answer;
 }
 
-const closedGateProblem = (node: ClusterNode, reason: string, what = 'restarted'): Problem =>
-  nodeProblem(
-    node,
-    'E_GATE',
-    `${node.service.name} on ${node.host.address} cannot be ${what} now: ${reason}.`,
-    'Fix the nodes named here, then deploy again.',
+function closedGateProblem(v: ClusterView, node: ClusterNode, reason: string, what = 'restarted'): Refusal {
+  const [frontends, backends] = [allFrontends(v), allBackends(v)];
+  const others = (node.service.kind === 'fe' ? [...frontends, ...backends] : [...backends, ...frontends]).filter(
+    other => other !== node,
   );
+  const advice = adviceForUnhealthyMember(v, others) ?? (v.rows === null ? DIAGNOSE : TOO_FEW_NODES);
+  const message = `${node.service.name} on ${node.host.address} cannot be ${what} now: ${reason}.`;
+  return stopProblem(node, 'E_GATE', message, advice);
+}
+
+const TOO_FEW_NODES = way`The cluster cannot do without it. ${worded({ edit: 'add-host' }, 'add a machine')} first, and ${DEPLOY}.`;

@@ -1,4 +1,5 @@
 import { APP_ENV_FILE_NAME, type CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { command, way } from '#compiler/health/way-out.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from '../world/by-sql/reconciler-types.ts';
 import {
   SQL_RECONCILERS_BY_ACTION,
@@ -23,10 +24,11 @@ import { memoize } from '../world/memoize.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import { hasNoNodes } from '../world/placement.ts';
+import { planProblem } from '../world/refusal.ts';
 import { groupDrift } from '../world/setting-drift.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { describeMemoryChange } from './restart-reasons.ts';
-import { planProblem, postponeChanges, type Rule, runStepsDecisionOrNull } from './rule.ts';
+import { postponeChanges, type Rule, runStepsDecisionOrNull } from './rule.ts';
 import { machineStep, nodeStep, observedContainerRef } from './step-builders.ts';
 import { isBalancingSuspended, pendingVersionChange } from './upgrade.ts';
 
@@ -49,7 +51,7 @@ export function postponeUnfixableSettingDriftRule(v: ClusterView): PlannerDecisi
       'E_SETTING_DRIFT',
       nodes.length === 1 ? (nodes[0]?.host.address ?? null) : null,
       `${name} is ${running_value} instead of ${expected_value} on ${nodesText}, and this run cannot set it back without a restart.`,
-      `A restart takes it back: \`npm run repair -- restart\`. ${howToKeepValue}`,
+      way`A restart takes it back: ${command('restart')}. ${howToKeepValue}`,
     ),
   );
   return problems.length === 0 ? null : postponeChanges(problems);

@@ -1,5 +1,6 @@
 import { bracketIpv6 } from '#compiler/contract/address.ts';
 import type { HealthCheck, HealthLevel } from '#compiler/health/health-check.ts';
+import type { Advice } from '#compiler/health/way-out.ts';
 import type { SqlConfigDeviation } from '../world/by-sql/reconciler-types.ts';
 
 export type DeviationKind =
@@ -43,6 +44,8 @@ export interface Deviation {
   readonly found: string;
   /** One sentence about the next action. */
   readonly hint: string;
+  /** The hint as values. Absent where a plan or a diagnosis has the way out. */
+  readonly ways_out?: Advice['ways_out'];
   /** Set if this is only a warning because `--hosts` or `--service` has left the node out of the run. */
   readonly left_out?: true;
   /** Only for a finding of a health check. `found` is then a whole sentence. */

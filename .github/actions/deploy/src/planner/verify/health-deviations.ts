@@ -1,3 +1,4 @@
+import { anyOf } from '#compiler/health/way-out.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import { type HealthFinding, healthFindingsOf } from '../world/health/cluster-health.ts';
 import type { Deviation } from './deviation.ts';
@@ -16,7 +17,7 @@ const trouble = ({ check, level, node, message }: HealthFinding): Deviation => (
   node,
   expected: check.healthyStateText,
   found: message,
-  hint: `${check.whyItMatters} ${check.wayOut}`,
+  ...anyOf(check.whyItMatters, check.advice),
   health: level,
 });
 

@@ -1,6 +1,8 @@
+import { type Advice, anyOf, byHand, way } from '#compiler/health/way-out.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { type ClusterNode, isAtRest } from './cluster-view.ts';
 import { parseStarRocksTime } from './member-rows.ts';
+import { placeOfNode } from './refusal.ts';
 
 /*
  * A node that once ran without its disk has left a copy of its data below the mount point. That copy looks whole, and
@@ -17,7 +19,7 @@ const MAX_IDLE_SECONDS = 60;
 
 export interface OlderCopy {
   readonly message: string;
-  readonly hint: string;
+  readonly advice: Advice;
 }
 
 /** Describes a data folder that is older than the one with which the node last ran; null if none is known to be. */
@@ -31,7 +33,10 @@ export function findOlderCopy(node: ClusterNode): OlderCopy | null {
     const accept = `echo ${evidence === 'write' ? heard : epoch_seconds} | sudo tee ${shellQuote(`${path}/starrocks-ha.stamp`)}`;
     return {
       message: `${folder} on ${host.address} holds an older copy of the data than ${service.name} last ran with.`,
-      hint: `If a disk is not mounted there, mount it. If this folder is the right one, run \`${accept}\` there: StarRocks then copies what it lacks from other nodes, and the rest is lost.`,
+      advice: anyOf(
+        way`If a disk is not mounted there, ${byHand('mount', 'mount it', placeOfNode(node))}.`,
+        way`If this folder is the right one, run ${byHand('accept-older-copy', `\`${accept}\``, placeOfNode(node))} there: StarRocks then copies what it lacks from other nodes, and the rest is lost.`,
+      ),
     };
   }
   return null;

@@ -1,8 +1,8 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { Problem } from '../../base/error.ts';
 import { SQL_STEP_TITLES } from './by-sql/reconcilers.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { type Operation, serviceStoppedBy } from './operation.ts';
+import type { Refusal } from './refusal.ts';
 import { nodeKey } from './world.ts';
 
 /** The title of each kind of step, as plans show it for approval. HOST and SERVICE are placeholders. */
@@ -71,15 +71,15 @@ export interface Step {
 }
 
 /** A change that a deploy leaves for a later run, with the reason. */
-export interface PostponedChange extends Problem {
+export interface PostponedChange extends Refusal {
   /** Something is broken, so the run fails at its end. Absent if the change only waits for a person's decision. */
   readonly broken?: true;
 }
 
-export const asFailingPostponedChange = (problem: Problem): PostponedChange => ({ ...problem, broken: true });
+export const asFailingPostponedChange = (problem: Refusal): PostponedChange => ({ ...problem, broken: true });
 
 /** Returns the postponed changes that make a run fail. */
-export const failuresAmongPostponedChanges = (waiting: readonly PostponedChange[] = []): Problem[] =>
+export const failuresAmongPostponedChanges = (waiting: readonly PostponedChange[] = []): Refusal[] =>
   waiting.flatMap(({ broken, ...problem }) => (broken === true ? [problem] : []));
 
 /** The planner's decision after one observation. */

@@ -1,5 +1,20 @@
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  phrase,
+  type RemedyPhrase,
+  RUN_AGAIN,
+  revertKey,
+  singleWay,
+  way,
+  yamlLine,
+} from '#compiler/health/way-out.ts';
 import {
   allFrontends,
   type BeNode,
@@ -75,14 +90,13 @@ export function statementWithRegisteredAddress<
  * A node that StarRocks has registered under a host name, while cluster.yaml declares it by address. StarRocks'
  * documentation tells people how to rename the nodes of a running cluster in this way.
  */
-export interface MemberRegisteredByHostName {
+export interface MemberRegisteredByHostName extends Advice {
   readonly row: FrontendRow | BackendRow;
   /** The declared nodes that the row may belong to: just one if its name resolves, or if only one node lacks a row. */
   readonly candidateNodes: readonly ClusterNode[];
   /** Whether the row cannot be renamed, so that it must be dropped before the node can register by its address. */
   readonly mustBeDropped: boolean;
   readonly message: string;
-  readonly hint: string;
 }
 
 /** Returns the rows of declared nodes that are registered under a host name. */
@@ -165,38 +179,40 @@ function textOf(
   v: ClusterView,
   claim: Claim,
   isCertain: boolean,
-): Pick<MemberRegisteredByHostName, 'message' | 'hint'> {
+): Pick<MemberRegisteredByHostName, 'message' | keyof Advice> {
   const { row, candidateNodes } = claim;
   const hosts = candidateNodes.map(node => node.host.address).join(' or ');
   if (isCertain) {
     const message = `The ${nodeKindOfMember(row)} of ${hosts} is registered by ${formOf(row)}, ${memberEndpoint(row)}.`;
-    return { message, hint: renameBackHint(v, claim, hosts) };
+    return { message, ...renameBackAdvice(v, claim, hosts) };
   }
   return {
     message: `A ${nodeKindOfMember(row)} is registered by ${formOf(row)}, ${memberEndpoint(row)}. It may be that of ${hosts}.`,
-    hint: `Find out whose name ${row.host} is. ${renameBackHint(v, claim, 'ADDRESS')}`,
+    ...anyOf(`Find out whose name ${row.host} is.`, renameBackAdvice(v, claim, 'ADDRESS')),
   };
 }
 
 /** Says how to give the node its address back. A BE can be renamed while it runs, an FE only while it is stopped. */
-function renameBackHint(v: ClusterView, claim: Claim, address: string): string {
+function renameBackAdvice(v: ClusterView, claim: Claim, address: string): Advice {
   const { row, candidateNodes } = claim;
   const isFrontend = 'edit_log_port' in row;
-  const rename = renameHostSql(isFrontend ? 'FRONTEND' : 'BACKEND', row.host, address);
+  const rename = byHand('other', `\`${renameHostSql(isFrontend ? 'FRONTEND' : 'BACKEND', row.host, address)}\``);
   if (canRename(v, row) && !isFrontend)
-    return `Give it back the address that cluster.yaml has: \`${rename}\`. It keeps its data and does not restart.`;
+    return way`Give it back the address that cluster.yaml has: ${rename}. It keeps its data and does not restart.`;
   if (mayBeRunning(claim)) {
     const [node] = candidateNodes.filter(one => one.container !== null);
-    const how =
+    const stop =
       node === undefined
-        ? ''
-        : ` with \`npm run repair -- stop --hosts ${address} --service ${node.service.name} --reason …\``;
-    const then = canRename(v, row) ? `run \`${rename}\` on another FE, and deploy` : 'run this again for the next step';
-    return `It can get back the address that cluster.yaml has only while it is stopped. Stop it${how}, then ${then}.`;
+        ? byHand('stop-container', 'stop it')
+        : phrase`stop it with ${command('stop', { host: address, service: node.service.name }, { reason: '…' })}`;
+    const then = canRename(v, row)
+      ? phrase`run ${rename} on another FE, and ${DEPLOY}`
+      : phrase`${RUN_AGAIN} for the next step`;
+    return way`It can get back the address that cluster.yaml has only while it is stopped. ${stop}, then ${then}.`;
   }
   return canRename(v, row)
-    ? `Give it back the address that cluster.yaml has, \`${rename}\`, and deploy.`
-    : `It holds no data of its own. Remove this row with \`npm run repair -- drop --hosts ${row.host} --reason …\`, and deploy: that registers it by its address.`;
+    ? way`Give it back the address that cluster.yaml has, ${rename}, and ${DEPLOY}.`
+    : way`It holds no data of its own. Remove this row with ${dropCommand(row)}, and ${DEPLOY}: that registers it by its address.`;
 }
 
 /** Returns the machine's deploy marker if another cluster wrote it; null if the machine is free or in this cluster. */
@@ -212,15 +228,16 @@ export const deployMarkerOfOtherCluster = (
 export const didForeignStarRocksAnswer = ({ rows, machines }: ClusterView): boolean =>
   (machines.get(rows?.answering_fe ?? '')?.foreign_starrocks.length ?? 0) > 0;
 
-/** A registered node that neither cluster.yaml nor its history in git names by the address and port of its row. */
-export interface UndeclaredMember {
+/**
+ * A registered node that neither cluster.yaml nor its history in git names by the address and port of its row. The
+ * advice never suggests dropping a live node, which may be somebody else's or have another name.
+ */
+export interface UndeclaredMember extends Advice {
   readonly code: 'E_RENAMED' | 'E_FE_PORT_MOVED' | 'E_BE_PORT_MOVED' | 'E_COMPUTE_NODES' | 'E_UNKNOWN_MEMBER';
   readonly row: FrontendRow | BackendRow;
   /** The declared nodes that the row may belong to; [] if it belongs to none of them. */
   readonly candidateNodes: readonly ClusterNode[];
   readonly message: string;
-  /** Advice for the user. It never suggests dropping a live node, which may be somebody else's or have another name. */
-  readonly hint: string;
 }
 
 export const undeclaredMembers = memoize((v: ClusterView): readonly UndeclaredMember[] => {
@@ -239,9 +256,18 @@ export const undeclaredMembers = memoize((v: ClusterView): readonly UndeclaredMe
 const inNoFile = (row: FrontendRow | BackendRow): string =>
   `The ${nodeKindOfMember(row)} ${memberEndpoint(row)} is registered${row.alive ? ' and alive' : ''}, but it is neither in cluster.yaml nor in its git history.`;
 
-/** Returns the advice for dropping a node. Use it only for a node that is down, and whose machine is gone for good. */
-const dropRow = ({ host }: FrontendRow | BackendRow): string =>
-  `\`npm run repair -- drop --hosts ${host} --reason …\` removes its row.`;
+const dropCommand = ({ host }: FrontendRow | BackendRow): RemedyPhrase => command('drop', { host }, { reason: '…' });
+
+/** Returns the advice for dropping a node; null while it is alive. */
+function dropIfGone(row: FrontendRow | BackendRow): Advice | null {
+  if (row.alive) return null;
+  if (!('tablet_num' in row) || row.tablet_num === 0 || row.is_compute_node === true)
+    return way`If its machine is gone for good, ${dropCommand(row)} removes its row.`;
+  const drain = byHand('other', `\`ALTER SYSTEM DECOMMISSION BACKEND "${memberEndpoint(row)}"\``);
+  return way`If its machine is gone for good, let StarRocks copy its ${plural(row.tablet_num, 'tablet')} from other BEs with ${drain}. Once none is left, ${dropCommand(row)} removes its row.`;
+}
+
+const OLD_PORT = revertKey('ports', 'put the old port back');
 
 function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
   const node = v.frontends.find(one => one.host.address === row.host);
@@ -251,16 +277,15 @@ function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
       row,
       candidateNodes: [node],
       message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${v.desired.fe_ports.edit_log_port}.`,
-      hint: "An FE's edit_log_port is part of its identity, and all FEs share it: put the old port back. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.",
+      ...way`An FE's edit_log_port is part of its identity, and all FEs share it: ${OLD_PORT}. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.`,
     };
   }
-  const gone = row.alive ? '' : ` If its machine is gone for good, ${dropRow(row)}`;
   return {
     code: 'E_UNKNOWN_MEMBER',
     row,
     candidateNodes: [],
     message: inNoFile(row),
-    hint: `Add its machine to cluster.yaml.${gone}`,
+    ...anyOf(singleWay({ edit: 'add-host', host: row.host }, 'Add its machine to cluster.yaml.'), dropIfGone(row)),
   };
 }
 
@@ -276,17 +301,15 @@ function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredMember {
       row,
       candidateNodes: [node],
       message: `The ${what} of ${host} is registered with heartbeat_service_port ${port}, but cluster.yaml has another port.`,
-      hint: `Its address and heartbeat_service_port are its identity: put the old port back, or take the ${what} out (\`${cn ? 'cn' : 'be'}: none\`), deploy until it is gone, and add it with the new port.`,
+      ...anyOf(
+        way`Its address and heartbeat_service_port are its identity: ${OLD_PORT},`,
+        way`or take the ${what} out (${yamlLine(cn ? 'cn' : 'be', 'none')}), ${DEPLOY} until it is gone, and add it with the new port.`,
+      ),
     };
   }
-  const unnamed = { row, candidateNodes: [], message: inNoFile(row) };
-  const gone = row.alive ? '' : ` If its machine is gone for good, ${cn ? dropRow(row) : dropBackendRow(row)}`;
-  return cn
-    ? { code: 'E_COMPUTE_NODES', ...unnamed, hint: `Write \`cn: true\` at its host in cluster.yaml.${gone}` }
-    : { code: 'E_UNKNOWN_MEMBER', ...unnamed, hint: `Add it to cluster.yaml.${gone}` };
+  const declare = cn
+    ? way`Write ${yamlLine('cn', true)} at its host in cluster.yaml.`
+    : singleWay({ edit: 'add-host', host }, 'Add it to cluster.yaml.');
+  const code = cn ? 'E_COMPUTE_NODES' : 'E_UNKNOWN_MEMBER';
+  return { code, row, candidateNodes: [], message: inNoFile(row), ...anyOf(declare, dropIfGone(row)) };
 }
-
-const dropBackendRow = (row: BackendRow): string =>
-  row.tablet_num === 0
-    ? dropRow(row)
-    : `let StarRocks copy its ${row.tablet_num} tablets from other BEs with \`ALTER SYSTEM DECOMMISSION BACKEND "${memberEndpoint(row)}"\`. Once none is left, ${dropRow(row)}`;

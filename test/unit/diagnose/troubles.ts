@@ -1,8 +1,7 @@
-/** Troubles of a simulated cluster, each with what a person does who follows the advice of `diagnose`. */
+/** Troubles of a simulated cluster, one for each way out that `diagnose` names. */
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
-import { EMPTY_FE_DATA } from '#deploy/planner/world/build-world.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -23,17 +22,7 @@ export const SICK = '10.0.0.2';
 
 type Yaml = Readonly<Record<string, unknown>>;
 
-/** What a person does next: write keys for the sick host into cluster.yaml, change something by hand, or run a verb. */
-export type Deed =
-  | { readonly writes: Yaml }
-  | { readonly byHand: (world: World, advice: string) => World }
-  | 'deploy'
-  | 'start'
-  | 'register'
-  | 'drop'
-  | 'rejoin';
-
-export interface Advised {
+export interface Trouble {
   readonly code: Diagnosis['code'];
   readonly what: string;
   /** The node that the diagnosis is about, and its trouble. */
@@ -46,9 +35,12 @@ export interface Advised {
   readonly had?: Yaml;
   /** A deploy ends with a failure that names the next deed. */
   readonly staysDown?: true;
-  /** The keys and commands of the advice that the deeds follow. */
-  readonly follows: readonly string[];
-  readonly deeds: readonly Deed[];
+  /** Which of the ways out the person takes; the first one if absent. */
+  readonly way?: number;
+  /** The values that the person chooses for the sick host, where the way out names none. */
+  readonly chooses?: Yaml;
+  /** The effect of work that only the hint describes, or of the disk that the person has chosen. */
+  readonly effect?: (world: World) => World;
   /** The steps that the runs take, apart from uploads. The model lets every running container recover, so they matter. */
   readonly steps: readonly StepAction[];
 }
@@ -61,13 +53,10 @@ const neverStarted = (error: string): Sickness => ({
   end: { status: 'created', exit_code: 128, error },
 });
 
-const onMachine = (change: (machine: ObservedMachine, advice: string) => ObservedMachine): Deed => ({
-  byHand: (world, advice) => withMachine(world, SICK, machine => change(machine, advice)),
-});
+export const onMachine = (change: (machine: ObservedMachine) => ObservedMachine) => (world: World) =>
+  withMachine(world, SICK, change);
 
-const stops = (name: string): Deed => ({ byHand: world => stopped(world, SICK, name) });
-
-const withoutBeImage = (machine: ObservedMachine): ObservedMachine => ({
+export const withoutBeImage = (machine: ObservedMachine): ObservedMachine => ({
   ...machine,
   containers: machine.containers.filter(({ service }) => service !== 'starrocks-be'),
   image_ids_by_reference: Object.fromEntries(
@@ -81,14 +70,14 @@ const edited = (file: string) => (machine: ObservedMachine) => ({
   file_hashes: { ...machine.file_hashes, [file]: 'edited' },
 });
 
-const withFe =
+export const withFe =
   (change: Partial<ObservedMachine['fe']>, state: Partial<ObservedMachine['fe']['state']> = {}) =>
   (machine: ObservedMachine) => ({
     ...machine,
     fe: { ...machine.fe, ...change, state: { ...machine.fe.state, ...state } },
   });
 
-const withBe = (data: NonNullable<ObservedMachine['be']['starrocks-be']>) => (machine: ObservedMachine) => ({
+export const withBe = (data: NonNullable<ObservedMachine['be']['starrocks-be']>) => (machine: ObservedMachine) => ({
   ...machine,
   be: { 'starrocks-be': data },
 });
@@ -111,15 +100,6 @@ const FOREIGN_FE = withFe({ cluster_id: '42' }, { joined_cluster_id: '42' });
 const FOREIGN_BE = withBe({ storage: 'whole', cluster_id: '42', joined_cluster_id: '42' });
 const EMPTIED_BE = withBe({ storage: 'empty', cluster_id: null, joined_cluster_id: 'new' });
 
-/** The machine also remembers the other cluster in the files `member`. A person moves them only if the advice says so. */
-const memberAfter = (advice: string): string | null => (advice.includes('member') ? null : '42');
-const MOVES_METADATA = onMachine((machine, advice) =>
-  withFe({ ...EMPTY_FE_DATA }, { joined_cluster_id: memberAfter(advice) })(machine),
-);
-const MOVES_STORAGE = onMachine((machine, advice) =>
-  withBe({ storage: 'empty', cluster_id: null, joined_cluster_id: memberAfter(advice) })(machine),
-);
-
 /** The sick BE has tablets, and so have both others. */
 function holdingTablets(world: World): World {
   const complete_backend_ids = rowsOf(world).backends.map(({ id }) => id);
@@ -132,37 +112,31 @@ const LEADER = '10.0.0.1/starrocks-fe';
 const ENTRYPOINT = '2026-01-01T00:00:00Z be-entrypoint:';
 
 /** A trouble that a changed key ends, because the deploy then starts the node with it. */
-const byKey = (
-  code: Advised['code'],
-  node: string,
-  sickness: Sickness,
-  writes: Yaml,
-  ...follows: string[]
-): Advised => ({
+const byKey = (code: Trouble['code'], node: string, sickness: Sickness, chooses: Yaml, way = 0): Trouble => ({
   code,
-  what: follows.join(', '),
+  what: JSON.stringify(chooses),
   node,
   sickness,
-  follows,
-  deeds: [{ writes }, 'deploy'],
+  way,
+  chooses,
   steps: ['start'],
 });
 
 /** A machine that the run reaches once its entry in cluster.yaml is right. */
 const bySsh = (
-  code: Advised['code'],
-  reached: NonNullable<Advised['reached']>,
+  code: Trouble['code'],
+  reached: NonNullable<Trouble['reached']>,
   had: Yaml,
   writes: Yaml,
-  key: string,
-): Advised => ({
+  way = 1,
+): Trouble => ({
   code,
-  what: key,
+  what: JSON.stringify(writes),
   node: SICK,
   reached,
   had: { ssh: had },
-  follows: [key],
-  deeds: [{ writes: { ssh: writes } }, 'deploy'],
+  way,
+  chooses: { ssh: writes },
   steps: [],
 });
 
@@ -171,24 +145,20 @@ const NO_LIMITS = neverStarted('error setting rlimit type 7: operation not permi
 const KILLED = { container: CRASHING, end: { status: 'restarting', exit_code: 137, oom_killed: true } };
 const OLD_JVM = crashes("Unrecognized VM option 'UseConcMarkSweepGC'");
 
-export const ADVISED: readonly Advised[] = [
+export const TROUBLES: readonly Trouble[] = [
   {
     code: 'D_IMAGE',
     what: 'an image that is gone',
     node: BE,
     sickness: { machine: withoutBeImage },
-    follows: ['deploy'],
-    deeds: ['deploy'],
     steps: ['add'],
   },
-  byKey('D_ULIMIT', BE, NO_LIMITS, { ulimits: { nofile: 70_000 } }, 'ulimits'),
+  byKey('D_ULIMIT', BE, NO_LIMITS, { ulimits: { nofile: 70_000 } }),
   {
     code: 'D_ULIMIT',
     what: 'a higher limit of Docker',
     node: BE,
     sickness: NO_LIMITS,
-    follows: ['LimitNOFILE=1048576', 'sudo systemctl edit docker'],
-    deeds: ['deploy'],
     steps: ['start'],
   },
   {
@@ -196,29 +166,18 @@ export const ADVISED: readonly Advised[] = [
     what: 'an error of Docker',
     node: BE,
     sickness: neverStarted('error mounting "/srv/a"'),
-    follows: ['deploy'],
-    deeds: ['deploy'],
     steps: ['start'],
   },
-  byKey('D_OPEN_FILES', BE, crashes(FEW_FILES), { ulimits: { nofile: 70_000 } }, 'ulimits.nofile'),
-  byKey(
-    'D_OPEN_FILES',
-    BE,
-    crashes(FEW_FILES),
-    { be_conf: { min_file_descriptor_number: 1024 } },
-    'be_conf',
-    'min_file_descriptor_number',
-  ),
-  byKey('D_OOM', BE, KILLED, { resources: { memory: '32G' } }, 'resources: { memory: … }'),
-  byKey('D_OOM', FE, KILLED, { resources: { fe_heap: '4G' } }, 'fe_heap'),
-  byKey('D_OOM', BE, KILLED, { be: { mem_limit: '8G' } }, 'mem_limit'),
+  byKey('D_OPEN_FILES', BE, crashes(FEW_FILES), { ulimits: { nofile: 70_000 } }),
+  byKey('D_OPEN_FILES', BE, crashes(FEW_FILES), { be_conf: { min_file_descriptor_number: 1024 } }),
+  byKey('D_OOM', BE, KILLED, { resources: { memory: '32G' } }),
+  byKey('D_OOM', FE, KILLED, { resources: { fe_heap: '4G' } }),
+  byKey('D_OOM', BE, KILLED, { be: { mem_limit: '8G' } }),
   {
     code: 'D_OTHER_PROCESSOR',
     what: 'an image for another processor',
     node: BE,
     sickness: crashes('exec /usr/bin/bash: exec format error'),
-    follows: ['docker rm -f', 'docker image rm -f', 'deploy'],
-    deeds: [onMachine(withoutBeImage), 'deploy'],
     steps: ['add'],
   },
   {
@@ -226,8 +185,8 @@ export const ADVISED: readonly Advised[] = [
     what: 'a larger disk',
     node: FE,
     sickness: { container: CRASHING, machine: withFullDisk(META) },
-    follows: ['folders.fe_meta', 'deploy'],
-    deeds: [{ writes: { folders: { fe_meta: '/data1/meta' } } }, onMachine(withNewDisk('/data1/meta')), 'deploy'],
+    chooses: { folders: { fe_meta: '/data1/meta' } },
+    effect: onMachine(withNewDisk('/data1/meta')),
     steps: ['start'],
   },
   {
@@ -235,37 +194,22 @@ export const ADVISED: readonly Advised[] = [
     what: 'one more disk',
     node: BE,
     sickness: { container: CRASHING, machine: withFullDisk(STORAGE) },
-    follows: ['be.storage', 'deploy'],
-    deeds: [
-      { writes: { be: { storage: [{ path: STORAGE }, { path: '/data1/be' }] } } },
-      onMachine(withNewDisk('/data1/be')),
-      'deploy',
-    ],
+    way: 1,
+    chooses: { be: { storage: [{ path: STORAGE }, { path: '/data1/be' }] } },
+    effect: onMachine(withNewDisk('/data1/be')),
     steps: ['start'],
   },
-  byKey('D_CONF', BE, crashes(WRONG_VALUE), { be_conf: { be_service_threads: 32 } }, 'be_conf'),
-  byKey(
-    'D_CONF',
-    FE,
-    crashes('InvalidConfException: no such env variable: NOPE'),
-    { fe_conf: { qe_max_connection: 2048 } },
-    'fe_conf',
-  ),
-  byKey('D_JVM', FE, OLD_JVM, { fe_java_options: '-XX:+UseG1GC' }, 'fe_java_options'),
-  byKey(
-    'D_JVM',
-    FE,
-    crashes('java.lang.OutOfMemoryError: Java heap space'),
-    { resources: { fe_heap: '12G' } },
-    'fe_heap',
-  ),
+  byKey('D_CONF', BE, crashes(WRONG_VALUE), { be_conf: { be_service_threads: 32 } }),
+  byKey('D_CONF', FE, crashes('InvalidConfException: no such env variable: NOPE'), {
+    fe_conf: { qe_max_connection: 2048 },
+  }),
+  byKey('D_JVM', FE, OLD_JVM, { fe_java_options: '-XX:+UseG1GC' }),
+  byKey('D_JVM', FE, crashes('java.lang.OutOfMemoryError: Java heap space'), { resources: { fe_heap: '12G' } }, 1),
   {
     code: 'D_DROPPED',
     what: 'an FE that was dropped',
     node: FE,
     sickness: crashes('current node is not added to the cluster, will exit', { row: null }),
-    follows: ['deploy'],
-    deeds: ['deploy'],
     steps: ['aside', 'join'],
   },
   {
@@ -274,8 +218,6 @@ export const ADVISED: readonly Advised[] = [
     node: FE,
     sickness: crashes('current node is not added to the cluster, will exit'),
     world: world => addedAgain(world, SICK),
-    follows: ['deploy'],
-    deeds: ['deploy'],
     steps: ['aside', 'join'],
   },
   {
@@ -285,26 +227,22 @@ export const ADVISED: readonly Advised[] = [
     sickness: waits('fe-entrypoint: NOT STARTED: /opt/starrocks/fe/meta is incomplete', {
       machine: withFe({ metadata: 'partial' }, { metadata_refused: true }),
     }),
-    follows: ['deploy'],
-    deeds: ['deploy'],
     steps: ['aside', 'join'],
   },
   {
     code: 'D_NEWER_META',
+    way: 1,
     what: 'a journal entry of a newer release',
     node: FE,
     sickness: crashes('Caused by: java.io.IOException: UNKNOWN Operation Type 10032'),
-    follows: ['metadata_ignore_unknown_operation_type: true', 'fe_conf', 'deploy'],
-    deeds: [{ writes: { fe_conf: { metadata_ignore_unknown_operation_type: true } } }, 'deploy'],
     steps: ['start'],
   },
   {
     code: 'D_META_UNREADABLE',
+    way: 1,
     what: 'a damaged image',
     node: FE,
     sickness: crashes('load meta block 10 failed'),
-    follows: ['rejoin'],
-    deeds: ['rejoin'],
     steps: ['rejoin'],
   },
   {
@@ -312,8 +250,6 @@ export const ADVISED: readonly Advised[] = [
     what: 'a damaged journal',
     node: FE,
     sickness: crashes(DAMAGED_JOURNAL),
-    follows: ['rejoin'],
-    deeds: ['rejoin'],
     steps: ['rejoin'],
   },
   {
@@ -322,41 +258,36 @@ export const ADVISED: readonly Advised[] = [
     node: BE,
     sickness: crashes(DAMAGED_HEADERS),
     world: holdingTablets,
-    follows: ['rejoin'],
-    deeds: ['rejoin'],
     steps: ['rejoin'],
   },
   {
     code: 'D_DATA_LOST',
+    way: 1,
     what: 'a BE that runs on an emptied disk',
     node: BE,
     sickness: { row: { alive: true }, answer: knownValue(true), machine: EMPTIED_BE },
     world: holdingTablets,
-    follows: ['deploy', 'rejoin'],
     staysDown: true,
-    deeds: ['deploy', 'rejoin'],
     steps: ['stop', 'rejoin'],
   },
   {
     code: 'D_DATA_LOST',
+    way: 1,
     what: 'a BE that does not start on an emptied disk',
     node: BE,
     sickness: { container: CRASHING, machine: EMPTIED_BE },
     world: holdingTablets,
-    follows: ['rejoin'],
-    deeds: ['rejoin'],
     steps: ['rejoin'],
   },
   {
     code: 'D_DATA_LOST',
+    way: 1,
     what: 'an FE that does not start without its metadata',
     node: FE,
     sickness: waits(
       'fe-entrypoint: NOT STARTED: /opt/starrocks/fe/meta is empty, and this machine was part of cluster 77. Is its disk mounted?',
       { machine: withFe({ metadata: 'empty', cluster_id: null }, { metadata_refused: true, peers: [] }) },
     ),
-    follows: ['rejoin'],
-    deeds: ['rejoin'],
     steps: ['rejoin'],
   },
   {
@@ -366,8 +297,6 @@ export const ADVISED: readonly Advised[] = [
     sickness: crashes('current node role is OBSERVER not match with frontend recorded role FOLLOWER. will exit', {
       machine: withFe({ role: 'OBSERVER' }),
     }),
-    follows: ['rejoin'],
-    deeds: ['rejoin'],
     steps: ['rejoin'],
   },
   {
@@ -375,11 +304,9 @@ export const ADVISED: readonly Advised[] = [
     what: 'an FE that has founded its own',
     node: FE,
     sickness: { row: { err_msg: 'invalid cluster id' }, machine: FOREIGN_FE },
-    follows: ['docker stop', 'member', 'deploy'],
-    deeds: [stops('starrocks-fe'), MOVES_METADATA, 'deploy'],
     steps: ['join'],
   },
-  ...(['D_CLUSTER_ID', 'D_TOKEN'] as const).flatMap((code): Advised[] => {
+  ...(['D_CLUSTER_ID', 'D_TOKEN'] as const).flatMap((code): Trouble[] => {
     const row = { err_msg: code === 'D_TOKEN' ? 'Unmatched token' : 'Unmatched cluster id' };
     return [
       {
@@ -387,8 +314,6 @@ export const ADVISED: readonly Advised[] = [
         what: 'an FE of another cluster',
         node: FE,
         sickness: { row, machine: FOREIGN_FE },
-        follows: ['rejoin'],
-        deeds: [stops('starrocks-fe'), MOVES_METADATA, 'rejoin'],
         steps: ['rejoin'],
       },
       {
@@ -397,8 +322,6 @@ export const ADVISED: readonly Advised[] = [
         node: BE,
         sickness: { row, machine: FOREIGN_BE },
         world: holdingTablets,
-        follows: ['rejoin'],
-        deeds: [stops('starrocks-be'), MOVES_STORAGE, 'rejoin'],
         steps: ['rejoin'],
       },
       {
@@ -406,8 +329,6 @@ export const ADVISED: readonly Advised[] = [
         what: 'a BE of another cluster without a row',
         node: BE,
         sickness: { row: null, log: row.err_msg, machine: FOREIGN_BE },
-        follows: ['deploy'],
-        deeds: [stops('starrocks-be'), MOVES_STORAGE, 'deploy'],
         steps: ['add'],
       },
     ];
@@ -417,8 +338,7 @@ export const ADVISED: readonly Advised[] = [
     what: 'a row of the other kind',
     node: BE,
     sickness: { row: { err_msg: 'Unmatched node type!' }, answer: knownValue(true) },
-    follows: ['deploy'],
-    deeds: [{ byHand: world => withoutBackends(world, SICK) }, 'deploy'],
+    effect: world => withoutBackends(world, SICK),
     steps: ['register'],
   },
   {
@@ -426,8 +346,6 @@ export const ADVISED: readonly Advised[] = [
     what: 'a row with another port',
     node: FE,
     sickness: { container: { state: 'exited' }, row: { edit_log_port: 9011 } },
-    follows: ['drop', 'deploy'],
-    deeds: ['drop', 'deploy'],
     steps: ['drop', 'aside', 'join'],
   },
   {
@@ -436,18 +354,15 @@ export const ADVISED: readonly Advised[] = [
     node: LEADER,
     sickness: { silence: 'no FE answers' },
     world: stoppedFes,
-    follows: ['start'],
-    deeds: ['start'],
     steps: ['start', 'start'],
   },
   ...(['register', 'deploy'] as const).map(
-    (verb): Advised => ({
+    (verb, way): Trouble => ({
       code: 'D_WAITS_TO_BE_ADDED',
       what: verb,
       node: BE,
       sickness: { row: null, answer: knownValue(true) },
-      follows: [verb],
-      deeds: [verb],
+      way,
       steps: ['register'],
     }),
   ),
@@ -456,8 +371,6 @@ export const ADVISED: readonly Advised[] = [
     what: 'an edited start script',
     node: FE,
     sickness: crashes('Do not specify the helper node to FE itself.', { machine: edited('run/bin/fe-entrypoint.sh') }),
-    follows: ['docker stop', 'deploy'],
-    deeds: [stops('starrocks-fe'), 'deploy'],
     steps: ['start'],
   },
   {
@@ -468,18 +381,15 @@ export const ADVISED: readonly Advised[] = [
       `${ENTRYPOINT} waiting for the FE cluster, 5 s of 300 s: 10.0.0.9:9030 answers: ERROR 2003 (HY000)`,
       { machine: edited('starrocks-be.env') },
     ),
-    follows: ['docker stop', 'deploy'],
-    deeds: [stops('starrocks-be'), 'deploy'],
     steps: ['start'],
   },
   ...(['start', 'deploy'] as const).map(
-    (verb): Advised => ({
+    (verb, way): Trouble => ({
       code: 'D_STOPPED',
       what: verb,
       node: BE,
       sickness: { container: { state: 'exited' } },
-      follows: [verb],
-      deeds: [verb],
+      way,
       steps: ['start'],
     }),
   ),
@@ -488,8 +398,6 @@ export const ADVISED: readonly Advised[] = [
     what: 'a removed container',
     node: BE,
     sickness: { container: null },
-    follows: ['deploy'],
-    deeds: ['deploy'],
     steps: ['add'],
   },
   bySsh(
@@ -497,32 +405,18 @@ export const ADVISED: readonly Advised[] = [
     [({ ssh }) => ssh.bastion?.host === '10.0.0.9', 'bastion'],
     { bastion: { host: '10.0.0.8' } },
     { bastion: { host: '10.0.0.9' } },
-    'ssh.bastion',
   ),
-  bySsh('D_LOGIN', [({ ssh }) => ssh.user === 'root', 'E_AUTH'], { user: 'admin' }, { user: 'root' }, 'ssh.user'),
-  bySsh('D_SSH_REFUSED', [({ ssh }) => ssh.port === 2222, 'ECONNREFUSED'], { port: 22 }, { port: 2222 }, 'ssh.port'),
-  bySsh('D_SUDO', [({ ssh }) => !ssh.sudo, 'E_SUDO'], { user: 'root', sudo: true }, { user: 'root' }, 'sudo: true'),
-  bySsh(
-    'D_PERMISSION',
-    [({ ssh }) => ssh.sudo, 'E_PERMISSION'],
-    { user: 'admin' },
-    { user: 'admin', sudo: true },
-    'ssh: { sudo: true }',
-  ),
-  bySsh(
-    'D_HOST_KEY',
-    [({ ssh }) => ssh.host_key === null, 'E_HOST_KEY_CHANGED'],
-    { host_key: OLD_HOST_KEY },
-    {},
-    'host_key',
-  ),
+  bySsh('D_LOGIN', [({ ssh }) => ssh.user === 'root', 'E_AUTH'], { user: 'admin' }, { user: 'root' }),
+  bySsh('D_SSH_REFUSED', [({ ssh }) => ssh.port === 2222, 'ECONNREFUSED'], { port: 22 }, { port: 2222 }),
+  bySsh('D_SUDO', [({ ssh }) => !ssh.sudo, 'E_SUDO'], { user: 'root', sudo: true }, { user: 'root' }),
+  bySsh('D_PERMISSION', [({ ssh }) => ssh.sudo, 'E_PERMISSION'], { user: 'admin' }, { user: 'admin', sudo: true }, 0),
+  bySsh('D_HOST_KEY', [({ ssh }) => ssh.host_key === null, 'E_HOST_KEY_CHANGED'], { host_key: OLD_HOST_KEY }, {}, 0),
   {
     code: 'D_UNREACHABLE',
     what: 'a machine that is away',
     node: SICK,
     reached: [() => false, 'connect ETIMEDOUT'],
-    follows: ['maintenance: true'],
-    deeds: [{ writes: { maintenance: true } }, 'deploy'],
+    way: 2,
     steps: [],
   },
 ];
