@@ -5,16 +5,9 @@ import { type CompileResult, compile } from '../compile.ts';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
 import { plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
 import { renderAsAnnotations, renderAsJson, renderForTerminal } from '../diagnostics/render.ts';
-import { DIGESTS_FILE } from '../emit/kept-digests.ts';
 import { summarizeSpellingFixes } from '../forms/describe-changes.ts';
 import { decodeText } from '../source/decode.ts';
-import {
-  compareWithCompiled,
-  type FileDifference,
-  filesOfLastCompile,
-  renderStaleFiles,
-  renderWrittenFiles,
-} from '../stale/difference.ts';
+import { compareWithCompiled, type FileDifference, renderStaleFiles, renderWrittenFiles } from '../stale/difference.ts';
 import { CompilerUserError, printToStdout, readClusterFile, runCompilerCommand } from './command-io.ts';
 import {
   formatPathList,
@@ -25,8 +18,8 @@ import {
   replaceCompiledFolder,
   resolveOutFolder,
 } from './compiled-folder.ts';
+import { type EarlierCompiles, hasNoGitHistory, readEarlierCompiles } from './earlier-compiles.ts';
 import { enclosingClusterFolder, misnamedClusterFiles, otherClusters } from './find-clusters.ts';
-import { clusterJsonWithMainBranchPorts, hasNoGitHistory } from './main-branch-ports.ts';
 
 interface CompileOptions {
   readonly cluster: string;
@@ -48,14 +41,8 @@ function runCompile(options: CompileOptions): number {
   const text = readClusterFile(options.cluster);
   const previousFile = join(options.out, 'cluster.json');
   const previous = readTextIfExists(previousFile);
-  const digests = readTextIfExists(join(options.out, DIGESTS_FILE));
-  const compiled = compile({
-    ...readCompileContext(options),
-    file: options.cluster,
-    text,
-    previousFile,
-    digestsFileText: digests,
-  });
+  const context = readCompileContext(options);
+  const compiled = compile({ ...context, file: options.cluster, text, previousFile });
   if (options.json === true) process.stdout.write(renderAsJson(compiled.diagnostics));
   else
     printDiagnostics(
@@ -69,9 +56,8 @@ function runCompile(options: CompileOptions): number {
   if (forms !== null) printToStdout(forms);
   warnOfMisnamedClusterFiles(dirname(resolve(options.cluster)));
   if (compiled.files === null) return 1;
-  const written = filesOfLastCompile(previous);
   const found = readCompiledFolder(out, compiled.files);
-  const changes = compareWithCompiled(compiled.files, found, written);
+  const changes = compareWithCompiled(compiled.files, found, context.writtenFiles);
   if (options.check === true) {
     if (changes.length === 0) return 0;
     const stale = renderStaleFiles(changes, compiled.files, found, {
@@ -96,13 +82,11 @@ function warnOfMisnamedClusterFiles(folder: string): void {
 export function readCompileContext({
   cluster,
   out,
-}: Pick<CompileOptions, 'cluster' | 'out'>): Required<
-  Pick<Parameters<typeof compile>[0], 'previous' | 'wasNeverDeployed' | 'others' | 'readPreviousConf'>
-> {
-  const file = join(out, 'cluster.json');
+}: Pick<CompileOptions, 'cluster' | 'out'>): EarlierCompiles &
+  Required<Pick<Parameters<typeof compile>[0], 'wasNeverDeployed' | 'others' | 'readPreviousConf'>> {
   return {
-    previous: clusterJsonWithMainBranchPorts(file, readTextIfExists(file)),
-    wasNeverDeployed: hasNoGitHistory(file),
+    ...readEarlierCompiles(out),
+    wasNeverDeployed: hasNoGitHistory(out),
     others: otherClusters(cluster),
     readPreviousConf: () => readCompiledConf(out),
   };

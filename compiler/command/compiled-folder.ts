@@ -33,6 +33,9 @@ export function resolveOutFolder({ out, cluster }: { readonly out: string; reado
   return folder;
 }
 
+/** Returns a path of this system as git and cluster.json write it. */
+export const withSlashes = (path: string): string => path.replaceAll(sep, '/');
+
 const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
 
 export function readTextIfExists(file: string): string | null {

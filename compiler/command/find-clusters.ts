@@ -7,7 +7,7 @@ import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { readCluster } from '../read.ts';
 import type { OtherCluster } from '../rules/other-clusters.ts';
 import { decodeText } from '../source/decode.ts';
-import { readCompiledConf, readTextIfExists } from './compiled-folder.ts';
+import { readCompiledConf, readTextIfExists, withSlashes } from './compiled-folder.ts';
 
 export interface ClusterLocation {
   /** Name of the cluster's folder in `clusters/`, which may hold any characters; null for the top-level cluster. */
@@ -62,8 +62,8 @@ export function clusterLocation(top: string, folder: string | null): ClusterLoca
     folderName: folder,
     name: folder ?? declaredName ?? FILE,
     declaredName,
-    clusterYamlPath: relative('.', file),
-    generatedFolder: relative('.', join(dirname(file), 'generated')),
+    clusterYamlPath: withSlashes(relative('.', file)),
+    generatedFolder: withSlashes(relative('.', join(dirname(file), 'generated'))),
   };
 }
 

@@ -2,6 +2,7 @@ import { generatedHostFolderPath } from '../contract/address.ts';
 import { type ClusterJson, type CompiledHost, DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '../contract/cluster-json.ts';
 import type { Cluster, Host } from '../model/cluster.ts';
 import { standaloneMonitoringFiles } from '../monitoring/standalone-files.ts';
+import { GIT_FILES } from './git-files.ts';
 import { createHostFolderRenderer, type EmittedFile } from './host-folder.ts';
 import {
   DIGESTS_FILE,
@@ -38,7 +39,8 @@ export function emitCluster(cluster: Cluster, before: DigestHistory = EMPTY_DIGE
   files.set('cluster.json', { text: `${JSON.stringify(contract, null, 2)}\n`, mode: '0644' });
   files.set(DIGESTS_FILE, { text: renderDigestsFile(known), mode: '0644' });
   files.set('README.md', { text: renderReadme(cluster), mode: '0644' });
-  for (const [path, text] of standaloneMonitoringFiles(cluster)) files.set(path, { text, mode: '0644' });
+  for (const [path, text] of [...standaloneMonitoringFiles(cluster), ...GIT_FILES])
+    files.set(path, { text, mode: '0644' });
   return { files, clusterJson: contract };
 }
 

@@ -2,6 +2,7 @@ import { createTwoFilesPatch, FILE_HEADERS_ONLY, OMIT_HEADERS } from 'diff';
 import { generatedHostFolderPath } from '../contract/address.ts';
 import { jsonArrayField, jsonField, parseJson } from '../contract/read-cluster-json.ts';
 import { plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
+import { GIT_FILES } from '../emit/git-files.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';
 import { sha256 } from '../emit/sha256.ts';
@@ -24,8 +25,6 @@ export interface FileDifference {
     | 'edited'
     /** The file is as the last compile left it, but cluster.yaml now says something else. */
     | 'outdated'
-    /** The text is right, but the executable bit is wrong. */
-    | 'mode'
     /** An earlier compile wrote the file, and nothing needs it any more. */
     | 'dropped'
     /** No compile wrote the file. */
@@ -64,7 +63,8 @@ function kindOfFile(
   found: GeneratedFileOnDisk,
   written: string | null | undefined,
 ): FileDifference['kind'] | null {
-  if (found.text === file.text) return found.mode === file.mode ? null : 'mode';
+  // The executable bit does not count: Windows has none, and a deploy takes the modes from cluster.json.
+  if (found.text === file.text) return null;
   if (written === undefined) return 'in the way';
   // cluster.json has hashes only for files under hosts/. So a manual edit of any other file is reported as `outdated`.
   const asWritten = written === null || (found.text !== null && sha256(found.text) === written);
@@ -85,7 +85,13 @@ function foldersOf(path: string): string[] {
 export function filesOfLastCompile(previous: string | null): ReadonlyMap<string, string | null> {
   const files = new Map<string, string | null>();
   if (previous === null) return files;
-  for (const path of ['cluster.json', DIGESTS_FILE, 'README.md', ...Object.values(MONITORING_PATHS)])
+  for (const path of [
+    'cluster.json',
+    DIGESTS_FILE,
+    'README.md',
+    ...Object.values(MONITORING_PATHS),
+    ...GIT_FILES.keys(),
+  ])
     files.set(path, null);
   for (const host of jsonArrayField(parseJson(previous), 'hosts')) {
     for (const file of jsonArrayField(host, 'files')) {
@@ -103,7 +109,6 @@ const sentences: Readonly<Record<FileDifference['kind'], string>> = {
   missing: 'is missing',
   edited: 'was edited by hand',
   outdated: 'does not match the cluster file',
-  mode: 'has the wrong run bit',
   dropped: 'belongs to a machine that is no longer in the cluster file',
   foreign: 'was not written by the compiler',
   'in the way': 'is in the way: the compiler writes to this path, but did not write this file',
@@ -125,13 +130,12 @@ export function renderStaleFiles(
 
 function unifiedDiff(
   path: string,
-  { path: key, kind }: FileDifference,
+  { path: key }: FileDifference,
   compiled: ReadonlyMap<string, EmittedFile>,
   found: ReadonlyMap<string, GeneratedFileOnDisk>,
 ): string {
   const fresh = compiled.get(key);
   const there = found.get(key);
-  if (kind === 'mode') return `  its mode is ${there?.mode}, and should be ${fresh?.mode}\n`;
   if (fresh === undefined || there === undefined || there.text === null) return '';
   const text = createTwoFilesPatch(`${path} (now)`, `${path} (compiled)`, there.text, fresh.text, '', '', {
     headerOptions: FILE_HEADERS_ONLY,
@@ -147,7 +151,7 @@ function advice(
   const has = (...kinds: FileDifference['kind'][]) => differences.some(({ kind }) => kinds.includes(kind));
   return [
     `${outFolder} is stale: ${plural(differences.length, 'file')}.`,
-    ...(has('missing', 'edited', 'outdated', 'mode', 'dropped')
+    ...(has('missing', 'edited', 'outdated', 'dropped')
       ? [`Run \`npm run compile\` and commit the result: it writes every file again from ${clusterYamlPath}.`]
       : []),
     ...(has('edited')

@@ -114,6 +114,16 @@ it('for the next change, `deploy` offers to compile, commit and deploy, and prep
   expect(text).toMatch(/This change is in no commit: the\s+next deploy from main takes it back/);
 });
 
+it('a declined deploy leaves no commit', async () => {
+  const { code, text } = await dialogue(
+    [process.execPath, ...program(), 'deploy'],
+    { 'Commit it?': 'y', 'Do this?': 'n' },
+    { cwd: repository(), env },
+  );
+  const commits = execFileSync('git', ['rev-list', '--count', 'HEAD'], { cwd: repository(), encoding: 'utf8' });
+  expect([code, commits], text).toEqual([2, '1\n']);
+});
+
 it('`deploy` prepares only the newly added fourth machine, which then joins', async () => {
   const { address, deployDir: deploy_dir } = await sandbox.addHost();
   const file = join(repository(), 'cluster.yaml');

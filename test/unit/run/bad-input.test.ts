@@ -1,6 +1,7 @@
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { VERB_NAMES } from '#deploy/base/verbs.ts';
 import { Project } from '../../e2e/project.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
 import { problemOf } from '../problem-of.ts';
@@ -103,5 +104,48 @@ describe('a deploy limited to some hosts or to one service', () => {
 
   it('is refused for a service that no host has', async () => {
     expect(await refused({ service: 'starrocks-cn' })).toMatchSnapshot({ code: 'E_UNKNOWN_SERVICE' });
+  });
+});
+
+describe('a verb that deploys no files', () => {
+  const verbs = VERB_NAMES.filter(verb => !['plan', 'deploy', 'adopt'].includes(verb));
+  const edit = (from: string, to: string) =>
+    writeFileSync(at('cluster.yaml'), readFileSync(at('cluster.yaml'), 'utf8').replace(from, to));
+
+  it.each(verbs)('%s warns of a stale generated/, and follows cluster.yaml', async verb => {
+    edit('192.0.2.3]', '192.0.2.3, 192.0.2.4]');
+    rmSync(at('generated/hosts/192.0.2.1/.env'));
+    const { desired, warnings } = await project.prepare(verb, { reason: 'a test' });
+    expect(desired.filesByHost.get('192.0.2.4')?.get('starrocks-be.env')?.toString()).toContain('192.0.2.4');
+    expect(warnings).toEqual([expect.stringContaining('the workflow `compile`')]);
+  });
+
+  it('warns, and follows generated/, if two merges have made cluster.yaml invalid', async () => {
+    edit('hosts:', 'allow_outage: true\nallow_outage: false\nhosts:');
+    const { desired, warnings } = await project.prepare('status');
+    expect([desired.cluster.hosts.length, warnings]).toEqual([3, [expect.stringContaining('does not compile')]]);
+  });
+
+  it('works if cluster.json was committed with a conflict', async () => {
+    project.commit('sound');
+    appendFileSync(at('generated/cluster.json'), '<<<<<<< HEAD\n');
+    project.commit('broken');
+    expect((await project.prepare('status')).desired.cluster.hosts.length).toBe(3);
+  });
+});
+
+it.each([
+  ['stop', 'what', { what: '192.0.2.2' }],
+  ['backup', 'what', { what: 'sales' }],
+  ['restart', 'from', { restoreSource: '20261224T012300Z' }],
+  ['deploy', 'databases', { databaseNames: 'sales' }],
+  ['restart', 'before', { beforeRebootCommand: 'true' }],
+  ['reboot', 'service', { service: 'starrocks-be' }],
+  ['unlock', 'service', { service: 'starrocks-be' }],
+  ['restore', 'hosts', { hosts: ['192.0.2.2'] }],
+] as const)('%s refuses the input %s', async (verb, name, input) => {
+  expect(await problemOf(project.prepare(verb, { ...input, reason: 'a test' }))).toMatchObject({
+    code: 'E_INPUT',
+    message: expect.stringContaining(`\`${name}\``),
   });
 });

@@ -57,6 +57,32 @@ const added = '192.168.1.13';
 const others = 'allow_outage: true\n';
 
 describe('the plan comment on a pull request', () => {
+  it('plans from cluster.yaml if nobody has compiled it', async () => {
+    const opened = commit(yaml([...three, added]));
+    writeFileSync('cluster.yaml', yaml(three));
+    const { headline, hasChanges, markdown } = await reviewed('', opened);
+    expect([headline, hasChanges]).toEqual([expect.stringContaining(`removes ${added}`), true]);
+    expect(markdown).toContain('generated/ is not up to date yet');
+  });
+
+  it('only warns of the revert of an upgrade, which may never have run, but refuses the same downgrade otherwise', async () => {
+    const at = (version: string) => commit(yaml(three).replace('3.3.18', version));
+    const [founded, older] = [at('4.2.0'), at('4.1.8')];
+    expect((await reviewed(older, founded)).problems).toMatchObject([{ code: 'E_VERSION_PATH' }]);
+    const upgraded = at('4.2.0');
+    const { problems, hasChanges, headline, markdown } = await reviewed(at('4.1.8'), upgraded);
+    expect([problems, hasChanges, headline]).toEqual([[], true, expect.stringContaining(older.slice(0, 12))]);
+    expect(markdown).toContain(escapeMarkdown('If the base commit is deployed: E_VERSION_PATH'));
+  });
+
+  it('compares with the last sound commit if the base has a conflict in cluster.json', async () => {
+    commit(yaml(three));
+    writeFileSync('generated/cluster.json', '<<<<<<< HEAD');
+    project.commit('broken');
+    writeFileSync('cluster.yaml', yaml([...three, added]));
+    expect((await reviewed('', git('rev-parse', 'HEAD'))).headline).toContain(`adds ${added}`);
+  });
+
   it('leaves out changes that others have merged since the pull request was opened', async () => {
     const opened = commit(yaml(three));
     git('checkout', '-q', '-b', 'change');
@@ -205,14 +231,14 @@ describe('the plan comment on a pull request', () => {
   });
 
   it.each<[string, string, (opened: string) => string]>([
-    ['its generated/ cannot be read', 'E_GENERATED_BROKEN', opened => opened],
+    ['its cluster.yaml does not compile', 'E_INVALID_CLUSTER', opened => opened],
     ['its base is not in the clone', 'E_BASE', () => 'f'.repeat(40)],
   ])('says that the earlier plan is no longer valid when %s', async (_what, code, baseOf) => {
     const opened = commit(yaml(three));
     const older = commit(yaml(three, others));
     const first = await reviewed(older, opened);
-    if (code === 'E_GENERATED_BROKEN') {
-      const file = join(project.generated, 'cluster.json');
+    if (code === 'E_INVALID_CLUSTER') {
+      const file = join(project.folder, 'cluster.yaml');
       writeFileSync(file, `${readFileSync(file, 'utf8')} and a merge conflict`);
     }
     project.commit('broken');

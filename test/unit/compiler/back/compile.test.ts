@@ -34,6 +34,8 @@ describe('compile', () => {
       'monitoring/alerts.yml',
       'monitoring/overview.json',
       'monitoring/nodes.json',
+      '.gitattributes',
+      '.gitignore',
     ]);
   });
 

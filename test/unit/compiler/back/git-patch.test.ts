@@ -51,7 +51,7 @@ describe('the git patch that brings generated/ up to date', () => {
   it('turns the old tree into the new one: changed, new and removed files, and their executable bits', () => {
     const found = new Map<string, GeneratedFileOnDisk>(before);
     found.set('hosts/192.168.1.10/run/bin/fe-entrypoint.sh', {
-      text: before.get('hosts/192.168.1.10/run/bin/fe-entrypoint.sh')?.text ?? '',
+      text: '# an older script\n',
       mode: '0644',
     });
     const patch = gitPatch('generated', compareWithCompiled(grown, found, filesOfLastCompile(previous)), grown, found);

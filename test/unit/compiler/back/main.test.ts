@@ -40,6 +40,8 @@ describe('npm run compile', () => {
       code: 0,
       signal: null,
       stdout: `generated:
+  + .gitattributes
+  + .gitignore
   + README.md
   + cluster.json
   + digests.txt
@@ -200,7 +202,7 @@ describe('npm run compile -- --check', () => {
     expect(project.run(['--check'])).toMatchObject({ code: 0, stdout: '' });
   });
 
-  it('names every edited, missing, foreign or non-executable file, shows the diff, and changes nothing', () => {
+  it('names every edited, missing or foreign file, shows the diff, and changes nothing', () => {
     project.run();
     const folder = 'generated/hosts/192.168.1.10';
     project.write(`${folder}/app.env`, project.read(`${folder}/app.env`).replace('127.0.0.1', '10.0.0.9'));
@@ -213,9 +215,9 @@ describe('npm run compile -- --check', () => {
     expect(stdout).toContain(`${folder}/app.env was edited by hand\n`);
     expect(stdout).toContain('\n-KAFKA_HOST=10.0.0.9\n+KAFKA_HOST=127.0.0.1\n');
     expect(stdout).toContain(`${folder}/.env is missing\n`);
-    expect(stdout).toContain(`${folder}/run/bin/fe-entrypoint.sh has the wrong run bit\n`);
+    expect(stdout).not.toContain('fe-entrypoint.sh');
     expect(stdout).toContain(`${folder}/strange.txt was not written by the compiler\n`);
-    expect(stdout).toContain('generated is stale: 4 files.\nRun `npm run compile` and commit the result');
+    expect(stdout).toContain('generated is stale: 3 files.\nRun `npm run compile` and commit the result');
     expect(tree()).toEqual(before);
   });
 
@@ -232,7 +234,7 @@ describe('npm run compile -- --check', () => {
   it('exits with 2 and reports every file as stale if generated/ does not exist', () => {
     const { code, stdout } = project.run(['--check']);
     expect(code).toBe(2);
-    expect(stdout).toContain('generated is stale: 28 files.');
+    expect(stdout).toContain('generated is stale: 30 files.');
     expect(tree()).toBeNull();
   });
 });

@@ -45,12 +45,10 @@ describe('comparing generated/ with a fresh compile', () => {
     ]);
   });
 
-  it('finds a missing file, a lost executable bit, and a symlink in place of a file', () => {
+  it('finds a missing file and a symlink in place of a file, and ignores a lost executable bit', () => {
     const script = 'hosts/192.168.1.10/run/bin/fe-entrypoint.sh';
     expect(touched(found => found.delete(appEnv))).toEqual([{ path: appEnv, kind: 'missing' }]);
-    expect(touched(found => found.set(script, file(before.get(script)?.text ?? '')))).toEqual([
-      { path: script, kind: 'mode' },
-    ]);
+    expect(touched(found => found.set(script, file(before.get(script)?.text ?? '')))).toEqual([]);
     expect(touched(found => found.set(appEnv, file(null)))).toEqual([{ path: appEnv, kind: 'edited' }]);
   });
 
@@ -81,7 +79,7 @@ describe('comparing generated/ with a fresh compile', () => {
 
   it('treats no host file as compiler output if the previous cluster.json is missing or malformed', () => {
     const always = [...before.keys()].filter(path => !path.startsWith('hosts/'));
-    expect(always).toHaveLength(8);
+    expect(always).toHaveLength(10);
     expect([...filesOfLastCompile('{"hosts":[{"address":1,"files":"all"},null]}').keys()]).toEqual(always);
     expect([...filesOfLastCompile('no JSON').keys()]).toEqual(always);
     expect([...filesOfLastCompile(null).keys()]).toEqual([]);

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { DeployMarker } from '#deploy/planner/world/observed-machine.ts';
 import {
   assertSameRepoAndNewerCommit,
+  describeUnmergedDeploy,
   headOfMain,
   type RunProvenance,
   readProvenance,
@@ -54,7 +55,7 @@ const check = (by: RunProvenance, marker: DeployMarker, head: string | null = nu
 
 describe('the git history check before a deploy', () => {
   it('refuses a machine that another repository deployed, with a hint on how to proceed', async () => {
-    expect(await problemOf(check(ours(commits.second, 'acme/copy'), left(commits.first)))).toMatchSnapshot({
+    expect(await problemOf(check(ours(commits.second, 'acme/copy'), left('f'.repeat(40))))).toMatchSnapshot({
       code: 'E_OTHER_REPOSITORY',
       host: '10.0.0.1',
       step: 'plan',
@@ -64,6 +65,11 @@ describe('the git history check before a deploy', () => {
   it('accepts a machine that runs the commit being deployed, or an ancestor of it', async () => {
     await check(ours(commits.second), left(commits.second));
     await expect(check(ours(commits.second), left(commits.first))).resolves.toBeUndefined();
+  });
+
+  it('accepts the name of the repository in another case, and a new name whose history has the deployed commit', async () => {
+    await check(ours(commits.second, 'Acme/Analytics'), left(commits.aside), commits.second);
+    await expect(check(ours(commits.second, 'other/renamed'), left(commits.first))).resolves.toBeUndefined();
   });
 
   const onlyHead = 'Deploy the head of main. To go back to an older state, revert the commit on main.';
@@ -150,4 +156,17 @@ it('a deploy from a terminal detects uncommitted changes in its own files, and i
   expect(await uncommitted()).toBe(false);
   writeFileSync(file, 'cluster: other');
   expect(await uncommitted()).toBe(true);
+});
+
+it('a deploy from another branch is named with its author until main has its files, also by a squash', async () => {
+  git('checkout', '-q', '-f', '-b', 'hotfix', commits.second);
+  writeFileSync(join(clone, 'cluster.json'), '{}');
+  git('add', 'cluster.json');
+  const fix = { ...left(commit('More memory')), run: 'ann@laptop' };
+  expect(await describeUnmergedDeploy(clone, ours(commits.second), fix)).toBe(
+    `commit ${fix.commit.slice(0, 12)} (hotfix: "More memory" by ada), which ann@laptop deployed on 2026-01-02`,
+  );
+  expect(await describeUnmergedDeploy(clone, ours(commits.second), left(commits.first))).toBeNull();
+  git('reset', '-q', '--soft', commits.second);
+  expect(await describeUnmergedDeploy(clone, ours(commit('Squashed')), fix)).toBeNull();
 });

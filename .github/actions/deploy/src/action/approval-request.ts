@@ -10,7 +10,7 @@ import { codeFence, escapeMarkdown } from '../report/markdown.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { runResultSentence } from '../report/verdict.ts';
 import { decodeApproval, outdatedApprovalProblem } from '../run/approval.ts';
-import { requireReasonIfManualRun } from '../run/prepare-run.ts';
+import { requireReasonIfManualRun, verbInputsOf } from '../run/prepare-run.ts';
 import { invalidInputError } from './job.ts';
 
 /**
@@ -28,17 +28,10 @@ export function checkApprovalRequest(input: ClusterCommandInput, folder: string,
 
 /** Returns the beginning of the job summary, which shows the approver all that was asked for. */
 export function approvalRequestSummary(input: ClusterCommandInput, actor: string): string {
-  const { mode, hosts, service, what = '', restoreSource = '', databaseNames = '', beforeRebootCommand = '' } = input;
-  const given = Object.entries({
-    hosts: hosts.join(', '),
-    service,
-    what,
-    from: restoreSource,
-    databases: databaseNames,
-  });
-  const lines = given.flatMap(([name, value]) => (value === '' ? [] : [`${name}: ${value}`]));
+  const { before: beforeRebootCommand, ...others } = verbInputsOf(input);
+  const lines = Object.entries(others).flatMap(([name, value]) => (value === '' ? [] : [`${name}: ${value}`]));
   return [
-    `## ${escapeMarkdown(actor)} asks for an approval of \`${mode}\``,
+    `## ${escapeMarkdown(actor)} asks for an approval of \`${input.mode}\``,
     ...codeFence(wrapWithoutLoss(lines)),
     ...(beforeRebootCommand === '' ? [] : ['', '**This command runs as root on each machine before it reboots:**']),
     ...codeFence(wrapWithoutLoss(beforeRebootCommand === '' ? [] : beforeRebootCommand.split('\n')), 'sh'),

@@ -1,9 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { type ClusterLocation, declaredClusterName } from '#compiler/command/find-clusters.ts';
 import { sha256 } from '#compiler/emit/sha256.ts';
-import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError, type Problem } from '../base/error.ts';
-import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { untrustedHostNames } from '../diagnose/host-keys.ts';
 import { createGitHubClient, type GitHub, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import {
@@ -12,7 +10,7 @@ import {
   updateComment,
   upsertComment,
 } from '../remote/github/comments-and-issues.ts';
-import { diffGeneratedFolder, readGeneratedTree } from '../remote/repository/check-generated.ts';
+import { readGeneratedTree } from '../remote/repository/check-generated.ts';
 import {
   baseOfPullRequestMergeCommit,
   clustersOfCommit,
@@ -41,6 +39,7 @@ import {
   setOutputs,
   stepInput,
 } from './job.ts';
+import { type PullRequestEvent, readPullRequestEvent } from './pull-request-event.ts';
 
 /** Shows what a pull request would do, without a login to any machine. */
 export async function runReviewMode(): Promise<void> {
@@ -154,15 +153,15 @@ interface ClusterReview extends ReviewComment {
 }
 
 /**
- * Plans the deploy that a pull request would cause, by comparing generated/ in this checkout with the base commit.
- * @throws DeployError E_BASE, E_GENERATED_BROKEN
+ * Plans the deploy that a pull request would cause, from cluster.yaml in this checkout and the base commit.
+ * @throws DeployError E_BASE, E_INVALID_CLUSTER
  */
 export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironment): Promise<ClusterReview> {
-  const event = await eventOf(env);
+  const event = await readPullRequestEvent(env);
   const base = await baseOf(input, event);
-  const { found, head, before, keys } = await reviewChangesSinceCommit(base, input);
+  const { found, head, before, keys, isStale } = await reviewChangesSinceCommit(base, input);
   const warned = [
-    ...(await warnings(input)),
+    ...(isStale ? [staleWarning(input, event)] : []),
     ...withoutKey(
       untrustedHostNames(head, parseKnownHosts(keys.after)),
       before === null ? [] : untrustedHostNames(before, parseKnownHosts(keys.before)),
@@ -194,7 +193,7 @@ export async function buildRemovedClusterComments(
   base: string,
   env: ProcessEnvironment,
 ): Promise<ReviewComment[]> {
-  const event = await eventOf(env);
+  const event = await readPullRequestEvent(env);
   const { pullNumber, headCommit: commit } = event;
   const before = await clustersOfCommit(process.cwd(), await baseOf({ baseCommit: base }, event));
   return (
@@ -223,7 +222,7 @@ export async function buildFailedReviewComment(
   input: ReviewInput,
   env: ProcessEnvironment,
 ): Promise<ReviewComment | null> {
-  const event = await eventOf(env);
+  const event = await readPullRequestEvent(env);
   const { pullNumber, headCommit: commit } = event;
   const files = [
     await readGeneratedFilesAtCommit(process.cwd(), await baseOf(input, event), input.generatedFolder).catch(
@@ -252,19 +251,12 @@ const withoutKey = (now: readonly string[], before: readonly string[], knownHost
         `No host key of ${now.join(', ')} is known here, so a deploy cannot log in there: run npm run trust and commit ${knownHosts}.`,
       ];
 
-async function warnings({ clusterFile, generatedFolder }: ReviewInput): Promise<string[]> {
-  const { diagnostics, differences } = await diffGeneratedFolder(clusterFile, generatedFolder);
-  const errors = diagnostics.filter(({ severity }) => severity === 'error');
-  if (errors.length > 0) {
-    return [
-      `${clusterFile} does not compile (${errors.length} errors). This is the plan of the committed ${generatedFolder}/.`,
-    ];
-  }
-  if (differences.length === 0) return [];
-  return [
-    `${generatedFolder}/ is not up to date with ${clusterFile}: run npm run compile and commit it. This is the plan of the committed ${generatedFolder}/.`,
-  ];
-}
+const staleWarning = ({ clusterFile, generatedFolder }: ReviewInput, { isFork }: PullRequestEvent): string =>
+  `This is the plan of ${clusterFile}, and ${generatedFolder}/ is not up to date yet. ${
+    isFork
+      ? 'Run npm run compile and commit the result, or apply the patch of the job "check".'
+      : 'The job "compile" commits it, and its summary says how to start the checks again. Or run npm run compile and commit the result.'
+  }`;
 
 const RESULT_SENTENCES: Record<CommentUpsertResult | 'left out', string> = {
   'left out': 'There is no comment, because nothing changes.',
@@ -305,14 +297,6 @@ const headOf = (github: GitHub, pull: number): Promise<string | null> =>
     },
   );
 
-interface PullRequestEvent {
-  /** Number of the pull request, or null. */
-  readonly pullNumber: number | null;
-  /** The hashes of the head and base commits; '' if the GitHub event does not name them. */
-  readonly headCommit: string;
-  readonly baseCommit: string;
-}
-
 /**
  * Returns the commit to compare a pull request with. Prefers the commit of main on which GitHub built its test merge,
  * because the base in the event payload is only as new as the last change to the pull request.
@@ -321,29 +305,3 @@ const baseOf = async (
   input: Pick<ReviewInput, 'baseCommit'>,
   { headCommit, baseCommit }: PullRequestEvent,
 ): Promise<string> => input.baseCommit || (await baseOfPullRequestMergeCommit(process.cwd(), headCommit)) || baseCommit;
-
-/** @throws DeployError E_INPUT */
-function parsedEvent(saved: string | Uint8Array, file: string) {
-  try {
-    return JSON.parse(decodeText(saved));
-  } catch {
-    throw new DeployError({
-      code: 'E_INPUT',
-      message: `${escapeControlCharacters(file)}, which GITHUB_EVENT_PATH names, holds no JSON.`,
-      hint: 'GitHub writes this file. Leave the variable out where no event of GitHub started the run.',
-    });
-  }
-}
-
-/** Reads the pull request's number and commits from GitHub's event payload. A merge queue event has no number. */
-async function eventOf(env: ProcessEnvironment): Promise<PullRequestEvent> {
-  const file = env['GITHUB_EVENT_PATH'];
-  const event = file === undefined ? {} : parsedEvent(await readFile(file).catch(() => '{}'), file);
-  const number = event?.pull_request?.number;
-  const text = (value: unknown): string => (typeof value === 'string' ? value : '');
-  return {
-    pullNumber: Number.isInteger(number) ? number : null,
-    headCommit: text(event?.pull_request?.head?.sha ?? event?.merge_group?.head_sha),
-    baseCommit: text(event?.pull_request?.base?.sha ?? event?.merge_group?.base_sha),
-  };
-}

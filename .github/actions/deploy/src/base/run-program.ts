@@ -20,7 +20,8 @@ export async function runProgram(
   options: { readonly cwd?: string; readonly env?: Readonly<Record<string, string>> } = {},
 ): Promise<ProgramResult> {
   // Let /usr/bin/env search PATH. If @actions/exec searched it, it would print a line for each unreadable folder.
-  const [tool, words] = isAbsolute(program) ? [program, args] : ['/usr/bin/env', [program, ...args]];
+  const isDirect = isAbsolute(program) || process.platform === 'win32';
+  const [tool, words] = isDirect ? [program, args] : ['/usr/bin/env', [program, ...args]];
   const quiet = { ...options, silent: true, ignoreReturnCode: true };
   const ended = await getExecOutput(`"${tool}"`, [...words], quiet);
   if (ended.exitCode === NOT_FOUND && /^\S*env: /.test(ended.stderr)) throw new Error(`${program} cannot be started`);

@@ -24,6 +24,10 @@ interface VerbDescription {
   readonly needsReason?: true;
   /** The command starts services, so it needs the secrets that those services use. */
   readonly startsServices?: true;
+  /** The command brings files to the machines, or previews that, so generated/ must be up to date. */
+  readonly deploysFiles?: true;
+  /** The inputs that the command takes, if these are not `hosts` and `service`. It refuses the others. */
+  readonly inputs?: readonly VerbInput[];
   /** The command applies everything that cluster.yaml declares. */
   readonly appliesWholeClusterYaml?: true;
   /** The command does one task, and does not check whether the rest of the cluster matches cluster.yaml. */
@@ -45,6 +49,9 @@ interface VerbDescription {
   readonly isTerminalOnly?: true;
 }
 
+/** The inputs that say what a verb acts on. */
+export type VerbInput = 'hosts' | 'service' | 'before' | 'what' | 'from' | 'databases';
+
 const byHand = { kind: 'change', needsReason: true } as const;
 
 /**
@@ -57,12 +64,14 @@ const DESCRIPTIONS = {
     intent: 'converge',
     mentionsNewerPatches: true,
     isPreview: true,
+    deploysFiles: true,
     summary: 'show what a deploy would do now',
   },
   deploy: {
     kind: 'change',
     intent: 'converge',
     startsServices: true,
+    deploysFiles: true,
     appliesWholeClusterYaml: true,
     summary: 'deploy generated/ to the machines, and verify the result',
     confirmationQuestion: 'Do this?',
@@ -79,6 +88,7 @@ const DESCRIPTIONS = {
     intent: 'reboot',
     startsServices: true,
     skipsClusterVerification: true,
+    inputs: ['hosts', 'before'],
     summary: 'patch and reboot machines one after the other, with their nodes stopped in safe order',
     manualPage: 'repair.md#patch-and-reboot-machines',
     confirmationQuestion: 'Reboot them?',
@@ -130,6 +140,7 @@ const DESCRIPTIONS = {
   diagnose: {
     kind: 'observe',
     intent: 'converge',
+    inputs: ['hosts'],
     summary: 'say for each unhealthy node what is seen, the most likely cause, and what to do',
   },
   logs: {
@@ -157,6 +168,7 @@ const DESCRIPTIONS = {
   adopt: {
     ...byHand,
     intent: 'adopt',
+    deploysFiles: true,
     skipsClusterVerification: true,
     summary: 'take over a cluster that was made by hand, without a restart where nothing differs',
     confirmationQuestion: 'Take them over?',
@@ -164,6 +176,7 @@ const DESCRIPTIONS = {
   unlock: {
     ...byHand,
     intent: 'converge',
+    inputs: ['hosts'],
     summary: 'show who holds a lock, and free one whose holder is gone',
     confirmationQuestion: 'Stop the processes that a run has left behind, and free its locks?',
   },
@@ -171,6 +184,7 @@ const DESCRIPTIONS = {
     kind: 'change',
     intent: 'converge',
     usesBucket: true,
+    inputs: ['databases'],
     summary: 'copy all data into the bucket that cluster.yaml names, with users, grants and views',
     manualPage: 'backup.md',
   },
@@ -178,6 +192,7 @@ const DESCRIPTIONS = {
     kind: 'change',
     intent: 'converge',
     usesBucket: true,
+    inputs: ['what', 'from', 'databases'],
     summary: 'bring a table, a database or everything back from a backup, beside what is there',
     confirmationQuestion: 'Restore this?',
   },
@@ -185,6 +200,7 @@ const DESCRIPTIONS = {
     kind: 'change',
     intent: 'converge',
     setsPassword: true,
+    inputs: [],
     summary: "change the password of root, or of the deploys' own user, on the running cluster",
     manualPage: 'passwords.md#change-the-password',
     confirmationQuestion: 'Change it?',
@@ -196,6 +212,9 @@ export type Verb = keyof typeof DESCRIPTIONS;
 export const VERB_DESCRIPTIONS: Readonly<Record<Verb, VerbDescription>> = DESCRIPTIONS;
 
 export const VERB_NAMES = Object.keys(DESCRIPTIONS) as readonly Verb[];
+
+export const inputsOfVerb = (verb: Verb): readonly VerbInput[] =>
+  VERB_DESCRIPTIONS[verb].inputs ?? ['hosts', 'service'];
 
 /** Whether a verb is known to change nothing. On GitHub, every other verb waits for an approval. */
 export const isReadOnlyVerb = (verb: Verb): boolean => ['observe', 'plan'].includes(VERB_DESCRIPTIONS[verb].kind);

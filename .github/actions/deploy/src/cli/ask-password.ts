@@ -3,6 +3,7 @@ import { DeployError } from '../base/error.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { newPasswordEnvName } from '../features/password/change-password.ts';
 import { ROOT_USER } from '../planner/world/placement.ts';
+import { readDeclaredState } from '../remote/repository/declared-state.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { secretWithoutTrailingNewline } from '../remote/repository/secrets.ts';
 import { withStreamsToNodePort } from '../remote/starrocks/cluster-state.ts';
@@ -20,7 +21,7 @@ const TRIES = 3;
 /** The passwords typed so far, keyed by each cluster's generated/ folder, so that the user is asked only once. */
 const typed = new Map<string, string>();
 
-type Options = Pick<ClusterAccessOptions, 'generated' | 'knownHosts' | 'identity'>;
+type Options = Pick<ClusterAccessOptions, 'generated' | 'knownHosts' | 'identity'> & { readonly cluster?: string };
 
 /**
  * Prompts for the StarRocks password if its environment variable is empty, and tests each answer with a login.
@@ -34,7 +35,7 @@ export async function askStarRocksPassword(
 ): Promise<string | null> {
   const known = typed.get(options.generated);
   if (known !== undefined || !canPromptUser()) return known ?? null;
-  const { cluster } = await readDesiredState(options.generated);
+  const { cluster } = (await readDeclaredState(options.cluster ?? null, options.generated)).desired;
   const { user = ROOT_USER, password_env: variable } = cluster;
   if (variable === null || secretWithoutTrailingNewline(process.env[variable]) !== '') return null;
   const verdictOn = attempt ?? (password => checkPassword(password, cluster, options));

@@ -21,6 +21,8 @@ import { loadUserSshKeys } from './user-keys.ts';
 interface RunHooks {
   /** Returns the plan that the person is asked about; default: a dry run. */
   readonly plan?: (options: TerminalOptions) => Promise<RunReport>;
+  /** Called when the person has said yes to the plan, before the run. */
+  readonly afterConsent?: () => Promise<void>;
   /** Called after the report of a successful run (exit code 0) has been printed. Not called with `--json`. */
   readonly afterSuccess?: (options: TerminalOptions) => Promise<void>;
 }
@@ -82,7 +84,7 @@ type Consent =
   | { readonly isGiven: false; readonly shownPlan: RunReport };
 
 /** Shows the plan and asks the user to confirm it. Without a terminal, consent counts as given, so scripts go on. */
-async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks): Promise<Consent> {
+async function consent(mode: Verb, options: TerminalOptions, { plan, afterConsent }: RunHooks): Promise<Consent> {
   if (
     VERB_DESCRIPTIONS[mode].confirmationQuestion === undefined ||
     options.dryRun === true ||
@@ -98,7 +100,10 @@ async function consent(mode: Verb, options: TerminalOptions, { plan }: RunHooks)
   if (!refused && shownPlan.waves.length === 0 && !hasChanges(shownPlan)) return { isGiven: true, shownPlan };
   (options.json === true ? process.stderr : process.stdout).write(reportText(shownPlan, options));
   if (refused) return { isGiven: false, shownPlan };
-  if (await askYesNo(wrapText(confirmationQuestion(shownPlan), 0).join('\n'))) return { isGiven: true, shownPlan };
+  if (await askYesNo(wrapText(confirmationQuestion(shownPlan), 0).join('\n'))) {
+    await afterConsent?.();
+    return { isGiven: true, shownPlan };
+  }
   process.stderr.write('Nothing was changed.\n');
   return { isGiven: false, shownPlan };
 }

@@ -1,6 +1,5 @@
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { rejectHostOrServiceFilter } from '../run/chosen-hosts.ts';
 import type { ProgressCallback } from '../run/converge-types.ts';
 import { prepareRun, type RunInput } from '../run/prepare-run.ts';
 import { executeRun } from '../run/run.ts';
@@ -15,8 +14,6 @@ import { changePassword, type NewPassword } from './password/change-password.ts'
 export interface ClusterCommandInput extends RunInput {
   /** Only for the `backup` command: test-restore the newest backup instead of making a new one. */
   readonly prove?: boolean;
-  /** Only for the `restore` command: what to restore. It is `all`, a database, or a table such as `sales.orders`. */
-  readonly what?: string;
   readonly task?: RestoreRequest['task'];
   /**
    * Only for the `password` command: gets the new password, for example by prompting the user. If absent, the new
@@ -45,7 +42,6 @@ export async function dispatchClusterCommand(
     case 'backup':
     case 'restore': {
       const { mode, what = '', restoreSource = '', task = 'data' } = input;
-      rejectHostOrServiceFilter(input, `A ${mode} is of the whole cluster, and not of some hosts.`);
       const options = await prepareRun(input, env, onProgress, signal);
       if (mode === 'restore') return runRestore(options, { scopeText: what, backupName: restoreSource, task });
       return input.prove === true ? runTestRestore(options) : runBackup(options);

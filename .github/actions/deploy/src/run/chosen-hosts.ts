@@ -21,19 +21,6 @@ export const requestedHosts = ({
   desired.cluster.hosts.filter(({ address }) => requestIncludesHost(request, address));
 
 /**
- * Throws if hosts or a service were selected for a run that always covers the whole cluster.
- * @param why a sentence that says why the run is for the whole cluster
- * @throws DeployError E_INPUT
- */
-export function rejectHostOrServiceFilter(
-  { hosts, service }: { readonly hosts: readonly string[]; readonly service: string },
-  why: string,
-): void {
-  if (hosts.length === 0 && service === '') return;
-  throw new DeployError({ code: 'E_INPUT', message: why, hint: 'Choose no hosts and no service.' });
-}
-
-/**
  * Throws if a `wanted` address is not among the `known` ones.
  * @param where completes the message "… is not", such as `in cluster.yaml`
  * @throws DeployError E_UNKNOWN_HOST

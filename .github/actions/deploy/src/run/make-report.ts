@@ -24,7 +24,7 @@ import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
 /** The options of a run that its report shows. */
-type ReportOptions = Pick<RunOptions, 'desired' | 'mode' | 'provenance' | 'reason' | 'counters'> &
+type ReportOptions = Pick<RunOptions, 'desired' | 'mode' | 'provenance' | 'reason' | 'counters' | 'warnings'> &
   Partial<Pick<RunOptions, 'request'>>;
 
 export function buildRunReport(
@@ -75,6 +75,7 @@ export function buildRunReport(
     diagnoses: state.diagnoses,
     dangers: mergeSentencesAcrossHosts(
       [
+        ...(options.warnings ?? []),
         ...(plan?.dangers ?? []),
         ...dangers(options, state),
         ...obsoleteComposeFileWarnings(options, state.worldBefore),

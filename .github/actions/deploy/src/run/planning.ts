@@ -1,5 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../base/error.ts';
+import { groupBy } from '../base/group-by.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { compareUnmanagedContainersWithConfig } from '../diagnose/container-differences.ts';
 import { desiredStateDigest, unapprovedSteps } from '../planner/plan/approval.ts';
@@ -8,7 +9,8 @@ import { provePlan } from '../planner/prove/prove.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
-import { assertSameRepoAndNewerCommit } from '../remote/repository/provenance.ts';
+import { assertSameRepoAndNewerCommit, describeUnmergedDeploy } from '../remote/repository/provenance.ts';
+import { addressRangeText } from '../report/addresses.ts';
 import { outdatedApprovalProblem, unapprovedStepsProblem } from './approval.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { RunOptions, RunState } from './run-state.ts';
@@ -32,6 +34,24 @@ async function checkMarkers(options: RunOptions, world: World): Promise<void> {
     if (answer?.known !== true || answer.value.last_deploy?.cluster !== desired.cluster.cluster) continue;
     await assertSameRepoAndNewerCommit(cloneFolder, provenance, address, answer.value.last_deploy, head);
   }
+}
+
+/** Returns a warning for each deploy from another branch that this plan may undo. */
+export async function undoneDeployWarnings(options: RunOptions, world: World, { waves }: Plan): Promise<string[]> {
+  if (options.request.intent !== 'converge') return [];
+  const changed = new Set(waves.flatMap(({ steps }) => steps.map(({ host }) => host)));
+  const deployed = Object.entries(world.hosts).flatMap(([address, answer]) => {
+    const marker = answer.known && changed.has(address) ? answer.value.last_deploy : null;
+    return marker === null ? [] : [{ address, marker }];
+  });
+  const warnings = [...groupBy(deployed, ({ marker }) => marker.commit).values()].map(async machines => {
+    const deploy = await describeUnmergedDeploy(options.generatedFolder, options.provenance, machines[0].marker);
+    const where = addressRangeText(machines.map(({ address }) => address));
+    return deploy === null
+      ? []
+      : `The files on ${where} are from ${deploy}. That commit is not on main, so this plan undoes its changes, unless main has them too. To keep them, merge it first.`;
+  });
+  return (await Promise.all(warnings)).flat();
 }
 
 /**

@@ -4,13 +4,14 @@ import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.t
 import { DeployError } from '../base/error.ts';
 import { readInputValue } from '../base/input-kinds.ts';
 import { splitList } from '../base/split-list.ts';
-import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
+import { inputsOfVerb, VERB_DESCRIPTIONS, type Verb, type VerbInput } from '../base/verbs.ts';
 import { parseClusterKnownHosts } from '../diagnose/host-keys.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import { allServicesOf, isProxyOrMonitoringService } from '../planner/world/placement.ts';
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import { assertGeneratedIsFresh } from '../remote/repository/check-generated.ts';
-import { type DesiredState, readDesiredState } from '../remote/repository/desired-state.ts';
+import { readDeclaredState } from '../remote/repository/declared-state.ts';
+import { type DesiredState, readDeployableState } from '../remote/repository/desired-state.ts';
 import { parseExternalBackupSource } from '../remote/repository/external-backups.ts';
 import { headOfMain, readProvenance } from '../remote/repository/provenance.ts';
 import { readServiceSecrets, secretValuesToMask, secretWithoutTrailingNewline } from '../remote/repository/secrets.ts';
@@ -20,6 +21,7 @@ import { decodeApproval } from './approval.ts';
 import { selectHostsByAddress } from './chosen-hosts.ts';
 import type { ProgressCallback } from './converge-types.ts';
 import type { RunOptions } from './run-state.ts';
+import { rejectInputsNotTaken } from './verb-inputs.ts';
 
 /** The inputs of a run, from command-line options or from a workflow step, before they are validated. */
 export interface RunInput {
@@ -53,6 +55,8 @@ export interface RunInput {
   readonly databaseNames?: string;
   /** `restore`: the name of a backup, or the folder of another cluster's backups; '' or absent for the newest. */
   readonly restoreSource?: string;
+  /** `restore`: `all`, a database, or a table such as `sales.orders`. */
+  readonly what?: string;
 }
 
 /** Reads everything that a run needs, and checks it. @throws DeployError for a problem that a person must fix first */
@@ -62,8 +66,9 @@ export async function prepareRun(
   onProgress: ProgressCallback,
   signal: AbortSignal,
 ): Promise<RunOptions> {
-  const desired = withTimeouts(await readDesiredState(input.generatedFolder), input.timeoutOverrides);
-  if (input.clusterFile !== null) await assertGeneratedIsFresh(input.clusterFile, input.generatedFolder);
+  checkVerbInputs(input);
+  const { desired: declared, warnings } = await readStateForVerb(input);
+  const desired = withTimeouts(declared, input.timeoutOverrides);
   const { credentials } = input;
   // Parse the SSH key now: if it is invalid, the run fails once here instead of once for every machine.
   const { keys } = keyringOf(credentials);
@@ -72,7 +77,7 @@ export async function prepareRun(
   const externalBackups =
     input.mode === 'restore' ? parseExternalBackupSource(input.restoreSource ?? '', desired.cluster, env) : null;
   const service_secrets = externalBackups === null ? readServiceSecrets(desired.cluster, input, env) : {};
-  const databases = databasesOf(input);
+  const databases = splitList(input.databaseNames ?? '');
   const counters = newSshCounters();
   const files = [input.generatedFolder, ...(input.clusterFile === null ? [] : [input.clusterFile])].map(file =>
     resolve(file),
@@ -80,6 +85,7 @@ export async function prepareRun(
   return {
     mode: input.mode,
     desired,
+    warnings,
     provenance: await readProvenance(cloneFolder, env, files),
     generatedFolder: input.generatedFolder,
     cloneFolder,
@@ -119,14 +125,29 @@ export async function prepareRun(
 export const prepareRunWithoutSql = (input: RunInput, env: ProcessEnvironment): Promise<RunOptions> =>
   prepareRun({ ...input, starrocksPassword: '' }, env, () => undefined, new AbortController().signal);
 
-function databasesOf({ mode, databaseNames = '' }: RunInput): string[] {
-  const names = splitList(databaseNames);
-  if (names.length === 0 || VERB_DESCRIPTIONS[mode].usesBucket) return names;
-  throw new DeployError({
-    code: 'E_INPUT',
-    message: `${mode} is not about single databases.`,
-    hint: 'Leave `databases` out: it is for `backup` and `restore`.',
-  });
+/** Returns the inputs that say what a run acts on, by the names that people know; '' for one that is not given. */
+export const verbInputsOf = (input: RunInput): Readonly<Record<VerbInput, string>> => ({
+  hosts: input.hosts.join(', '),
+  service: input.service,
+  before: input.beforeRebootCommand ?? '',
+  what: input.what ?? '',
+  from: input.restoreSource ?? '',
+  databases: input.databaseNames ?? '',
+});
+
+/** @throws DeployError E_INPUT for an input that the verb does not take */
+export const checkVerbInputs = (input: RunInput): void =>
+  rejectInputsNotTaken(input.mode, inputsOfVerb(input.mode), name => verbInputsOf(input)[name]);
+
+async function readStateForVerb({
+  mode,
+  clusterFile,
+  generatedFolder,
+}: RunInput): ReturnType<typeof readDeclaredState> {
+  if (!VERB_DESCRIPTIONS[mode].deploysFiles) return readDeclaredState(clusterFile, generatedFolder);
+  const desired = await readDeployableState(generatedFolder);
+  if (clusterFile !== null) await assertGeneratedIsFresh(clusterFile, generatedFolder);
+  return { desired, warnings: [] };
 }
 
 /** Replaces limits of cluster.yaml with those of this run. @throws DeployError E_INPUT */
@@ -169,12 +190,8 @@ function requestOf(
   // A host to drop is no longer in cluster.yaml.
   if (intent !== 'drop') selectHostsByAddress(cluster, hosts);
   const refuse = (message: string, hint: string) => new DeployError({ code: 'E_INPUT', message, hint });
-  if (intent === 'reboot' && service !== '')
-    throw refuse('A machine reboots with all its services.', 'Leave `service` out.');
   if (intent !== 'converge' && isProxyOrMonitoringService(service))
     throw refuse(`${service} is no node of the cluster, so ${mode} does not know it.`, 'Deploy: that starts it.');
-  if (intent !== 'reboot' && beforeRebootCommand.trim() !== '')
-    throw refuse(`${mode} runs no command on the machines.`, 'Leave `before` out: it is for `reboot`.');
   return {
     hosts: hosts.length === 0 ? null : new Set(hosts),
     service: serviceOf(service, cluster),

@@ -24,6 +24,8 @@ export interface RunOptions extends ClusterMachinesOptions {
   readonly cloneFolder: string;
   /** Returns the newest commit of main; null if it cannot be read. */
   readonly headOfMain: () => Promise<string | null>;
+  /** Warnings about the repository, one sentence each. */
+  readonly warnings?: readonly string[];
   readonly request: RunRequest;
   /** The steps that this run may do; null allows every step that is necessary. */
   readonly approval: Approval | null;

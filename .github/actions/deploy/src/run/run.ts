@@ -36,6 +36,7 @@ import {
   compareConfWhenAdopting,
   isSupersededByNewerCommit,
   planUndeployedChanges,
+  undoneDeployWarnings,
 } from './planning.ts';
 import { collectLogs, diagnoseRun, preflight } from './probe-machines.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
@@ -124,7 +125,12 @@ async function deploy(run: Run, world: World): Promise<boolean> {
   const { mode, dryRun } = options;
   const worldBefore = compareConfWhenAdopting(options, world);
   const plan = await checkLastDeployAndPlan(options, worldBefore);
-  updateRunState(state, { worldBefore, world: worldBefore, plan });
+  updateRunState(state, {
+    worldBefore,
+    world: worldBefore,
+    plan,
+    notes: await undoneDeployWarnings(options, worldBefore, plan),
+  });
   const mayAct = VERB_DESCRIPTIONS[mode].kind === 'change' && !dryRun;
   const acts = mayAct && (plan.waves.length > 0 || plan.waitsForDrain || plan.waitsForRecovery);
   const isRefused = mayAct && plan.problems.length + plan.postponed.length > 0;

@@ -42,22 +42,35 @@ export const DEPLOY_COMMAND = defineClusterCommand('deploy', {
         'shows the plan, asks, and [deploys](deploy.md) with a live view; `-- --hosts A,B` deploys some machines, and `-- --dry-run` changes nothing',
     },
   ],
-  run: (options: TerminalOptions) =>
-    runClusterCommandInTerminal('deploy', options, { plan: prepareAndPlan, afterSuccess: sayWhereToConnect }),
+  run: deploy,
 });
 
+/** A commit that the person wants. It waits for the yes to the plan: a push would propose a declined change again. */
+type PendingCommit = () => Promise<void>;
+
+function deploy(options: TerminalOptions): Promise<number> {
+  let pending: PendingCommit | null = null;
+  return runClusterCommandInTerminal('deploy', options, {
+    plan: async given => {
+      const shown = await prepareAndPlan(given);
+      const hasSteps = shown.waves.length > 0 && !isPlanRefused(shown);
+      pending = hasSteps ? await offerCommit(given, `${shown.cluster}: ${shown.headline ?? 'deploy'}`) : null;
+      return pending === null ? shown : { ...shown, uncommitted: false };
+    },
+    afterConsent: async () => pending?.(),
+    afterSuccess: sayWhereToConnect,
+  });
+}
+
 /**
- * Plans the deploy with a dry run. Where needed, also offers to compile cluster.yaml, to trust new host keys, to
- * prepare the machines and to commit the change.
+ * Plans the deploy with a dry run. Where needed, also offers to compile cluster.yaml, to trust new host keys and to
+ * prepare the machines.
  */
 async function prepareAndPlan(options: TerminalOptions): Promise<RunReport> {
   await prepareCheckout(options);
   const plan = () => runWithProgress('deploy', { ...options, dryRun: true });
   const first = await plan();
-  const shown = (await preparePlanned(options, first)) ? await plan() : first;
-  if (shown.waves.length === 0 || isPlanRefused(shown)) return shown;
-  const isCommitted = await commitPlanned(options, `${shown.cluster}: ${shown.headline ?? 'deploy'}`);
-  return { ...shown, uncommitted: !isCommitted && shown.uncommitted === true };
+  return (await preparePlanned(options, first)) ? plan() : first;
 }
 
 async function sayWhereToConnect({ generated }: TerminalOptions): Promise<void> {
@@ -128,23 +141,27 @@ async function preparePlanned(options: TerminalOptions, plan: RunReport): Promis
 /**
  * Offers to commit what is about to be deployed.
  * @param subject of the commit
- * @returns whether all of it is in a commit now
+ * @returns null if there is nothing to commit, or the person says no
  */
-async function commitPlanned(options: TerminalOptions, subject: string): Promise<boolean> {
+async function offerCommit(options: TerminalOptions, subject: string): Promise<PendingCommit | null> {
   const folder = dirname(resolve(options.cluster));
   const git = $({ cwd: folder, nothrow: true, quiet: true, env: { ...process.env, LC_ALL: 'C' } });
   const files = [options.cluster, options.generated, options.knownHosts].map(file => resolve(file)).filter(existsSync);
   const status = await git`git status --porcelain -- ${files}`;
-  if (status.exitCode === 0 && status.stdout.trim() === '') return true;
+  if (status.exitCode === 0 && status.stdout.trim() === '') return null;
   const isNew = /not a git repository/.test(status.stderr);
-  if (status.exitCode !== 0 && !isNew) return false;
+  if (status.exitCode !== 0 && !isNew) return null;
   const question = isNew
     ? 'This folder is not in git yet. Put it there, with a first commit?'
-    : 'This change is in no commit. Commit it?';
-  const said = (await askYesNo(question, 'yes')) ? await commit(folder, files, subject, isNew) : '';
-  if (said === null) return true;
-  printNotice(`${said}This change is in no commit.`);
-  return false;
+    : 'This change is uncommitted. Commit it?';
+  if (!(await askYesNo(question, 'yes'))) {
+    printNotice('This change stays uncommitted.');
+    return null;
+  }
+  return async () => {
+    const error = await commit(folder, files, subject, isNew);
+    if (error !== null) printNotice(`${error}This change stays uncommitted.`);
+  };
 }
 
 /** Commits the files, after `git init` if `isNew`. Returns null on success, or git's error message. */

@@ -1,13 +1,15 @@
+import { dirname, resolve } from 'node:path';
 import { runProgram } from '../../base/run-program.ts';
 import { reviewChangesSinceCommit } from '../../remote/repository/compare-commits.ts';
 import { renderReviewSummaryScreen } from '../../report/run-screen.ts';
 import type { CommandDefinition } from '../command.ts';
 import { SHARED_OPTIONS } from '../options.ts';
+import { printNotice } from '../output.ts';
 import { terminalColour } from '../run-in-terminal.ts';
 
 export const REVIEW_COMMAND: CommandDefinition = {
   name: 'review',
-  summary: 'what a deploy of generated/ would do, compared with a commit; looks at no machine',
+  summary: 'what a deploy of cluster.yaml would do, compared with a commit; looks at no machine',
   group: 'describe',
   npmScriptDocs: [
     { description: 'shows what a deploy would do since the last commit, without contacting any machine' },
@@ -23,6 +25,7 @@ export const REVIEW_COMMAND: CommandDefinition = {
 };
 
 interface ReviewOptions {
+  readonly cluster: string;
   readonly generated: string;
   readonly knownHosts: string;
   readonly base: string;
@@ -32,12 +35,16 @@ interface ReviewOptions {
  * Prints what a deploy would do, assuming that the machines run what the commit `base` declares.
  * @returns the exit code: 0 if nothing would change, 1 if the deploy would be refused, 2 if something would change
  */
-async function reviewInTerminal({ base, generated, knownHosts }: ReviewOptions): Promise<number> {
+async function reviewInTerminal({ base, cluster, generated, knownHosts }: ReviewOptions): Promise<number> {
   const { stdout } = await runProgram('git', ['rev-parse', '--verify', '--quiet', `${base}^{commit}`]);
-  const { found } = await reviewChangesSinceCommit(stdout.trim() || base, {
+  // Another folder, named with --generated, may belong to another cluster file.
+  const isOwnFolder = resolve(generated) === resolve(dirname(cluster), 'generated');
+  const { found, isStale } = await reviewChangesSinceCommit(stdout.trim() || base, {
+    ...(isOwnFolder && { clusterFile: cluster }),
     generatedFolder: generated,
     knownHostsFile: knownHosts,
   });
   process.stdout.write(renderReviewSummaryScreen(found, terminalColour()));
+  if (isStale) printNotice(`${generated}/ is not up to date with ${cluster}: run \`npm run compile\`.`);
   return found.problems.length > 0 ? 1 : found.changesNothing ? 0 : 2;
 }

@@ -3,7 +3,7 @@ import { redactData } from '../../base/safe-text/redact.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import type { ClusterStatusRows } from '../../planner/world/status-rows.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
-import { readDesiredState } from '../../remote/repository/desired-state.ts';
+import { readDeclaredState } from '../../remote/repository/declared-state.ts';
 import { secretWithoutTrailingNewline } from '../../remote/repository/secrets.ts';
 import {
   type FeQueryOptions,
@@ -16,12 +16,11 @@ import { auditRecord } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
 import { writeAuditRecord } from '../../run/audit-records.ts';
 import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/cancellation.ts';
-import { rejectHostOrServiceFilter } from '../../run/chosen-hosts.ts';
 import { type ClusterMachines, clusterMachinesForHosts, initialObservedState } from '../../run/cluster-machines.ts';
 import type { ProgressCallback } from '../../run/converge-types.ts';
 import { lockHosts } from '../../run/locks.ts';
 import { buildRunReport } from '../../run/make-report.ts';
-import { prepareRun, type RunInput } from '../../run/prepare-run.ts';
+import { checkVerbInputs, prepareRun, type RunInput } from '../../run/prepare-run.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
 import { TaskStepTracker } from '../../run/task-steps.ts';
 import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
@@ -46,10 +45,10 @@ export async function changePassword(
   onProgress: ProgressCallback,
   signal: AbortSignal,
 ): Promise<RunReport> {
-  const { cluster } = await readDesiredState(input.generatedFolder);
+  const { cluster } = (await readDeclaredState(input.clusterFile, input.generatedFolder)).desired;
   const { user = ROOT_USER, password_env: oldVariable } = cluster;
   if (oldVariable === null) throw undeclaredPasswordError();
-  rejectHostOrServiceFilter(input, 'The password is the same on all hosts, so it cannot be changed on some of them.');
+  checkVerbInputs(input);
   const newVariable = envName ?? newPasswordEnvName(oldVariable);
   const wanted = readNewPassword(value ?? env[newVariable], newVariable);
   // Use an empty old password if none is given, because the user may have no password yet.

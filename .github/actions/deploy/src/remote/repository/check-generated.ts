@@ -1,11 +1,13 @@
 import { readFileSync, statSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
+import { readCompiledConf, withSlashes } from '#compiler/command/compiled-folder.ts';
+import { type EarlierCompiles, readEarlierCompiles } from '#compiler/command/earlier-compiles.ts';
 import { otherClusters } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import type { EmittedCluster } from '#compiler/emit/emit.ts';
 import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import {
   compareWithCompiled,
@@ -15,6 +17,7 @@ import {
   gitPatch,
 } from '#compiler/stale/difference.ts';
 import { DeployError } from '../../base/error.ts';
+import { RECOMPILE_HINT } from './desired-state.ts';
 
 /** The difference between `generated/` and what the cluster file compiles to. */
 export interface GeneratedFolderDiff {
@@ -23,6 +26,8 @@ export interface GeneratedFolderDiff {
   readonly differences: readonly FileDifference[];
   /** A patch that brings generated/ up to date, for `git apply` at the repository's root; '' if nothing differs. */
   readonly patch: string;
+  /** The output of the cluster file; null if it does not compile. */
+  readonly compiled: EmittedCluster | null;
 }
 
 /** Compiles the cluster file and compares the result with generated/. @throws DeployError E_NO_CLUSTER_FILE */
@@ -36,19 +41,43 @@ export async function diffGeneratedFolder(clusterFile: string, generated: string
   });
   const found = await readGeneratedTree(generated);
   const previous = found.get('cluster.json')?.text ?? null;
-  const digests = found.get(DIGESTS_FILE)?.text ?? null;
-  const others = otherClusters(clusterFile);
-  const { files, diagnostics } = compile({
+  const digestsFileText = found.get(DIGESTS_FILE)?.text ?? null;
+  const input = {
     file: clusterFile,
     text,
-    previous,
-    digestsFileText: digests,
-    others,
+    others: otherClusters(clusterFile),
     readPreviousConf: () => readCompiledConf(generated),
+  };
+  const diffAfter = (earlier: EarlierCompiles): GeneratedFolderDiff => {
+    const { files, clusterJson, diagnostics } = compile({ ...input, ...earlier });
+    if (files === null || clusterJson === null) return { diagnostics, differences: [], patch: '', compiled: null };
+    const differences = compareWithCompiled(files, found, earlier.writtenFiles);
+    return {
+      diagnostics,
+      differences,
+      patch: gitPatch(generated, differences, files, found),
+      compiled: { files, clusterJson },
+    };
+  };
+  // Whether the folder is fresh does not depend on git. If it is not, the answer is what `compile` would write.
+  const diff = diffAfter({ previous, digestsFileText, writtenFiles: filesOfLastCompile(previous) });
+  return diff.compiled !== null && stalePaths(diff).length === 0 ? diff : diffAfter(readEarlierCompiles(generated));
+}
+
+/** Leaves out extra files that the compiler did not write, because no deploy uses them. */
+export const stalePaths = ({ differences }: GeneratedFolderDiff): string[] =>
+  differences.filter(({ kind }) => kind !== 'foreign').map(({ path }) => path);
+
+/** Returns the error for a cluster file that does not compile. */
+export function invalidClusterError({ diagnostics }: GeneratedFolderDiff): DeployError {
+  const [first, ...more] = diagnostics
+    .filter(({ severity }) => severity === 'error')
+    .map(({ file, line, column, message }) => `${file}:${line}:${column}: ${message}`);
+  return new DeployError({
+    code: 'E_INVALID_CLUSTER',
+    message: `${first}${more.length > 0 ? ` (and ${more.length} more)` : ''}`,
+    hint: 'Run `npm run compile`: it shows every problem with its line.',
   });
-  if (files === null) return { diagnostics, differences: [], patch: '' };
-  const all = compareWithCompiled(files, found, filesOfLastCompile(previous));
-  return { diagnostics, differences: all, patch: gitPatch(generated, all, files, found) };
 }
 
 /**
@@ -56,23 +85,14 @@ export async function diffGeneratedFolder(clusterFile: string, generated: string
  * @throws DeployError E_NO_CLUSTER_FILE, E_INVALID_CLUSTER, E_STALE_GENERATED
  */
 export async function assertGeneratedIsFresh(clusterFile: string, generated: string): Promise<void> {
-  const { diagnostics, differences } = await diffGeneratedFolder(clusterFile, generated);
-  const errors = diagnostics.filter(diagnostic => diagnostic.severity === 'error');
-  const [first] = errors;
-  if (first !== undefined) {
-    throw new DeployError({
-      code: 'E_INVALID_CLUSTER',
-      message: `${first.file}:${first.line}:${first.column}: ${first.message}${errors.length > 1 ? ` (and ${errors.length - 1} more)` : ''}`,
-      hint: 'Run `npm run compile`: it shows every problem with its line.',
-    });
-  }
-  // Ignore extra files that the compiler did not write, because no deploy uses them.
-  const stale = differences.filter(({ kind }) => kind !== 'foreign').map(({ path }) => path);
+  const diff = await diffGeneratedFolder(clusterFile, generated);
+  if (diff.compiled === null) throw invalidClusterError(diff);
+  const stale = stalePaths(diff);
   if (stale.length === 0) return;
   throw new DeployError({
     code: 'E_STALE_GENERATED',
     message: `${generated} is not up to date with ${clusterFile}: ${abbreviateList(stale, 5)} differ.`,
-    hint: 'Run `npm run compile`, review the changes, and commit them. Never edit files there by hand.',
+    hint: RECOMPILE_HINT,
   });
 }
 
@@ -91,7 +111,7 @@ export async function readGeneratedTree(folder: string): Promise<Map<string, Gen
     // The compiler writes no links or pipes, so they count as wrong files and are not read.
     const runs = entry.isFile() && (statSync(path).mode & 0o100) !== 0;
     const text = entry.isFile() ? readFileSync(path, 'utf8') : null;
-    found.set(relative(folder, path), { text, mode: runs ? '0755' : '0644' });
+    found.set(withSlashes(relative(folder, path)), { text, mode: runs ? '0755' : '0644' });
   }
   return found;
 }

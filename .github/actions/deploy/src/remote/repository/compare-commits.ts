@@ -1,47 +1,104 @@
 import { createReadStream } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join, posix } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { extract } from 'tar-stream';
+import { withSlashes } from '#compiler/command/compiled-folder.ts';
 import { declaredClusterName, isClusterFile } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { describeHostKeyChanges } from '../../planner/review/config-changes.ts';
-import { reviewChange } from '../../planner/review/review.ts';
+import { onlyFromEarlierCommit } from '../../planner/review/earlier-base.ts';
+import { type Review, reviewChange } from '../../planner/review/review.ts';
 import { keyFingerprint } from '../ssh/known-hosts.ts';
-import { readGeneratedTree } from './check-generated.ts';
+import { diffGeneratedFolder, invalidClusterError, readGeneratedTree, stalePaths } from './check-generated.ts';
 import { RECOMPILE_HINT } from './desired-state.ts';
+import { MAX_HISTORY_COMMITS } from './git-history.ts';
 import SAMPLE_MACHINES from './sample-machines.json' with { type: 'json' };
 
 /** The paths to compare: a compiled folder, and the file of trusted host keys, relative to the clone. */
 interface ComparedPaths {
+  /** The file to compile and plan from; without it, the plan is that of the compiled folder on disk. */
+  readonly clusterFile?: string;
   readonly generatedFolder: string;
   readonly knownHostsFile: string;
 }
 
 /**
- * Works out what a deploy would change, by comparing generated/ at the commit `base` with generated/ on disk.
- * @throws DeployError E_BASE, E_GENERATED_BROKEN
+ * Works out what a deploy would change on machines that run generated/ of the commit `base`.
+ * @throws DeployError E_BASE, E_GENERATED_BROKEN, E_INVALID_CLUSTER, E_NO_CLUSTER_FILE
  */
 export async function reviewChangesSinceCommit(base: string, input: ComparedPaths) {
-  const headFiles = fileTextsByPath(await readGeneratedTree(input.generatedFolder));
+  const { headFiles, isStale } = await readHead(input);
   const head = clusterJsonFromFiles(headFiles, input.generatedFolder);
-  const tree = await readBaseTree(base, input.generatedFolder, head.cluster);
-  const declared = tree.has('cluster.json') ? clusterJsonFromFiles(tree, `${input.generatedFolder} of ${base}`) : null;
+  const states = declaredStatesUpTo(base, input.generatedFolder, head.cluster);
+  const { value: newest } = await states.next();
   const keys = {
     before: await readFileAtCommit(process.cwd(), base, input.knownHostsFile),
     after: await readFile(input.knownHostsFile, 'utf8').catch(() => ''),
   };
-  const isFirst = declared !== null && replacesSample(declared, head, keys);
-  const [before, baseFiles] = isFirst ? [null, new Map<string, string>()] : [declared, tree];
-  const found = reviewChange(
-    { base: before, head, baseTextsByPath: baseFiles, headTextsByPath: headFiles },
-    describeHostKeyChanges(keys.before, keys.after, base64 => keyFingerprint(Buffer.from(base64, 'base64'))),
+  const trust = describeHostKeyChanges(keys.before, keys.after, base64 =>
+    keyFingerprint(Buffer.from(base64, 'base64')),
   );
-  return { found, head, before, keys };
+  const reviewSince = (state: CommittedState | null): Review =>
+    reviewChange(
+      { base: state?.cluster ?? null, head, baseTextsByPath: state?.files ?? new Map(), headTextsByPath: headFiles },
+      trust,
+    );
+  const before = newest === undefined || replacesSample(newest.cluster, head, keys) ? null : newest;
+  const result = { found: reviewSince(before), head, before: before?.cluster ?? null, keys, isStale };
+  if (before === null || result.found.problems.length === 0) return result;
+  // Git does not know which merges were deployed.
+  for await (const earlier of states) {
+    const review = reviewSince(earlier);
+    if (review.problems.length === 0)
+      return { ...result, found: onlyFromEarlierCommit(result.found, review, earlier.commit) };
+  }
+  return result;
+}
+
+async function readHead({
+  clusterFile,
+  generatedFolder,
+}: ComparedPaths): Promise<{ headFiles: Map<string, string>; isStale: boolean }> {
+  if (clusterFile === undefined)
+    return { headFiles: fileTextsByPath(await readGeneratedTree(generatedFolder)), isStale: false };
+  const diff = await diffGeneratedFolder(clusterFile, generatedFolder);
+  if (diff.compiled === null) throw invalidClusterError(diff);
+  return { headFiles: fileTextsByPath(diff.compiled.files), isStale: stalePaths(diff).length > 0 };
+}
+
+interface CommittedState {
+  readonly commit: string;
+  readonly cluster: ClusterJson;
+  readonly files: ReadonlyMap<string, string>;
+}
+
+/**
+ * Yields the compiled folder of `base`, and then those that its branch had before; none if `base` has no such cluster.
+ * It skips a broken cluster.json, which no deploy can have used.
+ */
+async function* declaredStatesUpTo(
+  base: string,
+  generated: string,
+  name: string,
+): AsyncGenerator<CommittedState, undefined> {
+  const log = ['log', '--first-parent', '--format=%P', `--max-count=${MAX_HISTORY_COMMITS}`];
+  const read = async (commit: string) => {
+    const files = await readBaseTree(commit, generated, name);
+    return { commit, files, cluster: readClusterJson(files.get('cluster.json') ?? '').cluster };
+  };
+  const newest = await read(base);
+  if (!newest.files.has('cluster.json')) return;
+  if (newest.cluster !== null) yield { ...newest, cluster: newest.cluster };
+  const { stdout } = await runProgram('git', [...log, base, '--', join(generated, 'cluster.json')]);
+  for (const parent of stdout.match(/^\w+/gm) ?? []) {
+    const { cluster, ...state } = await read(parent);
+    if (cluster !== null) yield { ...state, cluster };
+  }
 }
 
 /**
@@ -65,7 +122,7 @@ async function readBaseTree(base: string, generated: string, cluster: string): P
   return moved === undefined ? there : readGeneratedFilesAtCommit(clone, base, moved.generatedFolder);
 }
 
-export const fileTextsByPath = (tree: Awaited<ReturnType<typeof readGeneratedTree>>): Map<string, string> =>
+export const fileTextsByPath = (tree: ReadonlyMap<string, { readonly text: string | null }>): Map<string, string> =>
   new Map([...tree].flatMap(([path, { text }]) => (text === null ? [] : [[path, text] as const])));
 
 export function clusterJsonFromFiles(files: ReadonlyMap<string, string>, where: string): ClusterJson {
@@ -80,6 +137,9 @@ export function clusterJsonFromFiles(files: ReadonlyMap<string, string>, where: 
   });
 }
 
+/** Git for Windows would write CRLF into an archive. */
+const UNCONVERTED = ['-c', 'core.autocrlf=false', '-c', 'core.eol=lf'];
+
 const COMMIT = /^[0-9a-f]{40}$/;
 
 /**
@@ -93,14 +153,15 @@ export async function readGeneratedFilesAtCommit(
   generated: string,
 ): Promise<Map<string, string>> {
   if (!COMMIT.test(commit)) throw baseCommitError(commit, 'is not a commit id');
-  const git = (...args: string[]) => runProgram('git', args, { cwd: clone });
+  const git = (...args: string[]) => runProgram('git', [...UNCONVERTED, ...args], { cwd: clone });
+  const tree = `${commit}:${withSlashes(generated)}`;
   if ((await git('cat-file', '-e', `${commit}^{commit}`)).exitCode !== 0)
     throw baseCommitError(commit, 'is not in this clone');
-  if ((await git('cat-file', '-e', `${commit}:${generated}`)).exitCode !== 0) return new Map();
+  if ((await git('cat-file', '-e', tree)).exitCode !== 0) return new Map();
   const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-base-'));
   try {
     const file = join(folder, 'base.tar');
-    const { exitCode, stderr } = await git('archive', '--format=tar', '-o', file, `${commit}:${generated}`);
+    const { exitCode, stderr } = await git('archive', '--format=tar', '-o', file, tree);
     if (exitCode !== 0) throw baseCommitError(commit, `cannot be read: ${stderr.trim()}`);
     const files = new Map<string, string>();
     for await (const entry of createReadStream(file).pipe(extract())) {
@@ -115,7 +176,7 @@ export async function readGeneratedFilesAtCommit(
 
 /** Reads one file of a commit; '' if the commit does not have it. @param path relative to the clone */
 async function readFileAtCommit(clone: string, commit: string, path: string): Promise<string> {
-  const { exitCode, stdout } = await runProgram('git', ['show', `${commit}:./${path}`], { cwd: clone });
+  const { exitCode, stdout } = await runProgram('git', ['show', `${commit}:./${withSlashes(path)}`], { cwd: clone });
   return exitCode === 0 ? stdout : '';
 }
 
@@ -149,7 +210,7 @@ export async function clustersOfCommit(clone: string, commit: string): Promise<C
   const { stdout } = await runProgram('git', args, { cwd: clone });
   const files = stdout.split('\0').filter(isClusterFile);
   const found = files.map(async (file): Promise<ClusterOfCommit[]> => {
-    const generated = join(dirname(file), 'generated');
+    const generated = posix.join(posix.dirname(file), 'generated');
     const name = declaredClusterName(await readFileAtCommit(clone, commit, `${generated}/cluster.json`));
     return name === null ? [] : [{ name, clusterFile: file, generatedFolder: generated }];
   });

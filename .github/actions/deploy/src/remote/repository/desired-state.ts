@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
+import type { EmittedCluster } from '#compiler/emit/emit.ts';
 import { DIGESTS_FILE, parseDigestsFile, type RecordedDigestsByService } from '#compiler/emit/kept-digests.ts';
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 
@@ -17,13 +18,38 @@ export interface DesiredState {
   readonly digests?: RecordedDigestsByService;
 }
 
-export const RECOMPILE_HINT = 'Run `npm run compile` and commit generated/. Never edit files there by hand.';
+export const RECOMPILE_HINT =
+  'Run `npm run compile` and commit generated/, or run the workflow `compile` on GitHub. Never edit files there by hand.';
 
 /**
- * Reads the folder and checks each file against its checksum in cluster.json.
+ * Reads the folder, without the files that differ from their checksums in cluster.json.
+ * @throws DeployError E_NO_GENERATED, E_GENERATED_BROKEN
+ */
+export const readDesiredState = async (folder: string): Promise<DesiredState> => (await readFolder(folder)).desired;
+
+/**
+ * Reads the folder for a run that deploys its files.
  * @throws DeployError with all problems at once: E_NO_GENERATED, E_GENERATED_BROKEN, E_STALE_GENERATED
  */
-export async function readDesiredState(folder: string): Promise<DesiredState> {
+export async function readDeployableState(folder: string): Promise<DesiredState> {
+  const { desired, problems } = await readFolder(folder);
+  const [first, ...more] = problems;
+  if (first === undefined) return desired;
+  const others = more.length === 0 ? '' : ` (and ${more.length} more: ${more.map(one => one.message).join(' ')})`;
+  throw new DeployError({ ...first, message: `${first.message}${others}` });
+}
+
+export function desiredStateOfCompile({ clusterJson: cluster, files }: EmittedCluster): DesiredState {
+  const textOf = (path: string): string => files.get(path)?.text ?? '';
+  const filesOf = (host: CompiledHost): Map<string, Buffer> =>
+    new Map(
+      host.files.map(({ path }) => [path, Buffer.from(textOf(`${generatedHostFolderPath(host.address)}/${path}`))]),
+    );
+  const filesByHost = new Map(cluster.hosts.map(host => [host.address, filesOf(host)]));
+  return { cluster, filesByHost, digests: parseDigestsFile(textOf(DIGESTS_FILE)) };
+}
+
+async function readFolder(folder: string): Promise<{ desired: DesiredState; problems: readonly Problem[] }> {
   const text = await readFile(join(folder, 'cluster.json'), 'utf8').catch((error: NodeJS.ErrnoException) => {
     throw new DeployError({
       code: 'E_NO_GENERATED',
@@ -33,15 +59,11 @@ export async function readDesiredState(folder: string): Promise<DesiredState> {
   });
   const cluster = parsed(text, folder);
   const hosts = cluster.hosts.map(host => ({ address: host.address, ...readHost(folder, host) }));
-  const [first, ...more] = hosts.flatMap(host => host.problems);
-  if (first !== undefined) {
-    const others = more.length === 0 ? '' : ` (and ${more.length} more: ${more.map(one => one.message).join(' ')})`;
-    throw new DeployError({ ...first, message: `${first.message}${others}` });
-  }
   // The file of earlier configuration hashes is optional. Without it, a deploy may restart a node for a setting that it
   // could have changed on the running node.
   const digests = parseDigestsFile(await readFile(join(folder, DIGESTS_FILE), 'utf8').catch(() => ''));
-  return { cluster, filesByHost: new Map(hosts.map(host => [host.address, host.filesByPath])), digests };
+  const filesByHost = new Map(hosts.map(host => [host.address, host.filesByPath]));
+  return { desired: { cluster, filesByHost, digests }, problems: hosts.flatMap(host => host.problems) };
 }
 
 function parsed(text: string, folder: string): ClusterJson {

@@ -87,7 +87,10 @@ export async function assertSameRepoAndNewerCommit(
   marker: DeployMarker,
   head: () => Promise<string | null>,
 ): Promise<void> {
-  if (marker.repository !== '' && ours.repository !== '' && marker.repository !== ours.repository) {
+  // A repository with the deployed commit in its history is the same one, even after a rename or a transfer.
+  if (await hasDeployedCommit(folder, ours, marker)) return;
+  const [theirName, ourName] = [marker.repository.toLowerCase(), ours.repository.toLowerCase()];
+  if (theirName !== '' && ourName !== '' && theirName !== ourName) {
     throw new DeployError({
       code: 'E_OTHER_REPOSITORY',
       host,
@@ -96,8 +99,7 @@ export async function assertSameRepoAndNewerCommit(
       hint: `Deploy from ${marker.repository}. If this repository replaces it, remove state/deployed.json from the machine's deploy_dir by hand.`,
     });
   }
-  if (marker.commit === '' || ours.commit === '' || marker.commit === ours.commit) return;
-  if ((await git(folder, 'merge-base', '--is-ancestor', marker.commit, ours.commit)) !== null) return;
+  if (marker.commit === '' || ours.commit === '') return;
   const newest = await head();
   if (newest === ours.commit) return;
   const here = (await git(folder, 'cat-file', '-t', marker.commit)) !== null;
@@ -113,6 +115,47 @@ export async function assertSameRepoAndNewerCommit(
         ? "This clone does not have that commit, and the head of main could not be read. Fetch the whole history (fetch-depth: 0) and pull, then deploy again. If main was rewritten (a force push) and this is its head, remove state/deployed.json from the machine's deploy_dir by hand."
         : 'Deploy the head of main. To go back to an older state, revert the commit on main.',
   });
+}
+
+const isCommitId = (text: string): boolean => /^[0-9a-f]{40,64}$/.test(text);
+
+const hasDeployedCommit = async (folder: string, ours: RunProvenance, { commit }: DeployMarker): Promise<boolean> =>
+  isCommitId(commit) &&
+  (commit === ours.commit || (await git(folder, 'merge-base', '--is-ancestor', commit, ours.commit)) !== null);
+
+/**
+ * Says whose deploy from another branch a deploy of `ours` would undo.
+ * @param generated the compiled folder
+ * @returns such as `commit 1a2b (hotfix: "More memory" by Ann), which ann@laptop deployed on 2026-01-02`; null if `ours` has it
+ */
+export async function describeUnmergedDeploy(
+  generated: string,
+  ours: RunProvenance,
+  marker: DeployMarker,
+): Promise<string | null> {
+  const { commit, run, time } = marker;
+  if (!isCommitId(commit) || ours.commit === '' || (await hasDeployedCommit(generated, ours, marker))) return null;
+  // A squash or a rebase merges the same files under another commit.
+  const compiled = await git(generated, 'rev-parse', '--verify', '--quiet', `${commit}:./cluster.json`);
+  if (
+    compiled !== null &&
+    (await git(generated, 'log', '-1', `--find-object=${compiled}`, ours.commit, '--', 'cluster.json'))
+  )
+    return null;
+  const about = await Promise.all([
+    git(
+      generated,
+      'for-each-ref',
+      '--count=1',
+      '--format=%(refname:short)',
+      `--contains=${commit}`,
+      'refs/heads',
+      'refs/remotes',
+    ),
+    git(generated, 'log', '-1', '--format="%s" by %an', commit),
+  ]);
+  const known = about.filter(Boolean).join(': ');
+  return `commit ${short(commit)}${known && ` (${known})`}, which ${run} deployed on ${time.slice(0, 10)}`;
 }
 
 const short = (commit: string): string => commit.slice(0, 12);

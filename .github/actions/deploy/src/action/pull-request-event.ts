@@ -1,0 +1,46 @@
+import { readFile } from 'node:fs/promises';
+import { decodeText } from '#compiler/source/decode.ts';
+import { DeployError } from '../base/error.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
+import type { ProcessEnvironment } from '../remote/github/client.ts';
+
+export interface PullRequestEvent {
+  /** Number of the pull request, or null. */
+  readonly pullNumber: number | null;
+  /** The hashes of the head and base commits; '' if the GitHub event does not name them. */
+  readonly headCommit: string;
+  readonly baseCommit: string;
+  /** The names of the branches; '' without a pull request. */
+  readonly headBranch: string;
+  readonly baseBranch: string;
+  readonly isFork: boolean;
+}
+
+/** @throws DeployError E_INPUT */
+function parsedEvent(saved: string | Uint8Array, file: string) {
+  try {
+    return JSON.parse(decodeText(saved));
+  } catch {
+    throw new DeployError({
+      code: 'E_INPUT',
+      message: `${escapeControlCharacters(file)}, which GITHUB_EVENT_PATH names, holds no JSON.`,
+      hint: 'GitHub writes this file. Leave the variable out where no event of GitHub started the run.',
+    });
+  }
+}
+
+/** Reads the pull request's number and commits from GitHub's event payload. A merge queue event has no number. */
+export async function readPullRequestEvent(env: ProcessEnvironment): Promise<PullRequestEvent> {
+  const file = env['GITHUB_EVENT_PATH'];
+  const event = file === undefined ? {} : parsedEvent(await readFile(file).catch(() => '{}'), file);
+  const number = event?.pull_request?.number;
+  const text = (value: unknown): string => (typeof value === 'string' ? value : '');
+  return {
+    pullNumber: Number.isInteger(number) ? number : null,
+    headCommit: text(event?.pull_request?.head?.sha ?? event?.merge_group?.head_sha),
+    baseCommit: text(event?.pull_request?.base?.sha ?? event?.merge_group?.base_sha),
+    headBranch: text(event?.pull_request?.head?.ref),
+    baseBranch: text(event?.pull_request?.base?.ref),
+    isFork: event?.pull_request?.head?.repo?.full_name !== event?.pull_request?.base?.repo?.full_name,
+  };
+}

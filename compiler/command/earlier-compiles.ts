@@ -1,0 +1,127 @@
+/** A compile keeps the ports and digests of earlier compiles. They are on the disk and, during a merge, in git. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join, resolve, sep } from 'node:path';
+import { generatedHostFolderPath, splitHostFilePath } from '../contract/address.ts';
+import { readPreviousClusterJson } from '../contract/read-cluster-json.ts';
+import { uniqueBy } from '../diagnostics/diagnostic.ts';
+import { DIGESTS_FILE } from '../emit/kept-digests.ts';
+import { filesOfLastCompile } from '../stale/difference.ts';
+import { readTextIfExists } from './compiled-folder.ts';
+
+export interface EarlierCompiles {
+  /** A cluster.json with the ports to keep; null if there is none. It is broken only if git has no sound one either. */
+  readonly previous: string | null;
+  readonly digestsFileText: string | null;
+  /** The files that the compiler may change and remove, as `filesOfLastCompile` returns them. */
+  readonly writtenFiles: ReadonlyMap<string, string | null>;
+}
+
+/** The part of cluster.json that `readPreviousClusterJson` has validated. */
+interface Ports {
+  fe_ports: object;
+  hosts: { address: string; be: { index: number | string; ports: object }[] }[];
+}
+
+const CLUSTER_JSON = 'cluster.json';
+
+const portsIn = (text: string | null): Ports | undefined => readPreviousClusterJson(text).json as Ports | undefined;
+
+/** Reads what the next compile into the folder `out` builds on. During a merge, that is the output of both parents. */
+export function readEarlierCompiles(out: string): EarlierCompiles {
+  const onDisk = (name: string): string | null => readTextIfExists(join(out, name));
+  const text = onDisk(CLUSTER_JSON);
+  const last = portsIn(text);
+  const isMerging = git(out, 'rev-parse', '--verify', '--quiet', 'MERGE_HEAD') !== null;
+  const hasConflicts = Boolean(git(out, 'ls-files', '--unmerged'));
+  const isBroken = text !== null && last === undefined;
+  const parents = isMerging || hasConflicts ? SIDES_OF_MERGE : isBroken ? commitsBeforeDamage(out) : [];
+  const inParents = (name: string): string[] => parents.flatMap(parent => fileAt(out, parent, name) ?? []);
+  const texts = [...new Set(inParents(CLUSTER_JSON))];
+  const [first, ...others] = [...texts.map(portsIn), last].flatMap(ports => ports ?? []);
+  const plain = { previous: text, digestsFileText: onDisk(DIGESTS_FILE), writtenFiles: filesOfLastCompile(text) };
+  if (first === undefined) return plain;
+  const main = commitSharedWithMain(out, isMerging ? ['HEAD', 'MERGE_HEAD'] : ['HEAD']);
+  const ports = withPortsOfMain(others.reduce(withNodesOf, first), portsIn(fileAt(out, main, CLUSTER_JSON)));
+  if (parents.length === 0) return { ...plain, previous: JSON.stringify(ports) };
+  // The first line that fits a node counts, and the machines run main.
+  const digests = [fileAt(out, main, DIGESTS_FILE), ...inParents(DIGESTS_FILE), plain.digestsFileText];
+  return {
+    previous: JSON.stringify(ports),
+    digestsFileText: [...new Set(digests.flatMap(one => one?.split('\n') ?? []))].join('\n'),
+    writtenFiles: filesOfMergedCompiles([...texts, text]),
+  };
+}
+
+/** `:3` is the incoming side of a file with a conflict, also in a rebase, a cherry-pick, a revert or a stash. */
+const SIDES_OF_MERGE = ['HEAD', 'MERGE_HEAD', ':3'];
+
+/** Returns the commits to read in place of a broken cluster.json. Somebody may have committed it with its conflict. */
+function commitsBeforeDamage(out: string): string[] {
+  if (portsIn(fileAt(out, 'HEAD', CLUSTER_JSON)) !== undefined) return ['HEAD'];
+  return git(out, 'log', '-1', '--format=%P', '--', CLUSTER_JSON)?.match(/\w+/g) ?? [];
+}
+
+/** Adds the machines and BEs that only `other` has. */
+function withNodesOf(own: Ports, other: Ports): Ports {
+  const theirs = new Map(other.hosts.map(({ address, be }) => [address, be]));
+  const hosts = uniqueBy([...own.hosts, ...other.hosts], ({ address }) => address).map(host => ({
+    ...host,
+    be: uniqueBy([...host.be, ...(theirs.get(host.address) ?? [])], ({ index }) => String(index)),
+  }));
+  return { ...own, hosts };
+}
+
+/** The ports on main win: a compile must not keep one that somebody only tried, and that was never deployed. */
+function withPortsOfMain(last: Ports, main: Ports | undefined): Ports {
+  if (main === undefined) return last;
+  const hosts = last.hosts.map(host => {
+    const known = main.hosts.find(({ address }) => address === host.address)?.be ?? [];
+    return {
+      ...host,
+      be: host.be.map(be => ({ ...be, ports: known.find(({ index }) => index === be.index)?.ports ?? be.ports })),
+    };
+  });
+  return { ...last, fe_ports: main.fe_ports, hosts };
+}
+
+/**
+ * Returns the files of several compiles. If one side has replaced a machine, git sees a renamed folder, and moves the other
+ * side's new files there. So the file of one machine counts in the folder of each.
+ */
+function filesOfMergedCompiles(clusterJsons: readonly (string | null)[]): Map<string, null> {
+  const written = clusterJsons.flatMap(text => [...filesOfLastCompile(text).keys()]);
+  const ofHosts = written.flatMap(path => splitHostFilePath(path) ?? []);
+  const folders = [...new Set(ofHosts.map(({ address }) => generatedHostFolderPath(address)))];
+  const paths = [...new Set(ofHosts.map(({ path }) => path))];
+  const all = [...written, ...folders.flatMap(folder => paths.map(path => `${folder}/${path}`))];
+  return new Map(all.map(path => [path, null]));
+}
+
+/**
+ * Whether the folder is outside any git repository, or in one that has no commit yet. The compiler then treats the ports
+ * in it as never deployed, and may change them. Returns false if git is missing or refuses to answer.
+ */
+export function hasNoGitHistory(out: string): boolean {
+  const parents = resolve(out)
+    .split(sep)
+    .map((_, at, all) => all.slice(0, at + 1).join(sep));
+  if (!parents.some(parent => existsSync(join(`${parent}${sep}`, '.git')))) return true;
+  return git(out, 'rev-parse', '--git-dir') !== null && git(out, 'rev-parse', '--verify', '--quiet', 'HEAD') === null;
+}
+
+/** Returns the newest commit of the main branch that one of `heads` contains; HEAD if there is no such branch. */
+function commitSharedWithMain(out: string, heads: readonly string[]): string {
+  // The workflows deploy main. origin/HEAD exists only after `git clone`, and origin/main only after a push.
+  const base = (branch: string): string | null => git(out, 'merge-base', branch, ...heads);
+  return (base('origin/HEAD') ?? base('origin/main') ?? base('main') ?? base('master'))?.trim() ?? 'HEAD';
+}
+
+const fileAt = (out: string, revision: string, name: string): string | null =>
+  git(out, 'show', `${revision}:./${name}`);
+
+/** Runs git in a folder. Returns its output, or null if it fails. */
+function git(folder: string, ...words: string[]): string | null {
+  const { status, stdout } = spawnSync('git', ['-C', folder, ...words], { encoding: 'utf8', maxBuffer: 2 ** 28 });
+  return status === 0 ? stdout : null;
+}
