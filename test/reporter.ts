@@ -62,6 +62,8 @@ export class Reporter extends DefaultReporter {
 
   override onTestRunEnd(...[modules, errors, reason]: Parameters<DefaultReporter['onTestRunEnd']>): void {
     super.onTestRunEnd(modules, errors, reason);
+    const skipped = new Set(modules.flatMap(reasonsToSkip));
+    if (skipped.size > 0) this.log(` Some tests were left out: ${[...skipped].join('; ')}.`);
     const report = process.env['TEST_REPORT'];
     if (report === undefined) return;
     const files: TestedFile[] = modules.map(tested);
@@ -75,6 +77,10 @@ function unskipIfRun(task: RunnerTask): void {
   if (task.result?.state === 'pass' || task.result?.state === 'fail') task.mode = 'run';
   if (task.type === 'suite') task.tasks.forEach(unskipIfRun);
 }
+
+/** A suite that this machine cannot run is named `… (left out: REASON)`. */
+const reasonsToSkip = (module: TestModule): string[] =>
+  [...module.children.allSuites()].flatMap(({ name }) => /\(left out: (.+)\)$/.exec(name)?.[1] ?? []);
 
 function tested(module: TestModule): TestedFile {
   const tests = [...module.children.allTests()];

@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { Reporter } from './reporter.ts';
 import { LongFirst } from './sequencer.ts';
+import { SLOW_FILES } from './slow-files.ts';
 
 /** The same rule as in compiler/run.mjs. */
 export const textFiles = {
@@ -15,7 +16,10 @@ export const textFiles = {
 /** In a repository that was made from the template, README and workflows belong to its owner. */
 const isProject = readFileSync('README.md', 'utf8').startsWith('# starrocks-ha\n');
 
-/** For `npm test`: a new cluster that grows, a rollout beside clients, a cancelled run, and what GitHub shows. */
+/** `npm test` sets this, and gets only the first story and the fast unit tests. */
+const isQuick = process.env['TEST_QUICK'] === '1';
+
+/** A new cluster that grows, a rollout beside clients, a cancelled run, and what GitHub shows. */
 const STORIES = ['start', 'interruption', 'cancel', 'action', 'told-at-github'].map(
   name => `test/e2e/${name}.sandbox.test.ts`,
 );
@@ -31,6 +35,8 @@ export default defineConfig({
     // The projects below would not hear of --maxWorkers.
     maxWorkers: Number(process.env['TEST_WORKERS'] ?? Math.min(4, Math.max(3, availableParallelism()))),
     root: new URL('..', import.meta.url).pathname,
+    // `script`, which gives a test its terminal, runs $SHELL, and that may be nologin.
+    env: { SHELL: '/bin/sh' },
     globalSetup: 'test/program.ts',
     runner: 'test/story-runner.ts',
     // A missing or obsolete snapshot fails, on every machine. `-u` writes them.
@@ -74,7 +80,7 @@ export default defineConfig({
           name: 'unit',
           setupFiles: ['test/seed.ts', 'test/ways-out-serializer.ts'],
           include: ['test/unit/**/*.test.ts', 'test/faults/*.test.ts'],
-          exclude: ['**/*.{search,kills,sandbox,lab}.test.ts'],
+          exclude: ['**/*.{search,kills,sandbox,lab}.test.ts', ...(isQuick ? SLOW_FILES : [])],
           testTimeout: 120_000,
           hookTimeout: 120_000,
         },
@@ -118,7 +124,15 @@ export default defineConfig({
           hookTimeout: 90_000,
         },
       },
-      { extends: true, test: { name: 'story', include: STORIES, testTimeout: 240_000, hookTimeout: 240_000 } },
+      {
+        extends: true,
+        test: {
+          name: 'story',
+          include: isQuick ? STORIES.slice(0, 1) : STORIES,
+          testTimeout: 240_000,
+          hookTimeout: 240_000,
+        },
+      },
       {
         extends: true,
         test: {

@@ -14,7 +14,7 @@ function isInstalled(program: string): boolean {
 export function describeWith(programs: readonly string[], name: string, tests: () => void): void {
   const missing = programs.find(program => !isInstalled(program));
   if (missing === undefined) return void describe(name, tests);
-  if (process.env['LAB'] !== 'required') return void describe.skip(`${name} (no ${missing} here)`, tests);
+  if (process.env['LAB'] !== 'required') return void describe.skip(`${name} (left out: ${missing} is missing)`, tests);
   describe(name, () => {
     it(`finds ${missing} installed, as LAB=required demands`, () => {
       throw new Error(`there is no ${missing}; .ci/run installs it`);

@@ -41,7 +41,7 @@ function clusterIsUp(release: '3.3' | '3.5' = '3.3'): void {
   );
 }
 
-// `npm test` has the first kind, and `npm run test:rest` the other.
+// `npm run test:ci` has the first kind, and `npm run test:rest` the other.
 describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])(
   'the entrypoint scripts with %s',
   coreutils => {

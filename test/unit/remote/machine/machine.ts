@@ -51,7 +51,7 @@ export const shells = ['dash', 'bash', 'bash 5.0', 'busybox', 'dash with uutils'
 export type Shell = (typeof shells)[number];
 
 /**
- * A suite for each of these kinds of machines, named after it. `npm test` has the first kind only, and `npm run test:rest`
+ * A suite for each of these kinds of machines, named after it. `test:ci` has the first kind only, and `test:rest`
  * the others.
  */
 export function describeOnMachines(kinds: readonly Shell[], name: string, tests: (shell: Shell) => void): void {

@@ -7,13 +7,25 @@ import { describe, it } from 'vitest';
 
 const program = '/usr/sbin/sshd';
 
-/** A suite against OpenSSH's own server: shown as skipped where there is none, failing where LAB=required. */
+/** sshd runs each command through the login shell of the user who runs the tests. */
+function whySshdCannotServe(): string | null {
+  if (!existsSync(program)) return `${program} is missing`;
+  try {
+    execFileSync(userInfo().shell || '/bin/sh', ['-c', 'exit 0'], { stdio: 'ignore' });
+    return null;
+  } catch {
+    return 'this user has no login shell';
+  }
+}
+
+/** A suite against OpenSSH's own server: skipped where that cannot serve this user, and failing there with LAB=required. */
 export function describeWithSshd(name: string, tests: () => void): void {
-  if (existsSync(program)) return void describe(name, tests);
-  if (process.env['LAB'] !== 'required') return void describe.skip(`${name} (no ${program} here)`, tests);
+  const why = whySshdCannotServe();
+  if (why === null) return void describe(name, tests);
+  if (process.env['LAB'] !== 'required') return void describe.skip(`${name} (left out: ${why})`, tests);
   describe(name, () => {
     it('has the sshd that LAB=required asks for', () => {
-      throw new Error(`${program} is missing`);
+      throw new Error(why);
     });
   });
 }

@@ -1,0 +1,27 @@
+/**
+ * The unit tests that `npm test` leaves to `npm run test:ci`, because each file takes more than about five seconds.
+ * `.ci/run` ends with a list of the slowest files.
+ */
+export const SLOW_FILES: readonly string[] = [
+  // They start this program, npm or git many times.
+  'action/action',
+  'cli/{choose-clusters,cli,npm-flags,user-keys}',
+  'compiler/back/{format-command,known-ports,main,since-release}',
+  'features/install/{migrate,update}',
+  'run/review',
+  // They start shells, OpenSSH or the tools of other projects.
+  'compiler/back/{backup-rules,compose-config,promtool}',
+  'diagnose/probe',
+  'planner/conditions/next-boot',
+  'remote/machine/{attached,ending-holder,move-data,observe,scripts,send-image,session,settle}',
+  'remote/ssh/connection',
+  'scripts/*',
+  // They play whole backups against a real S3 server.
+  'features/backup/{back-up,busy-warehouse,check-backups,delete-old,long-backup,metadata,other-clusters,prove,restore,swap}',
+  // They try thousands of inputs or steps.
+  'compiler/front/{as-saved,edit-class,forms,grammars,rewrite}',
+  'features/backup/random-sequences',
+  'planner/plan/rollout',
+  'planner/prove/refused-stops',
+  'run/converge',
+].map(pattern => `test/unit/${pattern}.test.ts`);
