@@ -2,6 +2,7 @@
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { writeMessage } from './fold-lines.ts';
 
 /** A mistake of the user: the command prints the message without a stack trace. */
 export class CompilerUserError extends Error {}
@@ -28,7 +29,9 @@ export function runCompilerCommand(command: () => number): number {
     if (!(error instanceof CompilerUserError) && code === undefined) throw error;
     const text =
       error instanceof CompilerUserError ? message : `${path ?? 'The disk'}: ${code}. The old files are unchanged.`;
-    process.stderr.write(`error: ${text}\n`);
+    // Further lines may be a draft of cluster.yaml, which must stay as it is.
+    if (text.includes('\n')) process.stderr.write(`error: ${text}\n`);
+    else writeMessage(process.stderr, `error: ${text}\n`);
     return 1;
   }
 }

@@ -20,6 +20,7 @@ import {
 } from './compiled-folder.ts';
 import { type EarlierCompiles, hasNoGitHistory, readEarlierCompiles } from './earlier-compiles.ts';
 import { enclosingClusterFolder, misnamedClusterFiles, otherClusters } from './find-clusters.ts';
+import { writeMessage } from './fold-lines.ts';
 
 interface CompileOptions {
   readonly cluster: string;
@@ -128,7 +129,7 @@ export function printDiagnostics(diagnostics: readonly Diagnostic[], texts: Read
   const colour = process.stderr.isTTY && !process.env['NO_COLOR'] ? 'always' : 'never';
   for (const [file, text] of texts) {
     const own = diagnostics.filter(diagnostic => diagnostic.file === file);
-    process.stderr.write(renderForTerminal(own, text, colour));
+    writeMessage(process.stderr, renderForTerminal(own, text, colour));
   }
 }
 

@@ -103,7 +103,11 @@ export function writeImportedFile(
   if (out === '-') process.stdout.write(clusterYaml);
   else {
     writeFileAtomically(out, clusterYaml.replaceAll('./compiler/cluster.schema.json', schemaFor(out)));
-    printToStdout(`${out} written: ${plural(machines.length, 'machine')}. Check it, then run \`npm run compile\`.`);
+    // Outside a repository of this program, npm has no scripts to run.
+    const next = existsSync(join(dirname(out), schemaFor(out)))
+      ? '`npm run compile`'
+      : '`starrocks-ha init` in its folder';
+    printToStdout(`${out} written: ${plural(machines.length, 'machine')}. Check it, then run ${next}.`);
   }
   const width = Math.max(...machines.map(({ address }) => address.length));
   for (const { address, nodesDescription } of machines)
@@ -119,7 +123,8 @@ const SCHEMAS = ['compiler/cluster.schema.json', '.github/actions/deploy/cluster
  */
 function schemaFor(file: string): string {
   const top = ['.', '..', '../..'].find(above => schemasIn(join(dirname(file), above)).length > 0) ?? '.';
-  const [schema = SCHEMAS[0]] = schemasIn(join(dirname(file), top));
+  // Without a repository, name the file that `init` will write.
+  const [schema = SCHEMAS[1]] = schemasIn(join(dirname(file), top));
   return `${top}/${schema}`;
 }
 

@@ -7,7 +7,7 @@ interface Cluster {
 
 /**
  * Returns the `mysql` command line that connects to the cluster as root.
- * @param moving the virtual IP (`clients.address`) and its port; if null, the command connects to the first FE
+ * @param moving the virtual IP or a proxy, and its port; if null, the command connects to the first FE
  */
 export function mysqlCommand(
   { hosts, master_host, fe_ports, password_env }: Cluster,

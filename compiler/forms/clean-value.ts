@@ -50,6 +50,7 @@ export function normalizeScalar(node: ScalarNode, reference: SchemaNode): PlainY
   const text = typeof node.value === 'string' ? node.value : node.sourceText;
   const single = singleValue(node.value, text, schema);
   if (single !== undefined) return single === node.value ? undefined : single;
+  if (types.includes('array') && schema['x-default'] === 'none' && /^none$/i.test(text.trim())) return [];
   if (types.includes('array')) return listIn(text, resolveSchemaRef(schema.items ?? {}));
   return types.includes('object') ? mappingIn(text, schema) : undefined;
 }

@@ -14,6 +14,9 @@ export const HEALTH_CHECKS: readonly HealthCheck[] = [
   ...STALLED_WORK_CHECKS,
 ];
 
+export const alertNameOf = ({ alert }: HealthCheck): string | undefined =>
+  alert?.({ metricSelector: () => '', lowestSettingValue: () => 0 }).name;
+
 const checksOf = (subject: HealthSubject): readonly HealthCheck[] =>
   HEALTH_CHECKS.filter(check => check.subject === subject);
 

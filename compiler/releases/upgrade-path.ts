@@ -119,7 +119,7 @@ export function newerPatchOrEndOfLifeNotice(release: string): string[] {
 /**
  * Returns a warning if nobody can undo the upgrade once an FE runs the newer release, or null if there is a way back.
  */
-export function downgradeWarning(from: string, to: string): string | null {
+export function downgradeWarning(from: string, to: string, progress: 'planned' | 'begun' = 'planned'): string | null {
   const lowest = lowestDowngradeTarget(from, to);
   if (lowest === null) return null;
   const newest = findReleaseSeries(from)?.newestPatch;
@@ -127,5 +127,6 @@ export function downgradeWarning(from: string, to: string): string | null {
   const first = known
     ? `Upgrade to ${lowest} or a later release of ${seriesOf(from)} first`
     : `No release of ${seriesOf(from)} that could read it is known yet (${lowest} is announced): wait for it`;
-  return `There is no way back from ${to} to ${from}: once an FE runs ${to}, only ${lowest} and later can read the metadata. ${first}, if you may want to go back.`;
+  const fact = `There is no way back from ${to} to ${from}: once an FE runs ${to}, only ${lowest} and later can read the metadata.`;
+  return progress === 'begun' ? fact : `${fact} ${first}, if you may want to go back.`;
 }

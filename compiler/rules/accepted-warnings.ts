@@ -1,6 +1,6 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
-import { ACCEPTABLE_CHECK_NAMES, HEALTH_CHECKS } from '../health/health-checks.ts';
+import { ACCEPTABLE_CHECK_NAMES, alertNameOf, HEALTH_CHECKS } from '../health/health-checks.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Refuses names under `accept_warnings` that are no health check, or one that only fails. */
@@ -8,8 +8,10 @@ export const checkAcceptedWarnings = ({ accept_warnings = [] }: UnvalidatedClust
   accept_warnings.flatMap((entry): ClusterYamlFinding[] => {
     if (entry === undefined || ACCEPTABLE_CHECK_NAMES.includes(entry.value)) return [];
     const { at, value } = entry;
-    const check = HEALTH_CHECKS.find(({ name }) => name === value);
-    if (check !== undefined)
+    const check = HEALTH_CHECKS.find(
+      one => one.name === value || alertNameOf(one)?.toLowerCase() === value.toLowerCase(),
+    );
+    if (check !== undefined && !ACCEPTABLE_CHECK_NAMES.includes(check.name))
       return [
         {
           code: 'E_VALUE',
@@ -18,7 +20,7 @@ export const checkAcceptedWarnings = ({ accept_warnings = [] }: UnvalidatedClust
           hint: check.advice.hint,
         },
       ];
-    const near = nearestMatch(value, ACCEPTABLE_CHECK_NAMES, 3);
+    const near = check?.name ?? nearestMatch(value, ACCEPTABLE_CHECK_NAMES, 3);
     const hint = near === undefined ? `These warn: ${ACCEPTABLE_CHECK_NAMES.join(', ')}.` : `Did you mean \`${near}\`?`;
     return [{ code: 'E_VALUE', at, message: `No health check has the name \`${value}\`.`, hint }];
   });

@@ -17,10 +17,11 @@ export function checkMasterHost({ master_host, hosts }: UnvalidatedCluster): Clu
       value,
       hosts.flatMap(({ address }) => address?.value ?? []),
     );
-    const hint =
+    const fix =
       near === undefined
         ? 'Write the address of one of the hosts, or add this one to `hosts`.'
         : `Did you mean ${near}?`;
+    const hint = `${fix} If you are removing that machine, name any follower that stays: no node restarts for it.`;
     return [{ code: 'E_MASTER_HOST', at, message: `\`master_host\` is ${value}, which is not among the hosts.`, hint }];
   }
   if (host.fe === 'follower') return [];

@@ -2,6 +2,7 @@
 
 import { isMap, isNode, isScalar, parseDocument, visit } from 'yaml';
 import { type ClusterYamlFinding, uniqueBy } from '../diagnostics/diagnostic.ts';
+import { abbreviateList } from '../diagnostics/message-text.ts';
 import { parseDurationMs } from '../forms/value-kinds.ts';
 import { schemaKeys } from '../schema/keys.ts';
 import type { Span } from './node.ts';
@@ -116,9 +117,10 @@ export function checkFileCharacters(text: string): ClusterYamlFinding[] {
   const variables = anywhere.length > 0 || found.length === 0 ? [] : locateEnvVariableValues(text);
   const findings = found.map(({ character, at }) => {
     const name = describeCharacter(character);
-    if (name.asciiReplacement === '' && VISIBLE.test(character)) return meaningful(text, at);
-    if (name.asciiReplacement !== '' && variables.some(({ start, end }) => start <= at.start && at.start < end))
-      return inVariable(character, name, at);
+    const variable = variables.find(({ start, end }) => start <= at.start && at.start < end);
+    if (name.asciiReplacement === '' && VISIBLE.test(character))
+      return variable === undefined ? meaningful(text, at) : needsEscapes(text, variable);
+    if (name.asciiReplacement !== '' && variable !== undefined) return inVariable(character, name, at);
     const kind = /^\w/.test(name.asciiReplacement) ? 'letters' : name.asciiReplacement || name.name;
     const first = kinds.get(kind) ?? name;
     kinds.set(kind, first);
@@ -290,6 +292,20 @@ const inVariable = (character: string, name: CharacterName, at: Span): ClusterYa
   ...refuse(name, at),
   hint: `Type ${typed(name.asciiReplacement)} in its place. To keep it, write \`${escaped(character)}\` between double quotes.`,
 });
+
+/** Reports all such characters of one environment variable together. The value may be secret, so it is not repeated. */
+function needsEscapes(text: string, value: Span): ClusterYamlFinding {
+  const characters = new Set(text.slice(value.start, Math.min(value.end, value.start + NEARBY)).match(foreign));
+  const escapes = [...characters]
+    .filter(character => VISIBLE.test(character))
+    .map(character => `\`${escaped(character)}\` for \`${character}\``);
+  return {
+    code: 'E_FILE_CHARACTER',
+    at: value,
+    message: 'This variable has characters outside ASCII, which cluster.yaml may contain here only as escapes.',
+    hint: `Put the value between double quotes, and write ${abbreviateList(escapes, 8) || 'each as `\\uXXXX`'}.`,
+  };
+}
 
 const escaped = (character: string): string =>
   character.replaceAll(/./gs, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);

@@ -1,12 +1,9 @@
 import type { HealthCheck } from '#compiler/health/health-check.ts';
-import { HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
-
-const alertOf = ({ alert }: HealthCheck): string | undefined =>
-  alert?.({ metricSelector: () => '', lowestSettingValue: () => 0 }).name;
+import { alertNameOf, HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 
 function description(check: HealthCheck): string {
   const { name, warnsWhen: warns, failsWhen: fails, whyItMatters, frontendLoses } = check;
-  const alert = alertOf(check);
+  const alert = alertNameOf(check);
   const costs = {
     vote: 'does not count for the majority',
     start: 'does not count for the majority, and is not restarted',

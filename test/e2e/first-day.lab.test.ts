@@ -60,6 +60,7 @@ describeInLab('setting up a first cluster on real machines whose Docker is stopp
         "the machines' own fingerprints": 'yes',
         'SSH user [root]': users.sudo,
         'Folder for the data': '',
+        'Choose a password': 'n',
         'Write them?': '',
       },
       home,

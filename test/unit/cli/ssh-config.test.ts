@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { scanAndConfirmHostKeys } from '#deploy/cli/host-keys.ts';
 import { askForNewCluster } from '#deploy/cli/new-cluster.ts';
 import { atTerminal } from './terminal.ts';
 
@@ -35,4 +36,22 @@ it('`init` proposes root as SSH user, not the local user, if ~/.ssh/config has n
   terminal.answers.push('127.0.94.3', '');
   const { cluster } = await askForNewCluster({ data: '/data/sr' }, 'analytics');
   expect([cluster.hosts, cluster.ssh]).toEqual([['127.0.94.3'], undefined]);
+});
+
+it('`init` takes a range of machines and --ssh-port, and points there from a port after an address', async () => {
+  terminal.answers.push('127.0.94.3:2200', '127.0.94.3–4', '');
+  const { cluster } = await askForNewCluster({ data: '/data/sr', sshPort: 2200 }, 'analytics');
+  expect([cluster.hosts, cluster.ssh]).toEqual([['127.0.94.3', '127.0.94.4'], { port: 2200 }]);
+  expect(terminal.said).toContain('--ssh-port');
+});
+
+it.each([
+  ['yes', 'yes'],
+  ['no', 'refused'],
+])('the question about fingerprints comes again after `y`, and takes %s', async (answer, confirmation) => {
+  terminal.answers.push('y', answer);
+  const key = { type: 'ssh-ed25519', blob: Buffer.from('key') };
+  expect(await scanAndConfirmHostKeys([{ host: '127.0.94.3', port: 22 }], async () => key, {})).toMatchObject({
+    confirmation,
+  });
 });

@@ -190,3 +190,28 @@ describe('the report of a run', () => {
     expect(chosen(null)).toEqual([]);
   });
 });
+
+it.each([
+  ['deploy', false, null, true],
+  ['deploy', false, 'STARROCKS_PASSWORD', false],
+  ['deploy', true, null, false],
+  ['status', false, null, false],
+] as const)(
+  '%s (dry run: %s) with the password in %s says that root has none: %s',
+  (mode, dryRun, password_env, says) => {
+    const options = { ...runOptions({ ...desired, password_env }), mode, dryRun };
+    const { advice } = buildRunReport(options, { unreached: new Map() }, { ...newRunState(), world });
+    expect(advice.some(line => line.startsWith('root has no password'))).toBe(says);
+  },
+);
+
+it('advice on what to do before an upgrade is in its plan, and not in its result', () => {
+  const newer = cluster([{}, {}, {}], { version: '4.2.0' });
+  const worldBefore = meets(newer, deployed(cluster([{}, {}, {}], { version: '4.1.8' })));
+  const state = { ...newRunState(), worldBefore, plan: makePlan(newer, worldBefore, everything) };
+  const [before, after] = [[], [record(remembered, 'done')]].map(
+    records => buildRunReport(runOptions(newer), { unreached: new Map() }, { ...state, records }).dangers[0],
+  );
+  expect(after).toMatch(/4\.1\.9 and later can read the metadata\.$/);
+  expect(before).toContain(`${after} `);
+});

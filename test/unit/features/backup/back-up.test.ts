@@ -44,6 +44,11 @@ describe('a backup', () => {
     expect([locks, locked.size]).toEqual([[2, 2], 0]);
   });
 
+  it('takes `--databases all` for every database', async () => {
+    const { problems, headline } = await run({ dryRun: true, databases: ['all'] });
+    expect([problems, headline]).toEqual([[], (await run({ dryRun: true })).headline]);
+  });
+
   it('in a dry run lists its steps and writes nothing', async () => {
     const report = await run({ dryRun: true });
     expect([report.outcome, report.steps.map(({ title }) => title)]).toEqual([

@@ -325,6 +325,14 @@ describe('the arguments of `restore`', () => {
     expect(refusal(what)).toMatchObject({ hint: `Did you mean ${meant}?` });
   });
 
+  it('a list of tables is refused with the advice to take one at a time', () => {
+    expect(refusal('sales.orders, hr.people')).toMatchObject({ hint: 'Restore one table or database at a time.' });
+  });
+
+  it('`--databases all` chooses every database', () => {
+    expect(parseRestoreScope('all', ['all'])).toEqual(parseRestoreScope('all'));
+  });
+
   it('a table name may have a default_catalog prefix', () => {
     expect(parseRestoreScope('default_catalog.sales.orders')).toEqual(parseRestoreScope('sales.orders'));
   });

@@ -83,3 +83,15 @@ describe('the client impact that a plan predicts', () => {
     expect(noticed(of(''), of('x'))).toEqual([labels]);
   });
 });
+
+it('the removal of an FE does not warn of what an FE forgets in a restart', () => {
+  const [was, now] = [cluster([{}, {}, {}, {}]), cluster([{}, {}, {}])];
+  const plan = makePlan(
+    now,
+    { ...meets(now, deployed(was)), leaving_hosts: was.hosts.slice(3), hosts: deployed(was).hosts },
+    everything,
+  );
+  const effects = availabilityImpactPerWave(now, plan).flatMap(impact => impact?.clients ?? []);
+  expect(effects).toContainEqual(expect.stringContaining('cut off'));
+  expect(effects).not.toContainEqual(expect.stringContaining('load labels'));
+});

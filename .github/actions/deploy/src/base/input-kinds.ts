@@ -4,6 +4,7 @@ import { parseMachineAddress } from '#compiler/forms/address.ts';
 import { parseAsSchemaValue } from '#compiler/forms/clean-value.ts';
 import { normalizeValueOfKind, trimQuotesAndSeparators } from '#compiler/forms/value-kinds.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
+import { expandAddressRange } from '#compiler/rules/addresses.ts';
 import { schemaDefinitions, topLevelSchemas } from '#compiler/schema/cluster-yaml.ts';
 import { normalizeToAscii } from '#compiler/source/file-characters.ts';
 import { backupNamePrefix } from './backup-reference.ts';
@@ -34,6 +35,22 @@ const itemsOf = (text: string): string[] =>
       .trim()
       .replace(/^\[([^[\]]*)\]$/, '$1'),
   );
+
+/** The most machines in one range. A typo must not name thousands. */
+const MAX_RANGE = 1000;
+
+/** Reads `fd00::10-1f`. */
+function expandIpv6Range(text: string): string[] | undefined {
+  const [, network, from = '', to = ''] = /^([\da-f:]+:)([\da-f]{1,4})-([\da-f]{1,4})$/i.exec(text) ?? [];
+  const first = Number.parseInt(from, 16);
+  const length = Number.parseInt(to, 16) - first + 1;
+  if (!(length > 1 && length <= MAX_RANGE)) return undefined;
+  return Array.from({ length }, (_, at) => `${network}${(first + at).toString(16)}`);
+}
+
+/** Splits a list of machines, and expands ranges as plans print them: `192.168.1.10–12`. */
+export const splitMachineList = (text: string): string[] =>
+  itemsOf(text).flatMap(item => expandAddressRange(item) ?? expandIpv6Range(item) ?? item);
 
 /** A port behind an address may mean one node of several, so it is never dropped. */
 const NO_PORTS: ReadonlySet<number> = new Set();
@@ -70,17 +87,19 @@ const KINDS = {
   folder: FREE_TEXT,
   command: FREE_TEXT,
   pattern: FREE_TEXT,
-  /** The name of something that is looked up, such as a service, a user or a commit. An unknown one is refused there. */
+  /** The name of something that is looked up, such as a service or a user. An unknown one is refused there. */
   name: FREE_TEXT,
+  commit: FREE_TEXT,
+  digest: { ...FREE_TEXT, mayBeEmpty: true },
   /** One FE. `parseFeAddress` reads it. */
   address: { ...FREE_TEXT, parseValue: normalizeToAscii },
   /** The machines of a new cluster. They go into cluster.yaml, and the compiler reads them there. */
-  machines: { ...FREE_TEXT, splitList: itemsOf },
+  machines: { ...FREE_TEXT, splitList: splitMachineList },
   addresses: {
     description: 'the address of a machine',
     hint: 'Write each address as cluster.yaml has it, without a port, and with commas between them.',
     parseValue: readMachine,
-    splitList: itemsOf,
+    splitList: splitMachineList,
   },
   databases: {
     description: 'the name of a database',

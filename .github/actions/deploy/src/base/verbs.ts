@@ -16,6 +16,8 @@ interface VerbDescription {
   readonly confirmationQuestion?: string;
   /** A sentence to print after the result, if the run has changed something. */
   readonly sentenceAfterChange?: string;
+  /** A sentence to print after the result, if the run had nothing to do. */
+  readonly sentenceIfIdle?: string;
   /** Which kind of plan the planner makes for this command. */
   readonly intent: PlannerIntent;
   /**
@@ -115,6 +117,7 @@ const DESCRIPTIONS = {
     summary: 'move the data of one broken FE or BE aside, and let it copy everything from the others',
     manualPage: 'repair.md#let-a-broken-node-join-anew',
     confirmationQuestion: 'Move its data aside?',
+    sentenceIfIdle: 'The node works. If you distrust its data, `stop` it first, then run `rejoin` again.',
   },
   verify: {
     kind: 'observe',

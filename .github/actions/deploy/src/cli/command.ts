@@ -2,6 +2,7 @@ import type { Command, Option } from 'commander';
 import { DeployError, type Problem } from '../base/error.ts';
 import { type InputKindName, isInputKind, readInputValue } from '../base/input-kinds.ts';
 import { problemText } from '../report/note-renderers.ts';
+import { printNotice } from './output.ts';
 
 /** The headings in `--help`. */
 export const GROUP_HEADINGS = {
@@ -97,7 +98,7 @@ export async function runAndSetExitCode(work: () => number | Promise<number>): P
   } catch (error) {
     const problem = error instanceof DeployError ? error.problem : localFileProblem(error);
     if (problem === null) throw error;
-    process.stderr.write(`${problemText(problem)}\n`);
+    printNotice(problemText(problem));
     process.exitCode = 1;
   }
 }

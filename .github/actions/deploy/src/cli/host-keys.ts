@@ -1,6 +1,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { writeMessage } from '#compiler/command/fold-lines.ts';
 import { DeployError } from '../base/error.ts';
 import { readKnownHosts } from '../remote/repository/known-hosts-file.ts';
 import {
@@ -15,6 +16,7 @@ import {
 } from '../remote/ssh/known-hosts.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { askLine, canPromptUser } from './ask.ts';
+import { printNotice } from './output.ts';
 
 export interface SshAddress {
   readonly host: string;
@@ -47,10 +49,11 @@ export async function scanAndConfirmHostKeys<P extends SshAddress>(
   const own = !yes && canPromptUser() ? await readProjectAndUserKnownHosts('') : [];
   const judged = keys.map(one => ({ ...one, known: matchHostKey(own, one) }));
   for (const { host, port, key, known } of judged)
-    process.stdout.write(
+    writeMessage(
+      process.stdout,
       `${sshHostName(host, port)}  ${key.type}  ${keyFingerprint(key.blob)}${MATCH_LABELS[known]}\n`,
     );
-  for (const one of shown) if ('error' in one) process.stderr.write(`${problemText(one.error.problem)}\n`);
+  for (const one of shown) if ('error' in one) printNotice(problemText(one.error.problem));
   const open = judged.filter(({ known }) => known !== 'same');
   const confirmation = yes || open.length === 0 ? 'yes' : await confirmFingerprints(open);
   return { keys, confirmation, hasAllKeys: keys.length === shown.length };
@@ -63,17 +66,21 @@ const MATCH_LABELS: Record<HostKeyMatch, string> = {
 };
 
 async function confirmFingerprints(keys: readonly ScannedHostKey[]): Promise<ConfirmedHostKeys['confirmation']> {
-  process.stdout.write(`To see the fingerprints on a machine itself, run there: ${fingerprintCommands(keys)}\n`);
+  writeMessage(
+    process.stdout,
+    `To see the fingerprints on a machine itself, run there:\n${fingerprintCommands(keys)}\n`,
+  );
   if (!canPromptUser()) return 'only shown';
   const which = keys.length === 1 ? 'it' : `all ${keys.length}`;
-  const answer = await askLine(`Are these the machines' own fingerprints? Write "yes" to trust ${which}: `);
+  let answer = await askLine(`Are these the machines' own fingerprints? Write "yes" to trust ${which}: `);
+  while (answer !== null && !/^(yes|no?|)$/i.test(answer)) answer = await askLine('Please type "yes" or "no": ');
   return answer?.toLowerCase() === 'yes' ? 'yes' : 'refused';
 }
 
 /** Returns the shell commands that print the fingerprints of these key types on the machine itself. */
 function fingerprintCommands(keys: readonly { readonly key: HostKey }[]): string {
   const kinds = new Set(keys.map(({ key }) => /ed25519|ecdsa|rsa/.exec(key.type)?.[0] ?? '*'));
-  return [...kinds].map(kind => `ssh-keygen -lf /etc/ssh/ssh_host_${kind}_key.pub`).join('; ');
+  return [...kinds].map(kind => `  ssh-keygen -lf /etc/ssh/ssh_host_${kind}_key.pub`).join('\n');
 }
 
 async function scanHostKey<P extends SshAddress>(

@@ -7,6 +7,7 @@ import { shortIpv6 } from '#compiler/contract/address.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../base/error.ts';
+import { splitMachineList } from '../base/input-kinds.ts';
 import { splitList } from '../base/split-list.ts';
 import type { NewClusterSettings } from '../features/install/owner-files.ts';
 import {
@@ -30,6 +31,7 @@ export interface NewClusterOptions {
   readonly hosts?: string;
   readonly version?: string;
   readonly sshUser?: string;
+  readonly sshPort?: number;
   /** Folder on the machines for StarRocks and its data. */
   readonly data?: string;
 }
@@ -53,21 +55,25 @@ export async function askForNewCluster(options: NewClusterOptions, folder: strin
     options.name ?? (nameFrom(folder) || (await askRequired('Name of the cluster, such as analytics: ', '--name')));
   const { typedHosts, addresses } = await askAddresses(options.hosts);
   const common = { name, hosts: addresses, version: options.version ?? RECOMMENDED_RELEASE };
-  const { sshUser, data } = options;
+  const { sshUser, sshPort, data } = options;
   if (!canPromptUser() || (sshUser !== undefined && data !== undefined))
     return {
-      cluster: { ...common, ...sshSettings(sshUser ?? 'root'), ...folderOf(data ?? DEFAULT_DATA_FOLDER) },
+      cluster: {
+        ...common,
+        ...sshSettings(sshUser ?? 'root', sshPort ?? 22),
+        ...folderOf(data ?? DEFAULT_DATA_FOLDER),
+      },
       hostKeys: [],
     };
   const ssh = await resolveSshConfig(typedHosts[0] ?? '');
   // If ~/.ssh/config names no user for the machine, `ssh -G` prints the local user name.
   const likely = ssh.user === userInfo().username ? 'root' : ssh.user;
-  const hostKeys = await keysOf(addresses, ssh.port);
+  const port = sshPort ?? ssh.port;
+  const hostKeys = await keysOf(addresses, port);
   let seen = await probeNewMachines(hostKeys, sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser]);
   const user = sshUser ?? (await askWithDefault('SSH user', '--ssh-user', seen.user ?? likely));
   if (user !== seen.user) seen = await probeNewMachines(hostKeys, [user]);
   printAccessProblems(user, addresses, seen);
-  const port = ssh.port === 22 ? {} : { port: ssh.port };
   return {
     cluster: { ...common, ...sshSettings(user, port), ...folderOf(data ?? (await dataFolder(seen))) },
     hostKeys,
@@ -104,11 +110,15 @@ async function askAddresses(
   if (given !== undefined)
     return { typedHosts: splitList(given), addresses: splitList(given).map(one => shortIpv6(one) ?? one) };
   for (;;) {
-    const typed = splitList(await askRequired('Addresses of its machines, the founding one first: ', '--hosts'));
+    const typed = splitMachineList(await askRequired('Addresses of its machines, the founding one first: ', '--hosts'));
     const found = await Promise.all(typed.map(addressOf));
     const unknown = typed.filter((_, at) => found[at] === null);
     if (unknown.length === 0) return { typedHosts: typed, addresses: found.flatMap(address => address ?? []) };
-    printNotice(`${unknown.join(', ')}: no IPv4 address was found.`);
+    printNotice(
+      unknown.some(host => /:\d+$/.test(host))
+        ? 'Type the addresses without a port. For another SSH port, start again with `--ssh-port PORT`.'
+        : `${unknown.join(', ')}: no IPv4 address was found.`,
+    );
   }
 }
 
@@ -141,17 +151,17 @@ async function keysOf(hosts: readonly string[], port: number): Promise<readonly 
  * Returns the `ssh` section of the new cluster file, if it needs one. Users other than root need sudo: containers write
  * as root.
  */
-const sshSettings = (user: string, more: { readonly port?: number } = {}): Pick<NewClusterSettings, 'ssh'> =>
-  user === 'root' && more.port === undefined
+const sshSettings = (user: string, port: number): Pick<NewClusterSettings, 'ssh'> =>
+  user === 'root' && port === 22
     ? {}
-    : { ssh: { ...(user === 'root' ? {} : { user, sudo: true as const }), ...more } };
+    : { ssh: { ...(user === 'root' ? {} : { user, sudo: true as const }), ...(port !== 22 && { port }) } };
 
 const folderOf = (data: string): Pick<NewClusterSettings, 'deploy_dir'> =>
   data === DEFAULT_DATA_FOLDER ? {} : { deploy_dir: data };
 
 function printAccessProblems(user: string, hosts: readonly string[], { factsByAddress }: NewMachinesProbe): void {
   if (factsByAddress.size === 0) {
-    printNotice('No machine could be looked at, so the proposals are the usual answers.');
+    printNotice('Could not log in to any machine, so the suggestions are the defaults.');
     return;
   }
   const closed = hosts.filter(host => !factsByAddress.has(host));

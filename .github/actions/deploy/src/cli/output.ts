@@ -1,11 +1,12 @@
 import { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
+import { writeMessage } from '#compiler/command/fold-lines.ts';
 
 /** Writes a line to standard output. */
 export const printLine = (text: string): void => void process.stdout.write(`${text}\n`);
 
 /** Writes a line for the person to standard error, because a program may read standard output. */
-export const printNotice = (text: string): void => void process.stderr.write(`${text}\n`);
+export const printNotice = (text: string): void => writeMessage(process.stderr, `${text}\n`);
 
 /** Longer lines are passed on in pieces. */
 const MAX_LINE_LENGTH = 64_000;

@@ -90,15 +90,23 @@ export function firstLines(count: number, lines: readonly string[]): string[] {
   return [...lines.slice(0, count - 1), (lines[count - 1] ?? '').replace(/\S.*|$/, '…')];
 }
 
-/** Breaks a text between words and indents each line; a longer word, such as a table's name, breaks anywhere. */
+/**
+ * Breaks a text between words and indents each line. A longer word, such as a table's name, breaks anywhere, unless it
+ * is a part of a command between backticks.
+ */
 export function wrapText(text: string, indent: number): string[] {
   const room = PAGE_WIDTH - indent;
   const lines = [''];
-  for (const word of escapeControlCharacters(text).split(' ')) {
+  const escaped = escapeControlCharacters(text);
+  const commandWords = new Set(
+    escaped.match(/(?<![^ ])[^ `]*`[^` ]+ [^`]*`[^ ]*/g)?.flatMap(command => command.split(' ')),
+  );
+  const split = (word: string): string[] => (commandWords.has(word) ? [word] : splitLongWord(word, room));
+  for (const word of escaped.split(' ')) {
     const line = lines.at(-1) ?? '';
     if (textWidth(line) + 1 + textWidth(word) <= room && line !== '') lines.splice(-1, 1, `${line} ${word}`);
-    else if (line === '') lines.splice(-1, 1, ...splitLongWord(word, room));
-    else lines.push(...splitLongWord(word, room));
+    else if (line === '') lines.splice(-1, 1, ...split(word));
+    else lines.push(...split(word));
   }
   return lines.map(line => ' '.repeat(indent) + line);
 }

@@ -262,7 +262,8 @@ function handVerdict({
     return `${cluster}: the new password is in force${outcome === 'changed' ? '' : ' already'}. ${todo ?? ''}`.trimEnd();
   }
   if (!VERB_DESCRIPTIONS[mode].skipsClusterVerification) return null;
-  if (outcome === 'converged') return `${cluster}: nothing to ${mode}.`;
+  if (outcome === 'converged')
+    return `${cluster}: nothing to ${mode}. ${VERB_DESCRIPTIONS[mode].sentenceIfIdle ?? ''}`.trimEnd();
   if (outcome === 'differs') return `${cluster}: ${headline ?? `${mode} needs ${plural(steps.length, 'step')}`}.`;
   const done = steps.filter(step => step.outcome === 'done').length;
   const where = hosts.filter(host => host.outcome === 'applied').length;

@@ -25,7 +25,7 @@ import type { RunOptions, RunState } from './run-state.ts';
 
 /** The options of a run that its report shows. */
 type ReportOptions = Pick<RunOptions, 'desired' | 'mode' | 'provenance' | 'reason' | 'counters' | 'warnings'> &
-  Partial<Pick<RunOptions, 'request'>>;
+  Partial<Pick<RunOptions, 'request' | 'dryRun'>>;
 
 export function buildRunReport(
   options: ReportOptions,
@@ -83,6 +83,7 @@ export function buildRunReport(
       new Set(cluster.hosts.map(({ address }) => address)),
     ),
     advice: [
+      ...openRootAdvice(options, state),
       ...state.advice,
       ...(VERB_DESCRIPTIONS[options.mode].mentionsNewerPatches === true
         ? newerPatchOrEndOfLifeNotice(cluster.version)
@@ -98,6 +99,16 @@ export function buildRunReport(
     ...(state.interruption === undefined ? {} : { interruption: state.interruption }),
     counters: options.counters?.() ?? {},
   };
+}
+
+export const SET_ROOT_PASSWORD_HINT = 'Set `password: true` under `starrocks` in cluster.yaml, and deploy.';
+
+/** Warns at the end of a deploy that has logged in without a password. */
+function openRootAdvice({ mode, dryRun, desired }: ReportOptions, { world, plan, records }: RunState): string[] {
+  const hasDeployed = mode === 'deploy' && !dryRun && (records.length > 0 || (plan?.waves.length ?? 0) === 0);
+  return hasDeployed && desired.cluster.password_env === null && world?.cluster.known === true
+    ? [`root has no password, so anyone who reaches an FE can log in as root. ${SET_ROOT_PASSWORD_HINT}`]
+    : [];
 }
 
 /** Returns the problems of machines that the run skipped, except those that it has already reported. */
@@ -192,12 +203,15 @@ function stepReport(
   return { title: stepTitle(step), host, service, reason, outcome, started, ended };
 }
 
-function dangers({ mode, desired: { cluster } }: ReportOptions, { plan, worldBefore, notes }: RunState): string[] {
+function dangers(
+  { mode, desired: { cluster } }: ReportOptions,
+  { plan, worldBefore, notes, records }: RunState,
+): string[] {
   // A run that only observes restarts nothing.
   const rollout =
     plan === null || worldBefore === null || VERB_DESCRIPTIONS[mode].kind === 'observe'
       ? []
-      : rolloutDangers(cluster, worldBefore, plan.waves);
+      : rolloutDangers(cluster, worldBefore, plan.waves, records.length > 0 ? 'begun' : 'planned');
   return [...rollout, ...notes];
 }
 

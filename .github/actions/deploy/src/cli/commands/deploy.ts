@@ -9,7 +9,7 @@ import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import { userOwnedStarterFiles } from '../../features/install/owner-files.ts';
 import { MACHINE_CONDITIONS } from '../../planner/conditions/all-conditions.ts';
-import { virtualIpOf } from '../../planner/world/virtual-ip.ts';
+import { proxyEndpointOf } from '../../planner/world/virtual-ip.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
@@ -75,7 +75,7 @@ async function prepareAndPlan(options: TerminalOptions): Promise<RunReport> {
 
 async function sayWhereToConnect({ generated }: TerminalOptions): Promise<void> {
   const { cluster } = await readDesiredState(generated);
-  process.stdout.write(`To connect: ${mysqlCommand(cluster, virtualIpOf(cluster.hosts))}\n`);
+  process.stdout.write(`To connect: ${mysqlCommand(cluster, proxyEndpointOf(cluster.hosts))}\n`);
 }
 
 /** Offers to compile cluster.yaml and to trust unknown host keys, if a deploy would be refused without that. */

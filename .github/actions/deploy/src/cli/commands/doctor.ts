@@ -26,6 +26,7 @@ import {
 } from '../../report/doctor-report.ts';
 import { wrapText } from '../../report/terminal-text.ts';
 import { type MachineCheckResults, MachineExaminer } from '../../run/machine-examiner.ts';
+import { SET_ROOT_PASSWORD_HINT } from '../../run/make-report.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
 import { checkGitHubSettings, gitHubSetupSteps } from '../github-settings.ts';
@@ -253,7 +254,10 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
         `export ${cluster.password_env}=…   # in the workflow: the secret STARROCKS_PASSWORD`,
       ),
     );
-  }
+  } else
+    found.push(
+      localCheck('password of root', 'warn', 'none: anyone who reaches an FE can log in', SET_ROOT_PASSWORD_HINT),
+    );
   const pins = await readKnownHosts(options.knownHosts);
   const missing = untrustedHostNames(cluster, pins);
   found.push(

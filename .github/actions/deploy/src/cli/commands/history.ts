@@ -4,6 +4,7 @@ import { readRunHistory } from '../../run/audit-records.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
 import { withReportOptions } from '../options.ts';
+import { printNotice } from '../output.ts';
 import { runInputFromCliOptions, type TerminalOptions } from '../run-in-terminal.ts';
 
 export const HISTORY_COMMAND: CommandDefinition = {
@@ -20,7 +21,7 @@ export const HISTORY_COMMAND: CommandDefinition = {
 async function history(options: TerminalOptions): Promise<number> {
   const run = await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env);
   const { runs, errorsByAddress } = await readRunHistory(run);
-  for (const { problem } of errorsByAddress.values()) process.stderr.write(`${problemText(problem)}\n`);
+  for (const { problem } of errorsByAddress.values()) printNotice(problemText(problem));
   if (options.json === true) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
   else process.stdout.write(`${runs.map(auditRecordText).join('\n\n') || nothing(errorsByAddress.size)}\n`);
   return errorsByAddress.size > 0 ? 1 : 0;

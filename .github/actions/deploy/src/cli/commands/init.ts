@@ -8,6 +8,7 @@ import {
   enclosingClusterFolder,
   otherClusters,
 } from '#compiler/command/find-clusters.ts';
+import { writeMessage } from '#compiler/command/fold-lines.ts';
 import { compile } from '#compiler/compile.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
@@ -15,7 +16,12 @@ import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { shellQuote } from '../../base/shell-text.ts';
-import { newClusterYaml, userOwnedStarterFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
+import {
+  type NewClusterSettings,
+  newClusterYaml,
+  userOwnedStarterFiles,
+  vsCodeFiles,
+} from '../../features/install/owner-files.ts';
 import {
   PROGRAM_PATH,
   SCHEMA_PATH,
@@ -36,11 +42,11 @@ import {
   checkClusterNamesDistinct,
   repositoryClusters,
 } from '../../remote/repository/repository-clusters.ts';
-import { confirmFileWrites } from '../ask.ts';
+import { askYesNo, canPromptUser, confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys } from '../host-keys.ts';
 import { askForNewCluster, type NewClusterOptions } from '../new-cluster.ts';
-import { printLine } from '../output.ts';
+import { printLine, printNotice } from '../output.ts';
 import { terminalColour } from '../run-in-terminal.ts';
 
 export const INIT_COMMAND: CommandDefinition = {
@@ -55,6 +61,7 @@ export const INIT_COMMAND: CommandDefinition = {
       .option('--hosts <machines>', 'its machines, separated by commas; the first one founds the cluster')
       .option('--version <release>', 'the StarRocks release to deploy')
       .option('--ssh-user <name>', 'SSH user of the machines; a user other than root gets `sudo: true`')
+      .option('--ssh-port <port>', 'SSH port of the machines')
       .option('--data <folder>', 'folder on the machines for StarRocks and its data')
       .option('--dry-run', 'show what would be written')
       .option('--yes', 'do not ask before writing'),
@@ -72,7 +79,10 @@ async function init(folder: string, options: InitOptions): Promise<number> {
   const own = readBytesIfExists(join(folder, CLUSTER));
   const isEmpty = !existsSync(folder) || readdirSync(folder).length === 0;
   const described = own === null ? await askForNewCluster(options, folder) : null;
-  const text = described === null ? decodeText(own ?? Buffer.of()) : newClusterYaml(described.cluster);
+  const text =
+    described === null
+      ? decodeText(own ?? Buffer.of())
+      : newClusterYaml(await offerPassword(described.cluster, options));
   const origin = await detectInstallSource();
   const files: TextsByPath = new Map([
     ...userOwnedStarterFiles(nameOf(text)),
@@ -104,9 +114,19 @@ async function init(folder: string, options: InitOptions): Promise<number> {
   const { hostKeys = [] } = described ?? {};
   if (hostKeys.length > 0) await addHostKeys(join(folder, KNOWN_HOSTS_FILE), hostKeys);
   printLine(nextSteps(folder));
+  if (own !== null) printLine(ADOPT_INSTEAD);
   if (origin === null && readBytesIfExists(join(folder, UPDATE_SOURCE_FILE_PATH)) === null)
     printLine(`\n${UNKNOWN_UPDATE_SOURCE_HINT}`);
   return 0;
+}
+
+/** Only a person gets the offer: the deploy of a script would fail without the variable that holds the password. */
+async function offerPassword(cluster: NewClusterSettings, { yes, dryRun }: InitOptions): Promise<NewClusterSettings> {
+  if (yes === true || dryRun === true || !canPromptUser()) return cluster;
+  printNotice('Without a password, anyone who reaches an FE can log in as root.');
+  return (await askYesNo('Choose a password for root at the first deploy?', 'yes'))
+    ? { ...cluster, password: true }
+    : cluster;
 }
 
 const size = (bytes: number): string =>
@@ -132,7 +152,7 @@ function missingFiles(folder: string, files: TextsByPath): (readonly [string, st
 function nameOf(text: string): string {
   const { clusterJson, diagnostics } = compile({ file: CLUSTER, text, previous: null });
   if (clusterJson !== null) return clusterJson.cluster;
-  process.stderr.write(renderForTerminal(diagnostics, text, terminalColour()));
+  writeMessage(process.stderr, renderForTerminal(diagnostics, text, terminalColour()));
   throw new DeployError({
     code: 'E_CLUSTER_FILE',
     message: `${CLUSTER} has errors. Nothing was written.`,
@@ -153,6 +173,10 @@ const nextSteps = (folder: string): string =>
 Next:
 ${resolve(folder) === process.cwd() ? '' : `  cd ${/^[\w./-]+$/.test(folder) ? folder : shellQuote(folder)}\n`}  npm run deploy   # prepares the machines, shows the plan, and asks before each`;
 
+const ADOPT_INSTEAD = `Or, if the cluster already runs:
+  npm run compile && npm run trust
+  npm run repair -- adopt   # takes over its containers without a restart`;
+
 interface InitOptions extends NewClusterOptions {
   /** Name of a cluster to add to an existing repository. */
   readonly cluster?: string;
@@ -172,7 +196,7 @@ export async function addClusterToRepository(folder: string, name: string, optio
   const place = clusterLocation(top, name);
   refuseWhatIsThere(top, place.clusterYamlPath);
   const { cluster, hostKeys } = await askForNewCluster({ ...options, name: options.name ?? name }, name);
-  const text = schemaFrom(top, newClusterYaml(cluster));
+  const text = schemaFrom(top, newClusterYaml(await offerPassword(cluster, options)));
   checkClusterNamesDistinct([...repositoryClusters(top), { ...place, declaredName: declaredClusterName(text) }]);
   checkCompiles(place.clusterYamlPath, text);
   process.stdout.write(`${place.clusterYamlPath}:\n\n${text.replace(/^(?=.)/gm, '  ')}\n`);
@@ -216,7 +240,7 @@ function schemaFrom(top: string, text: string): string {
 function checkCompiles(file: string, text: string): void {
   const { files, diagnostics } = compile({ file, text, previous: null, others: otherClusters(file) });
   if (files !== null) return;
-  process.stderr.write(renderForTerminal(diagnostics, text, terminalColour()));
+  writeMessage(process.stderr, renderForTerminal(diagnostics, text, terminalColour()));
   throw new DeployError({
     code: 'E_CLUSTER_FILE',
     message: 'The new cluster has errors. Nothing was written.',

@@ -24,7 +24,7 @@ import {
   trustedHostKeys,
 } from '../cluster-access.ts';
 import { ADDRESS_OPTION_HELP, addLoginOptionsForAddressFlag, withReportOptions } from '../options.ts';
-import { LineSplitter, writeWithBackpressure } from '../output.ts';
+import { LineSplitter, printNotice, writeWithBackpressure } from '../output.ts';
 import { defineClusterCommand, exitCodeOfReport, runWithProgress, type TerminalOptions } from '../run-in-terminal.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
 
@@ -192,7 +192,7 @@ async function follow(
     } catch (error) {
       if (!(error instanceof DeployError)) throw error;
       if (!TRANSIENT_CODES.test(error.problem.code)) {
-        process.stderr.write(`${problemText(error.problem)}\n`);
+        printNotice(problemText(error.problem));
         return hasRead;
       }
       if (!isLost && !signal.aborted)
@@ -271,7 +271,7 @@ async function logs(options: LogsOptions): Promise<number> {
     if (options.json !== true) process.stdout.write(`${shown}\n`);
   }
   // Problems go to standard error, because a program may read the logs.
-  for (const problem of report.problems) process.stderr.write(`${problemText(problem)}\n`);
+  for (const problem of report.problems) printNotice(problemText(problem));
   process.stderr.write(`${escapeControlCharacters(runResultSentence(report))}\n`);
   return exitCodeOfReport(report);
 }

@@ -22,6 +22,7 @@ import { problemText } from '../../report/note-renderers.ts';
 import { openSshPoolWithUserKeys } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { SHARED_OPTIONS } from '../options.ts';
+import { printNotice } from '../output.ts';
 
 export const PORTS_COMMAND: CommandDefinition = {
   name: 'ports',
@@ -69,7 +70,7 @@ async function ports(options: PortsOptions): Promise<number> {
     reach.close(),
   );
   const problems = asked.flatMap(one => ('problems' in one ? one.problems : []));
-  for (const problem of problems) process.stderr.write(`${problemText(problem)}\n`);
+  for (const problem of problems) printNotice(problemText(problem));
   const code = problems.length > 0 ? 1 : 0;
   const fresh = asked.flatMap(one => ('portsInUse' in one ? [one] : []));
   const wanted = chooseFreePorts(cluster, fresh);

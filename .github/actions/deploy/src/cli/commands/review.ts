@@ -17,7 +17,7 @@ export const REVIEW_COMMAND: CommandDefinition = {
   clusterSelection: 'each',
   declareOptions: command =>
     command
-      .option('--base <name>', 'the commit whose generated/ the machines are taken to run', 'HEAD')
+      .option('--base <commit>', 'the commit whose generated/ the machines are taken to run', 'HEAD')
       .option(...SHARED_OPTIONS.generated)
       .option(...SHARED_OPTIONS.cluster)
       .option(...SHARED_OPTIONS.knownHosts),

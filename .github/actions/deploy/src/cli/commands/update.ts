@@ -23,7 +23,7 @@ export const UPDATE_COMMAND: CommandDefinition = {
         'OWNER/REPOSITORY on GitHub, a tarball, a folder or a git URL; default: as the last time',
         '',
       )
-      .option('--sha256 <text>', 'the digest that the tarball or file must have')
+      .option('--sha256 <digest>', 'the digest that the tarball or file must have')
       .option('--dry-run', 'show the update and change nothing')
       .option('--yes', 'do not ask first'),
   run: update,

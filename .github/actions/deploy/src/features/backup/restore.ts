@@ -9,6 +9,7 @@ import { backupHolds, chooseBackup, restoreCommand } from './decide/choose-backu
 import { decideRestore, type RestoreDecision, type RestoreWorld } from './decide/decide-restore.ts';
 import { backupStartTime, utcMinuteText } from './decide/manifest.ts';
 import {
+  namesAllDatabases,
   parseRestoreScope,
   type RestorePlan,
   type RestoreScope,
@@ -67,7 +68,8 @@ async function restoreFromBackup(run: BackupOrRestoreRun, what: string, backupNa
 
   const world = await observeForRestore(run);
   const nameIsTaken = adviseRecycleBin(run, scope, world);
-  const decision = decideRestore({ scope, backupName, databases: options.databases ?? declared }, world);
+  const databases = namesAllDatabases(options.databases) ? undefined : (options.databases ?? declared);
+  const decision = decideRestore({ scope, backupName, databases }, world);
   const plans = decision.steps.map(({ plan }) => plan);
   const backup = await checkBackupFilesBeforeRestore(run, decision.backup, plans);
   const part = showDecision(run, scope, decision);

@@ -14,6 +14,8 @@ export interface NewClusterSettings {
   /** At least one address; the first machine founds the cluster. */
   readonly hosts: readonly string[];
   readonly version: string;
+  /** The first deploy gives root a password. */
+  readonly password?: true;
   /** The SSH settings for all machines; absent for the default, which is root on port 22. */
   readonly ssh?: { readonly user?: string; readonly sudo?: true; readonly port?: number };
   /** The folder for StarRocks and its data, where it is not the default. */
@@ -24,13 +26,13 @@ export interface NewClusterSettings {
 export const yamlSchemaComment = (schema: string): string =>
   `# yaml-language-server: $schema=./${schema}\n# $schema: ./${schema}\n`;
 
-export function newClusterYaml({ name, hosts, version, ssh, deploy_dir }: NewClusterSettings): string {
+export function newClusterYaml({ name, hosts, version, password, ssh, deploy_dir }: NewClusterSettings): string {
   const [first] = hosts;
   const policy = hosts.length < 3 ? { default_replication_num: hosts.length } : {};
   const defaults = { ...(ssh && { ssh }), ...(deploy_dir && { deploy_dir }) };
   const text = stringify({
     cluster: name,
-    starrocks: { version },
+    starrocks: { version, ...(password && { password }) },
     master_host: first,
     ...policy,
     ...(Object.keys(defaults).length > 0 && { defaults }),

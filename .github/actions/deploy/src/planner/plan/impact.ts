@@ -134,7 +134,7 @@ function clientEffects(v: ClusterView, operations: readonly Operation[]): string
       ),
     ),
     ...(frontends.some(node => cut.has(node.key)) ? ['Queries that run on an FE are cut off when it stops.'] : []),
-    ...(frontends.length > 0 ? [LOAD_LABELS_WARNING] : []),
+    ...(frontends.some(node => v.frontends.includes(node)) ? [LOAD_LABELS_WARNING] : []),
   ];
 }
 

@@ -112,14 +112,23 @@ export function summarizeLivePlan(
   return { headline: planHeadline(base, desired, rows, steps), dangers, fromVersion: from };
 }
 
-/** Returns what the restarts of a plan risk, one sentence each: outages, no way back, and a pause for an election. */
-export function rolloutDangers(desired: ClusterJson, world: World, waves: readonly ParallelStepWave[]): string[] {
+/**
+ * Returns what the restarts of a plan risk, one sentence each: outages, no way back, and a pause for an election.
+ * @param progress once the plan has `begun`, advice on what to do before it is left out
+ */
+export function rolloutDangers(
+  desired: ClusterJson,
+  world: World,
+  waves: readonly ParallelStepWave[],
+  progress: 'planned' | 'begun' = 'planned',
+): string[] {
   const steps = waves.flatMap(wave => wave.steps);
   const changesRelease = steps.some(({ action }) => action === 'upgrade' || action === 'downgrade');
-  const noWayBack = upgradeWarnings(desired, world);
+  const mayUpgradeFrontend = changesRelease || steps.some(({ service }) => service === 'starrocks-fe');
+  const noWayBack = mayUpgradeFrontend ? upgradeWarnings(desired, world, progress) : [];
   return [
     ...describeOutages(steps),
-    ...(changesRelease && noWayBack.length === 0 ? [RELEASE_CHANGE_WARNING] : noWayBack),
+    ...(changesRelease && noWayBack.length === 0 && progress === 'planned' ? [RELEASE_CHANGE_WARNING] : noWayBack),
     ...(waves.some(restartsLeader) ? [LEADER_RESTART_WARNING] : []),
     ...lostSettings(desired, world, steps),
     ...replicaDangers(readOnlyView(desired, world), steps),

@@ -263,10 +263,10 @@ function otherPendingChanges(v: ClusterView): { readonly host: string; readonly 
 }
 
 /** Returns warnings for people who approve a release change: there may be no way back. [] if there is one. */
-export function upgradeWarnings(desired: ClusterJson, world: World): string[] {
+export function upgradeWarnings(desired: ClusterJson, world: World, progress?: 'planned' | 'begun'): string[] {
   const v = readOnlyView(desired, world);
   const [from] = releasesOf(v, v.frontends);
-  const advice = from === undefined ? null : downgradeWarning(from, v.desired.version);
+  const advice = from === undefined ? null : downgradeWarning(from, v.desired.version, progress);
   return advice === null ? [] : [advice];
 }
 

@@ -13,6 +13,14 @@ export function virtualIpOf(
   return first ?? null;
 }
 
+/** Returns the virtual IP, or else the first HAProxy that is not in maintenance; null if there is neither. */
+export function proxyEndpointOf(hosts: readonly CompiledHost[]): ReturnType<typeof virtualIpOf> {
+  const proxy = servicePlacementsOf(hosts).tools.find(
+    ({ host, service }) => service.kind === 'haproxy' && !host.maintenance,
+  );
+  return virtualIpOf(hosts) ?? (proxy === undefined ? null : { address: proxy.host.address, port: proxy.service.port });
+}
+
 /** Returns the machines that answered and have this address from keepalived. More than one is a fault. */
 export const virtualIpHolders = (address: string, hosts: World['hosts']): string[] =>
   [...reachedMachines(hosts)].flatMap(([host, { keepalived }]) =>

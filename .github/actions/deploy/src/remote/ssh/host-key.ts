@@ -104,7 +104,7 @@ const unknownKeyError = (host: string, port: number, shown: Buffer): DeployError
   new DeployError({
     code: 'E_HOST_KEY_UNKNOWN',
     message: `Unknown host key: ${sshHostName(host, port)} shows the ${keyTypeOf(shown)} key ${keyFingerprint(shown)}, which is not in known_hosts.`,
-    hint: `Run \`npm run trust\`. Or compare the fingerprint on the machine itself, then add this line to the known_hosts file: ${knownHostsLine(host, port, { type: keyTypeOf(shown), blob: shown })}`,
+    hint: `Run \`npm run trust\`. Or compare the fingerprint on the machine itself, then add this line to the known_hosts file: \`${knownHostsLine(host, port, { type: keyTypeOf(shown), blob: shown })}\``,
   });
 
 const changedKeyError = (name: string, shown: Buffer, wanted: readonly string[], where: PinnedIn): DeployError =>

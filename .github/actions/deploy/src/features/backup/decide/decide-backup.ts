@@ -14,6 +14,7 @@ import {
   selectionIncludesDatabases,
   type TableSchema,
 } from './manifest.ts';
+import { namesAllDatabases } from './restore-plan.ts';
 
 /** The timeout of backup and restore jobs. StarRocks' default of one day is too short for a large database. */
 export const BACKUP_JOB_TIMEOUT_SECONDS = 3 * 86_400;
@@ -91,7 +92,7 @@ export function decideBackup(
   named: SelectedDatabases,
   world: BackupWorld,
 ): BackupDecision {
-  const chosen = named ?? declared?.databases;
+  const chosen = namesAllDatabases(named) ? undefined : (named ?? declared?.databases);
   const withData = world.databases.filter(({ tables }) => tables.length > 0);
   const names = withData.map(({ name }) => name);
   const absent = (chosen ?? []).filter(name => !world.databases.some(one => one.name === name));

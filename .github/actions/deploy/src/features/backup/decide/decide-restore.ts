@@ -1,5 +1,6 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
+import { splitList } from '../../../base/split-list.ts';
 import type { ExistingTables } from '../../../remote/starrocks/databases.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
 import {
@@ -125,7 +126,8 @@ function refuseIfBackupLacksScope(scope: RestoreScope, backup: Backup, world: Re
   const meant =
     sameTables || nearestMatch(absent, [...known, ...tables, ...(scope.kind === 'all' ? [] : [RESTORE_ALL])]);
   const listing = `It has the databases ${known.join(', ') || 'of an empty cluster'}. Write a table as DATABASE.TABLE.`;
-  const guess = meant === undefined ? listing : `Did you mean ${meant}?`;
+  const single = meant === undefined ? listing : `Did you mean ${meant}?`;
+  const guess = splitList(absent).length > 1 ? 'Restore one table or database at a time.' : single;
   const advice = otherBackupAdvice(world, backup, absent);
   if (omitted === undefined)
     throw restoreError(`The backup ${backup.name} has no database and no table ${absent}.`, advice ?? guess);

@@ -32,6 +32,10 @@ export type RestoreScope =
 /** The argument that restores every database, with users, grants and views, onto an empty cluster. */
 export const RESTORE_ALL = 'all';
 
+/** Whether `--databases` is `all`, as `backup.databases` may be. */
+export const namesAllDatabases = (names: readonly string[] | null | undefined): boolean =>
+  names?.join().toLowerCase() === RESTORE_ALL;
+
 /** The suffix of a table or database that is restored next to an existing one. */
 export const RESTORED_SUFFIX = '_restored';
 
@@ -43,7 +47,7 @@ export const RESTORED_SUFFIX = '_restored';
  * @throws DeployError E_INPUT if `databases` is given with anything but `all`
  */
 export function parseRestoreScope(what: string, databases: readonly string[] | null = null): RestoreScope {
-  if (what === RESTORE_ALL) return { kind: 'all', databases };
+  if (what === RESTORE_ALL) return { kind: 'all', databases: namesAllDatabases(databases) ? null : databases };
   if (databases !== null) {
     const hint = `Leave out \`--databases\`, or write \`${RESTORE_ALL}\` in place of ${what}.`;
     throw new DeployError({ code: 'E_INPUT', message: `Only \`${RESTORE_ALL}\` takes a choice of databases.`, hint });

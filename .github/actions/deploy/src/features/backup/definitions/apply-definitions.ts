@@ -150,20 +150,26 @@ export async function applyDefinitions(
   doing: (what: string) => void,
 ): Promise<ItemResult[]> {
   const outcomes: Outcome[][] = [];
+  doing('comparing definitions with the backup');
   for (const [kind, compare] of Object.entries(KINDS)) {
-    doing(`restoring ${kind}`);
-    outcomes.push(await applyAndVerify(into.sql, kind, () => compare(wanted, into)));
+    outcomes.push(await applyAndVerify(into.sql, kind, () => compare(wanted, into), doing));
   }
   return [...withGainsNamed(outcomes.flat(), into), ...fewerReplicas(wanted, into.backendCount)];
 }
 
-async function applyAndVerify(sql: Queryable, kind: string, compare: () => Promise<SqlChange[]>): Promise<Outcome[]> {
+async function applyAndVerify(
+  sql: Queryable,
+  kind: string,
+  compare: () => Promise<SqlChange[]>,
+  doing: (what: string) => void,
+): Promise<Outcome[]> {
   const unread: UnreadableDefinition[] = [];
   const read = () => createSqlErrorCollector(unread)({ what: kind }, null, compare);
   const before = await read();
   if (before === null)
     return [openResult('left-out', `the ${kind}`, `The ${kind} did not come back: ${unread[0]?.why}.`)];
   const lacking = before.filter(({ statements }) => statements.length > 0);
+  if (lacking.length > 0) doing(`restoring ${kind}`);
   const refused = new Map((await executeSqlChangesWithRetry(sql, lacking)).map(one => [one.what, one]));
   const after = lacking.length === 0 ? [] : await read();
   const unseen = new Set(after?.flatMap(({ what, statements }) => (statements.length > 0 ? what : [])));
