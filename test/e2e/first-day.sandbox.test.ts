@@ -38,7 +38,7 @@ it('`init` asks for addresses, user and folder, and proposes what it has seen on
       "the machines' own fingerprints": 'yes',
       'SSH user [': '',
       'Folder for the data': '/srv/starrocks',
-      'Choose a password': 'n',
+      'Choose a password': '',
       'Write them?': '',
     },
     { cwd: home, env },
@@ -66,7 +66,7 @@ it('`init` asks for addresses, user and folder, and proposes what it has seen on
   // The machines of a sandbox share one disk, and small memory.
   document.deleteIn(['defaults', 'deploy_dir']);
   document.setIn(['defaults', 'resources'], { memory: '2G', fe_heap: '512M' });
-  document.set('starrocks', { version: '3.3.18' });
+  document.setIn(['starrocks', 'version'], '3.3.18');
   document.set(
     'hosts',
     sandbox.hosts.map(({ address, deployDir }) => ({ address, deploy_dir: deployDir })),
@@ -77,12 +77,12 @@ it('`init` asks for addresses, user and folder, and proposes what it has seen on
 it('`deploy` prepares the machines, commits, and ends with the address to connect to', async () => {
   const { code, text, questions } = await dialogue(
     [process.execPath, ...program(), 'deploy'],
-    { 'Make these changes on 3 machines, as root?': 'y', 'with a first commit?': '', 'Do this?': 'y' },
+    { 'password of root': 'sesame', 'Type it again': 'sesame', 'Make these changes on 3 machines, as root?': 'y', 'with a first commit?': '', 'Do this?': 'y' },
     { cwd: repository(), env },
   );
   expect([code, questions], text).toEqual([
     0,
-    ['Make these changes on 3 machines, as root?', 'with a first commit?', 'Do this?'],
+    ['password of root', 'Type it again', 'Make these changes on 3 machines, as root?', 'with a first commit?', 'Do this?'],
   ]);
   expect(text).toContain('All 3 FEs and 3 BEs run.');
   // README.md shows parts of this output. The estimate depends on the release of StarRocks.
@@ -95,7 +95,8 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
   // After an answer, the terminal also gets a live view that is erased again.
   const parts = shown?.split(/\n…\n|(?<=\] y)\n(?!…)/);
   expect(parts?.filter(part => !words(text).includes(words(part)))).toEqual([]);
-  expect(text.trimEnd().split('\n').at(-1)).toBe('To connect: mysql -h 127.0.41.1 -P 9030 -u root');
+  expect(text.trimEnd().split('\n').at(-1)).toBe('To connect: mysql -h 127.0.41.1 -P 9030 -u root -p');
+  env = { ...env, STARROCKS_PASSWORD: 'sesame' };
   for (const at of [0, 1, 2]) {
     expect(changesOn(at)).toMatch(
       /apt-get .* install -y docker\.io docker-compose docker-cli\nsystemctl enable --now docker\n/,

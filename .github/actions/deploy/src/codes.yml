@@ -80,7 +80,7 @@ plan:
       do: "Log in as root, or set `ssh.sudo`."
     E_REJOIN:
       means: "`rejoin` is not for this node: it may still work, could not start, or lacks its container or row."
-      do: "See [rejoin](repair.md#let-a-broken-node-join-anew)."
+      do: "See [rejoin](repair.md#rejoin-a-broken-node)."
     E_RENAMED:
       means: "A node is registered under another name than its address."
       do: "Run the statement that the hint shows."
@@ -148,7 +148,7 @@ machines:
       do: "Free some space, such as old `meta.copy-…` folders."
     E_DOCKER:
       means: "Docker or Compose is missing, too old, or of a kind that cannot run the cluster."
-      do: "See [the requirements](prepare-machines.md)."
+      do: "See [the requirements](requirements.md)."
     E_DOCKER_DOWN:
       means: "Docker does not run."
       do: "Run `systemctl start docker` there."
@@ -199,7 +199,7 @@ machines:
       do: "Choose the ports yourself."
     E_OBSERVE:
       means: "The machine did not answer as a usual Linux does."
-      do: "Check that the SSH user's shell starts, and [the requirements](prepare-machines.md)."
+      do: "Check that the SSH user's shell starts, and [the requirements](requirements.md)."
     E_OPERATION:
       means: "An operation on a machine has failed."
       do: "Fix the error that the message quotes."
@@ -235,7 +235,7 @@ machines:
       do: "Check whether `/tmp` is full or read-only."
     E_TOOLS:
       means: "A program that a deploy runs there is missing."
-      do: "Install [the requirements](prepare-machines.md)."
+      do: "Install [the requirements](requirements.md)."
     E_ULIMIT:
       means: "Docker may not raise the limits that a container asks for."
       do: "Lower `ulimits`, or raise those of the Docker service."

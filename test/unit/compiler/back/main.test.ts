@@ -265,7 +265,8 @@ describe('npm run import', () => {
     expect(printed).toContain('http_port: 18030');
     expect(project.read('cluster.yaml')).toBe(before);
     expect(project.run(['import', ...files, '--force']).code).toBe(0);
-    expect(project.read('cluster.yaml')).toBe(printed);
+    // Outside a repository, the file names the schema that `init` will write.
+    expect(project.read('cluster.yaml')).toBe(printed.replaceAll('./compiler/', './.github/actions/deploy/'));
   });
 
   it('writes the StarRocks version given with --version', () => {

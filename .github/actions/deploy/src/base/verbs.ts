@@ -115,7 +115,7 @@ const DESCRIPTIONS = {
     startsServices: true,
     skipsClusterVerification: true,
     summary: 'move the data of one broken FE or BE aside, and let it copy everything from the others',
-    manualPage: 'repair.md#let-a-broken-node-join-anew',
+    manualPage: 'repair.md#rejoin-a-broken-node',
     confirmationQuestion: 'Move its data aside?',
     sentenceIfIdle: 'The node works. If you distrust its data, `stop` it first, then run `rejoin` again.',
   },

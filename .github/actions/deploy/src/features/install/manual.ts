@@ -19,6 +19,7 @@ import commands from '../../../docs/commands.md';
 import containers from '../../../docs/containers.md';
 import deploy from '../../../docs/deploy.md';
 import disks from '../../../docs/disks.md';
+import examples from '../../../docs/examples.md';
 import figures from '../../../docs/figures.md';
 import github from '../../../docs/github.md';
 import healthChecks from '../../../docs/health-checks.md';
@@ -36,10 +37,12 @@ import prepareMachines from '../../../docs/prepare-machines.md';
 import racks from '../../../docs/racks.md';
 import refusals from '../../../docs/refusals.md';
 import repair from '../../../docs/repair.md';
+import requirements from '../../../docs/requirements.md';
 import restarts from '../../../docs/restarts.md';
 import restore from '../../../docs/restore.md';
 import settings from '../../../docs/settings.md';
 import severalClusters from '../../../docs/several-clusters.md';
+import ssh from '../../../docs/ssh.md';
 import troubleshooting from '../../../docs/troubleshooting.md';
 import update from '../../../docs/update.md';
 import upgrade from '../../../docs/upgrade.md';
@@ -71,6 +74,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'containers.md': containers,
   'deploy.md': deploy,
   'disks.md': disks,
+  'examples.md': examples,
   'figures.md': figures,
   'github.md': github,
   'health-checks.md': healthChecks,
@@ -88,10 +92,12 @@ const PAGES: Readonly<Record<string, string>> = {
   'racks.md': racks,
   'refusals.md': refusals,
   'repair.md': repair,
+  'requirements.md': requirements,
   'restarts.md': restarts,
   'restore.md': restore,
   'settings.md': settings,
   'several-clusters.md': severalClusters,
+  'ssh.md': ssh,
   'troubleshooting.md': troubleshooting,
   'update.md': update,
   'upgrade.md': upgrade,

@@ -73,7 +73,8 @@ export function planHeadline(
   const isTask = stepsOfStayingNodes(ofNodes).some(({ action }) => ['stop', 'start', 'reboot'].includes(action));
   if (parts.length > 0) return [...parts, ...(isTask ? [] : ['restarts no node'])].join('; ');
   const touched = new Set(steps.flatMap(step => step.host ?? []));
-  return steps.length === 0 ? 'changes nothing on any machine' : `changes ${plural(touched.size, 'machine')}`;
+  if (touched.size > 0) return `changes ${plural(touched.size, 'machine')}`;
+  return steps.length === 0 ? 'changes nothing on any machine' : 'runs only SQL; restarts no node';
 }
 
 /**
