@@ -77,12 +77,24 @@ it('`init` asks for addresses, user and folder, and proposes what it has seen on
 it('`deploy` prepares the machines, commits, and ends with the address to connect to', async () => {
   const { code, text, questions } = await dialogue(
     [process.execPath, ...program(), 'deploy'],
-    { 'password of root': 'sesame', 'Type it again': 'sesame', 'Make these changes on 3 machines, as root?': 'y', 'with a first commit?': '', 'Do this?': 'y' },
+    {
+      'password of root': 'sesame',
+      'Type it again': 'sesame',
+      'Make these changes on 3 machines, as root?': 'y',
+      'with a first commit?': '',
+      'Do this?': 'y',
+    },
     { cwd: repository(), env },
   );
   expect([code, questions], text).toEqual([
     0,
-    ['password of root', 'Type it again', 'Make these changes on 3 machines, as root?', 'with a first commit?', 'Do this?'],
+    [
+      'password of root',
+      'Type it again',
+      'Make these changes on 3 machines, as root?',
+      'with a first commit?',
+      'Do this?',
+    ],
   ]);
   expect(text).toContain('All 3 FEs and 3 BEs run.');
   // README.md shows parts of this output. The estimate depends on the release of StarRocks.

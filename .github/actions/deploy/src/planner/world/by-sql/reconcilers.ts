@@ -24,6 +24,7 @@ const rootPasswordReconciler: SqlConfigReconciler<{ readonly kind: 'setRootPassw
   kind: 'setRootPassword',
   stepTitle: "set root's password",
   nameInErrors: "setting root's password",
+  headline: () => "sets root's password",
   differences({ rows, desired }) {
     if (rows?.root_lacks_password !== true) return [];
     return [
