@@ -69,6 +69,16 @@ test.each([
   sql.close();
 });
 
+test('the SQL client keeps emoji, which the character set that StarRocks names does not have', async () => {
+  const row = { A: 'ä😀', B: 'x'.repeat(300), C: '' };
+  fe.answer = () => ({ columns: Object.keys(row), sent: [Object.values(row)] });
+  const sql = await session();
+  const streamed = [];
+  for await (const values of (await sql.answer('SELECT 1')).rows) streamed.push(values);
+  expect([await sql.query('SELECT 1'), streamed]).toEqual([[row], [Object.values(row)]]);
+  sql.close();
+});
+
 test('the short row of a missing replica is read, and takes nothing from the next row', async () => {
   fe.answer = () => ({ columns: ['A', 'B', 'C'], sent: [['1'], ['3', '4', '5'], ['6', '7']] });
   const sql = await session();

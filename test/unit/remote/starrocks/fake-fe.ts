@@ -37,6 +37,7 @@ export interface FakeFe {
 
 interface ServerSide extends Connection {
   readonly stream: Socket;
+  readonly serverConfig: { encoding: string };
   writeOk(status?: { readonly serverStatus: number }): void;
   writeColumns(columns: readonly object[]): void;
   writeTextRow(values: readonly string[]): void;
@@ -100,6 +101,8 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
         else reply(null, { message, code: 1045 });
       },
     });
+    // StarRocks names utf8mb3, and sends all of UTF-8.
+    side.serverConfig.encoding = 'utf8';
     const take = (sql: string) => {
       const isOfSession = /^SET \w+ = .*, sql_select_limit = /.test(sql);
       (isOfSession ? fe.sessions : fe.statements).push(sql);

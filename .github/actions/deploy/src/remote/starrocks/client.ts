@@ -2,6 +2,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { type Connection, createConnection, type Query } from 'mysql2';
 import { withDeadline } from '../../base/async-limits.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
+import { collectTextRows, onShortRow } from './row-packets.ts';
 import { type SqlRow, unreadableAnswerError } from './rows.ts';
 import { isSingleStatement } from './split-statements.ts';
 import { classifySqlError, SqlFailure, STARROCKS_ANSWERS } from './sql-failure.ts';
@@ -53,18 +54,8 @@ function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure
     : new SqlFailure('closed', `The connection to the FE ended: ${message}`);
 }
 
-/** Reads every value as text: types would round large ids and shift times into the runner's time zone. */
-const asText = (field: { string(): string | null }): string => field.string() ?? 'NULL';
-
 /** StarRocks sends the row of a missing replica without its last two values (MetadataViewer.java). */
 const STATEMENT_WITH_SHORT_ROWS = 'ADMIN SHOW REPLICA STATUS ';
-
-function namedValues(names: readonly string[], values: readonly string[]): SqlRow {
-  const row: Record<string, string> = {};
-  let at = 0;
-  for (const name of names) row[name] = values[at++] ?? 'NULL';
-  return row;
-}
 
 function queryRows(connection: Connection, sql: string, asker: ErrorContext): Promise<SqlRow[]> {
   return new Promise((resolve, reject) => {
@@ -75,71 +66,16 @@ function queryRows(connection: Connection, sql: string, asker: ErrorContext): Pr
         'A statement was not sent, because StarRocks could read it as several.',
       );
     const unreadable = (what: string) => reject(unreadableAnswerError(redactText(sql, asker.secrets), what));
-    let isShort = false;
-    const ownRows: string[][] | null = sql.startsWith(STATEMENT_WITH_SHORT_ROWS) ? [] : null;
-    const query = connection.query({ sql, rowsAsArray: true, typeCast: asText }, (error, rows, fields) => {
-      if (isShort || error?.message.startsWith(SHORT_ROW_MESSAGE)) {
-        // Drop the connection: after a row with too few values, mysql2 may misread the rest of the answer.
-        connection.destroy();
-        return unreadable('has a row with fewer values than columns');
-      }
+    const query = connection.query(sql, (error, _rows, fields) => {
       if (error !== null) return reject(toSqlFailure(error, asker));
-      if (!Array.isArray(rows) || !Array.isArray(fields)) return resolve([]);
       // For several results, mysql2 gives a list with the columns of each.
-      if (fields.some(field => field?.name === undefined)) return unreadable('has several results');
-      const names = fields.map(field => field.name);
-      const values = ownRows ?? (rows as unknown as readonly (readonly string[])[]);
-      resolve(values.map(row => namedValues(names, row)));
+      if (fields?.some(field => field?.name === undefined)) return unreadable('has several results');
+      if (answer.hasShortRow && !sql.startsWith(STATEMENT_WITH_SHORT_ROWS))
+        return unreadable('has a row with fewer values than columns');
+      resolve(answer.rows);
     });
-    if (ownRows !== null) return readRowsInto(query, ownRows);
-    onShortRow(query, () => {
-      isShort = true;
-    });
+    const answer = collectTextRows(query);
   });
-}
-
-/** mysql2's error message if a row ends before its last column and no packet follows. */
-const SHORT_ROW_MESSAGE = 'Should not reach here';
-
-interface Packet {
-  readonly offset: number;
-  readonly end: number;
-  isEOF(): boolean;
-  readonly buffer: Buffer;
-  readLengthCodedNumber(): number | null;
-  skip(bytes: number): void;
-}
-type Next = ((this: unknown, packet: Packet, connection: unknown) => Next) | null;
-
-/** Calls `found` if a row has fewer values than columns. mysql2 would silently read the rest from the next packet. */
-function onShortRow(query: Query, found: () => void): void {
-  const reader = query as unknown as { row: NonNullable<Next> };
-  const { row } = reader;
-  reader.row = function checked(packet, own) {
-    const next = row.call(query, packet, own);
-    if (packet.offset > packet.end) found();
-    return next === row ? checked : next;
-  };
-}
-
-/** Reads each row up to the end of its packet, in the place of mysql2, which expects a value for each column. */
-function readRowsInto(query: Query, rows: string[][]): void {
-  const reader = query as unknown as { row: NonNullable<Next> };
-  const { row } = reader;
-  reader.row = function read(packet, own) {
-    if (packet.isEOF()) return row.call(query, packet, own);
-    // The values are ASCII, and one decoding for a row is cheaper than one for each value.
-    const [start, text] = [packet.offset, packet.buffer.toString('latin1', packet.offset, packet.end)];
-    const values: string[] = [];
-    while (packet.offset < packet.end) {
-      const length = packet.readLengthCodedNumber();
-      const at = packet.offset - start;
-      values.push(length === null ? 'NULL' : text.slice(at, at + length));
-      packet.skip(length ?? 0);
-    }
-    rows.push(values);
-    return read;
-  };
 }
 
 /**
@@ -273,7 +209,8 @@ function streamStatement(
       sql,
       rowsAsArray: true,
       // Read all values as text: converting them would round large ids and shift times into the local time zone.
-      typeCast: (field: { string(): SqlValue }) => field.string(),
+      // StarRocks sends UTF-8, but names a character set that has no characters of four bytes.
+      typeCast: field => field.string('utf8'),
     });
     // An error may still come when nobody reads the rows any more.
     query.on('error', () => undefined);

@@ -1,0 +1,67 @@
+import type { Query } from 'mysql2';
+import type { SqlRow } from './rows.ts';
+
+interface Packet {
+  readonly offset: number;
+  readonly end: number;
+  isEOF(): boolean;
+  readonly buffer: Buffer;
+  readLengthCodedNumber(): number | null;
+  skip(bytes: number): void;
+}
+type Next = ((this: unknown, packet: Packet, connection: unknown) => Next) | null;
+
+/** Calls `found` if a row has fewer values than columns. mysql2 would silently read the rest from the next packet. */
+export function onShortRow(query: Query, found: () => void): void {
+  const reader = query as unknown as { row: NonNullable<Next> };
+  const { row } = reader;
+  reader.row = function checked(packet, own) {
+    const next = row.call(query, packet, own);
+    if (packet.offset > packet.end) found();
+    return next === row ? checked : next;
+  };
+}
+
+interface TextRows {
+  readonly rows: SqlRow[];
+  /** Whether a row had fewer values than columns. The others are NULL. */
+  hasShortRow: boolean;
+}
+
+/**
+ * Reads the rows in the place of mysql2, which expects a value for each column, and decodes each one through iconv.
+ * All values stay text: types would round large ids and shift times into the runner's time zone.
+ * @returns an answer that is complete when the query has ended
+ */
+export function collectTextRows(query: Query): TextRows {
+  const answer: TextRows = { rows: [], hasShortRow: false };
+  let names: readonly string[] = [];
+  let nulls: SqlRow = {};
+  query.on('fields', (fields: readonly { readonly name: string }[] = []) => {
+    names = fields.map(({ name }) => name);
+    nulls = Object.fromEntries(names.map(name => [name, 'NULL']));
+  });
+  const reader = query as unknown as { row: NonNullable<Next> };
+  const { row: readEnd } = reader;
+  reader.row = function read(packet, own) {
+    if (packet.isEOF()) return readEnd.call(query, packet, own);
+    const { buffer, offset: start, end } = packet;
+    // One decoding for a row is cheaper than one for each value.
+    const text = buffer.toString('latin1', start, end);
+    const isAscii = !/[\x80-\xff]/.test(text);
+    const row = { ...nulls };
+    for (const name of names) {
+      const isPastEnd = packet.offset >= end;
+      answer.hasShortRow ||= isPastEnd;
+      const length = isPastEnd ? null : packet.readLengthCodedNumber();
+      if (length === null) continue;
+      const at = packet.offset;
+      row[name] = isAscii ? text.slice(at - start, at - start + length) : buffer.toString('utf8', at, at + length);
+      packet.skip(length);
+    }
+    answer.hasShortRow ||= packet.offset > end;
+    answer.rows.push(row);
+    return read;
+  };
+  return answer;
+}
