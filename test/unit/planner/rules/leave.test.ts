@@ -149,6 +149,17 @@ describe('a BE that is removed from cluster.yaml', () => {
     expect(makePlan(three, sized('299.000 GB'), everything).postponed).toEqual([]);
   });
 
+  it.each(['DataUsedCapacity', 'AvailCapacity'])('is kept if %s cannot be read', column => {
+    const raw_columns = { DataUsedCapacity: '1.000 GB', AvailCapacity: '100.000 GB', [column]: 'N/A' };
+    const unread = withRows(withTablets(becomes(three, four), '10.0.0.4', 12), rows => ({
+      ...rows,
+      backends: rows.backends.map(row => ({ ...row, raw_columns })),
+    }));
+    const { postponed } = makePlan(three, unread, everything);
+    expect(postponed).toMatchObject([{ code: 'E_GATE', host: '10.0.0.4' }]);
+    expect(JSON.stringify(postponed)).toContain(`no readable ${column}`);
+  });
+
   it('has its decommission cancelled when cluster.yaml lists it again', () => {
     const draining = withBackends(deployed(four), '10.0.0.4', { system_decommissioned: true });
     expect(story(four, draining)).toEqual([['cancel the drain of starrocks-be on 10.0.0.4']]);

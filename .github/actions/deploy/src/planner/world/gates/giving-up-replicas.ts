@@ -1,3 +1,4 @@
+import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { parseStarRocksByteSize } from '../byte-sizes.ts';
 import {
@@ -33,18 +34,33 @@ export function whyTabletsCannotMoveAway(v: ClusterView, { nodes: keys }: GateNo
   const few = tooFew(left, v.desired.default_replication_num);
   if (few !== null) return few;
   const leaving = allBackends(v).filter(node => keys.includes(node.key) || node.row?.system_decommissioned === true);
-  const data = sum(leaving, 'DataUsedCapacity');
+  const data = sum(
+    leaving.filter(node => !isOnlyPlanned(node)),
+    'DataUsedCapacity',
+  );
   const room = sum(left, 'AvailCapacity');
-  if (data === null || room === null || data <= room) return null;
-  return `${gigabytes(data)} of data must move, but the other BEs have only ${gigabytes(room)} free`;
+  if (!data.known) return data.reason;
+  // A BE that this plan adds has no size yet. The run asks this gate again when it has joined.
+  if (left.some(isOnlyPlanned)) return null;
+  if (!room.known) return room.reason;
+  if (data.value <= room.value) return null;
+  return `${gigabytes(data.value)} of data must move, but the other BEs have only ${gigabytes(room.value)} free`;
 }
 
 const gigabytes = (bytes: number): string => `${(bytes / 1024 ** 3).toFixed(1)} GB`;
 
-/** Adds up a size column of SHOW BACKENDS for these BEs, in bytes; null if one of them lacks the value. */
-function sum(nodes: readonly BeNode[], column: string): number | null {
-  const sizes = nodes.map(({ row }) => parseStarRocksByteSize(row?.raw_columns[column] ?? ''));
-  return sizes.reduce<number | null>((all, size) => (all === null || size === null ? null : all + size), 0);
+/** Whether the BE has no row that StarRocks has sent. */
+const isOnlyPlanned = ({ row }: BeNode): boolean => row === null || Object.keys(row.raw_columns).length === 0;
+
+/** Adds up a size column of SHOW BACKENDS for these BEs, in bytes. */
+function sum(nodes: readonly BeNode[], column: string): KnownOrUnknown<number> {
+  let bytes = 0;
+  for (const { key, row } of nodes) {
+    const size = parseStarRocksByteSize(row?.raw_columns[column] ?? '');
+    if (size === null) return unknownWithReason(`SHOW BACKENDS has no readable ${column} for ${key}`);
+    bytes += size;
+  }
+  return knownValue(bytes);
 }
 
 export function whyBackendIsNotDrained(v: ClusterView, { node: key }: GateNode): string | null {
