@@ -51,7 +51,9 @@ export async function gatherFactsForPlanner(
     },
     leaving,
   );
-  const world = machines.planNeedsReplicas(followed) ? await machines.withReplicas(followed, 'read') : followed;
+  const mayPlan = options.mode !== 'logs' && options.mode !== 'unlock';
+  const world =
+    mayPlan && machines.planNeedsReplicas(followed) ? await machines.withReplicas(followed, 'read') : followed;
   const unreachable = unreachableLeavingHosts(cluster.hosts, world);
   const notes = unreachable.map(
     ({ host, reason }) =>
