@@ -158,7 +158,9 @@ const TABLET_VERSIONS: HealthCheck<'be'> = {
   failsWhen: 'beyond that limit',
   whyItMatters: 'Loads add versions faster than compaction merges them, and fail at the limit.',
   advice: anyOf(
-    manualWay('Load in fewer and larger batches, and look for `compaction` in be.WARNING.'),
+    manualWay(
+      'Find the table: `SELECT TABLE_SCHEMA, TABLE_NAME, MAX(NUM_ROWSET) FROM information_schema.be_tablets JOIN information_schema.tables_config USING (TABLE_ID) GROUP BY 1, 2 ORDER BY 3 DESC LIMIT 5`. Load in fewer and larger batches, and look for `compaction` in be.WARNING.',
+    ),
     way`To gain time, raise ${yamlKeyUnder('be_conf', 'tablet_max_versions')} and ${DEPLOY}.`,
   ),
   metricNames: ['starrocks_be_max_tablet_rowset_num'],

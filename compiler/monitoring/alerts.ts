@@ -138,7 +138,7 @@ function backupAlertRules(
       severity: 'warning',
       expr: flawed,
       for: '5m',
-      summary: 'The newest backup of {{ $labels.cluster }} lacks tables or is damaged, so it does not count.',
+      summary: 'The newest backup of {{ $labels.cluster }} lacks tables, is damaged, or has another gap.',
       advice: 'Run `npm run backup -- --list`: it says what is wrong. Fix that, and run `npm run backup`.',
     },
     ...(areProven ? [unproven] : []),

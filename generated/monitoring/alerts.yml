@@ -91,7 +91,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A tablet of {{ $labels.service }} on {{ $labels.host }} has {{ $value }} of at most 1000 versions."
-          description: "Load in fewer and larger batches, and look for `compaction` in be.WARNING. To gain time, raise `tablet_max_versions` under `be_conf` and deploy."
+          description: "Find the table: `SELECT TABLE_SCHEMA, TABLE_NAME, MAX(NUM_ROWSET) FROM information_schema.be_tablets JOIN information_schema.tables_config USING (TABLE_ID) GROUP BY 1, 2 ORDER BY 3 DESC LIMIT 5`. Load in fewer and larger batches, and look for `compaction` in be.WARNING. To gain time, raise `tablet_max_versions` under `be_conf` and deploy."
 
       - alert: StarRocksNoLeader
         expr: |-
