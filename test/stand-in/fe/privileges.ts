@@ -83,7 +83,6 @@ function needOf(statement: Statement, name: string): Need {
     case 'executeAs':
       return { on: `USER ${statement.user}`, privileges: ['IMPERSONATE'] };
     case 'describeTable':
-    case 'temporaryPartitions':
       return onTable(statement, 'ANY');
     case 'countPartitions':
       return onSystem();

@@ -249,9 +249,6 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
       return null;
     case 'askCatalog':
       return statement.answer(state, by);
-    case 'temporaryPartitions':
-      // The stand-in has none.
-      return { columns: ['Name'], rows: [] };
     case 'partitionVersions':
       return partitionRows(state, statement, { release: fe.release, zone: by.time_zone });
     case 'describeTable':

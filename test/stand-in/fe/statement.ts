@@ -18,7 +18,7 @@ export type Statement =
   | { readonly kind: 'showFrontends' | 'showBackends' | 'showComputeNodes' | 'createImage' | 'nothing' }
   | { readonly kind: 'showWarehouses' | 'changeWarehouse' }
   | {
-      readonly kind: 'temporaryPartitions' | 'describeTable' | 'checksum';
+      readonly kind: 'describeTable' | 'checksum';
       readonly database: string;
       readonly table: string;
     }
@@ -122,10 +122,6 @@ const grammar: readonly Rule[] = [
   ['SHOW COMPUTE NODES', () => ({ kind: 'showComputeNodes' })],
   ['SHOW WAREHOUSES', () => ({ kind: 'showWarehouses' })],
   ['(?:CREATE|DROP|SUSPEND|RESUME) WAREHOUSE .+', () => ({ kind: 'changeWarehouse' })],
-  [
-    `SHOW TEMPORARY PARTITIONS FROM ${quotedTable}`,
-    ([database = '', table = '']) => ({ kind: 'temporaryPartitions', database, table }),
-  ],
   [
     `(${count}(?: UNION ALL ${count})*)`,
     ([text = '']) => ({

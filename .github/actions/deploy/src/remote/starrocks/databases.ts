@@ -1,6 +1,6 @@
 import { SYSTEM_DATABASES } from '#compiler/contract/cluster-json.ts';
 import type { SqlConnection } from './client.ts';
-import { type DataTable, parseDataTables, SHOW_PROC_DBS, showTablesStatement } from './replicas.ts';
+import { type ListedDataTable, parseDataTables, SHOW_PROC_DBS, showTablesStatement } from './replicas.ts';
 import { WRITE_CHECK_DATABASE } from './write-check-tables.ts';
 
 export interface Database {
@@ -26,7 +26,7 @@ export const listUserDatabases = async (sql: Queries): Promise<Database[]> =>
   (await listDatabases(sql)).filter(({ name }) => isUserDatabase(name));
 
 /** Returns the tables and materialized views of a database. @throws SqlFailure */
-export const readDataTables = async (sql: Queries, { name, id }: Database): Promise<DataTable[]> =>
+export const readDataTables = async (sql: Queries, { name, id }: Database): Promise<ListedDataTable[]> =>
   parseDataTables(name, id, await sql.query(showTablesStatement(id)));
 
 /** The ids of all tables and views, by database and name. */

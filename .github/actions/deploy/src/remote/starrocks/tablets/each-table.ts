@@ -1,7 +1,8 @@
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
 import type { SqlConnection } from '../client.ts';
+import { listDatabases, readDataTables } from '../databases.ts';
 import { FORWARD_TO_LEADER } from '../probe-statements.ts';
-import { type ListedDataTable, parseDataTables, SHOW_PROC_DBS, showTablesStatement } from '../replicas.ts';
+import type { ListedDataTable } from '../replicas.ts';
 import { emptyRowsOnNotFoundError } from '../sql-failure.ts';
 import { SqlSession } from '../sql-session.ts';
 
@@ -17,8 +18,8 @@ const TABLES_PER_CONNECTION = 16;
 /** Returns every table that has data on BEs, also those on which the user has no right. */
 export async function listDataTables(sql: SqlConnection): Promise<ListedDataTable[]> {
   const found: ListedDataTable[][] = [];
-  for (const { DbId: id = '', DbName: name = '' } of await sql.query(SHOW_PROC_DBS))
-    found.push(parseDataTables(name, id, await sql.query(showTablesStatement(id)).catch(emptyRowsOnNotFoundError)));
+  for (const database of await listDatabases(sql))
+    found.push(await readDataTables(sql, database).catch(emptyRowsOnNotFoundError));
   return found.flat();
 }
 
