@@ -13,7 +13,7 @@ on:
         type: choice
         required: true
         default: plan
-        options: [plan, deploy, restart, reboot, register, drop, rejoin, verify, diagnose, logs, stop, start, adopt, unlock, backup, restore, password, destroy]
+        options: [plan, deploy, restart, reboot, register, drop, rejoin, recover, verify, diagnose, logs, stop, start, adopt, unlock, backup, restore, password, destroy]
       cluster:
         description: Its folder in clusters/; empty for the cluster at the top of the repository
         type: string

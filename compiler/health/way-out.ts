@@ -37,7 +37,7 @@ export type Remedy = RemedyPlace &
     | {
         /** `again` repeats the command that has failed. */
         readonly run: AdvisedVerb | 'again';
-        /** Further options of the command, by name. An empty name stands for its argument. */
+        /** Further options of the command, by name. An empty name stands for its argument, an empty value for a flag. */
         readonly options?: Readonly<Record<string, string>>;
       }
     | Edit
@@ -107,7 +107,7 @@ export function command(
   options?: Readonly<Record<string, string>>,
 ): RemedyPhrase {
   const flags = Object.entries({ hosts: place.host, service: place.service, ...options }).flatMap(([name, value]) =>
-    value === undefined ? [] : name === '' ? value : `--${name} ${value}`,
+    value === undefined ? [] : name === '' ? value : `--${name} ${value}`.trimEnd(),
   );
   const script = OWN_SCRIPTS.some(name => name === run) ? `${run}${flags.length > 0 ? ' --' : ''}` : `repair -- ${run}`;
   return worded({ run, ...place, ...(options && { options }) }, `\`${['npm run', script, ...flags].join(' ')}\``);

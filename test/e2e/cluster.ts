@@ -182,7 +182,7 @@ export class Cluster<Host extends Machine = Machine> {
 
   /** Returns every file of the deploys with its mode, time and content; of what StarRocks writes only the folders. */
   async files(): Promise<string[]> {
-    const own = "! -path './data/*/*' ! -path './log/*/*'";
+    const own = "! -path './data/*/*' ! -path './log/*/*' ! -name 'starrocks-ha.stamp*'";
     const command = `find . ${own} \\( -type f -printf '%p %m %T@\\n' -o -print \\); find . -type f ${own} -exec sha256sum {} +`;
     const seen = await Promise.all(this.hosts.map(host => host.run(`cd ${host.deployDir} && { ${command}; }`)));
     return seen.map(({ stdout }) => stdout);

@@ -209,7 +209,7 @@ describeInLab('a cluster of several machines', () => {
         await faulty.loses();
         const report = await faulty.run('deploy');
         expect([report.outcome, codesOf(report)]).toEqual(['refused', ['E_MAJORITY_LOST']]);
-        expect(report.problems[0]?.hint).toContain('bdbje_reset_election_group');
+        expect(report.problems[0]?.hint).toContain('recover --lost');
         await Promise.all(
           away.map(host => host.run(`rmdir ${meta} && mv /opt/kept ${meta} && docker start starrocks-fe`)),
         );

@@ -3,10 +3,22 @@ import { VERB_DESCRIPTIONS } from '#deploy/base/verbs.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 
 /** Returns what the planner is asked for by this command; null if the command only looks, or is not planned. */
-export function requestOfRemedy({ run, host, service }: Extract<Remedy, { run: string }>): RunRequest | null {
+export function requestOfRemedy({
+  run,
+  host,
+  service,
+  options = {},
+}: Extract<Remedy, { run: string }>): RunRequest | null {
   const verb = Object.entries(VERB_DESCRIPTIONS).find(([name]) => name === run)?.[1];
   if (verb?.kind !== 'change') return null;
-  return { intent: verb.intent, hosts: host === undefined ? null : new Set(host.split(',')), service: service ?? null };
+  return {
+    intent: verb.intent,
+    hosts: host === undefined ? null : new Set(host.split(',')),
+    service: service ?? null,
+    ...(run === 'recover' && {
+      recovery: { lost: new Set(options['lost']?.split(',')), acceptsLoss: 'accept-loss' in options },
+    }),
+  };
 }
 
 /** Returns how a hint and its values disagree; null if they do not. */

@@ -11,7 +11,7 @@ inputs:
       `clusters` (which clusters a deploy has to visit), `update` (keep a pull request with the newest release of this
       program).
       Looking only: `plan`, `verify`, `status`, `drift`, `diagnose`, `logs`.
-      Changing: `deploy`, `restart`, `reboot`, `register`, `drop`, `rejoin`, `stop`, `start`, `adopt`, `unlock`, `backup`, `restore`, `password`.
+      Changing: `deploy`, `restart`, `reboot`, `register`, `drop`, `rejoin`, `recover`, `stop`, `start`, `adopt`, `unlock`, `backup`, `restore`, `password`.
       `destroy` prints commands for a person to run.
     required: true
   ssh-key:

@@ -10,6 +10,7 @@ while (($# > 0)); do
     --show-error) show=yes ;;
     -m | --max-time | --connect-timeout) limit=$2 && shift ;;
     -o | --output) output=$2 && shift ;;
+    -K) url=stdin && shift ;;
     --noproxy) noproxy=$2 && shift ;;
     -[!-]*)
       case $1 in *f*) fail=yes ;; esac
@@ -37,6 +38,7 @@ if [[ -n $limit && -z ${CURL_IS_LIMITED:-} ]]; then
   exit $code
 fi
 
+if [[ $url == stdin ]]; then IFS='"' read -r _ url _; fi
 url=${url#http://}
 at=${url%%/*}
 host=${at%:*} port=80

@@ -116,11 +116,21 @@ function health(fe: FrontendProcess): Reply {
   return { status: 200, type: 'application/json', body };
 }
 
-/** What `action=SHOW_HA` answers (ShowMetaInfoAction.java), without the lists of nodes. */
+/** What `action=SHOW_HA` answers (ShowMetaInfoAction.java). */
 function highAvailability({ replication, me }: FrontendProcess): Reply {
   const { leader, inTouch, isLeader } = replication;
   const role = isLeader ? 'LEADER' : inTouch ? me.role : 'UNKNOWN';
-  const body = JSON.stringify({ role, master: (inTouch && leader?.host) || 'unknown', is_ready: 'true' });
+  const hostsOf = (wanted: string): string =>
+    (replication.state?.frontends ?? [])
+      .flatMap(fe => (fe.role === wanted && fe.host !== leader?.host ? fe.host : []))
+      .join();
+  const body = JSON.stringify({
+    role,
+    electable_nodes: hostsOf('FOLLOWER'),
+    observer_nodes: hostsOf('OBSERVER'),
+    master: (inTouch && leader?.host) || 'unknown',
+    is_ready: 'true',
+  });
   return { status: 200, type: 'application/json', body };
 }
 

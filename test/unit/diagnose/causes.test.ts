@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { KNOWN_CAUSES } from '#deploy/diagnose/causes.ts';
 import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
+import { updateFeData } from '#deploy/planner/world/build-world.ts';
 import { timedOutAnswer } from '#deploy/planner/world/member-rows.ts';
 import type { ObservedMachine, UnobservedCause } from '#deploy/planner/world/observed-machine.ts';
 import { FLAWLESS_REPLICAS } from '#deploy/planner/world/replica-map.ts';
@@ -290,7 +291,7 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_SECOND_CLUSTER',
     /invalid parameter/,
   ],
-  ['a BE that a second cluster took', BE, { row: { err_msg: 'Out-dated epoch' } }, 'D_SECOND_CLUSTER', /epoch/],
+  ['a BE that a second cluster took', BE, { row: { err_msg: 'Out-dated epoch' } }, 'D_OLD_EPOCH', /epoch/],
   [
     'storage of another cluster',
     BE,
@@ -678,7 +679,10 @@ describe('diagnose does not blame a failure on', () => {
       worldWith(FE, { silence: 'no FE answers' }),
     );
     const reach = { '10.0.0.2>10.0.0.1:9010': 'refused' } as const;
-    const found = diagnoseCluster(desired, founding, answersWith(FE, { reach })).filter(one => one.node === FE);
+    const alone = withMachine(founding, '10.0.0.2', machine =>
+      updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, peers: [] } })),
+    );
+    const found = diagnoseCluster(desired, alone, answersWith(FE, { reach })).filter(one => one.node === FE);
     expect(found.map(one => one.code)).toEqual(['D_UNKNOWN']);
   });
 

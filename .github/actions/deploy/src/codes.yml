@@ -52,8 +52,8 @@ plan:
       means: "`reboot` was asked for a machine with `maintenance: true`."
       do: "Reboot it by hand, or remove that line first."
     E_MAJORITY_LOST:
-      means: "Too few followers still have their metadata to elect a leader."
-      do: "Mount their disks, and start those that have it. If no FE has it, see [lost metadata](restore.md#lost-metadata)."
+      means: "Too few followers are left to elect a leader."
+      do: "Bring them back. If they are gone for good, [recover](disaster-recovery.md)."
     E_OLDER_COPY:
       means: "A data folder holds an older copy than its node last ran with."
       do: "Mount the disk, or see [older copies](disks.md#older-copies)."
@@ -78,6 +78,15 @@ plan:
     E_REBOOT_RIGHTS:
       means: "The SSH user may not reboot the machine."
       do: "Log in as root, or set `ssh.sudo`."
+    E_RECOVER:
+      means: "`recover` is not safe now: an FE leads, a majority can start, or something that may be newer cannot be read."
+      do: "See [disaster recovery](disaster-recovery.md#refusals)."
+    E_RECOVERING:
+      means: "A recovery has begun and not ended, so the cluster takes no writes."
+      do: "Run `npm run repair -- recover` again."
+    E_RECOVERY_LOSS:
+      means: "The BEs have data that the recovered metadata does not know."
+      do: "Save what you need, then [accept the loss](disaster-recovery.md#the-survivor-had-lagged)."
     E_REJOIN:
       means: "`rejoin` is not for this node: it may still work, could not start, or lacks its container or row."
       do: "See [rejoin](repair.md#rejoin-a-broken-node)."
@@ -842,6 +851,9 @@ diagnoses:
     D_LOST_LEADERSHIP:
       means: "The FE lost the leadership, so it exits and restarts."
       do: "Wait a minute. If it repeats, look for a slow metadata disk, JVM pauses or a bad network."
+    D_MAJORITY_LOST:
+      means: "Too few followers are left to elect a leader."
+      do: "Bring them back, or [recover](disaster-recovery.md)."
     D_META_DISK:
       means: "The disk of the metadata is full."
       do: "Free some space there."
@@ -881,6 +893,9 @@ diagnoses:
     D_OLDER_COPY:
       means: "A data folder holds an older copy than its node last ran with."
       do: "Mount the disk, or see [older copies](disks.md#older-copies)."
+    D_OLD_EPOCH:
+      means: "A BE has obeyed a later leader than this one."
+      do: "See [two leaders](disaster-recovery.md#two-leaders)."
     D_OOM:
       means: "The kernel killed the process for lack of memory."
       do: "Lower `fe_heap` and `mem_limit`, or set `resources.memory`."
@@ -902,6 +917,9 @@ diagnoses:
     D_QUORUM_LOST:
       means: "No majority of followers is up."
       do: "Run `npm run repair -- start`, which starts all FEs together."
+    D_RECOVERING:
+      means: "A recovery has begun and not ended."
+      do: "Run `npm run repair -- recover` again."
     D_RENAMED:
       means: "The node is registered under another name."
       do: "Run the statement that `diagnose` shows."

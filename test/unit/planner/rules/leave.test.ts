@@ -456,7 +456,7 @@ describe('followers that have lost their metadata', () => {
     const two = wiped(wiped(deployed(three), '10.0.0.2'), '10.0.0.3');
     const world = { ...two, cluster: unknownWithReason('no leader') };
     const { waves, problems } = makePlan(three, world, everything);
-    expect([waves, problems.map(one => [one.code, one.hint.includes('bdbje_reset_election_group')])]).toEqual([
+    expect([waves, problems.map(one => [one.code, one.hint.includes('recover --lost')])]).toEqual([
       [],
       [['E_MAJORITY_LOST', true]],
     ]);

@@ -190,7 +190,7 @@ describe("a change of a machine's address is refused", () => {
     const world = { ...moved({ before: one, old: '10.0.0.1' }), cluster: unknownWithReason('no FE answers') };
     expect(refused(world, wanted)).toEqual([0, `E_ADDRESS_MOVED ${NEW}`]);
     expect(hintOf(world, wanted)).toContain('Give the machine its address 10.0.0.1 back');
-    expect(hintOf(world, wanted)).toMatch(/bdbje_reset_election_group.*npm run restore/);
+    expect(hintOf(world, wanted)).toMatch(/repair -- recover/);
   });
 });
 

@@ -119,6 +119,17 @@ const DESCRIPTIONS = {
     confirmationQuestion: 'Move its data aside?',
     sentenceIfIdle: 'The node works. If you distrust its data, `stop` it first, then run `rejoin` again.',
   },
+  recover: {
+    ...byHand,
+    intent: 'recover',
+    startsServices: true,
+    skipsClusterVerification: true,
+    summary: 'make the FE with the newest metadata the leader, when most followers are gone for good',
+    manualPage: 'disaster-recovery.md',
+    confirmationQuestion: 'The lost FEs can never come back after this. Are they gone for good?',
+    sentenceAfterChange:
+      'One FE leads alone. Replace the lost machines in cluster.yaml, and deploy: that joins the others.',
+  },
   verify: {
     kind: 'observe',
     intent: 'converge',
@@ -227,6 +238,7 @@ export const isReadOnlyVerb = (verb: Verb): boolean => ['observe', 'plan'].inclu
  * - `converge`: make the cluster as declared.
  * - `restart`: restart every chosen node once, even if nothing differs.
  * - `rejoin`: move the data of one broken node aside, and start it empty.
+ * - `recover`: make one FE the only member, after the majority is lost.
  * - `register`: add the nodes that run but are not registered.
  * - `drop`: drop the registered nodes that cluster.yaml no longer names.
  * - `stop`: stop the chosen nodes.
@@ -239,6 +251,7 @@ export type PlannerIntent =
   | 'converge'
   | 'restart'
   | 'rejoin'
+  | 'recover'
   | 'register'
   | 'drop'
   | 'stop'

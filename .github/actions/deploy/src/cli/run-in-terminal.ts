@@ -127,6 +127,9 @@ export interface TerminalOptions {
   readonly timeouts?: string;
   /** For `reboot`: a shell command to run on each machine before it reboots. */
   readonly before?: string;
+  /** For `recover`: the machines that are gone. */
+  readonly lost?: string;
+  readonly acceptLoss?: boolean;
   /** Print the full report, instead of a summary that fits on one screen. */
   readonly details?: boolean;
   /** Like `details`, and also prints every column of SHOW FRONTENDS and SHOW BACKENDS. */
@@ -197,6 +200,8 @@ export async function runInputFromCliOptions(mode: Verb, options: TerminalOption
     parallelism: 32,
     timeoutOverrides: options.timeouts ?? '',
     beforeRebootCommand: options.before ?? '',
+    lostHosts: options.lost ?? '',
+    acceptsLoss: options.acceptLoss === true,
     databaseNames: options.databases ?? '',
     restoreSource: options.from ?? '',
     what: options.what ?? '',

@@ -382,10 +382,18 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     advice: way`Write its ${yamlKey('address')} in cluster.yaml as SHOW FRONTENDS has it: a name for FQDN mode, an address for IP mode.`,
   },
   {
+    code: 'D_OLD_EPOCH',
+    symptom: symptomOnlyForNodeKind('be', errMsgColumnSymptom(/Out-dated epoch/i)),
+    cause: 'It has obeyed a leader of a later election: another FE leads too, or this leader has older metadata.',
+    advice: manualWay(
+      'Stop all loads, and move no metadata. The BE’s log names its leader after `Updating master info`: keep that FE, and stop those that do not follow it. See "Two leaders" in the manual’s page "Disaster recovery".',
+    ),
+  },
+  {
     code: 'D_SECOND_CLUSTER',
     symptom: anySymptom(
       symptomOnlyForNodeKind('fe', errMsgColumnSymptom(/invalid parameter|invalid cluster id/i)),
-      symptomOnlyForNodeKind('be', errMsgColumnSymptom(/Out-dated epoch/i)),
+
       answerFromOtherClusterSymptom,
     ),
     cause:
@@ -477,7 +485,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       ),
     ),
     cause: 'No majority of followers is up, so none of them opens its ports.',
-    advice: way`Run ${command('start')}: it starts all FEs together. If a majority is lost for good, follow StarRocks’ guide to metadata recovery.`,
+    advice: way`Run ${command('start')}: it starts all FEs together.`,
   },
   {
     code: 'D_LOST_LEADERSHIP',

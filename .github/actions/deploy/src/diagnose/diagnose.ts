@@ -32,6 +32,7 @@ import {
   SSH_FORWARDING_FIX,
   SSH_FORWARDS_PORTS,
 } from '../planner/conditions/network.ts';
+import { unfinishedRecoveryProblems } from '../planner/rules/recover-refusals.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -39,9 +40,18 @@ import {
   wasNodeNeverDeployed,
 } from '../planner/world/cluster-view.ts';
 import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
+import {
+  canElectLeader,
+  findLostMajority,
+  lostMajorityProblem,
+  recoveringFrontend,
+  takeVoterCensus,
+  type VoterCensus,
+} from '../planner/world/lost-majority.ts';
 import { memberEndpoint } from '../planner/world/member-rows.ts';
 import { replaceGoneMachine, USE_SUDO } from '../planner/world/node-advice.ts';
 import type { ObservedMachine, UnobservedCause } from '../planner/world/observed-machine.ts';
+import type { Refusal } from '../planner/world/refusal.ts';
 import { type UndeclaredMember, undeclaredMembers } from '../planner/world/unmatched-members.ts';
 import type { World } from '../planner/world/world.ts';
 import type { ProbeAnswer } from '../remote/machine/probe.ts';
@@ -78,14 +88,57 @@ export function diagnoseCluster(
     .filter(node => !dark.has(node.host.address) && !told.has(node))
     .map(node => collectNodeEvidence(v, node, answers));
   const all = sick.flatMap(evidence => diagnoseNode(evidence, changes.get(evidence.node.key)));
+  const lost = findLostMajority(v);
+  if (lost !== null || recoveringFrontend(v) !== undefined) {
+    const cluster =
+      lost === null ? unfinishedRecoveryProblems(v).map(diagnoseRecovery) : [diagnoseLostMajority(v, lost)];
+    const own = all.filter(({ code }) => !CONSEQUENCES.has(code) && !VAGUE.has(code) && code !== 'D_NOT_DEPLOYED');
+    return [...cluster, ...machines, ...withHealthFailures(v, own)];
+  }
   // While no FE leads, a follower that crashes on its own or cannot vote explains why the other nodes wait.
   const isExplained =
     v.rows === null &&
     (sick.some(one => isInPersistentCrashLoop(one) && isFollower(one.node)) ||
       v.frontends.some(node => isFollower(node) && whyNodeDoesNotCount(v, node) !== null));
   const nodes = withHealthFailures(v, isExplained ? all.filter(({ code }) => !CONSEQUENCES.has(code)) : all);
-  return [...machines, ...named.map(diagnoseRenamedRow), ...nodes, ...diagnoseBlockedRoutes(v, answers, nodes)];
+  return [
+    ...machines,
+    ...named.map(diagnoseRenamedRow),
+    ...nodes,
+    ...diagnoseBlockedRoutes(v, answers, nodes),
+    ...diagnoseDamagedMajority(v, nodes),
+  ];
 }
+
+function diagnoseLostMajority(v: ClusterView, census: VoterCensus): Diagnosis {
+  const problem = lostMajorityProblem(v, census);
+  return {
+    node: 'cluster',
+    code: 'D_MAJORITY_LOST',
+    seen: problem.message,
+    cause: 'Too few followers are left to elect a leader.',
+    ...asTodo(problem),
+  };
+}
+
+/** An FE with damaged metadata can rejoin only under a leader, so it is as good as lost while the majority needs it. */
+function diagnoseDamagedMajority(v: ClusterView, found: readonly Diagnosis[]): Diagnosis[] {
+  const mustRejoin = ({ key }: ClusterNode): boolean =>
+    found.some(
+      ({ node, ways_out = [] }) => node === key && ways_out.flat().some(one => 'run' in one && one.run === 'rejoin'),
+    );
+  const damaged = v.rows === null ? v.frontends.filter(mustRejoin) : [];
+  const census = takeVoterCensus(v, new Set(damaged.map(({ host }) => host.address)));
+  return damaged.length === 0 || canElectLeader(census) ? [] : [diagnoseLostMajority(v, census)];
+}
+
+const diagnoseRecovery = (problem: Refusal): Diagnosis => ({
+  node: 'cluster',
+  code: 'D_RECOVERING',
+  seen: problem.message,
+  cause: 'A run of `recover` has stopped before its end.',
+  ...asTodo(problem),
+});
 
 /** Adds the failures of health checks, which also nodes have that answer, unless a node's diagnosis names them already. */
 function withHealthFailures(v: ClusterView, found: readonly Diagnosis[]): Diagnosis[] {

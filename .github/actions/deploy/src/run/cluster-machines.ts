@@ -28,6 +28,7 @@ import { LiveCluster } from '../remote/starrocks/live-cluster.ts';
 import { sqlAccountOf } from '../remote/starrocks/login.ts';
 import { volumeSettings } from '../remote/starrocks/storage-volume.ts';
 import type { FleetOperations, ObservationScope } from './converge-types.ts';
+import { RecoveryObserver } from './recovery-observer.ts';
 
 export interface ClusterMachinesOptions {
   readonly desired: DesiredState;
@@ -53,6 +54,7 @@ export class ClusterMachines implements FleetOperations {
   readonly connections: MachineConnections;
   readonly #sessions: MachineSessions;
   readonly liveCluster: LiveCluster;
+  readonly #recovery: RecoveryObserver | null;
   readonly #signal: AbortSignal | undefined;
   /** The statements that have changed settings of running nodes since the last observation. */
   readonly #settingsSentSinceObservation: SetSettingsStatement[] = [];
@@ -78,6 +80,7 @@ export class ClusterMachines implements FleetOperations {
     });
     const volume = cluster.shared_data && volumeSettings(cluster.shared_data, service_secrets);
     this.liveCluster = new LiveCluster(cluster, this.connections, sqlAccountOf(cluster, password), volume);
+    this.#recovery = request.intent === 'recover' ? new RecoveryObserver(this.connections, this.liveCluster) : null;
   }
 
   get lockedHosts(): ReadonlySet<string> {
@@ -186,7 +189,8 @@ export class ClusterMachines implements FleetOperations {
         ? this.liveCluster.members.blacklists(world)
         : {},
     ]);
-    return { ...world, upgrade_overrides_by_fe: switches, ...blacklists };
+    const recovery = await this.#recovery?.observe(this.#viewOf(world));
+    return { ...world, upgrade_overrides_by_fe: switches, ...blacklists, ...(recovery !== undefined && { recovery }) };
   }
 
   /**

@@ -23,6 +23,7 @@ export interface LockableMachines {
 }
 
 type LockOptions = Pick<RunOptions, 'onProgress' | 'signal'> & {
+  readonly request?: RunOptions['request'];
   readonly desired: Pick<RunOptions['desired'], 'cluster'>;
 };
 
@@ -58,12 +59,16 @@ export async function lockAndObserve(
  * @throws DeployError E_LOCKED with the owner of the lock after `timeouts.lock`, E_NO_MAJORITY
  */
 export async function lockHosts(
-  { desired: { cluster }, onProgress, signal }: LockOptions,
+  { desired: { cluster }, request, onProgress, signal }: LockOptions,
   machines: LockableMachines,
   world: World,
   touched: readonly string[],
 ): Promise<World['hosts']> {
-  const { majorityFeHosts, otherHosts } = hostsToLock(cluster, world, touched);
+  // A recovery does without the machines that are gone, and locks all others.
+  const hosts = cluster.hosts.filter(
+    ({ address }) => request?.recovery?.lost.has(address) !== true || world.hosts[address]?.known === true,
+  );
+  const { majorityFeHosts, otherHosts } = hostsToLock({ ...cluster, hosts }, world, touched);
   const limitSeconds = cluster.timeouts.lock;
   const end = performance.now() + limitSeconds * 1000;
   for (;;) {

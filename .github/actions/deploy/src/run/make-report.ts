@@ -239,6 +239,8 @@ function hostReports(
     });
     if (host.maintenance) return reported('maintenance', 'it is in maintenance');
     const unreached = machines.unreached.get(address);
+    if (unreached !== undefined && options.request?.recovery?.lost.has(address) === true)
+      return reported('unchanged', 'it is lost');
     if (unreached !== undefined && declared.includes(host))
       return reported('failed', unreached.problem.message.replace(/\.$/, ''));
     const problem = [...state.problems, ...failed(state)].find(one => one.host === address);

@@ -18,7 +18,7 @@ import { readServiceSecrets, secretValuesToMask, secretWithoutTrailingNewline } 
 import { newSshCounters } from '../remote/ssh/counters.ts';
 import { keyringOf, type SshCredentials } from '../remote/ssh/credentials.ts';
 import { decodeApproval } from './approval.ts';
-import { selectHostsByAddress } from './chosen-hosts.ts';
+import { rejectHostOrServiceFilter, selectHostsByAddress } from './chosen-hosts.ts';
 import type { ProgressCallback } from './converge-types.ts';
 import type { RunOptions } from './run-state.ts';
 import { rejectInputsNotTaken } from './verb-inputs.ts';
@@ -51,6 +51,10 @@ export interface RunInput {
   readonly timeoutOverrides: string;
   /** `reboot`: a shell command for each machine before it reboots; '' or absent for none. */
   readonly beforeRebootCommand?: string;
+  /** `recover`: addresses of the machines that are gone, separated by commas or blanks. */
+  readonly lostHosts?: string;
+  /** `recover`: give up what the metadata has missed. */
+  readonly acceptsLoss?: boolean;
   /** `backup` and `restore`: names, separated by commas or blanks; '' or absent for the choice of cluster.yaml. */
   readonly databaseNames?: string;
   /** `restore`: the name of a backup, or the folder of another cluster's backups; '' or absent for the newest. */
@@ -183,10 +187,15 @@ function passwordOf(cluster: ClusterJson, given: string | null, env: ProcessEnvi
 }
 
 function requestOf(
-  { mode, hosts, service, beforeRebootCommand = '' }: RunInput,
+  { mode, hosts, service, beforeRebootCommand = '', lostHosts = '', acceptsLoss = false }: RunInput,
   { cluster }: DesiredState,
 ): RunRequest {
   const { intent } = VERB_DESCRIPTIONS[mode];
+  if (intent === 'recover')
+    rejectHostOrServiceFilter(
+      { hosts, service },
+      'A recovery is for the whole cluster, and `lost` names the machines that are gone.',
+    );
   // A host to drop is no longer in cluster.yaml.
   if (intent !== 'drop') selectHostsByAddress(cluster, hosts);
   const refuse = (message: string, hint: string) => new DeployError({ code: 'E_INPUT', message, hint });
@@ -197,6 +206,7 @@ function requestOf(
     service: serviceOf(service, cluster),
     intent,
     ...(beforeRebootCommand.trim() !== '' && { commandBeforeReboot: beforeRebootCommand }),
+    ...(intent === 'recover' && { recovery: { lost: new Set(splitList(lostHosts)), acceptsLoss } }),
   };
 }
 

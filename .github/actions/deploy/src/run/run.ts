@@ -88,7 +88,10 @@ async function carryOut(run: Run): Promise<void> {
   const { mode, desired, request, onProgress } = options;
   onProgress({ host: null, service: null, activity: 'observing' });
   const seen = await machines.connect(await findRemovedGlobalVariables(options.generatedFolder, desired.cluster));
-  updateRunState(state, { problems: unreachedMachineProblems(machines.unreached, request.hosts) });
+  const unreached = new Map(
+    [...machines.unreached].filter(([address]) => request.recovery?.lost.has(address) !== true),
+  );
+  updateRunState(state, { problems: unreachedMachineProblems(unreached, request.hosts) });
   const { world: observed, ...news } = await gatherFactsForPlanner(options, machines, seen);
   updateRunState(state, { worldBefore: observed, world: observed, ...news });
   if (mode === 'logs') return updateRunState(state, { logs: await collectLogs(options, machines) });
@@ -152,7 +155,7 @@ async function deploy(run: Run, world: World): Promise<boolean> {
   }
   if (acts && plan.problems.length === 0) {
     updateRunState(state, { problems: await act(run, worldBefore, plan) });
-    if (!hasLeader(world) && (await hasDiscoveredMoreHostsToRemove(options, state.world))) {
+    if (mode !== 'recover' && !hasLeader(world) && (await hasDiscoveredMoreHostsToRemove(options, state.world))) {
       await machines.releaseAll();
       state.problems = [];
       await carryOut(run);

@@ -60,7 +60,7 @@ export function startSimulatedClients(
 ): FleetWithSimulatedClients {
   const { cluster } = options.desired;
   const leader = world.cluster.known ? world.cluster.value.leader : null;
-  if (leader === null || options.request.intent === 'stop')
+  if (leader === null || ['stop', 'recover'].includes(options.request.intent))
     return { fleet: machines, prepareBeforeSteps: async () => false };
   const access = {
     frontends: machines.liveCluster.frontends(),

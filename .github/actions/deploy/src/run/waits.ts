@@ -200,7 +200,8 @@ export class RunningJobWaiter {
   readonly waitBeforeSteps = async (steps: readonly Step[], v: ClusterView): Promise<boolean | Problem> => {
     const { readRunningJobs, onProgress, signal, totalWaitLimitMs, mayInterruptJobs, pollMs = 2000 } = this.#options;
     const leader = v.rows?.leader ?? null;
-    if (leader === null || !disturbsJobs(steps, v)) return false;
+    // No job can end while a recovery holds the writes back.
+    if (leader === null || v.request.intent === 'recover' || !disturbsJobs(steps, v)) return false;
     let jobs = await readRunningJobs(leader);
     if (areNone(jobs)) return false;
     // A run that may interrupt jobs does not wait for a list that a leader with protected metrics never shows.

@@ -14,11 +14,13 @@ META=$ROOT/fe/meta
 STATE=$RUN/state/fe
 COPY=$RUN/state-copy
 STAMP=starrocks-ha.stamp
+RECOVERY=$META/image/starrocks-ha.recovery
 # Seconds to wait for an FE before the container restarts, between two attempts, and between two log lines.
 WAIT_SECONDS=${FE_WAIT_SECONDS:-300}
 POLL_SECONDS=${FE_POLL_SECONDS:-0.5}
 REPORT_SECONDS=${FE_REPORT_SECONDS:-5}
 REFUSE_SECONDS=${FE_REFUSE_SECONDS:-60}
+STAMP_SECONDS=${FE_STAMP_SECONDS:-600}
 
 say() { printf '%s fe-entrypoint: %s\n' "$(date -u +%Y-%m-%dT%H:%M:%SZ)" "$*"; }
 
@@ -131,24 +133,60 @@ metadata() {
 
 cluster_id() { sed -n 's/^clusterId=\([0-9-]*\).*/\1/p' "$META/image/VERSION" 2>/dev/null | head -n 1; }
 
-# A folder below a mount point, or one from a snapshot, can hold an older copy of the node's data, which looks whole. So each
-# start writes a higher number into the data and into state/, and data with a lower number than state/ is such a copy.
+# A folder below a mount point, or one from a snapshot, can hold an older copy of the node's data, which looks whole. So a
+# node keeps writing a higher number into the data and into state/, and data with a lower number than state/ is such a copy.
 stamp_of() { grep -m 1 -xE '[1-9][0-9]{0,17}' "$1/$STAMP" 2>/dev/null || echo 0; }
 
 is_older_copy() { (($(stamp_of "$1") < $(stamp_of "$STATE"))); }
 
-# stamp FOLDER...: state/ comes last, so that no loss of power leaves it ahead of the data.
-stamp() {
+# raise_stamp FOLDER...: state/ comes last, so that no loss of power leaves it ahead of the data.
+raise_stamp() {
   local folder next now
   next=$(($(stamp_of "$STATE") + 1)) now=$(date +%s)
   ((next > now)) || next=$now
   for folder in "$@" "$STATE"; do
     mkdir -p "$folder" && echo "$next" >"$folder/$STAMP.new" && sync "$folder/$STAMP.new" &&
       mv "$folder/$STAMP.new" "$folder/$STAMP" && sync "$folder" && continue
-    rm -f "$STATE/$STAMP" || true
     say "$folder/$STAMP cannot be written: the next start cannot tell this data from an older copy"
-    return
+    return 1
   done
+}
+
+stamp() { raise_stamp "$@" || rm -f "$STATE/$STAMP" || true; }
+
+# keep_stamping FOLDER...: raises the stamp until this script ends, because most snapshots are taken of a running node.
+# A folder that was emptied or replaced meanwhile must not become the current one.
+keep_stamping() {
+  local folder
+  while timeout "$STAMP_SECONDS" tail --pid=$$ -f /dev/null; (($? == 124)); do
+    for folder; do
+      if [[ ! -e $folder/$STAMP ]] || is_older_copy "$folder"; then continue 2; fi
+    done
+    raise_stamp "$@" || true
+  done
+}
+
+# --- `repair recover` writes its phase into the metadata
+
+recovery_phase() { cat "$RECOVERY" 2>/dev/null || true; }
+
+# The metadata may be older than the data of the BEs. A BE would then ignore writes with a version that it has already,
+# and drop the tablets that the FE does not know. So both wait until the run has compared them.
+lay_recovery_conf() {
+  local conf=$ROOT/fe/conf/fe.conf
+  [[ $(recovery_phase) =~ ^(reset|hold)$ ]] || return 0
+  say 'a recovery is under way: this FE takes no writes'
+  printf '\ndisable_load_job = true\ntablet_report_drop_tablet_delay_sec = 31536000\n' >>"$conf"
+  [[ $(recovery_phase) == reset ]] || return 0
+  say 'making this FE the only member of the cluster'
+  sed -i 's/^role=OBSERVER/role=FOLLOWER/' "$META/image/ROLE"
+  printf 'bdbje_reset_election_group = true\n' >>"$conf"
+}
+
+# The reset is complete only when the FE is ready. Another one, after others have joined, would make two leaders.
+end_reset() {
+  [[ $(recovery_phase) == reset ]] || return 0
+  echo hold >"$RECOVERY.new" && sync "$RECOVERY.new" && mv "$RECOVERY.new" "$RECOVERY" && sync "$META/image"
 }
 
 # --- the cluster
@@ -156,8 +194,28 @@ stamp() {
 # Docker can put a proxy into every container, and that proxy cannot reach the cluster's own addresses.
 ready() { curl --noproxy '*' -f -s -m 3 "http://$1:$HTTP_PORT/api/bootstrap" 2>/dev/null | grep -q '"status":"OK"'; }
 
-# sql HOST STATEMENT: prints tab-separated rows below a header line. mysql takes a password from MYSQL_PWD.
-sql() { timeout 15 mysql --connect-timeout=3 -h "$1" -P "$FE_QUERY_PORT" -u root --batch -e "$2" 2>&1; }
+# get HOST PATH: prints the answer of an FE. The path may hold the cluster's token, so it is no argument of curl.
+get() { printf 'url = "%s"\n' "http://$1:$HTTP_PORT$2" | curl --noproxy '*' -g -s -m 2 -K - 2>/dev/null || true; }
+
+# has_left HOST: succeeds if that FE leads this very cluster, and neither it nor its journal knows this machine. An FE
+# from before a recovery must not reach that journal: it would count as a voter, and the leader would lose its majority.
+has_left() {
+  local members token
+  [[ $(get "$1" /check) == *'invalid client host'* ]] || return 1
+  members=$(get "$1" '/api/show_meta_info?action=SHOW_HA')
+  [[ $members == *'"role":"LEADER"'* && $members != *[\",]"$HOST_IP"[\",]* ]] || return 1
+  token=$(sed -n 's/^token=//p' "$META/image/VERSION")
+  [[ -n $token && $(get "$1" "/api/bootstrap?cluster_id=$(cluster_id)&token=$token") == *'"status":"OK"'* ]]
+}
+
+# sql HOST STATEMENT: prints tab-separated rows below a header line, or fails and prints the error. MariaDB's client also
+# warns on stderr when it succeeds. mysql takes a password from MYSQL_PWD.
+sql() {
+  local said
+  { said=$(timeout 15 mysql --connect-timeout=3 -h "$1" -P "$FE_QUERY_PORT" -u root --batch -e "$2" 2>&1 >&3); } 3>&1 && return
+  grep '^ERROR' <<<"$said" || printf '%s\n' "$said"
+  return 1
+}
 
 # Selects columns by name, because their positions differ between releases.
 columns() { # columns NAME... < rows
@@ -239,6 +297,7 @@ await_cluster() {
 watch_until_ready() {
   local id rows
   until ready "$HOST_IP" && [[ $(metadata) == whole ]]; do sleep "$POLL_SECONDS"; done
+  end_reset
   stamp "$META/image"
   id=$(cluster_id)
   remember member "$id"$'\n'
@@ -246,9 +305,11 @@ watch_until_ready() {
   forget founding
   if rows=$(sql "$HOST_IP" 'SHOW FRONTENDS'); then
     remember peers "$(columns IP <<<"$rows" | grep -E "$address" | grep -vxF "$HOST_IP" | sort -u || true)"
-  elif [[ $HOST_IP != "$MASTER_FE_HOST" ]]; then
-    remember peers "$({ echo "$MASTER_FE_HOST"; peers; } | sort -u)"
+  elif [[ $HOST_IP != "$MASTER_FE_HOST" && -n ${helpers:-} && -z $(peers) ]]; then
+    remember peers "$MASTER_FE_HOST"
   fi
+  exec >/dev/null 2>&1
+  keep_stamping "$META/image"
 }
 
 # Reads the FE's log, and keeps the names of the settings that were changed while it runs (ConfigBase.setMutableConfig). An
@@ -302,7 +363,7 @@ main() {
   forget refused
   lay_conf
   name_self
-  local meta
+  local meta peer
   meta=$(metadata)
   case $meta in
     whole)
@@ -315,6 +376,12 @@ main() {
         nap "$REFUSE_SECONDS"
         die 'looking at the metadata again'
       fi
+      for peer in $(peers); do
+        if has_left "$peer"; then
+          refuse "$peer leads the cluster without this FE, which was dropped or lost in a recovery. Deploy again (it moves the folder aside and joins), or remove this container." whole
+        fi
+      done
+      lay_recovery_conf
       say "starting with the metadata of cluster $(cluster_id)"
       start
       ;;

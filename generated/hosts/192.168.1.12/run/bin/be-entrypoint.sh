@@ -17,6 +17,7 @@ WAIT_SECONDS=${BE_WAIT_SECONDS:-300}
 POLL_SECONDS=${BE_POLL_SECONDS:-0.5}
 REPORT_SECONDS=${BE_REPORT_SECONDS:-5}
 REFUSE_SECONDS=${BE_REFUSE_SECONDS:-60}
+STAMP_SECONDS=${BE_STAMP_SECONDS:-600}
 
 say() { printf '%s be-entrypoint: %s\n' "$(date -u +%Y-%m-%dT%H:%M:%SZ)" "$*"; }
 
@@ -101,27 +102,47 @@ initialised() {
   done < <(paths)
 }
 
-# A folder below a mount point, or one from a snapshot, can hold an older copy of the node's data, which looks whole. So each
-# start writes a higher number into the data and into state/, and data with a lower number than state/ is such a copy.
+# A folder below a mount point, or one from a snapshot, can hold an older copy of the node's data, which looks whole. So a
+# node keeps writing a higher number into the data and into state/, and data with a lower number than state/ is such a copy.
 stamp_of() { grep -m 1 -xE '[1-9][0-9]{0,17}' "$1/$STAMP" 2>/dev/null || echo 0; }
 
 is_older_copy() { (($(stamp_of "$1") < $(stamp_of "$STATE"))); }
 
-# stamp FOLDER...: state/ comes last, so that no loss of power leaves it ahead of the data.
-stamp() {
+# raise_stamp FOLDER...: state/ comes last, so that no loss of power leaves it ahead of the data.
+raise_stamp() {
   local folder next now
   next=$(($(stamp_of "$STATE") + 1)) now=$(date +%s)
   ((next > now)) || next=$now
   for folder in "$@" "$STATE"; do
     mkdir -p "$folder" && echo "$next" >"$folder/$STAMP.new" && sync "$folder/$STAMP.new" &&
       mv "$folder/$STAMP.new" "$folder/$STAMP" && sync "$folder" && continue
-    rm -f "$STATE/$STAMP" || true
     say "$folder/$STAMP cannot be written: the next start cannot tell this data from an older copy"
-    return
+    return 1
   done
 }
 
-sql() { timeout 15 mysql --connect-timeout=3 -h "$1" -P "$FE_QUERY_PORT" -u root --batch -e "$2" 2>&1; }
+stamp() { raise_stamp "$@" || rm -f "$STATE/$STAMP" || true; }
+
+# keep_stamping FOLDER...: raises the stamp until this script ends, because most snapshots are taken of a running node.
+# A folder that was emptied or replaced meanwhile must not become the current one.
+keep_stamping() {
+  local folder
+  while timeout "$STAMP_SECONDS" tail --pid=$$ -f /dev/null; (($? == 124)); do
+    for folder; do
+      if [[ ! -e $folder/$STAMP ]] || is_older_copy "$folder"; then continue 2; fi
+    done
+    raise_stamp "$@" || true
+  done
+}
+
+# sql HOST STATEMENT: prints tab-separated rows below a header line, or fails and prints the error. MariaDB's client also
+# warns on stderr when it succeeds. mysql takes a password from MYSQL_PWD.
+sql() {
+  local said
+  { said=$(timeout 15 mysql --connect-timeout=3 -h "$1" -P "$FE_QUERY_PORT" -u root --batch -e "$2" 2>&1 >&3); } 3>&1 && return
+  grep '^ERROR' <<<"$said" || printf '%s\n' "$said"
+  return 1
+}
 
 columns() { # columns NAME... < rows with a header line; selects by name, because positions differ between releases
   awk -F '\t' -v names="$*" '
@@ -188,6 +209,8 @@ watch_until_initialised() {
   stamp "${all[@]}"
   first=$(paths | head -n 1)
   remember member "$(id_of "$first")"$'\n'"$(initialised)"$'\n'
+  exec >/dev/null 2>&1
+  keep_stamping "${all[@]}"
 }
 
 # Keeps the jars of Java functions on the machine. StarRocks downloads each only once, into its own folder in the

@@ -27,6 +27,14 @@ export const REBOOT_COMMAND = defineClusterCommand('reboot', {
     ),
 });
 
+export const RECOVER_COMMAND = defineClusterCommand('recover', {
+  group: 'byHand',
+  declareOptions: command =>
+    addMutatingCommandOptions(command)
+      .option('--lost <addresses>', 'the machines that are gone for good, or whose FE metadata is, separated by commas')
+      .option('--accept-loss', 'give up what an earlier run has shown as missing in the metadata'),
+});
+
 export const UNLOCK_COMMAND = defineClusterCommand('unlock', {
   group: 'byHand',
   // Without `--reason`, the command only shows the locks and frees none.

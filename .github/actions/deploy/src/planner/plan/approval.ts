@@ -69,6 +69,8 @@ export function unapprovedSteps(approval: Approval, desired: ClusterJson, steps:
   return approvable(desired, steps).filter(step => {
     // A killed run may leave only the files of an approved host to refresh.
     if (step.action === 'refresh' && hosts.has(step.host)) return false;
+    // Only the recovered FE shows under which addresses it knows the BEs.
+    if (step.action === 'readdress' && approval.steps.some(({ action }) => action === 'reopen')) return false;
     return !approved.has(key(step));
   });
 }
@@ -109,6 +111,8 @@ const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
     'readmit',
     'halt',
     'wake',
+    'raise',
+    'conclude',
   ] as const),
 ]);
 

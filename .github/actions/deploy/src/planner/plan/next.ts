@@ -53,6 +53,7 @@ import {
   startRebootedBackendsRule,
   startRebootedFrontendsRule,
 } from '../rules/reboot.ts';
+import { recoverRule } from '../rules/recover.ts';
 import { deselectMachinesWithProblems, problemsOfSkippedMachines, refusalsOfRun } from '../rules/refusals.ts';
 import { awaitCopiedTabletsRule, refuseRejoinRule, rejoinNodeRule } from '../rules/rejoin.ts';
 import {
@@ -192,6 +193,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     restartSelectedNodesRule,
   ],
   rejoin: [refuseRejoinRule, rejoinNodeRule, unblacklistHealthyBackendsRule, awaitCopiedTabletsRule],
+  recover: [recoverRule],
   register: [
     refuse,
     awaitLeaderRule,

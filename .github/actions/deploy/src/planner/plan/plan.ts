@@ -82,9 +82,11 @@ export function makePlan(desired: ClusterJson, world: World, request: RunRequest
   const { waves, worldAfter } = isIdle ? { waves: [], worldAfter: world } : unfolded;
   const touched = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
   // The plan cannot see past a wait that only the live cluster can end, so the run may touch any reachable machine.
+  // Nor can it see which BEs a recovered FE needs restarted.
   const broken = new Set(failuresAmongPostponedChanges(postponed).map(({ host }) => host));
   const may = (address: string) =>
-    touched.has(address) || (isStuckWaiting && world.hosts[address]?.known === true && !broken.has(address));
+    touched.has(address) ||
+    ((isStuckWaiting || request.intent === 'recover') && world.hosts[address]?.known === true && !broken.has(address));
   const leaving = world.leaving_hosts.map(host => host.address);
   const hosts = [...new Set([...desired.hosts.map(host => host.address), ...leaving])].filter(may);
   return {

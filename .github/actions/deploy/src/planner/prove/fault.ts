@@ -102,7 +102,7 @@ export function injectFault(
     case 'metadata-lost': {
       const world = exited(truth.world, fault.host, 'starrocks-fe');
       const wiped = updateMachine(world, fault.host, machine =>
-        updateFeData(machine, fe => ({ ...fe, metadata: 'empty', cluster_id: null })),
+        updateFeData(machine, ({ recovery: _, ...fe }) => ({ ...fe, metadata: 'empty', cluster_id: null })),
       );
       return { ...truth, world: worldAfterHeartbeats(desired, wiped) };
     }

@@ -11,6 +11,7 @@ import { type BackendRow, type FrontendRow, isBackendAt } from '../world/status-
 import { type Step, stepTitle } from '../world/step.ts';
 import { errorAnswerOf, findReachedMachine, isNodeResponding, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
+import { isOutOfServiceForRecovery, recoveryViolations } from './recovery-invariants.ts';
 import {
   blacklistViolations,
   earlyFolderRenameViolations,
@@ -31,6 +32,7 @@ export function invariantViolations(
   truth: SimulatedClusterState,
   steps: readonly Step[],
 ): string[] {
+  if (isOutOfServiceForRecovery(truth.world)) return steps.flatMap(step => stepViolations(desired, truth, step));
   const isAllowed = desired.allow_outage && steps.some(({ outage }) => outage !== null);
   // The stop of the leader for an outage is part of that outage.
   const taken = isAllowed
@@ -275,6 +277,7 @@ function stepViolations(desired: ClusterJson, truth: SimulatedClusterState, step
         ? liveSettingChangeViolations(desired, world, operation, step.operations.slice(0, at))
         : []),
       ...blacklistViolations(desired, world, operation),
+      ...recoveryViolations(world, operation, step),
       ...wrongOperation(desired, { ...truth, world }, operation),
       ...(operation.kind === 'sql' ? wrongStatement(desired, { ...truth, world }, operation, step) : []),
       ...joinCutOff(desired, truth, operation),

@@ -33,6 +33,7 @@ const PROVED_INTENTS: ReadonlySet<PlannerIntent> = new Set([
   'converge',
   'restart',
   'rejoin',
+  'recover',
   'register',
   'drop',
   'reboot',

@@ -65,7 +65,7 @@ function blacklistTexts({ blacklists_by_fe = {} }: SimulatedClusterState['world'
 }
 
 const clusterText = (world: World, rows: ClusterStatusRows): string =>
-  `${rows.leader},${world.replicas.known ? world.replicas.value.unhealthy.length : '?'},${sqlReconcilers.map(([, entry]) => entry.proofKey(world, rows))}`;
+  `${rows.leader},${world.recovery?.gap?.known && world.recovery.gap.value.partitions.length},${world.replicas.known ? world.replicas.value.unhealthy.length : '?'},${sqlReconcilers.map(([, entry]) => entry.proofKey(world, rows))}`;
 
 /** Caches the serialized text of each machine and row, because successive states share most of these objects. */
 const texts = new WeakMap<object, string>();
@@ -113,7 +113,7 @@ const machineText = ({
           `${one.service}${one.digest}${one.state[0]}${one.health[0]}${one.digest_needing_restart ?? ''}${one.settings_being_changed ?? ''}`,
       )
       .join(','),
-    `${fe.metadata[0]}${fe.node_name}${fe.role}${Number(fe.state.joined_cluster_id !== null)}${Number(fe.state.joining)}${Number(fe.state.founding)}${Number(fe.state.metadata_refused)}${fe.state.peers}${fe.image_journal_id}${fe.state.settings_before_upgrade === null ? '' : Object.values(fe.state.settings_before_upgrade)}${Number(fe.state.reads_newer_journal === true)}`,
+    `${fe.metadata[0]}${fe.node_name}${fe.role}${fe.recovery}${Number(fe.state.joined_cluster_id !== null)}${Number(fe.state.joining)}${Number(fe.state.founding)}${Number(fe.state.metadata_refused)}${fe.state.peers}${fe.image_journal_id}${fe.state.settings_before_upgrade === null ? '' : Object.values(fe.state.settings_before_upgrade)}${Number(fe.state.reads_newer_journal === true)}`,
     Object.values(be).map(
       data =>
         `${data?.storage[0]}${Number(data?.joined_cluster_id !== null)}${data?.lost_folders?.length ?? ''}${data?.blacklisted_on_fes ?? ''}`,

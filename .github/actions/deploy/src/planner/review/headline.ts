@@ -2,6 +2,7 @@ import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import type { ParallelStepWave } from '../plan/plan.ts';
 import { expectedSeconds } from '../plan/timeline.ts';
+import { recoveryDangers } from '../rules/recover.ts';
 import { pendingVersionChange, upgradeWarnings } from '../rules/upgrade.ts';
 import { roughDuration } from '../verify/time-span.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
@@ -45,6 +46,8 @@ export function planHeadline(
   if (base === null) {
     return `founds the cluster on ${plural(hosts.length, 'machine')}, with ${head.master_host} as its first FE`;
   }
+  const recovered = steps.find(({ operations }) => operations.some(({ kind }) => kind === 'writeRecovery'));
+  if (recovered !== undefined) return `makes the FE on ${recovered.host} the only one, with its metadata`;
   const added = hosts.filter(host => host.change === 'new');
   const gone = hosts.filter(host => host.change === 'gone');
   const whole = new Set(hostsOf([...added, ...gone]));
@@ -129,6 +132,7 @@ export function rolloutDangers(
   const noWayBack = mayUpgradeFrontend ? upgradeWarnings(desired, world, progress) : [];
   return [
     ...describeOutages(steps),
+    ...recoveryDangers(steps),
     ...(changesRelease && noWayBack.length === 0 && progress === 'planned' ? [RELEASE_CHANGE_WARNING] : noWayBack),
     ...(waves.some(restartsLeader) ? [LEADER_RESTART_WARNING] : []),
     ...lostSettings(desired, world, steps),

@@ -1,6 +1,7 @@
-import { anyOf, byHand, DEPLOY, manualWay, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
+import { anyOf, byHand, DEPLOY, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
 import { objectStorageWriteTestOperations } from '../world/by-sql/reconcilers.ts';
 import {
+  allFrontends,
   type ClusterView,
   type FeNode,
   isContainerRunning,
@@ -9,13 +10,13 @@ import {
   isSelectedAndReachable,
   mayFrontendBeJoining,
 } from '../world/cluster-view.ts';
-import { majority } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
+import { canElectLeader, findLostMajority, lostMajorityProblem, votesByMetadata } from '../world/lost-majority.ts';
 import { formerAddress } from '../world/moved-machines.ts';
 import { planProblem } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { moveMetadataAsideStep } from './join.ts';
-import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { canBeStarted, describeWhyNodeStarts, startWithOldContainerDefinition } from './start-nodes.ts';
 import { composeUpOperation, moveDataAndComposeUpOperations, nodeStep } from './step-builders.ts';
 import { isBalancingSuspended, nodeNeedsVersionChange } from './upgrade.ts';
@@ -109,24 +110,16 @@ const blockedFounding = (v: ClusterView, reason: string): PlannerDecision => ({
  * leader, so a person must decide whose metadata is right.
  */
 export function refuseIfMetadataMajorityLostRule(v: ClusterView): PlannerDecision | null {
-  if (v.rows !== null) return null;
-  const voters = v.frontends.filter(node => {
-    const fe = node.machine?.fe;
-    return node.service.role === 'follower' && (fe === undefined || fe.state.joined_cluster_id !== null);
-  });
-  const wiped = voters.filter(node => node.machine?.fe.metadata === 'empty');
-  const [first] = wiped;
-  if (first === undefined || voters.length - wiped.length >= majority(voters.length)) return null;
-  const names = wiped.map(node => node.host.address).join(', ');
-  return refuseWithNodeProblem(
-    first,
-    'E_MAJORITY_LOST',
-    `No leader answers, and ${wiped.length} of ${voters.length} followers have lost their metadata: ${names}.`,
-    manualWay(
-      'Mount their disks again. If the data is lost, follow StarRocks’ metadata recovery by hand: start the FE with the newest journal once with bdbje_reset_election_group = true in fe.conf, then remove that line. After that, deploy again: the others join it. If no FE has any, found a new cluster, and bring the data back with `npm run restore -- all`.',
-      'mount',
-    ),
-  );
+  const census = findLostMajority(v);
+  if (census === null) return null;
+  // A machine's list may name FEs that have left the cluster since. If these decide the count, a start has to tell.
+  const voters = census.voters.filter(address => allFrontends(v).some(({ host }) => host.address === address));
+  const isUntried = (node: FeNode): boolean =>
+    canBeStarted(node) ||
+    node.key in v.progress.started_nodes ||
+    v.progress.redefined_nodes?.includes(node.key) === true;
+  if (canElectLeader({ ...census, voters }) && census.survivors.filter(votesByMetadata).some(isUntried)) return null;
+  return refuseIfAnyProblems([lostMajorityProblem(v, census)]);
 }
 
 /**
@@ -137,7 +130,11 @@ export function refuseIfMetadataMajorityLostRule(v: ClusterView): PlannerDecisio
 export function coldStartFollowersRule(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
   const asleep = v.frontends.filter(
-    node => node.machine?.fe.metadata === 'whole' && formerAddress(node) === null && votes(node) && canBeStarted(node),
+    node =>
+      node.machine?.fe.metadata === 'whole' &&
+      formerAddress(node) === null &&
+      votesByMetadata(node) &&
+      canBeStarted(node),
   );
   return runStepsDecisionOrNull(
     'start all followers together, because no leader answers',
@@ -150,10 +147,6 @@ export function coldStartFollowersRule(v: ClusterView): PlannerDecision | null {
     }),
   );
 }
-
-/** Whether the FE is a follower according to its metadata. cluster.yaml may already declare another role. */
-const votes = ({ machine, service }: FeNode): boolean =>
-  (machine?.fe.role ?? service.role.toUpperCase()) === 'FOLLOWER';
 
 export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
@@ -171,9 +164,7 @@ export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {
   const message = `No FE of ${v.desired.cluster} answers, and none can be started: ${why}.`;
   const hint = hasUnreachedMachine(v)
     ? way`${REACH_ALL}, then ${RUN_AGAIN}.`
-    : manualWay(
-        'Restore the FE metadata. If a majority has lost it for good, follow StarRocks’ metadata recovery by hand.',
-      );
+    : way`${DEPLOY}: that starts the FEs, or says which metadata is missing.`;
   return refuseIfAnyProblems([planProblem('E_NO_LEADER', null, message, hint)]);
 }
 

@@ -1,6 +1,7 @@
-import { anyOf, byHand, DEPLOY, manualWay, revertKey, way, yamlLine } from '#compiler/health/way-out.ts';
+import { anyOf, byHand, DEPLOY, revertKey, way, yamlLine } from '#compiler/health/way-out.ts';
 import { type ClusterView, isFrontend, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { majority } from '../world/gates/frontend-majority.ts';
+import { machinesToCallLost, recoverCommand, takeVoterCensus } from '../world/lost-majority.ts';
 import { memberEndpoint, renameHostSql } from '../world/member-rows.ts';
 import {
   backendsStayingAtOldAddress,
@@ -131,8 +132,10 @@ function withoutLeader(v: ClusterView): Refusal[] {
       node,
       'E_ADDRESS_MOVED',
       `No leader answers, and the FE on ${node.host.address} can start only as ${formerAddress(node)}.`,
-      manualWay(
-        `Give the machine its address ${formerAddress(node)} back, also in cluster.yaml, and deploy. An address can change while other FEs are a majority, as two of three are. If the old address is gone for good, make one FE the only follower in cluster.yaml. Follow StarRocks’ metadata recovery for it, with bdbje_reset_election_group = true in a container of your own, remove that container once the FE leads, and deploy. Or found a new cluster, and \`npm run restore -- all\` brings back a backup.`,
+      anyOf(
+        way`${byHand('other', `give the machine its address ${formerAddress(node)} back, also in cluster.yaml`)}, and ${DEPLOY}.`,
+        'An address can change while other FEs are a majority, as two of three are.',
+        way`If the old address is gone for good, run ${recoverCommand(machinesToCallLost(v, takeVoterCensus(v)))}.`,
       ),
     ),
   );

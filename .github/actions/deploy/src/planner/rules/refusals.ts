@@ -47,6 +47,7 @@ import type { World } from '../world/world.ts';
 import { dataMissingProblem, lostDataProblems, lostStorageProblems, olderCopyProblems } from './lost-disks.ts';
 import { unmovableDataProblems } from './move-data.ts';
 import { addressChangeProblems } from './new-address.ts';
+import { unfinishedRecoveryProblems } from './recover-refusals.ts';
 import { pendingVersionChange, versionProblems } from './upgrade.ts';
 
 /** A check that returns reasons to refuse a run. `chosen` are the reachable machines that the run may change. */
@@ -70,6 +71,8 @@ const TASK_BY_INTENT: Readonly<Record<PlannerIntent, RunTask>> = {
   drop: 'start',
   adopt: 'start',
   stop: 'anything',
+  // It starts only nodes that have their data, and must not fail for the others.
+  recover: 'anything',
   rebalance: 'anything',
 };
 
@@ -387,7 +390,7 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
     emptyByAnotherName,
     addressChangeProblems,
   ],
-  start: [missingData, olderCopyProblems],
+  start: [unfinishedRecoveryProblems, missingData, olderCopyProblems],
   restart: [clocks],
   deploy: [
     // Only a deploy makes the cluster follow cluster.yaml, so only a deploy minds what that file cannot ask for.

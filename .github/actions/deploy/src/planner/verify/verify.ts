@@ -7,6 +7,7 @@ import {
   readOnlyView,
   wasNodeNeverDeployed,
 } from '../world/cluster-view.ts';
+import { findLostMajority, lostMajorityProblem } from '../world/lost-majority.ts';
 import { isTimedOutAnswer, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
 import type { BeData } from '../world/node-data.ts';
 import {
@@ -113,7 +114,10 @@ const withoutOtherClusters = (desired: ClusterJson, { hosts }: World): ClusterJs
  * Explains why no leader answers, with advice.
  * @param elsewhere some declared machines belong to another cluster, which may be the reason
  */
-function withoutLeader({ frontends, world }: ClusterView, reason: string, elsewhere: boolean): Deviation[] {
+function withoutLeader(v: ClusterView, reason: string, elsewhere: boolean): Deviation[] {
+  const { frontends, world } = v;
+  const lost = findLostMajority(v);
+  if (lost !== null) return [finding('unknown', null, "the leader's rows", reason, lostMajorityProblem(v, lost).hint)];
   const full = frontends.filter(({ key }) => isAtConnectionLimit(world, key));
   const mayLead = full.some(({ key }) => errorAnswerOf(world, key)?.role !== undefined) || !frontends.some(isNodeDown);
   if (full.length > 0 && mayLead)

@@ -3,12 +3,15 @@ import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#c
 import { releaseOfImage } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
+import { readOnlyView } from './cluster-view.ts';
 import { majority } from './gates/frontend-majority.ts';
+import { findLostMajority } from './lost-majority.ts';
 import { withStoppedContainer } from './machine-operations.ts';
 import { isVoter, leaderRow } from './member-rows.ts';
 import { type FeData, hasMetadataOfDroppedFe } from './node-data.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, servicePlacementsOf } from './placement.ts';
+import { withComparedVersions } from './recovery-facts.ts';
 import { FLAWLESS_REPLICAS } from './replica-map.ts';
 import { type BackendRow, type FrontendRow, isBackendAt } from './status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
@@ -155,7 +158,7 @@ function withReplayedJournal(world: World): World {
  * scheduler is on and enough BEs can take replicas.
  */
 export function worldAfterWait(desired: ClusterJson, world: World): World {
-  const after = withReplayedJournal(worldAfterHeartbeats(desired, world));
+  const after = withComparedVersions(withReplayedJournal(worldAfterHeartbeats(desired, world)));
   const rows = after.cluster.known ? after.cluster.value : null;
   if (rows === null) return after;
   const { replicas } = after;
@@ -295,6 +298,7 @@ const isHealthyContainer = ({ state, health }: Container): boolean => state !== 
 function withMembership(machine: ObservedMachine, row: FrontendRow, isShared: boolean): ObservedMachine {
   const { cluster_id: id, name, role } = row;
   const { fe } = machine;
+  if (fe.recovery === 'reset') return updateFeData(machine, () => ({ ...fe, role: 'FOLLOWER', recovery: 'hold' }));
   if (fe.metadata === 'whole' && fe.cluster_id === id && fe.state.joined_cluster_id === id) {
     if (!fe.state.joining && !fe.state.founding) return machine;
   }
@@ -368,28 +372,30 @@ function canRun({ be }: ObservedMachine, { service, state }: Pick<Container, 'se
  * Simulates an election, which needs a majority of the followers that have metadata. If no FE has metadata, the first
  * FE (`master_host`) creates the cluster and leads it alone.
  */
-function electLeader(
-  desired: ClusterJson,
-  { cluster, node_answers }: World,
-  machines: MachinesByAddress,
-): World['cluster'] {
+function electLeader(desired: ClusterJson, world: World, machines: MachinesByAddress): World['cluster'] {
+  const { cluster, node_answers } = world;
   if (cluster.known) return cluster;
   const fes = desired.hosts.flatMap(host => (host.fe === null ? [] : [{ host, fe: host.fe }]));
   const feData = (address: string): FeData | undefined => machines.get(address)?.fe;
   const met = new Set(fes.flatMap(({ host }) => feData(host.address)?.state.peers ?? []));
+  const recovered = fes.filter(({ host }) => feData(host.address)?.recovery !== undefined);
   // An unreachable machine still counts as a member if another FE has met it.
-  const members = fes.filter(({ host: { address } }) =>
-    machines.has(address) ? feData(address)?.metadata === 'whole' : met.has(address),
-  );
+  const members =
+    recovered.length > 0
+      ? recovered
+      : fes.filter(({ host: { address } }) =>
+          machines.has(address) ? feData(address)?.metadata === 'whole' : met.has(address),
+        );
   const founds = members.length === 0 && isRunning(machines.get(desired.master_host), 'starrocks-fe');
   const electing = founds ? fes.filter(({ host }) => host.address === desired.master_host) : members;
   // An FE has the role in its metadata, even if cluster.yaml declares another one.
   const observes = ({ host, fe }: (typeof fes)[number]): boolean =>
-    (feData(host.address)?.role ?? fe.role.toUpperCase()) === 'OBSERVER';
+    recovered.length === 0 && (feData(host.address)?.role ?? fe.role.toUpperCase()) === 'OBSERVER';
   const voters = electing.filter(one => !observes(one));
   const running = voters.filter(({ host }) => isRunning(machines.get(host.address), 'starrocks-fe'));
   const leader = running[0]?.host.address;
   if (leader === undefined || running.length < majority(voters.length)) return cluster;
+  if (!founds && findLostMajority(readOnlyView(desired, world)) !== null) return cluster;
   // Nobody can read the rows until an FE has a free connection.
   const asked = electing.filter(({ host }) => isRunning(machines.get(host.address), 'starrocks-fe'));
   if (asked.every(({ host, fe }) => isAtConnectionLimit({ node_answers }, nodeKey(host.address, fe.name))))

@@ -22,6 +22,13 @@ export interface RunRequest {
   readonly intent: PlannerIntent;
   /** Only for `reboot`: a shell command for each machine, before anything stops there. */
   readonly commandBeforeReboot?: string;
+  /** Only for `recover`. */
+  readonly recovery?: {
+    /** Addresses of the machines that are gone for good, or whose FE metadata is. They need not be in cluster.yaml. */
+    readonly lost: ReadonlySet<string>;
+    /** The person has seen what the metadata has missed, and gives it up. */
+    readonly acceptsLoss: boolean;
+  };
 }
 
 /** The request of a deploy: everything, on all machines. */
@@ -65,10 +72,13 @@ export interface RunProgress {
   readonly tried_setting_assignments?: readonly string[];
   /** The nodes whose container this run has replaced with one of the declared definition, by `address/service`. */
   readonly redefined_nodes?: readonly string[];
+  /** This run has ended a recovery, so a leader is no reason to refuse it. */
+  readonly has_ended_recovery?: true;
 }
 
 /** The writable form of a run's progress, which the run updates after each operation. */
 export interface MutableRunProgress extends RunProgress {
+  has_ended_recovery?: true;
   readonly started_nodes: Record<string, { readonly start_time: string | null }>;
   images_before_checkpoint?: NonNullable<RunProgress['images_before_checkpoint']>;
   abandoned_waits_and_tools?: readonly string[];

@@ -8,7 +8,7 @@ import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './data-moves.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { memoize } from './memoize.ts';
-import type { BeData, DataFolderCopy } from './node-data.ts';
+import type { BeData, DataFolderCopy, RecoveryPhase } from './node-data.ts';
 import { type Container, foreignContainerPrefix, type ObservedMachine } from './observed-machine.ts';
 import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './placement.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
@@ -188,6 +188,16 @@ export const machineOperations = {
     nameInErrors: 'copying the metadata',
     stopsService: true,
     machineAfter: machine => withStoppedContainer(machine, 'starrocks-fe'),
+  }),
+  /** Save the phase of a recovery in the FE's metadata, and forget the other FEs; null ends the recovery. */
+  writeRecovery: kind<{ readonly phase: RecoveryPhase | null }>({
+    nameInErrors: 'saving the phase of the recovery',
+    machineAfter: (machine, { phase }) =>
+      updateFeData(machine, ({ recovery: _, possibly_older_folders: __, ...fe }) => ({
+        ...fe,
+        ...(phase !== null && { recovery: phase }),
+        state: { ...fe.state, peers: [] },
+      })),
   }),
   /** Move unusable metadata to a dated folder beside it. The container must be stopped. */
   asideMetadata: kind<{ readonly reason: string }>({

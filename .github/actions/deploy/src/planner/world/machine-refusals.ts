@@ -64,6 +64,8 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
     case 'asideStorage':
     case 'forgetDisks':
       return stillRunning(container);
+    case 'writeRecovery':
+      return machine.fe.metadata === 'empty' ? 'it has no metadata' : null;
     case 'reboot':
       return machine.reboot_phase === 'due' ? null : 'no reboot is planned';
     case 'stage':

@@ -38,9 +38,18 @@ export interface FeData {
   readonly node_name?: string;
   readonly role?: 'FOLLOWER' | 'OBSERVER';
   readonly state: FeState;
+  /** Absent unless `recover` has chosen this metadata, and has not ended. */
+  readonly recovery?: RecoveryPhase;
   /** Absent if the machine knows this as the metadata with which the FE last ran. */
   readonly possibly_older_folders?: readonly PossiblyOlderFolder[];
 }
+
+/**
+ * How the FE starts during a recovery. `reset`: it makes itself the only member, and its start script then sets `hold`.
+ * In both, it takes no writes and lets no BE drop an unknown tablet. `done`: as usual.
+ */
+export const RECOVERY_PHASES = ['reset', 'hold', 'done'] as const;
+export type RecoveryPhase = (typeof RECOVERY_PHASES)[number];
 
 /** A folder with data of a node, which may be an older copy than the node last ran with. */
 export interface PossiblyOlderFolder {

@@ -6,8 +6,8 @@ import { placeOfNode } from './refusal.ts';
 
 /*
  * A node that once ran without its disk has left a copy of its data below the mount point. That copy looks whole, and
- * comes to light whenever the disk is missing again. Two witnesses tell it from the right folder: the stamp that each
- * start leaves in the data and in state/, and, if the machine has lost state/, the leader's last heartbeat.
+ * comes to light whenever the disk is missing again. Two witnesses tell it from the right folder: the stamp that a
+ * node keeps raising in the data and in state/, and, if the machine has lost state/, the leader's last heartbeat.
  */
 
 /**

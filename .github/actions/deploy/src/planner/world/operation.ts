@@ -161,6 +161,7 @@ export function recordOperationInRunProgress(memory: MutableRunProgress, operati
     memory.hosts_prepared_for_reboot = hosts_prepared_for_reboot;
   if (operation.kind === 'runCommand')
     memory.hosts_prepared_for_reboot = [...hosts_prepared_for_reboot, operation.host];
+  if (operation.kind === 'writeRecovery' && operation.phase === null) memory.has_ended_recovery = true;
   if (operation.kind !== 'sql') return;
   const { statement } = operation;
   if (statement.kind === 'createImage')

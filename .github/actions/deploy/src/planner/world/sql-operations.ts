@@ -12,6 +12,7 @@ import {
 import { type SqlReconcilerStatement, sqlReconcilers } from './by-sql/reconcilers.ts';
 import type { MetadataCheckpointPhase } from './cluster-view.ts';
 import type { FeData } from './node-data.ts';
+import { type LaggingPartition, withRaisedVersions } from './recovery-facts.ts';
 import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 import type { BlacklistEntry, World } from './world.ts';
@@ -110,6 +111,11 @@ const sqlOperations = {
       const addresses = Object.keys(world.upgrade_overrides_by_fe);
       return addresses.slice(1).map((_, at) => withSwitches(world, addresses.slice(0, at + 1), switches));
     },
+  }),
+  /** Gives partitions the versions that the BEs have. Only while the FE takes no writes. */
+  raiseVersions: kind<{ readonly partitions: readonly LaggingPartition[] }>({
+    nameInErrors: 'raising the versions of partitions',
+    worldAfter: (world, { partitions }) => withRaisedVersions(world, partitions),
   }),
   /** The leader writes its metadata to an image file and sends it to the other FEs. */
   createImage: kind<{ readonly phase: MetadataCheckpointPhase }>({

@@ -2,6 +2,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import type { FrontendFacts, MetricSample, TabletTroubles } from '#compiler/health/health-check.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
+import type { RecoveryFacts } from './recovery-facts.ts';
 import type { ReplicaMap, TableReplication, TabletTotals } from './replica-map.ts';
 import type { ClusterStatusRows, FrontendRow } from './status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
@@ -55,6 +56,7 @@ export interface World {
   readonly blacklists_by_fe?: Readonly<Record<string, KnownOrUnknown<readonly BlacklistEntry[]>>>;
   /** Set if the StarRocks user lacks the privilege BLACKLIST, so that the FEs' blacklists could not be read. */
   readonly lacks_blacklist_privilege?: true;
+  readonly recovery?: RecoveryFacts;
   /** Facts for the health checks, by `address/service`. A run that may change the cluster reads only settings. */
   readonly vitals_by_node?: Readonly<Record<string, NodeVitals>>;
   /** Facts for the health checks of tablets. Absent in a run that may change the cluster, which skips these checks. */

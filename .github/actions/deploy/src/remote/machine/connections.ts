@@ -167,9 +167,9 @@ export class MachineConnections {
   }
 
   /** Runs a command that does not change the cluster, under sudo if the machine needs that. */
-  async exec(host: CompiledHost, command: string): Promise<ExecResult> {
+  async exec(host: CompiledHost, command: string, timeoutMs = this.#limits.timeoutMs): Promise<ExecResult> {
     const sudo = host.ssh.sudo && !command.startsWith('sudo ') ? 'sudo -n ' : '';
-    return this.reached(host.address).exec(`${sudo}${command}`, this.#limits);
+    return this.reached(host.address).exec(`${sudo}${command}`, { ...this.#limits, timeoutMs });
   }
 
   /** Ends a connection, so that the next observation opens a new one. */

@@ -28,3 +28,19 @@ do_writeBlacklisted() {
     printf '%s\n' "$*" | put "$file" || die "$file cannot be written"
   fi
 }
+
+# writeRecovery META COPY [PHASE]: without a phase, removes the file. fe-entrypoint.sh obeys it.
+do_writeRecovery() {
+  file=$1/image/starrocks-ha.recovery
+  [ -s "$1/image/ROLE" ] || die "$1 holds no metadata"
+  if [ $# -eq 2 ]; then
+    rm -f "$file" || die "$file cannot be removed"
+  else
+    printf '%s\n' "$3" | put "$file" || die "$file cannot be written"
+  fi
+  # An older copy may be all that is left. The recovery compares it with the BEs, so it may start.
+  [ "${3-}" != reset ] || rm -f "$dir/state/fe/starrocks-ha.stamp"
+  # The FE is the only member now.
+  rm -f "$dir/state/fe/peers" "$2/peers" || die "$2/peers cannot be removed"
+  sync -f "$1/image"
+}

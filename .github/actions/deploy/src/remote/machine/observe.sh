@@ -204,11 +204,12 @@ newest() {
 # age FOLDER STATE: adds the stamps of both to `told` (see the entrypoints), and the times at which a node wrote near the
 # folder if the machine has no record of that node
 age() {
-  first "$1/starrocks-ha.stamp"
-  told="${told}age $1$line_end$line,"
+  # A running node raises that of state/ last, so it is read first.
   first "$2/starrocks-ha.stamp"
-  [ -e "$2/member" ] || line=,$(find "${1%/image}/" -maxdepth 2 -printf '%Ts\n' 2>/dev/null | sort -n | tail -n 1)
-  told=$told$line$line_end
+  stamp=$line
+  [ -e "$2/member" ] || stamp=,$(find "${1%/image}/" -maxdepth 2 -printf '%Ts\n' 2>/dev/null | sort -n | tail -n 1)
+  first "$1/starrocks-ha.stamp"
+  told="${told}age $1$line_end$line,$stamp$line_end"
 }
 
 look_fe() { # META STATE COPY
@@ -226,6 +227,7 @@ look_fe() { # META STATE COPY
   newest storage-image "$1"/image/starmgr/image.[0-9]*
   each "$1/image/ROLE" role
   each "$1/image/VERSION" version
+  each "$1/image/starrocks-ha.recovery" recovery
   for one in member joining founding refused changed-settings; do
     if remembers "$2" "$3" "$one"; then told="$told$one $line$line_end"; fi
   done

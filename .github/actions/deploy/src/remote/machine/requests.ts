@@ -109,6 +109,11 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     operation.expected_digest,
     String(gracefulExitSeconds(operation)),
   ],
+  writeRecovery: ({ phase }, host) => [
+    feFolderOnHost(host, 'meta'),
+    feFolderOnHost(host, 'state-copy'),
+    ...(phase === null ? [] : [phase]),
+  ],
   asideMetadata: ({ reason }, host) => [
     feFolderOnHost(host, 'meta'),
     feFolderOnHost(host, 'state-copy'),

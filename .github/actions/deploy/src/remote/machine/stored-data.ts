@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import type { BeService, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FolderDisk } from '#compiler/health/health-check.ts';
 import type { BeData, DataFolderCopy, FeData, LostFolder, PossiblyOlderFolder } from '../../planner/world/node-data.ts';
+import { RECOVERY_PHASES } from '../../planner/world/node-data.ts';
 import type { Disk, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '../../planner/world/upgrade-overrides.ts';
 import { splitIntoLineGroups } from './command-output.ts';
@@ -10,6 +11,7 @@ import { splitIntoLineGroups } from './command-output.ts';
 export function parseFeData(text: string, clock: number): FeData {
   const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
   const [meta, changed] = [value('meta'), value('changed-settings')];
+  const recovery = RECOVERY_PHASES.find(phase => phase === value('recovery'));
   const [, bytes, written] = /^last-image (\d+) (\d+)$/m.exec(text) ?? [];
   return {
     metadata: meta === 'whole' || meta === 'partial' ? meta : 'empty',
@@ -21,6 +23,7 @@ export function parseFeData(text: string, clock: number): FeData {
       storage_image_journal_id: value('storage-image') === null ? null : Number(value('storage-image')),
     }),
     ...roleOf(text),
+    ...(recovery !== undefined && { recovery }),
     ...doubtsOf(text, () => value('joining') === null),
     state: {
       joined_cluster_id: value('member'),

@@ -20,6 +20,7 @@ import { readUpgradeSettings } from './read-settings.ts';
 import { LEADER_ELECTION_RETRY_POLICY, RETRY_SENTINEL, type RetryPolicy, withRetries } from './retry.ts';
 import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './rows.ts';
 import { SqlFailure, type SqlFailureKind } from './sql-failure.ts';
+import { raiseVersionStatement } from './tablets/metadata-gap.ts';
 
 /** Statements whose effect a SHOW statement can confirm. The others change only a node's memory, or nothing. */
 type PersistentStatement = Exclude<SqlStatement, { readonly kind: 'setSettings' | 'awaitLoads' } | BlacklistStatement>;
@@ -91,6 +92,9 @@ async function sendStatement(
     case 'createImage':
       await sql.query('ALTER SYSTEM CREATE IMAGE');
       return;
+    case 'raiseVersions':
+      for (const partition of statement.partitions) await sql.query(raiseVersionStatement(partition));
+      return;
     case 'moveBackend':
       await moveBackend(sql, statement);
       return;
@@ -130,6 +134,9 @@ async function isDone(
       return accepted && areUpgradeSettingsEqual(await readUpgradeSettings(sql), statement.switches);
     case 'createImage':
       // No SHOW statement confirms a new metadata image. The later operation that needs its files waits for them.
+      return accepted;
+    case 'raiseVersions':
+      // The run compares all versions again before it allows writes.
       return accepted;
     case 'addFollower':
     case 'addObserver':

@@ -1,4 +1,5 @@
 import { type KnownOrUnknown, knownValue, mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import type { MetadataGap } from '../../../planner/world/recovery-facts.ts';
 import { qualifiedTableName, tablesOfGroups } from '../../../planner/world/replica-map.ts';
 import type { ClusterStatusRows } from '../../../planner/world/status-rows.ts';
 import type { World } from '../../../planner/world/world.ts';
@@ -6,6 +7,7 @@ import type { ListedDataTable } from '../replicas.ts';
 import type { LowReplicaTables } from '../survey-types.ts';
 import { findTablesDefinedWithFewReplicas, readTableReplication, readTabletCloneError } from '../table-replicas.ts';
 import { type LeaderConnections, listDataTables } from '../tablets/each-table.ts';
+import { type BackendHoldings, readMetadataGap } from '../tablets/metadata-gap.ts';
 import { type ReplicaDepth, readReplicaMap } from '../tablets/read-replica-map.ts';
 import { mayHaveTabletTroubles, NO_TABLET_TROUBLES, readTabletTroubles } from '../tablets/read-tablet-troubles.ts';
 import { readTabletStatistic } from '../tablets/statistic.ts';
@@ -37,6 +39,11 @@ export class LiveReplicas {
 
   constructor(access: ClusterAccess) {
     this.#access = access;
+  }
+
+  /** Compares the metadata of a recovered leader with what the BEs hold. */
+  metadataGap(leader: string | null, holdings: BackendHoldings): Promise<KnownOrUnknown<MetadataGap>> {
+    return this.#access.sweepLeader(leader, connections => readMetadataGap(connections, holdings));
   }
 
   /** Reads the replicas of every table, as a gate needs them. */

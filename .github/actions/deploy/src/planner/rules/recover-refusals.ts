@@ -1,0 +1,159 @@
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { type Advice, anyOf, DEPLOY, RUN_AGAIN, revertKey, waiting, way, worded } from '#compiler/health/way-out.ts';
+import { allBackends, type ClusterNode, type ClusterView, type FeNode } from '../world/cluster-view.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
+import { whyNodeCouldNotStart } from '../world/health/cluster-health.ts';
+import {
+  canElectLeader,
+  keepsExiting,
+  lostMajorityProblem,
+  machinesToCallLost,
+  recoverCommand,
+  recoveringFrontend,
+  type VoterCensus,
+  votesByMetadata,
+} from '../world/lost-majority.ts';
+import { formerAddress, movedNodes } from '../world/moved-machines.ts';
+import { dockerStop, rejoinCommand } from '../world/node-advice.ts';
+import { isCalledLost } from '../world/recovery-facts.ts';
+import { planProblem, type Refusal } from '../world/refusal.ts';
+
+const calledLost = ({ request }: ClusterView): string[] => [...(request.recovery?.lost ?? [])];
+
+const cannotRecover = (host: string | null, why: string, advice: Advice): Refusal[] => [
+  planProblem('E_RECOVER', host, `The cluster is not recovered: ${why}.`, advice),
+];
+
+/** Keeps other verbs from a recovery that has not ended: they would start old FEs, or switch the writes on. */
+export function unfinishedRecoveryProblems(v: ClusterView): Refusal[] {
+  const survivor = recoveringFrontend(v);
+  if (survivor === undefined) return [];
+  const [rival] = otherLeaders(v, survivor);
+  if (rival !== undefined) return v.request.intent === 'rejoin' ? [] : rivalProblems(survivor, rival);
+  const message = `The recovery from the FE on ${survivor.host.address} has not ended, so the cluster takes no writes.`;
+  return [planProblem('E_RECOVERING', survivor.host.address, message, way`Run ${recoverCommand(unseenMachines(v))}.`)];
+}
+
+function otherLeaders(v: ClusterView, survivor: FeNode | undefined): string[] {
+  const leading = [
+    ...(v.rows === null ? [] : [v.rows.leader ?? v.rows.answering_fe]),
+    ...(v.world.recovery?.leading_hosts ?? []),
+  ];
+  return leading.filter(address => address !== survivor?.host.address);
+}
+
+const rivalProblems = (survivor: FeNode, rival: string): Refusal[] =>
+  cannotRecover(
+    rival,
+    `a recovery has begun on ${survivor.host.address}, but the FE on ${rival} leads`,
+    way`To give the recovery up, run ${dockerStop(survivor)} on ${survivor.host.address}, and ${rejoinCommand(survivor, 'abandoned')}.`,
+  );
+
+/** Returns the machines with nodes that this run cannot see. Only the recovered FE knows those of former BEs. */
+function unseenMachines(v: ClusterView): string[] {
+  const seen = new Set([...allBackends(v).filter(node => node.machine !== null), ...movedNodes(v)].map(one => one.row));
+  const others = v.rows?.backends.filter(row => row.is_compute_node !== true && !seen.has(row)) ?? [];
+  return machinesToCallLost(v, { gone: others.map(row => row.host) });
+}
+
+function unnamedMachineProblems(v: ClusterView, needed: readonly string[]): Refusal[] {
+  const unnamed = needed.filter(address => !isCalledLost(v, address));
+  if (unnamed.length === 0) return [];
+  return cannotRecover(
+    null,
+    `${unnamed.join(', ')} may have newer metadata or data, and --lost does not name ${unnamed.length === 1 ? 'it' : 'them'}`,
+    way`Bring back what you can. If they are gone for good, run ${recoverCommand([...calledLost(v), ...unnamed])}.`,
+  );
+}
+
+/** Returns why a recovery that has begun on this FE cannot go on. */
+export function whyRecoveryCannotGoOn(v: ClusterView, survivor: FeNode): Refusal[] {
+  const [rival] = otherLeaders(v, survivor);
+  if (rival !== undefined) return rivalProblems(survivor, rival);
+  return [...unnamedMachineProblems(v, unseenMachines(v)), ...whySurvivorCannotStart(v, survivor)];
+}
+
+/** Returns why no recovery may begin, whichever survivor it took. */
+export function whyRecoveryCannotBegin(v: ClusterView, census: VoterCensus): Refusal[] {
+  const [leader] = otherLeaders(v, undefined);
+  if (leader !== undefined)
+    return cannotRecover(
+      leader,
+      `the FE on ${leader} leads`,
+      anyOf(
+        way`If it has a majority, ${DEPLOY}.`,
+        way`If not, ${waiting('wait a minute')} until it has exited, and ${RUN_AGAIN}.`,
+      ),
+    );
+  if (canElectLeader(census) && !isLoneFollowerStuck(v, census)) {
+    const why = `${census.able.length} of ${plural(census.voters.length, 'follower')} have their metadata, and can elect a leader`;
+    return cannotRecover(null, why, way`${DEPLOY}: that starts them.`);
+  }
+  if (census.survivors.length === 0) return [lostMajorityProblem(v, census)];
+  if (v.request.recovery?.acceptsLoss === true)
+    return cannotRecover(null, 'no run has shown a loss to accept', way`Run ${recoverCommand(calledLost(v))}.`);
+  const unread = census.survivors.flatMap(({ host: { address } }) => {
+    const end = v.world.recovery?.journal_ends_by_host?.[address];
+    if (end?.known !== false || isCalledLost(v, address)) return [];
+    const hint = way`If it is damaged, run ${recoverCommand([...calledLost(v), address])}.`;
+    return cannotRecover(
+      address,
+      `the journal on ${address} may be the newest, and cannot be read (${end.reason})`,
+      hint,
+    );
+  });
+  return [...unnamedMachineProblems(v, machinesToCallLost(v, census)), ...unread];
+}
+
+/**
+ * Whether the only follower runs and does not lead. Its journal counts an old FE that has returned as a voter, although
+ * it refuses that FE (seen on real FEs), and no list on the machine shows that.
+ */
+const isLoneFollowerStuck = (v: ClusterView, { voters, survivors }: VoterCensus): boolean =>
+  voters.length === 1 &&
+  calledLost(v).length > 0 &&
+  survivors.some(node => votesByMetadata(node) && keepsExiting(node));
+
+/** Whether the node's container cannot serve: it is gone, has the old address, or was adopted and lacks our start script. */
+export const needsContainerForRecovery = (node: ClusterNode): boolean =>
+  node.container === null ||
+  formerAddress(node) !== null ||
+  (node.service.kind === 'fe' &&
+    node.service.folders.some(
+      ({ use, container }) => use === 'state-copy' && node.container?.mount_sources_by_target[container] === undefined,
+    ));
+
+export function whySurvivorCannotStart(v: ClusterView, node: FeNode): Refusal[] {
+  const { address } = node.host;
+  const refuse = (why: string, advice: Advice) => cannotRecover(address, `the FE on ${address} ${why}`, advice);
+  const revert = (text: string) => way`${worded({ edit: 'revert', host: address }, text)}, and ${RUN_AGAIN}.`;
+  if (!v.frontends.includes(node))
+    return refuse('has the newest metadata, and is not in cluster.yaml', revert('put it back'));
+  if (pendingDataMoves(node.service, node.machine).length > 0)
+    return refuse('has another metadata folder than cluster.yaml names', revert('put the old folder back'));
+  if (needsContainerForRecovery(node) && node.container !== null && node.container.image !== node.service.image)
+    return refuse(
+      'needs a new container, which would have another image',
+      way`${revertKey('starrocks.version', `declare ${node.container.image} again`)}, and ${RUN_AGAIN}.`,
+    );
+  const trouble = whyNodeCouldNotStart(v, node);
+  return trouble === null ? [] : [planProblem('E_RECOVER', node.host.address, trouble.message, trouble.check.advice)];
+}
+
+/** Asks the person before anything that the metadata has missed is given up. @param losses one sentence each */
+export const recoveryLossProblem = (v: ClusterView, survivor: FeNode, losses: readonly string[]): Refusal => ({
+  ...planProblem(
+    'E_RECOVERY_LOSS',
+    survivor.host.address,
+    `The metadata of ${survivor.host.address} may lack changes that cannot be recovered. The cluster answers queries, takes no writes, and keeps all tablets.`,
+    way`Save what you need. Then run ${recoverCommand(calledLost(v), { 'accept-loss': '' })}.`,
+  ),
+  detail: losses,
+});
+
+export const uncomparedProblems = (v: ClusterView, reason: string): Refusal[] =>
+  cannotRecover(
+    null,
+    `the versions of the FE and the BEs could not be compared (${reason}), so it takes no writes yet`,
+    way`Run ${recoverCommand(calledLost(v))} again.`,
+  );

@@ -1,0 +1,159 @@
+import { compareAddresses } from '#compiler/contract/address.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  command,
+  DEPLOY,
+  phrase,
+  type RemedyPhrase,
+  way,
+  worded,
+  yamlLine,
+} from '#compiler/health/way-out.ts';
+import {
+  allFrontends,
+  type ClusterNode,
+  type ClusterView,
+  clusterIdOf,
+  type FeNode,
+  hasUnfinishedJoin,
+  mayFrontendBeJoining,
+} from './cluster-view.ts';
+import { majority } from './gates/frontend-majority.ts';
+import { formerAddress } from './moved-machines.ts';
+import { findOlderCopy } from './older-copies.ts';
+import { placeOfNode, planProblem, type Refusal } from './refusal.ts';
+import { errorAnswerOf } from './world.ts';
+
+/** Who could still elect a leader, judged by the machines alone. All lists hold addresses. */
+export interface VoterCensus {
+  readonly voters: readonly string[];
+  /** They have their metadata, at the address at which they voted. */
+  readonly able: readonly string[];
+  /** Their machine does not answer, has left cluster.yaml, or lacks the metadata. */
+  readonly gone: readonly string[];
+  /** The FEs whose metadata a recovery could take: also observers, moved ones, and older copies if nothing else is left. */
+  readonly survivors: readonly FeNode[];
+}
+
+const addressOf = ({ host }: FeNode): string => host.address;
+
+/** Whether the FE is a follower according to its metadata. cluster.yaml may already declare another role. */
+export const votesByMetadata = ({ machine, service }: FeNode): boolean =>
+  (machine?.fe.role ?? service.role.toUpperCase()) === 'FOLLOWER';
+
+/** Whether Docker has had to start the node again, and it still does not answer. */
+export const keepsExiting = ({ container, answersRequests }: ClusterNode): boolean =>
+  answersRequests !== true && (container?.restarts ?? 0) > 0;
+
+/** Whether the FE has whole metadata, and the BEs do not all belong to another cluster than that. */
+function hasMetadataOfCluster(v: ClusterView, node: FeNode): boolean {
+  if (node.machine?.fe.metadata !== 'whole') return false;
+  if (hasUnfinishedJoin(node) && !mayFrontendBeJoining(node)) return false;
+  const ids = v.backends.flatMap(one => clusterIdOf(one) || []);
+  return ids.length === 0 || ids.includes(clusterIdOf(node) ?? '');
+}
+
+/**
+ * Counts the voters of a cluster without a leader. The survivors' lists of FEs name those whose machines were replaced
+ * or reinstalled.
+ * @param calledLost the machines that a person calls lost. An FE there that has its metadata counts all the same, unless
+ * it keeps exiting or the others no longer know it.
+ */
+export function takeVoterCensus(v: ClusterView, calledLost: ReadonlySet<string> = new Set()): VoterCensus {
+  const all = allFrontends(v);
+  const copies = all.filter(node => hasMetadataOfCluster(v, node));
+  const holders = copies.filter(node => findOlderCopy(node) === null);
+  const trusted = holders.filter(node => !calledLost.has(addressOf(node)));
+  const newAddresses = new Map(all.map(node => [formerAddress(node), addressOf(node)]));
+  const met = new Set(
+    trusted.flatMap(node => node.machine?.fe.state.peers ?? []).map(peer => newAddresses.get(peer) ?? peer),
+  );
+  const survivors = holders.filter(
+    node => trusted.includes(node) || ((trusted.length === 0 || met.has(addressOf(node))) && !keepsExiting(node)),
+  );
+  const wasMember = (node: FeNode): boolean => {
+    if (holders.includes(node)) return true;
+    if (node.machine === null) return holders.length === 0 || met.has(addressOf(node));
+    // A deploy has removed this FE, and has yet to update the lists.
+    if (v.leavingFrontends.includes(node) && node.container === null) return false;
+    return node.machine.fe.state.joined_cluster_id !== null || met.has(addressOf(node));
+  };
+  const members = all.filter(node => votesByMetadata(node) && wasMember(node) && !newAddresses.has(addressOf(node)));
+  const voters = [...members.map(addressOf), ...[...met].filter(peer => all.every(node => addressOf(node) !== peer))];
+  return {
+    voters,
+    able: members.filter(node => survivors.includes(node) && formerAddress(node) === null).map(addressOf),
+    gone: voters.filter(address => survivors.every(node => addressOf(node) !== address)),
+    survivors: holders.length > 0 ? survivors : copies,
+  };
+}
+
+export const canElectLeader = ({ able, voters }: VoterCensus): boolean => able.length >= majority(voters.length);
+
+/** Returns the census if too few followers are left to elect a leader; null if they suffice, or if nobody can tell. */
+export function findLostMajority(v: ClusterView): VoterCensus | null {
+  if (v.rows !== null || recoveringFrontend(v) !== undefined) return null;
+  // An FE without a free connection shows no rows, but names a role only while it has a leader.
+  if (v.frontends.some(({ key }) => errorAnswerOf(v.world, key)?.role !== undefined)) return null;
+  const census = takeVoterCensus(v);
+  if (census.voters.length === 0 || canElectLeader(census)) return null;
+  if (census.survivors.length > 0) return census;
+  const unseen = census.gone.filter(address => !v.machines.has(address));
+  return unseen.length >= majority(census.voters.length) ? null : census;
+}
+
+/** Returns the machines that a person must call lost for a recovery: each could hold newer metadata or data. */
+export const machinesToCallLost = (v: ClusterView, { gone }: Pick<VoterCensus, 'gone'>): string[] =>
+  [
+    ...new Set([
+      ...gone,
+      ...[...v.frontends, ...v.backends].flatMap(({ machine, host }) => (machine === null ? host.address : [])),
+    ]),
+  ].sort(compareAddresses);
+
+/** Returns the FE on which a recovery has begun and not ended. */
+export const recoveringFrontend = (v: ClusterView): FeNode | undefined =>
+  v.frontends.find(({ machine }) => machine?.fe.metadata === 'whole' && machine.fe.recovery !== undefined);
+
+function lostMajorityText(v: ClusterView, { voters, able, gone }: VoterCensus): string {
+  const why = (address: string): string => {
+    if (!gone.includes(address)) return 'has a new address';
+    if (v.frontends.every(node => addressOf(node) !== address)) return 'has no FE in cluster.yaml';
+    return v.machines.has(address) ? 'has lost its metadata' : 'does not answer';
+  };
+  const others = voters.filter(address => !able.includes(address)).sort(compareAddresses);
+  return `No leader answers, and only ${able.length} of ${plural(voters.length, 'follower')} can vote: ${others.map(address => `${address} ${why(address)}`).join(', ')}.`;
+}
+
+export const recoverCommand = (lost: readonly string[], more: Readonly<Record<string, string>> = {}): RemedyPhrase =>
+  command('recover', {}, { ...(lost.length > 0 && { lost: lost.join(',') }), ...more, reason: 'disaster' });
+
+function bringBack(v: ClusterView, host: string): RemedyPhrase {
+  const reconnect = byHand('reconnect', `bring ${host} back`, { host });
+  const declared = v.frontends.find(node => addressOf(node) === host);
+  if (declared === undefined)
+    return phrase`${reconnect}, ${worded({ edit: 'revert', host }, 'also into cluster.yaml')}`;
+  if (declared.host.maintenance) return phrase`${reconnect} with ${yamlLine('maintenance', false, { host })}`;
+  return declared.machine === null ? reconnect : byHand('mount', `mount the disk of ${host}`, placeOfNode(declared));
+}
+
+export function lostMajorityProblem(v: ClusterView, census: VoterCensus): Refusal {
+  const returns = census.gone.toSorted(compareAddresses).map(host => bringBack(v, host));
+  const ifAway: Advice = {
+    hint: `If you can, ${returns.map(({ text }) => text).join(' or ')}, and deploy.`,
+    ways_out: returns.map(one => [...one.remedies, ...DEPLOY.remedies]),
+  };
+  const ifGone =
+    census.survivors.length > 0
+      ? way`If the loss is for good, run ${recoverCommand(machinesToCallLost(v, census))}.`
+      : way`If no FE has the metadata any more, bootstrap a new cluster, and run ${command('restore', {}, { '': 'all' })}.`;
+  return planProblem(
+    'E_MAJORITY_LOST',
+    null,
+    lostMajorityText(v, census),
+    anyOf(returns.length > 0 ? ifAway : null, ifGone),
+  );
+}

@@ -1,0 +1,133 @@
+import { groupBy } from '../../../base/group-by.ts';
+import type { LaggingPartition, MetadataGap, UnknownTablets } from '../../../planner/world/recovery-facts.ts';
+import type { SqlConnection } from '../client.ts';
+import { sqlName } from '../quoting.ts';
+import { type ListedDataTable, parseTablePartitions, sanitizeNumericId } from '../replicas.ts';
+import { type SqlRow, SqlRowReader } from '../rows.ts';
+import { emptyRowsOnNotFoundError } from '../sql-failure.ts';
+import { type LeaderConnections, listDataTables, queryEachTable } from './each-table.ts';
+
+/*
+ * Compares recovered metadata with the BEs. An FE takes the version of each replica from the reports of the BEs, but
+ * keeps its own for the partition. SHOW PROC shows both, also of tables on which the user has no right.
+ */
+
+/** So many unknown tablets are looked up on the BEs, with one query each. The rest is only counted. */
+const MOST_DESCRIBED_TABLETS = 500;
+
+const showProc = (sql: SqlConnection, path: string): Promise<SqlRow[]> =>
+  sql.query(`SHOW PROC '/dbs/${path}'`).catch(emptyRowsOnNotFoundError);
+
+/** The BEs that have reported to the recovered FE, and the tablets in the storage folders of all reachable BEs. */
+export interface BackendHoldings {
+  readonly reportingBackendIds: ReadonlySet<string>;
+  readonly storedTabletIds: ReadonlySet<string>;
+}
+
+/** @throws DeployError if any statement fails, because a part of the gap must not pass for all of it */
+export async function readMetadataGap(leader: LeaderConnections, holdings: BackendHoldings): Promise<MetadataGap> {
+  const tables = await listDataTables(leader.sql);
+  // These come first: a write that is published in the meantime must not count as missed.
+  const committed = await readCommittedVersions(leader.sql);
+  const strangers = new Set(holdings.storedTabletIds);
+  const lagging = await queryEachTable(leader, tables, async (sql, { database, table, procPath }) => {
+    const found: LaggingPartition[] = [];
+    for (const folder of [`${procPath}/partitions`, `${procPath}/temp_partitions`]) {
+      for (const { id, visibleVersion: fe_version } of parseTablePartitions(await showProc(sql, folder))) {
+        const tablets = await readTabletVersions(sql, `${folder}/${id}`, holdings);
+        for (const tablet of tablets.keys()) strangers.delete(tablet);
+        const versions = [...new Set(tablets.values())].filter(version => version > 0);
+        const [be_version, pending] = [Math.max(0, ...versions), committed.get(id) ?? 0];
+        if (be_version <= Math.max(fe_version, pending)) continue;
+        const state = pending > fe_version ? 'publishing' : versions.length > 1 ? 'torn' : 'whole';
+        found.push({ database, table, id, fe_version, be_version, state });
+      }
+    }
+    return found;
+  });
+  return {
+    partitions: lagging.flat().sort((a, b) => Number(a.id) - Number(b.id)),
+    unknown_tablets: await describeUnknownTablets(leader.sql, [...strangers].sort(), tables),
+  };
+}
+
+/** Returns the highest version that a reporting BE has of each tablet of a partition; 0 if none has it. */
+async function readTabletVersions(
+  sql: SqlConnection,
+  partitionPath: string,
+  { reportingBackendIds }: BackendHoldings,
+): Promise<Map<string, number>> {
+  const versions = new Map<string, number>();
+  for (const { IndexId: index = '', State: state } of await showProc(sql, partitionPath)) {
+    // A schema change is still building such an index.
+    if (state === 'SHADOW') continue;
+    for (const row of await showProc(sql, `${partitionPath}/${sanitizeNumericId(index)}`)) {
+      const columns = new SqlRowReader("SHOW PROC '/dbs/…/partitions/…'", row);
+      const version = reportingBackendIds.has(columns.text('BackendId')) ? columns.number('Version') : 0;
+      versions.set(columns.text('TabletId'), Math.max(version, versions.get(columns.text('TabletId')) ?? 0));
+    }
+  }
+  return versions;
+}
+
+/** Returns, by partition, the highest version of the writes that the FE has committed and not yet published. */
+async function readCommittedVersions(sql: SqlConnection): Promise<Map<string, number>> {
+  const list = (path: string) => sql.query(`SHOW PROC '/transactions/${path}'`);
+  const versions = new Map<string, number>();
+  for (const { DbId: database = '' } of await sql.query("SHOW PROC '/transactions'")) {
+    const running = `${sanitizeNumericId(database)}/running`;
+    for (const { TransactionId: id = '', TransactionStatus: status } of await list(running).catch(
+      emptyRowsOnNotFoundError,
+    )) {
+      if (status !== 'COMMITTED') continue;
+      const transaction = `${running}/${sanitizeNumericId(id)}`;
+      for (const { TableId: table = '' } of await list(transaction)) {
+        for (const row of await list(`${transaction}/${sanitizeNumericId(table)}`)) {
+          const columns = new SqlRowReader("SHOW PROC '/transactions/…'", row);
+          const partition = columns.text('PartitionId');
+          versions.set(partition, Math.max(columns.number('CommittedVersion'), versions.get(partition) ?? 0));
+        }
+      }
+    }
+  }
+  return versions;
+}
+
+/** Without the id, a BE lists only tablets of tables that the FE knows (TabletManager::get_tablets_basic_infos). */
+export const storedTabletStatement = (id: string): string =>
+  `SELECT TABLE_ID, NUM_ROW, STATE FROM information_schema.be_tablets WHERE TABLET_ID = ${sanitizeNumericId(id)}`;
+
+async function describeUnknownTablets(
+  sql: SqlConnection,
+  ids: readonly string[],
+  tables: readonly ListedDataTable[],
+): Promise<UnknownTablets[]> {
+  const names = new Map(tables.map(one => [one.procPath.split('/')[1], `${one.database}.${one.table}`]));
+  const found: { id: string; owner: string; rows: number | null }[] = [];
+  for (const id of ids) {
+    // The FE also knows tablets that no table lists, such as those in its recycle bin.
+    const [place = {}] = await sql.query(`SHOW TABLET ${sanitizeNumericId(id)}`);
+    if (new SqlRowReader('SHOW TABLET', place).number('IndexId') !== -1) continue;
+    const replicas = found.length < MOST_DESCRIBED_TABLETS ? await sql.query(storedTabletStatement(id)) : [];
+    // The folder of a dropped tablet stays for some minutes.
+    if (replicas.length > 0 && replicas.every(row => row['STATE'] === 'SHUTDOWN')) continue;
+    const table = replicas[0]?.['TABLE_ID'];
+    found.push(
+      table === undefined
+        ? { id, owner: 'unknown tables', rows: null }
+        : {
+            id,
+            owner: names.get(table) ?? `the unknown table ${table}`,
+            rows: Math.max(...replicas.map(row => Number(row['NUM_ROW']))),
+          },
+    );
+  }
+  return [...groupBy(found, one => one.owner)].map(([owner, own]) => ({
+    owner,
+    tablet_ids: own.map(({ id }) => id),
+    row_count: own[0]?.rows === null ? null : own.reduce((sum, { rows }) => sum + (rows ?? 0), 0),
+  }));
+}
+
+export const raiseVersionStatement = ({ database, table, id, be_version }: LaggingPartition): string =>
+  `ADMIN SET TABLE ${sqlName(database, table)} PARTITION (${sanitizeNumericId(id)}) VERSION TO ${be_version}`;

@@ -1,0 +1,101 @@
+import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { DeployError } from '../base/error.ts';
+import {
+  allBackends,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isComputeNode,
+  isRunningOrRestarting,
+} from '../planner/world/cluster-view.ts';
+import { recoveringFrontend, takeVoterCensus } from '../planner/world/lost-majority.ts';
+import {
+  canCompareVersions,
+  hasReportedTablets,
+  type MetadataGap,
+  type RecoveryFacts,
+} from '../planner/world/recovery-facts.ts';
+import type { MachineConnections } from '../remote/machine/connections.ts';
+import {
+  journalEndCommand,
+  parseJournalEnd,
+  parseStoredTablets,
+  storedTabletsCommand,
+} from '../remote/machine/recovery-reads.ts';
+import type { ExecResult } from '../remote/ssh/connection.ts';
+import { readOwnRole } from '../remote/starrocks/fe-role.ts';
+import type { LiveCluster } from '../remote/starrocks/live-cluster.ts';
+import { errorMessageWithoutPeriod } from '../remote/starrocks/sql-failure.ts';
+
+/** A lost machine answers nothing, so this is how long each look before the reset waits. */
+const LOST_MACHINE_LIMIT_MS = 5000;
+
+/** Reads the facts that only `recover` needs, each when the next decision depends on it. */
+export class RecoveryObserver {
+  readonly #connections: MachineConnections;
+  readonly #cluster: LiveCluster;
+
+  constructor(connections: MachineConnections, cluster: LiveCluster) {
+    this.#connections = connections;
+    this.#cluster = cluster;
+  }
+
+  async observe(v: ClusterView): Promise<RecoveryFacts> {
+    if (canCompareVersions(v)) return { gap: await this.#gap(v) };
+    const survivor = recoveringFrontend(v);
+    if (v.rows !== null || (survivor !== undefined && isRunningOrRestarting(survivor))) return {};
+    const { voters, survivors } = takeVoterCensus(v, v.request.recovery?.lost);
+    const choices = survivor === undefined && survivors.length > 1 ? survivors : [];
+    const [leading_hosts, ends] = await Promise.all([
+      this.#leaders(v, [...new Set([...voters, ...v.frontends.map(({ host }) => host.address)])]),
+      Promise.all(choices.map(async node => [node.host.address, await this.#journalEnd(v, node)] as const)),
+    ]);
+    return { leading_hosts, journal_ends_by_host: Object.fromEntries(ends) };
+  }
+
+  /** An FE whose machine SSH does not reach is asked from another machine: it may run all the same. */
+  async #leaders({ desired }: ClusterView, addresses: readonly string[]): Promise<string[]> {
+    const options = { http_port: desired.fe_ports.http_port, timeoutMs: LOST_MACHINE_LIMIT_MS };
+    const roles = await Promise.all(
+      addresses.map(address => {
+        const route = this.#connections.ask(address) ?? this.#cluster.frontends()[0];
+        return route && readOwnRole({ ...route, address }, options);
+      }),
+    );
+    return addresses.filter((_, at) => roles[at] === 'LEADER');
+  }
+
+  async #journalEnd(v: ClusterView, node: FeNode): Promise<KnownOrUnknown<number>> {
+    // Without a leader, no journal grows.
+    const earlier = v.world.recovery?.journal_ends_by_host?.[node.host.address];
+    return earlier?.known === true ? earlier : this.#read(v, node, journalEndCommand(node), parseJournalEnd);
+  }
+
+  async #gap(v: ClusterView): Promise<KnownOrUnknown<MetadataGap>> {
+    const backends = allBackends(v).filter(node => node.machine !== null && !isComputeNode(node));
+    const lists = await Promise.all(
+      backends.map(node => this.#read(v, node, storedTabletsCommand(node), parseStoredTablets)),
+    );
+    const unread = lists.find(list => !list.known);
+    if (unread?.known === false) return unread;
+    return this.#cluster.replicas.metadataGap(v.rows?.leader ?? null, {
+      reportingBackendIds: new Set(v.rows?.backends.filter(hasReportedTablets).map(({ id }) => id)),
+      storedTabletIds: new Set(lists.flatMap(list => (list.known ? list.value : []))),
+    });
+  }
+
+  /** Such a command reads as much as its node does at a start, so it gets the same time. */
+  async #read<T>(
+    { desired }: ClusterView,
+    { host, service }: ClusterNode,
+    command: string,
+    parse: (result: ExecResult) => KnownOrUnknown<T>,
+  ): Promise<KnownOrUnknown<T>> {
+    try {
+      return parse(await this.#connections.exec(host, command, desired.timeouts[`${service.kind}_ready`] * 1000));
+    } catch (error) {
+      if (!(error instanceof DeployError)) throw error;
+      return unknownWithReason(errorMessageWithoutPeriod(error));
+    }
+  }
+}
