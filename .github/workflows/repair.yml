@@ -19,7 +19,7 @@ on:
         type: string
         default: ''
       hosts:
-        description: Addresses, separated by commas; empty for all
+        description: "Addresses, separated by commas; empty for all. `recover`: the machines that are lost"
         type: string
         default: ''
       service:
@@ -31,7 +31,7 @@ on:
         type: string
         default: ''
       what:
-        description: "`restore`: all, a database, or a table as sales.orders; a dry run without it lists the backups"
+        description: "`restore`: all, a database, or a table as sales.orders; a dry run without it lists the backups. `recover`: `accept-loss`, or empty"
         type: string
         default: ''
       from:

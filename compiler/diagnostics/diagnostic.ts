@@ -76,6 +76,7 @@ export const DIAGNOSTIC_TITLES = {
   W_PORTS: 'Ports without effect',
   W_CONF_KEY: 'Conf key without effect',
   W_VARIABLE: 'Unknown variable of SQL',
+  W_CONF_EMERGENCY: 'Setting for an emergency',
   W_CONF_PATH: 'File that the container may not have',
   W_JAVA_OPTION: 'JVM option that Java does not know',
   W_CONF_SECRET: 'Secret in the file',

@@ -56,6 +56,10 @@ export interface FrontendFacts extends NodeFacts {
   readonly userConnections: KnownOrUnknown<readonly UserConnections[]>;
   /** For an FE with TLS. Negative once the certificate has expired. */
   readonly certificateDaysLeft: FactOfSomeNodes<number>;
+  /** The settings that checks name in `switchNames`: as the FE reports them, or else as its conf file has them. */
+  readonly settingTexts: KnownOrUnknown<Readonly<Record<string, string>>>;
+  /** Of the FEs whose metrics were read, those that call themselves the leader. */
+  readonly leaderAddresses: KnownOrUnknown<readonly string[]>;
 }
 
 /** By how much a clock is ahead of the clock of the FE machine `comparedWith`. */
@@ -186,6 +190,8 @@ interface HealthCheckDefinition<Subject extends HealthSubject> {
   readonly advice: Advice;
   /** Metrics that it reads of each node. */
   readonly metricNames?: readonly string[];
+  /** Settings of each FE that it reads as true or false. */
+  readonly switchNames?: readonly string[];
   /** Settings that it reads of each node, with the values that StarRocks gives them by default. */
   readonly settingDefaults?: Readonly<Record<string, number>>;
   /** The same for settings that it reads of the leader. */

@@ -4,10 +4,12 @@ import { BACKEND_CHECKS } from './backend-checks.ts';
 import { CLUSTER_CHECKS } from './cluster-checks.ts';
 import { FRONTEND_CHECKS } from './frontend-checks.ts';
 import type { FactsBySubject, FrontendFacts, HealthCheck, HealthSubject, NodeFacts, Trouble } from './health-check.ts';
+import { RECOVERY_CHECKS } from './recovery-checks.ts';
 
 /** Every trouble of a running cluster that this program knows, in the order of the manual. */
 export const HEALTH_CHECKS: readonly HealthCheck[] = [
   ...FRONTEND_CHECKS,
+  ...RECOVERY_CHECKS,
   ...BACKEND_CHECKS,
   ...CLUSTER_CHECKS,
   ...NODE_DOWN_CHECKS,
@@ -50,7 +52,12 @@ export const LEADER_SETTING_NAMES: ReadonlySet<string> = new Set(
 
 /** Returns the names of the settings that the checks read of this kind of node. */
 export const healthSettingNames = (kind: 'fe' | 'be'): string[] => [
-  ...new Set(checksOf(kind).flatMap(({ settingDefaults = {} }) => Object.keys(settingDefaults))),
+  ...new Set(
+    checksOf(kind).flatMap(({ settingDefaults = {}, switchNames = [] }) => [
+      ...Object.keys(settingDefaults),
+      ...switchNames,
+    ]),
+  ),
   ...(kind === 'fe' ? LEADER_SETTING_NAMES : []),
 ];
 
@@ -81,6 +88,8 @@ export const unreadNodeFacts = (address: string): FrontendFacts => ({
   loginRefusal: NOT_READ,
   userConnections: NOT_READ,
   certificateDaysLeft: NOT_READ,
+  leaderAddresses: NOT_READ,
+  settingTexts: NOT_READ,
 });
 
 /** Returns the number in a setting's text, or StarRocks' default if the text is absent or no number. */

@@ -176,7 +176,12 @@ function checkLines(lines: ConfLines, context: Context): ClusterYamlFinding[] {
       refuseContainerPath(name, written, file) ??
       whyConfKeyIsForbidden(name, file) ??
       refuseLockOut(name, written, lines);
-    if (reason === undefined) return [...checkValue(name, value, file), ...warnOfRetiredKey(name, key, file, release)];
+    if (reason === undefined)
+      return [
+        ...checkValue(name, value, file),
+        ...warnOfRetiredKey(name, key, file, release),
+        ...warnOfEmergencySetting(name, written, key),
+      ];
     // Give no advice about the value's form, because the whole line must be removed.
     return [{ code: 'E_CONF_KEY', at: key, ...reason, hint: hintByValue(name, written, context) ?? reason.hint }];
   });
@@ -249,6 +254,20 @@ function refuseLockOut(name: string, written: string, lines: ConfLines): Message
   return speaksTls ? undefined : locksOut.get(name);
 }
 
+/** Switches from StarRocks' recipes for emergencies: the value that must not stay, and its effect. */
+const EMERGENCY_SETTINGS: ReadonlyMap<string, readonly [value: boolean, effect: string]> = new Map([
+  ['enable_auth_check', [false, 'lets everybody log in as root, with any password']],
+  ['metadata_enable_recovery_mode', [true, 'makes the cluster refuse every load']],
+]);
+
+function warnOfEmergencySetting(name: string, written: string, at: Span): ClusterYamlFinding[] {
+  const [value, effect] = EMERGENCY_SETTINGS.get(name) ?? [];
+  if (value !== (written === '1' || parseBooleanWord(written) === true)) return [];
+  const hint =
+    'Delete the line. The manual’s page "Disaster recovery" has the steps for a lost password and for lost FEs.';
+  return [{ code: 'W_CONF_EMERGENCY', at, message: `\`${name}: ${value}\` ${effect}.`, hint }];
+}
+
 function warnOfRetiredKey(name: string, at: Span, file: ConfFile, release: string): ClusterYamlFinding[] {
   const key = Object.hasOwn(RETIRED_KEYS[file], name) ? RETIRED_KEYS[file][name] : undefined;
   if (key === undefined || !isAtLeast(release, `${key.ignoredSinceRelease}.0`)) return [];
@@ -274,7 +293,7 @@ export function whyConfKeyIsForbidden(name: string, file: string): MessageAndHin
   if (recovery.includes(name)) {
     return {
       message: `\`${name}\` is for recovery by hand and must not stay in a conf file.`,
-      hint: 'Delete the line, and follow the recovery recipe of StarRocks.',
+      hint: 'Delete the line. If most followers are lost, run `npm run repair -- recover`.',
     };
   }
   if (confKey.test(name)) return undefined;

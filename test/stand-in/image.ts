@@ -33,6 +33,7 @@ export async function buildImageTar(kind: Kind, outFile: string, options: { read
     const bundles = await buildStandIn(join(root, '../bundles'));
     installKind(join(root, 'opt/starrocks'), kind, options.version, bundles);
     installClients(join(root, 'usr/bin'), bundles);
+    copyFileSync(join(import.meta.dirname, 'client/java.sh'), join(root, 'usr/bin/java'));
     rmSync(join(root, 'usr/bin/node'));
   });
 }

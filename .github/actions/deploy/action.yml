@@ -55,7 +55,7 @@ inputs:
     required: false
     default: ""
   hosts:
-    description: Addresses to change or to look at, separated by commas or blanks; empty for all
+    description: "Addresses to change or to look at, separated by commas or blanks; empty for all. `recover`: the machines that are lost"
     required: false
     default: ""
   service:
@@ -67,7 +67,7 @@ inputs:
     required: false
     default: ""
   what:
-    description: "`restore`: what comes back: `all`, a database, or a table as `sales.orders`; a dry run without it lists the backups"
+    description: "`restore`: what comes back: `all`, a database, or a table as `sales.orders`; a dry run without it lists the backups. `recover`: `accept-loss`, or empty"
     required: false
     default: ""
   from:

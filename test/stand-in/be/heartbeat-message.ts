@@ -15,6 +15,20 @@ export interface Heartbeat {
   readonly backend_host: string;
   /** How this node is registered; older leaders do not say it. */
   readonly node_type?: NodeType;
+  /** A real BE gets its rows from loads, and the order to drop a tablet as a task. */
+  readonly orders?: TabletOrders;
+}
+
+export interface HeldTablet {
+  readonly id: number;
+  readonly table_id: number;
+  /** Each has made one version. */
+  readonly rows: readonly number[];
+}
+
+export interface TabletOrders {
+  readonly tablets: readonly HeldTablet[];
+  readonly drops_unknown: boolean;
 }
 
 /** The error after which the leader calls a BE dead at once. */
@@ -38,6 +52,7 @@ export type HeartbeatAnswer =
       readonly disks: readonly Disk[];
       /** Paths of the disks that were empty when the BE started. */
       readonly empty: readonly string[];
+      readonly held?: readonly HeldTablet[];
       /** A real BE tells its settings only in answer to a query. */
       readonly settings: readonly Setting[];
     };

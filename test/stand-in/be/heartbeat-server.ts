@@ -17,6 +17,7 @@ import type {
 import { SHUTTING_DOWN } from './heartbeat-message.ts';
 import { beSamples } from './metrics.ts';
 import { disksOf, readClusterId, type StoragePath, writeClusterId } from './storage.ts';
+import { keepTablets } from './tablet-files.ts';
 
 export interface BackendProcess {
   readonly type: NodeType;
@@ -64,7 +65,8 @@ export function serveHeartbeats(be: BackendProcess): Promise<readonly Server[]> 
     if (clusterId === null && be.type === 'BE') writeClusterId(be.storage, beat.cluster_id, be.release);
     clusterId = beat.cluster_id;
     be.heartbeat = beat;
-    return report(be);
+    const [disk] = be.storage;
+    return { ...report(be), ...(beat.orders && disk && { held: keepTablets(disk.path, beat.orders) }) };
   };
   return listenJsonLines(be.addresses, be.ports.heartbeat_port, peer => {
     peer.onMessage(message => {

@@ -1,4 +1,4 @@
-import type { Disk, Setting } from '../be/heartbeat-message.ts';
+import type { Disk, HeldTablet, Setting } from '../be/heartbeat-message.ts';
 import type { Backup } from './backups.ts';
 import type { Repository } from './repositories.ts';
 import type { ResourceGroup } from './resource-groups.ts';
@@ -110,6 +110,7 @@ export interface Backend {
   readonly gone?: boolean;
   /** The process of the leader that knows the size and the medium of its disks. */
   readonly reported_to?: string;
+  readonly held?: readonly HeldTablet[];
 }
 
 export interface User {

@@ -18,10 +18,12 @@ interface Key {
 /** Keys of fe.conf that statements may show or set, or that the stand-in obeys (Config.java). */
 const known: Readonly<Record<string, Key>> = {
   arrow_flight_port: { type: 'int', value: '-1', since: '3.5.0' },
+  bdbje_reset_election_group: { type: 'boolean', value: 'false' },
   cloud_native_meta_port: { type: 'int', value: '6090' },
   default_replication_num: { type: 'short', value: '3', mutable: true },
   drop_backend_after_decommission: { type: 'boolean', value: 'true', mutable: true },
   edit_log_port: { type: 'int', value: '9010' },
+  enable_auth_check: { type: 'boolean', value: 'true' },
   enable_http_auth: { type: 'boolean', value: 'false', mutable: true, since: '4.1.3' },
   enable_https: { type: 'boolean', value: 'false', since: '4.0.0' },
   enable_storage_volume_access_check: { type: 'boolean', value: 'true', mutable: true, since: '4.1.2' },

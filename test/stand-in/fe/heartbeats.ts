@@ -9,6 +9,7 @@ import { runBackups, upload } from './backups.ts';
 import { type Backend, type ClusterState, type Frontend, serves } from './cluster-state.ts';
 import { javaText } from './forward.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
+import { tabletOrdersFor } from './recovery.ts';
 import { download, runRestores } from './restores.ts';
 import { moveTablets } from './tablets.ts';
 
@@ -116,7 +117,7 @@ function selfSeen(fe: FrontendProcess): Seen {
 const withoutDisks = ({ tablets, disks }: Backend, lost: number): number =>
   Math.floor((tablets * (disks.length - lost)) / disks.length);
 
-async function askBackend(fe: FrontendProcess, be: Backend): Promise<Seen | Failure> {
+export async function askBackend(fe: FrontendProcess, be: Backend): Promise<Seen | Failure> {
   const question: Heartbeat = {
     cluster_id: fe.version.cluster_id,
     token: fe.version.token,
@@ -124,6 +125,7 @@ async function askBackend(fe: FrontendProcess, be: Backend): Promise<Seen | Fail
     leader: fe.me.host,
     rpc_port: fe.config.port('rpc_port'),
     backend_host: be.host,
+    ...tabletOrdersFor(fe, be),
     ...(comparesNodeTypes(fe.release) && { node_type: be.kind === 'backend' ? 'BE' : 'CN' }),
   };
   try {

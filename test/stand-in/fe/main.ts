@@ -18,8 +18,9 @@ import { keepHeartbeats } from './heartbeats.ts';
 import { splitHostPort } from './host-port.ts';
 import { DamagedJournal, Journal } from './journal.ts';
 import { log4jXml } from './log4j-xml.ts';
-import { type HostType, Metadata } from './metadata.ts';
+import { type HostType, Metadata, newName } from './metadata.ts';
 import { openMetaPort, openPorts } from './ports.ts';
+import { withOnlyFrontend } from './recovery.ts';
 import { replayFrom } from './replay.ts';
 import { type Address, type Identity, Replication } from './replication.ts';
 import { ensureHelper, StartFailure, type StartIdentity, StartRefusal, startIdentity } from './start-identity.ts';
@@ -97,6 +98,10 @@ async function identityOf(metadata: Metadata, host: string, config: FeConfig): P
     run_mode: config.run_mode,
   };
   try {
+    const role = config.isOn('bdbje_reset_election_group') ? metadata.readRole() : null;
+    if (role?.role === 'OBSERVER') throw new StartRefusal('Current node is not in the electable_nodes list. will exit');
+    if (role?.name.startsWith(`${host}_`) === false)
+      metadata.writeRole({ ...role, name: newName(host, self.edit_log_port) });
     return await startIdentity({ metadata, release, self, helpers, log });
   } catch (error) {
     if (error instanceof StartRefusal) return exit(error.message);
@@ -197,6 +202,10 @@ async function join(
   if (start === 'founds') {
     const state = foundedBy(me.name, me.host, me.edit_log_port, config.run_mode);
     journal.append({ term: 0, index: 1, state, release });
+  }
+  if (config.isOn('bdbje_reset_election_group') && journal.entry !== null) {
+    journal.append({ ...journal.entry, state: withOnlyFrontend(journal.entry.state, me) });
+    log('INFO', 'group has been reset.', 'BDBEnvironment.initConfigs():188');
   }
   if (start === 'initialised' && helper === null) refuseForeignJournal(journal, me, hasJournal);
 

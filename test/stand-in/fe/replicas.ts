@@ -115,7 +115,9 @@ export function databaseFolder(state: ClusterState, path: string): Table | null 
   if (end === undefined) return tableRows(state, database);
   const table = tables.find((one, at) => tableIdOf(state, one, at) === Number(tableId));
   if (table === undefined) return null;
-  return end === '/partitions' ? partitionRows(table) : indexRows(state, table, Number(tableId));
+  return end === '/partitions'
+    ? partitionRows(table, tabletsOf(state, table)[0]?.version)
+    : indexRows(state, table, Number(tableId));
 }
 
 /** Rows of SHOW PROC '/statistic'; the last one is the total (StatisticProcDir.java). */
@@ -185,7 +187,7 @@ function indexRows(state: ClusterState, { database, table }: Defined, id: number
 }
 
 /** PartitionsProcDir.java */
-const partitionRows = ({ table, replicas }: Defined): Table => ({
+const partitionRows = ({ table, replicas }: Defined, version = 2): Table => ({
   columns: [
     ...'PartitionId PartitionName VisibleVersion VisibleVersionTime VisibleVersionHash State PartitionKey'.split(' '),
     ...'Range DistributionKey Buckets ReplicationNum StorageMedium CooldownTime LastConsistencyCheckTime'.split(' '),
@@ -195,7 +197,7 @@ const partitionRows = ({ table, replicas }: Defined): Table => ({
     [
       String(PARTITION),
       table,
-      '2',
+      String(version),
       '2026-12-18 03:56:50',
       '0',
       'NORMAL',

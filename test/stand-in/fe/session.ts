@@ -12,11 +12,13 @@ import { pushConfig } from './config-push.ts';
 import { checksumRow, columnRows, countRows } from './definition-rows.ts';
 import { forwardToLeader } from './forward.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
+import { askBackend } from './heartbeats.ts';
 import { type HostPort, readHostPort } from './host-port.ts';
 import { connections, killQuery, waitIn } from './kill.ts';
 import { refuseIfBlacklisted } from './limits.ts';
 import { partitionRows, storedCounts } from './partition-rows.ts';
 import { activeRoles, authorize, seesVolumes } from './privileges.ts';
+import { hasTabletsOnDisk } from './recovery.ts';
 import { databaseFolder, replicaStatusRows, statisticRows } from './replicas.ts';
 import { NoMajority } from './replication.ts';
 import { checkRepository, repositoryRows } from './repositories.ts';
@@ -310,6 +312,15 @@ async function lead(fe: FrontendProcess, by: Asker, statement: Statement, nodes:
       await write(fe, by, statement, nodes);
       return null;
     }
+    case 'insertRow':
+      if (fe.config.isOn('disable_load_job'))
+        throw new SqlError(
+          'Failed to begin transaction: disable_load_job is set to true, all load jobs are rejected',
+          5301,
+        );
+      await write(fe, by, statement, nodes);
+      if (hasTabletsOnDisk) await Promise.all(state.backends.filter(be => be.alive).map(be => askBackend(fe, be)));
+      return null;
     case 'restore':
       await checkSnapshot(fe, state, statement);
       await write(fe, by, statement, nodes);

@@ -128,7 +128,10 @@ async function logIn(fe: FrontendProcess, stream: PacketStream, id: number, aske
     return null;
   }
   const known = fe.replication.state?.users[user];
-  if (known !== undefined && isTokenOf(known.password_hash, token, scramble)) {
+  if (
+    known !== undefined &&
+    (isTokenOf(known.password_hash, token, scramble) || !fe.config.isOn('enable_auth_check'))
+  ) {
     connections.set(id, user);
     stream.send(ok);
     return user;

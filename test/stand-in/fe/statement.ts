@@ -7,6 +7,7 @@ import type { BlacklistStatement } from './blacklist.ts';
 import { type CatalogStatement, plain, propertiesIn, TABLE } from './catalog-rule.ts';
 import type { Backend } from './cluster-state.ts';
 import { LIMIT_RULES } from './limits.ts';
+import { RECOVERY_RULES } from './recovery.ts';
 import { GROUP_RULES } from './resource-groups.ts';
 import { TABLE_RULES } from './table-statements.ts';
 import { VARIABLE_RULES } from './variables.ts';
@@ -203,6 +204,10 @@ const grammar: readonly Rule[] = [
     `SET PASSWORD FOR ${account} = PASSWORD ?\\( ?${str} ?\\)`,
     ([user = '', password = '']) => ({ kind: 'setPassword', user, password_hash: passwordHash(password) }),
   ],
+  [
+    `ALTER USER ${account} IDENTIFIED BY ${str}`,
+    ([user = '', password = '']) => ({ kind: 'setPassword', user, password_hash: passwordHash(password) }),
+  ],
   [`EXECUTE AS ${account} WITH NO REVERT`, ([user = '']) => ({ kind: 'executeAs', user })],
   [
     'SELECT (?:CURRENT_USER\\(\\)|CONCAT\\(CURRENT_USER\\(\\)\\)) AS who, CURRENT_ROLE\\(\\) AS roles',
@@ -295,6 +300,7 @@ const catalog = [
   ...ACCOUNT_RULES,
   ...GROUP_RULES,
   ...LIMIT_RULES,
+  ...RECOVERY_RULES,
   ...TABLE_RULES,
   ...VARIABLE_RULES,
   ...VIEW_RULES,

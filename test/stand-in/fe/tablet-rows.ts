@@ -1,4 +1,5 @@
 import type { ClusterState } from './cluster-state.ts';
+import { reportedVersion } from './recovery.ts';
 import { databasesOf, definedTables, FIRST_DATABASE, PARTITION, tableIdOf, tabletsOf } from './replicas.ts';
 import type { Table } from './rows.ts';
 
@@ -99,7 +100,7 @@ const indexRows = (state: ClusterState, tableId: number): Table =>
           id + be,
           be,
           0,
-          version - behind,
+          Math.max(version - behind, reportedVersion(state, be, id)),
           0,
           version - behind,
           0,

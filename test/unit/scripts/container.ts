@@ -146,6 +146,7 @@ wait() { builtin wait "$@"; SECONDS=$((SECONDS + (SECONDS < 20 ? 1 : 5))); }
       'bin/mysql',
       `#!/bin/bash
 while [ $# -gt 0 ]; do case $1 in -h) host=$2; shift ;; -e) sql=$2; shift ;; esac; shift; done
+echo 'WARNING: option --ssl-verify-server-cert is disabled, because of an insecure passwordless login.' >&2
 echo "$host $sql" >>"${this.path('sql')}"
 if [ -e "${this.path('answers/sql-up')}" ] && ! grep -qx "$host" "${this.path('answers/sql-up')}"; then
   echo "ERROR 2003 (HY000): Can't connect" >&2; exit 1
@@ -167,6 +168,7 @@ cat "${this.path('answers')}/$file"
 # Docker has given this container a proxy, which knows no way to the cluster.
 [ "$1 $2" = '--noproxy *' ] || exit 56
 for word; do url=$word; done
+if [ "$url" = - ]; then IFS='"?' read -r _ url _; exec cat "${this.path('answers')}/\${url##*/}"; fi
 host=\${url#http://}; host=\${host%%:*}
 if [ "$host" = "${SELF}" ] && [ -e "${this.path('ready')}" ]; then echo '{"status":"OK"}'; exit 0; fi
 if grep -qx "$host" "${this.path('answers/up')}" 2>/dev/null; then echo '{"status":"OK"}'; exit 0; fi

@@ -117,6 +117,51 @@ describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])
       });
     });
 
+    describe('an FE in and after a recovery', () => {
+      const PHASE = 'fe/meta/image/starrocks-ha.recovery';
+      const HOLD = ['disable_load_job', 'tablet_report_drop_tablet_delay_sec'];
+
+      it.each([
+        ['reset', [...HOLD, 'bdbje_reset_election_group'], 'hold'],
+        ['hold', HOLD, 'hold'],
+        ['done', [], 'done'],
+      ])('starts in the phase %s with %j, and is then in %s', async (phase, settings, next) => {
+        c.wholeMetadata();
+        c.write(PHASE, `${phase}\n`);
+        c.write('fe/conf/fe.conf', 'bdbje_reset_election_group = true\n');
+        c.start('fe-entrypoint.sh');
+        await expect.poll(() => c.exists('run/state/fe/member'), { timeout: 5000 }).toBe(true);
+        expect([c.read('fe/conf/fe.conf').match(/^\w+/gm), c.read(PHASE)]).toEqual([
+          ['http_port', ...settings],
+          `${next}\n`,
+        ]);
+      });
+
+      it.each([
+        ['stays down if the leader has gone on without it', {}, 'NOT STARTED'],
+        ['starts if the leader knows it', { check: '' }, 'starting with'],
+        [
+          'starts if only its source address is strange',
+          { show_meta_info: `{"role":"LEADER","electable_nodes":"${SELF}"}` },
+          'starting with',
+        ],
+        ['starts if only a follower does not know it', { show_meta_info: '{"role":"FOLLOWER"}' }, 'starting with'],
+        ['starts if that leader belongs to another cluster', { bootstrap: '{"status":"FAILED"}' }, 'starting with'],
+      ])('%s', async (_, other, said) => {
+        c.wholeMetadata();
+        c.write('fe/meta/image/VERSION', 'clusterId=7\ntoken=abc\n');
+        c.write('run/state/fe/peers', `${MASTER}\n`);
+        const answers = {
+          check: 'invalid client host.',
+          show_meta_info: '{"role":"LEADER"}',
+          bootstrap: '{"status":"OK"}',
+          ...other,
+        };
+        for (const [name, text] of Object.entries(answers)) c.write(`answers/${name}`, text);
+        await expect.poll(c.start('fe-entrypoint.sh').log, { timeout: 5000 }).toContain(said);
+      });
+    });
+
     describe('an FE that runs', () => {
       /** It writes a line into its log, and another one when it is told to stop. */
       const writing = (last: string) => `#!/bin/bash
@@ -215,6 +260,27 @@ ${last}
           expect([c.starts.length, c.read(own)]).toEqual([1, c.read(kept)]);
         },
       );
+
+      it('keeps rising while the node runs, but not in a folder that was replaced meanwhile', async () => {
+        ranBefore({ own: '9000000000', kept: '9000000000' });
+        // Each round says that it has begun, and ends when the test says so.
+        c.program(
+          'bin/timeout',
+          `#!/bin/bash
+[ "$2" = tail ] || exit 1
+printf . >>${c.path('rounds')}; until rm ${c.path('go')}; do sleep 0.02; done; exit 124`,
+        );
+        const stampsAfter = async (rounds: string) => {
+          await expect.poll(() => c.read('rounds'), { timeout: 5000 }).toBe(rounds);
+          return [own, kept].map(file => Number(c.read(file)) - 9e9);
+        };
+        c.write('go', '');
+        c.start(script);
+        expect(await stampsAfter('..')).toEqual([2, 2]);
+        c.write(own, '9000000001\n');
+        c.write('go', '');
+        expect(await stampsAfter('...')).toEqual([1, 2]);
+      });
 
       it('increases even if the clock was set back', async () => {
         ranBefore({ own: '9000000000', kept: '9000000000' });

@@ -714,6 +714,9 @@ warnings:
     N_PORT_MOVED:
       means: "A service got another port, because the default is taken on its machine."
       do: "Nothing. To choose the port yourself, write it under `ports`."
+    W_CONF_EMERGENCY:
+      means: "A conf line switches authentication off, or recovery mode on."
+      do: "Delete it, and see [disaster recovery](disaster-recovery.md)."
     W_CONF_KEY:
       means: "This release of StarRocks does not know or ignores a conf line."
       do: "Correct its name, or delete it."

@@ -222,6 +222,12 @@ const cases: readonly [string, string, ...string[]][] = [
     withLine('defaults: { fe_conf: { bdbje_reset_election_group: true } }'),
     '8:24 E_CONF_KEY',
   ],
+  ['no authentication', withLine('defaults: { fe_conf: { enable_auth_check: false } }'), '8:24 W_CONF_EMERGENCY'],
+  [
+    'recovery mode',
+    withLine('defaults: { fe_conf: { metadata_enable_recovery_mode: true } }'),
+    '8:24 W_CONF_EMERGENCY',
+  ],
   ['a command as a conf value', withLine('defaults: { be_conf: { a: x$(id) } }'), '8:27 E_CHARACTER'],
   ['a conf value of two lines', withLine('defaults: { be_conf: { a: "x\\ny" } }'), '8:27 E_CHARACTER'],
   ['a backtick', withLine('kafka_host: "a`id`"'), '8:13 E_CHARACTER'],

@@ -108,6 +108,9 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   'unknown-fe-setting': story('wear', 'warn unknown-fe-setting'),
   'unknown-be-setting': story('wear', 'warn unknown-be-setting'),
   'unreadable-tablets': story('wear', 'fail unreadable-tablets'),
+  'two-leaders': story('recover', 'fail two-leaders'),
+  'recovery-setting': story('recover', 'fail recovery-setting'),
+  'no-authentication': story('recover', 'warn no-authentication'),
   'wrong-clock': story('diagnose', 'D_CLOCK'),
   // The story reads the same stamps, but of nodes that are down.
   'older-copy': story('missing-disks', 'a stale copy of its data'),

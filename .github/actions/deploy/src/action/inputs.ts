@@ -7,7 +7,7 @@ import type { Verb } from '../base/verbs.ts';
 import type { ClusterCommandInput } from '../features/dispatch.ts';
 import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
 import { clusterNamed, repositoryClusters } from '../remote/repository/repository-clusters.ts';
-import { booleanInput, secretInput, stepInput } from './job.ts';
+import { booleanInput, invalidInputError, secretInput, stepInput } from './job.ts';
 
 /** The files of a cluster in the checkout. */
 export type ClusterFiles = Pick<ClusterLocation, 'clusterYamlPath' | 'generatedFolder'>;
@@ -52,6 +52,14 @@ export const missingKeyError = (why = ''): DeployError =>
     hint: '`npm run doctor -- --github` checks the settings, and prints the commands that fix them.',
   });
 
+/** Older servers allow a workflow ten inputs, so `recover` shares `hosts` and `what` with other verbs. */
+function recoveryInputs(): Pick<ClusterCommandInput, 'hosts' | 'what' | 'lostHosts' | 'acceptsLoss'> {
+  const what = stepInput('what');
+  if (what !== '' && what !== 'accept-loss')
+    throw invalidInputError('what', 'must be empty or accept-loss for recover');
+  return { hosts: [], what: '', lostHosts: stepInput('hosts'), acceptsLoss: what !== '' };
+}
+
 export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
   const privateKey = secretInput('ssh-key');
   if (privateKey === null) throw missingKeyError();
@@ -76,6 +84,7 @@ export function runInputFromActionInputs(mode: Verb): ClusterCommandInput {
     databaseNames: stepInput('databases'),
     restoreSource: stepInput('from'),
     what: stepInput('what'),
+    ...(mode === 'recover' && recoveryInputs()),
     getNewPassword: async () => ({ envName: null, value: secretInput('starrocks-password-new') }),
   };
 }

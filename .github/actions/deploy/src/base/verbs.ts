@@ -52,7 +52,7 @@ interface VerbDescription {
 }
 
 /** The inputs that say what a verb acts on. */
-export type VerbInput = 'hosts' | 'service' | 'before' | 'what' | 'from' | 'databases';
+export type VerbInput = 'hosts' | 'service' | 'before' | 'what' | 'from' | 'databases' | 'lost' | 'accept-loss';
 
 const byHand = { kind: 'change', needsReason: true } as const;
 
@@ -122,6 +122,8 @@ const DESCRIPTIONS = {
   recover: {
     ...byHand,
     intent: 'recover',
+    inputs: ['lost', 'accept-loss'],
+    deploysFiles: true,
     startsServices: true,
     skipsClusterVerification: true,
     summary: 'make the FE with the newest metadata the leader, when most followers are gone for good',

@@ -266,7 +266,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     symptom: symptomOnlyForNodeKind(
       'fe',
       logLineSymptom(
-        /current node is not added to the cluster, will exit|is no longer a member of the group|is removed\. will exit/i,
+        /current node is not added to the cluster, will exit|is no longer a member of the group|is removed\. will exit|leads the cluster without this FE/i,
       ),
     ),
     cause: 'This FE was dropped from the cluster and still has the metadata of its old identity.',

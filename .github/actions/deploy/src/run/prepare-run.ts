@@ -18,7 +18,7 @@ import { readServiceSecrets, secretValuesToMask, secretWithoutTrailingNewline } 
 import { newSshCounters } from '../remote/ssh/counters.ts';
 import { keyringOf, type SshCredentials } from '../remote/ssh/credentials.ts';
 import { decodeApproval } from './approval.ts';
-import { rejectHostOrServiceFilter, selectHostsByAddress } from './chosen-hosts.ts';
+import { selectHostsByAddress } from './chosen-hosts.ts';
 import type { ProgressCallback } from './converge-types.ts';
 import type { RunOptions } from './run-state.ts';
 import { rejectInputsNotTaken } from './verb-inputs.ts';
@@ -137,6 +137,8 @@ export const verbInputsOf = (input: RunInput): Readonly<Record<VerbInput, string
   what: input.what ?? '',
   from: input.restoreSource ?? '',
   databases: input.databaseNames ?? '',
+  lost: input.lostHosts ?? '',
+  'accept-loss': input.acceptsLoss === true ? 'yes' : '',
 });
 
 /** @throws DeployError E_INPUT for an input that the verb does not take */
@@ -191,11 +193,6 @@ function requestOf(
   { cluster }: DesiredState,
 ): RunRequest {
   const { intent } = VERB_DESCRIPTIONS[mode];
-  if (intent === 'recover')
-    rejectHostOrServiceFilter(
-      { hosts, service },
-      'A recovery is for the whole cluster, and `lost` names the machines that are gone.',
-    );
   // A host to drop is no longer in cluster.yaml.
   if (intent !== 'drop') selectHostsByAddress(cluster, hosts);
   const refuse = (message: string, hint: string) => new DeployError({ code: 'E_INPUT', message, hint });

@@ -11,6 +11,7 @@ import {
   observeCluster,
   sqlAccessToFe,
 } from '../../remote/starrocks/cluster-state.ts';
+import { LOST_PASSWORD_HINT } from '../../remote/starrocks/login.ts';
 import { RETRY_SENTINEL, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
 import { auditRecord } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
@@ -291,7 +292,7 @@ const wrongPasswordError = ({ user, oldPassword, oldPasswordEnvName, newPassword
       oldPassword === null
         ? `The StarRocks user ${user} has a password, but ${oldPasswordEnvName} is empty, and the one in ${newPasswordEnvName} is wrong.`
         : `The StarRocks user ${user} has neither the password in ${oldPasswordEnvName} nor the one in ${newPasswordEnvName}.`,
-    hint: `Put the password that ${user} has now into ${oldPasswordEnvName}, and run this again.${user === ROOT_USER ? '' : ' If the user does not exist yet, deploy first.'}`,
+    hint: `Put the password that ${user} has now into ${oldPasswordEnvName}, and run this again.${user === ROOT_USER ? LOST_PASSWORD_HINT : ' If the user does not exist yet, deploy first.'}`,
   });
 
 const noLeaderError = (user: string, reasons: readonly string[]) =>

@@ -122,10 +122,13 @@ const passwordWrongError = (user: string) =>
     message: `The StarRocks user ${user} has another password than the one given to this run${user === ROOT_USER ? '' : ', or does not exist'}.`,
     hint: `If it was changed, put the new one into the secret or the environment variable that this run reads it from.${
       user === ROOT_USER
-        ? ''
+        ? LOST_PASSWORD_HINT
         : ` If ${user} does not exist, put root's password there: the next deploy creates the user with it.`
     }`,
   });
+
+export const LOST_PASSWORD_HINT =
+  ' If nobody knows it, follow "Reset a lost root password" in the manual’s page "Disaster recovery".';
 
 /** Whether a login failed because the password is wrong or missing. Trying another FE of the cluster would not help. */
 export const isPasswordError = (error: unknown): error is DeployError =>

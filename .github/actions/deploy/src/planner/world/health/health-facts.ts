@@ -11,6 +11,7 @@ import {
   type NodeFacts,
 } from '#compiler/health/health-check.ts';
 import { healthSettingReader } from '#compiler/health/health-checks.ts';
+import { callsItselfLeader } from '#compiler/health/recovery-checks.ts';
 import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';
 import { leaderRow } from '../member-rows.ts';
 import type { ObservedMachine } from '../observed-machine.ts';
@@ -75,6 +76,12 @@ function loginRefusalOf({ world }: ClusterView, { key }: FeNode): FrontendFacts[
   return knownValue(error?.kind === 'connection-limit' ? error.text : null);
 }
 
+const leadersByMetrics = ({ frontends, world }: ClusterView): string[] =>
+  frontends.flatMap(({ key, host }) => {
+    const metrics = world.vitals_by_node?.[key]?.metrics;
+    return metrics?.known === true && callsItselfLeader(metrics.value) ? host.address : [];
+  });
+
 export function frontendFactsOf(v: ClusterView, node: FeNode): FrontendFacts {
   const vitals = v.world.vitals_by_node?.[node.key];
   const leader = leaderRow(v.rows?.frontends ?? []);
@@ -85,6 +92,8 @@ export function frontendFactsOf(v: ClusterView, node: FeNode): FrontendFacts {
     certificateDaysLeft: vitals?.certificate_days_left ?? NOT_READ,
     userConnections: vitals?.user_connections ?? NOT_READ,
     loginRefusal: loginRefusalOf(v, node),
+    settingTexts: vitals?.settings === undefined ? NOT_READ : knownValue(vitals.settings),
+    leaderAddresses: vitals?.metrics?.known === true ? knownValue(leadersByMetrics(v)) : NOT_READ,
   };
 }
 

@@ -1,0 +1,62 @@
+import { failure, type HealthCheck, judgeReading, type MetricSample, warning } from './health-check.ts';
+import { anyOf, byHand, command, manualWay, way } from './way-out.ts';
+
+/** The health checks for what a recovery by hand can leave behind. */
+
+const DELETE_AND_RESTART = way`${byHand('other', 'delete the line from `fe_conf`, and from conf/fe/fe.conf on that machine')}. Then run ${command('restart', { service: 'starrocks-fe' })}.`;
+
+/** Only this metric tells: each side's SHOW FRONTENDS may name the same leader (seen on real FEs). */
+export const callsItselfLeader = (metrics: readonly MetricSample[]): boolean =>
+  metrics.some(({ name, labels, value }) => name === 'node_info' && labels['type'] === 'is_master' && value === 1);
+
+const TWO_LEADERS: HealthCheck<'fe'> = {
+  name: 'two-leaders',
+  subject: 'fe',
+  healthyStateText: 'one leader',
+  failsWhen: 'when more than one FE calls itself the leader',
+  whyItMatters: 'Both acknowledge writes, and the BEs keep only some of them.',
+  advice: manualWay(
+    'Stop all loads. If it lasts for a minute, follow "Two leaders" in the manual’s page "Disaster recovery".',
+  ),
+  metricNames: ['node_info'],
+  judge: ({ address, leaderAddresses }) =>
+    judgeReading(leaderAddresses, 'the roles of the FEs', all =>
+      all.length > 1 && all.includes(address)
+        ? failure(`The FEs on ${all.join(' and ')} each call themselves the leader.`)
+        : null,
+    ),
+};
+
+const RECOVERY_SETTINGS = ['bdbje_reset_election_group', 'metadata_enable_recovery_mode'];
+
+const RECOVERY_SETTING: HealthCheck<'fe'> = {
+  name: 'recovery-setting',
+  subject: 'fe',
+  healthyStateText: 'no setting of a recovery',
+  failsWhen: 'when an FE runs with `bdbje_reset_election_group` or `metadata_enable_recovery_mode`',
+  whyItMatters:
+    'With the reset flag, its next start makes a second leader. In recovery mode, a leader refuses every load.',
+  advice: anyOf('An unfinished `recover` removes it when you run that again.', DELETE_AND_RESTART),
+  switchNames: RECOVERY_SETTINGS,
+  judge: ({ address, settingTexts }) =>
+    judgeReading(settingTexts, `the settings of the FE on ${address}`, texts => {
+      const on = RECOVERY_SETTINGS.filter(name => texts[name] === 'true');
+      return on.length === 0 ? null : failure(`The FE on ${address} has ${on.join(' and ')} switched on.`);
+    }),
+};
+
+const NO_AUTHENTICATION: HealthCheck<'fe'> = {
+  name: 'no-authentication',
+  subject: 'fe',
+  healthyStateText: 'a check of passwords',
+  warnsWhen: 'when an FE runs with `enable_auth_check = false`',
+  whyItMatters: 'Everybody who reaches it can log in as root.',
+  advice: DELETE_AND_RESTART,
+  switchNames: ['enable_auth_check'],
+  judge: ({ address, settingTexts }) =>
+    judgeReading(settingTexts, `the settings of the FE on ${address}`, texts =>
+      texts['enable_auth_check'] === 'false' ? warning(`The FE on ${address} takes any password.`) : null,
+    ),
+};
+
+export const RECOVERY_CHECKS: readonly HealthCheck<'fe'>[] = [TWO_LEADERS, RECOVERY_SETTING, NO_AUTHENTICATION];
