@@ -6,6 +6,7 @@ import { backUpManyTables } from './backup-tables.ts';
 import { bootstrapLab, firstDeploy } from './bootstrap-lab.ts';
 import { bootstrapSandbox } from './bootstrap-sandbox.ts';
 import { checkBackup } from './check-backup.ts';
+import { clientRetry } from './client-retry.ts';
 import { compileMany } from './compile-many.ts';
 import { deployFiles } from './deploy-files.ts';
 import { killedRuns } from './killed-runs.ts';
@@ -32,6 +33,7 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   'large-catalog': largeCatalog,
   'replica-states': replicaStates,
   'patch-release': changeOfRelease,
+  'client-retry': clientRetry,
   'first-deploy': firstDeploy,
   settings: liveSettings,
   kills: killedRuns,
