@@ -1,0 +1,187 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { shellQuote } from '#deploy/base/shell-text.ts';
+import { MANUAL_FOLDER } from '#deploy/features/install/manual.ts';
+import { codeOf, sidesOf } from '../check/examples.ts';
+import { query } from '../faults/ask.ts';
+import { program } from '../program.ts';
+import { type S3Server, startS3 } from '../sandbox/s3.ts';
+import { Sandbox } from '../sandbox/sandbox.ts';
+import { dialogue } from './dialogue.ts';
+
+/* A person copies the YAML and the commands of the manual's tasks, one after the other, and sees the output that it prints. */
+
+const [IN_MANUAL, IN_SANDBOX] = ['192.168.1.', '127.0.142.'];
+const PASSWORD = 'sesame';
+const KEYS = { access_key: 'of-a-test', secret_key: 'of-the-bucket' };
+
+const ANSWERS = {
+  'own fingerprints': 'yes',
+  'Choose a password': 'n',
+  'password of root': PASSWORD,
+  'Type it again': PASSWORD,
+  'Make these changes': 'n',
+  '[Y/n]': 'y',
+  '[y/N]': 'y',
+};
+
+let sandbox: Sandbox;
+let s3: S3Server;
+const repository = (): string => join(sandbox.folder, 'analytics');
+const bastion = () => sandbox.host(4);
+
+beforeAll(async () => {
+  const place = { network: IN_SANDBOX.slice(0, -1), first: 10, hosts: 5 };
+  sandbox = await Sandbox.start({ ...place, version: '4.1.7', env: { STANDIN_TABLES: 'none' } });
+  s3 = await startS3({ address: `${IN_SANDBOX}20`, bucket: 'backups', keys: KEYS });
+  writeFileSync(join(sandbox.folder, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
+});
+
+afterAll(async () => {
+  await s3?.stop();
+  await sandbox?.stop();
+});
+
+function sectionOf(page: string, heading: string): string {
+  const sections = readFileSync(`${MANUAL_FOLDER}/${page}`, 'utf8').replaceAll(IN_MANUAL, IN_SANDBOX).split(/^## /m);
+  return sections.find(one => one.startsWith(heading)) ?? expect.unreachable(`${page} has no section ${heading}`);
+}
+
+const isMapping = (value: unknown): value is Record<string, unknown> => value?.constructor === Object;
+
+const merged = (old: unknown, added: unknown): unknown =>
+  isMapping(old) && isMapping(added)
+    ? { ...old, ...Object.fromEntries(Object.entries(added).map(([key, value]) => [key, merged(old[key], value)])) }
+    : added;
+
+/** Merges lines into cluster.yaml. The machines of a sandbox share one disk, so each also gets its own folder. */
+function edit(lines: unknown): void {
+  const file = join(repository(), 'cluster.yaml');
+  const cluster = merged(parse(readFileSync(file, 'utf8')), lines) as { hosts: (string | { address: string })[] };
+  const hosts = cluster.hosts
+    .map(host => (typeof host === 'string' ? { address: host } : host))
+    .map(host => ({ ...host, deploy_dir: sandbox.hosts.find(({ address }) => address === host.address)?.deployDir }));
+  writeFileSync(file, stringify({ ...cluster, hosts }));
+}
+
+/** Types commands into a terminal, and returns what it shows. */
+async function type(commands: string, { cwd = repository(), exitCode = 0 } = {}): Promise<string> {
+  const local = commands.replace(
+    /npx \S+ \S+starrocks-ha/g,
+    [process.execPath, ...program()].map(shellQuote).join(' '),
+  );
+  const env = {
+    HOME: sandbox.folder,
+    SSH_PRIVATE_KEY: sandbox.privateKey,
+    BACKUP_ACCESS_KEY: KEYS.access_key,
+    BACKUP_SECRET_KEY: KEYS.secret_key,
+    npm_config_update_notifier: 'false',
+  };
+  const { code, text } = await dialogue(['sh', '-c', local], ANSWERS, { cwd, env });
+  expect(code, text).toBe(exitCode);
+  return text;
+}
+
+/** Leaves out what differs between runs: colours, line breaks, fingerprints, dates and durations. */
+const comparable = (screen: string): string =>
+  stripVTControlCharacters(screen)
+    .replace(/\s+/g, ' ')
+    .replace(/SHA256:\S+|\d{8}T\d{6}Z|\d{4}-\d\d-\d\d \d\d:\d\d|[\d.]+ (s|min)\b/g, '*')
+    .trim();
+
+/**
+ * Does what a section shows before its output, and expects each part of that output.
+ * @param own the values that a person puts in the place of the example's
+ */
+async function follow(page: string, heading: string, { own = {}, exitCode = 0 } = {}): Promise<string> {
+  const section = sectionOf(page, heading);
+  const task = section.slice(0, section.indexOf('```text'));
+  const lines = [...codeOf(task, 'yaml'), ...codeOf(task, 'diff').flatMap(sidesOf)].at(-1);
+  if (lines !== undefined) edit(merged(parse(lines), own));
+  const seen = comparable(await type(codeOf(task, 'sh').at(-1) ?? '', { exitCode }));
+  const [printed = expect.unreachable('the section has no output')] = codeOf(section, 'text');
+  // After an answer, the terminal also gets a live view that is erased again.
+  const parts = printed.split(/…|(?<=\] y|:)\n/).map(comparable);
+  expect(
+    parts.filter(part => !seen.includes(part)),
+    seen,
+  ).toEqual([]);
+  return seen;
+}
+
+const sql = (statement: string, password = PASSWORD) =>
+  query(sandbox.host(1).address, statement, { password, limitMs: 30_000 });
+
+const column = async (statement: string, name: string) => (await sql(statement)).map(row => row[name]).toSorted();
+
+it('after `init --yes`, a deploy and `doctor` say that root has no password', async () => {
+  const init = codeOf(sectionOf('ssh.md', 'Connect through a bastion'), 'sh').at(-1)?.replace('ubuntu', 'root');
+  await type(`${init?.trim()} --ssh-port ${bastion().sshPort} --version 4.1.7 --yes`, { cwd: sandbox.folder });
+  edit({ defaults: { resources: { memory: '2G', fe_heap: '512M' } } });
+  expect(await type('npm run deploy')).toContain('root has no password');
+  expect(await type('npm run doctor | cat')).toMatch(/warn.*password of root/i);
+});
+
+it('an import into an empty folder gives a repository that compiles', async () => {
+  const cwd = join(sandbox.folder, 'empty');
+  mkdirSync(cwd);
+  const [commands = ''] = codeOf(sectionOf('import.md', 'From a running cluster'), 'sh');
+  const seen = await type(`${commands.replace('--ssh-user', `--ssh-port ${bastion().sshPort} $&`)}npm run compile`, {
+    cwd,
+  });
+  expect(seen).toMatch(/starrocks-ha init.*npm run repair -- adopt/s);
+});
+
+it('a deploy goes through a bastion', async () => {
+  const own = { defaults: { ssh: { bastion: { host: bastion().address, port: bastion().sshPort } } } };
+  await follow('ssh.md', 'Connect through a bastion', { own });
+  expect(bastion().connections).toBeGreaterThan(1);
+});
+
+it('root gets a password', async () => {
+  const seen = await follow('passwords.md', 'Give root a password', { own: { starrocks: { version: '4.1.7' } } });
+  expect(seen).not.toContain('anyone who reaches');
+  await expect(sql('SELECT 1', '')).rejects.toThrow('Access denied');
+});
+
+it('a setting changes', async () => {
+  await follow('settings.md', 'Change a setting');
+  expect(await column("ADMIN SHOW FRONTEND CONFIG LIKE 'qe_slow_log_ms'", 'Value')).toEqual(['3000']);
+});
+
+it.each([
+  ['Rolling upgrade', '4.1.8'],
+  ['Roll back', '4.1.7'],
+])('"%s" ends with all FEs on %s', async (heading, release) => {
+  await follow('upgrade.md', heading);
+  expect(await column('SHOW FRONTENDS', 'Version')).toEqual(Array(3).fill(expect.stringContaining(release)));
+});
+
+it('a table is backed up, and comes back with the rows of the backup', async () => {
+  await sql('CREATE DATABASE sales');
+  await sql('CREATE TABLE sales.orders (id BIGINT)');
+  await sql('INSERT INTO sales.orders VALUES (7)');
+  await follow('backup.md', 'Set up backups', { own: { backup: { properties: { 'aws.s3.endpoint': s3.endpoint } } } });
+  await sql('INSERT INTO sales.orders VALUES (8)');
+  await follow('restore.md', 'Restore a table');
+  expect(await column('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99', 'found')).toEqual(['1']);
+});
+
+it('a BE is added without a warning of the compiler', async () => {
+  expect(await follow('machines.md', 'Add a BE')).not.toContain('W_');
+  expect(await sql('SHOW BACKENDS')).toHaveLength(4);
+});
+
+it('the first machine is removed', async () => {
+  await follow('machines.md', 'Remove the first machine');
+  const staying = sandbox.hosts.slice(1, 4).map(({ address }) => address);
+  expect([await column('SHOW FRONTENDS', 'IP'), await column('SHOW BACKENDS', 'IP')]).toEqual([staying, staying]);
+});
+
+it('`diagnose` finds a BE that somebody has stopped', async () => {
+  await sandbox.host(2).run('docker stop starrocks-be');
+  await follow('troubleshooting.md', 'Find the cause', { exitCode: 2 });
+});
