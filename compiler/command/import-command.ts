@@ -92,7 +92,7 @@ function refusalOf({ uncompilableText }: ImportFailure, sentences: readonly stri
  */
 export function refuseToOverwriteClusterFile({ out, force }: ImportOutputOptions): void {
   if (out !== '-' && force !== true && existsSync(out))
-    throw new CompilerUserError(`${out} exists. Write over it with --force, or print with --out -.`);
+    throw new CompilerUserError(`${out} exists. Overwrite it with --force, or print with --out -.`);
 }
 
 /** Writes the cluster file. Standard error gets each machine with its nodes, and what a person must check. */

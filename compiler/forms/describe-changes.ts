@@ -9,7 +9,7 @@ const COLUMNS = 80;
 
 const oneLine = (text: string): string => replaceControlCharacters(text.trim().replaceAll(/\s+/g, ' '));
 
-const named = (text: string): string => (text === '' ? 'nothing' : text.trim() === '' ? 'a blank' : oneLine(text));
+const named = (text: string): string => (text === '' ? 'nothing' : text.trim() === '' ? 'a space' : oneLine(text));
 
 /**
  * Returns a value as the user wrote it and in its canonical spelling, each on one line. Long values are shortened

@@ -73,7 +73,7 @@ function serversOn(
   const host =
     keyTracker.take(settingsOf('fe'), ['ansible_host', 'ansible_ssh_host'], text => text || undefined) ?? name;
   if (host.includes('{{'))
-    throw new ImportError(`The address of ${name} is a template of Ansible. Write the address itself.`);
+    throw new ImportError(`The address of ${name} is an Ansible template. Write the address itself.`);
   const own = [...origins.keys()].some(isFeRole)
     ? keyTracker.take(settingsOf('fe'), ['role', 'fe_role'], feRoleFromWord)
     : undefined;

@@ -74,7 +74,7 @@ export class AnsibleInventory {
           machine.variables.push(...this.keyTracker.enter(place, { ansible_port: port }));
         else if (!machine.variables.some(({ name, valueText }) => name === 'ansible_port' && valueText === port))
           throw new ImportError(
-            `Ansible ignores the port in ${written}, because ${name} stands above without it. Write \`ansible_port\`.`,
+            `Ansible ignores the port in ${written}, because ${name} appears above without it. Write \`ansible_port\`.`,
           );
       }
       this.machinesByName.set(name, machine);
@@ -193,7 +193,7 @@ export function readIniInventory(text: string, ledger: ImportedKeyTracker): Ansi
         refuse(`has :${kind}, but Ansible knows :hosts, :vars and :children`);
       if (kind !== 'vars') declared.add(name);
       [group, section] = [inventory.group(name), kind];
-    } else if (/^\[.*\]$/.test(line)) refuse('is no name of a group. Write it as in [fe], without blanks');
+    } else if (/^\[.*\]$/.test(line)) refuse('is no name of a group. Write it as in [fe], without spaces');
     else if (section === 'vars') inventory.addVariables(group, Object.fromEntries([variable(line)]));
     else {
       const [first = '', ...words] = wordsOf(line) ?? refuse('has a quote that is never closed');

@@ -200,7 +200,7 @@ const machinesOf = ({ hosts, master_host }: Cluster, found: ImportedCluster): Im
     const origins = found.hosts[position]?.origins ?? {};
     const bes = be.filter(({ index }) => index !== 'cn').length;
     const nodes = [
-      ...(fe === null ? [] : [`${address === master_host ? 'founding' : fe.role} FE (${origins.fe})`]),
+      ...(fe === null ? [] : [`${address === master_host ? 'bootstrap' : fe.role} FE (${origins.fe})`]),
       ...(bes === 0 ? [] : [`${bes === 1 ? 'BE' : `${bes} BEs`} (${origins.be})`]),
       ...(bes === be.length ? [] : [`CN (${origins.cn})`]),
     ];

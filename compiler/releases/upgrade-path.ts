@@ -27,7 +27,7 @@ export function directVersionChangeObstacle(kind: 'fe' | 'be', from: string, to:
   if (!areNeighbours(seriesOf(from), seriesOf(to))) {
     return {
       why: 'StarRocks goes from one minor release to the next, and leaves none out',
-      advice: `Write a release of the series ${up ? 'after' : 'before'} ${seriesOf(from)}, deploy, and go on from there.`,
+      advice: `Write a release of the series ${up ? 'after' : 'before'} ${seriesOf(from)}, deploy, and continue from there.`,
     };
   }
   if (up) return startTooLow(from, to);
@@ -53,7 +53,7 @@ function startTooLow(from: string, to: string): VersionChangeObstacle | null {
   if (start === undefined) return null;
   return {
     why: `StarRocks asks for ${start.lowestRelease} or a later release before ${start.targetSeries}`,
-    advice: `Write ${start.lowestRelease} or a later release of ${seriesOf(from)}, deploy, and go on from there.`,
+    advice: `Write ${start.lowestRelease} or a later release of ${seriesOf(from)}, deploy, and continue from there.`,
   };
 }
 
@@ -127,6 +127,6 @@ export function downgradeWarning(from: string, to: string, progress: 'planned' |
   const first = known
     ? `Upgrade to ${lowest} or a later release of ${seriesOf(from)} first`
     : `No release of ${seriesOf(from)} that could read it is known yet (${lowest} is announced): wait for it`;
-  const fact = `There is no way back from ${to} to ${from}: once an FE runs ${to}, only ${lowest} and later can read the metadata.`;
-  return progress === 'begun' ? fact : `${fact} ${first}, if you may want to go back.`;
+  const fact = `You cannot roll back from ${to} to ${from}: once an FE runs ${to}, only ${lowest} and later can read the metadata.`;
+  return progress === 'begun' ? fact : `${fact} ${first}, if you may need to roll back.`;
 }

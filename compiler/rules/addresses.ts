@@ -32,7 +32,7 @@ const NOT_A_MACHINE_NAME = /(^|\.)(\d+|0x[0-9a-f]*|localhost)$/i;
 
 /** Short forms of IPv6 addresses at which no machine reaches a node. */
 const UNUSABLE_IPV6: readonly (readonly [start: RegExp, why: string])[] = [
-  [/^::1$/, 'is the address by which each machine calls itself'],
+  [/^::1$/, 'is the address by which each machine refers to itself'],
   [/^::ffff:[^:]+:[^:]+$/, 'is an IPv4 address in the form of IPv6, which StarRocks does not find on a machine'],
   [/^[\da-f]{0,2}:/, 'is a reserved address'],
   // StarRocks skips link-local addresses in NetUtils.getHosts.
@@ -113,7 +113,7 @@ export function checkMachineAddress({ value, at }: Located<string>): ClusterYaml
   if (/^localhost$/i.test(value))
     return finding(
       'E_ADDRESS_LOOPBACK',
-      `\`${value}\` is the name by which each machine calls itself.`,
+      `\`${value}\` is the name by which each machine refers to itself.`,
       REACHABLE_ADDRESS_HINT,
     );
   return finding(
@@ -302,10 +302,10 @@ export const stripLeadingZeros = (text: string): string => text.replaceAll(/(?<!
 export function correctAddressTypo(text: string): { typoDescription: string; address: string } | undefined {
   if (text.length > MAX_ADDRESS_TEXT) return undefined;
   const slips: readonly (readonly [slip: string, corrected: string])[] = [
-    ['has zeros in front, with which programs read another address', stripLeadingZeros(text)],
+    ['has leading zeros, which programs read as another address', stripLeadingZeros(text)],
     ['has letters that look like digits', text.replaceAll(/[oO]/g, '0').replaceAll(/[lI|]/g, '1')],
-    ['is followed by a comment that lacks its blank or its `#`', text.replace(/\s*(#|\/\/|\().*$/, '')],
-    ['has a blank in it', text.trim().replaceAll(/\s*\.\s*/g, '.')],
+    ['is followed by a comment that lacks its space or its `#`', text.replace(/\s*(#|\/\/|\().*$/, '')],
+    ['has a space in it', text.trim().replaceAll(/\s*\.\s*/g, '.')],
     ['has quotes within the quotes', text.replaceAll(/["']/g, '')],
     ['has a comma instead of a dot', text.replaceAll(',', '.')],
     ['has an extra dot', text.replaceAll(/\.{2,}/g, '.').replace(/^\.|\.$/g, '')],

@@ -27,7 +27,7 @@ export const hasS3Keys = (bucket: BucketLines): boolean =>
 
 export const NO_REGION_OR_ENDPOINT = [
   'The bucket has neither a region nor an endpoint.',
-  'Write `aws.s3.region` under `properties`, and for other services than AWS also `aws.s3.endpoint`.',
+  'Write `aws.s3.region` under `properties`, and outside AWS also `aws.s3.endpoint`.',
 ] as const;
 
 /**
@@ -53,7 +53,7 @@ const checkPropertyNames = (bucket: BucketLines, owner: string): ClusterYamlFind
       { code: 'E_UNKNOWN_KEY', at: key, message: `${owner} has no property \`${name}\`.`, hint },
     ];
     if (/^(aws[._]s3[._])?(bucket(_name)?|path)$/.test(name))
-      return refuse('The bucket and its folder belong into `location`: `s3://BUCKET/FOLDER`.');
+      return refuse('The bucket and its folder belong in `location`: `s3://BUCKET/FOLDER`.');
     if (meant === undefined) return [];
     return refuse(
       hasBucketProperty(bucket, meant) ? `Delete the line: \`${meant}\` is there too.` : `Write \`${meant}\`.`,
@@ -124,7 +124,7 @@ function checkLocation(
   if (/^\w+:\/\/[^/:@[]*:(?!\d+\/)[^@]*@/.test(location.value))
     return [plaintextSecretFinding('location', location.at, LOGIN_IN_URL_HINT)];
   if (/^\w+:\/\/.*\s/.test(location.value))
-    return formatError(location, { message: 'The location has a blank.', hint: 'Choose a name without blanks.' });
+    return formatError(location, { message: 'The location has a space.', hint: 'Choose a name without spaces.' });
   const [placeholder] = /<[^>]*>/.exec(location.value) ?? [];
   if (placeholder !== undefined)
     return formatError(location, {
@@ -150,9 +150,7 @@ function checkEndpoint({ name, key, value }: ConfLine, bucket: string | undefine
   const hint = 'Write the server alone, such as `http://minio.internal:9000`.';
   // A URL parser skips some blanks, and reads `http:/minio` as a server named `http`.
   if (url === undefined || /[\s?#,;]/.test(text) || /^https?$/.test(url.hostname) || !/^https?:$/.test(url.protocol)) {
-    const what = /^s3[an]?:/i.test(text)
-      ? 'is a bucket, which belongs into `location`'
-      : 'is not the URL of one server';
+    const what = /^s3[an]?:/i.test(text) ? 'is a bucket, which belongs in `location`' : 'is not the URL of one server';
     return formatError(value, { message: `\`${name}\` ${what}.`, hint });
   }
   const server = name === 'aws.s3.endpoint' ? withoutBucket(url, bucket) : undefined;
@@ -189,7 +187,7 @@ function wrongRegion(region: string, endpoint: URL | undefined): MessageAndHint 
     message: `\`${region.slice(0, 60)}\` is not the name of a region${isAws ? ' of AWS' : ''}.`,
     hint:
       meant === undefined
-        ? 'Write it in the form of `eu-central-1`. Other services than AWS also need `aws.s3.endpoint`.'
+        ? 'Write it in the form of `eu-central-1`. Providers other than AWS also need `aws.s3.endpoint`.'
         : `Write \`${meant}\`.`,
   };
 }

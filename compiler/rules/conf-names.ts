@@ -38,7 +38,7 @@ const checkKeyNames = (lines: ConfLines, file: ConfFile): ClusterYamlFinding[] =
  * because a newer release may have it.
  */
 function hintForUnknownKey(name: string, file: ConfFile): string | undefined {
-  if (sessionVariables.has(name)) return 'It is a variable of SQL: write it under `variables`, at the top of the file.';
+  if (sessionVariables.has(name)) return 'It is a SQL variable: write it under `variables`, at the top of the file.';
   if (file === 'be_conf' && isStorageKey(name))
     return 'Object storage is described once, under `shared_data`: move it there.';
   const other = file === 'fe_conf' ? 'be_conf' : 'fe_conf';
@@ -84,6 +84,6 @@ export const checkIrreversibleSettings = ({
         !isAtLeast(version?.value ?? '', found.sinceRelease)
       )
         return [];
-      const message = `With \`${name}\`, BEs write data that releases before ${seriesOf(found.sinceRelease)} cannot read: there is no way back, also after the line is gone.`;
-      return [{ code: 'W_CONF_KEY', at: key, message, hint: 'Delete the line now if you may want to go back.' }];
+      const message = `With \`${name}\`, BEs write data that releases before ${seriesOf(found.sinceRelease)} cannot read: you cannot roll back, even after you delete the line.`;
+      return [{ code: 'W_CONF_KEY', at: key, message, hint: 'Delete the line now if you may need to roll back.' }];
     });

@@ -54,7 +54,7 @@ function checkHeapDumpPath(
   const path = option?.slice(HEAP_DUMP_OPTION.length) ?? '';
   if (!path.startsWith('/') || isThere(path)) return [];
   const message = `The container has no folder of the machine for \`${path}\`, so a heap dump would be lost.`;
-  const hint = `Write \`${HEAP_DUMP_OPTION}${starRocksHome(kind)}/log\`: the dump then lies beside the logs on the machine.`;
+  const hint = `Write \`${HEAP_DUMP_OPTION}${starRocksHome(kind)}/log\`: the dump then goes next to the logs on the machine.`;
   return [{ code: 'W_CONF_PATH', at: written.at, message, hint }];
 }
 

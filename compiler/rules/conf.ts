@@ -28,7 +28,7 @@ const COMPILER_OWNED_KEYS: ReadonlyMap<string, string> = new Map(
     run_mode: 'Delete the line: a cluster is on object storage if it has `shared_data`, and on BEs otherwise.',
     drop_backend_after_decommission: 'A deploy drops a BE itself when it is drained: delete the line.',
     cluster_id: 'A node takes it from its cluster: delete the line.',
-    plugin_dir: 'Plugins lie in `deploy_dir`: delete the line.',
+    plugin_dir: 'Plugins are in `deploy_dir`: delete the line.',
     spill_local_storage_dir: 'Write the folder on the machine as `folders.be_spill`.',
     sys_log_dir: 'Write the folder on the machine as `folders.fe_log` or `folders.be_log`.',
     ...Object.fromEntries(
@@ -204,7 +204,7 @@ function checkValue(name: string, value: YamlNode, file: ConfFile): ClusterYamlF
   return refuse(
     'E_CHARACTER',
     `StarRocks would not read the value of \`${name}\` as it is written.`,
-    `Write one line of at most ${MAX_CONF_VALUE_LENGTH} ASCII characters that has no blanks at its ends and does not begin with \`#\`.`,
+    `Write one line of at most ${MAX_CONF_VALUE_LENGTH} ASCII characters that has no spaces at its ends and does not begin with \`#\`.`,
   );
 }
 

@@ -34,7 +34,7 @@ function checkCpuOrNodeSet(set: Located<string> | undefined, { name, count }: ty
     if (Math.max(from, to) >= count)
       return refuse(
         `No machine has a ${name} ${Math.max(from, to)}: Linux counts them from 0 to at most ${count - 1}.`,
-        'Write their numbers as `lscpu` lists them, and no mask of bits.',
+        'Write their numbers as `lscpu` lists them, not a bit mask.',
       );
     if (from > to) return refuse(`The range ${range} ends before it begins.`, `Write ${to}-${from} in its place.`);
   }

@@ -26,19 +26,19 @@ const has = (node: YamlNode | undefined, ...keys: readonly string[]): boolean =>
 const tools: readonly OtherTool[] = [
   {
     recognisesFile: root => has(root, 'fe_servers', 'be_servers', 'cn_servers'),
-    name: 'a topology of StarGo',
+    name: 'a StarGo topology',
     hint: importFromFileHint,
   },
   {
     recognisesFile: root =>
       has(root, 'apiVersion') || has(root, 'starRocksFeSpec', 'starRocksBeSpec', 'starrocksFESpec'),
-    name: 'a description for Kubernetes',
+    name: 'a Kubernetes manifest',
     hint: file =>
       `This program runs StarRocks on machines, without Kubernetes. To begin with the settings of that cluster, run \`npm run import -- --from ADDRESS --no-ssh --out ${file} --force\` with the address of an FE.`,
   },
   {
     recognisesFile: root => has(root, 'services') && !has(root, 'cluster', 'hosts'),
-    name: 'a file of Docker Compose',
+    name: 'a Docker Compose file',
     hint: importFromClusterHint,
   },
   {
@@ -48,7 +48,7 @@ const tools: readonly OtherTool[] = [
       [...root.entries.values()].some(
         ({ value }) => childNode(value, 'hosts')?.kind === 'map' || has(value, 'children'),
       ),
-    name: 'an inventory of Ansible',
+    name: 'an Ansible inventory',
     hint: importFromFileHint,
   },
 ];

@@ -62,7 +62,8 @@ function checkMovingAddress({ clients, hosts }: UnvalidatedCluster): ClusterYaml
       'but the port is `clients.port`',
       `Write ${host} here, and \`port: ${port}\` beside it if no node has that port.`,
     );
-  if (isHostNameRatherThanIp(value) && isMachineAddress(value)) return refuse('but keepalived moves no names', free);
+  if (isHostNameRatherThanIp(value) && isMachineAddress(value))
+    return refuse('but a virtual IP cannot be a host name', free);
   if (/:.*:/.test(value) !== hasIpv6) return refuse(`which is no ${version} address`, free);
   const malformed = checkMachineAddress(clients.address);
   if (malformed.length > 0) return malformed.map(one => (one.code === 'E_ADDRESS' ? one : { ...one, hint: free }));

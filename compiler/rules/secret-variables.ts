@@ -21,7 +21,7 @@ export function checkPassword(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   const { password } = draft;
   const { user } = draft.starrocks;
   if (user !== undefined && user.value !== ROOT && user.value.toLowerCase() === ROOT) {
-    const message = `\`${user.value}\` is another user than root: StarRocks tells capitals from small letters.`;
+    const message = `\`${user.value}\` is not root: user names are case-sensitive.`;
     return [{ code: 'W_USER_NAME', at: user.at, message, hint: 'Write `root`.' }];
   }
   if (password === undefined) return [];

@@ -91,7 +91,7 @@ export function readVariableValue(name: string, text: string): ConfValueCheckRes
     return clean === text ? {} : { correctedText: clean };
   }
   if (/[,;] *[\w ]+=/.test(text))
-    return refuse('has another variable behind its value', 'Give each variable a line of its own.');
+    return refuse('has another variable after its value', 'Give each variable a line of its own.');
   const unit = variableUnit(name);
   const what = `${TAKEN_AS_WRITTEN[kind].validValuesText}${unit === undefined ? '' : UNIT_TEXTS[unit]}`;
   const meant = cleanValue(name, kind, text.replace(/\s(--|\/\/|\/\*).*/s, ''));

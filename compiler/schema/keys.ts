@@ -127,8 +127,8 @@ const EDIT_CLAUSES = {
   refresh: 'replaces files, and nothing restarts',
   restart: 'restarts',
   rolling: 'rolls through',
-  tools: 'restarts only what watches the cluster',
-  proxy: 'restarts only the proxies of clients, one by one',
+  tools: 'restarts only the monitoring',
+  proxy: 'restarts only the client proxies, one by one',
   membership: 'lets nodes join or leave',
   immutable: 'is refused',
 } as const;

@@ -53,7 +53,7 @@ function splitAtColons(map: MapNode, findings: ClusterYamlFinding[]): MapNode {
   findings.push({
     code: 'E_YAML_SYNTAX',
     at: map.at,
-    message: `A blank is missing after ${joined === 1 ? 'a colon' : `${joined} colons`}.`,
+    message: `A space is missing after ${joined === 1 ? 'a colon' : `${joined} colons`}.`,
     hint: `Write \`${fullInlineYaml(mended)}\`.`,
   });
   return mended;

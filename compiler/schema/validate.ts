@@ -199,7 +199,7 @@ function wrongType(place: ErrorPlace): ClusterYamlFinding {
       'E_TYPE',
       place,
       `${capitalize(displayName)} has no value.`,
-      'Delete the dash, or write a value behind it.',
+      'Delete the dash, or write a value after it.',
     );
   if (node.kind === 'scalar' && node.value === null)
     return finding(
@@ -218,7 +218,7 @@ function wrongType(place: ErrorPlace): ClusterYamlFinding {
 /** A list may be written as one text. If that is refused, the cause is in an entry. */
 function mistakeInListText({ node, schema: { items } }: ErrorPlace): string | undefined {
   if (items === undefined || node.kind !== 'scalar' || isNoneWord(node.sourceText)) return undefined;
-  return /^-\S/.test(node.sourceText) ? 'A blank is missing after the dash.' : items.patternErrorMessage;
+  return /^-\S/.test(node.sourceText) ? 'A space is missing after the dash.' : items.patternErrorMessage;
 }
 
 function kindOf(node: YamlNode): string {

@@ -242,7 +242,7 @@ function outsideOfComments(text: string): NonAsciiCharacter[] {
  * methods do not add after a full-width colon.
  */
 const typed = (meant: string): string =>
-  meant === ' ' ? 'an ordinary blank' : `\`${meant}\`${meant === ':' ? ' and a blank' : ''}`;
+  meant === ' ' ? 'an ordinary space' : `\`${meant}\`${meant === ':' ? ' and a space' : ''}`;
 
 const refuse = ({ name, asciiReplacement }: CharacterName, at: Span): ClusterYamlFinding => ({
   code: 'E_FILE_CHARACTER',

@@ -109,7 +109,7 @@ function inBrackets(lines: readonly Line[]): boolean {
 function wrongForm({ content }: Line): LineMistake {
   if (/^(;|\/\/)/.test(content)) return ['A comment begins with `#`.', 'Write `#` at the beginning of this line.'];
   const [, mark, entry] = /^([-*•+])\s*(\w.*)$/.exec(content) ?? [];
-  if (mark === '-') return ['A blank is missing after the dash.', `Write \`- ${entry}\`.`];
+  if (mark === '-') return ['A space is missing after the dash.', `Write \`- ${entry}\`.`];
   if (mark !== undefined)
     return [`An entry of a list begins with a dash, not with \`${mark}\`.`, `Write \`- ${entry}\`.`];
   const [, list, entries] = /^(\w+): - (.+)$/.exec(content) ?? [];
@@ -117,13 +117,13 @@ function wrongForm({ content }: Line): LineMistake {
     return ['A list begins on the line below its key, or is written in brackets.', `Write \`${list}: [${entries}]\`.`];
   const [, outer = '', inner] = /^(\w+: )?(\w+: [^:,{["']+(?:, \w+: [^:,{["']+)*)$/.exec(content) ?? [];
   if (outer === 'location: ' && inner !== undefined && !inner.includes(', '))
-    return ['A location has no blank after its colon.', `Write \`location: ${inner.replace(': ', ':')}\`.`];
+    return ['A location has no space after its colon.', `Write \`location: ${inner.replace(': ', ':')}\`.`];
   if (inner !== undefined && (outer !== '' || inner.includes(', ')))
     return ['Several keys on one line need braces.', `Write \`${withSecretHidden(`${outer}{ ${inner} }`)}\`.`];
   const [, key, sign = '', value = ''] = /^(\w+)(:|\s*=\s*|\s+|$)(.*)$/.exec(content) ?? [];
   if (key === undefined || (sign === ':' && /^(\s|$)/.test(value))) return undefined;
   const right = `Write \`${withSecretHidden(`${key}: ${value}`)}\`.`;
-  if (sign === ':') return ['A blank is missing after the colon.', right];
+  if (sign === ':') return ['A space is missing after the colon.', right];
   if (sign.includes('=')) return ['A colon separates a key from its value, not `=`.', right];
   if (sign !== '' && !value.startsWith(':')) return [`A colon is missing after \`${key}\`.`, right];
   return NEITHER_KEY_NOR_ENTRY;

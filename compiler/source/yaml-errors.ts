@@ -60,23 +60,23 @@ export const unknownAliasError = (name: string, at: Span): ClusterYamlFinding =>
 export const aliasBombError = (at: Span): ClusterYamlFinding => ({
   code: 'E_YAML_ALIAS',
   at,
-  message: 'The aliases of the file unfold to more than a million values.',
+  message: 'The aliases of the file expand to more than a million values.',
   hint: 'Write the values themselves, or write settings of all hosts under `defaults`.',
 });
 
 const PARSER_ERROR_TEXTS: Readonly<Record<string, readonly [message: string, hint: string]>> = {
   BAD_INDENT: ['The indentation does not fit the lines above.', 'Begin keys of one mapping in the same column.'],
   MISSING_CHAR: ['A quote, bracket or colon is missing here.', 'Close what was opened, and write `key: value`.'],
-  BAD_ALIAS: ['`*` begins an alias of YAML, and no key takes a pattern.', 'Write each name in full.'],
+  BAD_ALIAS: ['`*` begins a YAML alias, and no key takes a pattern.', 'Write each name in full.'],
   BAD_SCALAR_START: ['A value cannot begin with this character.', 'Put the value in quotes.'],
   BLOCK_AS_IMPLICIT_KEY: [
     'There are two colons on one line, as if a mapping began within a value.',
     'Put the value in quotes, or begin a new line.',
   ],
-  MULTILINE_IMPLICIT_KEY: ['A key runs over two lines.', 'Write `key: value`, with a blank after the colon.'],
+  MULTILINE_IMPLICIT_KEY: ['A key runs over two lines.', 'Write `key: value`, with a space after the colon.'],
   UNEXPECTED_TOKEN: [
     'The line should end here.',
-    'Check whether a quote, a comma or a blank after a colon is missing.',
+    'Check whether a quote, a comma or a space after a colon is missing.',
   ],
   BAD_DQ_ESCAPE: [
     'In double quotes a `\\` and what follows it are one special character.',
@@ -140,5 +140,5 @@ const tabAsIndent = (at: Span): ClusterYamlFinding => ({
   code: 'E_YAML_TAB',
   at,
   message: 'The line is indented with a tab, which YAML does not allow.',
-  hint: 'Indent with blanks.',
+  hint: 'Indent with spaces.',
 });

@@ -5,8 +5,8 @@ function description(check: HealthCheck): string {
   const { name, warnsWhen: warns, failsWhen: fails, whyItMatters, frontendLoses } = check;
   const alert = alertNameOf(check);
   const costs = {
-    vote: 'does not count for the majority',
-    start: 'does not count for the majority, and is not restarted',
+    vote: 'does not count toward the quorum',
+    start: 'does not count toward the quorum, and is not restarted',
   };
   const sentences = [
     `${[warns && `Warns ${warns}`, fails && `${warns ? 'fails' : 'Fails'} ${fails}`].filter(Boolean).join(', and ')}.`,

@@ -110,7 +110,7 @@ it('a killed backup is not listed, and the next run completes it from the same s
 
 it('a backup is verified by a trial restore that is dropped afterwards, and Prometheus gets its timestamp', async () => {
   expect(await listed()).toMatchObject([{ proven: true }]);
-  expect(said).toMatch(/prove the backup .* came back with all \d+ rows?, and their values/);
+  expect(said).toMatch(/run a test restore .* came back with all \d+ rows?, and their values/);
   const databases = await cluster.sql(cluster.host(0), "SHOW PROC '/dbs'");
   expect(databases.filter(({ DbName: name }) => name?.startsWith('backup_proof_'))).toEqual([]);
   const { stdout } = await cluster.host(1).run(`cat ${cluster.host(1).deployDir}/conf/prometheus/backups.yml`);

@@ -132,7 +132,7 @@ it('for the next change, `deploy` offers to compile, commit and deploy, and prep
     { cwd: repository(), env },
   );
   expect([code, questions], text).toEqual([2, ['Compile it now?', 'Commit it?', 'Do this?']]);
-  expect(text).toMatch(/This change is in no commit: the\s+next deploy from main takes it back/);
+  expect(text).toMatch(/This change is uncommitted: the\s+next deploy from main reverts it/);
 });
 
 it('a declined deploy leaves no commit', async () => {

@@ -24,7 +24,7 @@ describeInLab('the machine that bootstrapped the cluster boots with another addr
     await lab?.stop();
   });
 
-  it('its BE keeps its id and its tablets, and its FE joins anew', async () => {
+  it('its BE keeps its id and its tablets, and its FE rejoins', async () => {
     const [moves, second] = [cluster.host(0), cluster.host(1)];
     const { address: old } = moves;
     cluster.declare();

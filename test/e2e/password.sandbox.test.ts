@@ -86,7 +86,7 @@ it("`password` changes root's password on every FE, restarts nothing, and says w
   const before = await cluster.containers();
   const { code, stdout } = await change(FIRST, SECOND, 'y');
   expect(code, said).toBe(0);
-  expect(stdout).toMatch(/lab: the new password is in force\. Now put it into STARROCKS_PASSWORD, /);
+  expect(stdout).toMatch(/lab: the new password is in effect\. Now put it into STARROCKS_PASSWORD, /);
   expect([await takes(SECOND), await takes(FIRST)]).toEqual([everywhere, nowhere]);
   expect(await cluster.touchedSince(before)).toEqual([]);
 });
@@ -100,7 +100,7 @@ it('deploys fail with E_PASSWORD_WRONG after a password change until they get th
 
 it('`password` succeeds when it runs again, and says that the new password is already in force', async () => {
   const { code, stdout } = await change(FIRST, SECOND);
-  expect([code, stdout]).toEqual([0, expect.stringMatching(/^lab: the new password is in force already\. Now put/m)]);
+  expect([code, stdout]).toEqual([0, expect.stringMatching(/^lab: the new password is in effect already\. Now put/m)]);
 });
 
 it('a password change that is killed midway is finished by the next run', async () => {

@@ -28,13 +28,13 @@ describe('a StarRocks password that is not set in the environment', () => {
     terminal.answers = ['a slip', 'a secret'];
     for (const mode of ['status', 'deploy'] as const)
       expect(await askStarRocksPassword(mode, options(), cluster('a secret'))).toBe('a secret');
-    expect(terminal.said).toBe(`${QUESTION}StarRocks does not take this password.\n${QUESTION}`);
+    expect(terminal.said).toBe(`${QUESTION}StarRocks rejected this password.\n${QUESTION}`);
   });
 
   it('must be typed twice before a deploy sets it on a new cluster', async () => {
     terminal.answers = ['a slip', 'a secret', 'a secret', 'a secret'];
     expect(await askStarRocksPassword('deploy', options(), cluster(null))).toBe('a secret');
-    expect(terminal.said).toContain('These are two different passwords.\n');
+    expect(terminal.said).toContain('The passwords do not match.\n');
     expect(terminal.answers).toEqual([]);
   });
 

@@ -47,7 +47,7 @@ describe('a command-line option', () => {
 
   it.each([
     [['backup', '--databases', 'sales,', 'hr'], "only commas into an option's list"],
-    [['deploy', '--reason', 'no', 'space'], 'Put a text with blanks in quotes'],
+    [['deploy', '--reason', 'no', 'space'], 'Put a text with spaces in quotes'],
     [['restore', 'sales', 'hr', '--dry-run'], 'Run `restore` once for each'],
     [['backup', '—dry-run'], 'An option begins with two hyphens'],
     [['status', '--json', 'true'], 'A switch takes no value'],

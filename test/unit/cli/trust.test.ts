@@ -95,12 +95,12 @@ describeWithSshd('`trust` for a machine behind a bastion', () => {
         answers = [answer, answer];
         expect([await run(false), answers]).toEqual([0, []]);
         expect(readFileSync(knownHosts(), 'utf8').trim().split('\n')).toEqual([line(gate), line(machine)]);
-        expect(said.match(/Are these the machines' own fingerprints\? Write "yes" to trust it: /g)).toHaveLength(2);
+        expect(said.match(/Are these the machines' own fingerprints\? Type "yes" to trust it: /g)).toHaveLength(2);
       },
     );
 
-    it.each(['no', 'y', ''])('writes nothing after the answer %j', async answer => {
-      answers = [answer];
+    it.each(['no', 'y, no', ''])('writes nothing after the answers %j', async typed => {
+      answers = typed.split(', ');
       expect([await run(false), answers]).toEqual([1, []]);
       expect(said).toMatch(/SHA256:.+ssh-keygen -lf \/etc\/ssh\/ssh_host_ed25519_key\.pub.+Nothing was written/s);
       expect(() => readFileSync(knownHosts())).toThrow('ENOENT');
@@ -115,4 +115,4 @@ describeWithSshd('`trust` for a machine behind a bastion', () => {
 });
 
 const tty = process.stderr.isTTY;
-const PROMPT = /Write "yes" to trust/;
+const PROMPT = /type "yes"/i;

@@ -846,13 +846,13 @@ describe('a machine', () => {
 
   it('without a usable Docker is reported once, and not as undeployed', () => {
     const world = worldWith(FE, {
-      machine: one => ({ ...one, containers: [], docker: unknownWithReason('its daemon does not run') }),
+      machine: one => ({ ...one, containers: [], docker: unknownWithReason('its daemon is not running') }),
     });
     expect(diagnoseCluster(desired, world, new Map())).toEqual([
       expect.objectContaining({
         node: '10.0.0.2',
         code: 'D_DOCKER',
-        seen: expect.stringContaining('its daemon does not run'),
+        seen: expect.stringContaining('its daemon is not running'),
       }),
     ]);
   });

@@ -86,7 +86,7 @@ it('the confirmation prompt names the risk of an irreversible upgrade or of stop
   const asked = Object.fromEntries(Object.entries(reports[3]).map(([name, one]) => [name, confirmationQuestion(one)]));
   expect(asked).toMatchObject({
     'one key changed': 'Do this?',
-    'an upgrade': '4.1.8 cannot read the metadata afterwards. Upgrade with no way back?',
+    'an upgrade': '4.1.8 cannot read the metadata afterwards. Upgrade without a rollback?',
     stop: 'This switches the WHOLE cluster analytics off: no query and no load until `npm run repair -- start`. Go on?',
   });
 });
@@ -94,7 +94,7 @@ it('the confirmation prompt names the risk of an irreversible upgrade or of stop
 it('the screen warns that a change is not committed before it asks for confirmation', () => {
   const uncommitted = { ...reports[3]['one key changed'], uncommitted: true };
   expect(renderRunSummaryScreen(report(uncommitted), 'never')).toContain(
-    '! This change is in no commit: the next deploy from main takes it back.\n',
+    '! This change is uncommitted: the next deploy from main reverts it.\n',
   );
 });
 

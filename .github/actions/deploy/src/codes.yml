@@ -40,7 +40,7 @@ plan:
       means: "A node has data of a cluster with another id."
       do: "If the machine is to join, move that data to a safe place by hand."
     E_FOUNDING_REFUSED:
-      means: "No leader answers, and founding a cluster is unsafe: a machine cannot be reached, or has old data."
+      means: "No leader answers, and bootstrapping a cluster is unsafe: a machine cannot be reached, or has old data."
       do: "Make every machine reachable, mount the disks, and deploy to all hosts."
     E_GATE:
       means: "The cluster cannot spare a node now: others are down, or it changed during the run."
@@ -73,7 +73,7 @@ plan:
       means: "One fault could turn the plan into a loss, so nothing was changed."
       do: "Report this bug, with the lines that the run prints."
     E_QUORUM:
-      means: "Without this FE, too few followers would be up for a majority."
+      means: "Without this FE, too few followers would be up for a quorum."
       do: "Start the other followers first."
     E_REBOOT_RIGHTS:
       means: "The SSH user may not reboot the machine."
@@ -159,7 +159,7 @@ machines:
       means: "Docker or Compose is missing, too old, or of a kind that cannot run the cluster."
       do: "See [the requirements](requirements.md)."
     E_DOCKER_DOWN:
-      means: "Docker does not run."
+      means: "Docker is not running."
       do: "Run `systemctl start docker` there."
     E_DOCKER_MISSING:
       means: "Docker is not installed."
@@ -284,7 +284,7 @@ connections:
       means: "The SSH user has csh or tcsh, which cannot run the commands of a deploy."
       do: "Change the shell with `chsh`, or use another user."
     E_NEW_PASSWORD:
-      means: "The new password is empty, has several lines, or begins or ends with a blank."
+      means: "The new password is empty, has several lines, or begins or ends with a space."
       do: "Give it alone, on one line."
     E_NO_FE:
       means: "No FE can be reached to run a statement."
@@ -302,8 +302,8 @@ connections:
       means: "StarRocks needs a password, and `cluster.yaml` or the environment has none."
       do: "Set `starrocks.password` and `STARROCKS_PASSWORD`."
     E_PASSWORD_WRONG:
-      means: "StarRocks has another password than this run."
-      do: "Put the present one into the variable, and into the secret on GitHub."
+      means: "StarRocks has a different password from the one that this run was given."
+      do: "Put the current one into the variable, and into the secret on GitHub."
     E_PORT_CLOSED:
       means: "Nothing listens on a port that the run connects to."
       do: "Start the server there, or correct the port in `cluster.yaml`."
@@ -326,13 +326,13 @@ connections:
       means: "StarRocks accepted a statement, but does not show its effect."
       do: "Check whether two clusters answer at these addresses, or an FE lags."
     E_SQL_PRIVILEGE:
-      means: "The StarRocks user lacks a right."
+      means: "The StarRocks user lacks a privilege."
       do: "Run the statement of the hint as root."
     E_SQL_REFUSED:
       means: "StarRocks refused a statement or the connection."
       do: "Fix the error that the message quotes."
     E_SQL_SCRIPT:
-      means: "A script for `sql` has an unclosed quote or a false `;` or blank, or is neither UTF-8 nor UTF-16. Nothing was sent."
+      means: "A script for `sql` has an unclosed quote or a look-alike of `;` or of a space, or is neither UTF-8 nor UTF-16. Nothing was sent."
       do: "Correct the script."
     E_SQL_TIMEOUT:
       means: "A statement got no answer in time. `SHOW` hangs while there is no leader."
@@ -427,7 +427,7 @@ runs:
       means: "A running value differs from `cluster.yaml`, and only a restart sets it back."
       do: "Run `npm run repair -- restart`, or write the running value into `cluster.yaml`."
     E_SETTING_HARMS:
-      means: "The first node with a live setting stopped answering, missed heartbeats or restarted, so the run took the value back."
+      means: "The first node with a live setting stopped answering, missed heartbeats or restarted, so the run reverted the value."
       do: "Take the change out of `cluster.yaml`. If the node's log shows another cause, deploy again."
     E_SETTING_VALUE:
       means: "A node refuses the value of a setting, and would not start with it. It keeps the old one."
@@ -484,7 +484,7 @@ repository:
       do: "`npm run compile` shows every problem."
     E_IN_THE_WAY:
       means: "`init` would overwrite files. Nothing was written."
-      do: "Choose an empty folder. For a newer release, run `npm run update`."
+      do: "Choose an empty folder. For a newer version, run `npm run update`."
     E_NOT_A_TEMPLATE:
       means: "`migrate` ran in a folder that was not made from the template."
       do: "Go to the top of that repository. For a new one, use `init`."
@@ -514,9 +514,9 @@ repository:
       do: "[Migrate it](update.md) first."
     E_NO_REPOSITORY:
       means: "`init --cluster` ran outside the repository of a cluster."
-      do: "Go there, or make one with `init`."
+      do: "Go there, or create one with `init`."
     E_OLDER_RELEASE:
-      means: "`update` was given an older release than the repository has."
+      means: "`update` was given an older version than the repository has."
       do: "To go back, revert the commit of the update."
     E_OLD_PLAN:
       means: "The comment on the pull request could not be updated, and may show an earlier plan."
@@ -525,7 +525,7 @@ repository:
       means: "`logs --out` cannot write into its folder."
       do: "Name another folder."
     E_RELEASE:
-      means: "`update` cannot find, download or verify a release."
+      means: "`update` cannot find, download or verify the new version."
       do: "Name the source: `npm run update -- OWNER/REPOSITORY`."
     E_SEVERAL_CLUSTERS:
       means: "The repository has several clusters, and the command needs one."
@@ -557,7 +557,7 @@ cluster-yaml:
       means: "StarRocks cannot use IPv6 here, such as beside IPv4."
       do: "See [IPv6](cluster-yaml.md#ipv6)."
     E_ADDRESS_LOOPBACK:
-      means: "A loopback address stands among real ones."
+      means: "A loopback address appears among real ones."
       do: "Write the address at which the other machines reach it."
     E_ADDRESS_NAME:
       means: "Some hosts have names, and others addresses."
@@ -572,7 +572,7 @@ cluster-yaml:
       means: "StarRocks or Compose would read a character as syntax."
       do: "Remove it, or keep the value in a [secret](settings.md#secrets)."
     E_CLIENTS_ADDRESS:
-      means: "`clients.address` cannot move between these hosts."
+      means: "The virtual IP in `clients.address` cannot move between these hosts."
       do: "Write a free IP address in their network, without a port."
     E_CLIENTS_HOST:
       means: "`clients.hosts` names something that is not a host."
@@ -584,7 +584,7 @@ cluster-yaml:
       means: "A conf line names a path that the container lacks."
       do: "Bring the file with `fe_files` or `be_files`."
     E_CONF_SECRET:
-      means: "A secret stands in the file."
+      means: "A secret appears in the file."
       do: "Move it to a [variable](settings.md#secrets), and change it if others could read it."
     E_DUPLICATE_KEY:
       means: "A key is written twice."
@@ -638,7 +638,7 @@ cluster-yaml:
       means: "A host runs nothing."
       do: "Give it a service, or delete it."
     E_PASSWORD:
-      means: "A password stands where the name of a variable belongs."
+      means: "A password appears where the name of a variable belongs."
       do: "Write the name, and change the password if it was in git."
     E_PORT_COLLISION:
       means: "Two services of a machine have the same port."
@@ -665,7 +665,7 @@ cluster-yaml:
       means: "The folder cannot hold data."
       do: "Write an absolute path that only StarRocks uses."
     E_STORAGE_SHARED:
-      means: "A folder is used twice, or lies in another one."
+      means: "A folder is used twice, or is inside another one."
       do: "Give each use its own folder."
     E_TYPE:
       means: "A value has the wrong type, such as a list for a number."
@@ -724,7 +724,7 @@ warnings:
       means: "A setting names a file that the container may lack."
       do: "Bring the file with `fe_files` or `be_files`."
     W_CONF_SECRET:
-      means: "A secret seems to stand in the file."
+      means: "A secret seems to be in the file."
       do: "Move it to a [variable](settings.md#secrets) or a file on the machine, and change it."
     W_FILE_ENCODING:
       means: "The file is UTF-16, so git cannot show its changes."
@@ -772,7 +772,7 @@ warnings:
       means: "StarRocks ignores `capacity`, and uses the whole disk."
       do: "See [that key](keys-nodes.md) for other limits."
     W_USER_NAME:
-      means: "The user differs from `root` only in its capitals, so it is another user."
+      means: "The user differs from `root` only in case, so it is another user."
       do: "Write `root`."
     W_VARIABLE:
       means: "A name or SQL mode under `variables` is misspelt, or is a key of `fe.conf` or `be.conf`."
@@ -790,7 +790,7 @@ diagnoses:
       do: "Compare `ip address` there with `cluster.yaml`."
     D_BASTION:
       means: "The bastion cannot be used."
-      do: "Fix the way to it, or correct `ssh.bastion`."
+      do: "Fix the route to it, or correct `ssh.bastion`."
     D_BLOCKED:
       means: "A firewall or a missing route is between the nodes."
       do: "Open the ports that `generated/README.md` lists."
@@ -865,10 +865,10 @@ diagnoses:
       do: "Deploy: the FE joins again."
     D_META_UNREADABLE:
       means: "The metadata is damaged, or another release wrote it."
-      do: "Go back to the release that ran last, or `rejoin` it."
+      do: "Roll back to the release that ran last, or `rejoin` it."
     D_NEWER_META:
       means: "A newer release wrote a journal entry that this one cannot read."
-      do: "Go back to the newer release, or set `metadata_ignore_unknown_operation_type` until all FEs run."
+      do: "Return to the newer release, or set `metadata_ignore_unknown_operation_type` until all FEs run."
     D_NODE_TYPE:
       means: "A compute node is registered as a BE, or the reverse."
       do: "Drop that row, and deploy."
@@ -933,7 +933,7 @@ diagnoses:
       means: "The metadata has another role than the FE's row."
       do: "Run [`repair rejoin`](repair.md)."
     D_SECOND_CLUSTER:
-      means: "An FE started empty, and founded a second cluster."
+      means: "An FE started empty, and bootstrapped a second cluster."
       do: "Stop that FE, move its metadata and both files `member` aside, and deploy."
     D_SLOW:
       means: "The node did not answer in time."

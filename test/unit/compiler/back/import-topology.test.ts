@@ -29,8 +29,8 @@ x=1
 
 it.each([
   ['an older inventory of Ansible', ini, { query: 9030, http: 8040, port: 22, user: 'root' }],
-  ['a topology of StarGo', stargo, { query: 9031, http: 8041, port: 2222, user: 'sr' }],
-  ['an inventory of Ansible', ansible, { query: 9030, http: 8040, port: 22, user: 'root' }],
+  ['a StarGo topology', stargo, { query: 9031, http: 8041, port: 2222, user: 'sr' }],
+  ['an Ansible inventory', ansible, { query: 9030, http: 8040, port: 22, user: 'root' }],
 ])('importing %s gives a cluster.yaml that compiles', (_what, text, { query, http, port, user }) => {
   const imported = importTopology(text, '4.1.8');
   const { cluster } = readCluster({
@@ -166,7 +166,7 @@ describe('importing a StarGo topology or an Ansible inventory', () => {
 it('the import lists each machine with its nodes and the group or variable that they came from', () => {
   const text = '[fe]\na\nb role=observer\n[be:children]\nssd\n[ssd]\na\n[starrocks_cn]\nc';
   expect(imported(text).machines).toEqual([
-    { address: 'a', nodesDescription: 'founding FE (group fe), BE (group ssd in be)' },
+    { address: 'a', nodesDescription: 'bootstrap FE (group fe), BE (group ssd in be)' },
     { address: 'b', nodesDescription: 'observer FE (its variable for the role)' },
     { address: 'c', nodesDescription: 'CN (group starrocks_cn)' },
   ]);
@@ -290,8 +290,8 @@ describe('a setting that is not imported', () => {
 });
 
 it.each([
-  ['services: {}', 'This is a file of Docker Compose, which `import` does not read. If that cluster runs,'],
-  ['apiVersion: v1', 'This is a description for Kubernetes'],
+  ['services: {}', 'This is a Docker Compose file, which `import` does not read. If that cluster runs,'],
+  ['apiVersion: v1', 'This is a Kubernetes manifest'],
   ['[web]\na', 'The file names no FE that votes'],
   ['[observers]\na', 'The file names no FE that votes'],
   ['[eu_fe]\na\n[us_fe]\nb', 'The groups eu_fe and us_fe belong to two clusters.'],
@@ -314,7 +314,7 @@ it.each([
   ['[fe]\na[3:1]', 'The range a[3:1] must have 1 to 10000 machines.'],
   ['[fe]\na[1:9999][1:9999]', 'must have 1 to 10000 machines.'],
   ['[fe]\na b', 'Line 2 has a variable that is not `name=value`.'],
-  ['[fe]\na ansible_host="{{ ip }}"', 'The address of a is a template of Ansible.'],
+  ['[fe]\na ansible_host="{{ ip }}"', 'The address of a is an Ansible template.'],
   ['fe_servers: [{ ip: a }]', 'Entry 1 of fe_servers has no `host`.'],
   ['fe_servers: [a]\nfe_servers: [b]', 'Line 2 is not valid YAML'],
   ['fe_servers: [*a]', 'An alias cannot be resolved'],

@@ -41,7 +41,7 @@ function ofAnsible(groups: Listed, hostvars: Readonly<Record<string, object>>) {
 
 function ofImport(name: string) {
   const inventory = parseInventoryOrTopology(textOf(name), new ImportedKeyTracker(), 'cluster.yaml');
-  if (!(inventory instanceof AnsibleInventory)) throw new Error(`${name} was taken for a topology of StarGo.`);
+  if (!(inventory instanceof AnsibleInventory)) throw new Error(`${name} was taken for a StarGo topology.`);
   return Object.fromEntries(
     [...inventory.machinesByName].map(([address, machine]) => {
       const groups = inventory.groupsOf(machine);

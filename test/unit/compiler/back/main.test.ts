@@ -298,7 +298,7 @@ describe('npm run import', () => {
     const { stdout, stderr } = project.run(['import', 'h1', '--out', '-']);
     expect(stdout).toContain('ports:\n      be_port: 19060\n');
     expect(stdout).not.toContain('http_port');
-    expect(stderr).toBe(`  192.168.1.10  founding FE (h1/starrocks-fe.env), BE (h1/Starrocks-BE.env.txt)
+    expect(stderr).toBe(`  192.168.1.10  bootstrap FE (h1/starrocks-fe.env), BE (h1/Starrocks-BE.env.txt)
 warning: h1: not read: fe.conf, starrocks-fe.env.txt.
 `);
   });

@@ -156,7 +156,7 @@ describe('a look-alike character in the YAML syntax of cluster.yaml', () => {
     ['byte order marks between joined files', clean.replaceAll('\n', '\n\ufeff')],
     ['directional marks around a copied address', clean.replace('192.168.1.10\n', '\u200e192.168.1.10\u200f\n')],
     ['bullets for dashes', clean.replaceAll('  - ', '  • ')],
-    ['no blanks behind the signs of an input method', clean.replaceAll(/(\w): (?=[\w"{])/g, '$1：')],
+    ['no spaces behind the signs of an input method', clean.replaceAll(/(\w): (?=[\w"{])/g, '$1：')],
     ['a comment behind a full-width sign', clean.replaceAll(' # ', '＃'.padStart(2))],
   ])('does not change the meaning of the file: %s', (_how, text) => {
     expect(read(text).cluster).toEqual(read(clean).cluster);

@@ -16,12 +16,12 @@ const named = (host: string): string => withHosts('db-1', 'db-2', host).replace(
 
 describe('a value in the wrong format for its key', () => {
   it.each([
-    ['CPUs with a blank between them', withHost('be: { cpuset: 1 2 }'), 'Write `"1,2"`'],
+    ['CPUs with a space between them', withHost('be: { cpuset: 1 2 }'), 'Write `"1,2"`'],
     ['two CPUs that may be a range', withHost('be: { cpuset: 0 15 }'), 'For example `0-15`'],
     ['a mask of CPUs', withHost('be: { cpuset: 0xff }'), ': CPUs are numbers'],
-    ['a user and a group with a blank between them', withHost('run_as: 1000 1000'), 'Write `"1000:1000"`'],
-    ['servers with a blank between them', withLine('kafka_host: a:9092 b:9092'), 'commas between them'],
-    ['an address with a blank between digits', fourth('192.168.1.1 4'), 'neither an IP address nor'],
+    ['a user and a group with a space between them', withHost('run_as: 1000 1000'), 'Write `"1000:1000"`'],
+    ['servers with a space between them', withLine('kafka_host: a:9092 b:9092'), 'commas between them'],
+    ['an address with a space between digits', fourth('192.168.1.1 4'), 'neither an IP address nor'],
     ['the API of a registry', withLine('images: { registry: mirror.internal/v2/ }'), 'A registry is written as'],
     ['a time as a clock shows it', withLine('timeouts: { drain: 1:30 }'), 'a time with units'],
     ['a network', fourth('192.168.1.16/28'), 'is a network'],
@@ -37,7 +37,7 @@ describe('a value in the wrong format for its key', () => {
     ['a fraction of a thread', withDefaults('be_conf: { be_service_threads: 1.5 }'), 'is a whole number'],
     ['more than 16 bits', withDefaults('be_conf: { tablet_max_versions: 50000 }'), 'Write 32767 or less'],
     ['a number with two dots', withDefaults('be_conf: { dictionary_encoding_ratio: 0.7.1 }'), 'is a number'],
-    ['an amount with a blank in it', withDefaults('be_conf: { datacache_disk_size: 1 0G }'), 'an amount of memory'],
+    ['an amount with a space in it', withDefaults('be_conf: { datacache_disk_size: 1 0G }'), 'an amount of memory'],
     ['a dash in a variable', withDefaults('fe_env: { OWNER: "Data – Platform" }'), 'write `\\u2013` between'],
     ['a comment of an ini file', `; sales\n${withLine('')}`, 'A comment begins with `#`'],
   ])('is refused: %s', (_what, text, said) => {
@@ -50,7 +50,7 @@ describe('an implausible value in cluster.yaml', () => {
     ['62 MB for a machine', withDefaults('resources: { memory: 62M }'), 'less than 1 GiB'],
     ['a heap of 8 MB', withDefaults('resources: { fe_heap: 8M }'), 'less than 128 MiB'],
     ['a range of CPUs backwards', withHost('be: { cpuset: 7-0 }'), 'Write 0-7'],
-    ['a mask of CPUs as a number', withHost('be: { cpuset: 65535 }'), 'no mask of bits'],
+    ['a mask of CPUs as a number', withHost('be: { cpuset: 65535 }'), 'not a bit mask'],
     ['a user by name', withHost('run_as: deploy'), 'that `id deploy` prints on the machine'],
     ['a group by name', withHost('run_as: "1000:staff"'), 'does not know the users and groups of its machine'],
     ['root as another user', withHost('run_as: root'), 'Delete `run_as`'],
@@ -59,7 +59,7 @@ describe('an implausible value in cluster.yaml', () => {
     ['a registry of one word', withLine('images: { registry: harbor }'), 'Without a dot or a port'],
     ['a variable as the user of a registry', login('$REGISTRY_USER'), 'the character $'],
     ['a server as a bucket', bucket('s3://minio.internal:9000/backups'), 'goes into `aws.s3.endpoint`'],
-    ['a blank in a location', bucket('s3://backups/star rocks'), 'has a blank'],
+    ['a space in a location', bucket('s3://backups/star rocks'), 'has a space'],
     ['the folder above in a location', bucket('s3://backups/../a'), 'the plain path'],
     ['a folder without a name', bucket('s3://backups/a//b'), 'the plain path'],
     ['a login in a location', bucket('s3://id:a/b@backups/a'), 'E_CONF_SECRET'],
@@ -70,7 +70,7 @@ describe('an implausible value in cluster.yaml', () => {
     ['an endpoint with two ports', endpoint('http://minio:9000:9001'), 'not the URL'],
     ['a region as the console shows it', region('Europe (Frankfurt) eu-central-1'), 'Write `eu-central-1`'],
     ['a zone as a region', region('eu-central-1a'), 'Write `eu-central-1`'],
-    ['a bucket as a property', bucket('s3://a1/b', 'aws.s3.region: us-east-1, aws.s3.bucket: c'), 'into `location`'],
+    ['a bucket as a property', bucket('s3://a1/b', 'aws.s3.region: us-east-1, aws.s3.bucket: c'), 'in `location`'],
     [
       'a property that no volume has',
       bucket('s3://lake/a', 'aws.s3.region: us-east-1, aws.s3.colour: red', 'shared_data'),

@@ -37,7 +37,7 @@ it('a conf key that prevents a downgrade causes a warning, but only if it is on 
     said(release, `be_conf: { enable_binary_plain_delta_offset: ${value} }`);
   expect(written('4.2.0', true)).toEqual([
     expect.stringMatching(
-      /W_CONF_KEY With `enable_binary_plain_delta_offset`, .* before 4\.2 cannot read: .*no way back/,
+      /W_CONF_KEY With `enable_binary_plain_delta_offset`, .* before 4\.2 cannot read: .*cannot roll back/,
     ),
   ]);
   expect([...written('4.2.0', false), ...written('4.1.8', true)]).toEqual([]);

@@ -29,13 +29,13 @@ describe('backup.databases', () => {
     '%s is refused, because it is not a database name',
     written => {
       expect(diagnose(withBackup(`databases: ${written}`))).toEqual([
-        expect.stringMatching(/^12:1[45] .*no pattern, no table, and no blank or comma/),
+        expect.stringMatching(/^12:1[45] .*no pattern, no table, and no space or comma/),
       ]);
     },
   );
 
   it.each([
-    ['\n    -sales\n    -hr', 'A blank is missing after the dash. | Write `[sales, hr]`.'],
+    ['\n    -sales\n    -hr', 'A space is missing after the dash. | Write `[sales, hr]`.'],
     ['\n    - `sales`', 'YAML has no backquotes. | Write `sales`.'],
     [' *', 'no key takes a pattern.'],
     [' "*"', '`all` means every database.'],

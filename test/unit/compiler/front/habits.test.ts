@@ -127,7 +127,7 @@ describe('an entry of `hosts`', () => {
     ['l92.168.1.10', 'has letters that look like digits'],
     ['192,168,1,10', 'has a comma instead of a dot'],
     ['192.168..1.10', 'has an extra dot'],
-    ['192.168.1.10# founding', 'is followed by a comment that lacks its blank or its `#`'],
+    ['192.168.1.10# founding', 'is followed by a comment that lacks its space or its `#`'],
   ])('%s is refused as a typo, with the intended address as the hint', (written, slip) => {
     expect(errors(withHosts(written, '192.168.1.11', '192.168.1.12'))).toEqual([
       `E_ADDRESS \`${written.replaceAll('"', '')}\` ${slip}. | Write 192.168.1.10.`,

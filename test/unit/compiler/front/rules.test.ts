@@ -78,7 +78,7 @@ const cases: readonly [string, string, ...string[]][] = [
   ['an image without a tag', withLine('images: { fe: starrocks/fe-ubuntu }'), '8:15 E_IMAGE'],
   ['an image with a moving tag', withLine('images: { fe: "starrocks/fe-ubuntu:3.3-latest" }'), '8:15 E_IMAGE'],
   ['an image of another release', withLine('images: { be: "starrocks/be-ubuntu:3.3.17" }'), '8:15 W_IMAGE_VERSION'],
-  ['an image with a blank', withLine('images: { be: starrocks/be ubuntu }'), '8:15 E_IMAGE'],
+  ['an image with a space', withLine('images: { be: starrocks/be ubuntu }'), '8:15 E_IMAGE'],
   ['a password', withVersion('3.3.18, password: hunter2'), '2:41 E_PASSWORD'],
   ['a user for deploys without a password', withVersion('3.3.18, user: starrocks_ha, password: false'), '2:61 E_VALUE'],
   ['a password of digits', withVersion('3.3.18, password: 12345'), '2:41 E_PASSWORD'],

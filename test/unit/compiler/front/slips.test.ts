@@ -35,10 +35,10 @@ const lines = file.split('\n').slice(0, -1);
 const slips: readonly [string, (line: string) => string][] = [
   ['a column too deep', line => ` ${line}`],
   ['a column too far left', line => line.replace(/^ /, '')],
-  ['without the blank after the colon', line => line.replace(': ', ':')],
+  ['without the space after the colon', line => line.replace(': ', ':')],
   ['without the colon', line => line.replace(/:(?= |$)/, '')],
   ['with `=` for the colon', line => line.replace(': ', ' = ')],
-  ['without the blank after the dash', line => line.replace('- ', '-')],
+  ['without the space after the dash', line => line.replace('- ', '-')],
   ['with a dash too many', line => line.replace(/^( *)(?=[a-z])/, '$1- ')],
   ['with a tab', line => line.replace(/^ {2}/, '\t')],
   ['with a quote that is not closed', line => line.replace(/: (?=\S)/, ': "')],

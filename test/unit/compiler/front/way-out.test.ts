@@ -23,8 +23,8 @@ const slips: Readonly<Record<string, string>> = {
   'machines as keys': `${withHosts().trimEnd()}\n  192.168.1.10:\n  192.168.1.11: { fe: observer }\n  192.168.1.12:\n`,
   'a folder as a key': withLine('defaults: { be: { storage: [{ /disk1: { medium: SSD } }] } }'),
   'a folder with the kind of disk behind it': withLine('defaults: { be: { storage: [{ /disk1: ssd }] } }'),
-  'no blanks between braces': withHosts('192.168.1.10', '192.168.1.11', '{address:192.168.1.12,fe:observer}'),
-  'no blank in a conf line': withLine('defaults: { fe_conf: {qe_max_connection:2048} }'),
+  'no spaces between braces': withHosts('192.168.1.10', '192.168.1.11', '{address:192.168.1.12,fe:observer}'),
+  'no space in a conf line': withLine('defaults: { fe_conf: {qe_max_connection:2048} }'),
   'a key below an address': withHosts('192.168.1.10', '192.168.1.11\n    fe: observer', '192.168.1.12'),
   'a key below a folder': withLine(
     'defaults:\n  be:\n    storage:\n      - /disk1\n        medium: SSD\n      - /disk2',
@@ -47,8 +47,8 @@ const slips: Readonly<Record<string, string>> = {
   'the heap by another name': withLine('defaults: { resources: { fe_memory: 4G } }'),
   'a range': withHosts('192.168.1.10–12'),
   'a list of last numbers': withHosts('192.168.1.10,11,12'),
-  'a topology of StarGo': `fe_servers:\n  - host: 10.0.0.1\nbe_servers:\n  - host: 10.0.0.1\n`,
-  'an inventory of Ansible': 'fe:\n  hosts:\n    10.0.0.1:\nbe:\n  hosts:\n    10.0.0.1:\n',
+  'a StarGo topology': `fe_servers:\n  - host: 10.0.0.1\nbe_servers:\n  - host: 10.0.0.1\n`,
+  'an Ansible inventory': 'fe:\n  hosts:\n    10.0.0.1:\nbe:\n  hosts:\n    10.0.0.1:\n',
   'the role of a machine': withHost('').replace('fe: none,', 'role: backend'),
   'an SSH server by another name': withHost('ssh: { hostname: db-3.internal }'),
 };
@@ -82,20 +82,14 @@ describe('a host entry that cannot be parsed', () => {
 
 describe("another tool's file saved as cluster.yaml", () => {
   it.each([
+    ['a StarGo topology', 'global: { user: sr }\nfe_servers:\n  - host: 10.0.0.1\nbe_servers:\n  - host: 10.0.0.1\n'],
+    ['a Kubernetes manifest', 'apiVersion: starrocks.com/v1\nkind: StarRocksCluster\nspec: { starRocksFeSpec: {} }\n'],
+    ['a Docker Compose file', 'services:\n  fe:\n    image: starrocks/fe-ubuntu:4.1.8\n'],
     [
-      'a topology of StarGo',
-      'global: { user: sr }\nfe_servers:\n  - host: 10.0.0.1\nbe_servers:\n  - host: 10.0.0.1\n',
-    ],
-    [
-      'a description for Kubernetes',
-      'apiVersion: starrocks.com/v1\nkind: StarRocksCluster\nspec: { starRocksFeSpec: {} }\n',
-    ],
-    ['a file of Docker Compose', 'services:\n  fe:\n    image: starrocks/fe-ubuntu:4.1.8\n'],
-    [
-      'an inventory of Ansible',
+      'an Ansible inventory',
       'all:\n  children:\n    fe:\n      hosts:\n        10.0.0.1:\n          ansible_user: sr\n',
     ],
-    ['an inventory of Ansible', 'starrocks:\n  hosts:\n    10.0.0.1:\n'],
+    ['an Ansible inventory', 'starrocks:\n  hosts:\n    10.0.0.1:\n'],
   ])('(%s) causes one error that suggests `npm run import`', (name, text) => {
     const { diagnostics } = readCluster({ file: 'clusters/eu/cluster.yaml', text, previous: undefined });
     expect(diagnostics.map(({ message }) => message)).toEqual([`This is ${name}, not a cluster.yaml.`]);

@@ -53,7 +53,7 @@ describe('a backup', () => {
     const report = await run({ dryRun: true });
     expect([report.outcome, report.steps.map(({ title }) => title)]).toEqual([
       'differs',
-      ['back up sales', 'back up hr', 'back up the metadata of the FEs', 'prove the backup'],
+      ['back up sales', 'back up hr', 'back up the metadata of the FEs', 'run a test restore'],
     ]);
     expect([fe.statements.filter(sql => /^(BACKUP|CREATE|DROP)/.test(sql)), own()]).toEqual([[], []]);
   });
@@ -120,7 +120,7 @@ describe('tables with non-ASCII names', () => {
     expect([report.outcome, report.problems]).toMatchObject([
       'failed',
       ['明细', '订单'].map(table => ({
-        message: `The table sales.${table} is not in the backup: the leader does not run with UTF-8, and would spoil its names.`,
+        message: `The table sales.${table} is not in the backup: the leader does not run with UTF-8, and would corrupt its names.`,
         hint: expect.stringContaining('npm run repair -- restart'),
       })),
     ]);

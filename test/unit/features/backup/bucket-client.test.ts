@@ -250,7 +250,7 @@ describe('the bucket login', () => {
     try {
       expect(await tokensOf(settingsOf('role', properties, person))).toEqual(['of-the-role']);
       const stranger = settingsOf('role', { ...properties, 'aws.s3.external_id': 'theirs' }, person);
-      await expect(clientOf(stranger).find('one')).rejects.toThrow(/cannot take the role arn.* 403 \(AccessDenied\)/);
+      await expect(clientOf(stranger).find('one')).rejects.toThrow(/cannot assume the role arn.* 403 \(AccessDenied\)/);
     } finally {
       sts.close();
     }

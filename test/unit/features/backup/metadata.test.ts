@@ -40,7 +40,7 @@ describe('the FE metadata in a backup', () => {
     const report = await fetched();
     expect([report.outcome, report.problems, fe.statements]).toEqual(['changed', [], []]);
     expect(report.dangers.join()).toContain('BEs delete every table and partition that is newer than the backup');
-    expect(report.dangers.join()).toContain('confirms writes that it loses');
+    expect(report.dangers.join()).toContain('acknowledges writes that it loses');
     expect(readFileSync(`${on('10.0.0.1')}/image/v2/image.101`).equals(disks.content)).toBe(true);
     expect(statSync(on('10.0.0.1')).mode & 0o777).toBe(0o700);
   });

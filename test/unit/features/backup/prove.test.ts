@@ -36,7 +36,7 @@ describe('the test restore of a backup', () => {
     const report = await run();
     expect([report.outcome, report.problems, report.dangers]).toEqual(['changed', [], []]);
     expect(report.steps.at(-1)).toMatchObject({
-      title: 'prove the backup',
+      title: 'run a test restore',
       outcome: 'done',
       reason: expect.stringMatching(/^(sales\.orders|hr\.people) came back with all [37] rows, and their values$/),
     });
@@ -54,7 +54,7 @@ describe('the test restore of a backup', () => {
     const report = await prove();
     expect([report.outcome, report.headline]).toEqual([
       'changed',
-      expect.stringMatching(/^proved the backup \w+: .* came back with all \d rows, and their values$/),
+      expect.stringMatching(/^verified the backup \w+: .* came back with all \d rows, and their values$/),
     ]);
   });
 
@@ -89,9 +89,9 @@ describe('the test restore of a backup', () => {
     const report = await run();
     expect([report.outcome, report.steps.at(-1)?.reason]).toEqual([
       'changed',
-      'not proven: the next backup tries again',
+      'not tested: the next backup tries again',
     ]);
-    expect(report.dangers).toEqual([expect.stringContaining('has not proven itself')]);
+    expect(report.dangers).toEqual([expect.stringContaining('has not passed a test restore')]);
     expect(await prove()).toMatchObject({ outcome: 'failed', problems: [{ code: 'E_BACKUP' }] });
   });
 });
@@ -117,7 +117,7 @@ describe('the scratch database of a test restore', () => {
     leave(['orders'], 3);
     starrocks.load(abandoned, { orders: 3 });
     const onProgress: ProgressCallback = ({ activity }) => {
-      if (activity?.startsWith('looking whether another run') === true) leave(['orders'], 4);
+      if (activity?.startsWith('checking for another test restore') === true) leave(['orders'], 4);
     };
     const options = optionsOf(new AbortController().signal, false, onProgress);
     const report = await runTestRestore(options, { polling: quick, access: new BackupConnections(options, gap) });
@@ -128,7 +128,7 @@ describe('the scratch database of a test restore', () => {
     leave(['orders']);
     starrocks.load(abandoned, { orders: 3, mine: 1 });
     const report = await run();
-    expect(report.dangers).toContain(`The database ${abandoned} stays, because somebody has made mine in it.`);
+    expect(report.dangers).toContain(`The database ${abandoned} stays, because somebody has created mine in it.`);
     expect(starrocks.rowCounts[abandoned]).toEqual({ mine: 1 });
   });
 

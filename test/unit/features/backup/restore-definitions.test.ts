@@ -296,7 +296,7 @@ describe('a restore asks for manual follow-up on', () => {
     const load = { Name: 'from_kafka', TableName: 'orders', State: 'PAUSED', Progress: '{"0":"499"}' };
     catalog.instead = sql => (sql === 'SHOW ROUTINE LOAD FROM `sales`' ? [load] : undefined);
     expect(await afterLoss()).toEqual([
-      'left-out: The routine load sales.from_kafka did not come back; it was paused. It wrote into orders, and stood at {"0":"499"}.',
+      'left-out: The routine load sales.from_kafka did not come back; it was paused. It wrote into orders, and had reached {"0":"499"}.',
     ]);
     expect(sent(/^CREATE ROUTINE/)).toEqual([]);
   });

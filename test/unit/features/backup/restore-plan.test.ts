@@ -70,10 +70,10 @@ describe('a restore plan', () => {
 
   it('never overwrites existing tables, not even those of an earlier restore', () => {
     const there = { sales: ['orders', 'orders_restored'], sales_restored: ['orders'] };
-    expect(plan('sales.orders', there)).toEqual([expect.stringContaining('sales.orders_restored is there already')]);
-    expect(plan('sales', there)).toEqual([expect.stringContaining('sales_restored is there already')]);
+    expect(plan('sales.orders', there)).toEqual([expect.stringContaining('sales.orders_restored already exists')]);
+    expect(plan('sales', there)).toEqual([expect.stringContaining('sales_restored already exists')]);
     expect(plan('all', { hr: ['x'] })).toEqual([
-      expect.stringContaining('has tables in hr, which `all` would write over'),
+      expect.stringContaining('has tables in hr, which `all` would overwrite'),
     ]);
   });
 });

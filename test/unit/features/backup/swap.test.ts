@@ -38,7 +38,7 @@ it("a swap's confirmation names the table and both row counts, and nothing chang
     [],
     'sales.orders has 5 rows, and the restored table 3 rows. The old one stays as orders_replaced. Replace sales.orders?',
   ]);
-  expect(report.dangers).toEqual([expect.stringContaining('from_kafka goes on writing into the old table')]);
+  expect(report.dangers).toEqual([expect.stringContaining('from_kafka keeps writing into the old table')]);
 });
 
 it('a swap names the columns that were added since the backup, in its question and in its report', async () => {

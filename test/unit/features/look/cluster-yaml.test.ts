@@ -237,7 +237,7 @@ test("import keeps a BE's CPU set, NUMA memory node and user", () => {
   expect(errors(clusterYaml)).toEqual([]);
   const mixed = importRunningCluster(seen, everywhere(seen, node('fe'), node('be', settings)), null);
   expect(mixed.clusterYaml).not.toContain('run_as:');
-  expect(mixed.notes).toContain('The nodes on 10.0.0.11 run as different users, and `run_as` holds for all.');
+  expect(mixed.notes).toContain('The nodes on 10.0.0.11 run as different users, and `run_as` applies to all.');
 });
 
 test('import takes a setting that this program does not know only if the conf file has it', () => {

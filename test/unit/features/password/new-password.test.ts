@@ -15,7 +15,7 @@ describe('a new password', () => {
     ['\n', 'NEW is empty'],
     ['one\ntwo', 'NEW has several lines or a control character'],
     ['one\ttwo', 'NEW has several lines or a control character'],
-    [' one', 'NEW begins or ends with a blank'],
+    [' one', 'NEW begins or ends with a space'],
   ])(
     'is refused with an explanation if it is empty, has a control character, or begins with a space: %j',
     (value, why) => {

@@ -104,7 +104,7 @@ describe('while every FE is at its connection limit', () => {
   });
 });
 
-it('FEs at their connection limit count for the majority while the leader gets their heartbeats', () => {
+it('FEs at their connection limit count toward the quorum while the leader gets their heartbeats', () => {
   const world = atConnectionLimit(atConnectionLimit(deployed(three), '10.0.0.1', 'LEADER'), '10.0.0.3', 'FOLLOWER');
   expect(story(three, world, restart)).toEqual(restarts(2, 3, 1));
 });

@@ -69,7 +69,7 @@ const refused = (world: World, wanted = desired) => {
 const hintOf = (world: World, wanted = desired) => planOf(world, wanted).problems[0]?.hint;
 
 describe('a machine with a new address', () => {
-  it('keeps its BE with its tablets, and its FE joins anew', () => {
+  it('keeps its BE with its tablets, and its FE rejoins', () => {
     expect(planOf(moved()).problems).toEqual([]);
     expect(statements(moved())).toEqual([
       { kind: 'moveBackend', host: OLD, port: 9050, new_address: NEW },

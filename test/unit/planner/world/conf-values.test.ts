@@ -7,7 +7,7 @@ const read = (text: string, kind: 'fe' | 'be' = 'fe') =>
 it.each([
   ['an equals sign', 'qe_slow_log_ms = 777'],
   ['a colon', 'qe_slow_log_ms: 777'],
-  ['a blank', 'qe_slow_log_ms\t777  '],
+  ['a space', 'qe_slow_log_ms\t777  '],
   ['the line ends of Windows', '# x\r\nqe_slow_log_ms=777\r\n'],
   ['those of old Macs', '# x\rqe_slow_log_ms=777\r'],
 ])('a hand-written conf line with %s is read as a setting', (_how, text) => {

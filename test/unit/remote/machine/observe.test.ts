@@ -507,7 +507,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
   });
 
   it.each([
-    ['is down', 'Cannot connect to the Docker daemon at unix:///x. Is the docker daemon running?\n', /does not run/],
+    ['is down', 'Cannot connect to the Docker daemon at unix:///x. Is the docker daemon running?\n', /is not running/],
     ['may not be used', 'permission denied while trying to connect to the Docker daemon socket\n', /may not use it/],
     ['fails otherwise', 'something odd\nhappened.\n', /^something odd happened$/],
   ])('reports a Docker that %s, and still reads the other facts', async (_, said, reason) => {

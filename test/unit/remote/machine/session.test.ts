@@ -180,7 +180,7 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       expect((await (await session(m)).observe()).docker).toEqual(seenBefore.docker);
       expect(asked()).toBe(0);
       const unseen = await session(m, {
-        before: { docker: unknownWithReason('its daemon does not run'), image_ids_by_reference: {} },
+        before: { docker: unknownWithReason('its daemon is not running'), image_ids_by_reference: {} },
       });
       expect((await unseen.observe()).docker).toEqual(seenBefore.docker);
       expect(asked()).toBe(2);

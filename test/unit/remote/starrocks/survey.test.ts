@@ -219,5 +219,5 @@ test('the survey of a big cluster skips or limits expensive queries, and its res
 
 test('the survey stops querying when its time limit is over, and says so', async () => {
   const seen = await survey({ totalMs: 0 }).catch((error: Error) => error.message);
-  expect(seen).toContain('the time of this look was over');
+  expect(seen).toContain('the time limit was reached');
 });

@@ -68,7 +68,7 @@ test('a new setting is tried on one FE only, and kept after three healthy heartb
 test.each([
   ['stopped answering', { ...well(2), answersRequests: false }],
   ['missed its heartbeats', well(2, { alive: false })],
-  ['ended and started again', well(2, { start_time: 'today' })],
+  ['crashed and restarted', well(2, { start_time: 'today' })],
 ])('a live setting change is rolled back if the node has %s after the change', async (harm, health) => {
   const { code, message } = await problemOf(tried(look => (look === 2 ? health : well(look))));
   expect([code, message, value]).toEqual([

@@ -82,7 +82,7 @@ const DESCRIPTIONS = {
     ...byHand,
     intent: 'restart',
     startsServices: true,
-    summary: 'restart services in safe order, even if nothing differs',
+    summary: 'do a rolling restart, even if nothing differs',
     confirmationQuestion: 'Restart them?',
   },
   reboot: {
@@ -151,7 +151,7 @@ const DESCRIPTIONS = {
     mentionsNewerPatches: true,
     isTerminalOnly: true,
     watchesDrift: true,
-    summary: 'show what differs from cluster.yaml: files, containers, labels, registration, versions, strangers',
+    summary: 'show what differs from cluster.yaml: files, containers, labels, registration, versions, unknown nodes',
   },
   diagnose: {
     kind: 'observe',
@@ -209,7 +209,7 @@ const DESCRIPTIONS = {
     intent: 'converge',
     usesBucket: true,
     inputs: ['what', 'from', 'databases'],
-    summary: 'bring a table, a database or everything back from a backup, beside what is there',
+    summary: 'restore a table, a database or everything from a backup, without overwriting data',
     confirmationQuestion: 'Restore this?',
   },
   password: {

@@ -48,12 +48,12 @@ export async function askStarRocksPassword(
     const verdict = await verdictOn(password);
     // If the cluster has no password yet, a deploy sets the typed one. A typo would lock everybody out, so ask twice.
     const sets = VERB_DESCRIPTIONS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
-    if (verdict === 'wrong') process.stderr.write('StarRocks does not take this password.\n');
+    if (verdict === 'wrong') process.stderr.write('StarRocks rejected this password.\n');
     else if (
       sets &&
       (await promptForSecret('The cluster does not know it yet. Type it again: ', variable)) !== password
     )
-      process.stderr.write('These are two different passwords.\n');
+      process.stderr.write('The passwords do not match.\n');
     else {
       typed.set(options.generated, password);
       return password;
@@ -78,7 +78,7 @@ export async function askNewPassword(generated: string, name: string | undefined
       typed.set(`${generated}\0new`, password);
       return password;
     }
-    process.stderr.write('These are two different passwords.\n');
+    process.stderr.write('The passwords do not match.\n');
   }
   return null;
 }

@@ -26,7 +26,7 @@ export async function runCommandLine(): Promise<void> {
 /** Returns the parser of the command line. @throws if an option has no kind of value */
 export function programOf(definitions: readonly CommandDefinition[]): Command {
   const program: Command = new Command('starrocks-ha')
-    .description('Compiles, deploys and looks after a StarRocks cluster that one cluster.yaml describes.')
+    .description('Compiles, deploys and operates a StarRocks cluster that one cluster.yaml describes.')
     .version(VERSION)
     // Let commands have a `--version` of their own: in `import --version 4.1.8`, it names a StarRocks release.
     .enablePositionalOptions()
@@ -68,7 +68,7 @@ const namesCluster = (command: Command): boolean => command.options.some(namesFi
 /** Adds `--cluster-name` to each command that is about a cluster. */
 export function addClusterNameOption(program: Command): void {
   for (const command of program.commands.filter(namesCluster))
-    command.option('--cluster-name <name>', 'the cluster in clusters/NAME; default: the one in whose folder you are');
+    command.option('--cluster-name <name>', 'the cluster in clusters/NAME; default: the one in the current folder');
 }
 
 /**

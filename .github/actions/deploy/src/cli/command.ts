@@ -82,7 +82,7 @@ const missingValueError = ({ long }: Option, next: string): DeployError =>
   new DeployError({
     code: 'E_INPUT',
     message: `${long} has no value: ${next} follows it.`,
-    hint: 'Write the value behind it. Check for a variable that is not set.',
+    hint: 'Write the value after it. Check for a variable that is not set.',
   });
 
 function kindOf({ flags }: Option): InputKindName {
@@ -114,7 +114,7 @@ export function localFileProblem(error: unknown): Problem | null {
     host: null,
     step: null,
     message: `${path} cannot be read or written here: ${what}.`,
-    hint: 'Correct the path or its permissions, then run this again: nothing was changed by halves.',
+    hint: 'Correct the path or its permissions, then run this again: nothing was left half done.',
   };
 }
 

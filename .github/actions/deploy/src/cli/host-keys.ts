@@ -72,7 +72,7 @@ async function confirmFingerprints(keys: readonly ScannedHostKey[]): Promise<Con
   );
   if (!canPromptUser()) return 'only shown';
   const which = keys.length === 1 ? 'it' : `all ${keys.length}`;
-  let answer = await askLine(`Are these the machines' own fingerprints? Write "yes" to trust ${which}: `);
+  let answer = await askLine(`Are these the machines' own fingerprints? Type "yes" to trust ${which}: `);
   while (answer !== null && !/^(yes|no?|)$/i.test(answer)) answer = await askLine('Please type "yes" or "no": ');
   return answer?.toLowerCase() === 'yes' ? 'yes' : 'refused';
 }

@@ -110,7 +110,7 @@ async function askAddresses(
   if (given !== undefined)
     return { typedHosts: splitList(given), addresses: splitList(given).map(one => shortIpv6(one) ?? one) };
   for (;;) {
-    const typed = splitMachineList(await askRequired('Addresses of its machines, the founding one first: ', '--hosts'));
+    const typed = splitMachineList(await askRequired('Addresses of its machines, the bootstrap FE first: ', '--hosts'));
     const found = await Promise.all(typed.map(addressOf));
     const unknown = typed.filter((_, at) => found[at] === null);
     if (unknown.length === 0) return { typedHosts: typed, addresses: found.flatMap(address => address ?? []) };

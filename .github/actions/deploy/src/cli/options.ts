@@ -20,7 +20,7 @@ export const SHARED_OPTIONS = {
 } as const;
 
 export const timeoutsOption = (example: string) =>
-  ['--timeouts <limits>', `instead of those of cluster.yaml: ${example}`] as const;
+  ['--timeouts <limits>', `override the timeouts of cluster.yaml: ${example}`] as const;
 
 export const ADDRESS_OPTION_HELP = 'a cluster without cluster.yaml, by one of its FEs: ADDRESS, or ADDRESS:QUERY_PORT';
 export const USER_OPTION_HELP = 'StarRocks user; the password is in the environment, or you are asked';
@@ -29,7 +29,7 @@ export const USER_OPTION_HELP = 'StarRocks user; the password is in the environm
 export const withClusterOptions = (command: Command): Command =>
   command
     .option(...SHARED_OPTIONS.generated)
-    .option('--cluster <file>', 'the cluster file that the folder must be fresh for', 'cluster.yaml')
+    .option('--cluster <file>', 'the cluster file that the folder must match', 'cluster.yaml')
     .option(...SHARED_OPTIONS.knownHosts)
     .option(...SHARED_OPTIONS.identity);
 

@@ -11,10 +11,10 @@ export function usageErrorHint(error: string, program: Command): string {
   if (!hasExtraWord) return '';
   if (words.some(word => /^(?!-)\p{Dash}/u.test(word))) return 'An option begins with two hyphens, not with a dash.\n';
   if (command.options.some(option => option.required && words.some(word => word.split('=')[0] === option.long)))
-    return "Put a text with blanks in quotes, and only commas into an option's list.\n";
+    return "Put a text with spaces in quotes, and only commas into an option's list.\n";
   return command.registeredArguments.length === 0
     ? ''
-    : `Run \`${name}\` once for each, or put a name with blanks in quotes.\n`;
+    : `Run \`${name}\` once for each, or put a name with spaces in quotes.\n`;
 }
 
 const givesValueToSwitch = (text: string, { options }: Command): boolean =>

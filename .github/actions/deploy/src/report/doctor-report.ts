@@ -166,7 +166,7 @@ export function proposedFixLines(all: readonly AutoFixableCheck[]): string[] {
   const where = (range: string): string => (range === machines ? '' : ` (${range})`);
   return [
     ...[...lines].map(([text, hosts]) => `${text}${where(addressRangeText(hosts))}`),
-    ...[...alike].map(([range, texts]) => `Settings of the kernel: ${texts.join(', ')}${where(range)}`),
+    ...[...alike].map(([range, texts]) => `Kernel settings: ${texts.join(', ')}${where(range)}`),
   ].flatMap(text => renderNoteForTerminal(noticeNote(text), 'never'));
 }
 

@@ -102,7 +102,7 @@ function briefCause(diagnosis: Diagnosis): Note {
     : { ...note, detail: note.detail.map(withoutLogPrefix) };
 }
 
-const UNCOMMITTED = 'This change is in no commit: the next deploy from main takes it back.';
+const UNCOMMITTED = 'This change is uncommitted: the next deploy from main reverts it.';
 
 function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   const { diagnoses, findings, headline, waiting = [], machines } = report;
@@ -189,7 +189,7 @@ export function confirmationQuestion(report: RunReport): string {
   if (stopsWholeCluster(report))
     return `This switches the WHOLE cluster ${cluster} off: no query and no load until \`npm run repair -- start\`. Go on?`;
   if (from !== undefined && downgradeWarning(from, version) !== null)
-    return `${from} cannot read the metadata afterwards. Upgrade with no way back?`;
+    return `${from} cannot read the metadata afterwards. Upgrade without a rollback?`;
   const isOut = report.waves.some(({ impact }) => impact !== null && isOutage(impact));
   return isOut ? `Clients cannot use the cluster meanwhile. ${question}` : question;
 }

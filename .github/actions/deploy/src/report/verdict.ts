@@ -71,7 +71,7 @@ function healthSentences({ findings }: RunReport): string {
       ? ''
       : ` ${plural(names.length, `health check ${verb}s`, `health checks ${verb}`)}: ${names.join(', ')}.`;
   };
-  const unread = findings.some(({ health }) => health === 'unknown') ? ' Some health checks lacked their facts.' : '';
+  const unread = findings.some(({ health }) => health === 'unknown') ? ' Some health checks had no data.' : '';
   return `${sentence('fail', 'fail')}${sentence('warn', 'warn')}${unread}`;
 }
 
@@ -259,7 +259,7 @@ function handVerdict({
   if (VERB_DESCRIPTIONS[mode].usesBucket) return `${cluster}: ${headline}.`;
   if (mode === 'password') {
     if (outcome === 'differs') return `${cluster}: would ${steps[0]?.title}. No node restarts for it.`;
-    return `${cluster}: the new password is in force${outcome === 'changed' ? '' : ' already'}. ${todo ?? ''}`.trimEnd();
+    return `${cluster}: the new password is in effect${outcome === 'changed' ? '' : ' already'}. ${todo ?? ''}`.trimEnd();
   }
   if (!VERB_DESCRIPTIONS[mode].skipsClusterVerification) return null;
   if (outcome === 'converged')

@@ -278,7 +278,7 @@ class LastSeenMachines {
         host: address,
         step: null,
         message: `${address} stopped answering before this run was done with it: ${machine?.known === false ? machine.reason : ''}.`,
-        hint: 'Check whether the machine is overloaded, and its network. Then deploy again: the run goes on where it ended.',
+        hint: 'Check whether the machine is overloaded, and its network. Then deploy again: the run continues where it stopped.',
       };
     });
   }

@@ -234,7 +234,7 @@ const jobsRunningProblem = (jobs: KnownOrUnknown<RunningJobs>, seconds: number):
   host: null,
   step: 'wait',
   message: `Nodes were not restarted, because these still ran after ${seconds} s: ${listed(jobs)}.`,
-  hint: 'Deploy again when they have finished, or raise `timeouts.jobs`. To restart nodes all the same, remove `interrupt_jobs: false` from cluster.yaml.',
+  hint: 'Deploy again when they have finished, or raise `timeouts.jobs`. To restart nodes anyway, remove `interrupt_jobs: false` from cluster.yaml.',
 });
 
 const areNone = (jobs: KnownOrUnknown<RunningJobs>): boolean => jobs.known && jobs.value.size === 0;

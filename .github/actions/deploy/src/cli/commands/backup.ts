@@ -26,7 +26,7 @@ export const BACKUP_COMMAND = defineClusterCommand('backup', {
           .conflicts('json')
           .implies({ list: true }),
       )
-      .option('--prove', 'bring a part of the newest one back, compare it with the original, and delete it again')
+      .option('--prove', 'run a test restore: restore a sample of the newest backup, compare it, and drop it')
       .addOption(
         new Option(
           '--databases <databases>',

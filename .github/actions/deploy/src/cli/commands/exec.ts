@@ -21,7 +21,7 @@ import { LineSplitter, writeWithBackpressure } from '../output.ts';
 
 export const EXEC_COMMAND: CommandDefinition = {
   name: 'exec',
-  summary: 'run a command on machines at once, with their names before the lines',
+  summary: 'run a command on machines at once, and prefix each line with the host',
   group: 'byHand',
   npmScriptDocs: [
     {
@@ -33,7 +33,7 @@ export const EXEC_COMMAND: CommandDefinition = {
   declareOptions: command =>
     addLoginOptionsForAddressFlag(
       command
-        .argument('<command...>', 'a text for the remote shell in quotes, or a program and its arguments')
+        .argument('<command...>', 'a quoted shell command, or a program and its arguments')
         .passThroughOptions()
         .option(...SHARED_OPTIONS.hosts)
         .option('--service <name>', 'in the container of this service: starrocks-fe, starrocks-be …')
@@ -67,7 +67,7 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
   const runningCommands = new Set<StreamedCommand>();
   const stop = () => {
     // A second Ctrl-C ends this program.
-    process.stderr.write('The command is told to stop. Press Ctrl-C again to leave it alone.\n');
+    process.stderr.write('Stopping the command. Press Ctrl-C again to leave it alone.\n');
     for (const one of runningCommands) stopStreamedCommand(one);
   };
   process.once('SIGINT', stop);
@@ -143,7 +143,7 @@ export function summariseOutcomes(outcomes: ReadonlyMap<string, Outcome>): strin
   return [
     `The command failed on ${failed.length} of ${plural(outcomes.size, 'machine')}:`,
     ...[...ends].map(
-      ([code, hosts]) => `${addressRangeText(hosts)}: ${code === null ? 'a signal ended it' : `exit code ${code}`}`,
+      ([code, hosts]) => `${addressRangeText(hosts)}: ${code === null ? 'killed by a signal' : `exit code ${code}`}`,
     ),
     ...mergeNotes(problems.map(problemNote)).map(note => renderNoteForLog(note, 'never')),
     '',

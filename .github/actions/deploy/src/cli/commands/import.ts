@@ -23,7 +23,7 @@ import { inspectCluster, type LookOptions } from './look.ts';
 
 export const IMPORT_COMMAND: CommandDefinition = {
   name: 'import',
-  summary: 'hand-kept app.env files, or a running cluster → cluster.yaml',
+  summary: 'write cluster.yaml from a running cluster, app.env files, StarGo or Ansible',
   group: 'describe',
   npmScriptDocs: [
     {
@@ -39,7 +39,7 @@ export const IMPORT_COMMAND: CommandDefinition = {
         .argument('[files...]', 'app.env of each host; starrocks-fe.env and starrocks-be.env beside it give the ports')
         .option('--version <release>', 'the StarRocks release that runs there, such as 4.1.8')
         .option('--out <file>', 'where to write; - prints', 'cluster.yaml')
-        .option('--force', 'write over an existing file'),
+        .option('--force', 'overwrite an existing file'),
     ).option('--from <address>', 'a running cluster instead of files: ADDRESS or ADDRESS:QUERY_PORT of an FE'),
   run: (files: string[], options: ImportFromOptions) =>
     options.from === undefined ? importFiles(files, options) : importFrom(files, options),

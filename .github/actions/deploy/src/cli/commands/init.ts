@@ -99,7 +99,7 @@ async function init(folder: string, options: InitOptions): Promise<number> {
     return 0;
   }
   await warnBelowTop(folder);
-  if (own !== null) printLine(`${CLUSTER} is there and stays as it is.`);
+  if (own !== null) printLine(`${CLUSTER} already exists and stays as it is.`);
   const bytes = missing.reduce((sum, [, wanted]) => sum + Buffer.byteLength(wanted), 0);
   if (options.dryRun === true) {
     printLine(`New files in ${escapeControlCharacters(resolve(folder))}:`);
@@ -139,7 +139,7 @@ function missingFiles(folder: string, files: TextsByPath): (readonly [string, st
   if (inTheWay.length > 0)
     throw new DeployError({
       code: 'E_IN_THE_WAY',
-      message: `${inTheWay.map(({ path }) => escapeControlCharacters(join(folder, path))).join(', ')} would be written over. Nothing was written.`,
+      message: `${inTheWay.map(({ path }) => escapeControlCharacters(join(folder, path))).join(', ')} would be overwritten. Nothing was written.`,
       hint: 'Choose an empty folder: starrocks-ha init FOLDER. To get a newer release of this program, run `npm run update`.',
     });
   return found.filter(({ there }) => there === null).map(({ path, text }) => [path, text]);
@@ -215,12 +215,12 @@ function refuseWhatIsThere(top: string, file: string): void {
     throw new DeployError({
       code: 'E_NO_REPOSITORY',
       message: `${top} is no repository that deploys a cluster. Nothing was written.`,
-      hint: 'Make one first: starrocks-ha init',
+      hint: 'Create one first: starrocks-ha init',
     });
   if (existsSync(file))
     throw new DeployError({
       code: 'E_IN_THE_WAY',
-      message: `${file} is there already. Nothing was written.`,
+      message: `${file} already exists. Nothing was written.`,
       hint: 'Choose another name.',
     });
 }

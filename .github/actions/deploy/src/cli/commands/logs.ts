@@ -235,7 +235,7 @@ export const LOGS_COMMAND = defineClusterCommand('logs', {
       withReportOptions(command)
         .option('--service <name>', 'only this service')
         .option('--out <folder>', 'write them there instead of printing them')
-        .option('--grep <pattern>', 'only lines with this text, in upper or lower case')
+        .option('--grep <pattern>', 'only lines with this text, ignoring case')
         .addOption(new Option('--follow', 'print new lines until Ctrl-C').conflicts(['out', 'json']))
         .addOption(
           new Option('--address <address>', `follow those of ${ADDRESS_OPTION_HELP}`).conflicts(['out', 'json']),

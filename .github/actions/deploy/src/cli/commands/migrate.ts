@@ -39,7 +39,7 @@ import { terminalColour } from '../run-in-terminal.ts';
 
 export const MIGRATE_COMMAND: CommandDefinition = {
   name: 'migrate',
-  summary: 'make a repository that was made from the template as small as one that init writes',
+  summary: 'convert a copy of the template into a small repository like those of init',
   group: 'program',
   declareOptions: command => command.option('--dry-run', 'show what would change').option('--yes', 'do not ask first'),
   run: migrate,
@@ -129,7 +129,7 @@ function checkClusters(): string {
   throw new DeployError({
     code: 'E_CLUSTER_FILE',
     message:
-      'This release refuses the lines above, which the release in this repository may accept. Nothing was changed.',
+      'This version refuses the lines above, which the version in this repository may accept. Nothing was changed.',
     hint: 'Change them as the help says, commit that, and run migrate again.',
   });
 }
@@ -199,7 +199,7 @@ function overview(
     ),
     ...[...editedWorkflows].flatMap(([path, to]) => [
       '',
-      `${path} was changed here, so it stays. These lines differ from those of this release:`,
+      `${path} was changed here, so it stays. These lines differ from those of this version:`,
       ...workflowPatch({ path, oldText: there.get(path) ?? '', newText: to })
         .split('\n')
         .map(escapeControlCharacters),

@@ -10,7 +10,7 @@ export const PASSWORD_COMMAND = defineClusterCommand('password', {
     withClusterOptions(command)
       .option(
         '--new-password-env <variable>',
-        'environment variable with the new password; default: that of the old one with _NEW behind it',
+        'environment variable with the new password; default: that of the old one with _NEW appended',
       )
       .option(...SHARED_OPTIONS.dryRun)
       .option(...SHARED_OPTIONS.yes)

@@ -33,17 +33,13 @@ export const RESTORE_COMMAND = defineClusterCommand('restore', {
           'metadata',
         ]),
       )
+      .addOption(new Option('--swap', 'swap the restored table in, and keep the old one').conflicts('from'))
       .addOption(
-        new Option('--swap', 'put the table that has come back in the place of the old one, which stays').conflicts(
-          'from',
-        ),
-      )
-      .addOption(
-        new Option('--metadata', 'bring the metadata of the FEs onto a machine, beside what is there').conflicts(
+        new Option('--metadata', 'copy the FE metadata of a backup to a machine, next to the current one').conflicts(
           'swap',
         ),
       )
-      .option('--dry-run', 'show what would come back and change nothing')
+      .option('--dry-run', 'show what would be restored and change nothing')
       .option(...SHARED_OPTIONS.yes)
       .option(...timeoutsOption('lock=3600'))
       .option(...SHARED_OPTIONS.details)

@@ -206,7 +206,7 @@ function checkedCharacters(statements: readonly UserSqlStatement[], text: string
   const column = found.index - text.lastIndexOf('\n', found.index);
   throw refused(
     `Line ${lineNumberAt(text, found.index)} has ${name} in column ${column}.`,
-    meant === '' ? 'Delete it.' : `Type ${meant === ' ' ? 'an ordinary blank' : `\`${meant}\``} in its place.`,
+    meant === '' ? 'Delete it.' : `Type ${meant === ' ' ? 'an ordinary space' : `\`${meant}\``} in its place.`,
   );
 }
 

@@ -16,7 +16,7 @@ import { loadUserSshKeys } from '../user-keys.ts';
 
 export const TRUST_COMMAND: CommandDefinition = {
   name: 'trust',
-  summary: "learn the machines' host keys, after a look at their fingerprints",
+  summary: "show the machines' host key fingerprints, and save those that you confirm",
   group: 'deploy',
   npmScriptDocs: [{ description: "shows the machines' host keys, and saves those that you confirm" }],
   declareOptions: command =>

@@ -70,7 +70,7 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
       run.notes.push(
         `A backup would fail: the cluster has no database ${abbreviateList(decision.absentDatabases, 5)}. Correct \`backup.databases\` in cluster.yaml.`,
       );
-    if (old.length > 0) run.notes.push(`A whole backup would replace ${abbreviateList(old, 3)}.`);
+    if (old.length > 0) run.notes.push(`A complete backup would replace ${abbreviateList(old, 3)}.`);
     const count = plural(databases.length, databaseNoun(decision));
     return { headline: `a backup would copy ${count} to ${access.settings.location}` };
   }
@@ -123,7 +123,7 @@ const planSteps = (run: BackupOrRestoreRun, { databases, needsTestRestore }: Bac
   run.plan([
     ...databases.map(({ name }) => ({ title: `back up ${name}`, reason: 'it has data' })),
     { title: 'back up the metadata of the FEs', reason: 'BEs cannot read their data without it' },
-    ...(needsTestRestore ? [{ title: 'prove the backup', reason: 'the last proof will be too old' }] : []),
+    ...(needsTestRestore ? [{ title: 'run a test restore', reason: 'the last one will be too old' }] : []),
   ]);
 
 const databaseNoun = ({ selectedDatabases }: BackupDecision): string =>
@@ -275,8 +275,8 @@ async function proveNewBackup(
 ): Promise<boolean> {
   let hasRun = false;
   await run.step([], async () => {
-    let summary = 'not proven: the next backup tries again';
-    hasRun = await run.attempt('The next backup tries the proof again.', async () => {
+    let summary = 'not tested: the next backup tries again';
+    hasRun = await run.attempt('The next backup tries the test restore again.', async () => {
       summary = await testRestoreBackup(run, backup, jobs);
     });
     return summary;

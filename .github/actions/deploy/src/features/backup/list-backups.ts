@@ -62,7 +62,7 @@ export function backupContentsText(backups: readonly Backup[], from: string): st
       ? [`  and ${plural(databases.length - MAX_LISTED_DATABASES, 'more database')}`]
       : []),
     '',
-    escapeControlCharacters(`To bring a table back:  npm run restore -- ${database}.${tables[0] ?? 'orders'}`),
+    escapeControlCharacters(`To restore a table:     npm run restore -- ${database}.${tables[0] ?? 'orders'}`),
     escapeControlCharacters(`A database:             npm run restore -- ${database}`),
     'Everything, on an empty cluster:  npm run restore -- all',
     ...(from === '' ? [] : [escapeControlCharacters(`Each with:  --from ${from.includes('/') ? from : chosen.name}`)]),
@@ -71,7 +71,7 @@ export function backupContentsText(backups: readonly Backup[], from: string): st
 
 function backupLine(backup: Backup): string {
   const { name, proven, damaged, cluster_snapshot: path } = backup;
-  const holds = `${name}  ${backupContentsSummary(backup)}${proven && damaged === undefined ? ', proven' : ''}`;
+  const holds = `${name}  ${backupContentsSummary(backup)}${proven && damaged === undefined ? ', tested' : ''}`;
   const text = path === undefined ? holds : `the whole cluster, in ${path}`;
   return escapeControlCharacters(`${utcMinuteText(backupStartTime(backup))}  ${text}`);
 }

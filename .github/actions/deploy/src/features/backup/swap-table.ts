@@ -134,7 +134,5 @@ async function lostColumnWarnings(sql: BackupSql, { database, original, copy }: 
 async function routineLoadWarnings(sql: BackupSql, database: string, table: string): Promise<string[]> {
   return (await sql.query(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`))
     .filter(({ TableName: into }) => into === table)
-    .map(
-      ({ Name: job }) => `The routine load ${job} goes on writing into the old table: stop it, and create it again.`,
-    );
+    .map(({ Name: job }) => `The routine load ${job} keeps writing into the old table: stop it, and create it again.`);
 }

@@ -44,9 +44,11 @@ async function chooseAndProve(run: BackupOrRestoreRun): Promise<RunConclusion> {
   await run.access.observe();
   const backup = chooseBackupToProve(await run.backups(), run.options.desired.cluster.backup?.databases);
   const { name } = backup;
-  run.plan([{ title: 'prove the backup', reason: 'a part of it comes back for a moment' }]);
+  run.plan([{ title: 'run a test restore', reason: 'a sample is restored, compared and dropped' }]);
   if (run.options.dryRun)
-    return { headline: `a proof would bring back a part of the backup ${name}, compare it, and delete it again` };
+    return {
+      headline: `a test restore would bring back a part of the backup ${name}, compare it, and delete it again`,
+    };
   const jobs = await run.openRepository();
   await cleanUpKilledTestRestores(run);
   let summary = 'nothing was compared';
@@ -55,7 +57,7 @@ async function chooseAndProve(run: BackupOrRestoreRun): Promise<RunConclusion> {
     return summary;
   });
   await publishBackupMetrics(run);
-  return { headline: `${run.results.every(isGoodResult) ? 'proved' : 'tried'} the backup ${name}: ${summary}` };
+  return { headline: `${run.results.every(isGoodResult) ? 'verified' : 'tried'} the backup ${name}: ${summary}` };
 }
 
 /**
@@ -101,7 +103,7 @@ async function restoreSample(
   jobs: BackupOrRestoreJobContext,
 ): Promise<RestoredSample> {
   const { bucket, sql, cluster } = run.access;
-  run.doing('choosing tables to bring back');
+  run.doing('choosing tables to restore');
   const rowCountsByDatabase = (await bucket.rowCountsOf(backup)) ?? new Map<string, RowCounts>();
   const candidates = await samplePartitionCandidates({ sql, bucket }, backup, rowCountsByDatabase);
   const samples = chooseSamplePartitions(candidates, backup.name, cluster.freeBytes);
@@ -173,7 +175,7 @@ async function compareValues(
         found.set(`${database}.${table}`, isSame);
     } catch (error) {
       if (!(error instanceof SqlFailure)) throw error;
-      run.notes.push(`The proof could not compare the values of ${database}.${table}. ${error.problem.message}`);
+      run.notes.push(`The test restore could not compare the values of ${database}.${table}. ${error.problem.message}`);
     }
   }
   return found;
@@ -226,6 +228,6 @@ const notProvenError = ({ name }: Backup, why: string): DeployError =>
   new DeployError({
     code: 'E_BACKUP',
     step: 'prove',
-    message: `The backup ${name} has not proven itself: ${why}`,
+    message: `The backup ${name} has not passed a test restore: ${why}`,
     hint: 'Back up at an hour when fewer tables are written to. `npm run restore` with the name of a table brings that back.',
   });

@@ -96,7 +96,7 @@ function refuseUnsupportedCluster({ frontends, backends, volume }: ClusterSurvey
   if (volume !== undefined && backends.length > 0)
     refuse(
       'This cluster keeps its data on object storage and has BEs, for which cluster.yaml has no place there.',
-      'Replace its BEs by compute nodes first. `look` works all the same.',
+      'Replace its BEs by compute nodes first. `look` still works.',
     );
   refuseMixedAddresses({ frontends, backends }, refuse);
 }
@@ -116,12 +116,12 @@ function refuseMixedAddresses(
   if (strange.length > 0)
     refuse(
       `Nodes are registered as ${strange.slice(0, 3).join(', ')}, and cluster.yaml takes only addresses and names at which other machines reach a node.`,
-      'Keep deploying it as before. `look` works all the same.',
+      'Keep deploying it as before. `look` still works.',
     );
   if (hosts.some(isIpv6) && hosts.some(host => addressKind(host) === 'ipv4'))
     refuse(
       'Some nodes are registered under IPv4 addresses and some under IPv6 addresses, and cluster.yaml takes one of the two.',
-      'Keep deploying it as before. `look` works all the same.',
+      'Keep deploying it as before. `look` still works.',
     );
   const byName = isHostNameRatherThanIp(frontends[0]?.host ?? '');
   const others = hosts.filter(host => isHostNameRatherThanIp(host) !== byName);
@@ -132,8 +132,8 @@ function refuseMixedAddresses(
   refuse(
     `Some nodes are registered under ${is} (${others.slice(0, 3).join(', ')}), and the others are not. Which of the two a new node gets depends on the FE that leads.`,
     isOfFe
-      ? 'Register these FEs as the others, one after the other: stop it, drop it, add it, and start it with an empty metadata folder. `look` works all the same.'
-      : `Register them as the others: \`${renameHostSql('BACKEND', first, wanted)}\`. A BE keeps its data and does not restart. \`look\` works all the same.`,
+      ? 'Register these FEs as the others, one after the other: stop it, drop it, add it, and start it with an empty metadata folder. `look` still works.'
+      : `Register them as the others: \`${renameHostSql('BACKEND', first, wanted)}\`. A BE keeps its data and does not restart. \`look\` still works.`,
   );
 }
 
@@ -218,7 +218,7 @@ function noteUnseen({ fe_settings, be_settings }: ClusterSurvey, machines: Inven
   const blind = Object.entries(fe_settings).flatMap(([host, one]) => (one.known ? [] : [host]));
   if (blind.length > 0) note(`the settings of the FEs on ${addressRangeText(blind)} are not known: check fe_conf`);
   if (!be_settings.known)
-    note('the BEs did not tell their settings: be_conf has what their conf files say, if they were seen');
+    note('the BEs did not report their settings: be_conf has what their conf files say, if they were seen');
   if (reachedMachines(machines).length === 0) {
     const why = Object.values(machines).find(one => !one.known);
     note(

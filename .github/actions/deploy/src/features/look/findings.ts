@@ -63,7 +63,7 @@ function nodeFindings(seen: ClusterMembers): AssessmentFinding[] {
     : [
         failureFinding(
           'no-leader',
-          'No FE leads, so nothing can be loaded or changed. The asked FE told what it remembers.',
+          'No FE leads, so nothing can be loaded or changed. The FE that answered shows its last known state.',
           'Start the FEs that are down: more than half of the voting ones must run.',
         ),
       ];
@@ -104,7 +104,7 @@ function quorumFindings({ frontends }: ClusterSurvey): AssessmentFinding[] {
   const text =
     voters < 3
       ? `The cluster has ${plural(voters, 'voting FE')}, so it stops when one fails.`
-      : `${voters} voting FEs bear no more failures than ${voters - 1}.`;
+      : `${voters} voting FEs survive no more failures than ${voters - 1}.`;
   return [warningFinding('fe-count', text, 'Run three or five follower FEs: add one, or make one an observer.')];
 }
 
@@ -286,7 +286,7 @@ const loginFindings = ({ logs_in_without_password, user }: ClusterSurvey): Asses
         warningFinding(
           'no-password',
           `${user} logs in without a password, from every machine that reaches the FEs.`,
-          "SET PASSWORD = '*…' sets one on all FEs at once. Send its hash: StarRocks 4 writes a plain word into its audit log.",
+          "SET PASSWORD = '*…' sets one on all FEs at once. Send its hash: StarRocks 4 writes a plain-text password into its audit log.",
         ),
       ]
     : [];

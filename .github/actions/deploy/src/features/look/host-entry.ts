@@ -40,7 +40,7 @@ export function importedHostEntry(source: HostImportContext): HostYamlInput {
 function runAsEntry({ machine, inventory, addNote }: HostImportContext): Partial<HostYamlInput> {
   const [user, ...others] = new Set((inventory?.nodes ?? []).map(node => node.user.replace(/^(\d+):\1$/, '$1')));
   if (others.length > 0)
-    addNote(`the nodes on ${machine.address} run as different users, and \`run_as\` holds for all`);
+    addNote(`the nodes on ${machine.address} run as different users, and \`run_as\` applies to all`);
   // Set `run_as` only if the machine was inspected as root. With `run_as`, the container that a deploy creates must
   // start as root, because only root may change the owner of files.
   const isKnown = inventory?.ranAsRoot === true && user !== undefined && /^[1-9]/.test(user);

@@ -66,7 +66,7 @@ const KERNEL_CHECKS: readonly (readonly [
   [
     'clock',
     facts => facts['clock_synchronised'] === 'no',
-    'Nobody sets the clock',
+    'The clock is not synchronised',
     'FEs stop when clocks differ by 5 s.',
   ],
 ];

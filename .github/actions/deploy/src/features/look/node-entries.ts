@@ -102,7 +102,7 @@ function metadataEntry(
   if (metadataFolder === null) return {};
   const path = containerPathToHostPath(metadataFolder.path, container);
   if (path === null) {
-    addNote(`the metadata of ${who} lies inside its container, and is lost with it`);
+    addNote(`the metadata of ${who} is inside its container, and is lost with it`);
     return {};
   }
   const folder = path.endsWith(DEFAULT_META) ? path.slice(0, -DEFAULT_META.length) : '';
@@ -272,7 +272,7 @@ function storageEntry(
   }
   const there = containerPathToHostPath(path, node.container);
   if (there === null) {
-    note(`the folder ${path} of the BE on ${row.host} lies inside its container, and is lost with it`);
+    note(`the folder ${path} of the BE on ${row.host} is inside its container, and is lost with it`);
     return [];
   }
   const isSsd = medium === null ? writtenFolders(one).find(folder => folder.path === path)?.isSsd : medium === 'SSD';

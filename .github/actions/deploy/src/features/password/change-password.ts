@@ -318,7 +318,7 @@ const cutShort: Problem = {
   host: null,
   step: null,
   message: 'The run was cancelled before every FE was asked for the new password.',
-  hint: 'Run it again: it finds out which password is in force, and continues.',
+  hint: 'Run it again: it finds out which password is in effect, and continues.',
 };
 
 export interface NewPassword {
@@ -346,8 +346,8 @@ export function readNewPassword(value: string | undefined, variable: string): st
     );
   if (password.trim() !== password)
     throw newPasswordError(
-      `${variable} begins or ends with a blank`,
-      'Remove the blank: other programs may not keep it.',
+      `${variable} begins or ends with a space`,
+      'Remove the space: other programs may not keep it.',
     );
   return password;
 }

@@ -40,7 +40,7 @@ function unusableDocker(said: string): ObservedMachine['docker'] {
   if (/permission denied/i.test(said))
     return unknownWithCause('forbidden', 'the SSH user may not use it (permission denied on its socket)');
   if (/cannot connect to the docker daemon|is the docker daemon running/i.test(said))
-    return unknownWithReason('its daemon does not run');
+    return unknownWithReason('its daemon is not running');
   return unknownWithReason(said.trim().replace(/\s+/g, ' ').replace(/\.$/, '') || 'its daemon does not answer');
 }
 

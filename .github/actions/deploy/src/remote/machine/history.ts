@@ -39,7 +39,7 @@ export function readRestoreRecords(
     throw new DeployError({
       code: 'E_RESTORE',
       host: host.address,
-      message: `${host.address} cannot read ${file}: ${stderr.trim().split('\n').at(-1) || 'the command was ended'}.`,
+      message: `${host.address} cannot read ${file}: ${stderr.trim().split('\n').at(-1) || 'the command was killed'}.`,
       hint: 'Fix that, and run this again.',
     });
   };

@@ -98,7 +98,7 @@ async function startScript(
     throw new DeployError({
       code: 'E_METADATA',
       host: host.address,
-      message: `${host.address} cannot ${words[0]} the image of the metadata: ${said.trim().split('\n').at(-1) || 'the command was ended'}.`,
+      message: `${host.address} cannot ${words[0]} the image of the metadata: ${said.trim().split('\n').at(-1) || 'the command was killed'}.`,
       hint: 'Fix that, and run this again.',
     });
   });

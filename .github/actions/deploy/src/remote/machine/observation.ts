@@ -365,7 +365,7 @@ const unreadableDataError = (host: CompiledHost, paths: readonly string[]): Depl
     code: 'E_PERMISSION',
     host: host.address,
     step: 'observe',
-    message: `The user ${host.ssh.user} may not look into ${paths.join(', ')} on ${host.address}, so its contents are unknown.`,
+    message: `The user ${host.ssh.user} cannot read ${paths.join(', ')} on ${host.address}, so its contents are unknown.`,
     hint: `To be root there, ${becomeRootHint(host)}.`,
   });
 

@@ -75,7 +75,7 @@ async function load({ image, dockerSaveArgs }: LocalImage, target: Target): Prom
   try {
     await pipeline(saving.stdout, createGzip({ level: 1 }), stream, { signal: limit });
     const ended = await code;
-    if (ended !== 0) throw new Error(said.trim().split('\n').at(-1) || `docker load ended with ${ended}`);
+    if (ended !== 0) throw new Error(said.trim().split('\n').at(-1) || `docker load exited with ${ended}`);
   } catch (error) {
     const late = limit.aborted ? `it took longer than ${limitSeconds} s` : (error as Error).message;
     throw notSentError(

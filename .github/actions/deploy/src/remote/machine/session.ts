@@ -183,7 +183,7 @@ export async function openMachineSession(
     writeBackups: async text => {
       const { exitCode, output } = await ask(
         { operationName: 'writeBackups', args: [text.trimEnd()] },
-        'the backups were told',
+        'the backup metrics were written',
         query,
       );
       if (exitCode !== 0) throw operationError(host, 'writeBackups', say(output));
@@ -224,7 +224,7 @@ const CAUSES: readonly Cause[] = [
     errorPattern: /^E_DATA_MOVED/m,
     code: 'E_DATA_MOVED',
     message: host => `Data on ${host.address} cannot move to its new folder`,
-    hint: 'The reason is below. The node goes on with its old folder, which nothing has changed. Fix the reason and deploy again, or put the old folder back into cluster.yaml.',
+    hint: 'The reason is below. The node keeps its old folder, which nothing has changed. Fix the reason and deploy again, or put the old folder back into cluster.yaml.',
   },
   {
     errorPattern: /^E_TMP/m,
@@ -254,7 +254,7 @@ const CAUSES: readonly Cause[] = [
     errorPattern: /^E_INHIBITED/m,
     code: 'E_INHIBITED',
     message: host => `A program on ${host.address} forbids a reboot, so nothing was stopped there`,
-    hint: 'It is named below. When it has ended, run this again: it goes on with the machines that are left.',
+    hint: 'It is named below. When it has ended, run this again: it continues with the remaining machines.',
   },
   {
     errorPattern: /^E_DISK_SHORT/m,
@@ -290,7 +290,7 @@ const CAUSES: readonly Cause[] = [
   {
     errorPattern: /cannot connect to the docker daemon|is the docker daemon running/i,
     code: 'E_DOCKER_DOWN',
-    message: host => `Docker does not run on ${host.address}`,
+    message: host => `Docker is not running on ${host.address}`,
     hint: 'Start it there: `systemctl start docker`.',
   },
   {
@@ -338,7 +338,7 @@ const preRebootCommandError = ({ address }: CompiledHost, code: number, output: 
     code: 'E_COMMAND',
     host: address,
     message: `Your command failed on ${address} with exit code ${code}, so the machine does not reboot.`,
-    hint: 'Read its last lines, fix the cause, and run this again: it goes on with the machines that are left.',
+    hint: 'Read its last lines, fix the cause, and run this again: it continues with the remaining machines.',
     detail: output.trimEnd().split('\n').slice(-DETAIL_LINES),
   });
 

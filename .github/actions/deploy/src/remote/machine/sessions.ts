@@ -174,7 +174,7 @@ const notBack = (address: string, seen: KnownOrUnknown<ObservedMachine>): Deploy
     code: 'E_NOT_BACK',
     host: address,
     message: `${address} has not come back from its reboot: ${seen.known ? 'it has not rebooted yet, or Docker has not started' : seen.reason}.`,
-    hint: 'Look at its console. When it is up, run this again: it goes on with the machines that are left.',
+    hint: 'Look at its console. When it is up, run this again: it continues with the remaining machines.',
   });
 
 const lockTaken = (address: string): DeployError =>
@@ -182,5 +182,5 @@ const lockTaken = (address: string): DeployError =>
     code: 'E_LOCKED',
     host: address,
     message: `Another run locked ${address} while it rebooted.`,
-    hint: 'Wait until that run ends, and run this again: it goes on with the machines that are left.',
+    hint: 'Wait until that run ends, and run this again: it continues with the remaining machines.',
   });

@@ -73,6 +73,6 @@ export async function checkDeployRights(sql: SqlConnection, user: string): Promi
 const otherPasswordError = (user: string) =>
   new DeployError({
     code: 'E_PASSWORD_WRONG',
-    message: `The StarRocks user ${user} exists, but has another password than the one given to this run, which is root's.`,
+    message: `The StarRocks user ${user} exists, but has a different password from the one given to this run, which is root's.`,
     hint: `Give this run the password of ${user}, or write the name of a new user in cluster.yaml.`,
   });

@@ -167,7 +167,7 @@ const badValueError = ({ service, node, settings }: SetSettingsStatement, name: 
     code: 'E_SETTING_VALUE',
     host: node.host,
     message: `${service} on ${node.host} refuses ${name} = ${settings[name]}: ${why.replace(/\.$/, '')}.`,
-    hint: 'Write another value into cluster.yaml: with this one, the node would not start again. It runs on with the old one.',
+    hint: 'Write another value into cluster.yaml: with this one, the node would not start again. It keeps running with the old one.',
   });
 
 const ANSWER_BYTES = 64 * 1024;
@@ -288,7 +288,7 @@ async function watchForHarm(first: NodeHealth, trial: SettingsRollbackOptions): 
     if (row === null) continue;
     if (!row.alive) return 'missed its heartbeats';
     started ??= reportedStartTime(row);
-    if (reportedStartTime(row) !== started) return 'ended and started again';
+    if (reportedStartTime(row) !== started) return 'crashed and restarted';
     if (answersRequests !== true) continue;
     // Do not count the first heartbeat that is seen, because it may date from before the settings changed.
     if (heard.add(row.last_heartbeat).size > HEARTBEATS) return null;

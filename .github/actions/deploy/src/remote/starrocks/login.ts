@@ -119,7 +119,7 @@ const passwordMissingError = (user: string) =>
 const passwordWrongError = (user: string) =>
   new DeployError({
     code: 'E_PASSWORD_WRONG',
-    message: `The StarRocks user ${user} has another password than the one given to this run${user === ROOT_USER ? '' : ', or does not exist'}.`,
+    message: `The StarRocks user ${user} has a different password from the one given to this run${user === ROOT_USER ? '' : ', or does not exist'}.`,
     hint: `If it was changed, put the new one into the secret or the environment variable that this run reads it from.${
       user === ROOT_USER
         ? LOST_PASSWORD_HINT

@@ -271,7 +271,7 @@ async function assumeRole(
   if (isTransientResponse(answer)) throw new Error(said);
   throw new AssumeRoleDeniedError({
     code: 'E_STORAGE',
-    message: `The keys of the bucket cannot take the role ${role}: ${said}.`,
+    message: `The keys of the bucket cannot assume the role ${role}: ${said}.`,
     hint: 'Check that the role trusts the owner of these keys, and `aws.s3.external_id`.',
   });
 }

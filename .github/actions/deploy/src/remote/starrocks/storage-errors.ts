@@ -72,7 +72,7 @@ export function storageRefusalHint(answer: StorageAnswer, key: BucketKey): strin
   if (/^(InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken|InvalidToken(Id)?)$/.test(code))
     return `Check the keys ${placeOf(key, 'secrets', 'RESTORE_ACCESS_KEY and RESTORE_SECRET_KEY')}.`;
   if (code === 'AccessDenied' || (code === '' && [401, 403].includes(status)))
-    return `Check the rights of the keys, and the policy of the bucket. ${NEEDED_RIGHTS[key]}${isPlain ? ` If the policy demands TLS, ${useTls}.` : ''}`;
+    return `Check the permissions of the keys, and the policy of the bucket. ${NEEDED_RIGHTS[key]}${isPlain ? ` If the policy demands TLS, ${useTls}.` : ''}`;
   return code === ''
     ? `Check that ${url.origin} is the address of an S3 service, and not of its console or another server.`
     : 'Fix what the object storage reports, and run this again.';
@@ -96,7 +96,7 @@ export function describeConnectionFailure(
   if (/SELF_SIGNED|UNABLE_TO/.test(code))
     return {
       reason,
-      hint: 'Name the certificate of its authority in the run’s NODE_EXTRA_CA_CERTS. The FEs and BEs must trust it too.',
+      hint: 'For a private CA, put its certificate into the run’s NODE_EXTRA_CA_CERTS. The FEs and BEs must trust it too.',
     };
   if (/CERT/.test(code)) return { reason, hint: `Renew its certificate, or correct the endpoint ${place}.` };
   const otherScheme = {

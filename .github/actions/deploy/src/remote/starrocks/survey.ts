@@ -283,7 +283,7 @@ class SurveyReader extends SqlSession {
 
   /** Runs a query. Returns an `unknown` value with the reason if it fails or the deadline has passed. */
   async ask(statement: string): Promise<KnownOrUnknown<SqlRow[]>> {
-    if (performance.now() > this.#deadlineMs) return unknownWithReason('the time of this look was over');
+    if (performance.now() > this.#deadlineMs) return unknownWithReason('the time limit was reached');
     try {
       return knownValue(await this.once(sql => sql.query(statement)));
     } catch (error) {

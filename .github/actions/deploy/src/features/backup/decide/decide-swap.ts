@@ -40,11 +40,7 @@ export function decideSwap(
   const original = tables.get(name);
   if (original === undefined) throw noSuchTableError(what);
   if (tables.has(restored) && tables.has(kept))
-    throw notSwappedError(
-      what,
-      `${database}.${kept} is there already`,
-      'Rename it, or delete it by yourself (DROP TABLE).',
-    );
+    throw notSwappedError(what, `${database}.${kept} is there already`, 'Rename it, or drop it yourself (DROP TABLE).');
   const record = restores.find(one => one.what === what && one.isCopy);
   const isAsRestored = (table: LiveTable): boolean => tableDigest(table) === record?.digests?.[restored];
   // A swap that was killed halfway has already given the copy the name for the original.

@@ -136,15 +136,15 @@ export function resolveRestoreNameConflicts(
   if (taken.length === 0) return [...plans];
   if (part.kind === 'all') {
     throw restoreError(
-      `The cluster has tables in ${taken.join(', ')}, which \`${RESTORE_ALL}\` would write over.`,
+      `The cluster has tables in ${taken.join(', ')}, which \`${RESTORE_ALL}\` would overwrite.`,
       'Choose the other databases with `--databases`. Or restore one database or table: it comes back beside what is there.',
     );
   }
   const [also] = plans.flatMap(plan => takenIn(withRestoredSuffix(plan)) ?? []);
   if (also === undefined) return plans.map(withRestoredSuffix);
   throw restoreError(
-    `${also} is there already, perhaps from an earlier restore.`,
-    `Rename it, or delete it by yourself (DROP ${part.kind.toUpperCase()}).`,
+    `${also} already exists, perhaps from an earlier restore.`,
+    `Rename it, or drop it yourself (DROP ${part.kind.toUpperCase()}).`,
   );
 }
 

@@ -107,5 +107,5 @@ export function restoreHeadline(what: string, results: readonly ItemResult[]): s
   if (problemsOfResults(results).length > 0) return `could not restore ${what}`;
   const unsure = results.filter(({ item, kind }) => item === 'table' && kind === 'not-compared').length;
   if (unsure > 0) return `restored ${what}, but ${plural(unsure, 'table')} may differ from it`;
-  return `restored ${what}${results.every(isGoodResult) ? '' : ', but not all is as it was'}`;
+  return `restored ${what}${results.every(isGoodResult) ? '' : ', with differences'}`;
 }

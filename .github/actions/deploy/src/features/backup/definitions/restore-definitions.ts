@@ -110,7 +110,7 @@ export async function restoreDefinitions(
 }
 
 const NOT_IN_FORMAT_1 =
-  'Release 0.3.0 has made this backup. It knows no colocation, no numbers of replicas, no global variables and no properties of users.';
+  'Version 0.3.0 made this backup. It knows no colocation, no numbers of replicas, no global variables and no properties of users.';
 
 const ALL_ROLES =
   'This backup does not know default roles, so all roles of a user are in force at each login. SET DEFAULT ROLE chooses fewer.';

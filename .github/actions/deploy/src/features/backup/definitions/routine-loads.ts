@@ -92,7 +92,7 @@ export function recreateRoutineLoadInstructions({ database, table, name, state, 
   const stopped = `The routine load ${database}.${name} did not come back${state === 'PAUSED' ? '; it was paused' : ''}.`;
   if (state === '') return `${stopped} This backup does not know its offsets. Create it again.`;
   if (job === null || !areContained(job.clauses))
-    return `${stopped} It wrote into ${table}, and stood at ${JSON.stringify(progress)}.`;
+    return `${stopped} It wrote into ${table}, and had reached ${JSON.stringify(progress)}.`;
   const offsets = Object.keys(progress).length > 0 && {
     kafka_partitions: Object.keys(progress).join(','),
     kafka_offsets: Object.values(progress).map(nextOffset).join(','),

@@ -84,7 +84,7 @@ export const changesToDisablePartitionExpiry = (table: TableName, expiry: Partit
  */
 export const reenablePartitionExpiryHints = (table: TableName, expiry: PartitionExpiry): string[] =>
   Object.entries(expiry).map(([key, value]) => {
-    const more = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will fail in time' : '';
+    const more = key.startsWith('dynamic_') ? ' and gets no new ones, so loads will eventually fail' : '';
     const start = setStatement(table, { [key]: value });
     return `${table.database}.${table.table} keeps its old partitions${more}. To start ${key.split('.')[0]} again: ${start};`;
   });

@@ -297,7 +297,7 @@ export const BACKUP_INTERRUPTED_PROBLEM = {
   code: 'E_CANCELLED',
   step: 'backup',
   message: 'The run was interrupted before its backup was complete.',
-  hint: 'StarRocks goes on copying, and the next run completes the backup. To stop StarRocks too, run `CANCEL BACKUP FROM` with the name of each database.',
+  hint: 'StarRocks keeps copying, and the next run completes the backup. To stop StarRocks too, run `CANCEL BACKUP FROM` with the name of each database.',
 } as const;
 
 export const BUCKET_ACCESS_HINT =

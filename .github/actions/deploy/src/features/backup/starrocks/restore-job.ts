@@ -37,7 +37,7 @@ export async function beginRestore(
       ? there
       : plan.tables.map(table => table.restoredName).filter(name => there.includes(name));
     if (taken[0] !== undefined)
-      throw notRestoredError(plan, `somebody has made ${plan.targetDatabase}.${taken[0]} meanwhile`);
+      throw notRestoredError(plan, `somebody has created ${plan.targetDatabase}.${taken[0]} meanwhile`);
     const earlier = await readRestoreJob(sql, plan.targetDatabase);
     if (earlier?.state === 'running')
       throw notRestoredError(plan, `another restore into ${plan.targetDatabase} is running`);
@@ -163,6 +163,6 @@ export async function waitForRestore(
 export const RESTORE_INTERRUPTED_PROBLEM = {
   code: 'E_CANCELLED',
   step: 'restore',
-  message: 'The run was interrupted, but StarRocks goes on with the restore that had begun.',
+  message: 'The run was interrupted, but StarRocks continues the restore that had begun.',
   hint: 'Run the same command again, which finishes it. CANCEL RESTORE FROM with the name of the database stops it.',
 } as const;

@@ -221,12 +221,12 @@ export class DatabaseNotCopiedError extends DeployError {
 }
 
 /** The reason for omitting a table that has a non-ASCII character in its name, or in that of a partition or rollup. */
-export const LEADER_LACKS_UTF_8_MESSAGE = 'the leader does not run with UTF-8, and would spoil its names';
+export const LEADER_LACKS_UTF_8_MESSAGE = 'the leader does not run with UTF-8, and would corrupt its names';
 
 const HINTS_BY_REASON: ReadonlyMap<string, string> = new Map([
   [
     LEADER_LACKS_UTF_8_MESSAGE,
-    'FEs take over UTF-8 at their next restart. Deploy, run `npm run repair -- restart`, and back up again.',
+    'FEs switch to UTF-8 at their next restart. Deploy, run `npm run repair -- restart`, and back up again.',
   ],
   [REBUILT_MESSAGE, 'Back up again, at an hour when no job rebuilds this table.'],
   [OVERWRITTEN_MESSAGE, 'Back up again when that has ended. If no load runs, drop the temporary partition first.'],

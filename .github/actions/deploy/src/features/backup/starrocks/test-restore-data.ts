@@ -242,7 +242,7 @@ export async function dropAbandonedTestRestoreDatabases(
   const { bucket, heartbeatIntervalMs } = means;
   const before = await readRecords(bucket);
   if (before.size === 0) return [];
-  doing('looking whether another run proves a backup now');
+  doing('checking for another test restore');
   await sleep(MISSED_BEATS_LIMIT * heartbeatIntervalMs);
   const now = await readRecords(bucket);
   const left: (string | null)[] = [];
@@ -280,7 +280,7 @@ async function dropProofDatabase(
       if (job !== undefined && isJobRunning(job)) await sql.query(`CANCEL RESTORE FROM ${name}`);
       for (const table of tables) await sql.query(`DROP TABLE IF EXISTS ${name}.${sqlName(table)} FORCE`);
       const others = [...((await present())?.keys() ?? [])];
-      if (others.length > 0) return `The database ${database} stays, because somebody has made ${others[0]} in it.`;
+      if (others.length > 0) return `The database ${database} stays, because somebody has created ${others[0]} in it.`;
       // Drop the database without FORCE, so that a table that somebody is just creating in it can be recovered.
       await sql.query(`DROP DATABASE IF EXISTS ${name}`);
     }
