@@ -55,7 +55,11 @@ async function* underFailovers(lab: Lab, project: Project): AsyncGenerator<strin
   const { address } = lab.host(0);
   let asked = address;
   const sql = (statement: string) => query(asked, statement, { limitMs: 60_000 });
-  const rowCount = () => sql('SELECT id FROM sales.orders').then(({ length }) => length, () => Number.NaN);
+  const rowCount = () =>
+    sql('SELECT id FROM sales.orders').then(
+      ({ length }) => length,
+      () => Number.NaN,
+    );
   const leader = async () => {
     const row = (await sql('SHOW FRONTENDS')).find(({ Role }) => Role === 'LEADER');
     return lab.host(lab.hosts.findIndex(host => host.address === row?.['IP']));
@@ -70,14 +74,18 @@ async function* underFailovers(lab: Lab, project: Project): AsyncGenerator<strin
     if (!hasGrown) throw new Error('The client writes no rows.');
   };
   await sql('CREATE DATABASE sales');
-  await sql('CREATE TABLE sales.orders (id BIGINT) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("replication_num" = "1")');
+  await sql(
+    'CREATE TABLE sales.orders (id BIGINT) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("replication_num" = "1")',
+  );
   const client = spawn('java', ['-Xmx128m', writeClient(project.folder), address], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   const said = text(client.stdout);
   try {
     await tenMoreRows();
-    await mustChange(project.run('restart', { hosts: [(await leader()).address], service: 'starrocks-fe', reason: 'a benchmark' }));
+    await mustChange(
+      project.run('restart', { hosts: [(await leader()).address], service: 'starrocks-fe', reason: 'a benchmark' }),
+    );
     yield 'restarted the leader';
     await tenMoreRows();
     const killed = await leader();

@@ -572,7 +572,7 @@ cluster-yaml:
       means: "StarRocks or Compose would read a character as syntax."
       do: "Remove it, or keep the value in a [secret](settings.md#secrets)."
     E_CLIENTS_ADDRESS:
-      means: "The virtual IP in `clients.address` cannot move between these hosts."
+      means: "The virtual IP in The virtual IP in `clients.address` cannot move between these hosts."
       do: "Write a free IP address in their network, without a port."
     E_CLIENTS_HOST:
       means: "`clients.hosts` names something that is not a host."
