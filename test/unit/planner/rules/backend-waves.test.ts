@@ -123,6 +123,15 @@ describe('with max_unavailable', () => {
     expect(dangers(six)).toEqual([]);
     expect(dangers(withTables(withTablets(six, ...SPREAD, crowded), ...tables))).toMatchSnapshot();
   });
+
+  it('the plan advises no third location for a colocated table, which would ignore it', () => {
+    const desired = racks(6, TWO, { location: 'rack:r1' });
+    const paired = tableWith('shop.orders', 3, { is_colocated: true });
+    const world = withTables(withTablets(deployed(desired), ...SPREAD), paired);
+    const dangers = rolloutDangers(desired, world, makePlan(desired, world, RESTART).waves).join();
+    expect(dangers).toContain('cannot spread colocated tables: shop.orders');
+    expect(dangers).not.toContain('labels.location');
+  });
 });
 
 describe('the stop of a rack', () => {

@@ -38,9 +38,14 @@ export function unspreadTableAdvice(v: ClusterView): string[] {
   if (names.size === 0) return [];
   const found = `Too many replicas of ${abbreviateList([...names], TABLES_SHOWN)} are in one location.`;
   const locations = [...new Set(storing.flatMap(({ host }) => host.location ?? []))];
-  if (locations.length < 3) return [found, 'To spread them, give the BEs at least three values of `labels.location`.'];
   const tables = table_replication.value.filter(table => names.has(qualifiedTableName(table)));
   const colocated = tables.filter(table => table.is_colocated).map(qualifiedTableName);
+  const fixed =
+    colocated.length === 0
+      ? []
+      : [`StarRocks cannot spread colocated tables: ${abbreviateList(colocated, TABLES_SHOWN)}.`];
+  if (locations.length < 3 && colocated.length < names.size)
+    return [found, 'To spread them, give the BEs at least three values of `labels.location`.', ...fixed];
   const movable = groupBy(
     tables.filter(table => !table.is_colocated),
     ({ kind }) => (kind === 'view' ? 'MATERIALIZED VIEW' : 'TABLE'),
@@ -52,6 +57,5 @@ export function unspreadTableAdvice(v: ClusterView): string[] {
     const statement = `ALTER ${kind} ${tableNameForSql(first)} SET ${spreadingProperty(locations)}`;
     return `Run ${statement.includes('`') ? statement : `\`${statement}\``}${alike}.`;
   });
-  const fixed = `StarRocks cannot spread colocated tables: ${abbreviateList(colocated, TABLES_SHOWN)}.`;
-  return [found, ...statements, ...(colocated.length === 0 ? [] : [fixed])];
+  return [found, ...statements, ...fixed];
 }
