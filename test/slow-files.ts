@@ -6,7 +6,7 @@ export const SLOW_FILES: readonly string[] = [
   // They start this program, npm or git many times.
   'action/action',
   'cli/{choose-clusters,cli,npm-flags,user-keys}',
-  'compiler/back/{format-command,known-ports,main,since-release}',
+  'compiler/back/{format-command,known-ports,main,merges,since-release}',
   'features/install/{migrate,update}',
   'run/review',
   // They start shells, OpenSSH or the tools of other projects.
@@ -16,9 +16,11 @@ export const SLOW_FILES: readonly string[] = [
   'remote/machine/{attached,ending-holder,move-data,observe,scripts,send-image,session,settle}',
   'remote/ssh/connection',
   'scripts/*',
-  // They play whole backups against a real S3 server.
-  'features/backup/{back-up,busy-warehouse,check-backups,delete-old,long-backup,metadata,other-clusters,prove,restore,swap}',
+  // They play whole backups and restores.
+  'features/backup/{back-up,backup-status,busy-warehouse,check-backups,delete-left,delete-old,long-backup}',
+  'features/backup/{metadata,other-clusters,prove,restore,restore-expiry,swap}',
   // They try thousands of inputs or steps.
+  'compiler/back/short-hosts',
   'compiler/front/{as-saved,edit-class,forms,grammars,rewrite}',
   'features/backup/random-sequences',
   'planner/plan/rollout',

@@ -64,7 +64,7 @@ export interface NamedDefinition {
   readonly database?: string;
 }
 
-/** Something that StarRocks refused to show. `what` stays the same from one backup to the next. */
+/** Something that StarRocks refused to show. Backups store and compare `what` as its key: never reword one. */
 export interface UnreadableDefinition extends NamedDefinition {
   readonly why: string;
 }
