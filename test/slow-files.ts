@@ -8,7 +8,7 @@ export const SLOW_FILES: readonly string[] = [
   'cli/{choose-clusters,cli,npm-flags,user-keys}',
   'compiler/back/{format-command,known-ports,main,merges,since-release}',
   'features/install/{migrate,update}',
-  'run/review',
+  'run/{bad-input,review}',
   // They start shells, OpenSSH or the tools of other projects.
   'compiler/back/{backup-rules,compose-config,promtool}',
   'diagnose/probe',
@@ -25,5 +25,5 @@ export const SLOW_FILES: readonly string[] = [
   'features/backup/random-sequences',
   'planner/plan/rollout',
   'planner/prove/refused-stops',
-  'run/converge',
+  'run/{client-probes,converge}',
 ].map(pattern => `test/unit/${pattern}.test.ts`);

@@ -39,7 +39,7 @@ describeWithSshd('the first connection to a machine with nothing deployed', () =
 
   it('reports a problem with a hint if its SSH server forbids port forwarding', async () => {
     const { seen, problem } = await look('shut', 'AllowTcpForwarding no');
-    expect(seen).toEqual({ known: false, reason: expect.stringMatching(/forwards no ports/) });
+    expect(seen).toEqual({ known: false, cause: 'no-forwarding', reason: expect.stringMatching(/forwards no ports/) });
     expect(problem).toMatchObject({ host: '127.0.0.1', hint: expect.stringContaining('AllowTcpForwarding local') });
   });
 });
