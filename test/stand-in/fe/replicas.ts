@@ -108,13 +108,15 @@ const BUILT_IN = [
 export function databaseFolder(state: ClusterState, path: string): Table | null {
   const names = databasesOf(state);
   const tables = definedTables(state);
-  const [, databaseId, tableId, end] = /^dbs(?:\/(\d+)(?:\/(\d+)(\/partitions|\/index_schema))?)?$/.exec(path) ?? [];
+  const [, databaseId, tableId, end] =
+    /^dbs(?:\/(\d+)(?:\/(\d+)(\/(?:temp_)?partitions|\/index_schema))?)?$/.exec(path) ?? [];
   if (path === 'dbs') return databaseRows(state, names, tables);
   const database = names[Number(databaseId) - FIRST_DATABASE] ?? BUILT_IN.find(([id]) => id === databaseId)?.[1];
   if (database === undefined) return null;
   if (end === undefined) return tableRows(state, database);
   const table = tables.find((one, at) => tableIdOf(state, one, at) === Number(tableId));
   if (table === undefined) return null;
+  if (end === '/temp_partitions') return { ...partitionRows(table), rows: [] };
   return end === '/partitions'
     ? partitionRows(table, tabletsOf(state, table)[0]?.version)
     : indexRows(state, table, Number(tableId));
