@@ -10,7 +10,8 @@ import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { emptyObservedMachine, updateFeData } from '#deploy/planner/world/build-world.ts';
 import { buildView, EMPTY_RUN_PROGRESS, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
-import { type LaggingPartition, type MetadataGap, NO_METADATA_GAP } from '#deploy/planner/world/recovery-facts.ts';
+import { NO_METADATA_GAP } from '#deploy/planner/world/recovery-facts.ts';
+import type { LaggingPartition, MetadataGap } from '#deploy/planner/world/recovery-types.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {

@@ -9,12 +9,8 @@ import {
   isRunningOrRestarting,
 } from '../planner/world/cluster-view.ts';
 import { recoveringFrontend, takeVoterCensus } from '../planner/world/lost-majority.ts';
-import {
-  canCompareVersions,
-  hasReportedTablets,
-  type MetadataGap,
-  type RecoveryFacts,
-} from '../planner/world/recovery-facts.ts';
+import { canCompareVersions, hasReportedTablets } from '../planner/world/recovery-facts.ts';
+import type { MetadataGap, RecoveryFacts } from '../planner/world/recovery-types.ts';
 import type { MachineConnections } from '../remote/machine/connections.ts';
 import {
   journalEndCommand,

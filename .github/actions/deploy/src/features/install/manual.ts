@@ -18,6 +18,7 @@ import codesWarnings from '../../../docs/codes-warnings.md';
 import commands from '../../../docs/commands.md';
 import containers from '../../../docs/containers.md';
 import deploy from '../../../docs/deploy.md';
+import disasterRecovery from '../../../docs/disaster-recovery.md';
 import disks from '../../../docs/disks.md';
 import examples from '../../../docs/examples.md';
 import figures from '../../../docs/figures.md';
@@ -73,6 +74,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'commands.md': commands,
   'containers.md': containers,
   'deploy.md': deploy,
+  'disaster-recovery.md': disasterRecovery,
   'disks.md': disks,
   'examples.md': examples,
   'figures.md': figures,

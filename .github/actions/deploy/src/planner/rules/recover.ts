@@ -13,12 +13,8 @@ import {
 import { recoveringFrontend, takeVoterCensus, votesByMetadata } from '../world/lost-majority.ts';
 import type { RecoveryPhase } from '../world/node-data.ts';
 import type { Operation } from '../world/operation.ts';
-import {
-  backendsToCompare,
-  hasReportedTablets,
-  type LaggingPartition,
-  type MetadataGap,
-} from '../world/recovery-facts.ts';
+import { backendsToCompare, hasReportedTablets } from '../world/recovery-facts.ts';
+import type { LaggingPartition, MetadataGap } from '../world/recovery-types.ts';
 import type { PlannerDecision, Step, StepAction } from '../world/step.ts';
 import { updateBackendAddressesRule } from './new-address.ts';
 import {

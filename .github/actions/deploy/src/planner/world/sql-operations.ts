@@ -12,7 +12,8 @@ import {
 import { type SqlReconcilerStatement, sqlReconcilers } from './by-sql/reconcilers.ts';
 import type { MetadataCheckpointPhase } from './cluster-view.ts';
 import type { FeData } from './node-data.ts';
-import { type LaggingPartition, withRaisedVersions } from './recovery-facts.ts';
+import { withRaisedVersions } from './recovery-facts.ts';
+import type { LaggingPartition } from './recovery-types.ts';
 import { type BackendRow, type FrontendRow, IPV4_MAPPED_PREFIX, isBackendAt } from './status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 import type { BlacklistEntry, World } from './world.ts';

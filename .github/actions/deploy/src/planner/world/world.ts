@@ -2,7 +2,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import type { FrontendFacts, MetricSample, TabletTroubles } from '#compiler/health/health-check.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
-import type { RecoveryFacts } from './recovery-facts.ts';
+import type { RecoveryFacts } from './recovery-types.ts';
 import type { ReplicaMap, TableReplication, TabletTotals } from './replica-map.ts';
 import type { ClusterStatusRows, FrontendRow } from './status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';

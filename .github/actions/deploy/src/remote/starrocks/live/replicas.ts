@@ -1,5 +1,5 @@
 import { type KnownOrUnknown, knownValue, mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
-import type { MetadataGap } from '../../../planner/world/recovery-facts.ts';
+import type { MetadataGap } from '../../../planner/world/recovery-types.ts';
 import { qualifiedTableName, tablesOfGroups } from '../../../planner/world/replica-map.ts';
 import type { ClusterStatusRows } from '../../../planner/world/status-rows.ts';
 import type { World } from '../../../planner/world/world.ts';

@@ -1,5 +1,5 @@
 import { groupBy } from '../../../base/group-by.ts';
-import type { LaggingPartition, MetadataGap, UnknownTablets } from '../../../planner/world/recovery-facts.ts';
+import type { LaggingPartition, MetadataGap, UnknownTablets } from '../../../planner/world/recovery-types.ts';
 import type { SqlConnection } from '../client.ts';
 import { sqlName } from '../quoting.ts';
 import { type ListedDataTable, parseTablePartitions, sanitizeNumericId } from '../replicas.ts';
