@@ -7,10 +7,9 @@ import { type ConfLine, type ConfLines, confLinesAsRecord, confValueText } from 
 import type { Located } from '../source/node.ts';
 import { isSurelySecret, plaintextSecretFinding, suggestEnvName } from './secret-detection.ts';
 import { checkSecretReferences } from './secret-variables.ts';
-import { volumePropertyName } from './storage-conf.ts';
 
 /** The settings for object storage under `shared_data` or `backup`, with StarRocks' property names. */
-interface BucketLines {
+export interface BucketLines {
   readonly location: Located<string> | undefined;
   readonly properties: ConfLines;
   readonly secrets: ConfLines;
@@ -60,8 +59,12 @@ const checkPropertyNames = (bucket: BucketLines, owner: string): ClusterYamlFind
     );
   });
 
+/** Returns `aws.s3.region` for `aws_s3_region`, and every other name as it is. */
+export const volumePropertyName = (key: string): string =>
+  key.replace(/^(aws|azure|gcp)_(s3|blob|adls2|gcs)_/, '$1.$2.');
+
 /** Finds the property that is meant by `aws_s3_region` (its name in fe.conf), `aws.s3.use_ssl` or `aws.s3.regoin`. */
-function propertyLike(name: string): string | undefined {
+export function propertyLike(name: string): string | undefined {
   const dotted = volumePropertyName(name);
   if (!dotted.startsWith('aws.s3.')) return dotted === name ? undefined : dotted;
   if (S3_VOLUME_PROPERTIES.includes(dotted)) return dotted;

@@ -1,4 +1,5 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { joinWithAnd } from '../diagnostics/message-text.ts';
 import { splitJavaOptions } from '../emit/conf.ts';
 import { starRocksHome } from '../emit/service-folders.ts';
 import { isFeDefault } from '../releases/known-settings.ts';
@@ -34,7 +35,7 @@ export const checkJavaPaths = (draft: UnvalidatedCluster): ClusterYamlFinding[] 
       const isThere = containerPathTest(host[`${kind}_files`], kind);
       const paths = splitJavaOptions(written.value).flatMap(option => readByJava.exec(option)?.[1] ?? []);
       const missing = [...new Set(paths)].filter(path => !isThere(path));
-      if (missing.length === 0) return checkHeapDumpPath(written, kind, isThere);
+      if (missing.length === 0) return checkOutputPaths(written, kind, isThere);
       const entries = missing.map(path => entryFor(path, kind));
       const message = `\`${kind}_java_options\` names ${missing.map(path => `\`${path}\``).join(' and ')}, which the container does not have.`;
       const hint = entries.includes(undefined)
@@ -44,25 +45,41 @@ export const checkJavaPaths = (draft: UnvalidatedCluster): ClusterYamlFinding[] 
     }),
   );
 
-/** Warns of a heap dump that would be lost: the JVM creates no folder, and the container's own disk does not last. */
-function checkHeapDumpPath(
+/** Matches the options with which a JVM does not start unless it can create the file that they name. */
+const OPENED_AT_START = /^(-Xloggc:|-Xlog:[^:]*:(?:file=)?|-XX:StartFlightRecording[=:](?:.*,)?filename=)(\/[^:,]*)/;
+
+/** Matches the options for output that is lost if the JVM cannot write it. */
+const WRITTEN_LATER =
+  /^(-XX:(?:HeapDumpPath|(?:Error|Log|PerfDataSave|ReplayData)File|ArchiveClassesAtExit)=|-XX:FlightRecorderOptions[=:](?:.*,)?repository=)(\/[^,]*)/;
+
+/**
+ * Warns of output for which the container has no folder: the JVM creates none, and the container's own disk does not
+ * last. This is no error, because a custom image may have that folder.
+ */
+function checkOutputPaths(
   written: Located<string>,
   kind: Kind,
   isThere: (path: string) => boolean,
 ): ClusterYamlFinding[] {
-  const option = splitJavaOptions(written.value).findLast(one => one.startsWith(HEAP_DUMP_OPTION));
-  const path = option?.slice(HEAP_DUMP_OPTION.length) ?? '';
-  if (!path.startsWith('/') || isThere(path)) return [];
-  const message = `The container has no folder of the machine for \`${path}\`, so a heap dump would be lost.`;
-  const hint = `Write \`${HEAP_DUMP_OPTION}${starRocksHome(kind)}/log\`: the dump then goes next to the logs on the machine.`;
+  const logs = `${starRocksHome(kind)}/log`;
+  const lost = splitJavaOptions(written.value).flatMap(option => {
+    const [whole = '', name = '', path] = OPENED_AT_START.exec(option) ?? WRITTEN_LATER.exec(option) ?? [];
+    if (path === undefined || isThere(path)) return [];
+    const file = /(?:Path|repository)=$/.test(name) ? '' : path.slice(path.lastIndexOf('/'));
+    return [{ option, path, corrected: `${name}${logs}${file}${option.slice(whole.length)}` }];
+  });
+  if (lost.length === 0) return [];
+  const effect = lost.some(({ option }) => OPENED_AT_START.test(option))
+    ? 'and the JVM does not start if it cannot write there'
+    : 'so that output of the JVM would be lost';
+  const message = `The container has no folder of the machine for ${joinWithAnd(lost.map(({ path }) => `\`${path}\``))}, ${effect}.`;
+  const hint = `Write \`${lost.map(({ corrected }) => corrected).join(' ')}\`: the output is then beside the logs on the machine.`;
   return [{ code: 'W_CONF_PATH', at: written.at, message, hint }];
 }
 
-const HEAP_DUMP_OPTION = '-XX:HeapDumpPath=';
-
-/** Matches options that name a file for the JVM to read, but not logs or folders that it writes. */
+/** Matches options that name a file or folder that must exist. */
 const readByJava =
-  /^-(?:javaagent:|agentpath:|D[\w.-]*(?:conf|config|configuration|configurationFile|config\.file|keytab|keytab\.file|policy|store)==?)(?:file:(?:\/\/)?)?(\/[\w./@+-]+)(?:=|$)/i;
+  /^-(?:javaagent:|agentpath:|Xbootclasspath\/a:|XX:(?:Flags|(?:VMOptions|CompileCommand|CompilerDirectives|SharedArchive)File)=|D[\w.-]*(?:conf|config|configuration|configurationFile|(?:config|keytab|password|access)\.file|keytab|security\.properties|tmpdir|policy|store)==?)(?:file:(?:\/\/)?)?(\/[\w./@+-]+)(?:=|$)/i;
 
 /** Returns a function that tells whether a path exists in the container. */
 function containerPathTest(files: ConfLines, kind: Kind): (path: string) => boolean {

@@ -138,7 +138,7 @@ export function checkConf({ hosts, shared_data, starrocks: { version } }: Unvali
       ...checkLines(confSecrets(host.be_secrets), be),
       ...checkPlaintextConfSecrets(others, host.fe_java_options, 'fe'),
       // If the file has `shared_data`, `checkSharedData` already refuses all storage lines in `fe_conf`.
-      ...(fe.isSharedData ? [] : checkStorageSecrets(host)),
+      ...(fe.isSharedData ? [] : checkStorageSecrets(host, release)),
       ...checkPlaintextConfSecrets(host.be_conf, host.be_java_options, 'be'),
     ];
   });
@@ -216,7 +216,7 @@ function hintByValue(
 ): string | undefined {
   const kind = kindOf(file);
   if (name === 'run_mode' && file === 'fe_conf' && !isSharedData && setsSharedDataRunMode(host.fe_conf))
-    return `${hintToMigrateToSharedData(host)} That replaces this line, and those about the storage.`;
+    return `${hintToMigrateToSharedData(host, release)} \`shared_data\` replaces this line, and those about the storage.`;
   if (name === 'storage_root_path' && (isSharedData || setsSharedDataRunMode(host.fe_conf)))
     return 'Compute nodes keep only a cache: write its folders as `cn.cache`.';
   if (name === 'LOG_DIR' && /^\/[\w./-]+$/.test(written))

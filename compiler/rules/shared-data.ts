@@ -1,22 +1,11 @@
 import type { BucketSettings } from '../contract/cluster-json.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { parseScalar, toInlineYaml } from '../forms/clean-value.ts';
-import { normalizeValueOfKind } from '../forms/value-kinds.ts';
 import { bePortNames } from '../ports/names.ts';
-import { mayHaveMoreS3Properties, s3VolumePropertiesOf } from '../releases/known-settings.ts';
-import { isAtLeast } from '../releases/release-table.ts';
-import { confLinesAsRecord, confValueText } from '../schema/settings.ts';
-import { childNode, type Located, listItems, textValue, type YamlNode } from '../source/node.ts';
+import { confLinesAsRecord } from '../schema/settings.ts';
+import { childNode, listItems, textValue, type YamlNode } from '../source/node.ts';
 import { hasNoAddressRanges } from './addresses.ts';
-import {
-  BAD_PATH_SEGMENT_MESSAGE,
-  checkBucketSettings,
-  hasBucketProperty,
-  hasDotOrEmptyPathSegment,
-  hasRegionOrEndpoint,
-  hasS3Keys,
-  NO_REGION_OR_ENDPOINT,
-} from './bucket.ts';
+import { hasBucketProperty } from './bucket.ts';
 import type { ConfPorts } from './ports.ts';
 import {
   checkIgnoredObjectStorageConf,
@@ -24,15 +13,13 @@ import {
   storageConfLines,
   toSharedDataSetting,
 } from './storage-conf.ts';
+import { checkStorageVolume } from './storage-volume.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 type DraftSharedData = NonNullable<UnvalidatedCluster['shared_data']>;
 
 /** The port at which an FE of a shared-data cluster answers compute nodes, by default. */
 const META_PORT = 6090;
-
-/** The first releases that know these kinds of storage (documentation of CREATE STORAGE VOLUME). */
-const SINCE: Readonly<Record<string, string>> = { adls2: '3.4.1', gs: '3.5.1' };
 
 export function sharedDataBucket({ shared_data: shared }: UnvalidatedCluster): BucketSettings | null {
   if (shared === undefined) return null;
@@ -58,14 +45,11 @@ export const sharedDataPorts = ({ shared_data, hostsKeyAt }: UnvalidatedCluster)
 
 export function checkSharedData(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   const { shared_data: shared } = draft;
-  if (shared === undefined) return draft.hosts.flatMap(checkIgnoredObjectStorageConf);
+  const release = draft.starrocks.version?.value ?? '';
+  if (shared === undefined) return draft.hosts.flatMap(host => checkIgnoredObjectStorageConf(host, release));
   return [
-    ...checkLocation(shared, draft.starrocks.version),
-    ...checkFolders(shared),
-    ...checkEnabled(shared),
-    ...checkBucketSettings(shared, 'A storage volume'),
-    ...unknownProperties(shared, draft.starrocks.version),
-    ...checkStorageInConf(draft, shared),
+    ...checkStorageVolume(shared, draft.starrocks.version?.value),
+    ...checkStorageInConf(draft, shared, release),
     ...refuseBeSettings(draft),
     ...unwantedComputeNodes(draft),
     ...backendPorts(draft),
@@ -74,87 +58,18 @@ export function checkSharedData(draft: UnvalidatedCluster): ClusterYamlFinding[]
   ];
 }
 
-function checkLocation(shared: DraftSharedData, version: Located<string> | undefined): ClusterYamlFinding[] {
-  const { location } = shared;
-  if (location === undefined) return [];
-  const scheme = location.value.replace(/:.*/s, '');
-  const since = SINCE[scheme];
-  if (since !== undefined && version !== undefined && !isAtLeast(version.value, since)) {
-    const message = `StarRocks ${version.value} cannot store data at \`${scheme}://\`: that came with ${since}.`;
-    return [{ code: 'E_SHARED_DATA', at: location.at, message, hint: 'Choose a newer release, or another storage.' }];
-  }
-  return scheme === 's3' ? checkBucket(location, shared) : [];
-}
-
-/**
- * Warns of `.`, `..` or `//` in the path of the storage location. This is not an error, because an FE accepts such a
- * path, and a running cluster cannot change its location to fix it.
- */
-function checkFolders({ location }: DraftSharedData): ClusterYamlFinding[] {
-  if (location === undefined || !hasDotOrEmptyPathSegment(location.value)) return [];
-  const hint = 'Write the plain path before the first deploy. A cluster that runs with this location must keep it.';
-  return [{ code: 'W_SHARED_DATA', at: location.at, message: BAD_PATH_SEGMENT_MESSAGE, hint }];
-}
-
-/**
- * Checks that a bucket has a region or an endpoint, and credentials. StarRocks would report their absence only later,
- * while the cluster is being created.
- */
-function checkBucket(location: Located<string>, shared: DraftSharedData): ClusterYamlFinding[] {
-  const has = (name: string): boolean => hasBucketProperty(shared, `aws.s3.${name}`);
-  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
-    { code: 'E_SHARED_DATA', at: location.at, message, hint },
-  ];
-  if (!hasRegionOrEndpoint(shared)) return refuse(...NO_REGION_OR_ENDPOINT);
-  const values = confLinesAsRecord(shared.properties);
-  const isOn = (name: string): boolean =>
-    has(name) && normalizeValueOfKind('truth', values[`aws.s3.${name}`] ?? '') !== 'false';
-  if (
-    hasS3Keys(shared) ||
-    ['use_instance_profile', 'use_aws_sdk_default_behavior', 'use_web_identity_token_file'].some(isOn)
-  )
-    return [];
-  return refuse(
-    'Nothing says how the cluster logs in to the bucket.',
-    'Name the variables with its keys: `secrets: { aws.s3.access_key: S3_ACCESS_KEY, aws.s3.secret_key: S3_SECRET_KEY }`.',
-  );
-}
-
-/**
- * Refuses S3 properties that are not in `S3_VOLUME_PROPERTIES`, unless the release is newer than that list. For a
- * misspelt property, the more specific error of `checkBucketSettings` is shown instead.
- */
-function unknownProperties(
-  { properties, secrets }: DraftSharedData,
-  version: Located<string> | undefined,
-): ClusterYamlFinding[] {
-  if (version === undefined || mayHaveMoreS3Properties(version.value)) return [];
-  return [...properties, ...secrets]
-    .filter(({ name }) => name.startsWith('aws.s3.') && !s3VolumePropertiesOf(version.value).includes(name))
-    .map(({ name, key }) => ({
-      code: 'E_UNKNOWN_KEY',
-      at: key,
-      message: `A storage volume has no property \`${name}\`.`,
-      hint: 'Delete the line: an FE refuses a volume with it.',
-    }));
-}
-
-/** Refuses a storage volume that is switched off, because it would leave the cluster without storage. */
-const checkEnabled = ({ properties }: DraftSharedData): ClusterYamlFinding[] =>
-  properties.flatMap(({ name, value }): ClusterYamlFinding[] => {
-    if (name !== 'enabled' || confValueText(value) === 'true') return [];
-    const message = 'A cluster cannot use a storage volume that is not enabled.';
-    return [{ code: 'E_SHARED_DATA', at: value.at, message, hint: 'Delete the line.' }];
-  });
-
 /** Refuses storage lines in `fe_conf` beside `shared_data`, because the two could contradict each other. */
-const checkStorageInConf = ({ hosts }: UnvalidatedCluster, shared: DraftSharedData): ClusterYamlFinding[] =>
+const checkStorageInConf = (
+  { hosts }: UnvalidatedCluster,
+  shared: DraftSharedData,
+  release: string,
+): ClusterYamlFinding[] =>
   hosts.flatMap(host =>
     storageConfLines(host).map(line => ({
       code: 'E_SHARED_DATA',
       at: line.key,
       message: `\`${line.name}\` describes the storage a second time.`,
-      hint: moveLineHint(shared, toSharedDataSetting(line, host)),
+      hint: moveLineHint(shared, toSharedDataSetting(line, host, release)),
     })),
   );
 
@@ -162,6 +77,7 @@ const checkStorageInConf = ({ hosts }: UnvalidatedCluster, shared: DraftSharedDa
 function moveLineHint(shared: DraftSharedData, line: SharedDataSetting | undefined): string {
   const said = 'Delete the line: `location`, `properties` and `secrets` of `shared_data` say it.';
   if (line === undefined) return said;
+  if (line.parentKey === null) return 'Delete the line: a storage volume has no such property.';
   if (line.parentKey === 'location') {
     const isSame = shared.location?.value.replace(/\/+$/, '') === line.value.replace(/\/+$/, '');
     return isSame

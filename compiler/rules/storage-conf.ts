@@ -3,10 +3,14 @@
  */
 
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
-import { plural } from '../diagnostics/message-text.ts';
+import { joinWithAnd, plural } from '../diagnostics/message-text.ts';
 import { type PlainYamlValue, parseScalar, toInlineYaml } from '../forms/clean-value.ts';
+import { s3VolumePropertiesOf } from '../releases/known-settings.ts';
+import { isRelease } from '../releases/release-table.ts';
 import { type ConfLine, type ConfLines, confValueText } from '../schema/settings.ts';
+import { type BucketLines, propertyLike, volumePropertyName } from './bucket.ts';
 import { holdsSecret, isSurelySecret, plaintextSecretFinding, suggestEnvName } from './secret-detection.ts';
+import { checkStorageVolume } from './storage-volume.ts';
 import { setsSharedDataRunMode } from './unvalidated-cluster.ts';
 
 /** Whether this is one of the fe.conf keys from which StarRocks can create a storage volume by itself. */
@@ -14,10 +18,6 @@ export const isStorageKey = (key: string): boolean =>
   /^(aws_s3|azure_blob|azure_adls2|gcp_gcs)_|^cloud_native_(storage_type|hdfs_url)$|^enable_load_volume_from_conf$/.test(
     key,
   );
-
-/** Returns `aws.s3.region` for `aws_s3_region`, and every other name as it is. */
-export const volumePropertyName = (key: string): string =>
-  key.replace(/^(aws|azure|gcp)_(s3|blob|adls2|gcs)_/, '$1.$2.');
 
 /** Maps each fe.conf key that holds a storage location to the URL scheme of that location. */
 const schemes: ReadonlyMap<string, string> = new Map([
@@ -30,6 +30,8 @@ const schemes: ReadonlyMap<string, string> = new Map([
 
 /** The setting under `shared_data` that is equivalent to a storage line of fe.conf. */
 export type SharedDataSetting =
+  /** A storage volume has no such property. */
+  | { readonly parentKey: null }
   | { readonly parentKey: 'location'; readonly value: string }
   /** Under `secrets`, `value` is the name of an environment variable, not the secret itself. */
   | { readonly parentKey: 'properties' | 'secrets'; readonly name: string; readonly value: string };
@@ -43,21 +45,31 @@ interface FeLines {
  * Translates a storage line of fe.conf to its setting under `shared_data`. Returns undefined if no setting is needed,
  * as for the type of storage, which follows from the location.
  */
-export function toSharedDataSetting(line: ConfLine, { fe_conf, fe_secrets }: FeLines): SharedDataSetting | undefined {
+export function toSharedDataSetting(line: ConfLine, host: FeLines, release: string): SharedDataSetting | undefined {
+  const { fe_conf, fe_secrets } = host;
   // Also read `aws_s3_bucket`. StarRocks has no such key, but people write it.
   const [bucket, path] = ['aws_s3_bucket', 'aws_s3_path'].map(key => fe_conf.find(({ name }) => name === key));
   if (bucket !== undefined && (line === bucket || line === path))
     return line === (path ?? bucket) ? { parentKey: 'location', value: inBucket(bucket, path) } : undefined;
   const value = confValueText(line.value);
   const scheme = schemes.get(line.name);
-  const name = volumePropertyName(line.name);
+  const name = propertyFor(line, host);
   if (name === line.name && scheme === undefined) return undefined;
+  if (scheme === undefined && name.startsWith('aws.s3.') && !s3VolumePropertiesOf(release).includes(name))
+    return { parentKey: null };
   // For a secret, suggest a variable name and never copy the written value: it may be the secret itself, and hints end
   // up in logs.
   if (fe_secrets.includes(line) || holdsSecret(name, value))
     return scheme === undefined ? { parentKey: 'secrets', name, value: suggestEnvName(name) } : undefined;
   if (scheme === undefined) return { parentKey: 'properties', name, value };
   return { parentKey: 'location', value: value.includes('://') ? value : `${scheme}://${value}` };
+}
+
+/** Corrects a name such as `aws_s3_use_ssl`, unless another line has the right one. */
+function propertyFor({ name }: ConfLine, host: FeLines): string {
+  const meant = propertyLike(name);
+  const isTaken = storageConfLines(host).some(other => volumePropertyName(other.name) === meant);
+  return meant === undefined || isTaken ? volumePropertyName(name) : meant;
 }
 
 function inBucket(bucket: ConfLine, path: ConfLine | undefined): string {
@@ -74,21 +86,55 @@ function inBucket(bucket: ConfLine, path: ConfLine | undefined): string {
 export const storageConfLines = ({ fe_conf, fe_secrets }: FeLines): ConfLines =>
   [...fe_conf, ...fe_secrets].filter(({ name }) => isStorageKey(name));
 
-/** Says what to write in place of the lines of a host that describe its storage. */
-export function hintToMigrateToSharedData(host: FeLines): string {
-  const all = storageConfLines(host).flatMap(line => toSharedDataSetting(line, host) ?? []);
-  const location = all.find(({ parentKey }) => parentKey === 'location')?.value;
+/** Translates the storage lines of a host to the keys under `shared_data`, each at the place of its line. */
+function toStorageVolume(host: FeLines, release: string): BucketLines {
+  const all = storageConfLines(host).map(line => ({ line, setting: toSharedDataSetting(line, host, release) }));
+  const [location] = all.flatMap(({ line, setting }) =>
+    setting?.parentKey === 'location' ? { value: setting.value, at: line.value.at } : [],
+  );
+  const under = (key: 'properties' | 'secrets'): ConfLines =>
+    all.flatMap(({ line, setting }): ConfLines => {
+      if (setting?.parentKey !== key) return [];
+      const { name, value } = setting;
+      return [{ ...line, name, value: { kind: 'scalar', at: line.value.at, value, sourceText: value } }];
+    });
+  return { location, properties: under('properties'), secrets: under('secrets') };
+}
+
+/**
+ * Says what to write in place of the lines of a host that describe its storage. The proposal goes through the checks of
+ * `shared_data` first: it leaves out the lines that these refuse, and the hint names what is still to do.
+ */
+export function hintToMigrateToSharedData(host: FeLines, release: string): string {
+  const volume = toStorageVolume(host, release);
+  if (volume.location === undefined)
+    return 'Describe the object storage under `shared_data`, with its `location`, at the top level.';
+  const faults = checkStorageVolume(volume, isRelease(release) ? release : undefined);
+  const lineOf = ({ at }: ClusterYamlFinding): ConfLine | undefined =>
+    [...volume.properties, ...volume.secrets].find(({ key, value }) => at === key || at === value.at);
+  const refused = new Set(faults.map(lineOf));
   const under = (key: 'properties' | 'secrets'): Record<string, PlainYamlValue> => {
-    const lines = all.flatMap(one => (one.parentKey === key ? [[one.name, parseScalar(one.value)]] : []));
+    const lines = volume[key]
+      .filter(line => !refused.has(line))
+      .map(({ name, value }) => [name, parseScalar(confValueText(value))]);
     return lines.length === 0 ? {} : { [key]: Object.fromEntries(lines) };
   };
-  if (location === undefined)
-    return 'Describe the object storage under `shared_data`, with its `location`, at the top level.';
-  return `Write \`shared_data: ${toInlineYaml({ location, ...under('properties'), ...under('secrets') })}\` at the top level.`;
+  const proposal = toInlineYaml({ location: volume.location.value, ...under('properties'), ...under('secrets') });
+  const unknown = storageConfLines(host).flatMap(line =>
+    toSharedDataSetting(line, host, release)?.parentKey === null ? `\`${line.name}\`` : [],
+  );
+  return [
+    `Write \`shared_data: ${proposal}\` at the top level.`,
+    ...(unknown.length === 0 ? [] : [`A storage volume has no property for ${joinWithAnd(unknown)}.`]),
+    ...faults.map(fault => {
+      const name = lineOf(fault)?.name;
+      return `${name === undefined ? 'Then fix this' : `Add a corrected \`${name}\``}: ${fault.message} ${fault.hint}`;
+    }),
+  ].join(' ');
 }
 
 /** Warns of lines about object storage in a cluster that has none: its tables would silently be on BEs. */
-export function checkIgnoredObjectStorageConf(host: FeLines): ClusterYamlFinding[] {
+export function checkIgnoredObjectStorageConf(host: FeLines, release: string): ClusterYamlFinding[] {
   const [first, ...others] = storageConfLines(host);
   // Do not warn if `run_mode` asks for shared data: the error about that line already covers the storage lines.
   if (first === undefined || setsSharedDataRunMode(host.fe_conf)) return [];
@@ -98,7 +144,7 @@ export function checkIgnoredObjectStorageConf(host: FeLines): ClusterYamlFinding
       code: 'W_CONF_KEY',
       at: first.key,
       message: `\`${first.name}\` ${lines} object storage, but without \`shared_data\` the cluster keeps its tables on BEs.`,
-      hint: `If that is right, delete ${others.length === 0 ? 'the line' : 'these lines'}. If not: ${hintToMigrateToSharedData(host)}`,
+      hint: `If that is right, delete ${others.length === 0 ? 'the line' : 'these lines'}. If not: ${hintToMigrateToSharedData(host, release)}`,
     },
   ];
 }
@@ -107,15 +153,13 @@ export function checkIgnoredObjectStorageConf(host: FeLines): ClusterYamlFinding
  * Refuses plaintext secrets among the storage lines. The hint does not suggest `fe_secrets`, which refuses such keys
  * once the file has `shared_data`.
  */
-export const checkStorageSecrets = (host: FeLines): ClusterYamlFinding[] =>
+export const checkStorageSecrets = (host: FeLines, release: string): ClusterYamlFinding[] =>
   host.fe_conf.flatMap(line => {
     if (!isStorageKey(line.name) || !isSurelySecret(line)) return [];
-    const entry = `${volumePropertyName(line.name)}: ${suggestEnvName(line.name)}`;
-    return [
-      plaintextSecretFinding(
-        line.name,
-        line.key,
-        `Delete the line. On object storage, \`shared_data.secrets\` takes \`${entry}\`.`,
-      ),
-    ];
+    const setting = toSharedDataSetting(line, host, release);
+    const instead =
+      setting?.parentKey === 'secrets'
+        ? ` On object storage, \`shared_data.secrets\` takes \`${setting.name}: ${setting.value}\`.`
+        : '';
+    return [plaintextSecretFinding(line.name, line.key, `Delete the line.${instead}`)];
   });

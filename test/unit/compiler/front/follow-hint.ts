@@ -77,6 +77,9 @@ export function followHint(text: string, { line, column, hint }: Diagnostic): st
     const place = placeOf(document, offset);
     if (place === null) return null;
     const done = follow(advice, place, { level: way >> 1, keeps: way % 2 === 1 });
+    const [lines] = place.maps;
+    if (lines !== undefined && hint.endsWith('and those about the storage.'))
+      lines.items = lines.items.filter(({ key }) => !/^(aws|azure|gcp|cloud_native)_/.test(String(key)));
     return done ? document.toString({ lineWidth: 0 }) : null;
   }).filter(file => file !== null);
 }

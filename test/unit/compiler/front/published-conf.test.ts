@@ -28,12 +28,43 @@ describe('object storage settings in fe_conf', () => {
       `aws_s3_bucket: lake${path}, aws_s3_region: eu-west-1, aws_s3_use_instance_profile: true`,
       `{ location: s3://lake${folder}, properties: { aws.s3.region: eu-west-1, aws.s3.use_instance_profile: true } }`,
     ]),
+    ...['aws_s3_use_ssl: false, aws_s3_url_protocol: http', 'aws_s3_enable_ssl: false, aws_s3_use_ssl: true'].map(
+      (ssl): [string, string] => [
+        `aws_s3_path: lake, aws_s3_regoin: eu-west-1, aws_s3_use_instance_profile: true, ${ssl}`,
+        '{ location: s3://lake, properties: { aws.s3.region: eu-west-1, aws.s3.use_instance_profile: true, aws.s3.enable_ssl: false } }',
+      ],
+    ),
     ['cloud_native_storage_type: HDFS, cloud_native_hdfs_url: "hdfs://nn:9000/a"', '{ location: hdfs://nn:9000/a }'],
   ])('get a hint with an equivalent `shared_data` block that compiles: %s', (lines, shared) => {
     const [first, ...others] = said(`fe_conf: { run_mode: shared_data, ${lines} }`);
     expect(proposed(first)).toBe(`shared_data: ${shared}`);
     expect([first, ...others].join()).not.toMatch(/hunter2|fe_secrets/);
     expect(said('', proposed(first))).toEqual([]);
+  });
+
+  it.each(['aws_s3_path: lake', 'aws_s3_path: lake, aws_s3_endpoint: "minio:9000", aws_s3_url_protocol: http'])(
+    'get a hint that names all that the compiler will say about its proposal: %s',
+    lines => {
+      const [first] = said(`fe_conf: { run_mode: shared_data, ${lines} }`);
+      const next = said('', proposed(first)).map(one => one.replace(/^\S+ \S+ /, '').replace(' | ', ' '));
+      expect(next).not.toEqual([]);
+      for (const one of next) expect(first).toContain(one);
+    },
+  );
+
+  it.each([
+    ['aws_s3_region: EU_WEST_1', /corrected `aws.s3.region`.*Write `eu-west-1`/],
+    ['aws_s3_endpoint: "http://minio:9000/lake"', /corrected `aws.s3.endpoint`.*Write `http:..minio:9000`/],
+  ])('get a hint that proposes no wrong value, and says how to correct it: %s', (line, correction) => {
+    const [first] = said(`fe_conf: { run_mode: shared_data, aws_s3_path: lake, ${line} }`);
+    expect(proposed(first)).toBe('shared_data: { location: s3://lake }');
+    expect(first).toMatch(correction);
+  });
+
+  it('get a hint that names the lines that it leaves out, and proposes no unknown secret', () => {
+    const all = said('fe_conf: { run_mode: shared_data, aws_s3_path: lake, aws_s3_proxy_password: hunter2 }').join();
+    expect(all).toContain('no property for `aws_s3_proxy_password`');
+    expect(all).not.toMatch(/aws\.s3\.proxy|hunter2/);
   });
 
   it.each([
@@ -79,6 +110,8 @@ describe('object storage settings in fe_conf', () => {
       'fe_secrets: { aws_s3_secret_key: KEY }',
       'Write `aws.s3.secret_key: AWS_S3_SECRET_KEY` under `shared_data.secrets`',
     ],
+    ['fe_conf: { aws_s3_use_ssl: false }', 'Write `aws.s3.enable_ssl: false` under'],
+    ['fe_conf: { aws_s3_url_protocol: http }', 'Delete the line: a storage volume has no such'],
     ['fe_conf: { aws_s3_region: us-east-1 }', '`aws.s3.region` of `shared_data` has another value.'],
     ['fe_conf: { aws_s3_path: lake/b }', '`shared_data.location` is not s3://lake/b.'],
     ['fe_conf: { aws_s3_region: eu-west-1 }', 'Delete the line'],
@@ -160,6 +193,10 @@ describe('a file that a JVM option names', () => {
     ['be', '-Djava.security.auth.login.config==/etc/jaas.conf -Djava.security.krb5.conf=/etc/krb5.conf'],
     ['fe', '-Djavax.net.ssl.trustStore=/opt/starrocks/fe/conf/trust.jks'],
     ['fe', '-javaagent:/opt/agent.jar=8080:x'],
+    ['fe', '-XX:CompileCommandFile=/etc/jit'],
+    ['fe', '-Djava.io.tmpdir=/data/tmp'],
+    ['fe', '-Dcom.sun.management.jmxremote.access.file=/etc/jmx.access'],
+    ['be', '-Xbootclasspath/a:/opt/more.jar'],
   ])('causes a warning unless it is mounted into the container: %s %s', (kind, options) => {
     const line = `${kind}_java_options: ${options}`;
     expect(said(line)).toEqual([expect.stringContaining('W_CONF_PATH')]);
@@ -176,12 +213,28 @@ describe('a file that a JVM option names', () => {
     },
   );
 
-  it.each(['-Djavax.net.ssl.trustStore=/etc/ssl/certs/java/cacerts', '-Dzookeeper.root=/hbase'])(
-    'causes no warning if the image has it or the value is not a file: %s',
-    option => {
-      expect(said(`fe_java_options: ${option}`)).toEqual([]);
-    },
-  );
+  it.each([
+    ['-Xloggc:DIR/gc.log', 'does not start'],
+    ['-Xlog:safepoint:DIR/pauses.log', 'does not start'],
+    ['-Xlog:gc+heap=debug:file=DIR/gc.log:time,uptime:filecount=5', 'does not start'],
+    ['-XX:StartFlightRecording=duration=60s,filename=DIR/a.jfr,disk=true', 'does not start'],
+    ['-XX:ErrorFile=DIR/hs_err_%p.log -XX:HeapDumpPath=DIR', 'would be lost'],
+  ])('causes a warning if the JVM writes it into a folder that is not mounted: %s', (options, effect) => {
+    const line = (folder: string) => `fe_java_options: "${options.replaceAll('DIR', folder)}"`;
+    const all = said(line('/data/jvm'));
+    expect(all).toEqual([expect.stringMatching(`W_CONF_PATH .*${effect}`)]);
+    expect(`fe_java_options: "${proposed(all[0])}"`).toBe(line('/opt/starrocks/fe/log'));
+    expect(said(line('/opt/starrocks/fe/log'))).toEqual([]);
+    expect(said(`${line('/data/jvm')}, fe_files: { /data/jvm: /data/jvm }`)).toEqual([]);
+  });
+
+  it.each([
+    '-Xlog:gc:stdout:time',
+    '-Djavax.net.ssl.trustStore=/etc/ssl/certs/java/cacerts',
+    '-Dzookeeper.root=/hbase',
+  ])('causes no warning if the image has it or the value is not a file: %s', option => {
+    expect(said(`fe_java_options: ${option}`)).toEqual([]);
+  });
 });
 
 it.each([

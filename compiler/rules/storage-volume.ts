@@ -1,0 +1,98 @@
+import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
+import { normalizeValueOfKind } from '../forms/value-kinds.ts';
+import { mayHaveMoreS3Properties, s3VolumePropertiesOf } from '../releases/known-settings.ts';
+import { isAtLeast } from '../releases/release-table.ts';
+import { confLinesAsRecord, confValueText } from '../schema/settings.ts';
+import type { Located } from '../source/node.ts';
+import {
+  BAD_PATH_SEGMENT_MESSAGE,
+  type BucketLines,
+  checkBucketSettings,
+  hasBucketProperty,
+  hasDotOrEmptyPathSegment,
+  hasRegionOrEndpoint,
+  hasS3Keys,
+  NO_REGION_OR_ENDPOINT,
+} from './bucket.ts';
+
+/** The first releases that know these kinds of storage (documentation of CREATE STORAGE VOLUME). */
+const SINCE: Readonly<Record<string, string>> = { adls2: '3.4.1', gs: '3.5.1' };
+
+/** Checks the keys under `shared_data`: those that cluster.yaml has, and those that a hint is about to propose. */
+export const checkStorageVolume = (shared: BucketLines, version: string | undefined): ClusterYamlFinding[] => [
+  ...checkLocation(shared, version),
+  ...checkFolders(shared),
+  ...checkEnabled(shared),
+  ...checkBucketSettings(shared, 'A storage volume'),
+  ...unknownProperties(shared, version),
+];
+
+function checkLocation(shared: BucketLines, version: string | undefined): ClusterYamlFinding[] {
+  const { location } = shared;
+  if (location === undefined) return [];
+  const scheme = location.value.replace(/:.*/s, '');
+  const since = SINCE[scheme];
+  if (since !== undefined && version !== undefined && !isAtLeast(version, since)) {
+    const message = `StarRocks ${version} cannot store data at \`${scheme}://\`: that came with ${since}.`;
+    return [{ code: 'E_SHARED_DATA', at: location.at, message, hint: 'Choose a newer release, or another storage.' }];
+  }
+  return scheme === 's3' ? checkBucket(location, shared) : [];
+}
+
+/**
+ * Warns of `.`, `..` or `//` in the path of the storage location. This is not an error, because an FE accepts such a
+ * path, and a running cluster cannot change its location to fix it.
+ */
+function checkFolders({ location }: BucketLines): ClusterYamlFinding[] {
+  if (location === undefined || !hasDotOrEmptyPathSegment(location.value)) return [];
+  const hint = 'Write the plain path before the first deploy. A cluster that runs with this location must keep it.';
+  return [{ code: 'W_SHARED_DATA', at: location.at, message: BAD_PATH_SEGMENT_MESSAGE, hint }];
+}
+
+/**
+ * Checks that a bucket has a region or an endpoint, and credentials. StarRocks would report their absence only later,
+ * while the cluster is being created.
+ */
+function checkBucket(location: Located<string>, shared: BucketLines): ClusterYamlFinding[] {
+  const has = (name: string): boolean => hasBucketProperty(shared, `aws.s3.${name}`);
+  const refuse = (message: string, hint: string): ClusterYamlFinding[] => [
+    { code: 'E_SHARED_DATA', at: location.at, message, hint },
+  ];
+  if (!hasRegionOrEndpoint(shared)) return refuse(...NO_REGION_OR_ENDPOINT);
+  const values = confLinesAsRecord(shared.properties);
+  const isOn = (name: string): boolean =>
+    has(name) && normalizeValueOfKind('truth', values[`aws.s3.${name}`] ?? '') !== 'false';
+  if (
+    hasS3Keys(shared) ||
+    ['use_instance_profile', 'use_aws_sdk_default_behavior', 'use_web_identity_token_file'].some(isOn)
+  )
+    return [];
+  return refuse(
+    'Nothing says how the cluster logs in to the bucket.',
+    'Name the variables with its keys: `secrets: { aws.s3.access_key: S3_ACCESS_KEY, aws.s3.secret_key: S3_SECRET_KEY }`.',
+  );
+}
+
+/**
+ * Refuses S3 properties that are not in `S3_VOLUME_PROPERTIES`, unless the release is newer than that list. For a
+ * misspelt property, the more specific error of `checkBucketSettings` is shown instead.
+ */
+function unknownProperties({ properties, secrets }: BucketLines, version: string | undefined): ClusterYamlFinding[] {
+  if (version === undefined || mayHaveMoreS3Properties(version)) return [];
+  return [...properties, ...secrets]
+    .filter(({ name }) => name.startsWith('aws.s3.') && !s3VolumePropertiesOf(version).includes(name))
+    .map(({ name, key }) => ({
+      code: 'E_UNKNOWN_KEY',
+      at: key,
+      message: `A storage volume has no property \`${name}\`.`,
+      hint: 'Delete the line: an FE refuses a volume with it.',
+    }));
+}
+
+/** Refuses a storage volume that is switched off, because it would leave the cluster without storage. */
+const checkEnabled = ({ properties }: BucketLines): ClusterYamlFinding[] =>
+  properties.flatMap(({ name, value }): ClusterYamlFinding[] => {
+    if (name !== 'enabled' || confValueText(value) === 'true') return [];
+    const message = 'A cluster cannot use a storage volume that is not enabled.';
+    return [{ code: 'E_SHARED_DATA', at: value.at, message, hint: 'Delete the line.' }];
+  });
