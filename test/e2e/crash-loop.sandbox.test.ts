@@ -38,3 +38,21 @@ it('a BE in a crash loop is reported long before the timeout, with the cause and
   expect(problems[0]?.detail?.join('\n')).toContain("Invalid value of config 'datacache_disk_high_level': ' 1.5'");
   expect(diagnoses[0]?.code).toBe('D_CONF');
 });
+
+it('`diagnose` names the crash of an FE that works again', async () => {
+  project.compile(yaml(''));
+  expect((await project.run('deploy')).outcome).toBe('changed');
+  expect((await project.run('diagnose')).dangers).not.toContainEqual(expect.stringContaining('exited'));
+
+  const [host] = sandbox.hosts;
+  const crashOnce = `mkdir ${host?.folder}/crashed && echo java.lang.OutOfMemoryError: Java heap space && exit 1`;
+  await host?.run(
+    `sed -i '1a ${crashOnce}' ${host.deployDir}/run/bin/fe-entrypoint.sh && docker stop starrocks-fe && docker start starrocks-fe`,
+  );
+  await expect
+    .poll(() => project.run('diagnose'), { timeout: 90_000, interval: 2000 })
+    .toMatchObject({
+      outcome: 'converged',
+      dangers: expect.arrayContaining([expect.stringMatching(/starrocks-fe exited.*Java heap space.*fe_heap/)]),
+    });
+});

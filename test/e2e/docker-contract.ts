@@ -109,6 +109,13 @@ export function dockerContract(machine: () => Machine): void {
     await expect.poll(async () => (await docker('logs', '--tail', '5', 'starrocks-fe')).stdout).toContain('started');
   });
 
+  it('`docker logs --since --until` shows only the lines between these times', async () => {
+    const at = (hours: number): string => new Date(Date.now() + hours * 3_600_000).toISOString();
+    const between = async (since: number, until: number) =>
+      (await docker('logs', '--since', at(since), '--until', at(until), 'starrocks-fe')).stdout;
+    expect([await between(-2, -1), await between(-1, 0)]).toEqual(['', expect.stringContaining('started')]);
+  });
+
   it('`compose up --no-start` creates a container, which keeps the NUMA nodes that `docker update` gives it', async () => {
     await env('of one on a NUMA node');
     const make = () => compose('up', '--no-start', '--no-deps', '--pull', 'never', 'starrocks-fe');

@@ -266,6 +266,8 @@ export class Engine {
   }
 
   #logs(args: readonly string[]): Answer {
+    if (args[0] === '--since' && args[2] === '--until')
+      return ok(this.#named(args[4] ?? '').lines.between(args[1] ?? '', args[3] ?? ''));
     const [flag, lines, name = ''] = args;
     if (flag !== '--tail') throw new DockerError('unknown flag');
     return ok(`${this.#named(name).log.trimEnd().split('\n').slice(-Number(lines)).join('\n')}\n`);

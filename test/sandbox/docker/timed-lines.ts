@@ -31,6 +31,11 @@ export class TimedLines {
     this.#readers.clear();
   }
 
+  /** Returns the lines between two times, as `docker logs --since … --until …` prints them. */
+  between(since: string, until: string): string {
+    return this.#lines.flatMap(({ at, text }) => (at >= since && at <= until ? `${text}\n` : [])).join('');
+  }
+
   /** @param from `--tail` or `--since` */
   follow(from: string, value: string, write: (text: string) => void, end: () => void): () => void {
     const lines =

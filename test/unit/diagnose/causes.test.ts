@@ -181,6 +181,13 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_CONF',
     /HOST_IP/,
   ],
+  [
+    'a limit of threads',
+    BE,
+    cursed('Could not create thread: Resource temporarily unavailable'),
+    'D_THREADS',
+    /thread/,
+  ],
   ['a mem_limit that does not parse', BE, cursed("Failed to parse mem limit from '50GB'."), 'D_CONF', /50GB/],
   [
     'JVM options of another release',

@@ -26,6 +26,13 @@ const unreadable = [
 ].join('\n');
 
 describe('the excerpt of a log', () => {
+  it('begins with a failed checkpoint, which is only a warning, whatever the FE has logged since', () => {
+    const failed =
+      '2026-12-01 08:01:00.000Z WARN (global_state_checkpoint_controller|95) [CheckpointController.createImage():231] do checkpoint failed on node: 10.0.0.2_9010_1, reason: /opt/starrocks/fe/meta/image/v2/image.ckpt: Operation not permitted';
+    const polls = Array(200).fill(UP.replace('FE started successfully', 'receive http request'));
+    expect(logExcerpt([UP, failed, ...polls].join('\n'))).toEqual([failed, ...polls.slice(-5)]);
+  });
+
   it('shows the errors of the failed start with their first stack frames, even after a new start began', () => {
     const lines = logExcerpt(`${unreadable}\n${unreadable}\n${AGAIN}`);
     expect(lines.slice(1, 8)).toEqual([

@@ -18,6 +18,7 @@ const notMade: Readonly<Record<string, string>> = {
   D_ERROR_ANSWER: 'the only error with which the stand-in answers a probe is its connection limit',
   D_IMAGE: 'a deploy pulls each image before it removes a container',
   D_JVM: 'the stand-in is no Java program',
+  D_THREADS: 'the words are those of a JVM and of a real BE',
   D_OTHER_PROCESSOR: 'the stand-in of an image runs on any processor',
   D_NO_FORWARDING: 'the SSH servers of sandbox and lab forward; machines.test.ts has one that does not',
   D_BASTION: 'the SSH servers of sandbox and lab have no bastion; causes.test.ts has the message',

@@ -204,7 +204,10 @@ export const TROUBLES: readonly Trouble[] = [
     fe_conf: { qe_max_connection: 2048 },
   }),
   byKey('D_JVM', FE, OLD_JVM, { fe_java_options: '-XX:+UseG1GC' }),
-  byKey('D_JVM', FE, crashes('java.lang.OutOfMemoryError: Java heap space'), { resources: { fe_heap: '12G' } }, 1),
+  byKey('D_JVM', FE, crashes('java.lang.OutOfMemoryError: Java heap space'), { resources: { fe_heap: '12G' } }),
+  byKey('D_THREADS', FE, crashes('java.lang.OutOfMemoryError: unable to create native thread'), {
+    ulimits: { nproc: 131_072 },
+  }),
   {
     code: 'D_DROPPED',
     what: 'an FE that was dropped',
@@ -250,6 +253,15 @@ export const TROUBLES: readonly Trouble[] = [
     what: 'a damaged journal',
     node: FE,
     sickness: crashes(DAMAGED_JOURNAL),
+    steps: ['rejoin'],
+  },
+  {
+    code: 'D_TABLETS_DAMAGED',
+    way: 1,
+    what: 'tablets that do not load',
+    node: BE,
+    sickness: crashes('load tablets encounter failure. stop BE process. path: /opt/starrocks/be/storage'),
+    world: holdingTablets,
     steps: ['rejoin'],
   },
   {

@@ -954,7 +954,7 @@ diagnoses:
       means: "A storage disk of the BE is full."
       do: "Free some space, or [add a disk](disks.md)."
     D_STORAGE_UNWRITABLE:
-      means: "A storage disk is full, read-only or broken."
+      means: "A disk for data or metadata is full, read-only or broken."
       do: "Look at `df -h` and `dmesg` there."
     D_SUDO:
       means: "sudo asks for a password."
@@ -962,6 +962,9 @@ diagnoses:
     D_TABLETS_DAMAGED:
       means: "The headers of the BE's tablets are damaged."
       do: "Run [`repair rejoin`](repair.md)."
+    D_THREADS:
+      means: "The kernel refuses the node another thread."
+      do: "Raise `ulimits.nproc`, or the machine's limit of threads."
     D_TOKEN:
       means: "Its metadata or storage has the token of another cluster."
       do: "If nobody needs that data, move aside what `diagnose` names."

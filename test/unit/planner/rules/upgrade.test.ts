@@ -106,7 +106,7 @@ describe('an upgrade', () => {
   it('goes through BEs, followers and then the leader, with tablet balancing off throughout', () => {
     expect(story(newer, running)).toEqual([
       ['prepare 10.0.0.1', 'prepare 10.0.0.2', 'prepare 10.0.0.3'],
-      ['write the metadata as an image'],
+      ['ask the leader for an image of the metadata'],
       noted,
       ['switch tablet balancing off'],
       ['upgrade starrocks-be on 10.0.0.1'],
@@ -463,7 +463,7 @@ describe('a downgrade to an older series', () => {
     );
     expect([ignores.at(0), ignores.at(-1)]).toEqual(['true', 'false']);
     const titles = story(three, meets(three, deployed(newer))).flat();
-    const last = titles.lastIndexOf('write the metadata as an image');
+    const last = titles.lastIndexOf('ask the leader for an image of the metadata');
     expect(last).toBeGreaterThan(titles.indexOf('downgrade starrocks-be on 10.0.0.3'));
     expect(last).toBeLessThan(titles.indexOf('restore tablet balancing'));
   });

@@ -59,6 +59,9 @@ import {
   portInUseSymptom,
   portNotListeningSymptom,
   refusedConnectionSymptom,
+  refusedJvmOptionSymptom,
+  refusedMemorySymptom,
+  refusedThreadSymptom,
   type Symptom,
   stackTraceSymptom,
   stillWaitingLogSymptom,
@@ -130,6 +133,12 @@ function foreignDataAdvice(evidence: NodeEvidence): Advice {
 const editedFilesAdvice = ({ node }: NodeEvidence): Advice =>
   way`Run ${dockerStop(node)} on that machine, then ${DEPLOY}: that puts the compiled files back, and starts the node.`;
 
+const unreadableDataAdvice = (evidence: NodeEvidence): Advice =>
+  anyOf(
+    way`If its release has just changed, ${revertKey('starrocks.version', 'roll back to the one that it last ran')}.`,
+    way`Otherwise ${rejoinDamaged(evidence)}.`,
+  );
+
 const NO_IMAGE = /manifest unknown|pull access denied|no such image/i;
 const NO_LIMITS = /error setting rlimit/i;
 
@@ -166,6 +175,18 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     cause: 'Its container may open fewer files than a BE demands.',
     advice: way`Raise ${yamlKey('ulimits.nofile')} in cluster.yaml to \`min_file_descriptor_number\` or more: 60000, unless \`be_conf\` sets it.`,
   },
+  {
+    code: 'D_OPEN_FILES',
+    symptom: logLineSymptom(/Too many open files(?! in system)/),
+    cause: 'It has opened as many files and connections as its container may.',
+    advice: way`Raise ${yamlKey('ulimits.nofile')} in cluster.yaml.`,
+  },
+  causeFromCondition(
+    HAS_ENOUGH_MEMORY,
+    'D_OOM',
+    refusedMemorySymptom,
+    'The kernel refuses the memory that the JVM asks for.',
+  ),
   causeFromCondition(
     HAS_ENOUGH_MEMORY,
     'D_OOM',
@@ -191,7 +212,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(/Fail to listen \S+:\d+/),
       // `dint not start correctlr` is no typo of ours: StarRocks 4 spells it so.
       logLineSymptom(
-        /is already in use\. will exit|Address already in use|BindException|(?:service|server) did not start correctly|server dint not start correctlr|Fail to start BackendService thrift server on port/i,
+        /is already in use\. will exit|Address already in use|BindException|(?:service|server) did not start correctly|server dint not start correctlr|Fail to start BackendService thrift server on port|Its port might be occupied/i,
       ),
     ),
   ),
@@ -233,9 +254,20 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_STORAGE_UNWRITABLE',
-    symptom: symptomOnlyForNodeKind('be', logLineSymptom(/read write test file failed/)),
+    symptom: symptomOnlyForNodeKind(
+      'be',
+      logLineSymptom(
+        /read write test file failed|meet too many error disks|init path failed, error=IO error.*(?:Input\/output error|Read-only file system)/,
+      ),
+    ),
     cause: 'The BE cannot write to a storage folder: its disk is full, read-only or broken.',
     advice: manualWay('Look at that disk with `df -h` and `dmesg` on the machine.'),
+  },
+  {
+    code: 'D_STORAGE_UNWRITABLE',
+    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/\/meta\b.*(?:Read-only file system|Input\/output error)/)),
+    cause: 'The FE cannot write to its metadata folder: the disk is read-only or broken.',
+    advice: manualWay('Look at that disk with `mount` and `dmesg` on the machine.'),
   },
   causeFromCondition(DOCKER_HAS_SPACE, 'D_ENGINE_DISK', fullDockerDiskSymptom),
   {
@@ -243,6 +275,9 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     symptom: anySymptom(
       logLineSymptom(
         /InvalidConfException|no such env variable|Non-existent environment variable|Invalid value of config|Failed to parse mem limit/i,
+      ),
+      logLineSymptom(
+        /Invalid edit log type|Invalid run_mode|parse config storage path failed|wrong cidr format|_queue_size shoule be greater/,
       ),
       // A fallback: this general error follows the more useful log line that names the wrong key.
       logLineSymptom(/error read config file/),
@@ -252,13 +287,54 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     advice: ({ node }) => way`Correct ${yamlKey(`${node.service.kind}_conf`)} in cluster.yaml.`,
   },
   {
+    code: 'D_CONF',
+    symptom: symptomOnlyForNodeKind(
+      'fe',
+      logLineSymptom(/does not support modification, the expected value|Unmatched run mode between config file/),
+    ),
+    cause: 'Its conf changes a setting that is fixed when a cluster is bootstrapped.',
+    advice: way`${worded({ edit: 'revert-commit' }, 'revert that change')}, and ${DEPLOY}. Only a new cluster can have the other value.`,
+  },
+  {
+    code: 'D_THREADS',
+    symptom: refusedThreadSymptom,
+    cause: 'The kernel refuses it another thread. A larger heap does not help.',
+    advice: anyOf(
+      way`Raise ${yamlKey('ulimits.nproc')}, which counts unless the node runs as root.`,
+      manualWay(
+        'Or raise the limit that the machine has reached: `kernel.threads-max`, `kernel.pid_max`, `vm.max_map_count`, or `DefaultTasksMax` of systemd.',
+      ),
+    ),
+  },
+  {
     code: 'D_JVM',
     symptom: symptomOnlyForNodeKind(
       'fe',
-      logLineSymptom(/Unrecognized VM option|Could not create the Java Virtual Machine|OutOfMemoryError/),
+      logLineSymptom(/OutOfMemoryError(?:: (?:Java heap space|GC overhead limit)| thrown from)/),
     ),
-    cause: 'The JVM does not start with these options, or its heap is too small.',
-    advice: anyOf(way`Correct ${yamlKey('fe_java_options')},`, way`or raise ${yamlKeyUnder('resources', 'fe_heap')}.`),
+    cause: 'Its heap is too small.',
+    advice: way`Raise ${yamlKeyUnder('resources', 'fe_heap')}.`,
+  },
+  {
+    code: 'D_JVM',
+    symptom: symptomOnlyForNodeKind(
+      'fe',
+      logLineSymptom(/OutOfMemoryError: (?:Metaspace|Compressed class space|.*direct buffer memory)/i),
+    ),
+    cause: 'The JVM has reached a limit for memory outside its heap.',
+    advice: way`Raise that limit in ${yamlKey('fe_java_options')}: \`-XX:MaxMetaspaceSize\`, \`-XX:CompressedClassSpaceSize\` or \`-XX:MaxDirectMemorySize\`.`,
+  },
+  {
+    code: 'D_JVM',
+    symptom: symptomOnlyForNodeKind('fe', refusedJvmOptionSymptom),
+    cause: 'The JVM does not start with these options.',
+    advice: way`Correct ${yamlKey('fe_java_options')}. A file or folder that an option names must be in the container: \`fe_files\` mounts it.`,
+  },
+  {
+    code: 'D_JVM',
+    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/Error: JDK \S+ is not supported/)),
+    cause: 'Its Java is too old for this release.',
+    advice: way`Remove \`JAVA_HOME\` from ${yamlKey('fe_env')}, or use an image with a newer Java.`,
   },
   // --- Causes in a node's metadata, or in the cluster id and token that it has stored
   {
@@ -300,16 +376,12 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     symptom: symptomOnlyForNodeKind('fe', evidence =>
       evidence.logSinceLastUp.includes('UNKNOWN Operation Type')
         ? null
-        : logLineSymptom(/load meta block\b.*failed|failed to load journal type|fail to read journal entity/i)(
-            evidence,
-          ),
+        : logLineSymptom(
+            /load meta block\b.*failed|failed to load journal type|fail to read journal entity|Not compatible with meta version/i,
+          )(evidence),
     ),
     cause: 'It cannot read its own metadata: a file is damaged, or another release wrote it.',
-    advice: evidence =>
-      anyOf(
-        way`If its release has just changed, ${revertKey('starrocks.version', 'roll back to the one that it last ran')}.`,
-        way`Otherwise ${rejoinDamaged(evidence)}.`,
-      ),
+    advice: unreadableDataAdvice,
   },
   {
     code: 'D_JOURNAL_DAMAGED',
@@ -327,9 +399,20 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_TABLETS_DAMAGED',
-    symptom: symptomOnlyForNodeKind('be', logLineSymptom(/init path failed, error=Corruption/)),
+    symptom: symptomOnlyForNodeKind(
+      'be',
+      logLineSymptom(
+        /init path failed, error=Corruption|failure when scan rockdb tablet metas.*(?:Corruption|checksum mismatch)/,
+      ),
+    ),
     cause: 'The headers of its tablets are damaged, for example by a power loss or a failing disk.',
     advice: rejoinAdvice,
+  },
+  {
+    code: 'D_TABLETS_DAMAGED',
+    symptom: symptomOnlyForNodeKind('be', logLineSymptom(/load tablets encounter failure/)),
+    cause: 'It cannot load some of its tablets: their headers are damaged, or another release wrote them.',
+    advice: unreadableDataAdvice,
   },
   {
     code: 'D_OLDER_COPY',
@@ -437,6 +520,19 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     cause: 'It uses another address of the machine than the one it is registered with.',
     advice: manualWay(
       'Run `ip address` on that machine: the address in cluster.yaml must be on one of its interfaces.',
+    ),
+  },
+  {
+    code: 'D_ADDRESS',
+    symptom: symptomOnlyForNodeKind(
+      'fe',
+      logLineSymptom(
+        /failed to (?:get|parse) FQDN|cannot get FQDN|network interface matching FQDN|we cannot find matched addr/,
+      ),
+    ),
+    cause: 'Its name does not resolve to an address of its machine.',
+    advice: manualWay(
+      'Compare `getent hosts` for that name with `ip address` on the machine, and correct DNS or /etc/hosts.',
     ),
   },
   {

@@ -55,6 +55,9 @@ const BEGINS = /-entrypoint: |StarRocks FE starting, version|^start time: |^usin
 /** Matches the lines of an FE or a BE that have a log level. */
 const LEVELLED = /^\S+ \S+ (?:DEBUG|INFO|WARN|ERROR|FATAL) |^[IWEF]\d{4,8} /;
 const SEVERE = /^\S+ \S+ (?:ERROR|FATAL) |^[EF]\d{4,8} /;
+/** An FE logs a failed image of its metadata only as a warning (CheckpointController, CheckpointWorker). */
+const FAILED_CHECKPOINT =
+  /\] (?:do checkpoint (?:failed|timeout)|create image failed|Failed to select worker to do checkpoint)/;
 /** Matches a stack frame of Java or of a BE. */
 const FRAME = /^\s+(?:at |\.\.\. \d+ more|@ +0x)/;
 /**
@@ -75,6 +78,7 @@ const COMPLAINT =
 
 function isErrorLine(line: string): boolean {
   if (HARMLESS.test(line)) return false;
+  if (FAILED_CHECKPOINT.test(line)) return true;
   if (ENTRYPOINT.test(line)) return !AS_USUAL.test(line);
   return LEVELLED.test(line) ? SEVERE.test(line) : !FRAME.test(line) && COMPLAINT.test(line);
 }
@@ -149,6 +153,10 @@ export function firstLogError(text: string): string | null {
   const line = lastTrouble(text).find(isErrorLine);
   return line === undefined ? null : line.trim().slice(0, 300);
 }
+
+/** Returns the last error of a log; null if there is none. */
+export const lastLogError = (text: string): string | null =>
+  cleanLogLines(text).findLast(isErrorLine)?.trim().slice(0, 300) ?? null;
 
 /**
  * Matches the log messages of exits that also happen in a healthy cluster, after which the container's next start may

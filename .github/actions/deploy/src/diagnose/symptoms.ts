@@ -109,11 +109,34 @@ export function outOfMemorySymptom(evidence: NodeEvidence): string | null {
     : null;
 }
 
+/** The words are those of the JVM, of a BE, of the C++ libraries, and of bash. */
+export const refusedThreadSymptom = logLineSymptom(
+  /unable to create (?:new )?native thread|Cannot create (?:worker GC|VM) thread|(?:Could not create thread|thread_resource_error|what\(\)|fork(?:: retry)?): +Resource temporarily unavailable/,
+);
+
+export const refusedMemorySymptom = logLineSymptom(
+  /Native memory allocation \(\w+\) failed|Could not reserve enough space for/,
+);
+
+/** Quotes the line that names the option, if there is one. The JVM's general lines also follow a lack of resources. */
+export const refusedJvmOptionSymptom = anySymptom(
+  logLineSymptom(
+    /Unrecognized (?:VM )?option|Improperly specified VM option|Error opening (?:log|zip) file|Could not (?:open (?:settings|options) file|find agent library|start recording)|Error: (?:Config|Password|Access) file |Multiple garbage collectors|Initial heap size set to/,
+  ),
+  evidence =>
+    refusedMemorySymptom(evidence) === null && refusedThreadSymptom(evidence) === null
+      ? lastMatchingLine(
+          evidence.logSinceLastUp,
+          /Could not create the Java Virtual Machine|Error occurred during initialization of/,
+        )
+      : null,
+);
+
 /** Finds a crash from missing AVX2 in the log. Skips processors other than x86-64, which need no AVX2. */
 export const illegalInstructionSymptom: Symptom = evidence =>
   machineProbeValue(evidence, 'avx2') === '-'
     ? null
-    : lastMatchingLine(evidence.logSinceLastUp, /SIGILL|Illegal instruction/);
+    : lastMatchingLine(evidence.logSinceLastUp, /SIGILL|Illegal instruction|CPU flags check failed/);
 
 export function portInUseSymptom({ node }: NodeEvidence): string | null {
   const strangers = node.machine?.listeners.filter(

@@ -64,7 +64,7 @@ export class ClientProbes {
       get lockedHosts() {
         return fleet.lockedHosts;
       },
-      logs: (host, service) => fleet.logs(host, service),
+      logs: (host, service, lineCount) => fleet.logs(host, service, lineCount),
       observe: async (before, what) => {
         const world = await fleet.observe(before, what);
         const leader = world.cluster.known ? world.cluster.value.leader : null;

@@ -240,8 +240,8 @@ export class ClusterMachines implements FleetOperations {
     await Promise.all([...this.lockedHosts].map(address => this.release(address)));
   }
 
-  logs(address: string, service: ServiceName): Promise<string> {
-    return this.#sessions.logs(address, service);
+  logs(address: string, service: ServiceName, lineCount: number): Promise<string> {
+    return this.#sessions.logs(address, service, lineCount);
   }
 
   record(addresses: ReadonlySet<string>, text: string): Promise<string[]> {

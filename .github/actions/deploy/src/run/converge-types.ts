@@ -26,7 +26,7 @@ export interface FleetOperations {
    */
   run(operation: Operation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void>;
   /** Returns the last log lines of a container, with secrets redacted; '' if there are none. */
-  logs(host: string, service: ServiceName): Promise<string>;
+  logs(host: string, service: ServiceName, lineCount: number): Promise<string>;
   /** Addresses of the machines whose lock this run holds. */
   readonly lockedHosts: ReadonlySet<string>;
 }

@@ -6,15 +6,17 @@ import { diagnoseCluster } from '../diagnose/diagnose.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
 import { probesForDiagnosis, probesForServiceLogs } from '../diagnose/evidence.ts';
 import { evaluatePreflight, probesForPreflightChecks } from '../diagnose/machine-checks.ts';
+import { describeExit, probesForExits, recentlyExitedNodes } from '../diagnose/recent-exits.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
+import { readOnlyView } from '../planner/world/cluster-view.ts';
 import { RESTART_ACTIONS } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { type ProbeAnswer, type ProbeQuestion, parseProbeAnswer, probeCommand } from '../remote/machine/probe.ts';
 import type { FetchedLog } from '../report/run-report.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
-import type { RunOptions, RunState } from './run-state.ts';
+import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
 
 /**
  * Finds the causes of unhealthy nodes: for `diagnose`, after a run has failed in a step, and when a run that changes
@@ -39,6 +41,12 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   // Clear the problems, because the diagnoses already name the machines that were not reached.
   state.problems = [];
   state.explicitOutcome = state.diagnoses.length > 0 ? 'differs' : 'converged';
+  const v = readOnlyView(cluster, world);
+  const exited = recentlyExitedNodes(v, state.started).filter(
+    ({ key }) => !found.some(({ node, code }) => node === key && code === 'D_CRASHES'),
+  );
+  const lastLines = await probeMachines(options, machines, probesForExits(exited));
+  updateRunState(state, { notes: exited.map(node => describeExit(v, node, lastLines)) });
 }
 
 /** Returns why this run has restarted nodes, by node key. */

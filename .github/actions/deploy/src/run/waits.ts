@@ -72,6 +72,18 @@ export class WaitTimer {
   }
 }
 
+/** How many log lines to fetch. An FE prints 100 lines at each start, and the error may be several starts back. */
+const LOG_LINES = 1000;
+
+/** An FE that answers also logs each poll of this run, and tries a failed checkpoint only once a minute. */
+const LOG_LINES_OF_ANSWERING_NODE = 5000;
+
+const fetchLog = (
+  fleet: Pick<FleetOperations, 'logs'>,
+  { host, service, answersRequests }: ClusterNode,
+): Promise<string> =>
+  fleet.logs(host.address, service.name, answersRequests === true ? LOG_LINES_OF_ANSWERING_NODE : LOG_LINES);
+
 /** A container must restart at least this often before its node counts as being in a crash loop. */
 const MIN_RESTARTS = 3;
 /**
@@ -98,7 +110,7 @@ export class CrashLoopDetector {
     for (const node of nodes) {
       const ends = this.#ends(node, limitSeconds);
       if (ends === 0) continue;
-      const log = await fleet.logs(node.host.address, node.service.name).catch(() => null);
+      const log = await fetchLog(fleet, node).catch(() => null);
       // Reset the count if the exit may be temporary. For example, an FE exits while it cannot reach the other FEs.
       if (log === null || exitMayBeTransient(log)) this.#firstReadings.delete(node.key);
       else return { node, problem: crashLoopProblem(node, ends) };
@@ -159,7 +171,7 @@ export async function addNodeDiagnosisToProblem(
   for (const node of nodes.slice(0, MAX_NODES_SHOWN)) {
     const row = node.row === null ? 'no row' : `Alive=${node.row.alive} ${node.row.err_msg}`.trimEnd();
     const state = node.container === null ? 'no container' : `${node.container.state}, ${node.container.health}`;
-    const log = await fleet.logs(node.host.address, node.service.name).catch(() => '');
+    const log = await fetchLog(fleet, node).catch(() => '');
     const found = diagnoseFromLog(v, node, log);
     if (found !== null) causes.push(`${node.key}: ${found.cause} ${found.todo}`);
     const lines = logExcerpt(log);

@@ -478,7 +478,9 @@ function imageOn(
   const asked = v.progress.images_before_checkpoint?.[when];
   if (asked === undefined) {
     const operations: Operation[] = [{ kind: 'sql', statement: { kind: 'createImage', phase: when } }];
-    return runStepsDecisionOrNull('write the metadata as an image', [machineStep(null, 'image', reason, operations)]);
+    return runStepsDecisionOrNull('ask the leader for an image of the metadata', [
+      machineStep(null, 'image', reason, operations),
+    ]);
   }
   const behind = (which: number): string[] =>
     frontends.flatMap(node => {

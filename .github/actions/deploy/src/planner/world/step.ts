@@ -39,7 +39,7 @@ const TITLES = {
   note: 'save the tablet balancing settings on HOST',
   hold: 'switch tablet balancing off',
   resume: 'restore tablet balancing',
-  image: 'write the metadata as an image',
+  image: 'ask the leader for an image of the metadata',
   register: 'register SERVICE on HOST',
   readdress: 'register SERVICE with its new address HOST',
   ...SQL_STEP_TITLES,

@@ -2,7 +2,7 @@
 # everything that can hang has a limit.
 #
 #   probe.sh [container NAME] [log NAME LINES] [file NAME PATH LINES] [tcp ADDRESS PORT] [registry IMAGE]
-#            [machine ADDRESS FOLDER FACTS NAMES] ...
+#            [period NAME SINCE UNTIL] [machine ADDRESS FOLDER FACTS NAMES] ...
 #
 # Before this text stand functions `fact_NAME`, which print the facts that conditions/ asks for.
 # Prints lines from `begin` to `end`, one for each question and in that order: `tcp` and `registry` as one word, the
@@ -174,7 +174,7 @@ far() {
         (printf 'reverse %s - %s\n' "$2" "$(backwards "$2")") &
         words=5
         ;;
-      file) words=4 ;;
+      file | period) words=4 ;;
       log) ;;
       container) words=2 ;;
       *) words=1 ;;
@@ -370,6 +370,10 @@ while [ $# -gt 0 ]; do
     log)
       if [ -n "$docker_ok" ]; then timeout 5 docker logs --tail "$3" "$2" 2>&1; fi | put log
       shift 3
+      ;;
+    period)
+      if [ -n "$docker_ok" ]; then timeout 10 docker logs --since "$3" --until "$4" "$2" 2>&1; fi | put period
+      shift 4
       ;;
     file)
       end_of "$3" "$4" | put file

@@ -15,6 +15,8 @@ import probeScript from './probe.sh';
 export type ProbeQuestion =
   | { readonly kind: 'container'; readonly service: ServiceName }
   | { readonly kind: 'log'; readonly service: ServiceName; readonly lineCount: number }
+  /** The container's log between two times of the machine's clock. */
+  | { readonly kind: 'period'; readonly service: ServiceName; readonly since: Date; readonly until: Date }
   /** `logName` is the path below the machine's log folder, such as `starrocks-fe/fe.log`. */
   | { readonly kind: 'file'; readonly logName: string; readonly path: string; readonly lineCount: number }
   /** Can this machine reach that port? */
@@ -56,6 +58,8 @@ const words = (question: ProbeQuestion): string[] => {
       return ['container', question.service];
     case 'log':
       return ['log', question.service, String(question.lineCount)];
+    case 'period':
+      return ['period', question.service, question.since.toISOString(), question.until.toISOString()];
     case 'file':
       return ['file', question.logName, question.path, String(question.lineCount)];
     case 'tcp':
@@ -131,7 +135,8 @@ export function parseProbeAnswer(questions: readonly ProbeQuestion[], stdout: st
   for (const [at, question] of questions.entries()) {
     const text = answers[at]?.text ?? '';
     if (question.kind === 'container') Object.assign(containers, containerState(question.service, text));
-    else if (question.kind === 'log') logs.push({ name: `${question.service}/container.log`, text });
+    else if (question.kind === 'log' || question.kind === 'period')
+      logs.push({ name: `${question.service}/container.log`, text });
     else if (question.kind === 'file') logs.push({ name: question.logName, text });
     else if (question.kind === 'tcp' || question.kind === 'registry') {
       const to = question.kind === 'tcp' ? hostPort(question.address, question.port) : question.image;

@@ -8,9 +8,6 @@ import type { SessionOperation } from './requests.ts';
 import { ImageSender } from './send-image.ts';
 import { type MachineSession, type MachineSessionContext, openMachineSession } from './session.ts';
 
-/** How many log lines to fetch. An FE prints 100 lines at each start, and the error may be several starts back. */
-const LOG_LINES = 1000;
-
 /** How long to wait for a reboot. Large servers check their memory for minutes before they boot. */
 const REBOOT_MS = 1_200_000;
 const REBOOT_POLL_MS = 2000;
@@ -139,8 +136,8 @@ export class MachineSessions {
   }
 
   /** Returns the last log lines of a container; '' if there are none. */
-  async logs(address: string, service: ServiceName): Promise<string> {
-    return (await this.#openSessions.get(address)?.session.logs(service, LOG_LINES)) ?? '';
+  async logs(address: string, service: ServiceName, lineCount: number): Promise<string> {
+    return (await this.#openSessions.get(address)?.session.logs(service, lineCount)) ?? '';
   }
 
   /**

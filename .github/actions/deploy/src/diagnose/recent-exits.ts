@@ -1,0 +1,51 @@
+/** Docker restarts a node that has crashed, and a minute later only the log of its container shows why. */
+
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { type ClusterNode, type ClusterView, isContainerRunning } from '../planner/world/cluster-view.ts';
+import type { ProbeAnswer, ProbeQuestion } from '../remote/machine/probe.ts';
+import { KNOWN_CAUSES } from './causes.ts';
+import { collectNodeEvidence } from './evidence.ts';
+import { lastLogError, withoutLogPrefix } from './logs.ts';
+
+const RECENT_MS = 24 * 3_600_000;
+
+/** How much of the log before a restart is read. Docker waits up to a minute before it restarts a container. */
+const LOG_WINDOW_MS = 180_000;
+
+const startedAtMs = ({ container }: ClusterNode): number => Date.parse(container?.started_at ?? '');
+
+/** Returns the running nodes whose process has exited in the last day. A start by a person or a deploy resets Docker's count. */
+export const recentlyExitedNodes = (v: ClusterView, now: Date): ClusterNode[] =>
+  [...v.frontends, ...v.backends].filter(
+    node =>
+      isContainerRunning(node) && (node.container?.restarts ?? 0) > 0 && now.getTime() - startedAtMs(node) < RECENT_MS,
+  );
+
+/** Returns the probes for the last lines that these nodes wrote before they exited, by machine. */
+export function probesForExits(nodes: readonly ClusterNode[]): Map<string, ProbeQuestion[]> {
+  const probeOf = (node: ClusterNode): ProbeQuestion => ({
+    kind: 'period',
+    service: node.service.name,
+    since: new Date(startedAtMs(node) - LOG_WINDOW_MS),
+    until: new Date(startedAtMs(node)),
+  });
+  return new Map(nodes.map(({ host }) => [host.address, nodes.filter(node => node.host === host).map(probeOf)]));
+}
+
+/** Returns a warning that names the exit and its cause. @param answers to `probesForExits` */
+export function describeExit(v: ClusterView, node: ClusterNode, answers: ReadonlyMap<string, ProbeAnswer>): string {
+  const time = new Date(startedAtMs(node)).toISOString().slice(0, 16).replace('T', ' ');
+  const exit = `${node.key} exited, and Docker restarted it at ${time} UTC (${plural(node.container?.restarts ?? 0, 'restart')} in all).`;
+  const evidence = collectNodeEvidence(v, node, answers);
+  const log = evidence.logSinceLastUp;
+  for (const { symptom, cause, advice } of KNOWN_CAUSES) {
+    const seen = symptom(evidence);
+    // Other signs than lines of that log are about the process that runs now.
+    if (seen === null || !log.includes(seen)) continue;
+    const { hint } = typeof advice === 'function' ? advice(evidence) : advice;
+    return `${exit} It had logged "${withoutLogPrefix(seen)}". ${cause} ${hint}`;
+  }
+  const error = lastLogError(log);
+  const quote = error === null ? '' : ` Its last error was "${withoutLogPrefix(error)}".`;
+  return `${exit}${quote} Look at \`docker logs --until ${node.container?.started_at} ${node.service.name}\` on that machine, and at \`dmesg\` for a lack of memory.`;
+}
