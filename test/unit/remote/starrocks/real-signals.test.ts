@@ -4,8 +4,7 @@
  * These signals of gates and waits have no recorded bad state:
  * - a running Broker Load or Spark Load in the leader's metrics: the recorded BEs have no readers for external storage;
  * - an FE that is alive with an old heartbeat: a real one that was cut off was dead in the first row with an old one;
- * - the same for a BE, an automatic entry on a blacklist, a running schema change or rollup, an open load, the tasks of a
- *   backup, and too little room for a drain: these can be provoked on real BEs, and are not recorded yet.
+ * - an automatic entry on a blacklist: a query that meets a crashed BE should provoke it, which is not recorded yet.
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -19,9 +18,9 @@ import { isVoter } from '#deploy/planner/world/member-rows.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { NodeVitals } from '#deploy/planner/world/world.ts';
 import { parseFeData } from '#deploy/remote/machine/stored-data.ts';
-import { parseMetricSamples } from '#deploy/remote/starrocks/read-metrics.ts';
+import { parseMetricSamples, readBeMetrics } from '#deploy/remote/starrocks/read-metrics.ts';
 import { parseBackendRows, parseFrontendRows } from '#deploy/remote/starrocks/rows.ts';
-import { countRunningBackups } from '#deploy/remote/starrocks/running-jobs.ts';
+import { countJobsInMetrics, countRunningBackups, readOpenLoads } from '#deploy/remote/starrocks/running-jobs.ts';
 import { classifySqlError } from '#deploy/remote/starrocks/sql-failure.ts';
 import { readUserConnections } from '#deploy/remote/starrocks/user-connections.ts';
 import { emptyMachine } from '../../planner/plan/worlds.ts';
@@ -31,6 +30,7 @@ import { recordedConnection, recordedRows, recordedText } from './recorded-troub
 const LEADER = '10.99.0.1';
 const [LAGS, DEAD] = ['the FE on 10.99.0.2 does not replay', 'the FE on 10.99.0.2 is dead'];
 const USER_FULL = 'a user has all its connections';
+const [BE_HANGS, BE_FULL] = ['the BE on 10.99.0.3 hangs', 'the disks of 10.99.0.2 are nearly full'];
 const settings = { qe_max_connection: '50', edit_log_roll_num: '3000', tablet_max_versions: '10' };
 
 const frontendsIn = (state: string) => parseFrontendRows(recordedRows(state, 'SHOW FRONTENDS'));
@@ -54,12 +54,12 @@ function viewOf(state: string, vitals: NodeVitals = {}, machine?: ObservedMachin
   return readOnlyView(desired(addresses.map(address => host(address))), seen);
 }
 
-function viewOfBackends(state: string) {
+function viewOfBackends(state: string, vitals_by_node: Record<string, NodeVitals> = {}) {
   const backends = parseBackendRows(recordedRows(state, 'SHOW BACKENDS'));
   const addresses = backends.map(row => row.host);
   return readOnlyView(
-    desired(addresses.map(address => host(address))),
-    world(rows({ backends }), answering(addresses, 'starrocks-be')),
+    { ...desired(addresses.map(address => host(address))), default_replication_num: 1 },
+    world(rows({ backends }), { ...answering(addresses, 'starrocks-be'), vitals_by_node }),
   );
 }
 
@@ -76,7 +76,14 @@ function findingsWithStuckImage() {
   return healthFindingsOf(viewOf(state, {}, { ...emptyMachine(), fe }));
 }
 
+async function findingsWithBeMetrics(state: string) {
+  const samples = (await readBeMetrics(recordedConnection(state), healthMetricNames('be'))).get('10001') ?? [];
+  const vitals = { settings, metrics: knownValue(samples) };
+  return healthFindingsOf(viewOfBackends(BE_HANGS, { '10.99.0.2/starrocks-be': vitals }));
+}
+
 const RECORDED = [
+  ['tablet-versions', 'fail', '11 of at most 10', () => findingsWithBeMetrics('one of two disks is read-only')],
   ['lagging', 'fail', '10,451 journal entries behind', () => healthFindingsOf(viewOf(LAGS))],
   ['journal-kept', 'warn', 'missed 10,459', () => healthFindingsOf(viewOf(DEAD))],
   ['checkpoint', 'warn', '10,532 journal entries since', findingsWithStuckImage],
@@ -104,7 +111,6 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   'disk-filling': story('wear', 'warn disk-filling'),
   'disk-full': story('wear', 'fail disk-full'),
   certificate: story('wear', 'warn certificate'),
-  'tablet-versions': story('wear', 'warn tablet-versions'),
   'unknown-fe-setting': story('wear', 'warn unknown-fe-setting'),
   'unknown-be-setting': story('wear', 'warn unknown-be-setting'),
   'unreadable-tablets': story('wear', 'fail unreadable-tablets'),
@@ -120,7 +126,8 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
 };
 
 const CHECKS_NOT_SEEN: Readonly<Record<string, string>> = {
-  'disk-broken': 'it needs a higher max_percentage_of_error_disk: by default, a BE exits at its first broken disk',
+  'disk-broken':
+    'it needs a disk that gives EIO, and a higher max_percentage_of_error_disk: a read-only disk stays in use',
 };
 
 const GATE_SIGNALS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
@@ -145,6 +152,12 @@ describe('the health checks, on answers of real StarRocks,', () => {
 
   it.each(['healthy', 'ZGC'])('report nothing of FEs in the state "%s"', state => {
     expect(findingsWithMetrics(state)).toEqual([]);
+  });
+
+  it('advise a query that names the table with too many versions first', () => {
+    const advice = JSON.stringify(HEALTH_CHECKS.find(({ name }) => name === 'tablet-versions')?.advice);
+    const [first] = recordedRows('a tablet has too many versions', /SELECT [^`]+/.exec(advice)?.[0] ?? '');
+    expect(Object.values(first ?? {})).toEqual(['d', 't', '11']);
   });
 
   it('have each been seen to fire, or have a reason: record the trouble of a new one', () => {
@@ -199,6 +212,7 @@ describe('the gates, on answers of real StarRocks,', () => {
   it.each([
     ['a BE is dead', '10.213.125.13'],
     ['a BE shuts down', '10.213.145.11'],
+    [BE_HANGS, '10.99.0.3'],
   ])('close if %s', (state, address) => {
     expect(whyGateFails({ kind: 'others-healthy', nodes: [] }, viewOfBackends(state))).toBe(
       `${address}/starrocks-be is not healthy`,
@@ -210,6 +224,25 @@ describe('the gates, on answers of real StarRocks,', () => {
       backup: 1,
       restore: 1,
     });
+  });
+
+  it('see a backup by its tasks if the user may not list it', async () => {
+    expect([...(await countRunningBackups(recordedConnection('a backup uploads')))]).toEqual([['backup', 1]]);
+  });
+
+  it('see a schema change and a rollup once they convert data', () => {
+    const jobsIn = (state: string) => Object.fromEntries(countJobsInMetrics(recordedText(state, 'GET /metrics')));
+    expect(['a load is open', 'the load has ended'].map(jobsIn)).toEqual([{}, { 'schema change': 1, rollup: 1 }]);
+  });
+
+  it('see an open load', async () => {
+    expect([...(await readOpenLoads(recordedConnection('a load is open'), ['10003']))]).toEqual([['10003', ['15']]]);
+  });
+
+  it('begin a drain only if the other BEs have room', () => {
+    const whyStays = (address: string) =>
+      whyGateFails({ kind: 'backends-without', nodes: [`${address}/starrocks-be`] }, viewOfBackends(BE_FULL));
+    expect(['10.99.0.2', '10.99.0.3'].map(whyStays)).toEqual([null, expect.stringContaining('of data must move')]);
   });
 
   it('keep a draining BE that still holds tablets', () => {
