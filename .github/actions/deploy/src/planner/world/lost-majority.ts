@@ -135,7 +135,7 @@ function bringBack(v: ClusterView, host: string): RemedyPhrase {
   const reconnect = byHand('reconnect', `bring ${host} back`, { host });
   const declared = v.frontends.find(node => addressOf(node) === host);
   if (declared === undefined)
-    return phrase`${reconnect}, ${worded({ edit: 'revert', host }, 'also into cluster.yaml')}`;
+    return phrase`${reconnect} ${worded({ edit: 'revert', host }, '(also into cluster.yaml)')}`;
   if (declared.host.maintenance) return phrase`${reconnect} with ${yamlLine('maintenance', false, { host })}`;
   return declared.machine === null ? reconnect : byHand('mount', `mount the disk of ${host}`, placeOfNode(declared));
 }
