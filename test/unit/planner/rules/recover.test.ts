@@ -124,7 +124,9 @@ describe('recover', () => {
 
   it('refuses while an FE leads, even one that only another machine can reach', () => {
     expect(codes(deployed(three), recover(A, B))).toEqual(['E_RECOVER']);
-    expect(codes({ ...dead, recovery: { leading_hosts: [A] } }, recover(A, B))).toEqual(['E_RECOVER']);
+    expect(next({ ...dead, recovery: { leading_hosts: [A] } })).toMatchObject({
+      problems: [{ code: 'E_RECOVER', host: A }],
+    });
   });
 
   it('refuses while a majority could be started, whatever a person calls lost', () => {
