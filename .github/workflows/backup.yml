@@ -1,5 +1,6 @@
 # Copies the data of each cluster whose cluster.yaml has `backup` into its bucket. In a file of its own: GitHub switches off
 # a whole workflow when its schedule has slept for 60 days. The drift issue says when a backup is late.
+# Last changed in starrocks-ha 0.6.0
 name: backup
 on:
   schedule:
@@ -34,12 +35,13 @@ jobs:
         cluster: ${{ fromJSON(needs.clusters.outputs.clusters) }}
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 5
-    environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"starrocks{0}-approval","deployment":false}}' || '{{"name":"starrocks{0}-approval"}}', matrix.cluster && format('-{0}', matrix.cluster))) }}
+    environment:
+      name: starrocks${{ matrix.cluster && format('-{0}', matrix.cluster) }}-approval
     permissions: {}
     outputs:
       attempt: ${{ github.run_attempt }}
     steps:
-      - run: echo 'The run was approved.'
+      - run: echo 'The next job says who approved this run, if anybody did.'
   backup:
     needs: [clusters, approve]
     # GitHub fails a job for no cluster at all.
@@ -52,8 +54,8 @@ jobs:
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
     # GitHub's own runners allow no more than six hours. StarRocks goes on copying, and the next run completes the backup.
     timeout-minutes: 350
-    # Only github.com knows `deployment`; see deploy-cluster.yml.
-    environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"starrocks{0}","deployment":false}}' || '{{"name":"starrocks{0}"}}', matrix.cluster && format('-{0}', matrix.cluster))) }}
+    environment:
+      name: starrocks${{ matrix.cluster && format('-{0}', matrix.cluster) }}
     # StarRocks makes one backup of a database at a time.
     concurrency:
       group: starrocks${{ matrix.cluster && format('-{0}', matrix.cluster) }}-backup

@@ -1,7 +1,7 @@
 # The deploy of one cluster: plan, approval, deploy. deploy.yml calls it for each cluster.
 #
-# Enterprise Server refuses a file with the keys `deployment` and `queue`, so only github.com gets them. Without the first,
-# each plan counts as a deployment; without the second, a waiting deploy is cancelled when another one begins to wait.
+# No workflow sets `environment.deployment` or `concurrency.queue`, because Enterprise Server refuses a file with them.
+# Last changed in starrocks-ha 0.6.0
 name: deploy cluster
 on:
   workflow_call:
@@ -20,7 +20,8 @@ jobs:
     if: github.ref == 'refs/heads/main'
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 20
-    environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"{0}","deployment":false}}' || '{{"name":"{0}"}}', inputs.environment)) }}
+    environment:
+      name: ${{ inputs.environment }}
     permissions:
       actions: read
       contents: read
@@ -53,24 +54,33 @@ jobs:
     if: needs.plan.outputs.changed == 'true'
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 5
-    environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"{0}-approval","deployment":false}}' || '{{"name":"{0}-approval"}}', inputs.environment)) }}
+    environment:
+      name: ${{ inputs.environment }}-approval
     permissions: {}
+    outputs:
+      attempt: ${{ github.run_attempt }}
     steps:
-      - run: echo 'The plan was approved.'
+      - run: echo 'The next job says who approved this run, if anybody did.'
   deploy:
     needs: [plan, approve]
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 350
     environment:
       name: ${{ inputs.environment }}
-    concurrency: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"group":"{0}-deploy","queue":"max"}}' || '{{"group":"{0}-deploy"}}', inputs.environment)) }}
+    concurrency:
+      group: ${{ inputs.environment }}-deploy
+      cancel-in-progress: false
     permissions:
+      actions: read
       contents: read
     outputs:
       changed: ${{ steps.deploy.outputs.changed }}
       changed-hosts: ${{ steps.deploy.outputs.changed-hosts }}
       outcome: ${{ steps.deploy.outputs.outcome }}
     steps:
+      # Everybody with write access can run this job again alone, for 30 days, and GitHub then asks nobody.
+      - if: needs.approve.outputs.attempt != github.run_attempt
+        run: echo '::error::This attempt has no approval. Choose "Re-run all jobs".' && exit 1
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           ref: main

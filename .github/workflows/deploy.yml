@@ -1,5 +1,6 @@
 # Brings the machines to the head of main. It plans from what the machines report, so a run that was cancelled, queued
 # or skipped loses nothing: the next one does its work.
+# Last changed in starrocks-ha 0.6.0
 name: deploy
 on:
   push:

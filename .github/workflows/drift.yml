@@ -1,5 +1,6 @@
 # Looks whether the machines are as declared, and keeps one issue about it. In a file of its own: GitHub switches off a
 # whole workflow when its schedule has slept for 60 days.
+# Last changed in starrocks-ha 0.6.0
 name: drift
 on:
   schedule:
@@ -33,8 +34,8 @@ jobs:
         cluster: ${{ fromJSON(needs.clusters.outputs.clusters) }}
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 20
-    # Only github.com knows `deployment`; see deploy-cluster.yml.
-    environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"starrocks{0}","deployment":false}}' || '{{"name":"starrocks{0}"}}', matrix.cluster && format('-{0}', matrix.cluster))) }}
+    environment:
+      name: starrocks${{ matrix.cluster && format('-{0}', matrix.cluster) }}
     # Two looks at once could both open the issue.
     concurrency:
       group: starrocks${{ matrix.cluster && format('-{0}', matrix.cluster) }}-drift
@@ -68,3 +69,11 @@ jobs:
       - name: Not set up yet
         if: steps.drift.outputs.not-set-up == 'true'
         run: echo 'The summary has the steps that are missing.'
+      - name: Fail while the cluster has a failure
+        if: steps.drift.outputs.report != ''
+        env:
+          REPORT: ${{ steps.drift.outputs.report }}
+        run: |
+          if [ -s "$REPORT/failures.txt" ]; then
+            echo '::error::The cluster has a failure. See the summary and the drift issue.' && exit 1
+          fi

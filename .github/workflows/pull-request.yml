@@ -1,6 +1,7 @@
 # What a pull request would do to the cluster, and whether generated/ is fresh. No secret, no machine.
 # Require the check `gate` on main, and no other: it runs for every pull request.
-# What a pull request brings runs here: never on a runner that reaches the machines.
+# What a pull request brings runs here: keep it off the runners that reach the machines.
+# Last changed in starrocks-ha 0.6.0
 name: pull request
 on:
   pull_request:
@@ -41,6 +42,22 @@ jobs:
       - uses: ./.github/actions/deploy # zizmor: ignore[self-repository] Enterprise Server and act know no other form
         with:
           mode: review
+  # After `plan`, which writes no comment once the branch has a newer commit. The checks run again on that commit.
+  compile:
+    needs: [check, plan]
+    if: ${{ !cancelled() && needs.check.result == 'failure' && github.event.pull_request.head.repo.full_name == github.repository }}
+    runs-on: ${{ vars.STARROCKS_PULL_REQUEST_RUNNER || 'ubuntu-24.04' }}
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/deploy # zizmor: ignore[self-repository] Enterprise Server and act know no other form
+        with:
+          mode: compile
   gate:
     if: always()
     needs: [check, plan]

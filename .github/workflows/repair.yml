@@ -3,6 +3,7 @@
 #
 # `plan` is always a dry run, and is all that a verb needs that only looks. Only `repair` can change something, and it never
 # starts without `approve`.
+# Last changed in starrocks-ha 0.6.0
 name: repair
 run-name: ${{ inputs.verb }} by @${{ github.actor }}
 on:
@@ -56,8 +57,8 @@ jobs:
     if: github.ref == 'refs/heads/main'
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 60
-    # Only github.com knows `deployment`; see deploy-cluster.yml.
-    environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"starrocks{0}","deployment":false}}' || '{{"name":"starrocks{0}"}}', inputs.cluster && format('-{0}', inputs.cluster))) }}
+    environment:
+      name: starrocks${{ inputs.cluster && format('-{0}', inputs.cluster) }}
     permissions:
       contents: read
     outputs:
@@ -105,12 +106,13 @@ jobs:
     if: needs.plan.outputs.needs-approval != 'false'
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
     timeout-minutes: 5
-    environment: ${{ fromJSON(format(github.server_url == 'https://github.com' && '{{"name":"starrocks{0}-approval","deployment":false}}' || '{{"name":"starrocks{0}-approval"}}', inputs.cluster && format('-{0}', inputs.cluster))) }}
+    environment:
+      name: starrocks${{ inputs.cluster && format('-{0}', inputs.cluster) }}-approval
     permissions: {}
     outputs:
       attempt: ${{ github.run_attempt }}
     steps:
-      - run: echo 'The run was approved.'
+      - run: echo 'The next job says who approved this run, if anybody did.'
   repair:
     needs: [plan, approve]
     runs-on: ${{ vars.STARROCKS_RUNNER || 'ubuntu-24.04' }}
@@ -118,6 +120,7 @@ jobs:
     environment:
       name: starrocks${{ inputs.cluster && format('-{0}', inputs.cluster) }}
     permissions:
+      actions: read
       contents: read
     outputs:
       changed: ${{ steps.repair.outputs.changed }}

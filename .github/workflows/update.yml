@@ -1,5 +1,6 @@
 # Looks once a week for a newer release of the program that deploys this cluster, and keeps one pull request with it. The
 # pull request says which nodes a deploy of the update would restart. Nothing is ever downloaded in a deploy.
+# Last changed in starrocks-ha 0.6.0
 name: update
 on:
   schedule:

@@ -66,7 +66,7 @@ describe('the drift job at GitHub, when the cluster differs from cluster.yaml', 
     expect(said).toContain("Switch Issues on in the repository's settings");
   });
 
-  it('opens an issue and stays green', async () => {
+  it('opens an issue, and its step exits with 0', async () => {
     const { code, said } = await drift();
     expect([code, github.issues.map(({ title }) => title)], said).toEqual([0, ['sandbox differs from cluster.yaml']]);
   });
@@ -88,7 +88,7 @@ describe('the job that posts the plan as a pull request comment', () => {
     github.readOnly = true;
     const { code, said } = await review();
     github.readOnly = false;
-    expect([code, github.comments], said).toEqual([0, []]);
+    expect([code, github.comments.filter(({ issue }) => issue === 7)], said).toEqual([0, []]);
     expect(said).toMatch(/^::warning.+Resource not accessible by integration/m);
   });
 

@@ -24,6 +24,7 @@ export interface StoredPull {
   state: 'open' | 'closed';
   head: string;
   base: string;
+  merged_at?: string;
 }
 
 export class GitData {
@@ -37,6 +38,14 @@ export class GitData {
     const commit = this.#objects.get(this.branches.get(branch) ?? '');
     const tree = this.#objects.get(String(commit?.['tree']))?.['tree'] as readonly TreeEntry[];
     return new Map(tree.map(({ path, content, sha }) => [path, content ?? this.#text(sha)]));
+  }
+
+  /** Changes the files of a branch's newest commit, and keeps its message. @returns the new commit */
+  amend(branch: string): string {
+    const sha = 'a'.repeat(40);
+    this.#objects.set(sha, { ...this.#objects.get(this.branches.get(branch) ?? ''), tree: 'b'.repeat(40) });
+    this.branches.set(branch, sha);
+    return sha;
   }
 
   #text(sha: string | null | undefined): string | null {
@@ -56,6 +65,8 @@ export class GitData {
       this.#objects.set(sha, body);
       return { status: 201, value: { sha } };
     }
+    const commit = this.#objects.get(/^git\/commits\/(\w+)$/.exec(path)?.[1] ?? '');
+    if (commit !== undefined) return { status: 200, value: { ...commit, tree: { sha: commit['tree'] } } };
     const branch = /^git\/refs?\/heads\/(.+)$/.exec(path)?.[1];
     if (branch !== undefined && branch !== 'main') {
       const there = this.branches.get(branch);
@@ -69,7 +80,10 @@ export class GitData {
     }
     if (path === 'pulls' && method === 'GET') {
       const head = query.get('head')?.split(':')[1];
-      const found = this.pulls.filter(one => one.head === head).toReversed();
+      const found = this.pulls
+        .filter(one => one.head === head)
+        .toReversed()
+        .map(one => ({ ...one, head: { ref: one.head, sha: this.branches.get(one.head) } }));
       return { status: 200, value: found.slice(0, Number(query.get('per_page') ?? 30)) };
     }
     if (path === 'pulls') {

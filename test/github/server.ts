@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { GitData } from './git-data.ts';
+import { RepositorySettings } from './settings.ts';
 
 export interface StoredComment {
   id: number;
@@ -68,8 +69,7 @@ export class GitHubServer {
   main: () => string | null = () => null;
   /** The runs of workflows on main, the oldest first. */
   runs: StoredRun[] = [];
-  /** The environments of the repository, by name. */
-  readonly environments = new Map<string, object>();
+  readonly settings = new RepositorySettings();
   /** Questions of any kind. */
   requests = 0;
   readonly #server: Server;
@@ -152,8 +152,8 @@ export class GitHubServer {
     if (workflow !== undefined) return { status: 200, value: { workflow_runs: this.#runsOf(workflow, url) } };
     const run = this.runs[Number(/^actions\/runs\/(\d+)\/jobs$/.exec(path)?.[1])];
     if (run !== undefined) return { status: 200, value: { jobs: run.jobs ?? [] } };
-    const environment = this.environments.get(/^environments\/([^/]+)$/.exec(path)?.[1] ?? '');
-    if (environment !== undefined) return { status: 200, value: environment };
+    const setting = this.settings.answer(path);
+    if (setting !== null) return setting;
     const labels = /^issues\/(\d+)\/labels$/.exec(path);
     if (labels !== null) return this.#label(Number(labels[1]), body);
     if (path === 'issues') return this.#issues(method, url, body);

@@ -48,8 +48,9 @@ runs:
         find . -mindepth 1 -delete
         if [ -x "$ORIGIN/../before-checkout" ]; then "$ORIGIN/../before-checkout"; fi
         git init -q .
-        if [ "$DEPTH" = 0 ]; then depth=(); else depth=("--depth=$DEPTH"); fi
-        git fetch -q "\${depth[@]}" "file://$ORIGIN" "$REF"
+        git remote add origin "file://$ORIGIN"
+        if [ "$DEPTH" = 0 ]; then more='+refs/heads/*:refs/remotes/origin/*'; else more="--depth=$DEPTH"; fi
+        git fetch -q origin "$REF" "$more"
         git checkout -q FETCH_HEAD
 `,
   'actions/upload-artifact': `name: upload
@@ -133,6 +134,8 @@ export class Repository {
   readonly #secretFile = join(this.folder, 'secrets.yml');
   readonly #api: GitHubServer;
   #running: ChildProcess | undefined;
+  /** Starts the next runs. */
+  actor = 'ada';
   /** Is asked when a run begins to wait for an approval, and returns whether it gets one. */
   reviewer: () => Promise<boolean> = async () => true;
 
@@ -282,6 +285,32 @@ export class Repository {
     };
   }
 
+  /** Checks out the merge of a branch of the origin into main. @returns the branch's head @throws if they conflict */
+  #mergeOf(branch: string): string {
+    this.git('fetch', '-q', 'origin', branch);
+    const head = this.git('rev-parse', 'FETCH_HEAD');
+    const tree = this.git('merge-tree', '--write-tree', this.main, head);
+    this.git('checkout', '-q', '-B', 'main', this.git('commit-tree', tree, '-p', this.main, '-p', head, '-m', 'Merge'));
+    return head;
+  }
+
+  /** Returns the event of a pull request from a branch of the origin, with a real trial merge. */
+  proposeBranch(number: number, ref: string, from = 'acme/infra'): object {
+    const sha = this.#mergeOf(ref);
+    this.git('push', '-q', '--force', 'origin', `HEAD:refs/pull/${number}/merge`);
+    const base = { sha: this.main, ref: 'main', repo: { full_name: 'acme/infra' } };
+    return {
+      action: 'synchronize',
+      number,
+      pull_request: { number, head: { sha, ref, repo: { full_name: from } }, base },
+    };
+  }
+
+  mergeBranch(branch: string): void {
+    this.#mergeOf(branch);
+    this.push();
+  }
+
   /** Pushes the trial merge of a merge queue: a commit on its own branch, without a number. */
   queue(): object {
     const ref = 'refs/heads/gh-readonly-queue/main/pr-7';
@@ -335,7 +364,7 @@ export class Repository {
       '--env',
       `GITHUB_API_URL=${this.#api.url}`,
       '--actor',
-      'ada',
+      this.actor,
       '--env',
       `GITHUB_WORKFLOW_REF=acme/infra/.github/workflows/${workflow}@refs/heads/main`,
       '--env',
@@ -348,6 +377,7 @@ export class Repository {
       ]),
     ];
     const head_sha = this.main;
+    this.#api.settings.reviews = [];
     const child = spawn(join(tools, 'act'), args, {
       cwd: this.clone,
       env: {

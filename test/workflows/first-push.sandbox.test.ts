@@ -103,7 +103,7 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')(
       it("comments on a pull request with real machines that it creates a cluster, and skips the project's tests", async () => {
         declare(0, 20);
         const { jobs, log } = await proposed('pull-request.yml');
-        expect(jobs, log).toEqual({ check: 'success', plan: 'success', gate: 'success' });
+        expect(jobs, log).toEqual({ check: 'success', plan: 'success', compile: 'skipped', gate: 'success' });
         expect(api.comments[0]?.body).toContain('lab: founds the cluster on 1 machine');
         const tests = await proposed('ci.yml');
         expect([tests.jobs, tests.summaries], tests.log).toEqual([

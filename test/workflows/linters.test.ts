@@ -61,7 +61,11 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')('linters', () =>
   });
 
   it('zizmor detects a template injection in a script', () => {
-    change(deploy, "echo 'The plan was approved.'", "echo '${{ github.event.head_commit.message }}'");
+    change(
+      deploy,
+      "echo 'The next job says who approved this run, if anybody did.'",
+      "echo '${{ github.event.head_commit.message }}'",
+    );
     expect(zizmor()).toContain('template-injection');
   });
 

@@ -5,7 +5,6 @@ import * as older from 'older-workflow-parser';
 import { describe, expect, it } from 'vitest';
 import { TextDocument } from 'vscode-languageserver-textdocument';
 import { parse } from 'yaml';
-import { asSeenBy, SERVERS } from './workflow-file.ts';
 
 const folder = '.github/workflows';
 /** The folder has a README too. */
@@ -77,19 +76,18 @@ function refusedByOlder(name: string, content: string): string[] {
 }
 
 describe('the older workflow parser of GitHub Enterprise Server', () => {
-  it.each(workflows)('accepts %s, also with its expressions evaluated for Enterprise Server', name => {
+  it.each(workflows)('accepts %s', name => {
     const text = readFileSync(`${folder}/${name}`, 'utf8');
     expect(refusedByOlder(name, text)).toEqual([]);
-    expect(refusedByOlder(name, asSeenBy(SERVERS.enterprise, text))).toEqual([]);
   });
 
-  it('rejects the `deployment` and `queue` keys that the expressions yield on github.com, where they are valid', async () => {
-    const text = asSeenBy(SERVERS.github, readFileSync(`${folder}/deploy-cluster.yml`, 'utf8'));
+  it('rejects the keys `deployment` and `queue`, which only github.com knows', () => {
+    const text = readFileSync(`${folder}/deploy-cluster.yml`, 'utf8')
+      .replace('-approval\n', '-approval\n      deployment: false\n')
+      .replace('cancel-in-progress: false', 'queue: max');
     expect(refusedByOlder('deploy-cluster.yml', text)).toEqual([
-      expect.stringContaining("Unexpected value 'deployment'"),
       expect.stringContaining("Unexpected value 'deployment'"),
       expect.stringContaining("Unexpected value 'queue'"),
     ]);
-    expect(await findings('at-github.yml', text)).toEqual([]);
   });
 });

@@ -36,6 +36,7 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')(
 
     beforeAll(async () => {
       api = await GitHubServer.start();
+      api.settings.administrators.add('ada');
       const keys = { access_key: KEYS.BACKUP_ACCESS_KEY, secret_key: KEYS.BACKUP_SECRET_KEY };
       s3 = await startS3({ address: '127.0.64.51', bucket: 'backups', keys });
       const key = readFileSync(cluster.project.keepKey(), 'utf8');

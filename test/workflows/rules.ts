@@ -19,24 +19,25 @@ interface Allowed {
 const read = { contents: 'read' };
 /** To read earlier runs, or the artifacts of this one. */
 const withRuns = { ...read, actions: 'read' };
-const silent = { name: 'starrocks', deployment: false };
+const withSecrets = { name: 'starrocks' };
 
-const approval: Allowed = { permissions: {}, environment: { name: 'starrocks-approval', deployment: false } };
+const approval: Allowed = { permissions: {}, environment: { name: 'starrocks-approval' } };
 
 const JOBS: Readonly<Record<string, Allowed>> = {
   'backup.yml/approve': approval,
-  'backup.yml/backup': { permissions: withRuns, environment: silent, machines: true },
+  'backup.yml/backup': { permissions: withRuns, environment: withSecrets, machines: true },
   'backup.yml/clusters': { permissions: read },
   'ci.yml/lab': { permissions: read },
   'ci.yml/scope': { permissions: read },
   'ci.yml/test': { permissions: read },
+  'compile.yml/compile': { permissions: { contents: 'write', 'pull-requests': 'write' } },
   'deploy.yml/clusters': { permissions: withRuns },
   'deploy.yml/cluster': { permissions: withRuns },
-  'deploy-cluster.yml/plan': { permissions: withRuns, environment: silent, machines: true },
+  'deploy-cluster.yml/plan': { permissions: withRuns, environment: withSecrets, machines: true },
   'deploy-cluster.yml/approve': approval,
-  'deploy-cluster.yml/deploy': { permissions: read, environment: { name: 'starrocks' }, machines: true },
+  'deploy-cluster.yml/deploy': { permissions: withRuns, environment: withSecrets, machines: true },
   'drift.yml/clusters': { permissions: read },
-  'drift.yml/drift': { permissions: { ...withRuns, issues: 'write' }, environment: silent, machines: true },
+  'drift.yml/drift': { permissions: { ...withRuns, issues: 'write' }, environment: withSecrets, machines: true },
   'nightly.yml/all': { permissions: read },
   'nightly.yml/images': { permissions: read },
   'nightly.yml/scope': { permissions: read },
@@ -44,13 +45,14 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'nightly.yml/table': { permissions: withRuns },
   'pull-request.yml/check': { permissions: read },
   'pull-request.yml/plan': { permissions: { ...read, 'pull-requests': 'write' } },
+  'pull-request.yml/compile': { permissions: { contents: 'write' } },
   'pull-request.yml/gate': { permissions: {} },
   'release.yml/nightly': { permissions: withRuns },
   'release.yml/release': { permissions: { contents: 'write', 'id-token': 'write', attestations: 'write' } },
   'release.yml/scope': { permissions: read },
-  'repair.yml/plan': { permissions: read, environment: silent, machines: true },
+  'repair.yml/plan': { permissions: read, environment: withSecrets, machines: true },
   'repair.yml/approve': approval,
-  'repair.yml/repair': { permissions: read, environment: { name: 'starrocks' }, machines: true },
+  'repair.yml/repair': { permissions: withRuns, environment: withSecrets, machines: true },
   'update.yml/update': { permissions: { contents: 'write', 'pull-requests': 'write' } },
 };
 
@@ -58,6 +60,7 @@ const JOBS: Readonly<Record<string, Allowed>> = {
 const EVENTS: Readonly<Record<string, Yaml>> = {
   'backup.yml': { schedule: 'any', workflow_dispatch: null },
   'ci.yml': { pull_request: null, push: { branches: ['main'] } },
+  'compile.yml': { workflow_dispatch: null },
   'deploy.yml': { push: { branches: ['main'] }, workflow_dispatch: null },
   'deploy-cluster.yml': { workflow_call: 'any' },
   'drift.yml': { schedule: 'any', workflow_dispatch: null },
@@ -97,9 +100,10 @@ const APPROVALS: Readonly<Record<string, string>> = {
   'deploy-cluster.yml': "needs.plan.outputs.changed == 'true'",
   'repair.yml': "needs.plan.outputs.needs-approval != 'false'",
 };
-/** When a job that somebody has started by hand fails at its first step. */
+/** When a job that needs an approval fails at its first step. */
 const UNAPPROVED: Readonly<Record<string, string>> = {
   'backup.yml/backup': `${NOT_THE_NIGHT} && (needs.approve.result != 'success' || ${OTHER_ATTEMPT})`,
+  'deploy-cluster.yml/deploy': OTHER_ATTEMPT,
   'repair.yml/repair': OTHER_ATTEMPT,
 };
 /** Only the verb `password` needs it. */
@@ -116,7 +120,9 @@ function runnerOf({ name, workflow }: Named): string {
   // It runs in every copy of this project, also on Enterprise Server.
   if (name.endsWith('/scope')) return PULL_REQUEST_RUNNER;
   if (PROJECT.has(workflow.file)) return 'ubuntu-24.04';
-  return isPullRequest(workflow) || workflow.file === 'update.yml' ? PULL_REQUEST_RUNNER : RUNNER;
+  return isPullRequest(workflow) || ['compile.yml', 'update.yml'].includes(workflow.file)
+    ? PULL_REQUEST_RUNNER
+    : RUNNER;
 }
 /** The parts of action.yml that the rules read. */
 interface ActionFile {
@@ -126,7 +132,7 @@ interface ActionFile {
 
 const GROUPS: Readonly<Record<string, Yaml>> = {
   'backup.yml/backup': { group: 'starrocks-backup', 'cancel-in-progress': false },
-  'deploy-cluster.yml/deploy': { group: 'starrocks-deploy', queue: 'max' },
+  'deploy-cluster.yml/deploy': { group: 'starrocks-deploy', 'cancel-in-progress': false },
   'drift.yml/drift': { group: 'starrocks-drift', 'cancel-in-progress': false },
   'update.yml/update': { group: 'starrocks-update', 'cancel-in-progress': false },
 };
@@ -316,7 +322,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
       )
       .map(({ name }) => name),
 
-  'an approval that counts for one attempt of a run by hand': context =>
+  'an approval that counts for one attempt': context =>
     jobsOf(context)
       .filter(({ name }) => name in UNAPPROVED)
       .filter(
@@ -423,7 +429,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     oursOf(context)
       .filter(({ name, step }) => {
         const mode = step.with?.['mode'];
-        const known: readonly unknown[] = ['check', 'review', 'clusters', 'update', ...VERB_NAMES];
+        const known: readonly unknown[] = ['check', 'review', 'compile', 'clusters', 'update', ...VERB_NAMES];
         return name.startsWith('repair.yml') ? mode !== '${{ inputs.verb }}' : !known.includes(mode);
       })
       .map(({ name }) => name),
@@ -469,14 +475,15 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
     jobsOf(context)
       .filter(({ name }) => name === 'pull-request.yml/gate')
       .filter(({ job, workflow }) => {
-        const others = Object.keys(workflow.jobs).filter(id => id !== 'gate');
+        // `compile` runs only after `check` has failed.
+        const others = Object.keys(workflow.jobs).filter(id => id !== 'gate' && id !== 'compile');
         return job.if !== 'always()' || !isDeepStrictEqual([...needsOf(job)].sort(), others.sort());
       })
       .map(({ name }) => name),
 
   'the history to compare a pull request with': context =>
     oursOf(context)
-      .filter(({ name }) => name === 'pull-request.yml/plan')
+      .filter(({ name }) => name === 'pull-request.yml/plan' || name.endsWith('/compile'))
       .filter(({ job }) => job.steps.find(using('actions/checkout'))?.with?.['fetch-depth'] !== 0)
       .map(({ name }) => name),
 

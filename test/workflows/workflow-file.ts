@@ -49,35 +49,31 @@ export function workflowTexts(): Map<string, string> {
   return new Map(names.map(file => [file, readFileSync(new URL(file, folder), 'utf8')]));
 }
 
-/** `github.server_url` of github.com, and of an Enterprise Server. */
-export const SERVERS = { github: 'https://github.com', enterprise: 'https://github.example.org' } as const;
-
 /**
- * Returns the workflow as this server sees it for one cluster, after it has evaluated the environments and concurrency
+ * Returns the workflow as GitHub sees it for one cluster, after it has evaluated the environments and concurrency
  * groups. Uses GitHub's own evaluator.
  * @param cluster its folder, or '' for the cluster at the top
  */
-export const asSeenBy = (server: string, text: string, cluster = ''): string =>
+const withNamesOf = (text: string, cluster: string): string =>
   text.replace(
-    /^( {4}(?:environment|concurrency): | {6}(?:name|group): )(.*\$\{\{.*)$/gm,
+    /^( {6}(?:name|group): )(.*\$\{\{.*)$/gm,
     (_, key: string, value: string) =>
-      `${key}${value.replace(/\$\{\{ ((?:'[^']*'|[^'}])*) \}\}/g, (_, expression: string) => evaluated(expression, server, cluster))}`,
+      `${key}${value.replace(/\$\{\{ ((?:'[^']*'|[^'}])*) \}\}/g, (_, expression: string) => evaluated(expression, cluster))}`,
   );
 
-function evaluated(expression: string, server: string, cluster: string): string {
+function evaluated(expression: string, cluster: string): string {
   const contexts = {
-    github: { server_url: server },
     matrix: { cluster },
     inputs: { cluster, environment: cluster === '' ? 'starrocks' : `starrocks-${cluster}` },
   };
   const tree = new Parser(new Lexer(expression).lex().tokens, Object.keys(contexts), []).parse();
   const value = new Evaluator(tree, JSON.parse(JSON.stringify(contexts), data.reviver)).evaluate();
-  return value.kind === data.Kind.String ? value.coerceString() : JSON.stringify(value, data.replacer);
+  return value.coerceString();
 }
 
-/** Parses a workflow as github.com sees it for a cluster. */
+/** Parses a workflow as GitHub sees it for a cluster. */
 export function parseWorkflow(file: string, text: string, cluster = ''): Workflow {
-  const whole = parse(asSeenBy(SERVERS.github, text, cluster));
+  const whole = parse(withNamesOf(text, cluster));
   const jobs = Object.entries<Job>(whole.jobs).map(([id, job]) => [id, { ...job, steps: job.steps ?? [] }]);
   return { file, text, on: whole.on, jobs: Object.fromEntries(jobs), whole };
 }

@@ -81,7 +81,7 @@ describeUnderAct('the workflows under a real runner', () => {
   const watched = { clusters: 'success', drift: 'success' };
 
   describe('a pull request', () => {
-    const green = { check: 'success', plan: 'success', gate: 'success' };
+    const green = { check: 'success', plan: 'success', compile: 'skipped', gate: 'success' };
     const lookAt = (change: () => void): Promise<Ran> => repository.trying(change, pullRequest);
 
     it('that creates a cluster gets one comment with the plan', async () => {
@@ -107,7 +107,7 @@ describeUnderAct('the workflows under a real runner', () => {
 
     it('whose generated/ is stale fails, with the place, the command and the patch', async () => {
       const { jobs, annotations, summaries } = await lookAt(() => repository.write('cluster.yaml', yaml(limit(5))));
-      expect(jobs).toEqual({ check: 'failure', plan: 'success', gate: 'failure' });
+      expect(jobs).toEqual({ check: 'failure', plan: 'success', compile: 'skipped', gate: 'failure' });
       expect(annotations).toContainEqual(expect.objectContaining({ level: 'error', at: 'cluster.yaml:1' }));
       expect(summaries.join('\n')).toContain('npm run compile');
       expect(repository.artifact('generated.patch', 'generated.patch')).toContain(
@@ -117,19 +117,19 @@ describeUnderAct('the workflows under a real runner', () => {
     });
 
     it('that cannot be planned gets its earlier plan comment replaced by the failure', async () => {
-      const { jobs, summaries } = await lookAt(() => repository.write('generated/cluster.json', '<<<<<<< HEAD'));
-      expect(jobs).toEqual({ check: 'failure', plan: 'failure', gate: 'failure' });
+      const { jobs, summaries } = await lookAt(() => repository.write('cluster.yaml', `${yaml()}<<<<<<< HEAD`));
+      expect(jobs).toEqual({ check: 'failure', plan: 'failure', compile: 'skipped', gate: 'failure' });
       const said = api.comments.map(({ body }) => body);
       expect(said).toEqual([expect.stringContaining('## ❌ lab: planning failed\n')]);
       expect(said[0]).toContain('The earlier plan in this comment is no longer valid.');
-      expect(summaries.join('\n')).toContain('E_GENERATED_BROKEN');
+      expect(summaries.join('\n')).toContain('E_INVALID_CLUSTER');
     });
 
     it('whose cluster.yaml does not compile fails with an annotation at the faulty line', async () => {
       const { jobs, annotations } = await lookAt(() =>
         repository.write('cluster.yaml', yaml().replace('cluster:', 'clutser:')),
       );
-      expect(jobs).toEqual({ check: 'failure', plan: 'success', gate: 'failure' });
+      expect(jobs).toEqual({ check: 'failure', plan: 'failure', compile: 'skipped', gate: 'failure' });
       expect(annotations).toContainEqual(
         expect.objectContaining({ at: 'cluster.yaml:1', message: expect.stringContaining('clutser') }),
       );
@@ -142,7 +142,7 @@ describeUnderAct('the workflows under a real runner', () => {
       const line = text.split('\n').findIndex(one => one.includes('10.0.0.300')) + 1;
       expect(line).toBeGreaterThan(1);
       const { jobs, annotations } = await lookAt(() => repository.write('cluster.yaml', text));
-      expect(jobs).toEqual({ check: 'failure', plan: 'success', gate: 'failure' });
+      expect(jobs).toEqual({ check: 'failure', plan: 'failure', compile: 'skipped', gate: 'failure' });
       expect(annotations).toContainEqual(
         expect.objectContaining({ at: `cluster.yaml:${line}`, message: expect.stringContaining('10.0.0.300') }),
       );
@@ -361,7 +361,10 @@ describeUnderAct('the workflows under a real runner', () => {
     it('opens one issue, keeps it up to date, and closes it', async () => {
       await host(1).run('docker stop starrocks-be');
       const first = await drift();
-      expect([first.jobs, first.outputs['drift.outcome']], first.log).toEqual([watched, 'differs']);
+      expect([first.jobs, first.outputs['drift.outcome']], first.log).toEqual([
+        { ...watched, drift: 'failure' },
+        'differs',
+      ]);
       expect(api.issues.map(issue => [issue.state, issue.body.includes(host(1).address)])).toEqual([['open', true]]);
       expect(shownBy(first, 'drift')).toEqual([]);
       await host(2).run('echo "# by hand" >> /opt/starrocks-ha/conf/fe/fe.conf');
@@ -387,7 +390,12 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
         () => repository.compile(staging, 'clusters/staging'),
         async () => {
           const proposed = await pullRequest(9);
-          expect(proposed.jobs, proposed.log).toEqual({ check: 'success', plan: 'success', gate: 'success' });
+          expect(proposed.jobs, proposed.log).toEqual({
+            check: 'success',
+            plan: 'success',
+            compile: 'skipped',
+            gate: 'success',
+          });
           expect(api.comments.filter(({ issue }) => issue === 9).map(({ body }) => body)).toEqual([
             expect.stringContaining('lab-staging: founds the cluster on 1 machine'),
           ]);
@@ -401,7 +409,7 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
           });
           const seen = await drift();
           expect([seen.jobs, seen.outputs['drift.outcome']], seen.log).toEqual([
-            { ...watched, 'drift (staging)': 'success' },
+            { ...watched, 'drift (staging)': 'failure' },
             'converged',
           ]);
           expect(api.issues.filter(({ state }) => state === 'open').map(({ title }) => title)).toEqual([

@@ -8,6 +8,7 @@ inputs:
   mode:
     description: >-
       Without machines: `check` (is generated/ what cluster.yaml compiles to), `review` (what a pull request would do),
+      `compile` (commit generated/ to the branch; on main, open a pull request),
       `clusters` (which clusters a deploy has to visit), `update` (keep a pull request with the newest release of this
       program).
       Looking only: `plan`, `verify`, `status`, `drift`, `diagnose`, `logs`.
@@ -15,7 +16,7 @@ inputs:
       `destroy` prints commands for a person to run.
     required: true
   ssh-key:
-    description: Private key for every machine and bastion, in OpenSSH or PEM format; not for `check`, `review`, `clusters` and `destroy`
+    description: Private key for every machine and bastion, in OpenSSH or PEM format; not for `check`, `review`, `compile`, `clusters`, `update` and `destroy`
     required: false
     default: ""
   ssh-passphrase:
@@ -31,7 +32,7 @@ inputs:
     required: false
     default: ""
   github-token:
-    description: For the pull request's comment and the drift issue; empty to write neither
+    description: For comments, the drift issue and commits, and to read who approved a run; empty to do none of that
     required: false
     default: ${{ github.token }}
   cluster-name:

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { missingSetupSteps, wasClusterSetUp } from '#deploy/action/not-set-up.ts';
 import { createGitHubClient } from '#deploy/remote/github/client.ts';
+import { fetchRepositoryFeatures } from '#deploy/remote/github/repository-features.ts';
 import { Project } from '../../e2e/project.ts';
 import { GitHubServer } from '../../github/server.ts';
 import { keyPair } from '../../sandbox/key-pair.ts';
@@ -54,12 +55,13 @@ it('the setup instructions for a cluster list only the missing steps, with the S
   const declare = (host: string) =>
     project.compile(`cluster: lab
 starrocks: { version: 4.1.8, password: true }
-master_host: 192.0.2.1
+master_host: 10.0.0.1
 default_replication_num: 1
 hosts: [${host}]
 `);
   const commands = async (isDone: boolean) => {
     const facts = {
+      features: await fetchRepositoryFeatures(github(), 'acme/infra', 'github.com'),
       clusterFolder: 'eu',
       generatedFolder: project.generated,
       knownHostsFile: '',
@@ -69,20 +71,24 @@ hosts: [${host}]
     return (await missingSetupSteps(github(), facts)).map(({ command }) => command);
   };
   try {
-    declare('192.0.2.1');
+    declare('10.0.0.1');
     expect(await commands(false)).toEqual(
       [
         'npm run trust -- --cluster-name eu',
+        '.github/operators',
         "environments/starrocks-eu'",
+        'rulesets',
         'environments/starrocks-eu-approval',
         'STARROCKS_RUNNER',
         'STARROCKS_PASSWORD --env starrocks-eu',
         'SSH_PRIVATE_KEY --env starrocks-eu',
       ].map(part => expect.stringContaining(part)),
     );
-    declare(`{ address: 192.0.2.1, ssh: { host_key: "${keyPair().public.split(' ', 2).join(' ')}" } }`);
-    api.environments.set('starrocks-eu', { deployment_branch_policy: {} });
-    api.environments.set('starrocks-eu-approval', { protection_rules: [{ reviewers: [{}] }] });
+    api.settings.plan = 'free';
+    expect((await commands(false)).join()).not.toMatch(/environments|--env|rulesets/);
+    api.settings.plan = 'enterprise';
+    declare(`{ address: 10.0.0.1, ssh: { host_key: "${keyPair().public.split(' ', 2).join(' ')}" } }`);
+    api.settings.protect('starrocks-eu');
     expect(await commands(true)).toEqual([expect.stringContaining('SSH_PRIVATE_KEY')]);
   } finally {
     project.remove();

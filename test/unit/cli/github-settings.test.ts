@@ -1,161 +1,208 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
+import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { checkGitHubSettings, gitHubSetupSteps } from '#deploy/cli/github-settings.ts';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { deployKeyCommand, gitHubSetupSteps } from '#deploy/cli/github-setup/commands.ts';
+import { checkGitHubSettings, type GitHubSetup } from '#deploy/cli/github-setup/settings.ts';
 import { gitUrlRepository } from '#deploy/remote/github/server.ts';
+import { GitHubServer } from '../../github/server.ts';
+import { WITH_REVIEWERS } from '../../github/settings.ts';
+import { side, three, yaml } from '../planner/review/sides.ts';
 
-/** What the repository acme/infra has, by path; what is not here is not there. */
-const complete: Readonly<Record<string, object>> = {
-  '/repos/acme/infra': { private: false, has_issues: true },
-  'environments/starrocks': { deployment_branch_policy: { custom_branch_policies: true } },
-  'environments/starrocks/secrets': { secrets: [{ name: 'SSH_PRIVATE_KEY' }, { name: 'STARROCKS_PASSWORD' }] },
-  'environments/starrocks-approval': { protection_rules: [{ type: 'required_reviewers', reviewers: [{ id: 1 }] }] },
-  'actions/variables/STARROCKS_RUNNER': { value: 'self-hosted' },
-};
-let there: Readonly<Record<string, object>> = complete;
-let refuses = false;
-const asked: string[] = [];
-let server: Server;
-let env: Record<string, string>;
+const clusterWith = (more: string) => side(yaml(three, more).replace('3.3.18', '4.1.8, password: true')).json;
+const cluster = clusterWith('');
+const behindBastion = clusterWith(
+  'defaults: { ssh: { bastion: { host: bastion.example, user: jump, port: 2222 } } }\n',
+);
+const runner = { status: 'online', labels: [{ name: 'starrocks' }] };
+const secrets = { secrets: [{ name: 'SSH_PRIVATE_KEY' }, { name: 'STARROCKS_PASSWORD' }] };
+const GROUPS = '/orgs/acme/actions/runner-groups';
+const OPERATORS = 'contents/.github/operators';
+const VARIABLE = 'actions/variables/STARROCKS_RUNNER';
 
-beforeAll(async () => {
-  server = createServer((request, response) => {
-    const path = new URL(request.url ?? '', 'http://x').pathname.replace('/repos/acme/infra/', '');
-    asked.push(`${request.method} ${path}`);
-    const answer = there[path];
-    response.writeHead(refuses ? 403 : answer === undefined ? 404 : 200, { 'content-type': 'application/json' });
-    response.end(JSON.stringify(answer ?? { message: 'Not Found' }));
-  });
-  await new Promise<void>(done => server.listen(0, '127.0.0.1', done));
-  env = { GH_TOKEN: 'marked-token', GITHUB_API_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+let api: GitHubServer;
+
+beforeEach(async () => {
+  api = await GitHubServer.start();
+  api.settings.protect('starrocks');
+  const selected_workflows = ['acme/infra/.github/workflows/deploy.yml@refs/heads/main'];
+  api.settings.answers
+    .set('environments/starrocks/secrets', secrets)
+    .set(VARIABLE, { value: 'starrocks' })
+    .set('actions/runners', { runners: [] })
+    .set(GROUPS, { runner_groups: [{ id: 2, restricted_to_workflows: true, selected_workflows }] })
+    .set(`${GROUPS}/2/runners`, { runners: [runner, runner] });
 });
 
-afterAll(() => new Promise(done => server.close(done)));
+afterEach(() => api.stop());
 
-async function look(changes: Readonly<Record<string, object | undefined>> = {}, environment = 'starrocks') {
-  there = Object.fromEntries(
-    Object.entries({ ...complete, ...changes }).flatMap(([path, answer]) =>
-      answer === undefined ? [] : [[path, answer]],
-    ),
-  );
-  return checkGitHubSettings({ repository: 'acme/infra', environment, needsPassword: true }, env);
+type Answers = Readonly<Record<string, object | number>>;
+
+/** Returns all that is not ok. */
+async function look(changes: Answers = {}, setup: Partial<GitHubSetup> = {}): Promise<string[]> {
+  for (const [path, answer] of Object.entries(changes)) api.settings.answers.set(path, answer);
+  const env = { GH_TOKEN: 'marked-token', GITHUB_API_URL: api.url };
+  const all = await checkGitHubSettings({ repository: 'acme/infra', environment: 'starrocks', cluster, ...setup }, env);
+  return all.flatMap(({ level, check, seen, mend }) => (level === 'ok' ? [] : `${level} ${check}: ${seen} → ${mend}`));
 }
 
-const failing = async (changes: Readonly<Record<string, object | undefined>>) =>
-  (await look(changes)).flatMap(({ check, level, seen, mend }) =>
-    level === 'fail' ? [`${check}: ${seen} → ${mend.split(' ').slice(0, 3).join(' ')}`] : [],
-  );
+const like = (...patterns: RegExp[]) => patterns.map(one => expect.stringMatching(one));
 
 describe('the check of the GitHub settings that the workflows need', () => {
-  it('passes on a complete setup, and sends only GET requests', async () => {
-    const found = await look();
-    expect(found.map(({ check, level }) => [check, level])).toEqual([
-      ['environment starrocks', 'ok'],
-      ['secret SSH_PRIVATE_KEY', 'ok'],
-      ['secret STARROCKS_PASSWORD', 'ok'],
-      ['environment starrocks-approval', 'ok'],
-      ['variable STARROCKS_RUNNER', 'ok'],
-      ['rules of GitHub Apps for starrocks', 'ok'],
-      ['rules of GitHub Apps for starrocks-approval', 'ok'],
-    ]);
-    expect(asked.filter(one => !one.startsWith('GET '))).toEqual([]);
+  it('passes on a complete setup, and changes nothing', async () => {
+    expect([await look(), api.changes]).toEqual([[], []]);
   });
 
-  it.each<[string, Readonly<Record<string, object | undefined>>, readonly RegExp[]]>([
-    ['no environment', { 'environments/starrocks': undefined }, [/^environment starrocks: is missing → gh api -X$/]],
+  it.each<[string, Answers, RegExp[]]>([
+    ['no environment', { 'environments/starrocks': 404 }, [/^fail environment starrocks: is missing → gh api/]],
+    ['an environment for every branch', { 'environments/starrocks': {} }, [/^fail .*from every branch/]],
     [
-      'an environment that every branch may use',
-      { 'environments/starrocks': { deployment_branch_policy: null } },
-      [/^environment starrocks: can be used from every branch/],
+      '"protected branches only" without a protected branch',
+      { 'environments/starrocks': { deployment_branch_policy: { protected_branches: true } } },
+      [/^fail .*from every branch/],
     ],
     [
-      'an environment of the secrets that somebody has to approve',
+      'a pattern of branches',
+      { 'environments/starrocks/deployment-branch-policies': { branch_policies: [{ id: 7, name: '*' }] } },
+      [/^fail .*allows \* → .*name=main && .*DELETE .*\/7'$/],
+    ],
+    [
+      'reviewers for the secrets',
+      { 'environments/starrocks': WITH_REVIEWERS },
+      [/^fail .*every plan and drift run waits/],
+    ],
+    [
+      'operators without reviewers',
+      { 'environments/starrocks-approval': {} },
+      [/^warn environment starrocks-approval/],
+    ],
+    ['reviewers without operators', { [OPERATORS]: 404 }, [/^warn .*a failure mentions nobody/]],
+    [
+      'neither, and no secret, with the key last',
+      { [OPERATORS]: 404, 'environments/starrocks-approval': 404, 'environments/starrocks/secrets': 404 },
+      [
+        /^fail file/,
+        /^fail environment starrocks-approval/,
+        /^fail secret STARROCKS_PASSWORD/,
+        /^fail secret SSH_PRIVATE_KEY.*ssh-keygen/,
+      ],
+    ],
+    ['an unprotected main', { 'rules/branches/main': [] }, [/^warn branch main: .*a review.*gate.*up-to-date/]],
+    [
+      'a protection rule with a merge queue',
       {
-        'environments/starrocks': {
-          deployment_branch_policy: { custom_branch_policies: true },
-          protection_rules: [{ type: 'required_reviewers', reviewers: [{ id: 1 }] }],
+        'rules/branches/main': [{ type: 'merge_queue' }],
+        'branches/main/protection': {
+          required_pull_request_reviews: { required_approving_review_count: 1 },
+          required_status_checks: { contexts: ['gate'] },
         },
       },
-      [/^environment starrocks: has reviewers, for whom every plan and drift run waits → gh api -X$/],
+      [],
     ],
+    ['no runner for private addresses', { [VARIABLE]: 404 }, [/^fail variable STARROCKS_RUNNER.*first register two/]],
     [
-      'no secret',
-      { 'environments/starrocks/secrets': { secrets: [] } },
-      [/^secret SSH_PRIVATE_KEY: is not in .+ → gh secret set$/, /^secret STARROCKS_PASSWORD: is not in/],
-    ],
-    [
-      'an approval that nobody has to give',
-      { 'environments/starrocks-approval': { protection_rules: [] } },
-      [/^environment starrocks-approval: has no reviewers: every merge deploys at once/],
-    ],
-    ['no approval', { 'environments/starrocks-approval': undefined }, [/^environment starrocks-approval: is missing/]],
-    [
-      'no environment in a private repository',
-      { 'environments/starrocks': undefined, '/repos/acme/infra': { private: true } },
-      [/^environment starrocks: is missing; environments in a private repository need GitHub Pro, Team or Enterprise/],
-    ],
-    [
-      'an approval that nobody can give in a private repository',
-      { 'environments/starrocks-approval': { protection_rules: [] }, '/repos/acme/infra': { private: true } },
-      [/has no reviewers: .+ required reviewers in a private repository need GitHub Enterprise/],
-    ],
-    [
-      'a protection rule of an App',
+      'a variable of the organization',
       {
-        'environments/starrocks/deployment_protection_rules': {
-          custom_deployment_protection_rules: [
-            { enabled: true, app: { slug: 'change-board' } },
-            { enabled: false, app: { slug: 'asleep' } },
-          ],
+        [VARIABLE]: 404,
+        'actions/organization-variables': { variables: [{ name: 'STARROCKS_RUNNER', value: 'starrocks' }] },
+      },
+      [],
+    ],
+    [
+      'one runner of the repository',
+      { 'actions/runners': { runners: [runner] } },
+      [/^warn number of runners: one/, /^warn access to the runners: any branch can/],
+    ],
+    [
+      'runners that the token may not read',
+      { [GROUPS]: 403 },
+      [/^unknown number/, /^warn access.*could not be checked/],
+    ],
+    [
+      'pull requests on the same runners',
+      { 'actions/variables/STARROCKS_PULL_REQUEST_RUNNER': { value: 'starrocks' } },
+      [/^warn variable STARROCKS_PULL/],
+    ],
+    [
+      'Issues that are switched off',
+      {
+        '/repos/acme/infra': {
+          visibility: 'internal',
+          has_issues: false,
+          owner: { login: 'acme', type: 'Organization' },
         },
       },
-      [/^rules of GitHub Apps for starrocks: change-board: github\.com fails every job .+ → Remove the rule,$/],
+      [/^warn Issues/],
     ],
-    ['no runner', { 'actions/variables/STARROCKS_RUNNER': undefined }, [/^variable STARROCKS_RUNNER: is not set/]],
-  ])('fails and says how to fix it if there is %s', async (_what, changes, expected) => {
-    expect(await failing(changes)).toEqual(expected.map(one => expect.stringMatching(one)));
+    ['a token without access, and does not print it', { '/repos/acme/infra': 403 }, [/^unknown (?!.*marked-token)/]],
+  ])('judges %s', async (_what, changes, expected) => {
+    expect(await look(changes)).toEqual(like(...expected));
+  });
+
+  it('asks Team for operators, and not for reviewers', async () => {
+    api.settings.plan = 'team';
+    expect(await look({ 'environments/starrocks-approval': 404 })).toEqual([]);
+    expect(await look({ [OPERATORS]: 404 })).toEqual(like(/^fail file/));
+  });
+
+  it('does not fail for reviewers if the token may not read the plan', async () => {
+    expect(await look({ '/orgs/acme': {}, 'environments/starrocks-approval': 404 })).toEqual(
+      like(/^warn .*unless you are on Enterprise/),
+    );
+  });
+
+  it('asks Free for secrets of the repository, and for no environment', async () => {
+    api.settings.plan = 'free';
+    expect(await look({ 'environments/starrocks': 404 })).toEqual(
+      like(/^warn repository/, /set STARROCKS_PASSWORD$/, /set SSH_PRIVATE_KEY < /),
+    );
+    expect(await look({ 'actions/secrets': secrets })).toEqual(like(/^warn repository/));
+  });
+
+  it('warns a public repository of forks on its runners', async () => {
+    api.settings.visibility = 'public';
+    expect(await look({ [GROUPS]: { runner_groups: [{ id: 2 }] } })).toEqual(
+      like(/^warn repository: is public/, /any branch or fork/),
+    );
+  });
+
+  it('needs no runner behind a bastion, except on Enterprise Server', async () => {
+    expect(await look({ [VARIABLE]: 404 }, { cluster: behindBastion })).toEqual([]);
+    expect(await look({}, { cluster: behindBastion, host: 'ghe.example' })).toEqual(
+      like(/^fail .*STARROCKS_RUNNER/, /^fail .*PULL_REQUEST_RUNNER/),
+    );
+  });
+
+  it('asks for the keys of the backups', async () => {
+    const backup =
+      'backup: { location: s3://backups/all, properties: { aws.s3.region: eu-west-1 }, secrets: { aws.s3.access_key: BACKUP_ACCESS_KEY, aws.s3.secret_key: BACKUP_SECRET_KEY } }\n';
+    expect(await look({}, { cluster: clusterWith(backup) })).toEqual(
+      like(/^fail secret BACKUP_ACCESS_KEY/, /^fail secret BACKUP_SECRET_KEY/),
+    );
   });
 
   it('uses the GitHub environments of the given cluster', async () => {
-    const found = await look({}, 'starrocks-staging');
-    expect(found.flatMap(({ level, check, mend }) => (level === 'fail' ? [[check, mend]] : []))).toEqual([
-      ['environment starrocks-staging', expect.stringContaining("/environments/starrocks-staging'")],
-      ['secret SSH_PRIVATE_KEY', expect.stringContaining(' --env starrocks-staging ')],
-      ['secret STARROCKS_PASSWORD', expect.stringContaining(' --env starrocks-staging ')],
-      ['environment starrocks-staging-approval', expect.stringContaining("/environments/starrocks-staging-approval'")],
-    ]);
+    expect(await look({}, { environment: 'starrocks-staging' })).toEqual(
+      like(
+        /→ .*starrocks-staging'/,
+        /→ .*starrocks-staging-approval'/,
+        /--env starrocks-staging$/,
+        /--env starrocks-staging </,
+      ),
+    );
     // No command for one cluster touches the environment of another.
-    const lines = gitHubSetupSteps('starrocks-staging').filter(line => /^ {2}gh .*(environments|--env)/.test(line));
+    const lines = gitHubSetupSteps('starrocks-staging').filter(line => /^ {2}.*(environments|--env)/.test(line));
     expect(lines.filter(line => !line.includes('starrocks-staging'))).toEqual([]);
   });
 
-  it('warns if Issues are switched off, because drift could not be reported in an issue', async () => {
-    const found = await look({ '/repos/acme/infra': { has_issues: false } });
-    expect(found.filter(({ level }) => level !== 'ok')).toMatchObject([{ check: 'Issues', level: 'warn' }]);
-  });
-
-  it('reports "unknown" if the token lacks permission, and never prints the token', async () => {
-    refuses = true;
-    const found = await look();
-    refuses = false;
-    expect(new Set(found.map(({ level }) => level))).toEqual(new Set(['unknown']));
-    expect(JSON.stringify(found)).not.toContain('marked-token');
-  });
-
   it('is skipped, with a note, if there is no token or no git origin', async () => {
-    asked.length = 0;
-    const used = { environment: 'starrocks', needsPassword: true };
-    expect(await checkGitHubSettings({ ...used, repository: 'acme/infra' }, {})).toMatchObject([
-      { level: 'unknown', seen: expect.stringContaining('nothing was checked') },
-    ]);
-    expect(await checkGitHubSettings({ ...used, repository: null }, env)).toMatchObject([
-      { level: 'unknown', seen: expect.stringContaining('no origin') },
-    ]);
-    expect(asked).toEqual([]);
+    expect(
+      await checkGitHubSettings({ environment: 'starrocks', cluster, repository: 'acme/infra' }, {}),
+    ).toMatchObject([{ level: 'unknown', seen: expect.stringContaining('nothing was checked') }]);
+    expect([await look({}, { repository: null }), api.requests]).toEqual([like(/^unknown .*no origin/), 0]);
   });
 
   it('contacts only the server of the git origin, and sends no token until it is known to be a GitHub server', async () => {
@@ -167,7 +214,7 @@ describe('the check of the GitHub settings that the workflows need', () => {
     await new Promise<void>(done => proxy.listen(0, '127.0.0.1', done));
     vi.stubEnv('https_proxy', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
     try {
-      const used = { repository: 'acme/infra', environment: 'starrocks', needsPassword: true };
+      const used = { repository: 'acme/infra', environment: 'starrocks', cluster };
       const found = await checkGitHubSettings({ ...used, host: 'ghe.example' }, { GH_TOKEN: 'marked-token' });
       expect(found).toMatchObject([{ level: 'unknown', seen: expect.stringContaining('so it got no token') }]);
       expect(new Set(reached)).toEqual(new Set(['ghe.example:443']));
@@ -205,9 +252,8 @@ describe('the `gh` commands that are printed for the first setup', () => {
       'STARROCKS_PULL_REQUEST_RUNNER',
       'STARROCKS_RUNNER',
     ]);
-    // One is there only while root's password changes, the others for backups and restores.
-    for (const name of ['STARROCKS_PASSWORD_NEW', 'BACKUP_ACCESS_KEY', 'BACKUP_SECRET_KEY', ...ofAnotherCluster])
-      used.delete(name);
+    // One is there only while root's password changes, and a key of its own has no passphrase.
+    for (const name of ['STARROCKS_PASSWORD_NEW', 'SSH_PASSPHRASE', ...ofAnotherCluster]) used.delete(name);
     for (const name of used) expect(gitHubSetupSteps('starrocks').join('\n')).toContain(` set ${name} `);
   });
 
@@ -215,27 +261,42 @@ describe('the `gh` commands that are printed for the first setup', () => {
     const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-gh-'));
     try {
       mkdirSync(join(folder, '.ssh'));
-      writeFileSync(join(folder, '.ssh/id_ed25519'), 'key');
+      mkdirSync(join(folder, '.github'));
       const script =
         '#!/bin/sh\n[ "$2" != user ] || { echo 42; exit; }\nprintf "<%s>" "$@" >>"$SAID"; echo >>"$SAID"\n';
-      writeFileSync(join(folder, 'gh'), script, { mode: 0o755 });
+      for (const name of ['gh', 'ssh-copy-id']) writeFileSync(join(folder, name), script, { mode: 0o755 });
       const said = join(folder, 'said');
-      const lines = gitHubSetupSteps('starrocks').filter(line => line.startsWith('  gh '));
+      const lines = [
+        ...gitHubSetupSteps('starrocks').filter(line => line.startsWith('  ')),
+        deployKeyCommand(null, behindBastion),
+      ];
       // Where a pattern that matches nothing is an error, as in zsh.
       const ran = spawnSync('bash', ['-c', `shopt -s failglob\n${lines.join('\n')}`], {
         env: { PATH: `${folder}:${process.env['PATH']}`, HOME: folder, SAID: said },
+        cwd: folder,
         encoding: 'utf8',
       });
       expect([ran.status, ran.stderr]).toEqual([0, '']);
-      expect(readFileSync(said, 'utf8').trim().split('\n')).toEqual([
+      expect(readFileSync(said, 'utf8').replaceAll(folder, '~').trim().split('\n')).toEqual([
         '<api><-X><PUT><repos/{owner}/{repo}/environments/starrocks><-F><deployment_branch_policy[protected_branches]=false><-F><deployment_branch_policy[custom_branch_policies]=true>',
         '<api><-X><POST><repos/{owner}/{repo}/environments/starrocks/deployment-branch-policies><-f><name=main>',
-        '<secret><set><SSH_PRIVATE_KEY><--env><starrocks>',
-        '<secret><set><SSH_PASSPHRASE><--env><starrocks>',
-        '<secret><set><STARROCKS_PASSWORD><--env><starrocks>',
+        '<api><-X><POST><repos/{owner}/{repo}/rulesets><--input><->',
         '<api><-X><PUT><repos/{owner}/{repo}/environments/starrocks-approval><-F><reviewers[][type]=User><-F><reviewers[][id]=42>',
-        '<variable><set><STARROCKS_RUNNER><--body><self-hosted>',
+        '<variable><set><STARROCKS_RUNNER><--body><starrocks>',
+        '<variable><set><STARROCKS_PULL_REQUEST_RUNNER><--body><LABEL>',
+        ...['STARROCKS_PASSWORD', 'BACKUP_ACCESS_KEY', 'BACKUP_SECRET_KEY'].map(
+          name => `<secret><set><${name}><--env><starrocks>`,
+        ),
+        '<-f><-i><~/.ssh/starrocks-deploy.pub><USER@MACHINE>',
+        '<secret><set><SSH_PRIVATE_KEY><--env><starrocks>',
+        '<-f><-i><~/.ssh/analytics-deploy.pub><-p><2222><jump@bastion.example>',
+        ...three.map(
+          host =>
+            `<-f><-i><~/.ssh/analytics-deploy.pub><-p><22><-o><ProxyJump=jump@bastion.example:2222><root@${host}>`,
+        ),
+        '<secret><set><SSH_PRIVATE_KEY>',
       ]);
+      expect(readFileSync(join(folder, '.ssh/analytics-deploy.pub'), 'utf8')).toMatch(/^ssh-ed25519 /);
     } finally {
       rmSync(folder, { recursive: true });
     }

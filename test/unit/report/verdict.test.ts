@@ -34,9 +34,6 @@ test('a drift check says that another run is changing the cluster, and does not 
   expect(await publishDriftIssue(locked, 'token', nobody)).toBe(
     'The issue was not updated, because another run is changing the cluster.',
   );
-  expect(await publishDriftIssue(report({ mode: 'drift', outcome: 'failed' }), 'token', nobody)).toBe(
-    'The issue was not updated, because the cluster could not be checked.',
-  );
 });
 
 test('the result of a run that failed only in verification names the first error, not a warning', () => {

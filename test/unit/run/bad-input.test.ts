@@ -108,7 +108,7 @@ describe('a deploy limited to some hosts or to one service', () => {
 });
 
 describe('a verb that deploys no files', () => {
-  const verbs = VERB_NAMES.filter(verb => !['plan', 'deploy', 'adopt'].includes(verb));
+  const verbs = VERB_NAMES.filter(verb => !['plan', 'deploy', 'adopt', 'recover'].includes(verb));
   const edit = (from: string, to: string) =>
     writeFileSync(at('cluster.yaml'), readFileSync(at('cluster.yaml'), 'utf8').replace(from, to));
 

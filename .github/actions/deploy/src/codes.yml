@@ -384,6 +384,9 @@ runs:
     E_METADATA:
       means: "The image of the FEs' metadata could not be saved in a backup, or read from one."
       do: "Fix the reason in the message."
+    E_NOT_ALLOWED:
+      means: "No operator has started or approved the run. Without a list of operators: `before` has neither an approval nor an administrator."
+      do: "Ask an [operator](approvals.md) or an administrator to choose **Re-run all jobs**."
     E_NOT_APPROVED:
       means: "The plan has changed since the approval, perhaps in the middle of the run."
       do: "Run it again, and approve the new plan."
@@ -406,7 +409,7 @@ runs:
       means: "A repair by hand needs a reason for its record."
       do: "Add `--reason`, or the input `reason`."
     E_OTHER_REPOSITORY:
-      means: "The machine was deployed from another repository."
+      means: "The machine was deployed from another repository, with a commit that this one lacks."
       do: "Deploy from that one. If this one replaces it, delete `state/deployed.json` in `deploy_dir`."
     E_PLAN_CHANGED:
       means: "The run now has to change a machine that it has not locked."
@@ -458,6 +461,9 @@ repository:
     E_CLUSTER_TWICE:
       means: "A cluster has both `cluster.yaml` and `cluster.yml`, or two clusters have one name."
       do: "Delete the wrong file, or rename the cluster that is not deployed yet."
+    E_CONFLICT:
+      means: "The workflow `compile` found a conflict outside `generated/`."
+      do: "Merge main in a clone, resolve that file, and run `npm run compile`."
     E_FILE:
       means: "A file on this machine cannot be read or written."
       do: "Correct the path or its permissions."
@@ -466,7 +472,7 @@ repository:
       do: "Restore it from git, and run `npm run compile`."
     E_GIT:
       means: "A git command failed in a workflow."
-      do: "Give the job a checkout of the repository."
+      do: "Give the job a checkout with `fetch-depth: 0`. For a push, it needs `contents: write`."
     E_GITHUB:
       means: "GitHub answered a request with an error."
       do: "Read its answer, and run the job again."
@@ -532,7 +538,7 @@ repository:
       do: "Add `--cluster-name NAME`."
     E_STALE_GENERATED:
       means: "`generated/` differs from what `cluster.yaml` compiles to."
-      do: "Run `npm run compile`, and commit the result."
+      do: "Run `npm run compile` and commit the result, or [run the workflow `compile`](pull-requests.md#refresh-main)."
     E_UNKNOWN_CLUSTER:
       means: "The repository has no cluster of that name."
       do: "Choose one from the hint."
@@ -647,7 +653,7 @@ cluster-yaml:
       means: "A port of the FEs is set for one host, but all FEs share it."
       do: "Write it under `defaults.ports`."
     E_PREVIOUS:
-      means: "`generated/cluster.json`, which holds the deployed ports, is broken."
+      means: "`generated/cluster.json`, which holds the deployed ports, is broken, and the last commits have no sound one."
       do: "Restore it from git. If nothing was ever deployed, delete `generated/`."
     E_RANGE:
       means: "A number is too small or too large."

@@ -6,13 +6,9 @@ import { compile } from '#compiler/compile.ts';
 import { VERSION } from '#deploy/base/version.ts';
 import { newClusterYaml, userOwnedStarterFiles } from '#deploy/features/install/owner-files.ts';
 import { bundledReleaseFiles } from '#deploy/features/install/program-files.ts';
+import { isNewerProgramVersion } from '#deploy/features/install/program-version.ts';
 import type { ProgramRelease } from '#deploy/features/install/release.ts';
-import {
-  changelogSince,
-  isNewerProgramVersion,
-  planUpdate,
-  workflowPatch,
-} from '#deploy/features/install/repository-update.ts';
+import { changelogSince, planUpdate, workflowPatch } from '#deploy/features/install/repository-update.ts';
 import { createTemplateFileMatcher } from '#deploy/features/install/template.ts';
 import { headingSlugs } from '../../../check/heading-slugs.ts';
 

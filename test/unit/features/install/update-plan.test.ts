@@ -1,8 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { VERSION } from '#deploy/base/version.ts';
+import { versionOfWorkflow } from '#deploy/features/install/outdated-workflows.ts';
+import { BUNDLED_WORKFLOWS } from '#deploy/features/install/program-files.ts';
 import released from '#deploy/features/install/released-files.json' with { type: 'json' };
 import { planUpdate } from '#deploy/features/install/repository-update.ts';
+import { isAsReleased } from '#deploy/features/install/template.ts';
 import { hasRelease } from '../../../old-release.ts';
 
 describe.skipIf(!hasRelease('0.4.0'))('a workflow file that is still from an earlier release of this tool', () => {
@@ -15,7 +19,26 @@ describe.skipIf(!hasRelease('0.4.0'))('a workflow file that is still from an ear
     expect(planUpdate(release, release, new Map([[path, earlier()]]), true).filesToWrite.get(path)).toBe(today);
   });
 
+  it('is named with its changes if its owner has edited it, until it has the line of the new version', () => {
+    const changes = (text: string) =>
+      planUpdate(release, release, new Map([[path, `${text}# ours\n`]]), true).manualWorkflowChanges;
+    expect([changes(earlier()).length, changes(today).length]).toEqual([1, 0]);
+  });
+
+  it('brings a new workflow along, which stays away if its owner deletes it later', () => {
+    const all = { ...release, workflows: BUNDLED_WORKFLOWS };
+    const written = (text: string) => [...planUpdate(all, all, new Map([[path, text]]), true).filesToWrite.keys()];
+    expect([written(earlier()), written(today)]).toEqual([['.github/workflows/compile.yml', path], []]);
+  });
+
   it('is not overwritten by `update` if its owner has changed it', () => {
     expect(planUpdate(release, release, new Map([[path, `${earlier()}# ours\n`]]), true).filesToWrite.size).toBe(0);
   });
+});
+
+it('each workflow that has changed since the last release says "Last changed in" this version', () => {
+  const unmarked = Object.entries(BUNDLED_WORKFLOWS).filter(
+    ([path, text]) => !isAsReleased(path, text) && versionOfWorkflow(text) !== VERSION,
+  );
+  expect(unmarked.map(([path]) => path)).toEqual([]);
 });

@@ -2,14 +2,16 @@ import { execFile, execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { VERSION } from '#deploy/base/version.ts';
 import released from '#deploy/features/install/released-files.json' with { type: 'json' };
 import { GitHubServer } from '../../../github/server.ts';
 import { hasRelease } from '../../../old-release.ts';
+import { program as builtProgram } from '../../../program.ts';
 
 const BUILT = '.github/actions/deploy/dist/index.cjs';
+const [TODAY = BUILT] = builtProgram();
 const [major, minor] = VERSION.split('.').map(Number);
 const NEXT = `${major}.${(minor ?? 0) + 1}.0`;
 const PACKAGE = `starrocks-ha-${NEXT}.tgz`;
@@ -23,7 +25,7 @@ const sha256 = (file: string): string => createHash('sha256').update(readFileSyn
 
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-test-'));
-  const program = readFileSync(BUILT, 'utf8')
+  const program = readFileSync(TODAY, 'utf8')
     .replaceAll(VERSION, NEXT)
     .replaceAll('Compiled from cluster.yaml', 'Made from cluster.yaml')
     .replaceAll("cron: '17 */6 * * *'", "cron: '18 */6 * * *'")
@@ -47,8 +49,7 @@ beforeAll(() => {
   repository = join(folder, 'fresh');
   mkdirSync(repository);
   const cluster = ['--name', 'analytics', '--hosts', '192.0.2.1,192.0.2.2,192.0.2.3'];
-  const run = (...args: string[]) =>
-    execFileSync('node', [resolve(BUILT), ...args], { cwd: repository, stdio: 'pipe' });
+  const run = (...args: string[]) => execFileSync('node', [TODAY, ...args], { cwd: repository, stdio: 'pipe' });
   run('init', ...cluster);
   run('compile');
   git('init', '-q', '-b', 'main');
@@ -87,6 +88,10 @@ describe('update in a terminal', () => {
     expect(read('.github/actions/deploy/action.yml')).toContain('name: Deploy a StarRocks cluster');
     expect((await installed(['--version'])).said).toBe(`${NEXT}\n`);
     expect(await installed(['compile', '--check'])).toEqual({ code: 0, said: '' });
+    // The edited workflow is named until it has the line of the new version.
+    const drift = '.github/workflows/drift.yml';
+    expect((await installed(['update', '--dry-run'])).said).toContain(`warning: ${drift}`);
+    writeFileSync(join(repository, drift), read(drift).replace(/(Last changed in starrocks-ha) .*/, `$1 ${NEXT}`));
     expect(await installed(['update'])).toMatchObject({ code: 0, said: expect.stringContaining('newest release') });
   });
 
@@ -101,7 +106,7 @@ describe('update in a terminal', () => {
       said: expect.stringContaining('E_RELEASE'),
     });
     const older = join(folder, 'older.cjs');
-    writeFileSync(older, readFileSync(BUILT, 'utf8').replaceAll(VERSION, '0.0.9'));
+    writeFileSync(older, readFileSync(TODAY, 'utf8').replaceAll(VERSION, '0.0.9'));
     expect(await installed(['update', older])).toMatchObject({ code: 1, said: expect.stringContaining('E_OLDER') });
     expect(git('status', '--porcelain')).toBe('');
   });
@@ -156,6 +161,15 @@ describe('the workflow `update`', () => {
     },
   );
 
+  it("leaves a person's commit on its branch alone, until that is merged", async () => {
+    await look();
+    const commit = api.git.amend('starrocks-ha/update');
+    expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('left alone') });
+    expect(api.git.branches.get('starrocks-ha/update')).toBe(commit);
+    Object.assign(api.git.pulls[0] ?? {}, { state: 'closed', merged_at: '2026-01-01', title: 'An earlier update' });
+    expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('#71 was opened') });
+  });
+
   it('leaves out a release whose pull request somebody closed', async () => {
     await look();
     Object.assign(api.git.pulls[0] ?? {}, { state: 'closed' });
@@ -201,7 +215,7 @@ describe('the workflow `update`', () => {
   });
 
   it('does not go back to an older release than that of the repository', async () => {
-    const program = readFileSync(BUILT, 'utf8').replaceAll(VERSION, '0.0.9');
+    const program = readFileSync(TODAY, 'utf8').replaceAll(VERSION, '0.0.9');
     mkdirSync(join(folder, 'older'), { recursive: true });
     const packed = join(folder, 'older/package', BUILT);
     mkdirSync(dirname(packed), { recursive: true });

@@ -94,8 +94,8 @@ describe("the GitHub issue that reports a cluster's drift", () => {
   it("is rewritten by a callback that receives the issue's previous body", async () => {
     await sync('one');
     let before: string | null = null;
-    const noted = (said: string | null) => {
-      before = said;
+    const noted = (said: { readonly body: string } | null) => {
+      before = said?.body ?? null;
       return text('two');
     };
     await syncIssue(github, drift, noted, '');

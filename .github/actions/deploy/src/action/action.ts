@@ -2,14 +2,20 @@ import { DeployError } from '../base/error.ts';
 import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES, type Verb } from '../base/verbs.ts';
 import { backupContentsText, listBackups } from '../features/backup/list-backups.ts';
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
+import { outdatedWorkflows, outdatedWorkflowsWarning } from '../features/install/outdated-workflows.ts';
+import { runningProgramPath } from '../features/install/running-program.ts';
 import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import { syncIssue } from '../remote/github/comments-and-issues.ts';
 import { NoReleaseError } from '../remote/github/release-assets.ts';
+import { fetchRepositoryFeatures } from '../remote/github/repository-features.ts';
+import { defaultGitHubServer } from '../remote/github/server.ts';
 import { diffGeneratedFolder, type GeneratedFolderDiff } from '../remote/repository/check-generated.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
+import { readOperators } from '../remote/repository/operators.ts';
 import { clusterListText, repositoryClusters } from '../remote/repository/repository-clusters.ts';
 import { checkAnnotations, checkSummary } from '../report/check-summary.ts';
-import { driftIssue, driftIssueHtmlMarker, driftRows } from '../report/drift-issue.ts';
+import { driftIssueWithAlert } from '../report/drift-alert.ts';
+import { driftIssueHtmlMarker, driftRows } from '../report/drift-issue.ts';
 import { interruptionText } from '../report/interruption-text.ts';
 import { jobSummary } from '../report/job-summary.ts';
 import { codeFence, escapeMarkdown, JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
@@ -22,13 +28,16 @@ import { escapeWorkflowCommands, runAnnotations } from '../report/workflow-log.t
 import { encodeApproval } from '../run/approval.ts';
 import { destroyCommands } from '../run/destroy-commands.ts';
 import { trackProgress } from '../run/track-progress.ts';
+import { rejectInputsNotTaken } from '../run/verb-inputs.ts';
 import {
   approvalOfDryRun,
   approvalRequestSummary,
   checkApprovalRequest,
   checkTaskIsApproved,
 } from './approval-request.ts';
+import { authorizeChange } from './authorization.ts';
 import { clustersChangedSinceLastSuccess, hasBackupConfigured } from './changed-clusters.ts';
+import { compileBranch } from './compile-branch.ts';
 import {
   allClustersIfNoneSelected,
   type ClusterFiles,
@@ -46,6 +55,7 @@ import {
   emitWarningAnnotation,
   failJob,
   invalidInputError,
+  isActionInput,
   printToJobLog,
   ReportFolder,
   secretInput,
@@ -101,6 +111,7 @@ export async function runAsAction(): Promise<void> {
 const MODES: ReadonlyMap<string, () => Promise<void>> = new Map([
   ['check', checkGeneratedFoldersInWorkflow],
   ['review', runReviewMode],
+  ['compile', runCompile],
   ['clusters', outputTouchedClusters],
   ['update', runUpdate],
   ['destroy', printDestroyCommands],
@@ -109,6 +120,7 @@ const MODES: ReadonlyMap<string, () => Promise<void>> = new Map([
 async function runMode(mode: string): Promise<void> {
   const verb = VERB_NAMES.find(one => one === mode);
   setOutputs({ 'needs-approval': verb !== undefined && asksForApproval(verb) });
+  if (verb !== undefined || mode === 'check') warnOfOutdatedWorkflows();
   const offline = MODES.get(mode);
   if (offline !== undefined) return offline();
   if (verb === undefined)
@@ -117,7 +129,23 @@ async function runMode(mode: string): Promise<void> {
   const input = runInputFromActionInputs(verb);
   if (verb === 'restore' && input.what === '') return showBackups(input);
   if (asksForApproval(verb)) checkApprovalRequest(input, untrimmedInput('cluster-name'), process.env);
-  await runOnMachines(input);
+  await runOnMachines(input.dryRun || isReadOnlyVerb(verb) ? input : await authorized(input));
+}
+
+/** GitHub shows annotations on the summary page of the run. */
+function warnOfOutdatedWorkflows(): void {
+  const names = outdatedWorkflows('.');
+  if (names.length > 0)
+    annotateJob([{ level: 'warning', title: 'Old workflows', message: outdatedWorkflowsWarning(names) }]);
+}
+
+/** Adds who has allowed this run. @throws DeployError E_NOT_ALLOWED */
+async function authorized(input: ClusterCommandInput): Promise<ClusterCommandInput> {
+  const request = { ...input, clusterFolder: stepInput('cluster-name'), operators: readOperators() };
+  const { statement, warnings } = await authorizeChange(request, process.env);
+  printToJobLog(`${statement}\n`);
+  annotateJob(warnings.map(message => ({ level: 'warning', title: 'Approval', message })));
+  return { ...input, authorization: statement };
 }
 
 const asksForApproval = (verb: Verb): boolean => booleanInput('for-approval') && !isReadOnlyVerb(verb);
@@ -140,6 +168,7 @@ async function reportMissingKey(): Promise<void> {
   if (wasSetUp) throw missingKeyError('Earlier runs have reached this cluster.');
   const { clusterYamlPath, generatedFolder } = clusterFromStepInputs();
   const steps = await missingSetupSteps(github, {
+    features: await fetchRepositoryFeatures(github, repository, defaultGitHubServer(env)),
     clusterFolder: folder,
     generatedFolder,
     knownHostsFile: readKnownHostsPathInput(),
@@ -242,6 +271,15 @@ async function outputTouchedClusters(): Promise<void> {
     );
 }
 
+async function runCompile(): Promise<void> {
+  const token = secretInput('github-token');
+  if (token === null) throw invalidInputError('github-token', 'is empty');
+  const { isPushed, markdown } = await compileBranch({ token, program: runningProgramPath() }, process.env);
+  setOutputs({ changed: isPushed });
+  printToJobLog(`${markdown}\n`);
+  await appendJobSummary(`${markdown}\n`);
+}
+
 /** Looks for a newer release of this program, and opens or updates the pull request that installs it. */
 async function runUpdate(): Promise<void> {
   const token = secretInput('github-token');
@@ -261,6 +299,7 @@ async function runUpdate(): Promise<void> {
 }
 
 async function printDestroyCommands(): Promise<void> {
+  rejectInputsNotTaken('destroy', ['hosts'], name => (isActionInput(name) ? stepInput(name) : ''));
   const { cluster } = await readDesiredState(clusterFromStepInputs().generatedFolder);
   printToJobLog(destroyCommands(cluster, readHostsInput()));
 }
@@ -274,15 +313,13 @@ export async function publishDriftIssue(report: RunReport, token: string, env: P
   const repository = env['GITHUB_REPOSITORY'];
   if (repository === undefined) return 'No issue was updated, because this is not a workflow run.';
   if (report.outcome === 'locked') return 'The issue was not updated, because another run is changing the cluster.';
-  // A check that failed says nothing about differences, so leave the issue as it is.
-  if (report.outcome === 'failed') return 'The issue was not updated, because the cluster could not be checked.';
   const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
   const now = new Date().toISOString();
   const farewell = `Nothing differs now${report.run === null ? '' : ` (${report.run})`}.`;
   const done = await syncIssue(
     github,
     driftIssueHtmlMarker(report.cluster),
-    before => driftIssue(report, before, now),
+    before => driftIssueWithAlert(report, before, readOperators()?.logins ?? [], now),
     farewell,
   );
   return `The drift issue: ${done}.`;

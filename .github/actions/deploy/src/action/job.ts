@@ -4,6 +4,8 @@ import { dirname, join } from 'node:path';
 import * as core from '@actions/core';
 import { DeployError } from '../base/error.ts';
 import { type InputKindName, readInputValue } from '../base/input-kinds.ts';
+import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
+import { driftFailures } from '../report/drift-alert.ts';
 import { jobSummary } from '../report/job-summary.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { type RunReport, reportJson } from '../report/run-report.ts';
@@ -40,6 +42,8 @@ export const INPUT_KINDS = {
 } as const satisfies Readonly<Record<string, InputKindName>>;
 
 type InputName = keyof typeof INPUT_KINDS;
+
+export const isActionInput = (name: string): name is InputName => Object.hasOwn(INPUT_KINDS, name);
 
 /** Returns the clean form of an input of the workflow's step; '' if it has none. @throws DeployError E_INPUT */
 export function stepInput(name: InputName): string {
@@ -125,6 +129,14 @@ export async function writeReportFiles(report: RunReport): Promise<string> {
   if (record !== undefined) await folder.write('record.json', reportJson(record));
   // Write the summary uncut: GitHub's size limit applies to the job summary, not to an artifact.
   await folder.write('summary.md', jobSummary(report, Number.POSITIVE_INFINITY));
+  // The workflow `drift` is red while this file has a line.
+  if (VERB_DESCRIPTIONS[report.mode].watchesDrift)
+    await folder.write(
+      'failures.txt',
+      driftFailures(report)
+        .map(({ place, description }) => `${place}: ${description}\n`)
+        .join(''),
+    );
   for (const { name, text } of logs) await folder.write(join('logs', safeName(name)), text);
   return folder.path;
 }

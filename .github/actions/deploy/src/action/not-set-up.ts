@@ -1,9 +1,14 @@
 /** A cluster whose workflows have never had an SSH key is not broken: somebody has yet to set it up. */
 
 import { nullOnDeployError } from '../base/error.ts';
-import { checkGitHubEnvironments, gitHubSetupCommand } from '../cli/github-settings.ts';
+import { checkGitHubAccess } from '../cli/github-setup/access-checks.ts';
+import { deployKeyCommand, SET_RUNNER_LINE, secretCommand } from '../cli/github-setup/commands.ts';
+import { judgeHostedRunners } from '../cli/github-setup/runner-checks.ts';
+import { workflowSecretsOf } from '../cli/github-setup/settings.ts';
 import { untrustedHostNames } from '../diagnose/host-keys.ts';
 import { type GitHub, GitHubError } from '../remote/github/client.ts';
+import { environmentOfCluster } from '../remote/github/environments.ts';
+import type { RepositoryFeatures } from '../remote/github/repository-features.ts';
 import { fetchJobsOfRun, fetchWorkflowRuns, type WorkflowJob } from '../remote/github/workflow-runs.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../remote/repository/known-hosts-file.ts';
@@ -47,6 +52,7 @@ const hadNoKey = ({ steps = [] }: WorkflowJob): boolean =>
 
 /** The facts from which a job tells whether its cluster is set up. */
 export interface SetupFacts {
+  readonly features: RepositoryFeatures;
   /** '' for the cluster at the top. */
   readonly clusterFolder: string;
   readonly generatedFolder: string;
@@ -62,27 +68,41 @@ export interface SetupStep {
 
 /** Returns what is left to do. The key comes last: with it, and without reviewers, the next merge would deploy at once. */
 export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Promise<SetupStep[]> {
-  const environment = facts.clusterFolder === '' ? 'starrocks' : `starrocks-${facts.clusterFolder}`;
-  const cluster = (await nullOnDeployError(readDesiredState(facts.generatedFolder)))?.cluster;
-  const untrusted =
-    cluster === undefined ? [] : untrustedHostNames(cluster, await readKnownHosts(facts.knownHostsFile));
-  const environments = (await checkGitHubEnvironments(github, environment)).filter(({ level }) => level !== 'ok');
-  const step = (instruction: string, of: string): SetupStep[] => [
-    { instruction, command: gitHubSetupCommand(environment, of) },
-  ];
+  const environment = environmentOfCluster(facts.clusterFolder);
+  const secretsIn = facts.features.hasProtection ? environment : null;
+  const cluster = (await nullOnDeployError(readDesiredState(facts.generatedFolder)))?.cluster ?? null;
+  const isTrusted =
+    cluster !== null && untrustedHostNames(cluster, await readKnownHosts(facts.knownHostsFile)).length === 0;
+  // A workflow's token may read neither secrets, variables nor runners.
+  const access = (await checkGitHubAccess(github, facts.features, environment)).filter(({ level }) => level !== 'ok');
+  const secrets = workflowSecretsOf(cluster).filter(name => name !== 'STARROCKS_PASSWORD' || !facts.hasPassword);
+  const [reach, why] = judgeHostedRunners(cluster);
+  const runner = {
+    instruction: `The variable STARROCKS_RUNNER ${why}. Any branch${facts.features.isPublic ? ' or fork' : ''} can use a self-hosted runner, so each job needs a fresh one. With a bastion, you need none.`,
+    command: SET_RUNNER_LINE,
+  };
   const machines = {
     instruction: 'Write your machines into cluster.yaml, trust their host keys, and commit the result.',
     command: `npm run compile && npm run trust${facts.clusterFolder && ` -- --cluster-name ${facts.clusterFolder}`}`,
   };
   return [
-    ...(cluster === undefined || untrusted.length > 0 ? [machines] : []),
-    ...environments.map(({ check, level, seen, mend }) => ({
-      instruction: `The ${check} ${level === 'unknown' ? 'could not be checked' : seen}.`,
+    ...(isTrusted ? [] : [machines]),
+    ...access.map(({ check, level, seen, mend }) => ({
+      instruction:
+        level === 'unknown'
+          ? `Set up the ${check}, unless you have: this job cannot read its settings.`
+          : `The ${check} ${seen}.`,
       command: mend,
     })),
-    ...(facts.isSelfHosted ? [] : step("GitHub's own runners reach no private address. Name one that does.", 'runner')),
-    ...(cluster?.password_env && !facts.hasPassword ? step('The password is missing.', 'STARROCKS_PASSWORD') : []),
-    ...step('The SSH key is missing. If it has a passphrase, set SSH_PASSPHRASE too.', 'SSH_PRIVATE_KEY'),
+    ...(facts.isSelfHosted || reach === 'ok' ? [] : [runner]),
+    ...secrets.map(name => ({
+      instruction: `The cluster needs the secret ${name}.`,
+      command: secretCommand(name, secretsIn),
+    })),
+    {
+      instruction: 'Create an SSH key for deploys alone, authorize it on the machines, and store it.',
+      command: deployKeyCommand(secretsIn, isTrusted ? cluster : null),
+    },
   ];
 }
 

@@ -22,6 +22,7 @@ import { parseKnownHosts } from '../remote/ssh/known-hosts.ts';
 import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
 import { problemText } from '../report/note-renderers.ts';
 import { failedPlanComment, planComment, planCommentMarker, removedClusterComment } from '../report/plan-comment.ts';
+import { howToStartChecks } from './compile-branch.ts';
 import {
   allClustersIfNoneSelected,
   type ClusterFiles,
@@ -161,7 +162,7 @@ export async function reviewPullRequest(input: ReviewInput, env: ProcessEnvironm
   const base = await baseOf(input, event);
   const { found, head, before, keys, isStale } = await reviewChangesSinceCommit(base, input);
   const warned = [
-    ...(isStale ? [staleWarning(input, event)] : []),
+    ...(isStale ? [staleWarning(input, event, env)] : []),
     ...withoutKey(
       untrustedHostNames(head, parseKnownHosts(keys.after)),
       before === null ? [] : untrustedHostNames(before, parseKnownHosts(keys.before)),
@@ -251,11 +252,15 @@ const withoutKey = (now: readonly string[], before: readonly string[], knownHost
         `No host key of ${now.join(', ')} is known here, so a deploy cannot log in there: run npm run trust and commit ${knownHosts}.`,
       ];
 
-const staleWarning = ({ clusterFile, generatedFolder }: ReviewInput, { isFork }: PullRequestEvent): string =>
+const staleWarning = (
+  { clusterFile, generatedFolder }: ReviewInput,
+  { isFork }: PullRequestEvent,
+  env: ProcessEnvironment,
+): string =>
   `This is the plan of ${clusterFile}, and ${generatedFolder}/ is not up to date yet. ${
     isFork
       ? 'Run npm run compile and commit the result, or apply the patch of the job "check".'
-      : 'The job "compile" commits it, and its summary says how to start the checks again. Or run npm run compile and commit the result.'
+      : `Run npm run compile and commit the result, or wait for the commit of the job "compile". ${howToStartChecks(env)}`
   }`;
 
 const RESULT_SENTENCES: Record<CommentUpsertResult | 'left out', string> = {

@@ -1,18 +1,18 @@
 import { readFileSync } from 'node:fs';
-import { DeployError } from '../base/error.ts';
-import { runProgram } from '../base/run-program.ts';
+import { outdatedWorkflowsWarning } from '../features/install/outdated-workflows.ts';
 import { isUnmigratedTemplateRepository, prepareUpdate, workflowPatch } from '../features/install/repository-update.ts';
-import { type CommitFile, commitToBranch, lastPullRequest } from '../remote/github/branch.ts';
 import {
-  createGitHubClient,
-  type GitHub,
-  GitHubError,
-  gitHubApiUrl,
-  type ProcessEnvironment,
-} from '../remote/github/client.ts';
+  type CommitFile,
+  commitToBranch,
+  hasWorkOfOthers,
+  lastPullRequest,
+  openPullRequest,
+} from '../remote/github/branch.ts';
+import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import { reviewChangesSinceCommit } from '../remote/repository/compare-commits.ts';
 import { repositoryClusters } from '../remote/repository/repository-clusters.ts';
 import { selfUpdatePullRequestBody, selfUpdatePullRequestTitle } from '../report/self-update-pull-request.ts';
+import { gitInCheckout } from './checkout.ts';
 import { annotateJob } from './job.ts';
 
 const BRANCH = 'starrocks-ha/update';
@@ -37,7 +37,7 @@ export async function openSelfUpdatePullRequest(
     const outdated =
       found.fromVersion === found.toVersion ? found.plan.manualWorkflowChanges.map(({ path }) => path) : [];
     if (outdated.length > 0) {
-      const message = `These workflows are older than the program: ${outdated.join(', ')}. Run \`npm run update\`.`;
+      const message = outdatedWorkflowsWarning(outdated);
       annotateJob([{ level: 'warning', title: 'Old workflows', message }]);
       return message;
     }
@@ -47,7 +47,12 @@ export async function openSelfUpdatePullRequest(
     // Somebody closed the pull request for this release, so do not propose the release again.
     if (last?.state === 'closed' && last.title === title)
       return `Pull request #${last.number} was closed, so ${found.toVersion} is left out.`;
-    const parent = (await git('rev-parse', 'HEAD')).trim();
+    if (await hasWorkOfOthers(github, BRANCH, last)) {
+      const message = `The branch ${BRANCH} has somebody's commit, so it was left alone. To get ${found.toVersion}, merge or delete it.`;
+      annotateJob([{ level: 'warning', title: 'Update', message }]);
+      return message;
+    }
+    const parent = await gitInCheckout(['rev-parse', 'HEAD']);
     await found.apply();
     const clusters = repositoryClusters('.').map(({ generatedFolder }) =>
       reviewChangesSinceCommit(parent, { generatedFolder, knownHostsFile: knownHosts }),
@@ -60,28 +65,17 @@ export async function openSelfUpdatePullRequest(
       await github.patch(`pulls/${last.number}`, { title, body });
       return `Pull request #${last.number} was updated: ${title}.`;
     }
-    return `Pull request #${await open(github, { title, body }, env)} was opened: ${title}.`;
+    const number = await openPullRequest(github, { title, body, head: BRANCH, base: env['GITHUB_REF_NAME'] ?? 'main' });
+    return `Pull request #${number} was opened: ${title}.`;
   } finally {
     found.close();
   }
 }
 
-async function open(github: GitHub, text: { title: string; body: string }, env: ProcessEnvironment): Promise<number> {
-  const base = env['GITHUB_REF_NAME'] ?? 'main';
-  const made = await github.post<{ number: number }>('pulls', { ...text, head: BRANCH, base }).catch(error => {
-    if (!(error instanceof GitHubError) || error.status !== 403) throw error;
-    throw new DeployError({
-      ...error.problem,
-      hint: 'In the settings of the repository, under Actions, General, allow GitHub Actions to create pull requests.',
-    });
-  });
-  return made.number;
-}
-
 /** Finds what the update changed on the disk. */
 async function changedFiles(): Promise<CommitFile[]> {
-  await git('add', '--all');
-  const raw = await git('diff', '--cached', '--raw', '--no-renames', '--abbrev=40', '-z', 'HEAD');
+  await gitInCheckout(['add', '--all']);
+  const raw = await gitInCheckout(['diff', '--cached', '--raw', '--no-renames', '--abbrev=40', '-z', 'HEAD']);
   // git prints two fields for each file, each ended by a NUL: `:100644 100755 SHA SHA M`, then the path.
   const words = raw.split('\0');
   const files: CommitFile[] = [];
@@ -92,14 +86,4 @@ async function changedFiles(): Promise<CommitFile[]> {
     files.push({ path, mode: mode === '100755' ? mode : '100644', text });
   }
   return files;
-}
-
-async function git(...words: readonly string[]): Promise<string> {
-  const { exitCode, stdout, stderr } = await runProgram('git', [...words]);
-  if (exitCode === 0) return stdout;
-  throw new DeployError({
-    code: 'E_GIT',
-    message: `git ${words[0]} failed: ${stderr.trim()}`,
-    hint: 'The job needs a checkout of the repository.',
-  });
 }

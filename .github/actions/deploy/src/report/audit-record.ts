@@ -15,6 +15,7 @@ export function auditRecord(report: RunReport, repository: string, before: World
     ended: report.ended,
     run: report.run,
     actor: report.actor,
+    ...(report.authorization !== undefined && { authorization: report.authorization }),
     repository,
     commit: report.commit,
     ...(report.uncommitted === true ? { uncommitted: true } : {}),
@@ -59,6 +60,7 @@ export function auditRecordText(run: AuditRecord & { readonly hosts: readonly st
   const lines = [
     `${started.slice(0, 19).replace('T', ' ')} UTC  ${mode}: ${outcome}`,
     `  by ${from.join(', ') || 'somebody'}${commit === null ? '' : `, commit ${commit.slice(0, 12)}${changes}`}`,
+    ...(run.authorization === undefined ? [] : [`  ${run.authorization}`]),
     ...(why === null ? [] : [`  why: ${why}`]),
     ...steps.filter(step => step.started !== null).map(step => `  ${step.outcome}: ${step.title}`),
     ...(interruption === undefined ? [] : [`  ${interruptionText(interruption)}`]),

@@ -66,11 +66,20 @@ export function driftRows(report: RunReport): DriftRow[] {
   return [...new Map(all.map(drift => [`${drift.place} ${drift.description}`, drift])).values()];
 }
 
-const driftKey = ({ place, stableId }: DriftRow): string => `${place} ${stableId}`.slice(0, 160);
+export const driftKey = ({ place, stableId }: DriftRow): string => `${place} ${stableId}`.slice(0, 160);
 
 /** Whether a difference with this key may still be there, unseen because of this unread fact. */
 const mayHide = (unread: DriftRow, key: string): boolean =>
   unread.stableId !== 'health-unread' || HEALTH_CHECKS.some(({ name }) => key.endsWith(` ${name}`));
+
+/** Returns the keys of the issue's earlier differences that this check could not have seen. */
+export function keysHiddenByUnreadFacts({ findings }: RunReport, before: string | null): string[] {
+  const unread = findings.filter(isUnreadFact).map(findingRow);
+  return Object.keys(readFirstSeen(before)).filter(key => unread.some(one => mayHide(one, key)));
+}
+
+/** The characters that the issue leaves free for the list of announced failures. */
+export const ALERT_STATE_LENGTH = 12_000;
 
 const FIRST_SEEN_COMMENT = /<!-- starrocks-ha:seen ([A-Za-z0-9+/=]*) -->/;
 
@@ -118,7 +127,7 @@ export function driftIssue(
   const all = report.outcome === 'converged' ? [...found, ...unread] : found;
   const seen = readFirstSeen(before);
   const since = {
-    ...Object.fromEntries(Object.entries(seen).filter(([key]) => unread.some(one => mayHide(one, key)))),
+    ...Object.fromEntries(keysHiddenByUnreadFacts(report, before).map(key => [key, seen[key] ?? now])),
     ...Object.fromEntries(all.map(drift => [driftKey(drift), seen[driftKey(drift)] ?? now])),
   };
   const gone = Object.keys(seen).filter(one => since[one] === undefined);
@@ -153,8 +162,8 @@ export function driftIssue(
     ]),
   ];
   return {
-    title: `${report.cluster} ${report.outcome === 'converged' ? 'needs attention' : 'differs from cluster.yaml'}`,
-    body: markdownPage(sections, GITHUB_TEXT_LIMIT, 'the job summary has all'),
+    title: `${report.cluster} ${['converged', 'failed'].includes(report.outcome) ? 'needs attention' : 'differs from cluster.yaml'}`,
+    body: markdownPage(sections, GITHUB_TEXT_LIMIT - ALERT_STATE_LENGTH, 'the job summary has all'),
   };
 }
 

@@ -50,6 +50,7 @@ export function jobSummary(report: RunReport, limit = JOB_SUMMARY_LIMIT): string
         ? []
         : [`By ${escapeMarkdown(report.actor ?? 'somebody')}: ${escapeMarkdown(report.why)}`, ''],
     ),
+    allOrNothingPageSection(0, report.authorization === undefined ? [] : [escapeMarkdown(report.authorization), '']),
     ...(bad ? failureSections(report) : []),
     allOrNothingPageSection(
       1,

@@ -94,6 +94,8 @@ export interface RunReport {
   /** URL of the run, or user@machine for a terminal. */
   readonly run: string | null;
   readonly actor: string | null;
+  /** In a workflow: who started the run, and who approved it. */
+  readonly authorization?: string;
   /** The reason that people give when they start a run by hand. */
   readonly why: string | null;
   /** ISO 8601. */
@@ -181,6 +183,8 @@ export interface AuditRecord {
   readonly ended: string;
   readonly run: string | null;
   readonly actor: string | null;
+  /** In a workflow: who started the run, and who approved it. */
+  readonly authorization?: string;
   readonly repository: string;
   readonly commit: string | null;
   readonly uncommitted?: boolean;

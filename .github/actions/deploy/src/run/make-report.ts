@@ -24,7 +24,10 @@ import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunState } from './run-state.ts';
 
 /** The options of a run that its report shows. */
-type ReportOptions = Pick<RunOptions, 'desired' | 'mode' | 'provenance' | 'reason' | 'counters' | 'warnings'> &
+type ReportOptions = Pick<
+  RunOptions,
+  'desired' | 'mode' | 'provenance' | 'reason' | 'counters' | 'warnings' | 'authorization'
+> &
   Partial<Pick<RunOptions, 'request' | 'dryRun'>>;
 
 export function buildRunReport(
@@ -52,6 +55,7 @@ export function buildRunReport(
     ...(options.provenance.uncommitted === true ? { uncommitted: true } : {}),
     run: options.provenance.run,
     actor: options.provenance.actor || null,
+    ...(options.authorization !== undefined && { authorization: options.authorization }),
     why: options.reason,
     started: state.started.toISOString(),
     ended: new Date().toISOString(),

@@ -43,6 +43,8 @@ export interface RunInput {
   readonly reason: string;
   /** The output `approval` of a plan, or '' to allow every step that is necessary. */
   readonly encodedApproval: string;
+  /** In a workflow: who started the run, and who approved it. */
+  readonly authorization?: string;
   readonly dryRun: boolean;
   /** Write rows while nodes restart, and read them back at the end. */
   readonly checkWrites: boolean;
@@ -97,6 +99,7 @@ export async function prepareRun(
     request: requestOf(input, desired),
     approval: decodeApproval(input.encodedApproval),
     reason: requireReasonIfManualRun(input, env),
+    ...(input.authorization !== undefined && { authorization: input.authorization }),
     dryRun: input.dryRun,
     checkWrites: input.checkWrites,
     sshOptions: {

@@ -30,6 +30,8 @@ export interface RunOptions extends ClusterMachinesOptions {
   /** The steps that this run may do; null allows every step that is necessary. */
   readonly approval: Approval | null;
   readonly reason: string | null;
+  /** In a workflow: who started the run, and who approved it. */
+  readonly authorization?: string;
   readonly dryRun: boolean;
   readonly checkWrites: boolean;
   readonly onProgress: ProgressCallback;

@@ -3,12 +3,14 @@ import { $ } from 'zx/core';
 import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
-import { DeployError } from '../../base/error.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import { type MachineCheck, toMachineCheck } from '../../diagnose/machine-checks.ts';
+import { outdatedWorkflows } from '../../features/install/outdated-workflows.ts';
 import type { CheckLevel } from '../../planner/conditions/condition.ts';
 import { describeDataFolders } from '../../planner/review/headline.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
+import { environmentOfCluster } from '../../remote/github/environments.ts';
 import { gitUrlHost, gitUrlRepository } from '../../remote/github/server.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
@@ -29,7 +31,8 @@ import { type MachineCheckResults, MachineExaminer } from '../../run/machine-exa
 import { SET_ROOT_PASSWORD_HINT } from '../../run/make-report.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
-import { checkGitHubSettings, gitHubSetupSteps } from '../github-settings.ts';
+import { gitHubSetupSteps } from '../github-setup/commands.ts';
+import { checkGitHubSettings } from '../github-setup/settings.ts';
 import { withReportOptions } from '../options.ts';
 import { fixableProblems, prepareMachines } from '../prepare-machines.ts';
 import { runInputFromCliOptions, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
@@ -151,19 +154,22 @@ function machineChecks({ machines, errorsByAddress }: MachineCheckResults): Doct
 
 /** Prints the checks of the settings on GitHub, and the commands that make these settings. */
 async function printGitHubChecks(options: DoctorOptions): Promise<number> {
-  const environment = environmentOf(options);
-  const found = await gitHubChecks(options);
-  printLines(
-    options.json === true
-      ? [JSON.stringify(found, null, 2)]
-      : [...detailedCheckLines(found), '', ...gitHubSetupSteps(environment)],
-  );
+  const settings = await gitHubChecks(options);
+  const found = [...settings, ...checkWorkflows(options)];
+  const steps = settings.every(({ level }) => level === 'unknown')
+    ? ['', ...gitHubSetupSteps(environmentOf(options))]
+    : [];
+  printLines(options.json === true ? [JSON.stringify(found, null, 2)] : [...detailedCheckLines(found), ...steps]);
   return exitCode(found);
 }
 
 const gitHubChecks = async (options: DoctorOptions): Promise<MachineCheck[]> =>
   checkGitHubSettings(
-    { ...(await origin(options)), environment: environmentOf(options), needsPassword: await hasPassword(options) },
+    {
+      ...(await origin(options)),
+      environment: environmentOf(options),
+      cluster: (await nullOnDeployError(readDesiredState(options.generated)))?.cluster ?? null,
+    },
     process.env,
   );
 
@@ -182,7 +188,7 @@ async function gitHubSummary(options: DoctorOptions) {
 /** Returns the name of the GitHub environment that the workflows use for this cluster. */
 function environmentOf({ cluster }: TerminalOptions): string {
   const folder = enclosingClusterFolder(dirname(resolve(cluster)))?.folderName;
-  return folder === undefined ? 'starrocks' : `starrocks-${folder}`;
+  return environmentOfCluster(folder ?? '');
 }
 
 async function origin({ cluster }: TerminalOptions) {
@@ -201,14 +207,13 @@ async function withoutAlias(url: string): Promise<string | null> {
   return real === 'github.com' || !host.includes('.') ? real : host;
 }
 
-/**
- * Whether the cluster declares a StarRocks password. False if generated/ is unreadable, which another check reports.
- */
-const hasPassword = (options: TerminalOptions): Promise<boolean> =>
-  readDesiredState(options.generated).then(
-    ({ cluster }) => cluster.password_env !== null,
-    () => false,
-  );
+function checkWorkflows({ cluster }: TerminalOptions): MachineCheck[] {
+  const folder = dirname(resolve(cluster));
+  const names = outdatedWorkflows(enclosingClusterFolder(folder)?.repositoryRoot ?? folder);
+  return names.length === 0
+    ? []
+    : [localCheck('workflows', 'warn', `are older than the program: ${names.join(', ')}`, 'npm run update')];
+}
 
 const localCheck = (check: string, level: CheckLevel, seen: string, mend: string): MachineCheck => ({
   host: HERE,
@@ -277,7 +282,7 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
       'Write it as `starrocks.version`, and deploy.',
     ),
   );
-  found.push(await checkCommitted(options));
+  found.push(await checkCommitted(options), ...checkWorkflows(options));
   return found;
 }
 

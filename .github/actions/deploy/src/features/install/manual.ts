@@ -1,5 +1,7 @@
 /** The pages of the user manual. They are installed in a user's repository at the same paths as in this project. */
+
 import action from '../../../docs/action.md';
+import approvals from '../../../docs/approvals.md';
 import backup from '../../../docs/backup.md';
 import backupBucket from '../../../docs/backup-bucket.md';
 import backupContents from '../../../docs/backup-contents.md';
@@ -35,6 +37,7 @@ import monitoring from '../../../docs/monitoring.md';
 import objectStorage from '../../../docs/object-storage.md';
 import passwords from '../../../docs/passwords.md';
 import prepareMachines from '../../../docs/prepare-machines.md';
+import pullRequests from '../../../docs/pull-requests.md';
 import racks from '../../../docs/racks.md';
 import refusals from '../../../docs/refusals.md';
 import repair from '../../../docs/repair.md';
@@ -56,6 +59,7 @@ export const MANUAL_FOLDER = '.github/actions/deploy/docs';
 
 const PAGES: Readonly<Record<string, string>> = {
   'action.md': action,
+  'approvals.md': approvals,
   'backup-bucket.md': backupBucket,
   'backup-contents.md': backupContents,
   'backup.md': backup,
@@ -91,6 +95,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'object-storage.md': objectStorage,
   'passwords.md': passwords,
   'prepare-machines.md': prepareMachines,
+  'pull-requests.md': pullRequests,
   'racks.md': racks,
   'refusals.md': refusals,
   'repair.md': repair,

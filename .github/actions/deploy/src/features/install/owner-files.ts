@@ -85,9 +85,8 @@ get, and shows who is who, all ports, and how to connect.
 ## Change the cluster
 
 1. Edit \`cluster.yaml\`. A new machine is one more line.
-2. Run \`npm run compile\`, and commit \`cluster.yaml\` and \`generated/\`.
-3. Open a pull request. A comment on it says what a deploy will do.
-4. Merge it. The workflow \`deploy\` brings the machines up to date.
+2. Open a pull request. A comment says what a deploy will do, and a workflow commits \`generated/\`, unless you ran \`npm run compile\`.
+3. Merge it. The workflow \`deploy\` brings the machines up to date.
 
 Or run \`npm run deploy\` in a terminal. The commands need Node 20.19 or newer, and no \`npm install\`.
 

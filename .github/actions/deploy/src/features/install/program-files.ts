@@ -1,6 +1,8 @@
 /** The files that each release brings into a repository: the program, its manual, and what GitHub and editors need. */
+
 import schema from '#compiler/cluster.schema.json' with { type: 'json' };
 import backupWorkflow from '../../../../../workflows/backup.yml';
+import compileWorkflow from '../../../../../workflows/compile.yml';
 import deployWorkflow from '../../../../../workflows/deploy.yml';
 import deployClusterWorkflow from '../../../../../workflows/deploy-cluster.yml';
 import driftWorkflow from '../../../../../workflows/drift.yml';
@@ -20,6 +22,17 @@ export const UPDATE_SOURCE_FILE_PATH = `${ACTION}/release.json`;
 export const updateSourceFileText = (source: string): string => `${JSON.stringify({ source }, null, 2)}\n`;
 export const SCHEMA_PATH = `${ACTION}/cluster.schema.json`;
 
+export const BUNDLED_WORKFLOWS: ProgramRelease['workflows'] = {
+  '.github/workflows/backup.yml': backupWorkflow,
+  '.github/workflows/compile.yml': compileWorkflow,
+  '.github/workflows/deploy.yml': deployWorkflow,
+  '.github/workflows/deploy-cluster.yml': deployClusterWorkflow,
+  '.github/workflows/drift.yml': driftWorkflow,
+  '.github/workflows/pull-request.yml': pullRequestWorkflow,
+  '.github/workflows/repair.yml': repairWorkflow,
+  '.github/workflows/update.yml': updateWorkflow,
+};
+
 /**
  * Returns the files that this release installs in a repository, apart from the bundled program itself.
  * @param licences the licences of everything in the bundle
@@ -33,13 +46,5 @@ export const bundledReleaseFiles = (licences: string): ProgramRelease => ({
     [SCHEMA_PATH]: `${JSON.stringify(schema, null, 2)}\n`,
     ...MANUAL_PAGES,
   },
-  workflows: {
-    '.github/workflows/backup.yml': backupWorkflow,
-    '.github/workflows/deploy.yml': deployWorkflow,
-    '.github/workflows/deploy-cluster.yml': deployClusterWorkflow,
-    '.github/workflows/drift.yml': driftWorkflow,
-    '.github/workflows/pull-request.yml': pullRequestWorkflow,
-    '.github/workflows/repair.yml': repairWorkflow,
-    '.github/workflows/update.yml': updateWorkflow,
-  },
+  workflows: BUNDLED_WORKFLOWS,
 });

@@ -10,8 +10,10 @@ import { runProgram } from '../../base/run-program.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { NoReleaseError, RELEASE_SOURCE_HINT } from '../../remote/github/release-assets.ts';
 import { fetchRelease } from './fetch-release.ts';
+import { isWorkflowNewerThan, isWorkflowOutdated } from './outdated-workflows.ts';
 import { PACKAGE_JSON } from './owner-files.ts';
 import { PROGRAM_PATH, SCHEMA_PATH, UPDATE_SOURCE_FILE_PATH, updateSourceFileText } from './program-files.ts';
+import { isNewerProgramVersion } from './program-version.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 import type { ProgramRelease, TextsByPath } from './release.ts';
 import { isAsReleased } from './template.ts';
@@ -109,7 +111,7 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
 }
 
 /** Runs the bundle of another release of this program. Only PATH is passed on, so that it sees no secrets. */
-const run = (program: string, words: readonly string[], folder?: string) =>
+export const runOtherRelease = (program: string, words: readonly string[], folder?: string) =>
   runProgram(process.execPath, [program, ...words], {
     env: { PATH: process.env['PATH'] ?? '' },
     ...(folder === undefined ? {} : { cwd: folder }),
@@ -120,7 +122,7 @@ const run = (program: string, words: readonly string[], folder?: string) =>
  * @param folder the repository, for which the release may have a package.json with new commands
  */
 async function readReleaseFiles(program: string, folder: string): Promise<ProgramRelease> {
-  const { exitCode, stdout } = await run(resolve(program), ['release-files'], folder);
+  const { exitCode, stdout } = await runOtherRelease(resolve(program), ['release-files'], folder);
   if (exitCode === 0) return JSON.parse(stdout);
   throw new DeployError({
     code: 'E_RELEASE',
@@ -133,13 +135,13 @@ async function readReleaseFiles(program: string, folder: string): Promise<Progra
 export async function runReviewCommandOfNewRelease(
   program: string,
 ): Promise<{ readonly output: string; readonly isDeployRefused: boolean }> {
-  const { exitCode, stdout, stderr } = await run(program, ['review']);
+  const { exitCode, stdout, stderr } = await runOtherRelease(program, ['review']);
   return { output: (stdout + stderr).trimEnd(), isDeployRefused: exitCode === 1 };
 }
 
 /** Runs `compile` of the new release. @returns its output @throws DeployError E_CLUSTER_FILE */
 export async function compileWithNewRelease(program: string, folder: string): Promise<string> {
-  const { exitCode, stdout, stderr } = await run(program, ['compile'], folder);
+  const { exitCode, stdout, stderr } = await runOtherRelease(program, ['compile'], folder);
   if (exitCode === 0) return stdout;
   throw new DeployError({
     code: 'E_CLUSTER_FILE',
@@ -205,10 +207,15 @@ export function planUpdate(
 ): UpdatePlan {
   const filesToWrite = new Map(Object.entries(next.action).filter(([path, text]) => there.get(path) !== text));
   const manualWorkflowChanges: ManualWorkflowChange[] = [];
+  const workflows = Object.keys(next.workflows).flatMap(path => there.get(path) ?? []);
   for (const [path, to] of Object.entries(next.workflows)) {
     const text = there.get(path) ?? '';
     // The weekly pull request cannot write workflows, so they may be older than the program.
-    const oldText = isAsReleased(path, text) ? text : (old.workflows[path] ?? '');
+    const isNew = !there.has(path) && isWorkflowNewerThan(path, workflows);
+    const oldText = isNew || isAsReleased(path, text) ? text : (old.workflows[path] ?? '');
+    // The program no longer has the text that the user has edited, so show all that differs.
+    if (oldText === to && isWorkflowOutdated(text, to))
+      manualWorkflowChanges.push({ path, oldText: text, newText: to });
     if (oldText === to || there.get(path) === to) continue;
     // Do not bring back a workflow that the user has deleted.
     if (oldText !== '' && !there.has(path)) continue;
@@ -233,14 +240,4 @@ export function changelogSince(changelog: string, version: string): string {
   const sections = changelog.split(/^(?=## )/m).slice(1);
   const newer = sections.filter(section => isNewerProgramVersion(/^## (\S+)/.exec(section)?.[1] ?? '', version));
   return newer.join('').trim();
-}
-
-/**
- * Whether the version `one` is newer than `other`. The parts are compared as numbers, so 1.10.0 is newer than 1.9.2.
- */
-export function isNewerProgramVersion(one: string, other: string): boolean {
-  const numbers = (version: string) => version.split('.').map(Number);
-  const [left, right] = [numbers(one), numbers(other)];
-  const at = left.findIndex((number, index) => number !== right[index]);
-  return at !== -1 && (left[at] ?? 0) > (right[at] ?? 0);
 }

@@ -1,3 +1,4 @@
+import { DeployError } from '../../base/error.ts';
 import { type GitHub, GitHubError } from './client.ts';
 
 /** A file in a commit. `text` is null if the commit removes the file. */
@@ -30,16 +31,28 @@ export async function commitToBranch(
     }
   }
   const made = await github.post<Sha>('git/trees', { base_tree: parentSha, tree });
-  const commit = await github.post<Sha>('git/commits', { message, tree: made.sha, parents: [parentSha] });
-  const there = await github.get(`git/ref/heads/${branch}`).then(
-    () => true,
-    error => {
-      if (error instanceof GitHubError && error.status === 404) return false;
-      throw error;
-    },
-  );
+  const commit = await github.post<Sha>('git/commits', {
+    message: `${message}\n\n${treeTrailer(made)}`,
+    tree: made.sha,
+    parents: [parentSha],
+  });
+  const there = (await fetchBranchTip(github, branch)) !== null;
   if (there) await github.patch(`git/refs/heads/${branch}`, { sha: commit.sha, force: true });
   else await github.post('git/refs', { ref: `refs/heads/${branch}`, sha: commit.sha });
+}
+
+/** Marks a commit as ours. The author would not: an amended commit keeps it, and a personal token writes as its owner. */
+const treeTrailer = ({ sha }: Sha): string => `Starrocks-Ha-Tree: ${sha}`;
+
+const fetchBranchTip = async (github: GitHub, branch: string): Promise<string | null> =>
+  (await github.find<{ readonly object: Sha }>(`git/ref/heads/${branch}`))?.object.sha ?? null;
+
+/** Whether `commitToBranch` would discard work that is not its own, and that `last` has not merged. */
+export async function hasWorkOfOthers(github: GitHub, branch: string, last: Pull | null): Promise<boolean> {
+  const tip = await fetchBranchTip(github, branch);
+  if (tip === null || (last?.merged_at && last.head.sha === tip)) return false;
+  const { message, tree } = await github.get<{ readonly message: string; readonly tree: Sha }>(`git/commits/${tip}`);
+  return !message.includes(treeTrailer(tree));
 }
 
 interface Sha {
@@ -54,6 +67,8 @@ export interface PullRequestText {
 interface Pull extends PullRequestText {
   readonly number: number;
   readonly state: 'open' | 'closed';
+  readonly merged_at: string | null;
+  readonly head: Sha;
 }
 
 /** Returns the pull request that was opened last from a branch, or null. */
@@ -61,4 +76,19 @@ export async function lastPullRequest(github: GitHub, owner: string, branch: str
   const query = `state=all&sort=created&direction=desc&per_page=1&head=${encodeURIComponent(`${owner}:${branch}`)}`;
   const [last] = await github.get<Pull[]>(`pulls?${query}`);
   return last ?? null;
+}
+
+/** @returns its number @throws DeployError E_GITHUB… */
+export async function openPullRequest(
+  github: GitHub,
+  pull: PullRequestText & { readonly head: string; readonly base: string },
+): Promise<number> {
+  const made = await github.post<Pull>('pulls', pull).catch(error => {
+    if (!(error instanceof GitHubError) || error.status !== 403) throw error;
+    throw new DeployError({
+      ...error.problem,
+      hint: 'In the settings of the repository, under Actions, General, allow GitHub Actions to create pull requests.',
+    });
+  });
+  return made.number;
 }

@@ -6,6 +6,8 @@ import { DeployError, nullOnDeployError } from '../../base/error.ts';
 /** GitHub's REST API for one repository. Requests go through the proxy that the runner's environment names. */
 export interface GitHub {
   get<T>(path: string): Promise<T>;
+  /** Returns null if there is no such thing. */
+  find<T>(path: string): Promise<T | null>;
   /** Reads every page of a list, up to 30. */
   list<T>(path: string): Promise<T[]>;
   post<T>(path: string, body: unknown): Promise<T>;
@@ -138,6 +140,11 @@ export function createGitHubClient({ token, repository, apiUrl, sleep = announce
   const get = <T>(path: string) => ask<T>('GET', path);
   return {
     get,
+    find: <T>(path: string) =>
+      get<T>(path).catch(error => {
+        if (error instanceof GitHubError && error.status === 404) return null;
+        throw error;
+      }),
     list: async <T>(path: string) => {
       const all: T[] = [];
       for (let page = 1; page <= MAX_PAGES; page += 1) {

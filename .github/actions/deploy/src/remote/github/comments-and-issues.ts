@@ -81,6 +81,8 @@ export interface IssueText {
   readonly title: string;
   /** The issue's text. It must begin with the hidden marker by which `syncIssue` finds the issue again. */
   readonly body: string;
+  /** A comment, and the text that records it. That text is written last, so a later run repeats a comment that failed. */
+  readonly alert?: { readonly comment: string; readonly bodyAfter: string };
 }
 
 export type IssueSyncResult = 'opened' | 'updated' | 'unchanged' | 'reopened' | 'closed' | 'none';
@@ -101,23 +103,29 @@ const WORKFLOW_BOT = 'github-actions[bot]';
 export async function syncIssue(
   github: GitHub,
   marker: string,
-  text: (before: string | null) => IssueText | null,
+  text: (before: IssueText | null) => IssueText | null,
   farewell: string,
 ): Promise<IssueSyncResult> {
   const there = await find(github, marker);
   const open = there?.state === 'open';
-  const wanted = text(open ? there.body : null);
-  if (there === undefined) {
-    if (wanted === null) return 'none';
-    await github.post('issues', { ...wanted, labels: [LABEL] });
-    return 'opened';
-  }
+  const wanted = text(open ? { title: there.title, body: there.body ?? '' } : null);
   if (wanted === null) {
     if (!open) return 'none';
     await github.post(`issues/${there.number}/comments`, { body: farewell });
     await github.patch(`issues/${there.number}`, { state: 'closed', state_reason: 'completed' });
     return 'closed';
   }
+  const { alert, ...content } = wanted;
+  const { number } = there ?? (await github.post<Issue>('issues', { ...content, labels: [LABEL] }));
+  const result = there === undefined ? 'opened' : await updateIssue(github, there, content);
+  if (alert === undefined) return result;
+  await github.post(`issues/${number}/comments`, { body: alert.comment });
+  await github.patch(`issues/${number}`, { body: alert.bodyAfter });
+  return result === 'unchanged' ? 'updated' : result;
+}
+
+async function updateIssue(github: GitHub, there: Issue, wanted: IssueText): Promise<IssueSyncResult> {
+  const open = there.state === 'open';
   if (!there.labels.some(({ name }) => name === LABEL)) {
     await github.post(`issues/${there.number}/labels`, { labels: [LABEL] });
   }

@@ -5,7 +5,7 @@ import type { ProcessEnvironment } from './client.ts';
 const GITHUB = 'github.com';
 
 /** GitHub's own servers: github.com, and those of companies below ghe.com. */
-const isHostedByGitHub = (host: string): boolean => host === GITHUB || host.endsWith('.ghe.com');
+export const isHostedByGitHub = (host: string): boolean => host === GITHUB || host.endsWith('.ghe.com');
 
 /**
  * Returns the host of a git URL such as `git@ghe.example:acme/infra.git`; null for a folder of this machine.

@@ -25,6 +25,10 @@ const git = async (folder: string, ...args: string[]): Promise<string | null> =>
   return answer?.exitCode === 0 ? answer.stdout.trim() : null;
 };
 
+/** Returns who has started this attempt of a workflow run. After "Re-run", GITHUB_ACTOR is still that of the first. */
+export const actorOfAttempt = (env: ProcessEnvironment): string =>
+  env['GITHUB_TRIGGERING_ACTOR'] || env['GITHUB_ACTOR'] || '';
+
 /**
  * Reads the runner's environment and git.
  * @param deployed files and folders that must be committed, so that the commit says what is deployed
@@ -34,14 +38,14 @@ export async function readProvenance(
   env: ProcessEnvironment,
   deployed: readonly string[] = [],
 ): Promise<RunProvenance> {
-  const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id, GITHUB_SERVER_URL: server, GITHUB_ACTOR: actor } = env;
+  const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: id, GITHUB_SERVER_URL: server } = env;
   const head = git(folder, 'rev-parse', 'HEAD').then(found => found ?? '');
   if (repository !== undefined && id !== undefined) {
     return {
       repository,
       commit: await head,
       run: `${server ?? 'https://github.com'}/${repository}/actions/runs/${id}`,
-      actor: actor ?? '',
+      actor: actorOfAttempt(env),
     };
   }
   const user = env['USER'] ?? env['LOGNAME'] ?? 'somebody';

@@ -1,0 +1,83 @@
+/**
+ * Who may change a cluster from a workflow. The job `approve` proves nothing by itself: without required reviewers, which
+ * private repositories lack below Enterprise, it passes at once.
+ */
+import { DeployError, nullOnDeployError } from '../base/error.ts';
+import { createGitHubClient, type GitHub, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
+import { environmentOfCluster, fetchApprovers } from '../remote/github/environments.ts';
+import { isOperator, OPERATORS_FILE, type Operators } from '../remote/repository/operators.ts';
+import { actorOfAttempt } from '../remote/repository/provenance.ts';
+import type { RunInput } from '../run/prepare-run.ts';
+
+interface ChangeRequest extends Pick<RunInput, 'mode' | 'githubToken' | 'beforeRebootCommand'> {
+  /** '' for the cluster at the top. */
+  readonly clusterFolder: string;
+  readonly operators: Operators | null;
+}
+
+interface Authorization {
+  /** Says who started the run, and who approved it. */
+  readonly statement: string;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Checks that this attempt of a workflow run may change the cluster.
+ * @throws DeployError E_NOT_ALLOWED
+ */
+export async function authorizeChange(request: ChangeRequest, env: ProcessEnvironment): Promise<Authorization> {
+  const { mode, operators, githubToken: token, beforeRebootCommand = '' } = request;
+  const { GITHUB_REPOSITORY: repository, GITHUB_RUN_ID: runId, GITHUB_RUN_ATTEMPT: attempt = '1' } = env;
+  const github = token && repository ? createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) }) : null;
+  const environment = environmentOfCluster(request.clusterFolder);
+  const approvers = github && runId ? await nullOnDeployError(fetchApprovers(github, runId, environment)) : null;
+  const approval = approvalSentence(approvers, attempt);
+  // Only a workflow on the default branch has a schedule. Its actor is whoever edited that last.
+  const isScheduled = env['GITHUB_EVENT_NAME'] === 'schedule' && attempt === '1';
+  if (isScheduled) return { statement: `Started by the schedule. ${approval}`, warnings: [] };
+  const actor = actorOfAttempt(env);
+  const startedBy = (role: string): string => `Started by ${actor || 'an unknown user'}${role}. ${approval}`;
+  const isApproved = approvers !== null && approvers.length > 0;
+  const refuse = (message: string, hint: string) =>
+    new DeployError({ code: 'E_NOT_ALLOWED', message: `${message} ${startedBy('')} Nothing was changed.`, hint });
+  if (operators !== null) {
+    const warnings = operators.ignoredLines.map(
+      line => `${OPERATORS_FILE}: ${JSON.stringify(line)} is not a user name.`,
+    );
+    if (isOperator(operators, actor)) return { statement: startedBy(', an operator'), warnings };
+    // Of several approvers, any may be the one of this attempt.
+    const isApprovedByOperator = isApproved && approvers.every(login => isOperator(operators, login));
+    if (isApprovedByOperator) return { statement: startedBy(''), warnings };
+    throw refuse(
+      `An operator must start or approve ${mode}.`,
+      [
+        `Ask one to read the plan and choose "Re-run all jobs". ${OPERATORS_FILE} on main lists ${operators.logins.join(', ') || 'nobody'}.`,
+        ...warnings,
+      ].join(' '),
+    );
+  }
+  if (isApproved) return { statement: startedBy(''), warnings: [] };
+  const warnings = [
+    `${approval} Without reviewers, everybody with write access can run ${mode}. List the people who may in ${OPERATORS_FILE}.`,
+  ];
+  if (beforeRebootCommand.trim() === '') return { statement: startedBy(''), warnings };
+  if (await isAdministrator(github, actor)) return { statement: startedBy(', an administrator'), warnings };
+  throw refuse(
+    '`before` runs a command as root, so it needs an approval, an operator, or somebody whom GitHub confirms as an administrator.',
+    `Ask an administrator of the repository to start it, or add your name to ${OPERATORS_FILE} on main.`,
+  );
+}
+
+/** @param approvers null if they could not be read */
+function approvalSentence(approvers: readonly string[] | null, attempt: string): string {
+  if (approvers === null)
+    return 'GitHub did not say whether anybody approved this run: the job needs a token with `actions: read`.';
+  if (approvers.length === 0) return 'Nobody approved this run.';
+  return `Approved by ${approvers.join(' and ')}${attempt === '1' ? '' : ', in this or an earlier attempt'}.`;
+}
+
+async function isAdministrator(github: GitHub | null, login: string): Promise<boolean> {
+  if (github === null) return false;
+  const path = `collaborators/${encodeURIComponent(login)}/permission`;
+  return (await nullOnDeployError(github.get<{ readonly permission: string }>(path)))?.permission === 'admin';
+}

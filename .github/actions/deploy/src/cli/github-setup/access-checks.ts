@@ -1,0 +1,137 @@
+/** Who can read the secrets, change main, and start a run that changes the cluster. */
+import { nullOnDeployError } from '../../base/error.ts';
+import type { MachineCheck } from '../../diagnose/machine-checks.ts';
+import type { GitHub } from '../../remote/github/client.ts';
+import { approvalEnvironmentOf, fetchEnvironment, hasRequiredReviewers } from '../../remote/github/environments.ts';
+import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
+import { OPERATORS_FILE, parseOperators } from '../../remote/repository/operators.ts';
+import {
+  ADD_OPERATOR_LINE,
+  environmentCommand,
+  ghApiCommand,
+  PROTECT_MAIN_LINE,
+  reviewersCommand,
+} from './commands.ts';
+import { checkSetting, type SettingVerdict } from './setting-check.ts';
+
+/** Returns the checks in the order of the set-up, without those that the plan does not offer. */
+export async function checkGitHubAccess(
+  github: GitHub,
+  features: RepositoryFeatures,
+  environment: string,
+): Promise<MachineCheck[]> {
+  const approval = approvalEnvironmentOf(environment);
+  const readReviewers = async () =>
+    features.hasReviewers !== false && hasRequiredReviewers(await fetchEnvironment(github, approval));
+  const isReviewed = (await nullOnDeployError(readReviewers())) === true;
+  const operators = await checkSetting(`file ${OPERATORS_FILE}`, ADD_OPERATOR_LINE, () =>
+    judgeOperators(github, isReviewed ? 'warn' : 'fail'),
+  );
+  if (!features.hasProtection) return [operators];
+  const judgeReviewers = async (): Promise<SettingVerdict> => {
+    if (await readReviewers()) return ['ok', 'has reviewers'];
+    const seen = 'has no reviewers, so no run waits for an approval';
+    if (features.hasReviewers === null) return ['warn', `${seen}. Skip this unless you are on Enterprise`];
+    return [operators.level === 'fail' ? 'fail' : 'warn', seen];
+  };
+  return Promise.all([
+    operators,
+    checkSetting(`environment ${environment}`, environmentCommand(environment), () =>
+      judgeEnvironment(github, environment),
+    ),
+    checkSetting('branch main', PROTECT_MAIN_LINE, () => judgeMain(github)),
+    ...(features.hasReviewers === false
+      ? []
+      : [checkSetting(`environment ${approval}`, reviewersCommand(environment), judgeReviewers)]),
+  ]);
+}
+
+async function judgeOperators(github: GitHub, ifMissing: 'warn' | 'fail'): Promise<SettingVerdict> {
+  const file = await github.find<{ readonly content: string }>(`contents/${OPERATORS_FILE}?ref=main`);
+  if (file === null) {
+    const danger = ifMissing === 'fail' ? 'everybody with write access can change the cluster, and ' : '';
+    return [ifMissing, `is not on main, so ${danger}a failure mentions nobody`];
+  }
+  const { logins, ignoredLines } = parseOperators(Buffer.from(file.content, 'base64').toString());
+  if (logins.length === 0) return ['fail', 'lists no user, so nobody can deploy'];
+  if (ignoredLines.length === 0) return ['ok', `lists ${logins.join(', ')}`];
+  return [
+    'warn',
+    `has lines that allow nobody: ${ignoredLines.join(', ')}`,
+    '# Write one user name per line, and no teams.',
+  ];
+}
+
+interface BranchPolicies {
+  readonly branch_policies: readonly { readonly id: number; readonly name: string; readonly type?: string }[];
+}
+
+async function judgeEnvironment(github: GitHub, name: string): Promise<SettingVerdict> {
+  const environment = await fetchEnvironment(github, name);
+  if (environment === null) return ['fail', 'is missing'];
+  if (hasRequiredReviewers(environment))
+    return [
+      'fail',
+      'has reviewers, for whom every plan and drift run waits',
+      `# Move them to ${approvalEnvironmentOf(name)}, under Settings, Environments.`,
+    ];
+  const open = 'can be used from every branch, so everybody who can push can read the secrets';
+  const policy = environment.deployment_branch_policy;
+  if (!policy) return ['fail', open];
+  if (policy.custom_branch_policies !== true) {
+    // With "Protected branches only", GitHub admits every branch until one has a protection rule. A ruleset is none.
+    const isProtected = (await github.find('branches/main/protection')) !== null;
+    return isProtected ? ['warn', 'can be used from every protected branch, not only from main'] : ['fail', open];
+  }
+  const path = `environments/${name}/deployment-branch-policies`;
+  const { branch_policies: all } = await github.get<BranchPolicies>(`${path}?per_page=100`);
+  const others = all.filter(one => one.name !== 'main' || one.type === 'tag');
+  const fixes = [
+    ...(others.length === all.length ? [`${ghApiCommand('POST', path)} -f name=main`] : []),
+    ...others.map(({ id }) => ghApiCommand('DELETE', `${path}/${id}`)),
+  ];
+  if (fixes.length === 0) return ['ok', 'is only for main'];
+  return [
+    'fail',
+    `must be only for the branch main, but allows ${all.map(one => one.name).join(', ') || 'none'}`,
+    fixes.join(' && '),
+  ];
+}
+
+interface BranchRule {
+  readonly type: string;
+  readonly parameters?: {
+    readonly required_approving_review_count?: number;
+    readonly strict_required_status_checks_policy?: boolean;
+    readonly required_status_checks?: readonly { readonly context: string }[];
+  };
+}
+
+interface BranchProtection {
+  readonly required_pull_request_reviews?: { readonly required_approving_review_count?: number };
+  readonly required_status_checks?: { readonly strict?: boolean; readonly contexts?: readonly string[] };
+}
+
+async function judgeMain(github: GitHub): Promise<SettingVerdict> {
+  const rules = (await github.find<readonly BranchRule[]>('rules/branches/main?per_page=100')) ?? [];
+  // Only an administrator may read the older kind of protection.
+  const isEnough = missingRules(rules, {}).length === 0;
+  const missing = isEnough ? [] : missingRules(rules, (await github.find('branches/main/protection')) ?? {});
+  if (missing.length === 0) return ['ok', 'requires a review, and the check gate on an up-to-date branch'];
+  return ['warn', `does not require ${missing.join(', or ')}`];
+}
+
+function missingRules(rules: readonly BranchRule[], protection: BranchProtection): string[] {
+  const given = rules.flatMap(({ parameters }) => parameters ?? []);
+  const { required_pull_request_reviews: reviews = {}, required_status_checks: checks = {} } = protection;
+  const contexts = given.flatMap(({ required_status_checks = [] }) => required_status_checks.map(one => one.context));
+  const required = {
+    'a review': [...given, reviews].some(({ required_approving_review_count: count = 0 }) => count > 0),
+    'the check gate': [...contexts, ...(checks.contexts ?? [])].includes('gate'),
+    'up-to-date branches, so two merges can leave generated/ stale':
+      checks.strict ||
+      given.some(one => one.strict_required_status_checks_policy) ||
+      rules.some(({ type }) => type === 'merge_queue'),
+  };
+  return Object.entries(required).flatMap(([name, isThere]) => (isThere ? [] : name));
+}

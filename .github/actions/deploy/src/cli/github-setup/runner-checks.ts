@@ -1,0 +1,147 @@
+/** Whether a runner reaches the machines, and who else can use it. */
+import { BlockList, isIP } from 'node:net';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { nullOnDeployError } from '../../base/error.ts';
+import type { MachineCheck } from '../../diagnose/machine-checks.ts';
+import type { GitHub } from '../../remote/github/client.ts';
+import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
+import { SET_PULL_REQUEST_RUNNER_LINE, SET_RUNNER_LINE } from './commands.ts';
+import { checkSetting, type SettingVerdict } from './setting-check.ts';
+
+const PRIVATE_NETWORKS = ['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', 'fc00::/7'];
+
+const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
+
+/** Judges a cluster without the variable STARROCKS_RUNNER. @param cluster null if it is not compiled */
+export function judgeHostedRunners(cluster: ClusterJson | null): SettingVerdict {
+  const networks = new BlockList();
+  for (const [address = '', prefix] of PRIVATE_NETWORKS.map(one => one.split('/')))
+    networks.addSubnet(address, Number(prefix), familyOf(address));
+  const entries = cluster?.hosts.map(({ ssh }) => (ssh.bastion ?? ssh).host) ?? [];
+  const hidden = entries.find(host => isIP(host) !== 0 && networks.check(host, familyOf(host)));
+  if (hidden !== undefined) return ['fail', `is not set, and GitHub's hosted runners cannot reach ${hidden}`];
+  const isOpen = cluster?.hosts.every(({ ssh }) => ssh.bastion !== null || isIP(ssh.host) === 4) === true;
+  if (isOpen) return ['ok', `is not set, so GitHub's hosted runners must be allowed to connect to ${entries[0]}`];
+  return ['warn', "is not set. Skip this if GitHub's hosted runners can reach the machines"];
+}
+
+export async function checkGitHubRunners(
+  github: GitHub,
+  features: RepositoryFeatures,
+  cluster: ClusterJson | null,
+): Promise<MachineCheck[]> {
+  const reading = fetchVariable(github, features, 'STARROCKS_RUNNER');
+  const label = await nullOnDeployError(reading);
+  const noneHosted: SettingVerdict = ['fail', 'is not set, and Enterprise Server has no hosted runners'];
+  const variables = await Promise.all([
+    checkSetting('variable STARROCKS_RUNNER', SET_RUNNER_LINE, async () => {
+      if ((await reading) !== null) return ['ok', `is ${label}`];
+      return features.hasHostedRunners ? judgeHostedRunners(cluster) : noneHosted;
+    }),
+    checkSetting('variable STARROCKS_PULL_REQUEST_RUNNER', SET_PULL_REQUEST_RUNNER_LINE, async () => {
+      const own = await fetchVariable(github, features, 'STARROCKS_PULL_REQUEST_RUNNER');
+      if (own === null) return features.hasHostedRunners ? ['ok', 'is not needed'] : noneHosted;
+      const isShared = label !== null && (own === label || [own, label].includes('self-hosted'));
+      return isShared ? ['warn', 'lets pull requests run on the runners that get the SSH key'] : ['ok', `is ${own}`];
+    }),
+  ]);
+  if (label === null) return variables;
+  const runners = fetchRunners(github, features, label);
+  return Promise.all([
+    ...variables,
+    checkSetting('number of runners', `# Register two runners with the label ${label}.`, async () =>
+      judgeCount(await runners),
+    ),
+    checkSetting('access to the runners', ISOLATION_ADVICE, async () =>
+      judgeIsolation(await nullOnDeployError(runners), features),
+    ),
+  ]);
+}
+
+const ISOLATION_ADVICE =
+  '# Register them with --ephemeral, on a fresh machine for each job. On Enterprise, limit their runner group to the workflows on main.';
+
+function judgeCount(runners: readonly Runner[]): SettingVerdict {
+  const count = runners.filter(({ status }) => status === 'online').length;
+  if (count === 0) return ['warn', 'none is online, so all jobs stay queued, unless runners start on demand'];
+  return count === 1
+    ? ['warn', 'one is online, so a repair waits behind a backup or a deploy']
+    : ['ok', `${count} are online`];
+}
+
+/** A branch brings its own workflows, and environments do not isolate a runner. @param runners null if unread */
+function judgeIsolation(runners: readonly Runner[] | null, { isPublic }: RepositoryFeatures): SettingVerdict {
+  const danger = `any branch${isPublic ? ' or fork' : ''} can run code on a self-hosted runner, reach the machines from there, and leave something behind that reads the SSH key`;
+  if (runners === null || runners.length === 0) return ['warn', `could not be checked. By default, ${danger}`];
+  const open = runners.filter(({ isOnlyForMain }) => !isOnlyForMain);
+  if (open.length === 0) return ['ok', 'only workflows on main can use them'];
+  if (open.every(({ ephemeral }) => ephemeral === true))
+    return [
+      'warn',
+      `they are ephemeral, which protects the key, but any branch${isPublic ? ' or fork' : ''} can reach the machines' ports from them`,
+      '# Allow the runners only SSH to the machines.',
+    ];
+  return ['warn', danger];
+}
+
+interface Variable {
+  readonly name: string;
+  readonly value: string;
+}
+
+/** GitHub lists no more variables at once. */
+const VARIABLES_PER_PAGE = 30;
+
+/** Returns a variable of the repository, or else of its organization; null if neither has it. */
+async function fetchVariable(
+  github: GitHub,
+  { organization }: RepositoryFeatures,
+  name: string,
+): Promise<string | null> {
+  const own = await github.find<Variable>(`actions/variables/${name}`);
+  if (own !== null || organization === null) return own?.value ?? null;
+  for (let page = 1; ; page += 1) {
+    const path = `actions/organization-variables?per_page=${VARIABLES_PER_PAGE}&page=${page}`;
+    const variables = (await github.find<{ readonly variables: readonly Variable[] }>(path))?.variables ?? [];
+    const found = variables.find(one => one.name === name);
+    if (found !== undefined || variables.length < VARIABLES_PER_PAGE) return found?.value ?? null;
+  }
+}
+
+interface Runner {
+  readonly status: string;
+  readonly labels: readonly { readonly name: string }[];
+  readonly ephemeral?: boolean;
+  /** Its group admits only workflows on main. */
+  readonly isOnlyForMain?: boolean;
+}
+
+interface RunnerGroup {
+  readonly id: number;
+  readonly restricted_to_workflows?: boolean;
+  readonly selected_workflows?: readonly string[];
+}
+
+/** Returns the runners with a label: those of the repository, or else those of its organization, which need `admin:org`. */
+async function fetchRunners(
+  github: GitHub,
+  { organization, name }: RepositoryFeatures,
+  label: string,
+): Promise<Runner[]> {
+  const listed = async (path: string): Promise<Runner[]> =>
+    (await github.get<{ readonly runners: readonly Runner[] }>(`${path}/runners?per_page=100`)).runners.filter(
+      ({ labels }) => labels.some(one => one.name.toLowerCase() === label.toLowerCase()),
+    );
+  const own = await listed('actions');
+  if (own.length > 0 || organization === null) return own;
+  const path = `/orgs/${organization}/actions/runner-groups`;
+  const { runner_groups } = await github.get<{ readonly runner_groups: readonly RunnerGroup[] }>(
+    `${path}?visible_to_repository=${name}&per_page=100`,
+  );
+  const groups = runner_groups.map(async ({ id, restricted_to_workflows = false, selected_workflows = [] }) => {
+    const isOnlyForMain =
+      restricted_to_workflows && selected_workflows.every(one => /@(refs\/heads\/)?main$/.test(one));
+    return (await listed(`${path}/${id}`)).map(runner => ({ ...runner, isOnlyForMain }));
+  });
+  return (await Promise.all(groups)).flat();
+}

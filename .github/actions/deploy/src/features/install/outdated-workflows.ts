@@ -1,0 +1,32 @@
+/** The weekly update cannot write workflows, and `update` keeps those that people have edited. So they can lag. */
+import { basename, join } from 'node:path';
+import { BUNDLED_WORKFLOWS } from './program-files.ts';
+import { isNewerProgramVersion } from './program-version.ts';
+import { readBytesIfExists } from './read-if-exists.ts';
+
+/** Returns the version in which a workflow last changed. Its line survives the edits of users; before 0.6.0 there was none. */
+export const versionOfWorkflow = (text: string): string =>
+  /^# Last changed in starrocks-ha (\d+\.\d+\.\d+)/m.exec(text)?.[1] ?? '0.5.0';
+
+/** A workflow of the user's own may have the name of one of ours. */
+const usesOurAction = (text: string): boolean => text.includes('./.github/actions/deploy');
+
+export const isWorkflowOutdated = (text: string, current: string): boolean =>
+  usesOurAction(text) && isNewerProgramVersion(versionOfWorkflow(current), versionOfWorkflow(text));
+
+const ADDED_IN: Readonly<Record<string, string>> = { '.github/workflows/compile.yml': '0.6.0' };
+
+/** Whether a missing workflow has yet to arrive, and was not deleted. @param others the workflows that are there */
+export function isWorkflowNewerThan(path: string, others: readonly string[]): boolean {
+  const [added, ours] = [ADDED_IN[path], others.filter(usesOurAction)];
+  return added !== undefined && ours.some(text => isNewerProgramVersion(added, versionOfWorkflow(text)));
+}
+
+/** Returns the file names of the repository's workflows that are older than this program. */
+export const outdatedWorkflows = (top: string): string[] =>
+  Object.entries(BUNDLED_WORKFLOWS)
+    .filter(([path, current]) => isWorkflowOutdated(readBytesIfExists(join(top, path))?.toString() ?? '', current))
+    .map(([path]) => basename(path));
+
+export const outdatedWorkflowsWarning = (names: readonly string[]): string =>
+  `These workflows are older than the program, and may lack its approvals and alerts: ${names.join(', ')}. Run \`npm run update\`.`;

@@ -1,0 +1,75 @@
+/** An edit of an issue notifies nobody. So each new failure gets a comment that mentions the operators, once. */
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { sha256 } from '#compiler/emit/sha256.ts';
+import { demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
+import type { IssueText } from '../remote/github/comments-and-issues.ts';
+import { OPERATORS_FILE } from '../remote/repository/operators.ts';
+import {
+  ALERT_STATE_LENGTH,
+  type DriftRow,
+  driftIssue,
+  driftKey,
+  driftRows,
+  keysHiddenByUnreadFacts,
+} from './drift-issue.ts';
+import { escapeMarkdown, workflowRunLink } from './markdown.ts';
+import type { RunReport } from './run-report.ts';
+
+/** Returns the rows of the drift issue that are failures. A warning is none, and neither is a change that awaits its deploy. */
+export function driftFailures(report: RunReport): DriftRow[] {
+  const findings = demoteExpectedDeviationsToWarnings(report.findings, [...report.steps, ...(report.waiting ?? [])]);
+  const errors = findings.filter(({ severity }) => severity === 'error');
+  return driftRows({ ...report, steps: [], waiting: [], findings: errors });
+}
+
+const ANNOUNCED = /<!-- starrocks-ha:announced ([0-9a-f ]*) -->\s*/;
+const ID_LENGTH = 7;
+const MAX_REMEMBERED = Math.floor((ALERT_STATE_LENGTH - 40) / (ID_LENGTH + 1));
+const MAX_LISTED = 5;
+
+const idOfKey = (key: string): string => sha256(key).slice(0, ID_LENGTH);
+const idOf = (row: DriftRow): string => idOfKey(driftKey(row));
+
+/**
+ * Returns the drift issue, with a comment if a failure is new; null if there is nothing to tell.
+ * @param before the open issue, or null
+ * @param operators valid user names
+ * @param now in ISO 8601
+ */
+export function driftIssueWithAlert(
+  report: RunReport,
+  before: IssueText | null,
+  operators: readonly string[],
+  now: string,
+): IssueText | null {
+  // A check that failed says nothing about the differences that the issue lists.
+  const isUnchecked = report.outcome === 'failed';
+  const issue = isUnchecked && before !== null ? before : driftIssue(report, before?.body ?? null, now);
+  if (issue === null) return null;
+  const announced: readonly string[] = ANNOUNCED.exec(before?.body ?? '')?.[1]?.match(/\w+/g) ?? [];
+  const failures = driftFailures(report).slice(0, MAX_REMEMBERED);
+  const current = new Set(failures.map(idOf));
+  const unseen = isUnchecked ? announced : keysHiddenByUnreadFacts(report, before?.body ?? null).map(idOfKey);
+  const lasting = announced.filter(id => current.has(id) || unseen.includes(id));
+  const bodyWith = (ids: readonly string[]): string =>
+    `${issue.body.replace(ANNOUNCED, '')}<!-- starrocks-ha:announced ${[...new Set(ids)].slice(0, MAX_REMEMBERED).join(' ')} -->\n`;
+  const news = failures.filter(row => !announced.includes(idOf(row)));
+  const text = { title: issue.title, body: bodyWith(lasting) };
+  if (news.length === 0) return text;
+  return {
+    ...text,
+    alert: { comment: alertComment(report, news, operators), bodyAfter: bodyWith([...current, ...lasting]) },
+  };
+}
+
+function alertComment({ cluster, run }: RunReport, news: readonly DriftRow[], operators: readonly string[]): string {
+  const mentions = operators.filter(login => !login.endsWith('[bot]')).map(login => `@${login}`);
+  return [
+    `**${escapeMarkdown(cluster)} has ${plural(news.length, 'new failure')}.** ${mentions.join(' ') || `To be notified, add your name to \`${OPERATORS_FILE}\`.`}`,
+    '',
+    ...news.slice(0, MAX_LISTED).map(({ place, description }) => `- ${escapeMarkdown(`${place}: ${description}`)}`),
+    ...(news.length > MAX_LISTED ? [`- and ${news.length - MAX_LISTED} more`] : []),
+    '',
+    `For the likely cause, run the workflow **repair** with the verb \`diagnose\`.${run === null ? '' : ` Found by run ${workflowRunLink(run)}.`}`,
+  ].join('\n');
+}

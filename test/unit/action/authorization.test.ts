@@ -1,0 +1,97 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { authorizeChange } from '#deploy/action/authorization.ts';
+import { parseOperators } from '#deploy/remote/repository/operators.ts';
+import { GitHubServer } from '../../github/server.ts';
+import { WITH_REVIEWERS } from '../../github/settings.ts';
+
+let api: GitHubServer;
+
+beforeEach(async () => {
+  api = await GitHubServer.start();
+  api.settings.administrators.add('ada');
+  for (const name of ['starrocks-approval', 'starrocks-staging-approval'])
+    api.settings.answers.set(`environments/${name}`, WITH_REVIEWERS);
+});
+
+afterEach(() => api.stop());
+
+const REFUSED = { problem: { code: 'E_NOT_ALLOWED' } };
+
+const start = (actor: string, more: Partial<Parameters<typeof authorizeChange>[0]> = {}, env: object = {}) =>
+  authorizeChange(
+    { mode: 'reboot', githubToken: 'token', clusterFolder: '', operators: null, ...more },
+    { GITHUB_API_URL: api.url, GITHUB_REPOSITORY: 'acme/infra', GITHUB_RUN_ID: '9', GITHUB_ACTOR: actor, ...env },
+  );
+
+describe('without a list of operators', () => {
+  const before = { beforeRebootCommand: 'apt-get -y upgrade' };
+
+  it('a writer may run a verb, which says that nobody approved it, and warns', async () => {
+    expect(await start('will')).toEqual({
+      statement: 'Started by will. Nobody approved this run.',
+      warnings: [expect.stringContaining('.github/operators')],
+    });
+  });
+
+  it('a command as root needs an administrator or an approval', async () => {
+    await expect(start('will', before)).rejects.toMatchObject(REFUSED);
+    expect((await start('ada', before)).statement).toContain('ada, an administrator');
+    api.settings.review('rita', 'approved');
+    expect(await start('will', before)).toEqual({ statement: 'Started by will. Approved by rita.', warnings: [] });
+  });
+
+  it('a rejection, or the approval of another cluster, is no approval', async () => {
+    api.settings.review('rita', 'rejected');
+    api.settings.review('rita', 'approved', 'starrocks-staging-approval');
+    await expect(start('will', before)).rejects.toMatchObject(REFUSED);
+    expect((await start('will', { ...before, clusterFolder: 'staging' })).warnings).toEqual([]);
+  });
+
+  it('an earlier approval does not count once the environment has no reviewers', async () => {
+    api.settings.review('rita', 'approved');
+    api.settings.answers.set('environments/starrocks-approval', {});
+    await expect(start('will', before, { GITHUB_RUN_ATTEMPT: '2' })).rejects.toMatchObject(REFUSED);
+  });
+
+  it('a token that may read nothing claims nothing, and allows no command as root', async () => {
+    api.settings.answers.set('actions/runs/9/approvals', 403).set('collaborators/ada/permission', 403);
+    expect((await start('ada')).statement).toContain('did not say whether');
+    await expect(start('ada', before)).rejects.toMatchObject(REFUSED);
+  });
+});
+
+describe('with a list of operators', () => {
+  const listed = { operators: parseOperators('\ufeff# on call\r\n@Olga  # and no one else\r\n') };
+
+  it('only an operator may start a verb, not even an administrator', async () => {
+    expect(await start('olga', listed)).toEqual({
+      statement: 'Started by olga, an operator. Nobody approved this run.',
+      warnings: [],
+    });
+    await expect(start('ada', listed)).rejects.toMatchObject(REFUSED);
+  });
+
+  it("a writer needs an operator's approval, which does not cover the next attempt", async () => {
+    api.settings.review('olga', 'approved');
+    expect((await start('will', listed)).statement).toBe('Started by will. Approved by olga.');
+    api.settings.review('rita', 'approved');
+    await expect(start('will', listed, { GITHUB_RUN_ATTEMPT: '2' })).rejects.toMatchObject(REFUSED);
+  });
+
+  it('a re-run belongs to the person who starts it', async () => {
+    await expect(start('olga', listed, { GITHUB_TRIGGERING_ACTOR: 'will' })).rejects.toMatchObject(REFUSED);
+    expect((await start('will', listed, { GITHUB_TRIGGERING_ACTOR: 'olga' })).statement).toContain('olga');
+  });
+
+  it('the schedule needs no operator, but its re-run does', async () => {
+    const night = { GITHUB_EVENT_NAME: 'schedule' };
+    expect((await start('will', listed, night)).statement).toContain('the schedule');
+    await expect(start('will', listed, { ...night, GITHUB_RUN_ATTEMPT: '2' })).rejects.toMatchObject(REFUSED);
+  });
+
+  it('a team allows nobody, and the refusal says so', async () => {
+    await expect(start('acme', { operators: parseOperators('@acme/ops') })).rejects.toMatchObject({
+      problem: { hint: expect.stringContaining('"@acme/ops" is not a user name') },
+    });
+  });
+});
