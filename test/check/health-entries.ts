@@ -17,13 +17,17 @@ function description(check: HealthCheck): string {
   return `### ${name}\n\n${sentences.filter(Boolean).join(' ')}`;
 }
 
-/** Returns the manual's entry for each health check. */
+/** Returns the manual's entry for each health check that commands run. */
 export const healthChecksText = (): string =>
   [
     '## Checks of all commands',
     ...HEALTH_CHECKS.filter(({ judge }) => judge !== undefined).map(
       check => `${description(check)}\n\n${check.advice.hint}`,
     ),
+  ].join('\n\n');
+
+export const alertOnlyChecksText = (): string =>
+  [
     '## Checks that only Prometheus has',
     'They need the history of a metric, and each alert says what to do. Commands report a node that is down at once.',
     ...HEALTH_CHECKS.filter(({ judge }) => judge === undefined).map(description),

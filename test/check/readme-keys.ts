@@ -16,7 +16,7 @@ import { inputsTable, outputsTable } from './action-tables.ts';
 import { codePages } from './code-pages.ts';
 import { COMMAND_TABLES, SCRIPT_NAMES, scriptNamesText, withCommandScripts } from './command-scripts.ts';
 import { pagesTable } from './front-page.ts';
-import { healthChecksText } from './health-entries.ts';
+import { alertOnlyChecksText, healthChecksText } from './health-entries.ts';
 import { withHoverText } from './hover-text.ts';
 import { keyPages } from './keys-table.ts';
 import { manualPages } from './manual-pages.ts';
@@ -52,6 +52,7 @@ export const schemaOf = (keys: string): string => `${JSON.stringify(editorSchema
 export const TABLES: Readonly<Record<string, () => string>> = {
   ...COMMAND_TABLES,
   checks: healthChecksText,
+  alerts: alertOnlyChecksText,
   pages: pagesTable,
   releases: releasesTable,
   verbs: verbsTable,
