@@ -3,7 +3,7 @@
 
 cluster: analytics
 starrocks: { version: 4.1.8 }
-master_host: 192.168.1.10          # the founding FE; role = f(master_host, local_host)
+master_host: 192.168.1.10          # the bootstrap FE; role = f(master_host, local_host)
 hosts:
   - 192.168.1.10                   # a plain address = FE + BE with every default
   - 192.168.1.11

@@ -14,7 +14,7 @@ export const DIAGNOSTIC_TITLES = {
   E_YAML_DOCUMENTS: 'More than one document',
   E_YAML_DIRECTIVE: 'YAML directive',
   E_YAML_TAG: 'YAML tag',
-  E_YAML_KEY: 'Key is no name',
+  E_YAML_KEY: 'Key is not a name',
   E_YAML_ALIAS: 'Alias cannot be resolved',
   E_DUPLICATE_KEY: 'Key written twice',
   E_UNKNOWN_KEY: 'Unknown key',

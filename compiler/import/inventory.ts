@@ -65,7 +65,7 @@ export class AnsibleInventory {
     for (const written of expandHostPattern(pattern)) {
       const { host, port } = splitPort(written);
       const name = /^\[(.*:.*:.*)\]$/.exec(host)?.[1] ?? host;
-      if (/[[\]]/.test(name)) throw new ImportError(`${pattern} is no range of Ansible. Write it as in db[1:3].`);
+      if (/[[\]]/.test(name)) throw new ImportError(`${pattern} is not an Ansible range. Write it as in db[1:3].`);
       const place = { section: 'the machines', machine: name };
       const machine = this.machinesByName.get(name) ?? { groups: new Set(), variables: [] };
       if (port !== undefined) {
@@ -193,7 +193,7 @@ export function readIniInventory(text: string, ledger: ImportedKeyTracker): Ansi
         refuse(`has :${kind}, but Ansible knows :hosts, :vars and :children`);
       if (kind !== 'vars') declared.add(name);
       [group, section] = [inventory.group(name), kind];
-    } else if (/^\[.*\]$/.test(line)) refuse('is no name of a group. Write it as in [fe], without spaces');
+    } else if (/^\[.*\]$/.test(line)) refuse('is not a group name. Write it as in [fe], without spaces');
     else if (section === 'vars') inventory.addVariables(group, Object.fromEntries([variable(line)]));
     else {
       const [first = '', ...words] = wordsOf(line) ?? refuse('has a quote that is never closed');

@@ -109,7 +109,7 @@ function checkRegistry(registry: Located<string> | undefined): ClusterYamlFindin
       `Write its whole name, or add its port: \`${server}:443\`.`,
     );
   const { host, port = '443' } = splitPort(server);
-  if (Number(port) < 1 || Number(port) > 65_535) return refuse(`${port} is no port.`, 'Write one from 1 to 65535.');
+  if (Number(port) < 1 || Number(port) > 65_535) return refuse(`${port} is not a port.`, 'Write one from 1 to 65535.');
   if (isMachineAddress(host) || host === 'localhost' || shortIpv6(/^\[(.*)\]$/.exec(host)?.[1] ?? '') !== undefined)
     return [];
   return refuse(`\`${host}\` is neither an IP address nor a host name.`, 'For example `mirror.internal:5000`.');

@@ -9,7 +9,7 @@ inputs:
     description: >-
       Without machines: `check` (is generated/ what cluster.yaml compiles to), `review` (what a pull request would do),
       `compile` (commit generated/ to the branch; on main, open a pull request),
-      `clusters` (which clusters a deploy has to visit), `update` (keep a pull request with the newest release of this
+      `clusters` (which clusters a deploy has to visit), `update` (keep a pull request with the newest version of this
       program).
       Looking only: `plan`, `verify`, `status`, `drift`, `diagnose`, `logs`.
       Changing: `deploy`, `restart`, `reboot`, `register`, `drop`, `rejoin`, `recover`, `stop`, `start`, `adopt`, `unlock`, `backup`, `restore`, `password`.
@@ -52,11 +52,11 @@ inputs:
     required: false
     default: .github/known_hosts
   base:
-    description: "`review`: the commit whose generated/ the machines are taken to run; empty for the base of the pull request"
+    description: "`review`: the commit whose generated/ the machines are assumed to run; empty for the base of the pull request"
     required: false
     default: ""
   hosts:
-    description: "Addresses to change or to look at, separated by commas or blanks; empty for all. `recover`: the machines that are lost"
+    description: "Addresses to change or to look at, separated by commas or spaces; empty for all. `recover`: the machines that are lost"
     required: false
     default: ""
   service:
@@ -76,7 +76,7 @@ inputs:
     required: false
     default: ""
   databases:
-    description: "`backup`, and `restore` of `all`: only these databases, separated by commas or blanks"
+    description: "`backup`, and `restore` of `all`: only these databases, separated by commas or spaces"
     required: false
     default: ""
   reason:

@@ -186,7 +186,7 @@ describe('the plan comment on a pull request', () => {
     const [told, ...more] = await removed('clusters/staging/cluster.yaml');
     expect(more).toEqual([]);
     expect(told?.markdown).toContain('analytics: leaves this repository');
-    expect(told?.markdown).toContain('cluster.yaml is removed. The machines of this cluster run on');
+    expect(told?.markdown).toContain('cluster.yaml is removed. The machines of this cluster keep running');
   });
 
   it('warns about changed trusted host keys, even if nothing else changes', async () => {

@@ -79,7 +79,7 @@ plan:
       means: "The SSH user may not reboot the machine."
       do: "Log in as root, or set `ssh.sudo`."
     E_RECOVER:
-      means: "`recover` is not safe now: an FE leads, a majority can start, or something that may be newer cannot be read."
+      means: "`recover` is not safe now: an FE leads, a quorum can start, or something that may be newer cannot be read."
       do: "See [disaster recovery](disaster-recovery.md#refusals)."
     E_RECOVERING:
       means: "A recovery has begun and not ended, so the cluster takes no writes."
@@ -578,7 +578,7 @@ cluster-yaml:
       means: "StarRocks or Compose would read a character as syntax."
       do: "Remove it, or keep the value in a [secret](settings.md#secrets)."
     E_CLIENTS_ADDRESS:
-      means: "The virtual IP in The virtual IP in `clients.address` cannot move between these hosts."
+      means: "The virtual IP in The virtual IP in The virtual IP in `clients.address` cannot move between these hosts."
       do: "Write a free IP address in their network, without a port."
     E_CLIENTS_HOST:
       means: "`clients.hosts` names something that is not a host."

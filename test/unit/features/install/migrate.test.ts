@@ -180,7 +180,7 @@ describe('migrate of a repository from the template as it is today', () => {
     expect(repository.run('npm', 'ci', '--offline').status).toBe(0);
     expect(repository.program('update', resolve('.'))).toMatchObject({
       status: 0,
-      stdout: expect.stringContaining('newest release'),
+      stdout: expect.stringContaining('newest version'),
     });
     expect(repository.program('migrate')).toMatchObject({
       status: 1,

@@ -92,7 +92,7 @@ describe('update in a terminal', () => {
     const drift = '.github/workflows/drift.yml';
     expect((await installed(['update', '--dry-run'])).said).toContain(`warning: ${drift}`);
     writeFileSync(join(repository, drift), read(drift).replace(/(Last changed in starrocks-ha) .*/, `$1 ${NEXT}`));
-    expect(await installed(['update'])).toMatchObject({ code: 0, said: expect.stringContaining('newest release') });
+    expect(await installed(['update'])).toMatchObject({ code: 0, said: expect.stringContaining('newest version') });
   });
 
   it('changes nothing if the checksum is wrong, the release is older, or the source is not a release', async () => {
@@ -179,12 +179,12 @@ describe('the workflow `update`', () => {
 
   const SOURCE = '.github/actions/deploy/release.json';
   it.each<[string, () => void, Readonly<Record<string, string>>, string]>([
-    ['nobody has said where releases are', () => rmSync(join(repository, SOURCE)), {}, 'Say it once: npm run update'],
+    ['nobody has said where releases are', () => rmSync(join(repository, SOURCE)), {}, 'Set it once: npm run update'],
     [
       'a person updated from a file of their own machine',
       () => writeFileSync(join(repository, SOURCE), '{ "source": "/home/ann/starrocks-ha-0.3.0.tgz" }'),
       {},
-      'is no folder, file, git URL or GitHub release',
+      'is not a folder, file, git URL or GitHub release',
     ],
     [
       'there is no release',
@@ -224,7 +224,7 @@ describe('the workflow `update`', () => {
     execFileSync('tar', ['-czf', older, '-C', join(folder, 'older'), 'package']);
     api.assets.set(PACKAGE, readFileSync(older));
     api.assets.set('SHA256SUMS', Buffer.from(`${sha256(older)}  ${PACKAGE}\n`));
-    expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('newest release already') });
+    expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('already has the newest version') });
   });
 
   it('refuses a release whose checksum does not match', async () => {

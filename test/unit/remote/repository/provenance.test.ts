@@ -72,7 +72,7 @@ describe('the git history check before a deploy', () => {
     await expect(check(ours(commits.second, 'other/renamed'), left(commits.first))).resolves.toBeUndefined();
   });
 
-  const onlyHead = 'Deploy the head of main. To go back to an older state, revert the commit on main.';
+  const onlyHead = 'Deploy the head of main. To roll back, revert the commit on main.';
   it.each([
     ['a later commit', () => commits.first, () => commits.second, onlyHead],
     ['a commit of another branch', () => commits.second, () => commits.aside, onlyHead],

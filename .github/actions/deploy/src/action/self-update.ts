@@ -30,9 +30,9 @@ export async function openSelfUpdatePullRequest(
   const repository = env['GITHUB_REPOSITORY'] ?? '';
   const from = { repositoryFolder: '.', source: '', sha256: null, mayWriteWorkflows: false };
   if (isUnmigratedTemplateRepository('.'))
-    return 'This repository was made from the template. To get newer releases, run `starrocks-ha migrate` in it once.';
+    return 'This repository was made from the template. To get newer versions, run `starrocks-ha migrate` in it once.';
   const found = await prepareUpdate(from, { ...env, GITHUB_TOKEN: token });
-  if (found === null) return 'This repository has the newest release already.';
+  if (found === null) return 'This repository already has the newest version.';
   try {
     const outdated =
       found.fromVersion === found.toVersion ? found.plan.manualWorkflowChanges.map(({ path }) => path) : [];

@@ -125,5 +125,5 @@ const ERRNO_TEXTS: Readonly<Record<string, string>> = {
   EROFS: 'it is on a read-only file system',
   ENOSPC: 'the disk is full',
   EISDIR: 'it is a folder',
-  ENOTDIR: 'a part of that path is no folder',
+  ENOTDIR: 'a part of that path is not a folder',
 };

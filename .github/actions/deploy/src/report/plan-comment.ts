@@ -102,7 +102,7 @@ export const removedClusterComment = (cluster: string, file: string, commit: str
     `## ⚠️ ${escapeMarkdown(cluster)}: leaves this repository`,
     '',
     '> [!WARNING]',
-    `> ${escapeMarkdown(file)} is removed. The machines of this cluster run on, but no workflow deploys to them or checks them.  `,
+    `> ${escapeMarkdown(file)} is removed. The machines of this cluster keep running, but no workflow deploys to them or checks them.  `,
     '',
     forCommit({ commit }),
     '',

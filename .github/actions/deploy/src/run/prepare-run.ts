@@ -200,7 +200,7 @@ function requestOf(
   if (intent !== 'drop') selectHostsByAddress(cluster, hosts);
   const refuse = (message: string, hint: string) => new DeployError({ code: 'E_INPUT', message, hint });
   if (intent !== 'converge' && isProxyOrMonitoringService(service))
-    throw refuse(`${service} is no node of the cluster, so ${mode} does not know it.`, 'Deploy: that starts it.');
+    throw refuse(`${service} is not a node of the cluster, so ${mode} does not know it.`, 'Deploy: that starts it.');
   return {
     hosts: hosts.length === 0 ? null : new Set(hosts),
     service: serviceOf(service, cluster),

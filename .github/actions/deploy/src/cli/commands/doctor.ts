@@ -53,7 +53,7 @@ export const DOCTOR_COMMAND: CommandDefinition = {
     withReportOptions(command)
       .option('--fix', 'prepare the machines: Docker, settings, clock; lists everything, and asks once')
       .option('--yes', 'do not ask, because you agree to what --fix lists')
-      .option('--github', 'only the settings on GitHub that the workflows need, and the commands that make them'),
+      .option('--github', 'only the settings on GitHub that the workflows need, and the commands that create them'),
   run: doctor,
 };
 
@@ -292,7 +292,7 @@ async function checkCommitted({ cluster, generated, knownHosts }: TerminalOption
   const git = $({ cwd: dirname(resolve(cluster)), nothrow: true, quiet: true });
   const status = await git`git status --porcelain -- ${files}`;
   if (status.exitCode !== 0)
-    return localCheck('git', 'warn', 'this is no git repository', 'git init && git add . && git commit');
+    return localCheck('git', 'warn', 'this is not a git repository', 'git init && git add . && git commit');
   const open = status.stdout
     .trim()
     .split('\n')

@@ -140,7 +140,7 @@ function missingFiles(folder: string, files: TextsByPath): (readonly [string, st
     throw new DeployError({
       code: 'E_IN_THE_WAY',
       message: `${inTheWay.map(({ path }) => escapeControlCharacters(join(folder, path))).join(', ')} would be overwritten. Nothing was written.`,
-      hint: 'Choose an empty folder: starrocks-ha init FOLDER. To get a newer release of this program, run `npm run update`.',
+      hint: 'Choose an empty folder: starrocks-ha init FOLDER. To get a newer version of this program, run `npm run update`.',
     });
   return found.filter(({ there }) => there === null).map(({ path, text }) => [path, text]);
 }
@@ -214,7 +214,7 @@ function refuseWhatIsThere(top: string, file: string): void {
   if (!existsSync(join(top, '.github/actions/deploy/action.yml')))
     throw new DeployError({
       code: 'E_NO_REPOSITORY',
-      message: `${top} is no repository that deploys a cluster. Nothing was written.`,
+      message: `${top} is not a repository that deploys a cluster. Nothing was written.`,
       hint: 'Create one first: starrocks-ha init',
     });
   if (existsSync(file))

@@ -92,7 +92,7 @@ async function checkRepository(): Promise<void> {
   if (!isUnmigratedTemplateRepository('.') || findClusters('.').length === 0)
     throw new DeployError({
       code: 'E_NOT_A_TEMPLATE',
-      message: 'This folder is no repository that was made from the template.',
+      message: 'This folder is not a repository that was made from the template.',
       hint: 'Go to its top folder. For a new repository, run starrocks-ha init.',
     });
   const status = await quiet`git status --porcelain`;

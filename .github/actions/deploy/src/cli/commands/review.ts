@@ -9,7 +9,7 @@ import { terminalColour } from '../run-in-terminal.ts';
 
 export const REVIEW_COMMAND: CommandDefinition = {
   name: 'review',
-  summary: 'what a deploy of cluster.yaml would do, compared with a commit; looks at no machine',
+  summary: 'what a deploy of cluster.yaml would do, compared with a commit; contacts no machine',
   group: 'describe',
   npmScriptDocs: [
     { description: 'shows what a deploy would do since the last commit, without contacting any machine' },
@@ -17,7 +17,7 @@ export const REVIEW_COMMAND: CommandDefinition = {
   clusterSelection: 'each',
   declareOptions: command =>
     command
-      .option('--base <commit>', 'the commit whose generated/ the machines are taken to run', 'HEAD')
+      .option('--base <commit>', 'the commit whose generated/ the machines are assumed to run', 'HEAD')
       .option(...SHARED_OPTIONS.generated)
       .option(...SHARED_OPTIONS.cluster)
       .option(...SHARED_OPTIONS.knownHosts),

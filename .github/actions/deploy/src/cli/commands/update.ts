@@ -13,14 +13,14 @@ import { printLine } from '../output.ts';
 
 export const UPDATE_COMMAND: CommandDefinition = {
   name: 'update',
-  summary: 'bring a newer release of this program into the repository, and show what it would restart',
+  summary: 'update this program to a newer version, and show what it would restart',
   group: 'program',
-  npmScriptDocs: [{ description: 'brings a [newer release of this program](update.md)' }],
+  npmScriptDocs: [{ description: 'brings a [newer version of this program](update.md)' }],
   declareOptions: command =>
     command
       .argument(
         '[release]',
-        'OWNER/REPOSITORY on GitHub, a tarball, a folder or a git URL; default: as the last time',
+        'OWNER/REPOSITORY on GitHub, a tarball, a folder or a git URL; default: the last one used',
         '',
       )
       .option('--sha256 <digest>', 'the digest that the tarball or file must have')
@@ -54,7 +54,7 @@ async function update(source: string, options: UpdateOptions): Promise<number> {
   const input = { repositoryFolder: '.', source, sha256: options.sha256 ?? null, mayWriteWorkflows: true };
   const found = await prepareUpdate(input, process.env);
   if (found === null) {
-    printLine('This repository has the newest release already.');
+    printLine('This repository already has the newest version.');
     return 0;
   }
   try {
@@ -81,7 +81,7 @@ function overview({ fromVersion, toVersion, checksumSentence, changelog, plan }:
       : ['', 'Files besides the program:', ...files.map(path => `  ${escapeControlCharacters(path)}`)]),
     ...plan.manualWorkflowChanges.flatMap(one => [
       '',
-      `warning: ${escapeControlCharacters(one.path)} was changed here, so it stays as it is. The release changes these lines:`,
+      `warning: ${escapeControlCharacters(one.path)} was changed here, so it stays as it is. The new version changes these lines:`,
       ...workflowPatch(one).split('\n').map(escapeControlCharacters),
     ]),
   ].join('\n');

@@ -224,4 +224,4 @@ async function restoreMetadata(run: BackupOrRestoreRun, from: string): Promise<R
 }
 
 const OLD_METADATA_WARNING =
-  'No FE uses it, and none should lead a cluster with it. BEs delete every table and partition that is newer than the backup, and StarRocks then acknowledges writes that it loses. The way back is an empty cluster and `npm run restore -- all`: see .github/actions/deploy/docs/restore.md#lost-metadata.';
+  'No FE uses it, and none should lead a cluster with it. BEs delete every table and partition that is newer than the backup, and StarRocks then acknowledges writes that it loses. To recover, use an empty cluster and `npm run restore -- all`: see .github/actions/deploy/docs/restore.md#lost-metadata.';

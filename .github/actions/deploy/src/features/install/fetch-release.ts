@@ -34,7 +34,7 @@ export async function fetchRelease(
   if (existsSync(source)) return statSync(source).isDirectory() ? inFolder(source) : fromFile(source, folder, sha256);
   if (isGitUrl(source)) return clone(source, folder);
   const named = /^(?:([\w-]+(?:\.[\w-]+)+(?::\d+)?)\/)?([\w.-]+\/[\w.-]+)(?:@([\w.+-]+))?$/.exec(source);
-  if (named === null) throw new NoReleaseError(`${source} is no folder, file, git URL or GitHub release.`, HINT);
+  if (named === null) throw new NoReleaseError(`${source} is not a folder, file, git URL or GitHub release.`, HINT);
   const [, host = defaultGitHubServer(env), repository = '', tag = null] = named;
   const { tarballPath, checksumsText } = await downloadRelease({ host, repository, tag }, folder, env);
   return fromFile(tarballPath, folder, sha256 ?? digestIn(checksumsText, basename(tarballPath)));
@@ -106,6 +106,6 @@ async function clone(source: string, folder: string): Promise<FetchedRelease> {
   return { ...inFolder(into), checksumSentence: `commit ${stdout.trim()}` };
 }
 
-const HINT = 'Name a release: OWNER/REPOSITORY, a tarball, a folder, or a git URL. Nothing was changed.';
+const HINT = 'Name a source: OWNER/REPOSITORY, a tarball, a folder, or a git URL. Nothing was changed.';
 
 const refused = (what: string): DeployError => new DeployError({ code: 'E_RELEASE', message: `${what}.`, hint: HINT });

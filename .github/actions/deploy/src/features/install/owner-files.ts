@@ -98,7 +98,7 @@ Or run \`npm run deploy\` in a terminal. The commands need Node 20.19 or newer, 
 | \`npm run plan\` | shows what a deploy would do now |
 | \`npm run repair -- diagnose\` | says why a node is unhealthy, and what to do |
 | \`npm run sql\` | opens a prompt on the leader |
-| \`npm run update\` | brings a newer release of the program and its manual |
+| \`npm run update\` | brings a newer version of the program and its manual |
 
 ## Where to read on
 

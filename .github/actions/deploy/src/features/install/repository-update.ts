@@ -126,7 +126,7 @@ async function readReleaseFiles(program: string, folder: string): Promise<Progra
   if (exitCode === 0) return JSON.parse(stdout);
   throw new DeployError({
     code: 'E_RELEASE',
-    message: `${program} does not say what belongs to its release.`,
+    message: `${program} does not say which files belong to its version.`,
     hint: 'It must be version 0.2.0 or newer of starrocks-ha.',
   });
 }
@@ -145,13 +145,13 @@ export async function compileWithNewRelease(program: string, folder: string): Pr
   if (exitCode === 0) return stdout;
   throw new DeployError({
     code: 'E_CLUSTER_FILE',
-    message: 'The new release is in place, and cluster.yaml does not compile with it.',
+    message: 'The new version is in place, and cluster.yaml does not compile with it.',
     hint: 'Fix what it says, and run `npm run compile`. To go back: git checkout .',
     detail: stderr.trim().split('\n'),
   });
 }
 
-const UNKNOWN = 'This repository does not say where new releases come from.';
+const UNKNOWN = 'This repository does not say where new versions come from.';
 /** The hint for a repository whose program was copied by hand, so that `update` does not know where to look. */
 export const UNKNOWN_UPDATE_SOURCE_HINT = `${UNKNOWN} ${RELEASE_SOURCE_HINT}`;
 
@@ -165,7 +165,7 @@ function originOf(folder: string): string {
 const noProgram = (folder: string): DeployError =>
   new DeployError({
     code: 'E_NO_PROGRAM',
-    message: `${folder} is no repository that \`starrocks-ha init\` wrote.`,
+    message: `${folder} is not a repository that \`starrocks-ha init\` wrote.`,
     hint: 'In one that was made from the template, `starrocks-ha migrate` makes it such a repository.',
   });
 

@@ -57,7 +57,7 @@ export async function downloadRelease(
 }
 
 /** Tells the user how to name the GitHub repository from which updates of this tool are downloaded. */
-export const RELEASE_SOURCE_HINT = 'Say it once: npm run update -- github.com/OWNER/REPOSITORY.';
+export const RELEASE_SOURCE_HINT = 'Set it once: npm run update -- github.com/OWNER/REPOSITORY.';
 
 /**
  * A release of this tool could not be found or downloaded. A release that was downloaded but is invalid gives another

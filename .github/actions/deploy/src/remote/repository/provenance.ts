@@ -117,7 +117,7 @@ export async function assertSameRepoAndNewerCommit(
     hint:
       newest === null && !here
         ? "This clone does not have that commit, and the head of main could not be read. Fetch the whole history (fetch-depth: 0) and pull, then deploy again. If main was rewritten (a force push) and this is its head, remove state/deployed.json from the machine's deploy_dir by hand."
-        : 'Deploy the head of main. To go back to an older state, revert the commit on main.',
+        : 'Deploy the head of main. To roll back, revert the commit on main.',
   });
 }
 
