@@ -118,3 +118,9 @@ test('a deploy that postpones changes reports them with the reason, and whether 
     ['10.88.0.12', 'left for later: E_OUTAGE'],
   ]);
 });
+
+test('`rejoin` of a node that works says why it does nothing, and what to do', () => {
+  expect(runResultSentence(report({ mode: 'rejoin', outcome: 'converged' }))).toMatch(
+    /The node works.*`stop` it first/,
+  );
+});

@@ -47,6 +47,6 @@ it.each(onHosts)('the host script %s uses no here-document, which older bash rea
 });
 
 it.each(Object.keys(usual))('the manual says that a machine needs %s', name => {
-  const page = readFileSync('.github/actions/deploy/docs/prepare-machines.md', 'utf8').replace(/\s+/g, ' ');
-  expect(/## Requirements .*? ## /.exec(page)?.[0]).toMatch(new RegExp(`\\b${name}\\b`));
+  const page = readFileSync('.github/actions/deploy/docs/requirements.md', 'utf8').replace(/\s+/g, ' ');
+  expect(/## Software .*? ## /.exec(page)?.[0]).toMatch(new RegExp(`\\b${name}\\b`));
 });
