@@ -156,6 +156,7 @@ describeInLab('the worst days of one cluster', () => {
     const [, tablet] = /1 tablet of the unknown table \d+ with 1 row \((\d+)\)/.exec(String(loss?.detail)) ?? [];
     await must(b, `ls -d ${HOME}/data/be/storage/data/*/${tablet}`);
     await expectNoWrites(b);
+    expect((await repair('diagnose')).diagnoses[0]?.code).toBe('D_RECOVERING');
     await cluster.expectAllRows();
 
     await expectRecovery(commandIn(loss?.hint));
@@ -187,7 +188,8 @@ describeInLab('the worst days of one cluster', () => {
     [a, b] = [cluster.host(3), cluster.host(4)];
     declare(c, a, b);
     const words = await advisedRecovery();
-    expect(commandIn((await repair('diagnose')).diagnoses[0]?.todo)).toBe(words);
+    const [first] = (await repair('diagnose')).diagnoses;
+    expect([first?.code, commandIn(first?.todo)]).toEqual(['D_MAJORITY_LOST', words]);
     await expectRecovery(words);
     await expectThreeFrontendsAfterDeploy();
     await becomes(async () => (await repair('deploy')).backends.length, 3);

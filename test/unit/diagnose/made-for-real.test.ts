@@ -10,6 +10,7 @@ const TESTS = [
   'test/e2e/missing-disks.lab.test.ts',
   'test/e2e/wear.lab.test.ts',
   'test/e2e/rejoin.lab.test.ts',
+  'test/e2e/recover.lab.test.ts',
 ];
 
 /** Why no test does so for the others; causes.test.ts shows each of them its sign all the same. */
@@ -36,6 +37,7 @@ const notMade: Readonly<Record<string, string>> = {
   D_NO_ROUTE: 'a machine of the lab that is off the network answers nobody',
   D_OLD_ADDRESS: 'a deploy moves such metadata aside before anybody asks',
   D_UNKNOWN: 'every fault that a test brings about has a known cause',
+  D_OLD_EPOCH: '`recover` restarts such a BE before anybody asks',
   D_NODE_TYPE: 'the stand-in has no compute nodes that run',
 };
 

@@ -93,7 +93,12 @@ export function diagnoseCluster(
     const cluster =
       lost === null ? unfinishedRecoveryProblems(v).map(diagnoseRecovery) : [diagnoseLostMajority(v, lost)];
     const own = all.filter(({ code }) => !CONSEQUENCES.has(code) && !VAGUE.has(code) && code !== 'D_NOT_DEPLOYED');
-    return [...cluster, ...machines, ...withHealthFailures(v, own)];
+    // The other nodes only wait for the cluster, so they share its diagnosis.
+    const others = sick.filter(({ node }) => own.every(one => one.node !== node.key));
+    const shared = others.flatMap(({ node }) =>
+      cluster.map(one => ({ ...one, node: node.key, seen: containerText(node) })),
+    );
+    return [...cluster, ...machines, ...withHealthFailures(v, own), ...shared];
   }
   // While no FE leads, a follower that crashes on its own or cannot vote explains why the other nodes wait.
   const isExplained =
