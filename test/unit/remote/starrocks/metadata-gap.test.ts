@@ -85,8 +85,8 @@ describe('the comparison of recovered metadata with the BEs', () => {
 });
 
 it('the end of a journal is unknown unless all its files were read', () => {
-  const stdout = 'file 0x0 numRepRecords = 1940 firstVLSN = 1 lastVLSN = 1,940\n';
-  expect(parseJournalEnd({ exitCode: 0, stdout, stderr: '' })).toEqual(knownValue(1940));
-  expect(parseJournalEnd({ exitCode: 1, stdout, stderr: '' }).known).toBe(false);
+  const stderr = 'file 0x0 numRepRecords = 1940 firstVLSN = 1 lastVLSN = 1,940\n';
+  expect(parseJournalEnd({ exitCode: 0, stdout: '', stderr })).toEqual(knownValue(1940));
+  expect(parseJournalEnd({ exitCode: 1, stdout: '', stderr }).known).toBe(false);
   expect(parseJournalEnd({ exitCode: 0, stdout: '', stderr: '' }).known).toBe(false);
 });

@@ -27,8 +27,8 @@ const failureOf = ({ exitCode, stderr }: ExecResult): KnownOrUnknown<never> =>
 
 /** Returns the number (VLSN) of the journal's last entry. */
 export function parseJournalEnd(result: ExecResult): KnownOrUnknown<number> {
-  // Java groups the digits.
-  const ends = [...result.stdout.matchAll(/lastVLSN = (\d[\d,.]*)/g)].map(([, end = '']) =>
+  // The tool prints on stderr, and groups the digits.
+  const ends = [...`${result.stdout}\n${result.stderr}`.matchAll(/lastVLSN = (\d[\d,.]*)/g)].map(([, end = '']) =>
     Number(end.replace(/\D/g, '')),
   );
   return result.exitCode === 0 && ends.length > 0 ? knownValue(Math.max(...ends)) : failureOf(result);
