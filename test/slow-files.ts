@@ -16,6 +16,8 @@ export const SLOW_FILES: readonly string[] = [
   'remote/machine/{attached,ending-holder,move-data,observe,scripts,send-image,session,settle}',
   'remote/ssh/connection',
   'scripts/*',
+  // It plays hundreds of deploys.
+  'planner/plan/ways-out',
   // They play whole backups and restores.
   'features/backup/{back-up,backup-status,busy-warehouse,check-backups,delete-left,delete-old,long-backup}',
   'features/backup/{metadata,other-clusters,prove,restore,restore-expiry,swap}',

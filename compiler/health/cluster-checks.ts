@@ -10,7 +10,7 @@ import {
   type Trouble,
   warning,
 } from './health-check.ts';
-import { anyOf, byHand, command, manualWay, phrase, way, worded, yamlKey } from './way-out.ts';
+import { anyOf, command, manualWay, phrase, way, worded, yamlKey } from './way-out.ts';
 
 /** The largest allowed clock difference between FEs. Their journal (BDB JE) refuses more (max_bdbje_clock_delta_ms). */
 export const MAX_CLOCK_DELTA_MS = 5000;
@@ -51,7 +51,7 @@ const unknownSetting = (subject: 'fe' | 'be'): HealthCheck => ({
   subject,
   healthyStateText: `only keys under ${subject}_conf that StarRocks has`,
   warnsWhen: `of a key under \`${subject}_conf\` that the running ${subject.toUpperCase()} does not list`,
-  whyItMatters: 'StarRocks ignores such a line without a word.',
+  whyItMatters: 'StarRocks ignores such a line silently.',
   advice: way`Correct the name under ${yamlKey(`${subject}_conf`)}, or delete the line.`,
   judge: ({ address, unknownConfKeys }: NodeFacts) =>
     judgeReading(unknownConfKeys, `the settings of the ${subject.toUpperCase()} on ${address}`, keys =>
@@ -79,10 +79,12 @@ const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
   name: 'unreadable-tablets',
   subject: 'cluster',
   healthyStateText: 'a readable replica of each tablet',
-  failsWhen: "when a tablet of a user's table or materialized view has no complete replica on a living BE",
+  failsWhen: "when a tablet of a user's table or materialized view has no complete replica on a live BE",
   whyItMatters: 'Queries that read them fail.',
   advice: anyOf(
-    way`${START_BACKENDS}, and ${byHand('mount', 'mount the disks that are missing')}.`,
+    manualWay('Mount the disks that are missing.', 'mount'),
+    manualWay('Bring back the machines that are away.', 'reconnect'),
+    way`${START_BACKENDS}.`,
     way`If the data is lost for good, ${RESTORE_TABLES}.`,
   ),
   judge: judgeTablets('unreadable', failure, 'no readable replica'),

@@ -70,7 +70,7 @@ const LAGGING: HealthCheck<'fe'> = {
   name: 'lagging',
   subject: 'fe',
   healthyStateText: `ReplayedJournalId within ${MAX_ENTRIES_BEHIND} of the leader's`,
-  failsWhen: `when a living FE is more than ${formatCount(MAX_ENTRIES_BEHIND)} journal entries behind the leader`,
+  failsWhen: `when a live FE is more than ${formatCount(MAX_ENTRIES_BEHIND)} journal entries behind the leader`,
   whyItMatters: 'It answers with old metadata, and could not lead at once.',
   advice: anyOf(
     way`Stop no other FE ${waiting('until it has caught up')}.`,
@@ -190,7 +190,7 @@ const HEAP: HealthCheck<'fe'> = {
   subject: 'fe',
   healthyStateText: 'room in its heap',
   warnsWhen: `when old objects take ${100 * HEAP_FULL} % of the heap, or ${100 * HEAP_FULL_AFTER_COLLECTION} % after a full collection`,
-  whyItMatters: 'An FE with a full heap pauses for seconds, and then ends.',
+  whyItMatters: 'An FE with a full heap pauses for seconds, and then crashes.',
   advice: way`Raise ${yamlKeyUnder('resources', 'fe_heap')}, and ${DEPLOY}.`,
   metricNames: ['jvm_heap_size_bytes', 'jvm_old_size_bytes', 'jvm_old_gc'],
   judge: judgeHeap,

@@ -55,7 +55,7 @@ const failed: RunReport = report({
       ended: null,
     },
   ],
-  dangers: ['The leader restarts: writes and DDL pause for some seconds while another FE is elected.'],
+  dangers: ['The leader restarts: writes and DDL pause for a few seconds while another FE is elected.'],
   problems: [
     {
       code: 'E_FE_NOT_READY',

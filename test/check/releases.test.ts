@@ -9,6 +9,6 @@ it('the sample cluster.yaml, the README and the schema all show the recommended 
   const own = readFileSync('cluster.yaml', 'utf8');
   // A real cluster has the release of its owner's choice.
   if (SAMPLE_MACHINES.every(address => own.includes(address))) expect(own).toContain(line);
-  expect(readFileSync('README.md', 'utf8')).toContain(line);
+  expect(readFileSync('README.md', 'utf8')).toContain(line.replace(' }', ', password: true }'));
   expect(schema.properties.starrocks.properties.version.examples).toEqual([RECOMMENDED_RELEASE]);
 });

@@ -88,7 +88,7 @@ describe('the Action', () => {
     const report = JSON.parse(readFileSync(join(outputs['report'] ?? '', 'report.json'), 'utf8'));
     expect(report.frontends[0].Role).toBe('LEADER');
     expect(summary).toContain('LEADER');
-    expect(summary).toContain('found the cluster');
+    expect(summary).toContain('bootstrap the cluster');
   });
 
   it('shows no secret anywhere, in whatever form', async () => {

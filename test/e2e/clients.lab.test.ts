@@ -112,7 +112,7 @@ function story(): void {
     );
     expect(await holders()).toEqual([first.name]);
     expect(report.proxies).toContainEqual({
-      'For clients': `keepalived on ${first.address} (has the address)`,
+      'For clients': `keepalived on ${first.address} (has the virtual IP)`,
       URL: `mysql://${moving.host}:3306`,
       State: 'answers',
     });

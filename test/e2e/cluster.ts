@@ -189,11 +189,9 @@ export class Cluster<Host extends Machine = Machine> {
   }
 
   /** Returns the cluster ids in the metadata on the machines; two ids would mean a second cluster. */
-  async clusterIds(): Promise<string[]> {
+  async clusterIds(hosts: readonly Machine[] = this.hosts): Promise<string[]> {
     const file = 'data/fe/meta/image/VERSION';
-    const seen = await Promise.all(
-      this.hosts.map(host => host.run(`sed -n 's/^clusterId=//p' ${host.deployDir}/${file}`)),
-    );
+    const seen = await Promise.all(hosts.map(host => host.run(`sed -n 's/^clusterId=//p' ${host.deployDir}/${file}`)));
     return [...new Set(seen.map(({ stdout }) => stdout.trim()).filter(id => id !== ''))];
   }
 

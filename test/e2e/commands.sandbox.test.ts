@@ -251,7 +251,7 @@ describe('the command line, before anything is deployed', () => {
 
   it('drift exits with 2 and plans to create the cluster', async () => {
     const { code, stdout } = await command('drift');
-    expect([code, stdout]).toEqual([2, expect.stringContaining('planned   found the cluster on 127.0.0.181')]);
+    expect([code, stdout]).toEqual([2, expect.stringContaining('planned   bootstrap the cluster on 127.0.0.181')]);
   });
 });
 
@@ -313,7 +313,7 @@ describe('a cluster that the Action has deployed', () => {
     const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: project.folder, encoding: 'utf8' }).slice(0, 12);
     expect(stdout).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC {2}deploy: changed$/m);
     expect(stdout).toContain(`  by grace, https://github.com/acme/infra/actions/runs/7, commit ${commit}\n`);
-    expect(stdout).toContain('  done: found the cluster on 127.0.0.181\n');
+    expect(stdout).toContain('  done: bootstrap the cluster on 127.0.0.181\n');
     expect(stdout).toContain(`  kept on ${addresses().join(', ')}\n`);
   });
 });

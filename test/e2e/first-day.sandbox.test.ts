@@ -118,7 +118,7 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
   const settings = join(sandbox.host(0).folder, 'machine/etc/sysctl.d/90-starrocks.conf');
   expect(readFileSync(settings, 'utf8')).toMatch(/^vm\.swappiness = 0\nvm\.overcommit_memory = 1\n/);
   const log = execFileSync('git', ['log', '--format=%an: %s', '--name-only'], { cwd: repository(), encoding: 'utf8' });
-  expect(log).toMatch(/^ada: analytics: founds the cluster on 3 machines/);
+  expect(log).toMatch(/^ada: analytics: bootstraps the cluster on 3 machines/);
   for (const file of ['cluster.yaml', 'generated/cluster.json', '.github/known_hosts', 'package.json'])
     expect(log).toContain(`\n${file}\n`);
 });

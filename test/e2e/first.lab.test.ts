@@ -48,7 +48,7 @@ describeInLab('the first deploy of a cluster on real machines', () => {
       cluster.declare();
       const anyone = () => true;
       const report = await cluster.observed(anyone, async () => {
-        for (const line of [/prepare /, /found the cluster/, /join starrocks-fe/]) {
+        for (const line of [/prepare /, /bootstrap the cluster/, /join starrocks-fe/]) {
           await killedAt(project, line);
         }
         return cluster.deploy();

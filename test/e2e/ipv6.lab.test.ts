@@ -45,7 +45,7 @@ function story(): void {
     for (const rows of [report.frontends, report.backends]) expect(column(rows, 'IP').toSorted()).toEqual(addresses());
     expect(column(report.tools ?? [], 'State')).toEqual(['answers', 'answers', 'answers']);
     expect(report.proxies).toContainEqual({
-      'For clients': `keepalived on ${addresses()[0]} (has the address)`,
+      'For clients': `keepalived on ${addresses()[0]} (has the virtual IP)`,
       URL: `mysql://[${lab.freeAddress}]:3306`,
       State: 'answers',
     });

@@ -8,6 +8,14 @@ import { WritingClient } from './writing-client.ts';
 /** Warnings about the disks of this machine, or about what a story declares. No release of StarRocks causes them. */
 const OF_THE_SURROUNDINGS = /^(meta-disk|disk-filling|certificate|connections|no-(new|proven)-backup)$/;
 
+/** Lines of `fe_conf`. Without them, StarRocks lets 15 minutes pass before it copies the replicas of a dead BE. */
+export const QUICK_TABLET_REPAIR = {
+  tablet_sched_checker_interval_seconds: '2',
+  tablet_sched_repair_delay_factor_second: '1',
+  tablet_sched_consecutive_full_clone_delay_sec: '1',
+  tablet_sched_be_down_tolerate_time_s: '30',
+} as const;
+
 /**
  * A cluster on the machines of a lab. After its first deploy, it must have no warning. From then on, it has tables with
  * rows and a client that writes all the time. After each deploy, it must have every row that it has acknowledged.

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { readRunHistory } from '#deploy/run/audit-records.ts';
 import type { SandboxHost } from '../sandbox/sandbox.ts';
-import { titlesOf } from './cluster.ts';
+import { becomes, column, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 
 /** One cluster that shrinks and changes its roles. Each test continues from the one before. */
@@ -171,6 +171,31 @@ describe('a cluster of five machines', () => {
     expect(titlesOf(report).sort()).toEqual([`remove starrocks-be on ${address}`, `remove starrocks-fe on ${address}`]);
     expect(host(4).engine.containers).toEqual([]);
     expect((await cluster.run('status')).dangers).not.toContainEqual(told);
+  });
+
+  it('removes a dead machine that was in maintenance', async () => {
+    const declareLast = (keys: object): void =>
+      cluster.declare({ hosts: [1, 2, 3, 4].map(host), host: one => (one === host(4) ? { ...keys } : {}) });
+    declareLast({});
+    await cluster.deploy();
+    await host(4).kill();
+    const deadRows = async () => {
+      const { frontends, backends } = await cluster.run('status');
+      return [...frontends, ...backends].filter(row => row['Alive'] === 'false').length;
+    };
+    await becomes(deadRows, 2);
+    declareLast({ maintenance: true });
+    await cluster.deploy();
+    expect(await deadRows()).toBe(2);
+
+    declare([1, 2, 3]);
+    const { outcome, frontends, backends } = await cluster.deploy();
+    const staying = [1, 2, 3].map(index => host(index).address);
+    expect([outcome, column(frontends, 'IP').sort(), column(backends, 'IP').sort()]).toEqual([
+      'changed',
+      staying,
+      staying,
+    ]);
   });
 
   it('keeps the history of removed machines on the machines that stay', async () => {

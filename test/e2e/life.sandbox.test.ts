@@ -104,7 +104,7 @@ describe('a cluster of several machines', () => {
       [0, 1, 2].map(index => `E_GATE ${host(index).address}`),
     ]);
     expect(report.waiting?.[0]?.message).toMatch(
-      /^starrocks-fe on (\S+) cannot be restarted now: without \1, 2 of 4 followers remain, but a majority needs 3 \(not healthy: 127\.0\.0\.104\)\.$/,
+      /^starrocks-fe on (\S+) cannot be restarted now: without \1, 2 of 4 followers remain, but a quorum needs 3 \(not healthy: 127\.0\.0\.104\)\.$/,
     );
     expect(await cluster.containers()).toEqual(before);
     expect(host(3).connections).toBe(connections);

@@ -15,13 +15,13 @@ export const switches = (cluster: Cluster, name: string, hosts = cluster.hosts):
   );
 
 /** Checks that all nodes run this release, and that the change of release left nothing behind. */
-export async function expectRelease(cluster: Cluster, version: string): Promise<void> {
+export async function expectRelease(cluster: Cluster, version: string, hosts = cluster.hosts): Promise<void> {
   const { frontends, backends } = await cluster.run('status');
   expect([...frontends, ...backends].map(releaseOf)).toEqual(Array.from({ length: 6 }, () => version));
-  expect(await switches(cluster, 'disable_balance')).toEqual(['false', 'false', 'false']);
-  const left = await Promise.all(cluster.hosts.map(host => host.run(`ls ${host.deployDir}/state/fe`)));
+  expect(await switches(cluster, 'disable_balance', hosts)).toEqual(['false', 'false', 'false']);
+  const left = await Promise.all(hosts.map(host => host.run(`ls ${host.deployDir}/state/fe`)));
   expect(left.map(({ stdout }) => stdout.includes('switches'))).toEqual([false, false, false]);
-  expect(await cluster.clusterIds()).toHaveLength(1);
+  expect(await cluster.clusterIds(hosts)).toHaveLength(1);
 }
 
 /** A cluster of three machines goes back to the release that it ran before. */

@@ -141,11 +141,11 @@ describe('the command line, run on a cluster of two machines', () => {
     await git('add', '-A');
     await git('commit', '-q', '-m', 'first');
     const plan = await command('plan', ...files());
-    expect([plan.code, plan.stdout]).toEqual([2, expect.stringContaining('found the cluster on')]);
+    expect([plan.code, plan.stdout]).toEqual([2, expect.stringContaining('bootstrap the cluster on')]);
     const deploy = await command('deploy', ...files());
     expect([deploy.code, deploy.stdout]).toEqual([0, expect.stringContaining('is as declared')]);
     // Without a terminal, each operation of a host gets its own line.
-    expect(deploy.stderr).toMatch(/^127\.0\.0\.201: starrocks-fe: found the cluster/m);
+    expect(deploy.stderr).toMatch(/^127\.0\.0\.201: starrocks-fe: bootstrap the cluster/m);
     expect(deploy.stderr).not.toContain('\u001b');
     expect((await command('plan', ...files())).code).toBe(0);
     const status = await command('status', ...files());

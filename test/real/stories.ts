@@ -7,7 +7,12 @@ const ENDING = '.lab.test.ts';
 const WITHOUT_STARROCKS: ReadonlySet<string> = new Set(['as-user', 'docker', 'lab']);
 
 /** Stories that change the release, and so need the images of two. */
-export const CHANGE_THE_RELEASE: ReadonlySet<string> = new Set(['by-name', 'release', 'there-and-back']);
+export const CHANGE_THE_RELEASE: ReadonlySet<string> = new Set([
+  'by-name',
+  'death-in-upgrade',
+  'release',
+  'there-and-back',
+]);
 
 /** The names of all stories of the lab that have a cluster. */
 export const stories = (): string[] =>

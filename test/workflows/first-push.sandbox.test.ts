@@ -104,7 +104,7 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')(
         declare(0, 20);
         const { jobs, log } = await proposed('pull-request.yml');
         expect(jobs, log).toEqual({ check: 'success', plan: 'success', compile: 'skipped', gate: 'success' });
-        expect(api.comments[0]?.body).toContain('lab: founds the cluster on 1 machine');
+        expect(api.comments[0]?.body).toContain('lab: bootstraps the cluster on 1 machine');
         const tests = await proposed('ci.yml');
         expect([tests.jobs, tests.summaries], tests.log).toEqual([
           NO_TESTS,

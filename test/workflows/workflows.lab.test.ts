@@ -94,7 +94,7 @@ describeUnderAct('the workflows under a real runner', () => {
       expect(repository.everyFile().filter(file => file.endsWith('ill-named'))).toEqual([]);
       expect(api.comments.map(comment => comment.issue)).toEqual([7]);
       expect(api.comments[0]?.body).toContain(
-        `founds the cluster on 3 machines, with ${host(0).address} as its first FE`,
+        `bootstraps the cluster on 3 machines, with ${host(0).address} as its first FE`,
       );
       expect(summaries.join('\n')).toContain('**join 2 FEs, add 3 BEs, together**');
       repository.push();
@@ -397,7 +397,7 @@ hosts: [{ address: 127.0.0.241, ssh: { port: 1 } }]
             gate: 'success',
           });
           expect(api.comments.filter(({ issue }) => issue === 9).map(({ body }) => body)).toEqual([
-            expect.stringContaining('lab-staging: founds the cluster on 1 machine'),
+            expect.stringContaining('lab-staging: bootstraps the cluster on 1 machine'),
           ]);
           repository.push();
           const merged = await merge();

@@ -377,7 +377,7 @@ export function quiet(world: World, host: string, service: string): World {
   const up = voters.filter(row => row.alive && row.join);
   const [leader] = rows.leader === host ? up : [frontends.find(row => row.host === rows.leader)];
   if (up.length < majority(voters.length) || leader === undefined) {
-    return { ...world, node_answers: answers, cluster: unknownWithReason('no majority of followers is up') };
+    return { ...world, node_answers: answers, cluster: unknownWithReason('no quorum of followers is up') };
   }
   const elected = frontends.map(row =>
     row === leader

@@ -6,7 +6,7 @@ const MOST_FRONTENDS = 7;
 const MOST_BACKENDS = 12;
 
 /** The cluster.yaml of a recipe. Hosts keep their place when others leave, and so their address. */
-interface Draft {
+export interface Draft {
   readonly hosts: readonly (DraftHost | null)[];
   readonly master: number;
   readonly replication: number;
@@ -14,7 +14,7 @@ interface Draft {
   readonly edit_log_port: number;
 }
 
-interface DraftHost extends HostSketch {
+export interface DraftHost extends HostSketch {
   readonly fe: 'follower' | 'observer' | null;
   readonly be: number;
   readonly be_ports_moved: boolean;
@@ -22,6 +22,11 @@ interface DraftHost extends HostSketch {
 
 /** Returns what cluster.yaml compiles to before and after the edits; both follow the compiler's own rules. */
 export function declared(recipe: Recipe): { readonly was: ClusterJson; readonly now: ClusterJson } {
+  const { was, now } = drafts(recipe);
+  return { was: compiledDraft(was, recipe), now: compiledDraft(now, recipe) };
+}
+
+export function drafts(recipe: Recipe): { readonly was: Draft; readonly now: Draft } {
   const hosts = recipe.hosts.map((host, at) => (at === 0 ? { ...host, fe: 'follower' as const } : host));
   const before: Draft = {
     hosts: limited(hosts.map(drafted)),
@@ -33,11 +38,8 @@ export function declared(recipe: Recipe): { readonly was: ClusterJson; readonly 
   const after = recipe.edits.reduce<Draft>(edited, before);
   const { monitoring } = recipe;
   return {
-    was: compiled(watched(before, monitoring?.was, ''), recipe),
-    now: compiled(
-      watched({ ...after, hosts: limited(after.hosts) }, monitoring?.now, monitoring?.changes ? 'x' : ''),
-      recipe,
-    ),
+    was: watched(before, monitoring?.was, ''),
+    now: watched({ ...after, hosts: limited(after.hosts) }, monitoring?.now, monitoring?.changes ? 'x' : ''),
   };
 }
 
@@ -69,7 +71,10 @@ function limited(hosts: readonly (DraftHost | null)[]): (DraftHost | null)[] {
   });
 }
 
-function compiled({ hosts, master, replication, release, edit_log_port }: Draft, recipe: Recipe): ClusterJson {
+export function compiledDraft(
+  { hosts, master, replication, release, edit_log_port }: Draft,
+  recipe: Recipe,
+): ClusterJson {
   const all = cluster(
     hosts.map(host => (host === null ? { fe: null, be: 0 } : recipe.shared_data ? computing(host) : host)),
     {

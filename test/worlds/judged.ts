@@ -113,7 +113,7 @@ function unseen({ desired }: Triple, waves: Waves, end: World): string | null {
     stateKey(desired, { world, downMachinesByAddress: {} }),
   );
   const wave = waves.find((_, at) => keys[at] === keys[at + 1]);
-  return wave === undefined ? null : `the proof sees no effect of this: ${wave.title}`;
+  return wave === undefined ? null : `the simulation sees no effect of this: ${wave.title}`;
 }
 
 /** Checks that the rows and containers of nodes without a step are unchanged. */

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
@@ -13,7 +13,7 @@ import {
   worldAfterOperation,
 } from '#deploy/planner/world/operation.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
-import { findNodeContainer, nodeKey, type World } from '#deploy/planner/world/world.ts';
+import { findNodeContainer, IN_MAINTENANCE, nodeKey, type World } from '#deploy/planner/world/world.ts';
 import { emptyMachine, emptyWorld } from '../unit/planner/plan/worlds.ts';
 import { damaged, newDiskUnmounted } from './damaged.ts';
 import { declared } from './declared.ts';
@@ -147,7 +147,7 @@ function halfWay(desired: ClusterJson, start: World, killed: NonNullable<Recipe[
 function inMaintenance(desired: ClusterJson, world: World): World {
   const addresses = desired.hosts.filter(host => host.maintenance).map(host => host.address);
   if (addresses.length === 0) return world;
-  const hosts = Object.fromEntries(addresses.map(address => [address, unknownWithReason('it is in maintenance')]));
+  const hosts = Object.fromEntries(addresses.map(address => [address, IN_MAINTENANCE]));
   const answers = Object.entries(world.node_answers).filter(([key]) => !addresses.includes(key.split('/')[0] ?? ''));
   return { ...world, hosts: { ...world.hosts, ...hosts }, node_answers: Object.fromEntries(answers) };
 }

@@ -33,7 +33,7 @@ const notMade: Readonly<Record<string, string>> = {
   D_TOKEN: 'a token differs where the cluster id does, and that is found first',
   D_ADDRESS: 'the stand-in listens on the address that it chose only, so that nobody finds it on the other one',
   D_STORAGE_UNWRITABLE: 'the full disk of the lab belongs to a BE that is stopped',
-  D_STOPPING: 'a BE says so for some seconds only',
+  D_STOPPING: 'a BE says so for a few seconds only',
   D_NO_ROUTE: 'a machine of the lab that is off the network answers nobody',
   D_OLD_ADDRESS: 'a deploy moves such metadata aside before anybody asks',
   D_UNKNOWN: 'every fault that a test brings about has a known cause',

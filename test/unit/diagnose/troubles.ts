@@ -326,7 +326,7 @@ export const TROUBLES: readonly Trouble[] = [
         what: 'an FE of another cluster',
         node: FE,
         sickness: { row, machine: FOREIGN_FE },
-        steps: ['rejoin'],
+        steps: ['stop', 'rejoin'],
       },
       {
         code,
@@ -334,7 +334,7 @@ export const TROUBLES: readonly Trouble[] = [
         node: BE,
         sickness: { row, machine: FOREIGN_BE },
         world: holdingTablets,
-        steps: ['rejoin'],
+        steps: ['stop', 'rejoin'],
       },
       {
         code,

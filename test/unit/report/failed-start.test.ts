@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
+import { timeoutProblem } from '#deploy/planner/plan/timeout.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
-import { addNodeDiagnosisToProblem, WaitTimer } from '#deploy/run/waits.ts';
+import { addNodeDiagnosisToProblem } from '#deploy/run/waits.ts';
 import { FEW_FILES, WRONG_VALUE } from '../diagnose/failed-starts.ts';
 import { BE, desired, diagnosed, worldWith } from '../diagnose/sick.ts';
 import { report } from './sample.ts';
@@ -12,13 +13,12 @@ const crashing = { container: { state: 'restarting', health: 'starting', restart
 async function failedDeploy(log: string): Promise<string> {
   const v = readOnlyView(desired, worldWith(BE, crashing));
   const wait = { reason: `the leader shows ${BE} alive`, hosts_to_observe: ['10.0.0.2'], limit_seconds: 0 };
-  const over = new WaitTimer().timeoutProblem({
+  const over = timeoutProblem(v, {
     kind: 'wait',
     service: 'starrocks-be',
     limit_key: 'be_ready',
     ...wait,
   });
-  if (over === null) throw new Error('the wait goes on');
   const nodes = v.backends.filter(({ key }) => key === BE);
   const problem = await addNodeDiagnosisToProblem({ logs: async () => log }, over, nodes, v);
   return renderRunSummaryScreen(report({ outcome: 'failed', problems: [problem] }), 'never');

@@ -55,7 +55,7 @@ describe("the Gantt chart of a plan's expected duration", () => {
     const first = planTimeline(makePlan(three, emptyWorld(three), everything).waves);
     const rows = ganttDrawing(first)?.filter(row => row.includes(' :')) ?? [];
     expect(rows.map(row => [row.trim().split(' :')[0], row.includes(':crit, ')])).toEqual([
-      ['found starrocks-fe', true],
+      ['bootstrap starrocks-fe', true],
       ['add starrocks-be', false],
       ['join starrocks-fe', true],
       ['add starrocks-be', false],

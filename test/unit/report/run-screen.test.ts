@@ -31,8 +31,8 @@ it('the screen of a plan begins with the changed setting and its old and new val
   1. restart 2 FEs, one at a time: 10.0.0.12–13
   2. restart starrocks-fe on 10.0.0.11
 
-! The leader restarts: writes and DDL pause for some seconds while another FE is
-  elected.
+! The leader restarts: writes and DDL pause for a few seconds while another FE
+  is elected.
 ! If one more FE fails, there is no leader until one is back.
 ! After its restart, an FE may know only the last 1,000 load labels of a
   database: a load that is sent again later can be stored twice.

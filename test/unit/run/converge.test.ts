@@ -157,7 +157,7 @@ describe('the deploy loop', () => {
       ['prepare 10.0.0.1', 'done'],
       ['prepare 10.0.0.2', 'done'],
       ['prepare 10.0.0.3', 'done'],
-      ['found the cluster on 10.0.0.1', 'failed'],
+      ['bootstrap the cluster on 10.0.0.1', 'failed'],
     ]);
   });
 

@@ -93,7 +93,7 @@ describe('a run that changes something', () => {
     expect([...locks.held.keys()]).toEqual(last(1, 2, 3, 4, 5));
   });
 
-  it('skips FE machines that are down, as long as the others are a majority', async () => {
+  it('skips FE machines that are down, as long as the others have a quorum', async () => {
     const locks = new Locks();
     await lock(locks, five, silent(deployed(five), ...last(1, 2)), last(3));
     expect([...locks.held.keys()]).toEqual(last(3, 4, 5));
@@ -109,7 +109,7 @@ describe('a run that changes something', () => {
   });
 });
 
-it('a run does not lock an FE machine with a read-only disk, as long as the others are a majority', async () => {
+it('a run does not lock an FE machine with a read-only disk, as long as the others have a quorum', async () => {
   const three = cluster([{}, {}, {}]);
   const fixed = (world: World, host: string) =>
     withMachine(world, host, machine => ({

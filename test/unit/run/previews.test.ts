@@ -84,7 +84,7 @@ describe('a plan with steps while no leader can be queried', () => {
   });
 
   it.each([
-    ['founds the cluster', emptyWorld(changed)],
+    ['bootstraps the cluster', emptyWorld(changed)],
     ['starts the FEs', [1, 2, 3].reduce((at, host) => stopped(at, `10.0.0.${host}`, 'starrocks-fe'), leaderless)],
     ['frees connections', allFull(running)],
   ])('does not fail the workflow job if the deploy %s', async (_, world) => {

@@ -103,7 +103,7 @@ describe('the plan comment on a pull request', () => {
   it("announces a new cluster if the sample is replaced, but not if a real cluster had the sample's addresses", async () => {
     const own = yaml(three).replaceAll('192.168.1.', '192.0.2.');
     const sample = commit(yaml(three));
-    expect((await reviewed(commit(own), sample)).headline).toMatch(/^founds the cluster/);
+    expect((await reviewed(commit(own), sample)).headline).toMatch(/^bootstraps the cluster/);
     mkdirSync('.github');
     writeFileSync('.github/known_hosts', `192.168.1.10 ${keyPair().public}\n`);
     const real = commit(yaml(three));

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { timeoutProblem } from '#deploy/planner/plan/timeout.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { UnhealthyTabletMonitor } from '#deploy/run/tablet-waits.ts';
@@ -20,7 +21,15 @@ const lagging = (...lags: number[]): World => ({
 const monitor = () => new UnhealthyTabletMonitor(async () => 'consecutive full clone needs to delay', 0);
 const explained = (world: World) =>
   monitor().explain(
-    { code: 'E_NOT_READY', host: null, step: 'wait', message: 'Timed out.', hint: '' },
+    timeoutProblem(readOnlyView(desired, world), {
+      kind: 'wait',
+      reason: 'a BE may stop',
+      replica_obstacle: 'tablets need it',
+      hosts_to_observe: [],
+      service: null,
+      limit_seconds: 1,
+      limit_key: 'be_ready',
+    }),
     readOnlyView(desired, world),
   );
 

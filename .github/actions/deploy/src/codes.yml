@@ -10,7 +10,7 @@ plan:
       means: "A machine has a new address, but its nodes are alive at the old one."
       do: "Put the old address back. If only SSH uses the new one, write it into `ssh.ssh_host`."
     E_ADDRESS_MOVED:
-      means: "StarRocks cannot learn the new address of a machine, or nobody knows which BE it was. Registered anew, a BE would lose its tablets."
+      means: "StarRocks cannot learn the new address of a machine, or nobody knows which BE it was. Registered again, a BE would lose its tablets."
       do: "Give StarRocks a host name of that machine, or give the machine its old address."
     E_ADOPT:
       means: "`adopt` cannot take a node over: it differs from `cluster.yaml`, has another container name, or does not answer."
@@ -38,7 +38,7 @@ plan:
       do: "Put the old port back. Other ports need a new cluster."
     E_FOREIGN_CLUSTER_ID:
       means: "A node has data of a cluster with another id."
-      do: "If the machine is to join, move that data to a safe place by hand."
+      do: "If nobody needs that data, `rejoin` moves it aside. On a new machine, move it by hand."
     E_FOUNDING_REFUSED:
       means: "No leader answers, and bootstrapping a cluster is unsafe: a machine cannot be reached, or has old data."
       do: "Make every machine reachable, mount the disks, and deploy to all hosts."
@@ -62,7 +62,7 @@ plan:
       do: "Start the other BEs."
     E_OTHER_STORAGE:
       means: "`cluster.yaml` names another bucket, or changes between a bucket and BEs."
-      do: "Put the old `shared_data` back, or found a new cluster."
+      do: "Put the old `shared_data` back, or bootstrap a new cluster."
     E_OUTAGE:
       means: "A step would make the cluster, or some of its data, unavailable."
       do: "Add machines, or accept that with `allow_outage: true`."
@@ -119,7 +119,7 @@ plan:
       do: "Deploy one change, then the other."
     E_VERSION_AWAY:
       means: "A change of the release needs every machine, and one cannot be checked."
-      do: "Bring that machine back first."
+      do: "Bring that machine back. If it is gone for good, replace it in cluster.yaml."
     E_VERSION_MIXED:
       means: "The nodes run several releases, and `cluster.yaml` asks for yet another."
       do: "Set `starrocks.version` to one that runs, and deploy that first."
@@ -263,7 +263,7 @@ connections:
       means: "The SSH server closed the connection before the login was done."
       do: "Read the log of that server. It may limit connections, or block this address for a while."
     E_HOST_KEY_CHANGED:
-      means: "A machine shows another host key than before: it was reinstalled, or another machine answers."
+      means: "A machine shows a different host key than before: it was reinstalled, or another machine answers."
       do: "Compare the fingerprint at its console. Only if it was reinstalled, delete the old key and run `npm run trust`."
     E_HOST_KEY_FORMAT:
       means: "`host_key` is neither a whole public key nor a SHA256 fingerprint."
@@ -392,7 +392,7 @@ runs:
       do: "Run it again, and approve the new plan."
     E_NOT_A_DESCENDANT:
       means: "The machines run a commit that this one does not descend from."
-      do: "Fetch the whole history, and deploy the head of main. To go back, revert a commit."
+      do: "Fetch the whole history, and deploy the head of main. To roll back, revert a commit."
     E_NOT_LOCKED:
       means: "The run was about to change a machine without holding its lock."
       do: "Run it again."
@@ -523,7 +523,7 @@ repository:
       do: "Go there, or create one with `init`."
     E_OLDER_RELEASE:
       means: "`update` was given an older version than the repository has."
-      do: "To go back, revert the commit of the update."
+      do: "To roll back, revert the commit of the update."
     E_OLD_PLAN:
       means: "The comment on the pull request could not be updated, and may show an earlier plan."
       do: "Read the plan in the job summary."
@@ -578,7 +578,7 @@ cluster-yaml:
       means: "StarRocks or Compose would read a character as syntax."
       do: "Remove it, or keep the value in a [secret](settings.md#secrets)."
     E_CLIENTS_ADDRESS:
-      means: "The virtual IP in The virtual IP in The virtual IP in `clients.address` cannot move between these hosts."
+      means: "The virtual IP in The virtual IP in The virtual IP in The virtual IP in `clients.address` cannot move between these hosts."
       do: "Write a free IP address in their network, without a port."
     E_CLIENTS_HOST:
       means: "`clients.hosts` names something that is not a host."
@@ -924,7 +924,7 @@ diagnoses:
       means: "Another program holds a port of the node."
       do: "Stop that program."
     D_QUORUM_LOST:
-      means: "No majority of followers is up."
+      means: "No quorum of followers is up."
       do: "Run `npm run repair -- start`, which starts all FEs together."
     D_RECOVERING:
       means: "A recovery has begun and not ended."
@@ -982,7 +982,7 @@ diagnoses:
       do: "Read `npm run logs` from the end."
     D_UNREACHABLE:
       means: "The machine or its network is down."
-      do: "Look at its console. Write `maintenance: true` while it is away."
+      do: "Look at its console. Write `maintenance: true` while it is away, or replace it."
     D_WAITS_TO_BE_ADDED:
       means: "The node runs, but is not registered."
       do: "Deploy, or run `npm run repair -- register`."

@@ -16,14 +16,14 @@ const look = async (mode: Verb, more: object = {}) => {
 
 it('the drift check reports a cluster that has no backup', async () => {
   const { advice, report } = await look('drift');
-  expect(advice).toEqual(['There is no whole backup of this cluster.']);
+  expect(advice).toEqual(['There is no complete backup of this cluster.']);
   expect(report).toMatchObject({ outcome: 'differs', findings: [{ kind: 'no-new-backup', found: 'none' }] });
 });
 
 it('status reads the age of the last backup from the bucket', async () => {
   await run();
   expect(await look('status')).toMatchObject({
-    advice: [expect.stringMatching(/^The last backup is \d+ s old, and the last proven one \d+ s old\.$/)],
+    advice: [expect.stringMatching(/^The last backup is \d+ s old, and the last tested one \d+ s old\.$/)],
     findings: [],
   });
 });

@@ -4,14 +4,17 @@ import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { buildView, EMPTY_RUN_PROGRESS } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
+import { desired } from '../../diagnose/sick.ts';
 import {
   becomes,
   cluster,
   deployed,
+  emptyWorld,
   everything,
   type HostSketch,
   machineOf,
   meets,
+  plannedSteps,
   prepared,
   rowsOf,
   stopped,
@@ -154,9 +157,18 @@ describe('a machine with a local problem, such as too little memory,', () => {
         }),
       );
     expect(decision(world)).toMatchObject({ kind: 'wait', reason: 'a leader answers' });
-    // Two of three have to be started, and one of them is on that machine.
+    // Two of three are down. The one that is not on that machine suffices.
     const stands = ['10.0.0.1', '10.0.0.2'].reduce((met, host) => stopped(met, host, 'starrocks-fe'), world);
-    expect(decision(stands)).toMatchObject({ kind: 'blocked', problems: [{ code: 'E_MEMORY' }] });
+    const steps = plannedSteps(desired, { ...stands, cluster: unknownWithReason('no FE leads') });
+    expect(steps.filter(({ action }) => action === 'start').map(({ host }) => host)).toEqual(['10.0.0.1']);
+  });
+
+  it('keeps a new cluster from being bootstrapped', () => {
+    const world = withMachine(emptyWorld(desired), '10.0.0.3', machine => ({
+      ...machine,
+      docker: unknownWithReason('no Docker'),
+    }));
+    expect(story(desired, world)).toEqual([['E_DOCKER']]);
   });
 
   it('stops the whole deploy if it also runs a StarRocks that this tool did not start', () => {

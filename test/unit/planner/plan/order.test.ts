@@ -11,6 +11,7 @@ import {
   deployed,
   everything,
   meets,
+  plannedSteps,
   stopped,
   story,
   withMachine,
@@ -97,13 +98,17 @@ describe('a BE that nobody registered', () => {
     expect(added?.operations.map(one => one.kind)).toEqual(['restart', 'sql']);
   });
 
-  it('and that lost its container blocks a downgrade, since the FEs still run the newer release', () => {
+  it('and that lost its container gets one in a downgrade only when no FE runs the newer release', () => {
     const bare = withMachine(meets(was, deployed(newer)), '10.0.0.2', machine => ({
       ...machine,
       containers: machine.containers.filter(one => one.service !== 'starrocks-be'),
     }));
     const world = { ...bare, node_answers: { ...bare.node_answers, '10.0.0.2/starrocks-be': knownValue(false) } };
-    expect(makePlan(was, world, everything).problems.map(one => one.code)).toEqual(['E_VERSION_AND_MORE']);
+    const steps = plannedSteps(was, world).filter(({ action }) => action === 'downgrade' || action === 'add');
+    expect(steps.map(({ action, service }) => `${action} ${service}`).slice(2, 4)).toEqual([
+      'downgrade starrocks-fe',
+      'add starrocks-be',
+    ]);
   });
 });
 
@@ -118,14 +123,18 @@ describe('an FE that lost its container while the release changes', () => {
     return { ...world, node_answers: { ...world.node_answers, '10.0.0.2/starrocks-fe': knownValue(false) } };
   };
 
-  it('blocks an upgrade, because the BEs must go first and its old release cannot be started', () => {
-    const prepared = ['prepare 10.0.0.1', 'prepare 10.0.0.2', 'prepare 10.0.0.3'];
-    expect(story(newer, bare(was, newer))).toEqual([prepared, ['E_VERSION_AND_MORE']]);
+  it('stays down in an upgrade until the BEs have the new release', () => {
+    const titles = story(newer, bare(was, newer))
+      .flat()
+      .filter(title => title.startsWith('upgrade'));
+    expect(titles.slice(2, 4)).toEqual(['upgrade starrocks-be on 10.0.0.3', 'upgrade starrocks-fe on 10.0.0.2']);
   });
 
   it('starts with the target release in a downgrade, after its metadata is copied', () => {
     const { waves, problems } = makePlan(was, bare(newer, was), everything);
-    const steps = waves.flatMap(wave => wave.steps).filter(step => step.service === 'starrocks-fe');
+    const steps = waves
+      .flatMap(wave => wave.steps)
+      .filter(step => step.service === 'starrocks-fe' && step.action !== 'note');
     expect(problems).toEqual([]);
     expect(steps[0]).toMatchObject({ action: 'downgrade', host: '10.0.0.2' });
     expect(steps[0]?.operations.map(one => one.kind)).toEqual(['copyMetadata', 'activate']);
@@ -140,7 +149,7 @@ describe('an FE that leaves', () => {
     expect(story(now, world)).toEqual([['stop starrocks-fe on 10.0.0.2'], ['remove starrocks-fe on 10.0.0.2']]);
   });
 
-  it('is not dropped unless the remaining followers are a majority of the current voters', () => {
+  it('is not dropped unless the remaining followers have a quorum of the current voters', () => {
     const was = cluster([{}, {}]);
     const now = cluster([{}, { fe: null }]);
     const world = stopped(becomes(now, was), '10.0.0.2', 'starrocks-fe');
@@ -151,7 +160,7 @@ describe('an FE that leaves', () => {
       progress: { started_nodes: {}, unhealthy_tablets_before: 0 },
     });
     expect(whyGateFails({ kind: 'frontend-gone', node: '10.0.0.2/starrocks-fe' }, v)).toBe(
-      '1 of the other 1 followers are up, but a majority needs 2',
+      '1 of the other 1 followers are up, but a quorum needs 2',
     );
   });
 });

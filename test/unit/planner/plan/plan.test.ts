@@ -48,7 +48,7 @@ describe('the plan for a new cluster', () => {
     const desired = cluster([...three, { fe: 'observer', be: 0 }]);
     expect(story(desired, emptyWorld(desired))).toEqual([
       prepared(1, 2, 3, 4),
-      ['found the cluster on 10.0.0.1'],
+      ['bootstrap the cluster on 10.0.0.1'],
       [...[2, 3, 4].map(host => `join starrocks-fe on 10.0.0.${host}`), ...backends(1, 2, 3)],
       [1, 2, 3, 4].map(host => `save the list of FEs on 10.0.0.${host}`),
     ]);
@@ -57,7 +57,7 @@ describe('the plan for a new cluster', () => {
   it("sets root's password right after the first FE starts", () => {
     const desired = cluster(three, { password_env: 'STARROCKS_PASSWORD' });
     expect(story(desired, emptyWorld(desired)).slice(1, 4)).toEqual([
-      ['found the cluster on 10.0.0.1'],
+      ['bootstrap the cluster on 10.0.0.1'],
       ["set root's password"],
       ['join starrocks-fe on 10.0.0.2', 'join starrocks-fe on 10.0.0.3', ...backends(1, 2, 3)],
     ]);
@@ -251,7 +251,7 @@ describe('the plan for a new cluster', () => {
     expect(story(desired, world).slice(0, 3)).toEqual([
       prepared(1, 2, 3),
       ['move the metadata on 10.0.0.1 aside'],
-      ['found the cluster on 10.0.0.1'],
+      ['bootstrap the cluster on 10.0.0.1'],
     ]);
   });
 });
@@ -583,7 +583,7 @@ describe('an outage that cannot be avoided', () => {
     expect(waves.flatMap(wave => wave.steps.map(step => [step.action, step.service, step.outage]))).toEqual([
       ['prepare', null, null],
       ['restart', 'starrocks-be', 'the data on 10.0.0.1/starrocks-be: too few replicas of each tablet (1)'],
-      ['restart', 'starrocks-fe', 'the whole cluster: without this FE no majority of followers remains'],
+      ['restart', 'starrocks-fe', 'the whole cluster: without this FE no quorum of followers remains'],
     ]);
   });
 });

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
-import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
@@ -12,6 +11,7 @@ import {
   everything,
   meets,
   silent,
+  skippedBy,
   stopped,
   story,
   uploaded,
@@ -35,15 +35,14 @@ const replaced = (): World => {
 
 describe('a new machine at the address of one that died', () => {
   it('gets no empty BE while the leader counts tablets on it, unless cluster.yaml says that they are lost', () => {
-    expect(makePlan(declared, replaced(), everything).problems).toMatchSnapshot([
-      { code: 'E_STORAGE_LOST', host: '10.0.0.3' },
-    ]);
+    expect(skippedBy(declared, replaced())).toMatchSnapshot([{ code: 'E_STORAGE_LOST', host: '10.0.0.3' }]);
   });
 
   it('gets no BE if only some of its disks are mounted', () => {
     const partial = { 'starrocks-be': { storage: 'partial', cluster_id: 'new', joined_cluster_id: null } } as const;
     const world = withMachine(replaced(), '10.0.0.3', machine => ({ ...machine, be: partial }));
-    expect(story(declared, world).at(-1)).toEqual(['E_STORAGE_LOST']);
+    expect(skippedBy(declared, world).map(({ code }) => code)).toEqual(['E_STORAGE_LOST']);
+    expect(story(declared, world).flat()).not.toContain('add starrocks-be on 10.0.0.3');
   });
 
   it('gets an empty BE once the leader counts no tablet on it', () => {

@@ -15,7 +15,7 @@ import type { Container, ObservedMachine } from '#deploy/planner/world/observed-
 import type { TableReplication, TabletGroup, TabletTotals } from '#deploy/planner/world/replica-map.ts';
 import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/status-rows.ts';
-import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
+import { failuresAmongPostponedChanges, type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 
 export const everything = FULL_DEPLOY;
@@ -424,3 +424,7 @@ export const withTabletTotals = (world: World, totals: Partial<TabletTotals> = {
     troubles: knownValue({ unreadable: {}, lacking_replica: {}, in_error_state: {} }),
   },
 });
+
+/** What a deploy leaves out and fails for, while it goes on with the rest. */
+export const skippedBy = (desired: ClusterJson, world: World) =>
+  failuresAmongPostponedChanges(makePlan(desired, world, everything).postponed);

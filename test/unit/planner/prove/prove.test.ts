@@ -65,7 +65,7 @@ describe('the safety proof of a plan', () => {
     const steps = plannedSteps(changed, world);
     const frontends = steps.filter(step => step.action === 'restart' && step.service === 'starrocks-fe');
     expect(invariantViolations(changed, { world, downMachinesByAddress: {} }, frontends)).toEqual([
-      'the majority of followers is lost: 0 of 3 would be up, and 2 are needed',
+      'the quorum of followers is lost: 0 of 3 would be up, and 2 are needed',
     ]);
   });
 
@@ -107,7 +107,9 @@ describe('the safety proof of a plan', () => {
         met,
         steps.filter(step => step.action === 'found'),
       ),
-    ).toEqual(['found the cluster on 10.0.0.1: an FE with empty metadata and nobody to join founds a second cluster']);
+    ).toEqual([
+      'bootstrap the cluster on 10.0.0.1: an FE with empty metadata and nobody to join bootstraps a second cluster',
+    ]);
   });
 });
 
@@ -159,7 +161,7 @@ describe('the safety proof', () => {
       detail: [
         '1. prepare 10.0.0.1, prepare 10.0.0.2, prepare 10.0.0.3',
         '2. the run would set the storage volume',
-        '3. the proof sees no effect of a step, so it cannot judge the steps after it',
+        '3. the simulation sees no effect of a step, so it cannot judge the steps after it',
       ],
     });
   });

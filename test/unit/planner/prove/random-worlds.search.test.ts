@@ -79,7 +79,7 @@ describe('the planner, on randomly generated clusters,', () => {
     expect(complaint).toBeNull();
   });
 
-  it('expects a BE to start after it has lost its storage while it ran, and was registered anew', () => {
+  it('expects a BE to start after it has lost its storage while it ran, and was registered again', () => {
     const { complaint } = judged({
       hosts: [{ fe: 'follower', be: 2, rack: 0 }],
       replication: 2,

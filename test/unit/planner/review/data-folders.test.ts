@@ -12,7 +12,7 @@ const on = (mount: string | undefined, gb: number) => (_: string) => ({
     ...(mount !== undefined && { mount_point: mount }),
   })),
 });
-const later = 'Another disk later means a copy of all data.';
+const later = 'Moving it later means copying all of it.';
 
 it.each([
   ['the root disk', [{}, {}], on('/', 30), '/opt/starrocks-ha/data, on the root disk (30 GB free, or more)'],

@@ -25,7 +25,7 @@ describe('a review where an environment variable changes from `true` to `True`',
     expect(
       reviewChange({ ...change, baseTextsByPath: baseFiles }).dangers.filter(text => text.includes('FLAG')),
     ).toEqual([
-      'The earlier release read `FLAG: True` as `true`. To avoid the restart, write `FLAG: "true"` in cluster.yaml and compile again.',
+      'The earlier version read `FLAG: True` as `true`. To avoid the restart, write `FLAG: "true"` in cluster.yaml and compile again.',
     ]);
   });
 

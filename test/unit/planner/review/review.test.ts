@@ -9,7 +9,7 @@ const headlineOf = (base: string | null, head: string): string => reviewChange(s
 describe('the headline of a plan review', () => {
   const base = yaml(three);
   it.each<[string, string | null, string, string]>([
-    ['a first cluster', null, base, 'founds the cluster on 3 machines, with 192.168.1.10 as its first FE'],
+    ['a first cluster', null, base, 'bootstraps the cluster on 3 machines, with 192.168.1.10 as its first FE'],
     [
       'a new machine',
       base,

@@ -74,7 +74,7 @@ describe('`adopt`', () => {
     ['where its data lies', 'instead of /opt/starrocks-ha/data', hand => ({ ...hand, mount_sources_by_target: {} })],
     [
       'a further data folder',
-      'its data lies in ',
+      'its data is in ',
       hand => ({ ...hand, data_folders: [...Object.values(hand.mount_sources_by_target), null] }),
     ],
     ['that it stands still', 'it is exited', hand => ({ ...hand, state: 'exited' })],

@@ -85,7 +85,7 @@ describe('with max_unavailable', () => {
     expect(wavesOf(racks(6, { ...TWO, allow_outage: true }), world, RESTART).join(' ')).toBe('1 2,5 3 4 6');
   });
 
-  it('each BE restarts once, and no tablet loses its majority, wherever the replicas are', () => {
+  it('each BE restarts once, and no tablet loses its quorum, wherever the replicas are', () => {
     const nine = deployed(racks(9));
     const places = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { minLength: 3, maxLength: 5 });
     fc.assert(

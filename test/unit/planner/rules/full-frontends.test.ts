@@ -60,10 +60,10 @@ describe('while every FE is at its connection limit', () => {
     ['is stopped', stopped(full, '10.0.0.3', 'starrocks-fe')],
     ['has lost touch with the leader', atConnectionLimit(full, '10.0.0.3', undefined)],
   ])('no FE restarts if another follower %s', (_, world) => {
-    expect(refusals(three, world)).toEqual(['E_GATE 1 of 3 followers would remain, but a majority needs 2.']);
+    expect(refusals(three, world)).toEqual(['E_GATE 1 of 3 followers would remain, but a quorum needs 2.']);
     const step = plannedSteps(three, full, restart).slice(0, 1);
     expect(invariantViolations(three, { world, downMachinesByAddress: {} }, step)).toEqual([
-      expect.stringMatching(/majority/),
+      expect.stringMatching(/quorum/),
     ]);
   });
 
@@ -79,6 +79,14 @@ describe('while every FE is at its connection limit', () => {
     expect(refusals(three, atConnectionLimit(full, '10.0.0.3', 'LEADER'))).toEqual([
       'E_GATE 2 FEs say that they lead.',
     ]);
+  });
+
+  it('the only FE restarts if cluster.yaml allows the outage', () => {
+    const one = cluster([{}], { allow_outage: true });
+    const world = allFull(deployed(one));
+    const plan = makePlan(one, world, restart);
+    expect(plan.waves[0]?.steps).toMatchObject([{ service: 'starrocks-fe', outage: expect.any(String) }]);
+    expect([plan.problems, provePlan(one, world, restart, plan).problem]).toEqual([[], null]);
   });
 
   it('the only FE does not restart, and the refusal names a way out that needs no login', () => {

@@ -81,7 +81,7 @@ describe('in a cluster of two FE followers, the leader', () => {
     const { waitsForEarlierSteps: _, ...together } = restart;
     const wrong = [[restart], [halt, together, wake], [halt, wake, restart]];
     expect(wrong.map(one => invariantViolations(changed, { world, downMachinesByAddress: {} }, one))).toEqual(
-      wrong.map(() => ['the leader loses its majority while it runs']),
+      wrong.map(() => ['the leader loses its quorum while it runs']),
     );
   });
 });
@@ -100,7 +100,7 @@ describe('when the whole cluster is stopped, the leader', () => {
   it('fails the safety check if the plan stops it last', () => {
     const { waves } = makePlan(five, deployed(five), stop);
     const reversed = waves.map(wave => ({ ...wave, steps: wave.steps.toReversed() }));
-    expect(provePlan(five, deployed(five), stop, { waves: reversed }).problem?.message).toContain('loses its majority');
+    expect(provePlan(five, deployed(five), stop, { waves: reversed }).problem?.message).toContain('loses its quorum');
   });
 
   it('blocks the stop of its followers if the run cannot reach it', () => {

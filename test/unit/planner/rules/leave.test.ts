@@ -10,6 +10,7 @@ import {
   everything,
   meets,
   rowsOf,
+  skippedBy,
   stopped,
   story,
   tableWith,
@@ -72,8 +73,8 @@ describe('a BE whose storage is gone', () => {
       cutOff(lost(0, 0, stopped(deployed(all), '10.0.0.3', 'starrocks-be'))),
     ],
   ])('is not replaced (E_STORAGE_LOST) %s', (_when, world) => {
-    const { waves, problems } = makePlan(all, world, everything);
-    expect([waves, problems.map(one => one.code)]).toEqual([[], ['E_STORAGE_LOST']]);
+    const { waves } = makePlan(all, world, everything);
+    expect([waves, skippedBy(all, world).map(one => one.code)]).toEqual([[], ['E_STORAGE_LOST']]);
   });
 });
 
@@ -302,7 +303,7 @@ describe('an FE that is removed from cluster.yaml', () => {
     ]);
   });
 
-  it('is kept if the other followers would have no majority', () => {
+  it('is kept if the other followers would have no quorum', () => {
     const world = stopped(becomes(three, cluster([{}, {}, {}, { be: 0 }])), '10.0.0.3', 'starrocks-fe');
     const cut = { ...world, hosts: { ...world.hosts, '10.0.0.3': unknownWithReason('cut off') } };
     const { waves, postponed } = makePlan(three, cut, everything);
@@ -427,7 +428,7 @@ describe('followers that have lost their metadata', () => {
       fe: { ...machine.fe, metadata: 'empty', cluster_id: null },
     }));
 
-  it('join again one by one while the intact ones are a majority', () => {
+  it('join again one by one while the intact ones have a quorum', () => {
     expect(story(three, wiped(deployed(three), '10.0.0.2'))).toEqual([['join starrocks-fe on 10.0.0.2']]);
   });
 

@@ -19,6 +19,7 @@ import {
   plannedSteps,
   prepared,
   rowsOf,
+  skippedBy,
   stopped,
   story,
   tabletOn,
@@ -68,7 +69,7 @@ function without(world: World, host: string, { disks = [1], scarce = 0, unmounte
 }
 
 const problemsOf = (desired: typeof three, world: World): (readonly [string, string | null, string])[] =>
-  makePlan(desired, world, everything).problems.map(({ code, host, message }) => [code, host, message]);
+  skippedBy(desired, world).map(({ code, host, message }) => [code, host, message]);
 
 describe.each([
   ['three', three],
@@ -215,7 +216,7 @@ describe('a BE that keeps running after it has lost a disk', () => {
 
   it('is stopped at the cost of an outage only if cluster.yaml allows outages', () => {
     const pair = { ...four, default_replication_num: 2 };
-    expect(story(pair, world)).toEqual([['E_DISK_LOST']]);
+    expect(story(pair, world)).toEqual([['later: E_DISK_LOST 10.0.0.2']]);
     expect(plannedSteps({ ...pair, allow_outage: true }, world)[0]).toMatchObject({
       action: 'stop',
       outage: expect.stringContaining('the data on 10.0.0.2/starrocks-be'),
@@ -224,12 +225,14 @@ describe('a BE that keeps running after it has lost a disk', () => {
 
   it('is left running if the disk is only unmounted, because its container may still see the disk', () => {
     const met = unnoticed(deployed(four), '10.0.0.2', { unmounted: true });
-    expect(story(four, met)).toEqual([['E_DISK_LOST']]);
+    expect(story(four, met)).toEqual([['later: E_DISK_LOST 10.0.0.2']]);
     expect(problemsOf(four, met)[0]?.[2]).toContain('it is not mounted');
   });
 
   it('is left running if a second BE has lost a disk too, because the folders may only be hidden', () => {
-    expect(story(four, unnoticed(world, '10.0.0.3'))).toEqual([['E_DISK_LOST', 'E_DISK_LOST']]);
+    expect(story(four, unnoticed(world, '10.0.0.3'))).toEqual([
+      ['later: E_DISK_LOST 10.0.0.2', 'later: E_DISK_LOST 10.0.0.3'],
+    ]);
   });
 
   it('blocks restarts of other BEs, in the planner and in the safety check', () => {
@@ -261,7 +264,7 @@ describe('a BE that keeps running after it has lost a disk', () => {
 
 describe('the error for a BE that has lost all its disks', () => {
   const refusalIn = (desired: typeof three) =>
-    makePlan(desired, without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] }), everything).problems[0];
+    skippedBy(desired, without(deployed(desired), '10.0.0.2', { disks: [0, 1, 2] }))[0];
 
   it('says when StarRocks will copy its tablets to other BEs', () => {
     expect(refusalIn(four)?.message).toContain('The leader still counts 30 tablets on 10.0.0.2/starrocks-be.');
@@ -336,7 +339,7 @@ describe('a run that starts a BE without its lost disk', () => {
       without(deployed(three), '10.0.0.2', { scarce: null }),
       'that other BEs may not have',
     ],
-    ['the disk is not mounted', without(deployed(three), '10.0.0.2', { unmounted: true }), 'only not mounted'],
+    ['the disk is not mounted', without(deployed(three), '10.0.0.2', { unmounted: true }), 'merely unmounted'],
     ['another BE lacks one too', without(without(deployed(three), '10.0.0.2'), '10.0.0.3'), 'another BE is away'],
     ['all data is gone', without(deployed(three), '10.0.0.2', { disks: [0, 1, 2] }), 'nobody has said that it is lost'],
   ])('is rejected by the safety check if %s', (_, world, says) => {

@@ -249,8 +249,9 @@ describe('moving the data of BEs to another disk', () => {
   it('is refused while a part of the data is missing', () => {
     const lost = [{ path: TO, unmounted: true }];
     const data = { storage: 'partial', cluster_id: 'new', joined_cluster_id: 'new', lost_folders: lost } as const;
-    const { problems } = makePlan(moved, on(before, '10.0.0.3', { be: { [be]: data } }), everything);
-    expect(problems.map(({ code }) => code)).toContain('E_DATA_MOVED');
+    const { postponed, hosts } = makePlan(moved, on(before, '10.0.0.3', { be: { [be]: data } }), everything);
+    expect(hosts).not.toContain('10.0.0.3');
+    expect(postponed.map(({ code }) => code)).toContain('E_DATA_MOVED');
   });
 
   it('is postponed if tables have one replica, unless cluster.yaml allows the outage', () => {

@@ -68,7 +68,7 @@ describe('the stop of a BE', () => {
     expect([healthy, withLateReplicas(healthy), withTablets(healthy, tabletOn([1, 2]))].map(wrong)).toEqual([
       [],
       ['a BE stops although the state of the replicas is unknown'],
-      ['replicas are lost: tablets of shop.orders would have no majority'],
+      ['replicas are lost: tablets of shop.orders would have no quorum'],
     ]);
   });
 });

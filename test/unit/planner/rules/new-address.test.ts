@@ -104,7 +104,7 @@ describe('a machine with a new address', () => {
     const anew = { kind: 'sql', statement: { kind: 'addBackend', host: NEW, port: 9050 } } as const;
     expect(
       invariantViolations(desired, { world, downMachinesByAddress: {} }, [{ ...step, operations: [anew] }]),
-    ).toEqual([expect.stringContaining('a BE with data is registered anew')]);
+    ).toEqual([expect.stringContaining('a BE with data is registered again')]);
   });
 
   it('is still recognised after a run was killed between the two MODIFY BACKEND HOST statements', () => {
@@ -161,6 +161,13 @@ describe("a change of a machine's address is refused", () => {
     const { waves, problems } = planOf(world, JSON.parse(JSON.stringify(three).replaceAll('10.0.0.', 'fd00::')));
     expect(waves).toEqual([]);
     expect(problems.map(one => one.code)).toContain(code);
+  });
+
+  it('if its BE shows an older copy, so that the row with its tablets is not drained meanwhile', () => {
+    const possibly_older_folders = [{ path: '/data', evidence: 'stamp', epoch_seconds: 2 }] as const;
+    const data = { storage: 'whole', cluster_id: 'new', joined_cluster_id: 'new', possibly_older_folders } as const;
+    const { waves } = planOf(moved({ machine: one => ({ ...one, be: { 'starrocks-be': data } }) }));
+    expect(waves).toEqual([]);
   });
 
   it('if the machine holds data of another cluster', () => {

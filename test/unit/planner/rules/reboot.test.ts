@@ -120,7 +120,7 @@ describe('the safety check of a reboot', () => {
     const world = [2, 3].reduce((at, host) => reached(at, host, 'due'), deployed(three));
     const steps = [2, 3].flatMap(host => plannedSteps(three, world, only(host)).filter(one => one.action === 'reboot'));
     expect(invariantViolations(three, { world, downMachinesByAddress: {} }, steps)).toEqual([
-      'the majority of followers is lost: 1 of 3 would be up, and 2 are needed',
+      'the quorum of followers is lost: 1 of 3 would be up, and 2 are needed',
       'replicas are lost: 2 BEs would be away, and replication allows 1',
     ]);
     const cut = steps.slice(0, 1).map(step => ({ ...step, operations: step.operations.slice(-1) }));

@@ -146,7 +146,7 @@ describe('rejoin of an FE', () => {
     expect(refusal(alone, FE)).toMatchSnapshot({ code: 'E_NO_LEADER' });
   });
 
-  it('is refused while the other followers are no majority', () => {
+  it('is refused while the other followers have no quorum', () => {
     expect(refusal(stopped(brokenFe, C, 'starrocks-fe'), FE)).toMatchSnapshot({ code: 'E_QUORUM' });
   });
 

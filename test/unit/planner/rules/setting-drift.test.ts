@@ -107,7 +107,7 @@ describe('a setting that was changed at runtime and is not in cluster.yaml', () 
       {
         expected: 'max_routine_load_task_num_per_be at its default of 16',
         found: `64 on 3 FEs (${hosts.join(', ')})`,
-        hint: `The next restart takes it back. ${toKeep}`,
+        hint: `The next restart reverts it. ${toKeep}`,
       },
     ]);
   });

@@ -160,9 +160,9 @@ describe('the HAProxy instances for clients', () => {
 
   it('are not replaced further while an already replaced instance does not answer', () => {
     const half = withContainer(deployed(proxied()), '10.0.0.2', 'starrocks-haproxy', { digest: 'older' });
-    expect(nextStep(proxied(), half)).toMatchObject({ kind: 'wave', title: 'replace the proxy of clients' });
+    expect(nextStep(proxied(), half)).toMatchObject({ kind: 'wave', title: 'replace the client proxy' });
     const silent = { ...half, node_answers: { ...half.node_answers, '10.0.0.1/starrocks-haproxy': knownValue(false) } };
-    const reason = 'the proxy of clients answers';
+    const reason = 'the client proxy answers';
     expect(nextStep(proxied(), silent)).toMatchObject({ kind: 'wait', reason, hosts_to_observe: ['10.0.0.1'] });
     expect(nextStep(proxied(), silent, { abandoned_waits_and_tools: [reason] }).kind).toBe('done');
     const lost = withMachine(silent, '10.0.0.1', machine => ({
@@ -184,7 +184,7 @@ describe('the HAProxy instances for clients', () => {
   it('are not removed while an instance that should take over their clients does not answer', () => {
     const now = cluster([{ proxy: '' }, {}, {}]);
     const world = becomes(now, proxied());
-    const done = { abandoned_waits_and_tools: ['the proxy of clients answers'] };
+    const done = { abandoned_waits_and_tools: ['the client proxy answers'] };
     expect(nextStep(now, world, done)).toMatchObject({ kind: 'wave' });
     const silent = {
       ...world,
@@ -216,16 +216,16 @@ describe('the virtual IP of keepalived', () => {
     ['keepalived', front('', 'x')],
   ])('blocks replacing %s on its machine while no other machine could take the address over', (_, changed) => {
     const [desired, world] = [behind(changed, front()), holding(deployed(usual), '10.0.0.4')];
-    const waited = { abandoned_waits_and_tools: ['the proxy of clients answers'] };
-    expect(nextStep(desired, world, waited)).toMatchObject({ title: 'replace the proxy of clients' });
-    expect(nextStep(desired, cannotTakeIt(world), waited)).not.toMatchObject({ title: 'replace the proxy of clients' });
+    const waited = { abandoned_waits_and_tools: ['the client proxy answers'] };
+    expect(nextStep(desired, world, waited)).toMatchObject({ title: 'replace the client proxy' });
+    expect(nextStep(desired, cannotTakeIt(world), waited)).not.toMatchObject({ title: 'replace the client proxy' });
   });
 
   it('makes the run wait for the standby machine, without adding an unplanned step', () => {
     const [desired, world] = [behind(front('x'), front()), cannotTakeIt(deployed(usual))];
     expect(nextStep(desired, world)).toMatchObject({ kind: 'wait', hosts_to_observe: ['10.0.0.5'] });
     // The only proxy that works must still learn of new FEs.
-    const waited = { abandoned_waits_and_tools: ['the proxy of clients answers'] };
+    const waited = { abandoned_waits_and_tools: ['the client proxy answers'] };
     expect(nextStep(desired, world, waited)).toMatchObject({ title: 'refresh files without a restart' });
   });
 
@@ -263,7 +263,7 @@ describe('the virtual IP of keepalived', () => {
     const decision = decideNext(buildView({ desired: usual, world: cannotTakeIt(back), request, progress }));
     expect(decision).toMatchObject({
       kind: 'wait',
-      reason: 'the proxy of clients answers',
+      reason: 'the client proxy answers',
       hosts_to_observe: ['10.0.0.5'],
     });
   });

@@ -75,7 +75,7 @@ describe.each([
 
   it('makes the safety check reject a restart of that FE or of another follower', () => {
     expect([B, C].flatMap(host => violationsOf(world, only('restart', host)))).toEqual([
-      expect.stringContaining('the majority rests on followers that fail a health check'),
+      expect.stringContaining('the quorum rests on followers that fail a health check'),
       expect.stringContaining('an FE stops that could not start again'),
     ]);
   });

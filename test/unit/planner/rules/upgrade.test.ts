@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
-import { updateFeData } from '#deploy/planner/world/build-world.ts';
+import { provePlan } from '#deploy/planner/prove/prove.ts';
+import { updateFeData, withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
 import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
@@ -15,6 +16,7 @@ import {
   deployed,
   everything,
   meets,
+  plannedSteps,
   rowsOf,
   stopped,
   story,
@@ -413,9 +415,16 @@ describe('a half-done upgrade from a release that is too old to downgrade to', (
     ]);
   });
 
-  it('cannot be reverted once an FE is upgraded; the error names a release that works, and that one does', () => {
+  it('can be reverted under an old leader: the newer FE gives up its metadata', () => {
+    const world = meets(old, begun('starrocks-fe'));
+    const step = plannedSteps(old, world).find(({ action }) => action === 'downgrade');
+    expect(step?.operations.map(({ kind }) => kind)).toEqual(['writeState', 'stop', 'asideMetadata', 'activate']);
+    expect(provePlan(old, world, everything, makePlan(old, world, everything)).problem).toBeNull();
+  });
+
+  it('cannot be reverted once a newer FE leads; the error names a release that works, and that one does', () => {
     const world = begun('starrocks-fe');
-    expect(makePlan(old, meets(old, world), everything).problems).toMatchObject([
+    expect(makePlan(old, meets(old, withNewLeader(world, '10.0.0.2')), everything).problems).toMatchObject([
       {
         code: 'E_VERSION_PATH',
         hint: 'Write 3.5.11 or a later release of 3.5. To stay on 4.0, set `starrocks.version` to 4.0.16 again.',
@@ -563,7 +572,7 @@ describe('a change of the version is refused', () => {
     const leaves = becomes(newer, four);
     const silent = { ...leaves, cluster: unknownWithReason('nobody leads') };
     expect(codes(newer, silent)).toEqual(['E_VERSION_AND_MORE']);
-    const cut = { ...silent, hosts: { ...leaves.hosts, '10.0.0.4': unknownWithReason('cut off') } };
+    const cut = { ...leaves, hosts: { ...leaves.hosts, '10.0.0.4': unknownWithReason('cut off') } };
     expect(codes(newer, cut)).toEqual(['E_VERSION_AND_MORE']);
     const turned = cluster([{}, {}, { fe: 'observer' }], { version: '3.4.10' });
     expect(codes(turned, meets(turned, deployed(three)))).toEqual(['E_VERSION_AND_MORE']);

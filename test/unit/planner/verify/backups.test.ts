@@ -14,7 +14,7 @@ const late = (...all: ObservedBackup[]) =>
 test('the status text gives the age of the last backup, and of the last one that passed a test restore', () => {
   expect([describeBackupAge([], now), describeBackupAge([backup(5)], now)]).toMatchSnapshot();
   const text = describeBackupAge([backup(5), backup(72, true), backup(96, true)], now);
-  expect(text).toBe('The last backup is 5 h old, and the last proven one 3 days old.');
+  expect(text).toBe('The last backup is 5 h old, and the last tested one 3 days old.');
 });
 
 test('a backup is reported as late only after 1.5 times the interval in cluster.yaml', () => {
@@ -25,9 +25,9 @@ test('a backup is reported as late only after 1.5 times the interval in cluster.
 test('a test restore is reported as late only after 1.5 times its interval, or if there is none', () => {
   expect(late(backup(1), backup(252, true))).toEqual([]);
   expect(late(backup(1), backup(253, true))).toEqual([
-    'a proven backup every 1w: the last one from 2026-12-13 23:00 UTC',
+    'a test restore every 1w: the last one from 2026-12-13 23:00 UTC',
   ]);
-  expect(late(backup(1))).toEqual(['a proven backup every 1w: none']);
+  expect(late(backup(1))).toEqual(['a test restore every 1w: none']);
 });
 
 test('a cluster without any backup gets exactly one finding', () => {

@@ -43,7 +43,7 @@ describe('a node that misses heartbeats, but is still shown alive and answers pr
   it('counts as unhealthy in the majority, replica and health preconditions of a step', () => {
     const world = met(cluster(three), late('10.0.0.3/starrocks-fe', '10.0.0.3/starrocks-be'));
     expect(gate({ kind: 'quorum-without', node: '10.0.0.2/starrocks-fe' }, world)).toBe(
-      'without 10.0.0.2, 1 of 3 followers remain, but a majority needs 2 (not healthy: 10.0.0.3)',
+      'without 10.0.0.2, 1 of 3 followers remain, but a quorum needs 2 (not healthy: 10.0.0.3)',
     );
     expect(gate({ kind: 'replicas-without', nodes: ['10.0.0.2/starrocks-be'] }, world)).toBe(
       '2 BEs would be down (10.0.0.3/starrocks-be, 10.0.0.2/starrocks-be), but 3 replicas allow only 1',
@@ -91,9 +91,7 @@ describe('a node that misses heartbeats, but is still shown alive and answers pr
           },
         ]),
       );
-    expect(restart('starrocks-fe')).toEqual([
-      'the majority of followers is lost: 1 of 3 would be up, and 2 are needed',
-    ]);
+    expect(restart('starrocks-fe')).toEqual(['the quorum of followers is lost: 1 of 3 would be up, and 2 are needed']);
     expect(restart('starrocks-be')).toEqual(['replicas are lost: 2 BEs would be away, and replication allows 1']);
   });
 });

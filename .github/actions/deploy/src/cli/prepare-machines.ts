@@ -40,7 +40,7 @@ export async function prepareMachines(
   if (!yes && !canPromptUser())
     printNotice('Nothing was changed: nobody can answer here. `--yes` agrees to these changes.');
   if (!yes && !(canPromptUser() && (await askYesNo(`Make these changes on ${machines}, as root?`)))) return null;
-  printNotice('Working. Packages may take some minutes …');
+  printNotice('Working. Packages may take a few minutes …');
   const failures = new Map<string, string[]>();
   const done = await Promise.all(
     seen.machines.map(one => prepareOne(examiner, one, { fixableChecks: lacking, hostsByError: failures })),

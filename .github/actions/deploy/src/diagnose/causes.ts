@@ -1,4 +1,3 @@
-import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { DISK_FULL } from '#compiler/health/backend-checks.ts';
 import {
   type Advice,
@@ -31,10 +30,9 @@ import {
   isRunningWithLostData,
   lacksTabletsThatLeaderCounts,
 } from '../planner/world/cluster-view.ts';
-import { dockerStop, MOUNT_IT, rejoinCommand } from '../planner/world/node-advice.ts';
+import { adviceForForeignData, dockerStop, MOUNT_IT } from '../planner/world/node-advice.ts';
 import { findOlderCopy } from '../planner/world/older-copies.ts';
-import { serviceStateFolder } from '../planner/world/placement.ts';
-import { placeOfNode } from '../planner/world/refusal.ts';
+import { canRejoin, placeOfNode, rejoinCommand } from '../planner/world/refusal.ts';
 import { errorAnswerOf } from '../planner/world/world.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import { machineEvidenceOf, type NodeEvidence } from './evidence.ts';
@@ -114,20 +112,10 @@ const rejoinAdvice = (evidence: NodeEvidence): Advice => way`${rejoinDamaged(evi
 
 /** Returns what starts a node that has no data left. `rejoin` first checks that the others have everything. */
 const startEmpty = ({ node }: NodeEvidence): RemedyPhrase =>
-  node.row === null || node.container === null ? DEPLOY : phrase`run ${rejoinCommand(node, 'empty')}`;
+  canRejoin(node) ? phrase`run ${rejoinCommand(node, 'empty')}` : DEPLOY;
 
 const keepsSomeData = ({ node: { machine, service } }: NodeEvidence): boolean =>
   machine?.be[service.name]?.storage === 'partial';
-
-/** The files `member` must go with the data, because they name the other cluster too. */
-function foreignDataAdvice(evidence: NodeEvidence): Advice {
-  const { host, service } = evidence.node;
-  const folders = (...uses: readonly string[]) =>
-    service.folders.flatMap(folder => (uses.includes(folder.use) ? folder.host : []));
-  const members = [serviceStateFolder(host, service.name), ...folders('state-copy')].map(state => `${state}/member`);
-  const paths = joinWithAnd([...folders('meta', 'storage'), ...members]);
-  return way`Check that disk and machine are the right ones. If nobody needs that data, ${byHand('move-data-aside', `stop the container, move ${paths} aside by hand`)}, and ${startEmpty(evidence)}.`;
-}
 
 /** A deploy only waits for a container that runs, so the node must stop before it gets the compiled files back. */
 const editedFilesAdvice = ({ node }: NodeEvidence): Advice =>
@@ -480,7 +468,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       answerFromOtherClusterSymptom,
     ),
     cause:
-      'Two clusters exist: an FE of this one was once started with empty metadata and no helper, and founded its own.',
+      'Two clusters exist: an FE of this one was once started with empty metadata and no helper, and bootstrapped its own.',
     advice: way`Stop that FE with ${byHand('stop-container', '`docker stop starrocks-fe`')}. ${byHand('move-data-aside', 'move its metadata folder aside by hand, and both files `member`')}: in state/fe, and in the state folder beside the metadata. Then ${DEPLOY}: it joins again.`,
   },
   {
@@ -494,7 +482,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       clusterIdMismatchSymptom,
     ),
     cause: 'Its data belongs to another cluster.',
-    advice: foreignDataAdvice,
+    advice: ({ node }) => adviceForForeignData(node),
   },
   {
     code: 'D_TOKEN',
@@ -503,7 +491,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
       logLineSymptom(/token is not equal with helper node|Unmatched run mode with helper node|Unmatched token/i),
     ),
     cause: 'Its token differs from that of this cluster: its metadata or storage comes from another cluster.',
-    advice: foreignDataAdvice,
+    advice: ({ node }) => adviceForForeignData(node),
   },
   // --- Causes in a node's address, registration, ports or clock
   {
@@ -580,7 +568,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
         evidence.view.rows === null ? logLineSymptom(/InsufficientReplicasException/)(evidence) : null,
       ),
     ),
-    cause: 'No majority of followers is up, so none of them opens its ports.',
+    cause: 'No quorum of followers is up, so none of them opens its ports.',
     advice: way`Run ${command('start')}: it starts all FEs together.`,
   },
   {
@@ -684,7 +672,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     code: 'D_CRASHES',
     symptom: crashLoopSymptom,
     cause: 'The process exits soon after each start.',
-    advice: way`Read its log (${LOGS}) from the end: the reason is among the errors of its last start.`,
+    advice: anyOf(
+      way`Read its log (${LOGS}) from the end: the reason is among the errors of its last start.`,
+      way`If a new release or setting is the cause, ${worded({ edit: 'revert-commit' }, 'revert it')} and ${DEPLOY}.`,
+    ),
   },
   {
     code: 'D_SLOW',

@@ -16,12 +16,7 @@ import {
 } from '#compiler/health/way-out.ts';
 import { shortenText } from '../base/safe-text/visible.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER } from '../planner/conditions/access.ts';
-import {
-  adviceOfFix,
-  evaluateCondition,
-  type MachineCheckInput,
-  type MachineCondition,
-} from '../planner/conditions/condition.ts';
+import { adviceOfFix, evaluateCondition, type MachineCondition } from '../planner/conditions/condition.ts';
 import { DOCKER_WORKS } from '../planner/conditions/docker.ts';
 import {
   describeBlockedRoute,
@@ -41,6 +36,7 @@ import {
 } from '../planner/world/cluster-view.ts';
 import { healthFindingsOf, whyNodeDoesNotCount } from '../planner/world/health/cluster-health.ts';
 import {
+  adviceForGoneMachine,
   canElectLeader,
   findLostMajority,
   lostMajorityProblem,
@@ -49,7 +45,7 @@ import {
   type VoterCensus,
 } from '../planner/world/lost-majority.ts';
 import { memberEndpoint } from '../planner/world/member-rows.ts';
-import { replaceGoneMachine, USE_SUDO } from '../planner/world/node-advice.ts';
+import { USE_SUDO } from '../planner/world/node-advice.ts';
 import type { ObservedMachine, UnobservedCause } from '../planner/world/observed-machine.ts';
 import type { Refusal } from '../planner/world/refusal.ts';
 import { type UndeclaredMember, undeclaredMembers } from '../planner/world/unmatched-members.ts';
@@ -107,11 +103,11 @@ export function diagnoseCluster(
       v.frontends.some(node => isFollower(node) && whyNodeDoesNotCount(v, node) !== null));
   const nodes = withHealthFailures(v, isExplained ? all.filter(({ code }) => !CONSEQUENCES.has(code)) : all);
   return [
+    ...diagnoseDamagedMajority(v, nodes),
     ...machines,
     ...named.map(diagnoseRenamedRow),
     ...nodes,
     ...diagnoseBlockedRoutes(v, answers, nodes),
-    ...diagnoseDamagedMajority(v, nodes),
   ];
 }
 
@@ -130,7 +126,8 @@ function diagnoseLostMajority(v: ClusterView, census: VoterCensus): Diagnosis {
 function diagnoseDamagedMajority(v: ClusterView, found: readonly Diagnosis[]): Diagnosis[] {
   const mustRejoin = ({ key }: ClusterNode): boolean =>
     found.some(
-      ({ node, ways_out = [] }) => node === key && ways_out.flat().some(one => 'run' in one && one.run === 'rejoin'),
+      ({ node, code, ways_out = [] }) =>
+        node === key && (code === 'D_DROPPED' || ways_out.flat().some(one => 'run' in one && one.run === 'rejoin')),
     );
   const damaged = v.rows === null ? v.frontends.filter(mustRejoin) : [];
   const census = takeVoterCensus(v, new Set(damaged.map(({ host }) => host.address)));
@@ -310,7 +307,7 @@ const UNREACHED: readonly UnreachedCause[] = [
   {
     sign: 'E_HOST_KEY_CHANGED',
     code: 'D_HOST_KEY',
-    cause: 'The machine shows another host key than before: it was reinstalled, or another machine answers.',
+    cause: 'The machine shows a different host key than before: it was reinstalled, or another machine answers.',
     advice: way`Compare the fingerprint at the machine’s own console. If it was reinstalled, delete its old key (its lines in known_hosts, or ${worded({ edit: 'set', key: 'ssh.host_key' }, '`host_key`')} in cluster.yaml), then run ${command('trust')}.`,
   },
   {
@@ -366,12 +363,12 @@ const UNREACHED: readonly UnreachedCause[] = [
   },
 ];
 
-const silentMachine = (host: string): Omit<UnreachedCause, 'sign'> => ({
+const silentMachine = (host: CompiledHost, v: ClusterView): Omit<UnreachedCause, 'sign'> => ({
   code: 'D_UNREACHABLE',
   cause: 'The machine does not answer over SSH: it is down, or its network is.',
   advice: anyOf(
     manualWay('Look at the machine’s console.', 'reconnect'),
-    replaceGoneMachine(host),
+    adviceForGoneMachine(v, host),
     way`If it is away for a while, set ${yamlLine('maintenance', true)} for it.`,
   ),
 });
@@ -389,7 +386,7 @@ const HIDING: readonly (readonly [Diagnosis['code'], MachineCondition])[] = [
 /** Returns the reason why nobody can check the nodes of a machine; null if nothing prevents it. */
 function diagnoseMachine(
   host: CompiledHost,
-  fleet: MachineCheckInput['fleet'],
+  fleet: ClusterView,
   answer: KnownOrUnknown<ObservedMachine> | undefined,
 ): Diagnosis | null {
   const { address: node } = host;
@@ -397,7 +394,7 @@ function diagnoseMachine(
     const seen = answer?.reason ?? 'it was not asked';
     const { code, cause, advice } =
       UNREACHED.find(({ sign }) => (sign instanceof RegExp ? sign.test(seen) : sign === answer?.cause)) ??
-      silentMachine(node);
+      silentMachine(host, fleet);
     return { node, code, seen: seen.slice(0, 300), cause, ...asTodo(advice) };
   }
   const examined = { host, machine: answer.value, fleet };

@@ -38,7 +38,9 @@ export function ganttDrawing(bars: readonly TimelineBar[]): string[] | null {
   const sections = new Map<string, string[]>();
   for (const bar of bars) {
     const title =
-      bar.host === null ? stepTitle({ ...bar, service: null }) : `${bar.action} ${bar.service ?? ''}`.trim();
+      bar.host === null
+        ? stepTitle({ ...bar, service: null })
+        : `${bar.action === 'found' ? 'bootstrap' : bar.action} ${bar.service ?? ''}`.trim();
     const of = mermaidName(bar.host ?? 'cluster');
     const critical = isMixed && !bar.beside ? 'crit, ' : '';
     const row = `  ${mermaidName(title)} :${critical}${mermaidTime(bar.from)}, ${bar.to - bar.from}s`;

@@ -4,6 +4,7 @@ import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import type { Problem } from '../base/error.ts';
 import { decideNext } from '../planner/plan/next.ts';
 import { dependsOnReplicas } from '../planner/plan/replica-needs.ts';
+import { timeoutProblem } from '../planner/plan/timeout.ts';
 import {
   allBackends,
   buildView,
@@ -137,9 +138,8 @@ class ConvergeLoop {
     const { onProgress, signal } = this.#options;
     const tablets = decision.replica_obstacle === undefined || signal.aborted ? undefined : this.#options.tabletDetails;
     const lag = tablets?.describe(v.world) ?? '';
-    const over = signal.aborted
-      ? runCancelledProblem(`this was confirmed: ${decision.reason}`)
-      : this.#waitTimer.timeoutProblem(decision);
+    const late = this.#waitTimer.isOver(decision) ? timeoutProblem(v, decision) : null;
+    const over = signal.aborted ? runCancelledProblem(`this was confirmed: ${decision.reason}`) : late;
     if (over !== null && !signal.aborted) {
       if (decision.may_take_days) return this.#endedDraining(decision, v);
       if (decision.optional) return this.#spare([decision.reason]);

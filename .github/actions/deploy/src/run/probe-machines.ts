@@ -23,7 +23,7 @@ import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
  * nothing has found errors.
  */
 export async function diagnoseRun(options: RunOptions, machines: ClusterMachines, state: RunState): Promise<void> {
-  const hasFailed = state.problems.length > 0 && state.records.length > 0;
+  const hasFailed = state.problems.some(({ code }) => state.records.length > 0 || code === 'E_NOT_READY');
   const isSick =
     state.findings.some(({ severity }) => severity === 'error') && VERB_DESCRIPTIONS[options.mode].kind !== 'change';
   if (options.mode !== 'diagnose' && !hasFailed && !isSick) return;

@@ -41,7 +41,11 @@ import {
 import { collectLogs, diagnoseRun, preflight } from './probe-machines.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
 import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
-import { omitSideEffectsOfUnreachableHosts, unreachedMachineProblems } from './unreached-problems.ts';
+import {
+  omitSideEffectsOfUnreachableHosts,
+  unreachedMachineProblems,
+  withAdviceForGoneMachine,
+} from './unreached-problems.ts';
 
 /** Checks whether the cluster's backups are recent and intact. Only commands that change nothing call it. */
 type CheckBackups = (options: RunOptions, machines: ClusterMachines) => Promise<Pick<RunState, 'advice' | 'findings'>>;
@@ -91,7 +95,10 @@ async function carryOut(run: Run): Promise<void> {
   const unreached = new Map(
     [...machines.unreached].filter(([address]) => request.recovery?.lost.has(address) !== true),
   );
-  updateRunState(state, { problems: unreachedMachineProblems(unreached, request.hosts) });
+  const problems = unreachedMachineProblems(unreached, request.hosts);
+  updateRunState(state, {
+    problems: problems.map(one => withAdviceForGoneMachine(one, readOnlyView(desired.cluster, seen))),
+  });
   const { world: observed, ...news } = await gatherFactsForPlanner(options, machines, seen);
   updateRunState(state, { worldBefore: observed, world: observed, ...news });
   if (mode === 'logs') return updateRunState(state, { logs: await collectLogs(options, machines) });

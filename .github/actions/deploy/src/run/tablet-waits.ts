@@ -34,25 +34,16 @@ export class UnhealthyTabletMonitor {
     return this.#last.description;
   }
 
-  /** Extends the problem of a timed-out wait for tablets: names the affected tables, and says what to do. */
+  /** Extends the problem of a timed-out wait for tablets: names the affected tables, and quotes the scheduler. */
   async explain(problem: Problem, v: ClusterView): Promise<Problem> {
     const { replicas } = v.world;
-    if (!replicas.known)
-      return {
-        ...problem,
-        hint: 'Check the load on the leader. If it is only slow, raise `timeouts.query` and run again.',
-      };
+    if (!replicas.known) return problem;
     const error = v.rows?.leader == null ? null : await this.#readCloneError(v.rows.leader);
-    const lagging = Object.keys(replicas.value.versions_behind_by_table).sort();
-    const help =
-      lagging.length > 0
-        ? `New writes can leave a repaired replica behind again. Pause the loads into ${abbreviateList(lagging, TABLES_SHOWN)}, then deploy again.`
-        : '`npm run status` names the damage. Give these tables as many working BEs as they have replicas, or write `allow_outage: true` into cluster.yaml if their writes may fail for now.';
     const says = error === null ? '' : `StarRocks' tablet scheduler says: "${error}". `;
     return {
       ...problem,
       message: `${problem.message} Of the tables, ${this.describe(v.world)}.`,
-      hint: `${says}${help} To wait longer, raise \`timeouts.be_ready\`.`,
+      hint: `${says}${problem.hint}`,
     };
   }
 }

@@ -1,4 +1,7 @@
+import { type Advice, anyOf, manualWay } from '#compiler/health/way-out.ts';
 import type { DeployError, Problem } from '../base/error.ts';
+import type { ClusterView } from '../planner/world/cluster-view.ts';
+import { adviceForGoneMachine } from '../planner/world/lost-majority.ts';
 
 /**
  * Returns why machines could not be observed, with several unknown host keys as one problem.
@@ -36,3 +39,12 @@ export const omitSideEffectsOfUnreachableHosts = <P extends Problem>(
   planned: readonly P[],
   unreached: readonly Problem[],
 ): readonly P[] => (unreached.length === 0 ? planned : planned.filter(({ code }) => !CONSEQUENCES.has(code)));
+
+/** Adds the ways out for a silent member. Before the first deploy, a wrong address is the likelier cause. */
+export function withAdviceForGoneMachine(problem: Problem, v: ClusterView): Problem & Partial<Advice> {
+  const host = v.desired.hosts.find(({ address }) => address === problem.host);
+  const isDeployed = [...v.machines.values()].some(({ containers }) => containers.length > 0);
+  return host !== undefined && isDeployed && problem.code === 'E_UNREACHABLE'
+    ? { ...problem, ...anyOf(manualWay(problem.hint, 'reconnect'), adviceForGoneMachine(v, host)) }
+    : problem;
+}

@@ -2,8 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
+import { type Advice, adviceAt, anyOf, DEPLOY, singleWay, waiting, way, yamlKey } from '#compiler/health/way-out.ts';
 import type { Problem } from '../base/error.ts';
 import { diagnoseFromLog } from '../diagnose/diagnose.ts';
+import { adviceOfDiagnosis } from '../diagnose/diagnosis.ts';
 import { exitMayBeTransient, LOG_EXCERPT_MARKER, logExcerpt } from '../diagnose/logs.ts';
 import {
   allBackends,
@@ -13,7 +15,9 @@ import {
   holdsNoTablets,
   isNodeDown,
 } from '../planner/world/cluster-view.ts';
+import { DIAGNOSE } from '../planner/world/node-advice.ts';
 import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
+import type { Refusal } from '../planner/world/refusal.ts';
 import { type PlannerDecision, type Step, stoppedNodes } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
 import type { RunningJobs } from '../remote/starrocks/running-jobs.ts';
@@ -29,28 +33,18 @@ export class WaitTimer {
   #lastProgressAtMs = 0;
   #machinesObservedAtMs = 0;
 
-  timeoutProblem({
+  isOver({
     reason,
     limit_seconds,
-    limit_key,
     tablets_left: left = Number.POSITIVE_INFINITY,
-    replica_obstacle: obstacle,
-    hosts_to_observe,
-  }: Extract<PlannerDecision, { kind: 'wait' }>): Problem | null {
+  }: Extract<PlannerDecision, { kind: 'wait' }>): boolean {
     const now = performance.now();
     if (reason !== this.#waitReason || left < this.#tabletsLeft) {
       this.#waitReason = reason;
       this.#tabletsLeft = left;
       this.#lastProgressAtMs = now;
     }
-    if (now - this.#lastProgressAtMs < limit_seconds * 1000) return null;
-    return {
-      code: 'E_NOT_READY',
-      host: hosts_to_observe[0] ?? null,
-      step: 'wait',
-      message: `Timed out after ${limit_seconds} s${limit_key === null ? '' : ` (\`timeouts.${limit_key}\`)`} waiting until ${reason}${obstacle === undefined ? '' : `: ${obstacle}`}.`,
-      hint: DIAGNOSE_HINT,
-    };
+    return now - this.#lastProgressAtMs >= limit_seconds * 1000;
   }
 
   end(): void {
@@ -133,12 +127,13 @@ export class CrashLoopDetector {
   }
 }
 
-const crashLoopProblem = ({ key, host, container }: ClusterNode, ends: number): Problem => ({
+const crashLoopProblem = ({ key, host, container }: ClusterNode, ends: number): Refusal => ({
   code: 'E_NOT_READY',
   host: host.address,
   step: 'wait',
   message: `${key} stops soon after each start: ${ends} times while this run waited for it${container?.exit === undefined ? '' : `, the last time with exit code ${container.exit.code}`}.`,
-  hint: DIAGNOSE_HINT,
+  blocks: 'run',
+  ...DIAGNOSE,
 });
 
 const kindOf = (service: ServiceName): 'fe' | 'be' | null =>
@@ -153,9 +148,6 @@ export const nodesBeingWaitedFor = (
     node => hosts_to_observe.includes(node.host.address) && (service === null || node.service.kind === kindOf(service)),
   );
 
-/** The advice for a node that does not come up, until a cause is known. */
-const DIAGNOSE_HINT = 'Find the cause with `npm run repair -- diagnose` and `logs`, fix it, and deploy again.';
-
 /** Number of nodes whose log is shown. */
 const MAX_NODES_SHOWN = 3;
 
@@ -167,19 +159,20 @@ export async function addNodeDiagnosisToProblem(
   v: ClusterView,
 ): Promise<Problem> {
   const detail: string[] = [];
-  const causes: string[] = [];
+  const causes: Advice[] = [];
   for (const node of nodes.slice(0, MAX_NODES_SHOWN)) {
     const row = node.row === null ? 'no row' : `Alive=${node.row.alive} ${node.row.err_msg}`.trimEnd();
     const state = node.container === null ? 'no container' : `${node.container.state}, ${node.container.health}`;
     const log = await fetchLog(fleet, node).catch(() => '');
     const found = diagnoseFromLog(v, node, log);
-    if (found !== null) causes.push(`${node.key}: ${found.cause} ${found.todo}`);
+    if (found !== null)
+      causes.push(anyOf(`${node.key}: ${found.cause}`, adviceAt(node.host.address, adviceOfDiagnosis(found))));
     const lines = logExcerpt(log);
     detail.push(`${node.key}: ${row}; container ${state}${lines.length > 0 ? LOG_EXCERPT_MARKER : ''}`, ...lines);
   }
   const why = v.world.cluster.known ? '' : ` ${v.world.cluster.reason}.`;
-  const hint = causes.length === 0 ? problem.hint : [...causes, 'Then deploy again.'].join(' ');
-  return { ...problem, message: `${problem.message}${why}`, hint, detail };
+  const advice = causes.length === 0 ? null : anyOf(...causes, 'Then deploy again.');
+  return { ...problem, message: `${problem.message}${why}`, ...advice, detail };
 }
 
 interface Options extends Pick<ConvergeOptions, 'onProgress' | 'signal'> {
@@ -241,12 +234,20 @@ export class RunningJobWaiter {
   }
 }
 
-const jobsRunningProblem = (jobs: KnownOrUnknown<RunningJobs>, seconds: number): Problem => ({
+const jobsRunningProblem = (jobs: KnownOrUnknown<RunningJobs>, seconds: number): Refusal => ({
   code: 'E_JOBS_RUNNING',
   host: null,
   step: 'wait',
   message: `Nodes were not restarted, because these still ran after ${seconds} s: ${listed(jobs)}.`,
-  hint: 'Deploy again when they have finished, or raise `timeouts.jobs`. To restart nodes anyway, remove `interrupt_jobs: false` from cluster.yaml.',
+  blocks: 'run',
+  ...anyOf(
+    way`${waiting('wait until they have finished')} and ${DEPLOY} again,`,
+    way`or raise ${yamlKey('timeouts.jobs')}.`,
+    singleWay(
+      { edit: 'set', key: 'interrupt_jobs', value: true },
+      'To restart nodes anyway, remove `interrupt_jobs: false` from cluster.yaml.',
+    ),
+  ),
 });
 
 const areNone = (jobs: KnownOrUnknown<RunningJobs>): boolean => jobs.known && jobs.value.size === 0;

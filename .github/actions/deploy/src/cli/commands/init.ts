@@ -58,7 +58,7 @@ export const INIT_COMMAND: CommandDefinition = {
       .argument('[folder]', 'where to write it', '.')
       .option('--cluster <name>', 'only add clusters/NAME/cluster.yaml to the repository that is there')
       .option('--name <name>', 'name of the cluster; default: that of the folder')
-      .option('--hosts <machines>', 'its machines, separated by commas; the first one founds the cluster')
+      .option('--hosts <machines>', 'its machines, separated by commas; the first one bootstraps the cluster')
       .option('--version <release>', 'the StarRocks release to deploy')
       .option('--ssh-user <name>', 'SSH user of the machines; a user other than root gets `sudo: true`')
       .option('--ssh-port <port>', 'SSH port of the machines')

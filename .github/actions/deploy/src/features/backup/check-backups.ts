@@ -191,7 +191,7 @@ export async function markBackupProven(
   values: readonly string[] = [],
 ): Promise<void> {
   const rows = Object.fromEntries(results.flatMap(one => ('rows' in one ? [[one.name, one.rows]] : [])));
-  const note = 'The bucket does not know yet that this backup has proven itself.';
+  const note = 'The bucket does not know yet that this backup has passed a test restore.';
   await writeMark(run, `${name}/${BACKUP_FILE_NAMES.proof}`, { rows, values }, note);
 }
 

@@ -35,7 +35,7 @@ export function runTestRestore(options: RunOptions, means?: BackupRunTestOverrid
   return run.report(chooseAndProve(run), {
     code: 'E_CANCELLED',
     step: 'prove',
-    message: 'The run was interrupted before the backup had proven itself.',
+    message: 'The run was interrupted before the backup had passed a test restore.',
     hint: 'Run it again. The next backup deletes what this one has brought back.',
   });
 }

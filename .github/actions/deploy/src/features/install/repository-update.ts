@@ -146,7 +146,7 @@ export async function compileWithNewRelease(program: string, folder: string): Pr
   throw new DeployError({
     code: 'E_CLUSTER_FILE',
     message: 'The new version is in place, and cluster.yaml does not compile with it.',
-    hint: 'Fix what it says, and run `npm run compile`. To go back: git checkout .',
+    hint: 'Fix what it says, and run `npm run compile`. To roll back: git checkout .',
     detail: stderr.trim().split('\n'),
   });
 }
@@ -173,7 +173,7 @@ const olderRelease = (installed: string, next: string): DeployError =>
   new DeployError({
     code: 'E_OLDER_RELEASE',
     message: `This repository has ${installed}, and ${next} is older.`,
-    hint: 'To go back, revert the commit of the update.',
+    hint: 'To roll back, revert the commit of the update.',
   });
 
 /**

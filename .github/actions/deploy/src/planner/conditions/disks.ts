@@ -234,7 +234,7 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
       const folders = unwritableFolders(examined, 'read-only');
       return folders !== '' && `${folders} on ${examined.host.address} is on a file system that is mounted read-only.`;
     },
-    whyItMatters: 'Linux does that after errors of a disk.',
+    whyItMatters: 'Linux does that after disk errors.',
     fix: examined => ({
       todo: 'See `dmesg` there for disk errors, and mount it read-write',
       command: `sudo mount -o remount,rw ${mountOf(examined)}`,

@@ -107,7 +107,7 @@ export const DOCKER_HAS_SPACE = conditionFromShellProbes({
       free * 1024 < 10e9 &&
       `The disk of Docker's own folder on ${host.address} has ${formatGigabytes(free * 1024)} free.`,
   ),
-  whyItMatters: 'Images need some GB, and without space containers cannot write outside of their data folders.',
+  whyItMatters: 'Images need several GB, and without space containers cannot write outside of their data folders.',
   fix: {
     todo: 'Big queries and refreshes of materialized views spill there too. Remove old container logs, and the images that no container uses if you can get them again',
     command: 'docker system df && docker image prune --all',
@@ -159,7 +159,7 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
       const reload = runCommandChange('systemctl', 'reload', 'docker');
       // In a swarm, Docker does not start with live-restore.
       if (conf === 'none' && swarm === 'inactive')
-        return automaticFix('Let containers go on while Docker restarts (live-restore)', [...LIVE_RESTORE, reload]);
+        return automaticFix('Keep containers running while Docker restarts (live-restore)', [...LIVE_RESTORE, reload]);
       return {
         todo: 'Write `"live-restore": true` into /etc/docker/daemon.json',
         command: shellCommandOfChanges([reload]),
@@ -178,9 +178,9 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
       const absent = [...images].filter(image => (machine.image_ids_by_reference[image] ?? null) === null);
       return absent.length > 0 && `Images are missing on ${host.address}: ${absent.join(', ')}.`;
     },
-    whyItMatters: 'A deploy pulls them, which takes some minutes.',
+    whyItMatters: 'A deploy pulls them, which takes a few minutes.',
     fix: ({ host }) => ({
-      todo: 'Pull them before, to save that time',
+      todo: 'Pull them in advance, to save that time',
       command: [...new Set(allServicesOf(host).map(({ image }) => `docker pull ${shellQuote(image)}`))].join(' && '),
     }),
   },

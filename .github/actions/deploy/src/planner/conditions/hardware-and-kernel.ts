@@ -50,7 +50,7 @@ export const HAS_AVX2 = conditionFromShellProbes({
     avx2: 'if [ "$(uname -m)" != x86_64 ]; then echo -; elif grep -qw avx2 /proc/cpuinfo; then echo yes; else echo no; fi',
   },
   findFault: ({ avx2 }, { host }) => avx2 === 'no' && `The processor of ${host.address} has no AVX2.`,
-  whyItMatters: 'A BE is built for AVX2, and ends at once without it.',
+  whyItMatters: 'A BE is built for AVX2, and crashes at once without it.',
   fix: {
     todo: 'Give the virtual machine the processor type "host", or move the BE to another machine',
     command: 'grep -c avx2 /proc/cpuinfo',
@@ -107,7 +107,7 @@ export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
     refusalCode: null,
     factCommands: { cpus: `grep -c '^processor' /proc/cpuinfo` },
     findFault: numericProbeCheck('cpus', (cpus, { host }) => cpus < 4 && `${host.address} has ${cpus} processors.`),
-    whyItMatters: 'StarRocks wants 8 for an FE and 16 for a BE.',
+    whyItMatters: 'StarRocks recommends 8 for an FE and 16 for a BE.',
     fix: { todo: 'Use a larger machine, if queries are slow', command: 'nproc' },
   }),
   HAS_ENOUGH_MEMORY,
@@ -119,7 +119,7 @@ export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
     factCommands: null,
     findFault: ({ host, machine: { memory_bytes } }) =>
       memory_bytes < 8 * 2 ** 30 && `${host.address} has ${gib(memory_bytes)} of memory.`,
-    whyItMatters: 'StarRocks wants 16 GB for an FE and 64 GB for a BE.',
+    whyItMatters: 'StarRocks recommends 16 GB for an FE and 64 GB for a BE.',
     fix: { todo: 'Use a larger machine, if nodes are killed', command: 'free -h' },
   },
   conditionFromShellProbes({
@@ -129,14 +129,14 @@ export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
     refusalCode: null,
     factCommands: { last_oom_kill: 'kills | tail -n 1' },
     findFault: ({ last_oom_kill: last }, { host }) =>
-      last !== '' && `The kernel of ${host.address} killed processes to free memory, at last: ${last}.`,
+      last !== '' && `The kernel of ${host.address} killed processes to free memory, most recently: ${last}.`,
     whyItMatters: 'It may kill an FE or a BE next.',
     fix: { todo: LOWER_MEMORY_HINT, command: 'sudo dmesg | grep -i "out of memory"' },
   }),
 ];
 
 export const sysctlFix = (name: string, value: string | number): ConditionFix =>
-  automaticFix(`Set ${name}, also for the time after a reboot`, [{ kind: 'setting', name, value: String(value) }]);
+  automaticFix(`Set ${name} permanently`, [{ kind: 'setting', name, value: String(value) }]);
 
 /** Returns the probe command that prints the value of a sysctl on a machine. */
 export const readSysctlCommand = (name: string): string => `value /proc/sys/${name.replaceAll('.', '/')}`;
@@ -204,7 +204,7 @@ export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
       'vm.max_map_count',
       'be',
       [262_144, ANY],
-      'A BE under load ends when it may not map more memory.',
+      'A BE under load crashes if it cannot map more memory.',
     ),
     checkedBefore: 'add',
   },

@@ -81,7 +81,7 @@ const NAMES_STAY = conditionFromShellProbes({
   factCommands: { passing_lines: 'passing_lines "$3"' },
   findFault: ({ passing_lines }, { host }) => {
     const names = passingLines(passing_lines).map(line => line.split(' ')[1]);
-    const seen = `At the next boot of ${host.address}, cloud-init writes /etc/hosts anew, without ${names.join(', ')}.`;
+    const seen = `At the next boot of ${host.address}, cloud-init rewrites /etc/hosts, without ${names.join(', ')}.`;
     return names.length > 0 && seen;
   },
   whyItMatters: 'The nodes there look up these names.',

@@ -99,7 +99,7 @@ function nextFailure(
   const unread = away > 0 && left === 0;
   const writes = away > 0 && all - then > maxBackendsDown(all);
   const says = [
-    ...(leaderless ? ['there is no leader until a majority is back'] : []),
+    ...(leaderless ? ['there is no leader until the quorum is back'] : []),
     ...(unread ? ['tablets with all their replicas on these BEs cannot be read'] : []),
     ...(fe ? ['if one more FE fails, there is no leader until one is back'] : []),
     ...(unread

@@ -1,6 +1,7 @@
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { adoptContainersRule, refuseAdoptingMismatchedContainersRule } from '../rules/adopt.ts';
 import { unblacklistAfterFailureRule, unblacklistHealthyBackendsRule } from '../rules/blacklist.ts';
+import { asSkipped, mayChangeTheRest, withoutBlockedParts } from '../rules/blocked-parts.ts';
 import { restartOneFullFrontendRule } from '../rules/full-frontends.ts';
 import {
   addBackendsRule,
@@ -23,6 +24,7 @@ import {
   cancelDrainsRule,
   changeFrontendRolesRule,
   drainBackendsRule,
+  drainBeforeReleaseChangeRule,
   removeBackendsRule,
   removeDeadBackendsRule,
   removeDeadFrontendsRule,
@@ -54,7 +56,7 @@ import {
   startRebootedFrontendsRule,
 } from '../rules/reboot.ts';
 import { recoverRule } from '../rules/recover.ts';
-import { deselectMachinesWithProblems, problemsOfSkippedMachines, refusalsOfRun } from '../rules/refusals.ts';
+import { refusalsOfRun } from '../rules/refusals.ts';
 import { awaitCopiedTabletsRule, refuseRejoinRule, rejoinNodeRule } from '../rules/rejoin.ts';
 import {
   dropUndeclaredMembersRule,
@@ -79,8 +81,10 @@ import {
   awaitStartedNodesRule,
   startBackendsThatAreDownRule,
   startFrontendsThatAreDownRule,
+  startNodesOfOtherReleaseRule,
 } from '../rules/start-nodes.ts';
 import {
+  changeReleaseOfCrashingFollowerRule,
   checkpointMetadataAfterDowngradeRule,
   checkpointMetadataBeforeReleaseChangeRule,
   restoreBalancingAfterReleaseChangeRule,
@@ -97,6 +101,8 @@ import {
   sqlReconcileRule,
 } from '../rules/without-restart.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
+import { movedNodes } from '../world/moved-machines.ts';
+import type { Refusal } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 
 /**
@@ -106,13 +112,48 @@ import type { PlannerDecision } from '../world/step.ts';
  */
 export function decideNext(v: ClusterView): PlannerDecision {
   const { intent } = v.request;
-  const held = problemsOfSkippedMachines(v);
-  const after: readonly Rule[] =
-    held.length === 0 ? RULES_BY_INTENT[intent] : [() => postponeChanges(held), ...RULES_BY_INTENT[intent]];
-  const decision = firstDecisionOfRules(after, deselectMachinesWithProblems(v));
+  const { view, skipped } = withoutBlockedParts(v);
+  const decision =
+    skipped.length === 0 ? firstDecisionOfRules(RULES_BY_INTENT[intent], v) : decideWithout(skipped, view);
   if (decision === null) return { kind: 'done' };
   const ends = intent === 'converge' && decision.kind === 'blocked' && decision.optional === true;
   return ends ? { kind: 'done', postponed: decision.problems } : decision;
+}
+
+function decideWithout(skipped: readonly Refusal[], v: ClusterView): PlannerDecision | null {
+  const { intent } = v.request;
+  const isRestricted = intent === 'converge' && !mayChangeTheRest(v);
+  const rules = isRestricted ? [startSoundNodesRule] : RULES_BY_INTENT[intent].filter(rule => rule !== refuse);
+  const decision = firstDecisionOfRules([() => postponeChanges(skipped.map(asSkipped)), ...rules], v);
+  if (decision?.kind !== 'blocked') return decision;
+  if (decision.optional !== true) return refuseIfAnyProblems([...skipped, ...decision.problems]);
+  return isRestricted || intent === 'start' ? refuseIfAnyProblems(skipped) : decision;
+}
+
+/** Starts the members that are down, and changes nothing else. */
+function startSoundNodesRule(v: ClusterView): PlannerDecision | null {
+  if (movedNodes(v).length > 0) return null;
+  const awaitElection = Object.keys(v.progress.started_nodes).length > 0 ? [awaitLeaderRule] : [];
+  const rules =
+    v.rows === null
+      ? [
+          refuseIfMetadataMajorityLostRule,
+          coldStartFollowersRule,
+          changeReleaseOfCrashingFollowerRule,
+          ...awaitElection,
+        ]
+      : [
+          moveAsideUnusableMetadataRule,
+          moveAsideDroppedFeMetadataRule,
+          startFrontendsThatAreDownRule,
+          startBackendsThatAreDownRule,
+          startNodesOfOtherReleaseRule,
+          awaitStartedNodesRule,
+        ];
+  const decision = firstDecisionOfRules(rules, v);
+  return (
+    stopBackendThatLostDataRule(v) ?? (decision?.kind === 'wave' ? uploadFilesAndPullImagesRule(v) : null) ?? decision
+  );
 }
 
 const CONVERGE: readonly Rule[] = [
@@ -124,6 +165,7 @@ const CONVERGE: readonly Rule[] = [
   bootstrapNewClusterRule,
   refuseIfMetadataMajorityLostRule,
   coldStartFollowersRule,
+  changeReleaseOfCrashingFollowerRule,
   restartOneFullFrontendRule,
   awaitLeaderRule,
   // Rules that need a leader.
@@ -157,6 +199,7 @@ const CONVERGE: readonly Rule[] = [
   removeFrontendsRule,
   sqlReconcileRule('label'),
   removeDeadBackendsRule,
+  drainBeforeReleaseChangeRule,
   checkpointMetadataBeforeReleaseChangeRule,
   saveBalancingSettingsRule,
   suspendBalancingRule,

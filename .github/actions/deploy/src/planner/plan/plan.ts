@@ -3,8 +3,8 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { isChangeUntried } from '../rules/backend-waves.ts';
 import { unblacklistWaveAfterSteps } from '../rules/blacklist.ts';
+import { withoutBlockedParts } from '../rules/blocked-parts.ts';
 import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/lost-disks.ts';
-import { deselectMachinesWithProblems } from '../rules/refusals.ts';
 import { restartNextBackends } from '../rules/rolling-restart.ts';
 import { needsCanaryBackend, restartWithDeclaredVersion } from '../rules/upgrade.ts';
 import { mustWaitForFreedMemory } from '../rules/without-restart.ts';
@@ -74,7 +74,7 @@ const MAX_WAVES_EACH = 8;
  * what that would refuse.
  */
 export function makePlan(desired: ClusterJson, world: World, request: RunRequest): Plan {
-  const { problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery, ...unfolded } = withUrgentStop(
+  const { problems, postponed, isStuckWaiting, waitsForDrain, waitsForRecovery, ...unfolded } = withUrgentSteps(
     simulateRun(desired, world, request),
   );
   // If every change that needs the uploads is postponed, the uploads are useless.
@@ -83,7 +83,9 @@ export function makePlan(desired: ClusterJson, world: World, request: RunRequest
   const touched = new Set(waves.flatMap(wave => wave.steps.map(step => step.host)));
   // The plan cannot see past a wait that only the live cluster can end, so the run may touch any reachable machine.
   // Nor can it see which BEs a recovered FE needs restarted.
-  const broken = new Set(failuresAmongPostponedChanges(postponed).map(({ host }) => host));
+  const broken = new Set(
+    failuresAmongPostponedChanges(postponed).flatMap(({ blocks, host }) => (blocks === 'machine' ? host : [])),
+  );
   const may = (address: string) =>
     touched.has(address) ||
     ((isStuckWaiting || request.intent === 'recover') && world.hosts[address]?.known === true && !broken.has(address));
@@ -103,11 +105,23 @@ export function makePlan(desired: ClusterJson, world: World, request: RunRequest
 
 type SimulatedRun = Omit<Plan, 'digest' | 'hosts'> & { readonly isStuckWaiting: boolean };
 
+/** Whether the plan only starts nodes, and is then refused for other nodes or machines. */
+function startsSoundNodes({ waves, problems }: SimulatedRun): boolean {
+  const actions = waves.flatMap(wave => wave.steps.map(step => step.action));
+  return (
+    actions.includes('start') &&
+    actions.every(action => ['prepare', 'aside', 'start'].includes(action)) &&
+    problems.every(({ blocks }) => blocks !== 'run')
+  );
+}
+
 /**
- * If the plan stops a BE that has lost data, turns the plan's refusals into failures that are reported at the end. A
- * refusal would prevent the run, but that stop is urgent.
+ * A refusal prevents all steps of a plan. But the stop of a BE that has lost data is urgent, and so is the start of sound
+ * nodes, and a recovery must run up to its question. In such a plan, the refusals become failures that are reported at the end.
  */
-const withUrgentStop = (plan: SimulatedRun): SimulatedRun =>
+const withUrgentSteps = (plan: SimulatedRun): SimulatedRun =>
+  startsSoundNodes(plan) ||
+  (plan.waves.length > 0 && plan.problems.some(({ code }) => code === 'E_RECOVERY_LOSS')) ||
   plan.waves.some(({ title }) => title === STOP_DATA_LOSS_BACKEND_TITLE)
     ? { ...plan, problems: [], postponed: [...plan.postponed, ...plan.problems.map(asFailingPostponedChange)] }
     : plan;
@@ -156,7 +170,7 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
     // Steps after a drain are left to a later run. Optional steps are not, because they run before the wait for the
     // drain.
     const isLeftToLaterRun = waitsForDrain && decision.optional !== true;
-    const all = planBackendRollout(deselectMachinesWithProblems(v), decision);
+    const all = planBackendRollout(withoutBlockedParts(v).view, decision);
     for (const { title, steps, worldBefore } of all?.waves ?? [{ ...decision, worldBefore: at }])
       waves.push({ title, steps, worldBefore, ...(isLeftToLaterRun ? { isLeftToLaterRun } : {}) });
     waitsForDrain ||= decision.steps.some(step => step.action === 'drain');

@@ -123,7 +123,7 @@ function quorumLost(desired: ClusterJson, truth: SimulatedClusterState, steps: r
   const needed = majority(voters.length);
   if (left === up.length || up.length < needed) return [];
   if (left < needed)
-    return [`the majority of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
+    return [`the quorum of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
   const sound = up.filter(row => failedChecksOfFrontend(desired, truth.world, row.host, 'mounted').length === 0);
   const kept = sound.filter(row => !stops.has(nodeKey(row.host, 'starrocks-fe'))).length;
   // An FE that only lags, or has a wrong clock, still acknowledges the journal.
@@ -134,7 +134,7 @@ function quorumLost(desired: ClusterJson, truth: SimulatedClusterState, steps: r
   );
   return !takesVote || kept >= needed
     ? []
-    : [`the majority rests on followers that fail a health check: ${kept} of ${voters.length} would be sound`];
+    : [`the quorum rests on followers that fail a health check: ${kept} of ${voters.length} would be sound`];
 }
 
 /** Like `quorumLost`, for FEs that lead and follow but show no rows, because they have no free connection. */
@@ -149,7 +149,7 @@ function quorumLostWithoutRows(desired: ClusterJson, truth: SimulatedClusterStat
   const stops = nodesTakenDown(desired, truth, operationsOf(steps));
   const [left, needed] = [up.filter(({ key }) => !stops.has(key)).length, majority(voters.length)];
   if (left === up.length || left >= needed) return [];
-  return [`the majority of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
+  return [`the quorum of followers is lost: ${left} of ${voters.length} would be up, and ${needed} are needed`];
 }
 
 /**
@@ -179,7 +179,7 @@ export function leaderLosesMajority(truth: SimulatedClusterState, steps: readonl
       .at(-1)?.kind === 'stop';
   const beside = steps.filter((step, at) => !isLeaderDown(step, at));
   const left = up.filter(({ host }) => host === leader || beside.every(step => stopsOf(step, host).length === 0));
-  return left.length < majority(voters.length) ? ['the leader loses its majority while it runs'] : [];
+  return left.length < majority(voters.length) ? ['the leader loses its quorum while it runs'] : [];
 }
 
 /**
@@ -356,7 +356,7 @@ function wrongStart(
   ];
   const founded = cluster !== null || all.some(one => one.metadata === 'whole' || one.state.joined_cluster_id !== null);
   const alone = (fe?.state.peers ?? []).length === 0 && host === desired.master_host;
-  return founded && alone ? ['an FE with empty metadata and nobody to join founds a second cluster'] : [];
+  return founded && alone ? ['an FE with empty metadata and nobody to join bootstraps a second cluster'] : [];
 }
 
 /**
@@ -414,7 +414,7 @@ function dataGivenUp(
   const answer = world.hosts[host];
   const data = answer?.known === true ? answer.value.be[service] : undefined;
   if (data?.lost_folders?.some(one => one.unmounted && folders.includes(one.path)) === true) {
-    return ['a disk that is only not mounted is given up'];
+    return ['a disk that is merely unmounted is given up'];
   }
   if (desired.hosts.some(one => one.address === host && one.disks_lost === true)) return [];
   if (data?.storage === 'empty') return ['a BE gives up all its data, and nobody has said that it is lost'];
@@ -494,7 +494,7 @@ function wrongStatement(
         ...(row?.alive === true && truth.downMachinesByAddress[statement.host] === undefined && !mustRun
           ? ['an FE that runs is dropped, and answers from old metadata']
           : []),
-        ...(up < majority(others.length) ? ['an FE is dropped, and the others are no majority'] : []),
+        ...(up < majority(others.length) ? ['an FE is dropped, and the others have no quorum'] : []),
       ];
     }
     case 'addBackend': {
@@ -505,7 +505,7 @@ function wrongStatement(
       );
       const hasData = Object.values(machine?.be ?? {}).some(data => data?.storage !== 'empty');
       const old = backends.find(row => before.includes(row.host) && row.heartbeat_port === statement.port);
-      return hasData && (old?.tablet_num ?? 0) > 0 ? ['a BE with data is registered anew, and loses its tablets'] : [];
+      return hasData && (old?.tablet_num ?? 0) > 0 ? ['a BE with data is registered again, and loses its tablets'] : [];
     }
     case 'dropBackend': {
       const row = backends.find(one => isBackendAt(one, statement));

@@ -193,7 +193,7 @@ export function exploreStates(
  * The error for a step that does not change the state's key. The search would otherwise skip the next state as already
  * visited, and wrongly report that it has checked everything.
  */
-const STEP_WITHOUT_EFFECT = 'the proof sees no effect of a step, so it cannot judge the steps after it';
+const STEP_WITHOUT_EFFECT = 'the simulation sees no effect of a step, so it cannot judge the steps after it';
 
 /** States that a run without faults reaches again and again. */
 function statesInCycles(path: ReadonlyMap<string, string>): Set<string> {
@@ -233,7 +233,7 @@ function violationOfDecision(
         decision.may_take_days !== true &&
         !state.needsPerson &&
         Object.keys(state.downMachinesByAddress).length === 0
-        ? `it waits for ever: ${decision.reason}`
+        ? `it waits forever: ${decision.reason}`
         : null;
     case 'done':
       // After a fault that only a person can fix, the run may end with postponed changes.

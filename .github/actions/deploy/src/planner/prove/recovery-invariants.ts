@@ -20,7 +20,9 @@ export function recoveryViolations(world: World, operation: Operation, step: Ste
     return broken({
       'the FEs are reset while one leads': world.cluster.known,
       'the FEs are reset while another one runs': others.some(runsFrontend),
-      'the FEs are reset a second time': machines.some(([, { fe }]) => fe.recovery !== undefined),
+      'the FEs are reset a second time': machines.some(
+        ([address, { fe }]) => fe.recovery !== undefined && (address === host || fe.recovery !== 'reset'),
+      ),
       'metadata is reset that was not copied': earlier.every(({ kind }) => kind !== 'copyMetadata'),
     });
   }

@@ -229,7 +229,10 @@ export function upgradeOrderViolations(
     step.operations.flatMap((operation, at) => {
       if (operation.kind !== 'activate') return [];
       const old = left.find(one => isOf(one, operation));
-      if (old === undefined) return [];
+      if (old === undefined)
+        return joinsOutOfTurn(desired, truth, operation, left)
+          ? `${stepTitle(step)}: a BE would be older than an FE`
+          : [];
       const before = step.operations.slice(0, at);
       const ended = step.waitsForEarlierSteps ? steps.slice(0, nth).flatMap(one => one.operations) : [];
       const still = left.filter(one => !ended.some(done => done.kind === 'activate' && isOf(one, done)));
@@ -242,6 +245,21 @@ export function upgradeOrderViolations(
 
 const isOf = ({ host, container }: OtherReleaseContainer, operation: Activation): boolean =>
   host === operation.host && container.service === operation.service;
+
+/** Whether a node gets its first container while nodes of the other kind have yet to change their release. */
+function joinsOutOfTurn(
+  desired: ClusterJson,
+  { world }: SimulatedClusterState,
+  { service, expected_digest }: Activation,
+  left: readonly OtherReleaseContainer[],
+): boolean {
+  if (expected_digest !== null || !world.cluster.known || isProxyOrMonitoringService(service)) return false;
+  const isFe = service === 'starrocks-fe';
+  return left.some(
+    ({ container, release }) =>
+      (container.service === 'starrocks-fe') !== isFe && compareReleases(release, desired.version) < 0 === isFe,
+  );
+}
 
 type Activation = Extract<Operation, { kind: 'activate' }>;
 
@@ -330,7 +348,11 @@ function wrongChange(
     one => one.container.service === 'starrocks-fe' && one.host !== host && voters.has(one.host),
   );
   const machine = truth.world.hosts[host];
-  const knows = fe && machine?.known === true && machine.value.fe.metadata === 'whole';
+  const knows =
+    fe &&
+    machine?.known === true &&
+    machine.value.fe.metadata === 'whole' &&
+    before.every(one => one.kind !== 'asideMetadata');
   const balanced = Object.values(upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance !== 'true');
   return [
     ...(fe && up && waitingBes.some(older) ? ['an FE is upgraded before every BE is'] : []),
@@ -338,7 +360,7 @@ function wrongChange(
     ...(leads && followersLeft ? ['the leader changes its release before the followers'] : []),
     ...(knows && !before.some(one => one.kind === 'copyMetadata') ? ['its metadata was not copied'] : []),
     ...(knows && !up && !machine.value.fe.state.reads_newer_journal && seriesOf(release) !== seriesOf(desired.version)
-      ? ['the older FE would end itself at the first journal entry that it does not know']
+      ? ['the older FE would exit at the first journal entry that it does not know']
       : []),
     ...(balanced && !fe ? ['a BE is away while tablets are balanced'] : []),
   ];

@@ -32,7 +32,7 @@ export function tabletViolations(
       ids.some(id => stopping.has(id)) &&
       2 * ids.filter(id => !away.has(id)).length <= wanted_replicas,
   );
-  return hurt === undefined ? [] : [`replicas are lost: tablets of ${hurt.tables[0]} would have no majority`];
+  return hurt === undefined ? [] : [`replicas are lost: tablets of ${hurt.tables[0]} would have no quorum`];
 }
 
 /**

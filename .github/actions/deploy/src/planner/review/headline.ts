@@ -44,7 +44,7 @@ export function planHeadline(
   },
 ): string {
   if (base === null) {
-    return `founds the cluster on ${plural(hosts.length, 'machine')}, with ${head.master_host} as its first FE`;
+    return `bootstraps the cluster on ${plural(hosts.length, 'machine')}, with ${head.master_host} as its first FE`;
   }
   const recovered = steps.find(({ operations }) => operations.some(({ kind }) => kind === 'writeRecovery'));
   if (recovered !== undefined) return `makes the FE on ${recovered.host} the only one, with its metadata`;
@@ -158,9 +158,9 @@ function lostSettings(desired: ClusterJson, world: World, steps: readonly Step[]
 }
 
 const RELEASE_CHANGE_WARNING =
-  'The release changes: try it on a test cluster first. To go back, revert this change; the older release may be unable to read what the newer one wrote.';
+  'The release changes: try it on a test cluster first. To roll back, revert this change; the older release may be unable to read what the newer one wrote.';
 const LEADER_RESTART_WARNING =
-  'The leader restarts: writes and DDL pause for some seconds while another FE is elected.';
+  'The leader restarts: writes and DDL pause for a few seconds while another FE is elected.';
 
 /** Whether all nodes of this removed machine have already been dropped from the cluster. */
 function hasLeft({ rows, leavingFrontends, leavingBackends }: ClusterView, address: string): boolean {
@@ -198,7 +198,7 @@ function toolTexts(steps: readonly Step[]): string[] {
   const hosts = (some: readonly Step[] = []): string => listed(some.flatMap(({ host }) => host ?? []));
   return [
     ...(monitors?.length ? [`changes the monitoring on ${hosts(monitors)}`] : []),
-    ...(proxies?.length ? [`changes the proxy of clients on ${hosts(proxies)}`] : []),
+    ...(proxies?.length ? [`changes the client proxy on ${hosts(proxies)}`] : []),
   ];
 }
 
@@ -311,7 +311,7 @@ export function describeDataFolders(
       ? ''
       : ` (${Math.floor(Math.min(...disks.map(({ free_bytes }) => free_bytes)) / GB)} GB free, or more)`;
   return [
-    `Data goes to ${abbreviateList(folders, SHOWN_FOLDERS)}${on}${room}. Another disk later means a copy of all data.`,
+    `Data goes to ${abbreviateList(folders, SHOWN_FOLDERS)}${on}${room}. Moving it later means copying all of it.`,
   ];
 }
 

@@ -13,9 +13,9 @@ import { FULL_DEPLOY } from '../world/cluster-view.ts';
 import { describeContainerDefinitionChanges } from '../world/describe-changes.ts';
 import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/member-rows.ts';
-import { nodeServicesOf, servicePlacementsOf } from '../world/placement.ts';
+import { asLeavingHost, nodeServicesOf, servicePlacementsOf } from '../world/placement.ts';
 import type { Step } from '../world/step.ts';
-import { nodeKey, type World } from '../world/world.ts';
+import { IN_MAINTENANCE, nodeKey, type World } from '../world/world.ts';
 import {
   confChangesByFile,
   type DeploySettingChange,
@@ -85,11 +85,7 @@ const withMaintenance = (head: ClusterJson, world: World): World => ({
   ...world,
   hosts: {
     ...world.hosts,
-    ...Object.fromEntries(
-      head.hosts
-        .filter(host => host.maintenance)
-        .map(host => [host.address, unknownWithReason('it is in maintenance')]),
-    ),
+    ...Object.fromEntries(head.hosts.filter(host => host.maintenance).map(host => [host.address, IN_MAINTENANCE])),
   },
 });
 
@@ -101,7 +97,7 @@ export function removedServicesByHost(before: ClusterJson, after: ClusterJson): 
     const fe = host.fe === null || stays.has(host.fe.name) ? null : host.fe;
     const be = host.be.filter(one => !stays.has(one.name));
     const watched = now === undefined && host.tools !== undefined;
-    return fe === null && be.length === 0 && !watched ? [] : [{ ...(now ?? host), fe, be }];
+    return fe === null && be.length === 0 && !watched ? [] : [asLeavingHost(host, now, { fe, be })];
   });
 }
 
@@ -290,7 +286,7 @@ function booleanSpellingWarnings({ head, baseTextsByPath, headTextsByPath }: Bas
     return [...(headTextsByPath.get(path) ?? '').matchAll(BOOLEAN_VARIABLE)].flatMap(([, name, written = '']) => {
       const before = written.toLowerCase();
       if (!baseTextsByPath.get(path)?.includes(`- ${name}=${before}\n`)) return [];
-      return `The earlier release read \`${name}: ${written}\` as \`${before}\`. To avoid the restart, write \`${name}: "${before}"\` in cluster.yaml and compile again.`;
+      return `The earlier version read \`${name}: ${written}\` as \`${before}\`. To avoid the restart, write \`${name}: "${before}"\` in cluster.yaml and compile again.`;
     });
   });
   return [...new Set(sentences)];

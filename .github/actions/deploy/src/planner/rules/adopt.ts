@@ -75,7 +75,7 @@ function otherData(wanted: readonly string[], found: readonly (string | null)[])
   const lost = found.filter(folder => folder === null || !wanted.includes(folder));
   if (missing.length + lost.length === 0) return [];
   const there = found.map(folder => folder ?? 'the container itself').join(', ');
-  return [`its data lies in ${there} instead of ${wanted.join(', ')}`];
+  return [`its data is in ${there} instead of ${wanted.join(', ')}`];
 }
 
 /** Describes each port of the BE that differs between SHOW BACKENDS and cluster.yaml. */

@@ -1,4 +1,4 @@
-import { anyOf, command, DEPLOY, manualWay, way } from '#compiler/health/way-out.ts';
+import { anyOf, command, DEPLOY, manualWay, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
 import {
   type ClusterView,
   type FeNode,
@@ -7,10 +7,12 @@ import {
   needsNewContainerDefinition,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
-import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
+import { type SafetyGate, whyAnyGateFails } from '../world/gates/gates.ts';
 import { withGracefulExit } from '../world/operation.ts';
+import { followersByRole } from '../world/quorum-by-roles.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { errorAnswerOf, isAtConnectionLimit } from '../world/world.ts';
+import { ALLOW_OUTAGE, OUTAGE_WITHOUT_MAJORITY } from './outage.ts';
 import { restartExistingContainer, restartStep, restartWithNewContainerDefinition } from './restart-strategies.ts';
 import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { whyNodeCouldNotStartAgain } from './start-again.ts';
@@ -31,7 +33,11 @@ export function restartOneFullFrontendRule(v: ClusterView): PlannerDecision | nu
   const [node] = RESTART_ORDER.flatMap(role => due.filter(one => roleOf(one) === role));
   if (node === undefined) return null;
   const gate: SafetyGate = { kind: 'quorum-by-roles', address: node.host.address };
-  const reason = whyGateFails(gate, v);
+  // With two followers, the leader would have to stop first. `stop` does that.
+  const isOnlyFollower = roleOf(node) === 'LEADER' && followersByRole(v).possibleVoters.size === 1;
+  const outage = isOnlyFollower && v.desired.allow_outage ? OUTAGE_WITHOUT_MAJORITY : null;
+  const gates = outage === null ? [gate] : [];
+  const reason = whyAnyGateFails(gates, v);
   if (reason !== null)
     return refuseWithNodeProblem(
       node,
@@ -39,11 +45,12 @@ export function restartOneFullFrontendRule(v: ClusterView): PlannerDecision | nu
       `No FE has a free connection, and the FE on ${node.host.address} cannot be restarted now: ${reason}.`,
       anyOf(
         manualWay('Close connections in the clients.'),
+        isOnlyFollower ? way`Or accept a short outage with ${ALLOW_OUTAGE} in cluster.yaml, and ${RUN_AGAIN}.` : null,
         way`Or, with an outage, run ${command('stop')}, and then ${DEPLOY}.`,
       ),
     );
   const roll = v.request.intent === 'restart' ? restartExistingContainer : restartWithNewContainerDefinition(v);
-  const step = restartStep(node, roll, [gate], null);
+  const step = restartStep(node, roll, gates, outage);
   // Without SQL, a leader cannot hand over before it stops.
   const operations = roleOf(node) === 'LEADER' ? step.operations : withGracefulExit(v, node, step.operations);
   return runStepsDecisionOrNull('restart an FE, because none has a free connection', [{ ...step, operations }]);

@@ -22,12 +22,7 @@ import { hasMetadataOfDroppedFe } from '../world/node-data.ts';
 import { type Operation, sqlOperationForNode } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
-import {
-  awaitNodes,
-  isFrontendWithoutMetadata,
-  mustKeepOldRelease,
-  refuseMissingContainerDuringUpgrade,
-} from './start-nodes.ts';
+import { awaitNodes, isFrontendWithoutMetadata, mustKeepOldRelease } from './start-nodes.ts';
 import {
   addBackendOperation,
   composeUpOperation,
@@ -36,7 +31,7 @@ import {
   restartOperation,
   stopOperation,
 } from './step-builders.ts';
-import { nodeNeedsVersionChange } from './upgrade.ts';
+import { nodeNeedsVersionChange, waitsForItsTurn } from './upgrade.ts';
 import { waitLimit } from './wait-limit.ts';
 import { peerListDifference } from './without-restart.ts';
 
@@ -148,6 +143,7 @@ function joinFrontends(v: ClusterView): PlannerDecision | null {
       isSelectedAndReachable(node) &&
       !frontendRoleDiffers(node) &&
       isFrontendWithoutMetadata(node) &&
+      !waitsForItsTurn(v, node) &&
       (node.container === null || isNodeDown(node)),
   );
   const order = [
@@ -156,7 +152,6 @@ function joinFrontends(v: ClusterView): PlannerDecision | null {
   ];
   const [first] = order;
   if (first === undefined) return null;
-  if (mustKeepOldRelease(v, first) && first.container === null) return refuseMissingContainerDuringUpgrade(v, first);
   if (first.row !== null) return joinAgain(v, first);
   const fresh = order.filter(node => node.row === null && (node === first || !mustKeepOldRelease(v, node)));
   const now = allowedToJoinNow(v, fresh);
@@ -199,11 +194,9 @@ export function addBackendsRule(v: ClusterView): PlannerDecision | null {
       isSelectedAndReachable(node) &&
       !hasLostAllStorage(node) &&
       !hasLostSomeStorage(node) &&
+      !waitsForItsTurn(v, node) &&
       (node.row === null || node.container === null),
   );
-  const early = missing.filter(node => mustKeepOldRelease(v, node));
-  const [lost] = early.filter(node => node.container === null);
-  if (lost !== undefined) return refuseMissingContainerDuringUpgrade(v, lost);
   return runStepsDecisionOrNull(
     'add BEs',
     missing.map(node => {
@@ -216,12 +209,12 @@ export function addBackendsRule(v: ClusterView): PlannerDecision | null {
 }
 
 /**
- * Saves the list of FEs on a BE's machine that has no FE. Otherwise the machine knows only the founding FE, which may
- * be down when the first BE looks for the cluster.
+ * Saves the list of FEs on a BE's machine that has no FE, or gets it later. Otherwise the machine knows only
+ * `master_host`, which may be down when the first BE looks for the cluster, or may be this very machine.
  */
 function writePeersIfNeeded(v: ClusterView, node: BeNode): Operation[] {
   const { host } = node;
-  if (host.fe !== null) return [];
+  if (v.frontends.some(fe => fe.host.address === host.address && !waitsForItsTurn(v, fe))) return [];
   const peers = peerFrontendsFor(v, host.address);
   const { missingPeers, formerPeers } = peerListDifference(v, node, peers);
   return missingPeers.length + formerPeers.length === 0 ? [] : [{ kind: 'writeState', host: host.address, peers }];

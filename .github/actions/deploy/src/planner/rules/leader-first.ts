@@ -35,7 +35,7 @@ export const postponeIfLeaderCannotStop = (leader: FeNode): PlannerDecision | nu
         stopProblem(
           leader,
           'E_GATE',
-          `The leader on ${leader.host.address} would lose its majority, which can cost an acknowledged write, and this run cannot stop it first.`,
+          `The leader on ${leader.host.address} would lose its quorum, which can cost an acknowledged write, and this run cannot stop it first.`,
           anyOf(
             leader.machine === null ? adviceForAbsentMachine(leader.host) : way`Run ${command('adopt')} first.`,
             manualWay('Or stop that FE by hand.', 'stop-container'),
@@ -60,7 +60,7 @@ export function withLeaderStopped(
     finalStep,
   }: { readonly operationsBeforeStop?: readonly Operation[]; readonly finalStep?: Step | undefined } = {},
 ): Step[] {
-  const reason = `without ${step.host} it has no majority, and could lose a write`;
+  const reason = `without ${step.host} it has no quorum, and could lose a write`;
   const halt = nodeStep(leader, 'halt', reason, [...operationsBeforeStop, stopOperation(leader)]);
   const wake = nodeStep(leader, 'wake', 'this run has stopped it', [restartOperation(leader)]);
   return inOrder([halt, step, finalStep ?? wake]);

@@ -1,4 +1,13 @@
-import { anyOf, byHand, DEPLOY, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  DEPLOY,
+  phrase,
+  type RemedyPhrase,
+  RUN_AGAIN,
+  way,
+} from '#compiler/health/way-out.ts';
 import { objectStorageWriteTestOperations } from '../world/by-sql/reconcilers.ts';
 import {
   allFrontends,
@@ -13,6 +22,7 @@ import {
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { canElectLeader, findLostMajority, lostMajorityProblem, votesByMetadata } from '../world/lost-majority.ts';
 import { formerAddress } from '../world/moved-machines.ts';
+import { adviceForAbsentMachine, DECLARE_FORMER_HOSTS, DIAGNOSE, RESTORE_CLUSTER } from '../world/node-advice.ts';
 import { planProblem } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { moveMetadataAsideStep } from './join.ts';
@@ -43,8 +53,8 @@ export function moveAsideFailedBootstrapMetadataRule(v: ClusterView): PlannerDec
   if (v.progress.started_nodes[founder.key] !== undefined) return null;
   const gate: SafetyGate = { kind: 'nothing-founded', founderAddress: founder.host.address };
   if (whyGateFails(gate, v) !== null) return null;
-  return runStepsDecisionOrNull('move aside the metadata of an interrupted founding', [
-    moveMetadataAsideStep(founder, 'founding was cut off', [gate]),
+  return runStepsDecisionOrNull('move aside the metadata of an interrupted bootstrap', [
+    moveMetadataAsideStep(founder, 'bootstrap was interrupted', [gate]),
   ]);
 }
 
@@ -66,7 +76,7 @@ export function bootstrapNewClusterRule(v: ClusterView): PlannerDecision | null 
     return blockedFounding(v, `${v.desired.master_host} is not among the chosen hosts`);
   }
   if (mayFrontendBeJoining(founder) || (isRunningOrRestarting(founder) && isContainerUpToDate(founder))) return null;
-  return runStepsDecisionOrNull('found the cluster', [
+  return runStepsDecisionOrNull('bootstrap the cluster', [
     nodeStep(
       founder,
       'found',
@@ -84,7 +94,14 @@ export function bootstrapNewClusterRule(v: ClusterView): PlannerDecision | null 
 const hasUnreachedMachine = (v: ClusterView): boolean =>
   v.desired.hosts.some(({ address }) => !v.machines.has(address));
 
-const REACH_ALL = byHand('reconnect', 'make every machine reachable');
+function reachAll({ desired }: ClusterView, then: RemedyPhrase): Advice {
+  const resting = desired.hosts.find(host => host.maintenance);
+  return anyOf(
+    resting === undefined ? null : adviceForAbsentMachine(resting),
+    way`${byHand('reconnect', 'make every machine reachable')}, then ${then}.`,
+    resting?.fe == null ? null : RESTORE_CLUSTER,
+  );
+}
 
 const blockedFounding = (v: ClusterView, reason: string): PlannerDecision => ({
   kind: 'blocked',
@@ -93,13 +110,17 @@ const blockedFounding = (v: ClusterView, reason: string): PlannerDecision => ({
       code: 'E_FOUNDING_REFUSED',
       host: v.desired.master_host,
       step: 'found',
-      message: `No leader answers, and a new cluster cannot be founded: ${reason}.`,
+      message: `No leader answers, and a new cluster cannot be bootstrapped: ${reason}.`,
       blocks: 'run',
       ...anyOf(
         'A new cluster could take over the machines of an existing one.',
         hasUnreachedMachine(v)
-          ? way`${REACH_ALL}, then ${DEPLOY} to all hosts.`
-          : way`${byHand('mount', 'mount their disks, or move old data away by hand')}, then ${DEPLOY} to all hosts.`,
+          ? reachAll(v, phrase`${DEPLOY} to all hosts`)
+          : anyOf(
+              way`${byHand('mount', 'mount their disks, or move old data away by hand')}, then ${DEPLOY} to all hosts.`,
+              DECLARE_FORMER_HOSTS,
+              RESTORE_CLUSTER,
+            ),
       ),
     },
   ],
@@ -163,8 +184,10 @@ export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {
   }
   const message = `No FE of ${v.desired.cluster} answers, and none can be started: ${why}.`;
   const hint = hasUnreachedMachine(v)
-    ? way`${REACH_ALL}, then ${RUN_AGAIN}.`
-    : way`${DEPLOY}: that starts the FEs, or says which metadata is missing.`;
+    ? reachAll(v, RUN_AGAIN)
+    : v.request.intent === 'converge'
+      ? anyOf(DECLARE_FORMER_HOSTS, DIAGNOSE, RESTORE_CLUSTER)
+      : way`${DEPLOY}: that starts the FEs, or says which metadata is missing.`;
   return refuseIfAnyProblems([planProblem('E_NO_LEADER', null, message, hint)]);
 }
 

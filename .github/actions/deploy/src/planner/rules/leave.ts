@@ -1,5 +1,5 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
-import { anyOf, byHand, DEPLOY, manualWay, singleWay, way } from '#compiler/health/way-out.ts';
+import { type Advice, anyOf, byHand, DEPLOY, manualWay, singleWay, way } from '#compiler/health/way-out.ts';
 import {
   allFrontends,
   type BeNode,
@@ -13,6 +13,7 @@ import {
   isContainerRunning,
   isFrontend,
   isNodeDown,
+  isNodeStopped,
   isSelectedAndReachable,
   needsNewContainerDefinition,
   unhealthyBackends,
@@ -28,7 +29,9 @@ import type { PlannerDecision, Step } from '../world/step.ts';
 import { tableNameForSql } from '../world/unspread-tables.ts';
 import { frontendStopOrder } from './restart-strategies.ts';
 import { postponeChanges, runStepsDecisionOrNull } from './rule.ts';
+import { startNodesOfOtherReleaseRule } from './start-nodes.ts';
 import { nodeStep, removeContainerOperation, stopOperation } from './step-builders.ts';
+import { pendingVersionChange, restoreBalancingRule, waitsForItsTurn } from './upgrade.ts';
 import { waitLimit } from './wait-limit.ts';
 import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
 
@@ -39,33 +42,37 @@ import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
 
 const registered = (node: ClusterNode): boolean => node.isSelectedForRun && node.row !== null;
 
+/** In a release change, a dead FE keeps its row until the new one has joined, so that the cluster keeps its size. */
+const awaitsSuccessor = (v: ClusterView): boolean =>
+  v.frontends.some(node => node.row === null && waitsForItsTurn(v, node));
+
 /** Removes one FE at a time, the leader last: stops it, checks the quorum, and drops it. */
 export function removeFrontendsRule(v: ClusterView): PlannerDecision | null {
+  if (awaitsSuccessor(v)) return null;
   const [first] = v.leavingFrontends
     .filter(registered)
     .toSorted(
-      (a, b) => Number(isStopped(b)) - Number(isStopped(a)) || frontendStopOrder(v, a) - frontendStopOrder(v, b),
+      (a, b) =>
+        Number(isNodeStopped(b)) - Number(isNodeStopped(a)) || frontendStopOrder(v, a) - frontendStopOrder(v, b),
     );
   if (first === undefined) return null;
-  const decision = isStopped(first) ? dropFrontend(v, first) : stopFrontend(v, first);
-  const [unreached] = v.leavingFrontends.filter(node => registered(node) && node.machine === null && !isStopped(node));
+  const decision = isNodeStopped(first) ? dropFrontend(v, first) : stopFrontend(v, first);
+  const [unreached] = v.leavingFrontends.filter(
+    node => registered(node) && node.machine === null && !isNodeStopped(node),
+  );
   // If an unreachable FE is the cause, report that, not the quorum error it leads to.
   return decision?.kind === 'blocked' && unreached !== undefined ? stopFrontend(v, unreached) : decision;
 }
 
 /** Removes leaving FEs that are down. They still count for the majority, so they go before any other FE stops. */
 export function removeDeadFrontendsRule(v: ClusterView): PlannerDecision | null {
-  const [first] = v.leavingFrontends.filter(node => registered(node) && isStopped(node));
-  return first === undefined ? null : onlyIfWave(dropFrontend(v, first));
+  const [first] = v.leavingFrontends.filter(node => registered(node) && isNodeStopped(node));
+  return first === undefined || awaitsSuccessor(v) ? null : onlyIfWave(dropFrontend(v, first));
 }
 
 /** Returns the decision if it runs steps, and otherwise null. A later rule then decides whether to wait or refuse. */
 const onlyIfWave = (decision: PlannerDecision | null): PlannerDecision | null =>
   decision?.kind === 'wave' ? decision : null;
-
-/** The node is down, or its machine is unreachable and the leader sees it dead. */
-const isStopped = (node: ClusterNode): boolean =>
-  node.machine === null ? node.row?.alive === false : isNodeDown(node);
 
 function stopFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   if (node.machine === null) {
@@ -118,6 +125,16 @@ function dropSecondOfTwo(
   const gates: SafetyGate[] =
     transfer.length > 0 ? [both] : [both, { kind: 'leader-elsewhere', address: node.host.address }];
   const why = whyAnyGateFails(gates, v);
+  const other = voters.find(row => row !== node.row);
+  if (why !== null && other !== undefined && whyGateFails(both, v) === null)
+    return postponeChanges([
+      stopProblem(
+        node,
+        'E_LEADER',
+        `${node.host.address} leads, and StarRocks cannot drop its leader.`,
+        electAnother(v, other.host),
+      ),
+    ]);
   if (why !== null) return waitOrPostpone(v, node, why, 'fe_ready', 'taken out');
   const operations = [...transfer, dropStatement(node), ...then.operations];
   return runStepsDecisionOrNull('take one of two followers out', [
@@ -135,18 +152,27 @@ function postponeIfWrongLeader(v: ClusterView): PlannerDecision | null {
   if (stays === undefined || more.length > 0 || leader === undefined || leader === stays) return null;
   if (leaderTransferOperations(v, leader).length > 0) return null;
   const { address } = stays.host;
-  const pause = votingFrontendRows(v).length > 2 ? '' : ' The cluster does not answer meanwhile.';
+
   return postponeChanges([
     stopProblem(
       leader,
       'E_LEADER',
       `Only ${address} is to stay a follower, but ${leader.host.address} leads, and StarRocks cannot drop its leader.`,
       anyOf(
-        way`Run ${byHand('move-leader', `\`docker restart starrocks-fe\` on the machine of the leader until ${address} leads`, { host: address })}, and ${DEPLOY} again.${pause}`,
+        stays.machine === null ? adviceForAbsentMachine(stays.host) : electAnother(v, address),
         singleWay({ edit: 'revert' }, `Or keep ${leader.host.address} as the follower instead.`),
       ),
     ),
   ]);
+}
+
+function electAnother(v: ClusterView, host: string): Advice {
+  const restart = byHand(
+    'move-leader',
+    `\`docker restart starrocks-fe\` on the machine of the leader until ${host} leads`,
+    { host },
+  );
+  return way`Run ${restart}, and ${DEPLOY} again.${votingFrontendRows(v).length > 2 ? '' : ' The cluster does not answer meanwhile.'}`;
 }
 
 const NO_LONGER_DECLARED = 'it is no longer in cluster.yaml';
@@ -194,7 +220,7 @@ const dropStatement = (node: FeNode): Operation =>
  * other BEs have their replicas.
  */
 export function removeDeadBackendsRule(v: ClusterView): PlannerDecision | null {
-  const dead = v.leavingBackends.filter(isStopped);
+  const dead = v.leavingBackends.filter(isNodeStopped);
   const alone = onlyIfWave(drain(v, dead));
   // The living BEs that leave go with them if they can, because they would otherwise get the new replicas.
   return removeDrained(v, dead) ?? (alone && (onlyIfWave(drainBackendsRule(v)) ?? alone));
@@ -329,6 +355,15 @@ export const awaitDrainsRule = (v: ClusterView): PlannerDecision | null =>
     v.leavingBackends.filter(node => registered(node) && node.row?.system_decommissioned === true),
   );
 
+/**
+ * Holds a release change while a dead BE drains, with the settings restored that StarRocks needs for that. The drain may
+ * end before all replicas are copied: the gate of the next restart waits for those.
+ */
+export function drainBeforeReleaseChangeRule(v: ClusterView): PlannerDecision | null {
+  const wait = pendingVersionChange(v) === null ? null : awaitDrainsRule(v);
+  return wait && (startNodesOfOtherReleaseRule(v) ?? restoreBalancingRule(v) ?? wait);
+}
+
 export function awaitBackendsDrained(v: ClusterView, draining: readonly BeNode[]): PlannerDecision | null {
   if (draining.length === 0) return null;
   return {
@@ -395,7 +430,9 @@ function tableReplicasProblem(v: ClusterView, node: BeNode): Refusal | null {
       `${node.service.name} on ${node.host.address} cannot leave: ${plural(stay, 'BE')} would stay, and these tables need more replicas: ${abbreviateList(named, NAMED)}.`,
       anyOf(
         way`Run ${byHand('other', single ? `\`${statement}\`` : 'these statements')}, then ${DEPLOY} again;`,
-        singleWay({ edit: 'revert' }, 'or keep the BE in cluster.yaml.'),
+        isNodeStopped(node)
+          ? singleWay({ edit: 'add-host' }, 'or add a machine.')
+          : singleWay({ edit: 'revert' }, 'or keep the BE in cluster.yaml.'),
       ),
     ),
     ...(!single && { detail: [statement ?? '', ...more] }),

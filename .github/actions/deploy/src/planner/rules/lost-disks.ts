@@ -1,5 +1,6 @@
 import { DEFAULT_BE_DOWN_TOLERANCE_SECONDS } from '#compiler/contract/cluster-json.ts';
-import { capitalize, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, capitalize, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
+import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
 import {
   type Advice,
   anyOf,
@@ -17,11 +18,9 @@ import {
   type ClusterView,
   emptiedStorageFolders,
   hasLostAllStorage,
-  hasLostData,
   hasLostSomeStorage,
   holdsNoTablets,
   isComputeNode,
-  isNodeDown,
   isNodeUp,
   isRunningWithLostData,
   isSelectedAndReachable,
@@ -37,6 +36,7 @@ import { findOlderCopy } from '../world/older-copies.ts';
 import { gatesOfOperations, type Operation } from '../world/operation.ts';
 import { hasConfirmedTablets } from '../world/other-replicas.ts';
 import { type Refusal, startProblem, stopProblem } from '../world/refusal.ts';
+import { allTabletGroups, type TabletGroup, tablesOfGroups } from '../world/replica-map.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { describeOutageOfRestart } from './outage.ts';
 import { runStepsDecisionOrNull } from './rule.ts';
@@ -138,14 +138,10 @@ export function awaitReportsOfEmptiedBackendsRule(v: ClusterView): PlannerDecisi
   return early === undefined ? null : awaitSecondTabletReport(v, early);
 }
 
-/**
- * Reports BEs that have lost a disk whose tablets other BEs cannot replace. Returns [] until all other nodes have
- * started, because they may have the tablets.
- */
+/** Reports BEs that have lost a disk whose tablets other BEs cannot replace. */
 function neededDiskProblems(v: ClusterView): Refusal[] {
   const lost = candidates(v);
   if (lost.length === 0 || lost.some(node => whyDisksAreNeeded(v, node) === null)) return [];
-  if (othersComeFirst(v, lost)) return [];
   return lost
     .filter(node => !mayBeElsewhere(node))
     .map(node =>
@@ -165,29 +161,38 @@ function neededDiskProblems(v: ClusterView): Refusal[] {
 const mayBeElsewhere = ({ service, machine }: BeNode): boolean =>
   pendingDataMoves(service, machine).some(({ newFolder }) => machine?.occupied_new_folders?.includes(newFolder));
 
-/** Whether another node has yet to come up. Until then, it is unknown which BEs have the lost tablets. */
-const othersComeFirst = (v: ClusterView, lost: readonly BeNode[]): boolean =>
-  [...v.frontends, ...v.backends.filter(node => !lost.includes(node))].some(
-    node => isSelectedAndReachable(node) && (isNodeDown(node) || node.missesHeartbeats),
-  );
-
 /**
  * Returns a problem for each BE whose storage is empty but had data. Starting it would hide whether a disk is only
  * unmounted or the data is lost.
  */
 export const lostStorageProblems = (v: ClusterView, nodes: readonly BeNode[]): Refusal[] =>
   nodes.filter(hasLostAllStorage).map(node => {
+    const tables = tablesOnlyOnEmptiedBackends(v);
+    const alone = tables.length === 0 ? '' : ` No other BE has all tablets of ${abbreviateList(tables, 5)}.`;
     return startProblem(
       node,
       'E_STORAGE_LOST',
-      describeLostStorage(v, node),
+      `${describeLostStorage(v, node)}${alone}`,
       anyOf(
         MOUNT_AND_DEPLOY,
         singleWay({ edit: 'set', key: 'be.storage' }, 'If the data was moved, name its new folder in cluster.yaml.'),
-        lostStorageAdvice(v),
+        tables.length === 0
+          ? lostStorageAdvice(v)
+          : anyOf(way`If it is lost, ${GIVE_UP_STORAGE}.`, way`Then ${RESTORE_TABLES}.`),
       ),
     );
   });
+
+const GIVE_UP_STORAGE = phrase`write ${DISKS_LOST} at this host in cluster.yaml and ${DEPLOY}: the BE starts empty, and StarRocks copies what other BEs have`;
+
+/** Names the tables of users with a tablet whose complete replicas were all in storage that is empty now. */
+function tablesOnlyOnEmptiedBackends(v: ClusterView): string[] {
+  const groups = allTabletGroups(v.world.replicas);
+  const emptied = new Set(v.backends.filter(hasLostAllStorage).map(({ row }) => row?.id));
+  const isLost = ({ is_internal, complete_backend_ids: ids }: TabletGroup) =>
+    !is_internal && ids.length > 0 && ids.every(id => emptied.has(id));
+  return groups.known ? tablesOfGroups(groups.value.filter(isLost)) : [];
+}
 
 function describeLostStorage(v: ClusterView, node: BeNode): string {
   const { host, service, machine, key, row } = node;
@@ -222,23 +227,22 @@ function lostStorageAdvice({ desired, backends }: ClusterView): Advice {
   const others = backends.filter(node => !isComputeNode(node)).length - 1;
   const { default_replication_num: replicas, be_awaited_seconds: seconds = DEFAULT_BE_DOWN_TOLERANCE_SECONDS } =
     desired;
-  const giveUp = phrase`write ${DISKS_LOST} at this host in cluster.yaml and ${DEPLOY}: the BE starts empty, and StarRocks copies what other BEs have`;
+
   return others < replicas
-    ? way`If it is lost, waiting does not help, with only ${plural(others, 'other BE')} for ${plural(replicas, 'replica')}. ${giveUp}.`
+    ? way`If it is lost, waiting does not help, with only ${plural(others, 'other BE')} for ${plural(replicas, 'replica')}. ${GIVE_UP_STORAGE}.`
     : anyOf(
         way`If it is lost, ${waiting('wait until other BEs have all its tablets')}, and ${DEPLOY} again. StarRocks begins to copy them ${plural(Math.ceil(seconds / 60), 'minute')} after the BE stopped, and those of colocated tables hours later.`,
-        way`To go on sooner, ${giveUp}.`,
+        way`To go on sooner, ${GIVE_UP_STORAGE}.`,
       );
 }
 
 /**
  * Reports BEs that have lost all their storage, unless other BEs have all their tablets: `replaceLostBackendsRule` then
- * registers them anew. Returns [] while another node has yet to start, because it may have the tablets.
+ * registers them anew.
  */
 function neededStorageProblems(v: ClusterView): Refusal[] {
   // `neededDiskProblems` reports the machines that have `disks_lost` set.
   const lost = unhealthyBackends(v).filter(node => hasLostAllStorage(node) && node.host.disks_lost !== true);
-  if (lost.length === 0 || othersComeFirst(v, lost)) return [];
   return lostStorageProblems(
     v,
     lost.filter(
@@ -247,15 +251,9 @@ function neededStorageProblems(v: ClusterView): Refusal[] {
   );
 }
 
-/** Reports BEs that run with lost data and cannot be stopped safely. Returns [] while another node has yet to start. */
+/** Reports BEs that run with lost data and cannot be stopped safely. */
 function stillRunning(v: ClusterView): Refusal[] {
-  const running = backendsRunningWithoutData(v);
-  if (running.length === 0) return [];
-  const isComing = unhealthyBackends(v).some(
-    node => !hasLostData(node) && v.progress.started_nodes[node.key] !== undefined,
-  );
-  if (isComing || othersComeFirst(v, v.backends.filter(hasLostData))) return [];
-  return running.map(node =>
+  return backendsRunningWithoutData(v).map(node =>
     stopProblem(
       node,
       'E_DISK_LOST',
@@ -270,7 +268,8 @@ function stillRunning(v: ClusterView): Refusal[] {
 
 /** Returns the problems with lost data that block a deploy; [] while the deploy can still stop a BE without data. */
 export const lostDataProblems = (v: ClusterView): Refusal[] =>
-  stopBackendThatLostDataRule(v) === null
+  // No BE starts before a leader answers, and only a leader knows which other BEs have the tablets.
+  v.rows !== null && stopBackendThatLostDataRule(v) === null
     ? [...stillRunning(v), ...neededStorageProblems(v), ...neededDiskProblems(v)]
     : [];
 

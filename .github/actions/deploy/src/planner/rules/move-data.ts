@@ -200,7 +200,7 @@ function whyDataCannotMove(
     return { reason: `${newFolder} is in use`, advice: otherFolder(hint) };
   }
   if (nodeServicesOf(host).some(({ folders }) => folders.some(folder => folder.host === oldFolder))) {
-    const hint = `Data folders are known by their places in the list. To add a folder, write it behind the others: ${oldFolder} comes first.`;
+    const hint = `Data folders are known by their places in the list. To add a folder, write it after the others: ${oldFolder} comes first.`;
     return { reason: `${oldFolder} would be used as well`, advice: otherFolder(hint) };
   }
   if (`${newFolder}/`.startsWith(`${oldFolder}/`)) {

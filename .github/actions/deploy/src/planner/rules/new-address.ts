@@ -27,7 +27,7 @@ export function updateBackendAddressesRule(v: ClusterView): PlannerDecision | nu
   // ALTER SYSTEM MODIFY BACKEND HOST takes no port, so the BEs of one machine get their new address one at a time.
   const first = moved.filter(({ node }, at) => moved.findIndex(one => one.node.host === node.host) === at);
   return runStepsDecisionOrNull(
-    'tell StarRocks the new addresses of BEs',
+    'give StarRocks the new addresses of BEs',
     first.map(({ node, oldAddress }) => {
       const { address: to } = node.host;
       const port = node.service.ports.heartbeat_service_port;
@@ -76,7 +76,7 @@ const withOtherPorts = (v: ClusterView): Refusal[] =>
       node,
       'E_BE_PORT_MOVED',
       `${node.service.name} on ${node.host.address} was registered with heartbeat_service_port ${ports.join(' or ')}, but cluster.yaml has another port.`,
-      way`Write ${revertKey('ports', `\`ports: { heartbeat_service_port: ${ports[0]} }\``)} at this host, and ${DEPLOY} again.`,
+      way`Write ${revertKey('ports.heartbeat_service_port', `\`ports: { heartbeat_service_port: ${ports[0]} }\``)} at this host, and ${DEPLOY} again.`,
     );
   });
 
@@ -134,7 +134,7 @@ function withoutLeader(v: ClusterView): Refusal[] {
       `No leader answers, and the FE on ${node.host.address} can start only as ${formerAddress(node)}.`,
       anyOf(
         way`${byHand('other', `give the machine its address ${formerAddress(node)} back, also in cluster.yaml`)}, and ${DEPLOY}.`,
-        'An address can change while other FEs are a majority, as two of three are.',
+        'An address can change while other FEs have a quorum, as two of three are.',
         way`If the old address is gone for good, run ${recoverCommand(machinesToCallLost(v, takeVoterCensus(v)))}.`,
       ),
     ),

@@ -28,10 +28,12 @@ import { postponeChanges, type Rule } from './rule.ts';
 export const describeOutageOfRestart = (v: ClusterView, node: FeNode | BeNode): string | null =>
   isFrontend(node) ? outageOfFrontend(v, node) : outageOfBackend(v, node);
 
+export const OUTAGE_WITHOUT_MAJORITY = 'the whole cluster: without this FE no quorum of followers remains';
+
 /** Names the outage while one voting follower is away; null if the others are a majority. */
 export function describeOutageIfFollowerStops(v: ClusterView): string | null {
   const voters = votingFrontendRows(v).length;
-  return voters - 1 < majority(voters) ? 'the whole cluster: without this FE no majority of followers remains' : null;
+  return voters - 1 < majority(voters) ? OUTAGE_WITHOUT_MAJORITY : null;
 }
 
 export const describeUnavailableData = (nodes: readonly BeNode[], replicas: number): string =>

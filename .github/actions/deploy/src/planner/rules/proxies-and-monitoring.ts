@@ -74,7 +74,7 @@ function firstUnfailedStep(v: ClusterView, steps: readonly Step[]): PlannerDecis
     ({ host, service }) => !v.progress.abandoned_waits_and_tools?.includes(nodeKey(host ?? '', service ?? '')),
   );
   if (step === undefined) return null;
-  const what = isProxy(step.service ?? '') ? 'proxy of clients' : 'monitoring';
+  const what = isProxy(step.service ?? '') ? 'client proxy' : 'monitoring';
   const title = step.action === 'refresh' ? 'refresh files without a restart' : `${step.action} the ${what}`;
   return { kind: 'wave', title, steps: [step], optional: true };
 }
@@ -149,7 +149,7 @@ export const awaitProxiesAndMonitoringRule = (v: ClusterView): PlannerDecision |
   awaitProxiesRule(v) ?? awaitSome(v, 'the monitoring answers', false);
 
 export const awaitProxiesRule = (v: ClusterView): PlannerDecision | null =>
-  awaitSome(v, 'the proxy of clients answers', true);
+  awaitSome(v, 'the client proxy answers', true);
 
 function awaitSome(v: ClusterView, reason: string, proxies: boolean): PlannerDecision | null {
   const coming = toolsOf(v).filter(({ key, service, container }) => {

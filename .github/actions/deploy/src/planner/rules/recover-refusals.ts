@@ -1,22 +1,34 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, DEPLOY, RUN_AGAIN, revertKey, waiting, way, worded } from '#compiler/health/way-out.ts';
-import { allBackends, type ClusterNode, type ClusterView, type FeNode } from '../world/cluster-view.ts';
+import {
+  type Advice,
+  anyOf,
+  byHand,
+  DEPLOY,
+  RUN_AGAIN,
+  revertKey,
+  waiting,
+  way,
+  worded,
+} from '#compiler/health/way-out.ts';
+import { allBackends, type ClusterNode, type ClusterView, type FeNode, isCrashLooping } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import { whyNodeCouldNotStart } from '../world/health/cluster-health.ts';
 import {
   canElectLeader,
+  isElectionStuck,
   keepsExiting,
   lostMajorityProblem,
   machinesToCallLost,
   recoverCommand,
   recoveringFrontend,
+  takeVoterCensus,
   type VoterCensus,
   votesByMetadata,
 } from '../world/lost-majority.ts';
 import { formerAddress, movedNodes } from '../world/moved-machines.ts';
-import { dockerStop, rejoinCommand } from '../world/node-advice.ts';
-import { isCalledLost } from '../world/recovery-facts.ts';
-import { planProblem, type Refusal } from '../world/refusal.ts';
+import { DECLARE_FORMER_HOSTS, dockerStop, RESTORE_CLUSTER } from '../world/node-advice.ts';
+import { backendsToCompare, isCalledLost } from '../world/recovery-facts.ts';
+import { placeOfNode, planProblem, type Refusal, rejoinCommand } from '../world/refusal.ts';
 
 const calledLost = ({ request }: ClusterView): string[] => [...(request.recovery?.lost ?? [])];
 
@@ -31,7 +43,24 @@ export function unfinishedRecoveryProblems(v: ClusterView): Refusal[] {
   const [rival] = otherLeaders(v, survivor);
   if (rival !== undefined) return v.request.intent === 'rejoin' ? [] : rivalProblems(survivor, rival);
   const message = `The recovery from the FE on ${survivor.host.address} has not ended, so the cluster takes no writes.`;
-  return [planProblem('E_RECOVERING', survivor.host.address, message, way`Run ${recoverCommand(unseenMachines(v))}.`)];
+  return [planProblem('E_RECOVERING', survivor.host.address, message, adviceToEndRecovery(v, survivor))];
+}
+
+function adviceToEndRecovery(v: ClusterView, survivor: FeNode): Advice {
+  const lost = unseenMachines(v);
+  const crashing = [survivor, ...backendsToCompare(v)].find(isCrashLooping);
+  if (crashing === undefined) return way`Run ${recoverCommand(lost)}.`;
+  const { host } = placeOfNode(crashing);
+  const remove = byHand('remove-container', `\`docker rm -f ${crashing.service.name}\``, placeOfNode(crashing));
+  const census = takeVoterCensus(v, new Set([host]));
+  const gone = crashing === survivor ? machinesToCallLost(v, census) : lost;
+  return anyOf(
+    `${crashing.key} crashes.`,
+    way`If a new release or setting is the cause, ${worded({ edit: 'revert-commit', host }, 'revert it')}, run ${remove} there, and then ${recoverCommand(lost)}.`,
+    crashing === survivor && census.survivors.length === 0
+      ? anyOf(DECLARE_FORMER_HOSTS, RESTORE_CLUSTER)
+      : way`If its data is damaged, run ${recoverCommand([...new Set([...gone, host])])}.`,
+  );
 }
 
 function otherLeaders(v: ClusterView, survivor: FeNode | undefined): string[] {
@@ -81,11 +110,12 @@ export function whyRecoveryCannotBegin(v: ClusterView, census: VoterCensus): Ref
       leader,
       `the FE on ${leader} leads`,
       anyOf(
-        way`If it has a majority, ${DEPLOY}.`,
+        way`If it has a quorum, ${DEPLOY}.`,
         way`If not, ${waiting('wait a minute')} until it has exited, and ${RUN_AGAIN}.`,
       ),
     );
-  if (canElectLeader(census) && !isLoneFollowerStuck(v, census)) {
+  const voters = [...new Set([...census.voters, ...(isElectionStuck(v, census) ? calledLost(v) : [])])];
+  if (canElectLeader({ ...census, voters }) && !isLoneFollowerStuck(v, census)) {
     const why = `${census.able.length} of ${plural(census.voters.length, 'follower')} have their metadata, and can elect a leader`;
     return cannotRecover(null, why, way`${DEPLOY}: that starts them.`);
   }
@@ -131,9 +161,14 @@ export function whySurvivorCannotStart(v: ClusterView, node: FeNode): Refusal[] 
     return refuse('has the newest metadata, and is not in cluster.yaml', revert('put it back'));
   if (pendingDataMoves(node.service, node.machine).length > 0)
     return refuse('has another metadata folder than cluster.yaml names', revert('put the old folder back'));
-  if (needsContainerForRecovery(node) && node.container !== null && node.container.image !== node.service.image)
+  const withData = v.backends.filter(({ machine, service }) => machine?.be[service.name]?.storage === 'whole');
+  if (
+    [node, ...withData].some(needsContainerForRecovery) &&
+    node.container !== null &&
+    node.container.image !== node.service.image
+  )
     return refuse(
-      'needs a new container, which would have another image',
+      'or a BE needs a new container, which would have another image',
       way`${revertKey('starrocks.version', `declare ${node.container.image} again`)}, and ${RUN_AGAIN}.`,
     );
   const trouble = whyNodeCouldNotStart(v, node);

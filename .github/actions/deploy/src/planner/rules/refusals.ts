@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { anyOf, byHand, DEPLOY, manualWay, revertKey, singleWay, way } from '#compiler/health/way-out.ts';
+import { anyOf, byHand, DEPLOY, revertKey, singleWay, way } from '#compiler/health/way-out.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { HAS_ROOT_RIGHTS, NOT_IN_OTHER_CLUSTER, sshUserLacksRoot } from '../conditions/access.ts';
 import { MACHINE_CONDITIONS } from '../conditions/all-conditions.ts';
@@ -12,43 +12,32 @@ import {
 } from '../conditions/condition.ts';
 import { DOCKER_WORKS } from '../conditions/docker.ts';
 import {
-  buildView,
   type ClusterNode,
   type ClusterView,
-  clusterIdOf,
   isContainerHealthy,
   isContainerRunning,
   isContainerUpToDate,
-  isRunningOrRestarting,
   isRunningWithLostData,
-  nodeDataMatchesClusterId,
   type ReachedMachine,
   type RunRequest,
-  requestIncludesHost,
   requestIncludesService,
   selectedMachines,
   staleFiles,
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand } from '../world/data-moves.ts';
-import { majority } from '../world/gates/frontend-majority.ts';
 import { renameHostSql } from '../world/member-rows.ts';
 import { memoize } from '../world/memoize.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/placement.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
-import { asFailingPostponedChange, type PostponedChange } from '../world/step.ts';
-import {
-  deployMarkerOfOtherCluster,
-  didForeignStarRocksAnswer,
-  machineAddressOfMember,
-  undeclaredMembers,
-} from '../world/unmatched-members.ts';
+import { didForeignStarRocksAnswer, machineAddressOfMember, undeclaredMembers } from '../world/unmatched-members.ts';
 import type { World } from '../world/world.ts';
 import { dataMissingProblem, lostDataProblems, lostStorageProblems, olderCopyProblems } from './lost-disks.ts';
 import { unmovableDataProblems } from './move-data.ts';
 import { addressChangeProblems } from './new-address.ts';
 import { unfinishedRecoveryProblems } from './recover-refusals.ts';
-import { pendingVersionChange, versionProblems } from './upgrade.ts';
+import { versionProblems } from './release-refusals.ts';
+import { foreignDataProblems } from './wrong-data.ts';
 
 /** A check that returns reasons to refuse a run. `chosen` are the reachable machines that the run may change. */
 type Guard = (v: ClusterView, chosen: readonly ReachedMachine[]) => readonly Refusal[];
@@ -79,42 +68,18 @@ const TASK_BY_INTENT: Readonly<Record<PlannerIntent, RunTask>> = {
 const tasksOfRun = ({ intent }: RunRequest): readonly RunTask[] =>
   RUN_TASKS.slice(0, RUN_TASKS.indexOf(TASK_BY_INTENT[intent]) + 1);
 
-/** Returns the problems for which the whole run is refused before it changes any machine. */
+/** Returns what the guards refuse before any step. blocked-parts.ts says what a run may still do. */
 export const refusalsOfRun = memoize((v: ClusterView): readonly Refusal[] => {
-  const all = allProblems(v);
-  if (all.length === 0 || !maySkipMachines(v)) return all;
-  const own = new Set(problemsOfSingleMachines(v).map(({ problem }) => problem));
-  return all.every(one => own.has(one)) ? [] : all;
-});
-
-/** Returns the problems of single machines, which a deploy skips; [] if the whole deploy is refused. */
-export const problemsOfSkippedMachines = memoize((v: ClusterView): readonly PostponedChange[] =>
-  maySkipMachines(v) && refusalsOfRun(v).length === 0
-    ? problemsOfSingleMachines(v).map(({ problem, blocksMachine }) =>
-        blocksMachine ? asFailingPostponedChange(problem) : problem,
-      )
-    : [],
-);
-
-const problemsOfSingleMachines = (v: ClusterView): { readonly problem: Refusal; readonly blocksMachine: boolean }[] => [
-  ...problemsOfEach(v).flatMap(({ blockingThisMachine, needingPerson }) =>
-    [...blockingThisMachine, ...needingPerson].map(problem => ({
-      problem,
-      blocksMachine: blockingThisMachine.includes(problem),
-    })),
-  ),
-  ...olderCopyProblems(v).map(problem => ({ problem, blocksMachine: true })),
-];
-
-function allProblems(v: ClusterView): Refusal[] {
   const all = selectedMachines(v);
   const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
   // If machines belong to another cluster, report only that: their other problems would be about that cluster.
-  if (others.length > 0) return others;
+  if (others.length > 0) return others.map(blockingRun);
   const chosen = withRoot(all);
   const guards = tasksOfRun(v.request).flatMap(task => GUARDS[task]);
   return movedPortsOnce([...notRoot(v, all), ...guards.flatMap(refuse => refuse(v, chosen))]);
-}
+});
+
+const blockingRun = (refusal: Refusal): Refusal => ({ ...refusal, blocks: 'run' });
 
 /** All FEs share their ports, so a changed port is reported once, however many FEs there are. */
 function movedPortsOnce(problems: Refusal[]): Refusal[] {
@@ -188,48 +153,15 @@ interface CachedProblems {
   readonly host: CompiledHost;
   readonly leavingHosts: World['leaving_hosts'];
   readonly request: ClusterView['request'];
-  readonly problems: MachineProblems;
-}
-
-interface MachineProblems {
-  /** Problems that may mean that cluster.yaml names the wrong machines. They block the whole deploy. */
-  readonly blockingWholeDeploy: readonly Refusal[];
-  /** Faults that block the deploy on this machine only. */
-  readonly blockingThisMachine: readonly Refusal[];
-  /** Changes that only a person can make, such as some data moves. They block the deploy on this machine only. */
-  readonly needingPerson: readonly Refusal[];
+  readonly problems: readonly Refusal[];
 }
 
 /** Caches the problems of each observed machine, because the planner asks often and most machines do not change. */
 const problemCache = new WeakMap<ObservedMachine, CachedProblems>();
 
-const ofMachines: Guard = (v, chosen) =>
-  chosen.flatMap(one => {
-    const { blockingWholeDeploy, blockingThisMachine, needingPerson } = ofMachine(one, v);
-    return [...blockingWholeDeploy, ...blockingThisMachine, ...needingPerson];
-  });
+const ofMachines: Guard = (v, chosen) => chosen.flatMap(one => ofMachine(one, v));
 
-const problemsOfEach = (v: ClusterView): MachineProblems[] =>
-  withRoot(selectedMachines(v)).map(one => ofMachine(one, v));
-
-/**
- * Whether a deploy may skip machines with problems. It may not while the cluster is being created, has no leader, or
- * changes its release. Nor while a node is being removed, because its replacement may be on a skipped machine.
- */
-const maySkipMachines = (v: ClusterView): boolean =>
-  v.request.intent === 'converge' &&
-  (v.rows !== null || isElecting(v)) &&
-  pendingVersionChange(v) === null &&
-  [...v.leavingFrontends, ...v.leavingBackends].every(node => node.row === null);
-
-/** Whether the FEs find a leader by themselves, as after a restart of the last one. */
-function isElecting({ frontends }: ClusterView): boolean {
-  const voters = frontends.filter(({ service }) => service.role === 'follower');
-  const awake = voters.filter(node => isRunningOrRestarting(node) && node.machine?.fe.state.joined_cluster_id != null);
-  return awake.length >= majority(voters.length);
-}
-
-function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
+function ofMachine(one: ReachedMachine, v: ClusterView): readonly Refusal[] {
   const { host, machine } = one;
   const { request } = v;
   const { leaving_hosts } = v.world;
@@ -242,11 +174,12 @@ function ofMachine(one: ReachedMachine, v: ClusterView): MachineProblems {
   const undeclared = isDeploy ? undeclaredContainers(one, v) : [];
   const conditions = isDeploy ? PER_MACHINE_CONDITIONS : CONDITIONS_OF_EXISTING_CONTAINERS;
   const lacking = isNeeded || !isDeploy ? unmetConditions(v, one, conditions) : [];
-  const problems = {
-    blockingWholeDeploy: [...lacking.filter(blocksWholeDeploy), ...undeclared],
-    blockingThisMachine: lacking.filter(one => !blocksWholeDeploy(one)),
-    needingPerson: isNeeded && isDeploy ? unmovableDataProblems(host, machine, request) : [],
-  };
+  const problems = [
+    ...lacking.filter(blocksWholeDeploy).map(blockingRun),
+    ...undeclared,
+    ...lacking.filter(one => !blocksWholeDeploy(one)),
+    ...(isNeeded && isDeploy ? unmovableDataProblems(host, machine, request) : []),
+  ];
   problemCache.set(machine, { host, leavingHosts: leaving_hosts, request, problems });
   return problems;
 }
@@ -275,7 +208,7 @@ function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Refusal[] {
   return [...first.values()].flatMap(one => {
     const same = found.filter(({ host }) => host.ssh.user === one.host.ssh.user).map(({ host }) => host.address);
     return unmetConditions(v, one, [HAS_ROOT_RIGHTS]).map(problem => ({
-      ...problem,
+      ...blockingRun(problem),
       host: same.length === 1 ? problem.host : null,
       message: problem.message.replace(one.host.address, same.join(', ')),
     }));
@@ -285,7 +218,10 @@ function notRoot(v: ClusterView, all: readonly ReachedMachine[]): Refusal[] {
 /** Reports only the first clock problem: its sentence names both clocks, and either may be wrong. */
 const clocks: Guard = (v, chosen) =>
   requestIncludesService(v.request, 'starrocks-fe')
-    ? chosen.flatMap(one => unmetConditions(v, one, [CLOCK_MATCHES_FRONTENDS])).slice(0, 1)
+    ? chosen
+        .flatMap(one => unmetConditions(v, one, [CLOCK_MATCHES_FRONTENDS]))
+        .slice(0, 1)
+        .map(blockingRun)
     : [];
 
 /** Refuses to deploy while the cluster has members that neither cluster.yaml nor its history in git names. */
@@ -294,6 +230,12 @@ const unknownMembers: Guard = v =>
   (didForeignStarRocksAnswer(v) ? [] : undeclaredMembers(v)).map(one =>
     planProblem(one.code, machineAddressOfMember(one), one.message, one),
   );
+
+/** `register` would add such a BE a second time, and `recover` would not see its tablets. */
+const movedBackendPorts: Guard = (v, chosen) =>
+  ['register', 'recover'].includes(v.request.intent)
+    ? unknownMembers(v, chosen).filter(({ code }) => code === 'E_BE_PORT_MOVED')
+    : [];
 
 /** Refuses a change of the FE ports: all FEs share them, and the leader asks every FE at the leader's http_port. */
 const movedFrontendPorts: Guard = v => {
@@ -316,6 +258,22 @@ const movedFrontendPorts: Guard = v => {
   });
 };
 
+/** Without a leader, only an FE's name shows the edit_log_port with which it can start: `10.0.0.1_9010_1700000000000`. */
+const movedJournalPort: Guard = ({ rows, request, frontends }) =>
+  (rows === null && ['converge', 'recover'].includes(request.intent) ? frontends : []).flatMap(
+    ({ host, service, machine }) => {
+      const [, port] = /_(\d{1,5})(?:_\d+)?$/.exec(machine?.fe.node_name ?? '') ?? [];
+      if (port === undefined || Number(port) === service.ports.edit_log_port) return [];
+      const message = `The metadata on ${host.address} has edit_log_port ${port}, and cluster.yaml says ${service.ports.edit_log_port}.`;
+      return planProblem(
+        'E_FE_PORT_MOVED',
+        host.address,
+        message,
+        way`${revertKey('ports.edit_log_port', 'put the old port back')}.`,
+      );
+    },
+  );
+
 const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
   const here = [host, ...v.world.leaving_hosts.filter(one => one.address === host.address)];
   const named = new Set<string>(here.flatMap(nodeServicesOf).map(({ name }) => name));
@@ -329,30 +287,6 @@ const undeclaredContainers: MachineRefusal = ({ host, machine }, v) => {
         anyOf(
           singleWay({ edit: 'revert' }, 'Add it to cluster.yaml,'),
           way`or ${byHand('remove-container', 'remove that container by hand')} if the cluster does not need it.`,
-        ),
-      ),
-    );
-};
-
-const stateFoldersOf = ({ service }: ClusterNode): string[] =>
-  service.folders.flatMap(({ use, host }) => (use === 'state' || use === 'state-copy' ? host : []));
-
-const otherClusterId: Guard = v => {
-  const id = v.rows?.frontends[0]?.cluster_id;
-  if (id === undefined) return [];
-  const foreign = (node: ClusterNode): boolean =>
-    !nodeDataMatchesClusterId(v, node) &&
-    (node.machine === null || deployMarkerOfOtherCluster(node.machine, v.desired) === null);
-  return [...v.frontends, ...v.backends]
-    .filter(foreign)
-    .map(node =>
-      planProblem(
-        'E_FOREIGN_CLUSTER_ID',
-        node.host.address,
-        `${node.service.name} on ${node.host.address} has data of cluster id ${clusterIdOf(node)}, but this cluster has id ${id}.`,
-        manualWay(
-          `Nothing was changed. To let it join this cluster, move that data to a safe place by hand, and its files \`member\` below ${stateFoldersOf(node).join(' and ')} too.`,
-          'move-data-aside',
         ),
       ),
     );
@@ -386,8 +320,10 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
   anything: [
     // The conditions of a machine depend on the task there.
     ofMachines,
-    otherClusterId,
+    foreignDataProblems,
     emptyByAnotherName,
+    movedJournalPort,
+    movedBackendPorts,
     addressChangeProblems,
   ],
   start: [unfinishedRecoveryProblems, missingData, olderCopyProblems],
@@ -400,16 +336,6 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
     storageMismatchProblems,
   ],
 };
-
-/** Returns the view in which machines with a problem of their own are not selected, so that a deploy skips them. */
-export const deselectMachinesWithProblems = memoize((v: ClusterView): ClusterView => {
-  const held = new Set(problemsOfSkippedMachines(v).map(({ host }) => host));
-  if (held.size === 0) return v;
-  const { desired, world, request, progress } = v;
-  const all = [...desired.hosts, ...world.leaving_hosts].map(({ address }) => address);
-  const hosts = all.filter(address => !held.has(address) && requestIncludesHost(request, address));
-  return buildView({ desired, world, progress, request: { ...request, hosts: new Set(hosts) } });
-});
 
 /**
  * Refuses a change of where the cluster keeps its data. An FE exits if its run mode differs from that of its metadata,
@@ -427,7 +353,7 @@ function storageMismatchProblems(v: ClusterView): readonly Refusal[] {
         isShared
           ? 'The cluster keeps its data on object storage, but cluster.yaml has no `shared_data`.'
           : 'The cluster keeps its data on BEs, but cluster.yaml has `shared_data`.',
-        way`${revertKey('shared_data', isShared ? 'put `shared_data` back' : 'delete `shared_data`')}. A cluster cannot change this: found a new one on other machines, and copy the tables.`,
+        way`${revertKey('shared_data', isShared ? 'put `shared_data` back' : 'delete `shared_data`')}. A cluster cannot change this: bootstrap a new one on other machines, and copy the tables.`,
       ),
     ];
   }
@@ -438,7 +364,7 @@ function storageMismatchProblems(v: ClusterView): readonly Refusal[] {
       'E_OTHER_STORAGE',
       null,
       `The cluster keeps its data in ${there.location}, but cluster.yaml says ${wanted.location}.`,
-      way`${revertKey('shared_data.location', 'put the old location back')}: a deploy moves no data between buckets. For another one, found a new cluster, and copy the tables.`,
+      way`${revertKey('shared_data.location', 'put the old location back')}: a deploy moves no data between buckets. For another one, bootstrap a new cluster, and copy the tables.`,
     ),
   ];
 }

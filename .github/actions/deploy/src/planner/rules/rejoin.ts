@@ -31,6 +31,7 @@ import {
   isRunningOrRestarting,
   isRunningWithLostData,
   mayFrontendBeJoining,
+  nodeDataMatchesClusterId,
   peerFrontendsFor,
 } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
@@ -51,6 +52,7 @@ import { awaitNodes } from './start-nodes.ts';
 import { nodeStep, restartOperation, stopOperation } from './step-builders.ts';
 import { waitLimit } from './wait-limit.ts';
 import { awaitReplicas } from './wait-or-postpone.ts';
+import { hasWrongData } from './wrong-data.ts';
 
 /*
  * `rejoin` lets one broken node start empty, under its old name or id, and copy everything from the others. Its data
@@ -81,13 +83,13 @@ export function refuseRejoinRule(v: ClusterView): PlannerDecision | null {
     );
     return refuseIfAnyProblems([planProblem('E_INPUT', null, message, advice)]);
   }
-  // An empty storage folder is no obstacle here: a killed run leaves one, and the other BEs are checked anyway.
-  const unsafe = refusalsOfRun(v).filter(({ code }) => code !== 'E_STORAGE_LOST');
+  // A fault in the node's data is no obstacle here: that data moves aside, and the other nodes are checked anyway.
+  const unsafe = refusalsOfRun(v).filter(({ blocks }) => blocks !== 'start');
   return refuseIfAnyProblems(unsafe.length > 0 ? unsafe : whyNodeIsUnfit(v, node));
 }
 
 const cannotRejoin = (node: ClusterNode, code: Problem['code'], why: string, advice: Advice): Refusal[] => [
-  startProblem(node, code, `${node.key} cannot join anew: ${why}.`, advice),
+  startProblem(node, code, `${node.key} cannot rejoin: ${why}.`, advice),
 ];
 
 function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Refusal[] {
@@ -112,7 +114,7 @@ function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Refusal[] {
       way`${revertKey('folders', 'put the old folders back')} until it works again.`,
     );
   if (isRunningWithLostData(node)) return unfit('it still runs', way`${DEPLOY}: that stops it. Then ${RUN_AGAIN}.`);
-  if (node.answersRequests !== true && !isNodeDown(node)) {
+  if ((node.answersRequests !== true || hasWrongData(v, node)) && !isNodeDown(node)) {
     return unfit(
       'it runs, and may only be slow',
       way`If it hangs, stop it first: ${command('stop', placeOfNode(node))}.`,
@@ -150,7 +152,7 @@ function refuseUnmounted(node: ClusterNode): PlannerDecision | null {
 }
 
 const rejoinWave = (node: ClusterNode, reason: string, aside: readonly Operation[], gates: readonly SafetyGate[]) =>
-  runStepsDecisionOrNull('let a node join anew', [
+  runStepsDecisionOrNull('rejoin a node', [
     nodeStep(
       node,
       'rejoin',
@@ -181,6 +183,9 @@ function rejoinFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
   const operations: Operation[] = [
     { kind: 'writeState', host, peers: peerFrontendsFor(v, host) },
     ...(isEmpty ? [] : [{ kind: 'asideMetadata', host, reason: 'rejoin' } as const]),
+    ...(nodeDataMatchesClusterId(v, node)
+      ? []
+      : [{ kind: 'retire', host, service: 'starrocks-fe', folders: [] } as const]),
   ];
   const reason = `its metadata ${isEmpty ? 'is empty' : 'moves aside'}, and it copies that of the leader`;
   return (
@@ -199,7 +204,7 @@ function whyMajorityIsUnsound(v: ClusterView): string | null {
     return finding === null ? [] : `${node.host.address} fails the check ${finding.check.name}`;
   });
   if (unfit.length === 0 || up.length - unfit.length >= majority(voters.length)) return null;
-  return `the other followers are no sound majority, because ${abbreviateList(unfit, 3)}`;
+  return `the other followers have no healthy quorum, because ${abbreviateList(unfit, 3)}`;
 }
 
 function frontendMachineProblems(v: ClusterView, node: FeNode): Refusal[] {
@@ -240,7 +245,7 @@ function dataIsNeeded(v: ClusterView, node: BeNode, why: string): Refusal[] {
     anyOf(
       adviceForUnhealthyMember(
         v,
-        allBackends(v).filter(one => one !== node),
+        v.backends.filter(one => one !== node),
       ),
       way`If a table has no other replica, ${byHand('drop-tables', 'drop it')}, ${RUN_AGAIN}, and ${RESTORE_TABLES}.`,
     ),

@@ -20,7 +20,9 @@ import {
   isContainerRunning,
   isNodeDown,
   isNodeUp,
+  isRunningOrRestarting,
   isSelectedAndReachable,
+  nodeDataMatchesClusterId,
   requestIncludesHost,
   requestIncludesService,
 } from '../world/cluster-view.ts';
@@ -45,6 +47,7 @@ import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } fr
 import { whyNodeCouldNotStartAgain } from './start-again.ts';
 import { addBackendOperation, machineStep, nodeStep, restartOperation, stopOperation } from './step-builders.ts';
 import { awaitReplicasBeforeStop, waitOrPostpone } from './wait-or-postpone.ts';
+import { hasWrongData } from './wrong-data.ts';
 
 /**
  * Refuses `register` and `drop` if a declared node is registered under a host name. Both commands match nodes by
@@ -80,23 +83,42 @@ export const startContainerStep = (node: ClusterNode): Step =>
     [{ kind: 'already-down', node: node.key }],
   );
 
-const asleep = (node: ClusterNode): boolean =>
-  isSelectedAndReachable(node) && node.container !== null && !isContainerRunning(node) && isNodeDown(node);
+/** A container that crashes is started once. */
+const asleep =
+  (v: ClusterView) =>
+  (node: ClusterNode): boolean =>
+    !(node.container?.state === 'restarting' && node.key in v.progress.started_nodes) &&
+    isSelectedAndReachable(node) &&
+    node.container !== null &&
+    !isContainerRunning(node) &&
+    isNodeDown(node);
 
 /** Starts all FEs together, because they open their ports only when a majority runs. */
 export const startExistingFeContainersRule = (v: ClusterView): PlannerDecision | null =>
-  runStepsDecisionOrNull('start FEs', v.frontends.filter(asleep).map(startContainerStep));
+  runStepsDecisionOrNull('start FEs', v.frontends.filter(asleep(v)).map(startContainerStep));
 
-export const startExistingBeContainersRule = (v: ClusterView): PlannerDecision | null =>
-  runStepsDecisionOrNull('start BEs', v.backends.filter(asleep).map(startContainerStep));
+/** A BE that is to leave starts too while it has tablets, because it may have their only replica. */
+export function startExistingBeContainersRule(v: ClusterView): PlannerDecision | null {
+  const leaving = v.leavingBackends.filter(
+    node => (node.row?.tablet_num ?? 0) > 0 && nodeDataMatchesClusterId(v, node) && !hasWrongData(v, node),
+  );
+  return runStepsDecisionOrNull('start BEs', [...v.backends, ...leaving].filter(asleep(v)).map(startContainerStep));
+}
 
 /** Stops the chosen nodes: BEs first, then observers and followers, and the leader as late as it has a majority. */
 export function stopSelectedNodesRule(v: ClusterView): PlannerDecision | null {
   const whole = v.request.hosts === null && v.request.service === null;
-  const awake = (node: ClusterNode) => isSelectedAndReachable(node) && isContainerRunning(node);
+  const awake = (node: ClusterNode) => isSelectedAndReachable(node) && isRunningOrRestarting(node);
   const backends = v.backends.filter(awake);
   const frontends = v.frontends.filter(awake);
-  return whole ? stopAll(v, backends, frontends) : (stopBackends(v, backends) ?? stopFrontend(v, frontends));
+  if (whole) return stopAll(v, backends, frontends);
+  const useless = [...backends, ...frontends].filter(node => hasWrongData(v, node));
+  const steps = useless.map(node => stopStep(v, node, REQUESTED_REASON));
+  return (
+    runStepsDecisionOrNull('stop nodes with wrong data', steps) ??
+    stopBackends(v, backends) ??
+    stopFrontend(v, frontends)
+  );
 }
 
 const stopStep = (v: ClusterView, node: FeNode | BeNode, reason: string, gates: readonly SafetyGate[] = []): Step =>
@@ -128,7 +150,7 @@ function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonl
     (needed.length > 0 ? postponeIfLeaderCannotStop(leader) : null) ??
     stop('stop the BEs', backends) ??
     stop('stop the FEs that the leader can spare', spare) ??
-    runStepsDecisionOrNull('stop the leader, and then its majority', inOrder(last))
+    runStepsDecisionOrNull('stop the leader, and then its quorum', inOrder(last))
   );
 }
 
@@ -294,7 +316,7 @@ function frontendDropProblems(v: ClusterView, row: FrontendRow): Refusal[] {
     planProblem(
       'E_QUORUM',
       row.host,
-      `Without ${at}, ${up} of ${others.length} followers are up, but a majority needs ${needed}.`,
+      `Without ${at}, ${up} of ${others.length} followers are up, but a quorum needs ${needed}.`,
       adviceForUnhealthyMember(v, v.frontends) ?? DIAGNOSE,
     ),
   ];

@@ -33,6 +33,7 @@ import {
   pendingVersionChange,
   postponeReleaseChangeForOutageRule,
   restartWithDeclaredVersion,
+  rollsBackByRejoining,
 } from './upgrade.ts';
 import { awaitReplicasBeforeStop, waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
 import { mustWaitForFreedMemory } from './without-restart.ts';
@@ -47,6 +48,8 @@ export function restartFrontendsBeforeRemovingOneRule(v: ClusterView): PlannerDe
   );
   const staying = v.frontends.filter(node => node.service.role === 'follower').length;
   const fewer = v.leavingFrontends.some(node => node.row !== null) || v.frontends.some(frontendRoleDiffers);
+  // A release change has its own order.
+  if (pendingVersionChange(v) !== null) return null;
   if (!fewer || !(away || staying - 1 < majority(staying))) return null;
   const due = v.frontends.filter(node => needsNewContainerDefinition(node) && !frontendRoleDiffers(node));
   const decision = rollFrontends(v, due, restartWithDeclaredVersion(v));
@@ -240,7 +243,8 @@ function rollFrontends(v: ClusterView, differ: readonly FeNode[], roll: RestartS
 
 function rollFrontend(v: ClusterView, node: FeNode, roll: RestartStrategy): PlannerDecision | null {
   const last = node.host.address === v.rows?.leader;
-  const quorum: SafetyGate = { kind: 'quorum-without', node: node.key };
+  const givesUpMetadata = isNodeDown(node) && rollsBackByRejoining(v, node);
+  const quorum: SafetyGate = { kind: givesUpMetadata ? 'intact-majority' : 'quorum-without', node: node.key };
   const gates: SafetyGate[] = last ? [quorum] : [quorum, { kind: 'leader-elsewhere', address: node.host.address }];
   const reason = whyGateFails(quorum, v);
   if (reason === null) {
@@ -287,8 +291,12 @@ function restartWithOutage<N extends FeNode | BeNode>(
 ): PlannerDecision | null {
   const [first] = nodes;
   if (first === undefined) return null;
+  // In a release change, a node of the other kind may have to stay down until its turn.
+  const among = pendingVersionChange(v) === null ? {} : { only: first.service.kind };
   const gateOf = (node: N): SafetyGate =>
-    isNodeDown(node) ? { kind: 'already-down', node: node.key } : { kind: 'others-healthy', nodes: [node.key] };
+    isNodeDown(node)
+      ? { kind: 'already-down', node: node.key }
+      : { kind: 'others-healthy', nodes: [node.key], ...among };
   const reason = whyGateFails(gateOf(first), v);
   if (reason !== null) return waitOrPostponeBackends(v, nodes, node => whyGateFails(gateOf(node), v) ?? reason);
   const outage = isNodeDown(first) ? null : describeOutageOfRestart(v, first);

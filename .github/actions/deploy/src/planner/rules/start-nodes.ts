@@ -1,10 +1,10 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import { DEPLOY, way } from '#compiler/health/way-out.ts';
 import {
   type ClusterNode,
   type ClusterView,
   frontendRoleDiffers,
   hasLostAllStorage,
+  hasLostData,
   hasLostSomeStorage,
   isContainerRunning,
   isContainerUpToDate,
@@ -19,15 +19,9 @@ import { foldersMovedByHand, needsDataCopyBeforeRestart } from '../world/data-mo
 import type { SafetyGate } from '../world/gates/gates.ts';
 import type { PlannerDecision, Step, WaitLimit } from '../world/step.ts';
 import { restartStep } from './restart-strategies.ts';
-import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { runStepsDecisionOrNull } from './rule.ts';
 import { moveDataAndComposeUpOperations, nodeStep, restartOperation } from './step-builders.ts';
-import {
-  mayChangeRelease,
-  nodeNeedsVersionChange,
-  pendingVersionChange,
-  restartWithDeclaredVersion,
-  setRelease,
-} from './upgrade.ts';
+import { mayChangeRelease, nodeNeedsVersionChange, restartWithDeclaredVersion, waitsForItsTurn } from './upgrade.ts';
 import { waitLimit } from './wait-limit.ts';
 
 /**
@@ -45,10 +39,9 @@ export const isFrontendWithoutMetadata = ({ machine, service }: ClusterNode): bo
 
 export function startFrontendsThatAreDownRule(v: ClusterView): PlannerDecision | null {
   const asleep = v.frontends.filter(
-    node => !isFrontendWithoutMetadata(node) && !frontendRoleDiffers(node) && canBeStarted(node),
+    node =>
+      !isFrontendWithoutMetadata(node) && !frontendRoleDiffers(node) && canBeStarted(node) && !waitsForItsTurn(v, node),
   );
-  const bare = asleep.find(node => node.container === null && mustKeepOldRelease(v, node));
-  if (bare !== undefined) return refuseMissingContainerDuringUpgrade(v, bare);
   return runStepsDecisionOrNull(
     'start FEs that are down',
     asleep.flatMap(node => startStep(v, node)),
@@ -90,15 +83,6 @@ export function describeWhyNodeStarts(node: ClusterNode): string {
     : `its container is ${node.container?.state ?? 'missing'}`;
 }
 
-/** Refuses: the node has lost the container with the old release, and may not start with the new one yet. */
-export const refuseMissingContainerDuringUpgrade = (v: ClusterView, node: ClusterNode): PlannerDecision =>
-  refuseWithNodeProblem(
-    node,
-    'E_VERSION_AND_MORE',
-    `${node.key} lost its container${isFrontendWithoutMetadata(node) ? ' and its metadata' : ''} while the cluster changes to release ${v.desired.version}.`,
-    way`${setRelease(pendingVersionChange(v)?.fromRelease ?? v.desired.version)}, and ${DEPLOY}. Then set the new release again.`,
-  );
-
 export function startBackendsThatAreDownRule(v: ClusterView): PlannerDecision | null {
   const asleep = unhealthyBackends(v).filter(
     node =>
@@ -113,6 +97,18 @@ export function startBackendsThatAreDownRule(v: ClusterView): PlannerDecision | 
     asleep.flatMap(node => startStep(v, node)),
   );
 }
+
+/** Starts the members that a release change would have started in their turn, if that change cannot go on. */
+export const startNodesOfOtherReleaseRule = (v: ClusterView): PlannerDecision | null =>
+  runStepsDecisionOrNull(
+    'start nodes that are down',
+    [...v.frontends, ...v.backends]
+      .filter(
+        node => node.row !== null && node.container !== null && canBeStarted(node) && nodeNeedsVersionChange(v, node),
+      )
+      .filter(node => !hasLostData(node) && !isFrontendWithoutMetadata(node))
+      .flatMap(node => startWithOldContainerDefinition(v, node, [{ kind: 'already-down', node: node.key }])),
+  );
 
 export const awaitNodes = (
   nodes: readonly ClusterNode[],

@@ -1,15 +1,4 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { knownValue } from '#compiler/contract/known-or-unknown.ts';
-import {
-  type Advice,
-  anyOf,
-  DEPLOY,
-  manualWay,
-  type RemedyPhrase,
-  way,
-  worded,
-  yamlKey,
-} from '#compiler/health/way-out.ts';
 import { compareReleases, seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import {
@@ -17,32 +6,34 @@ import {
   type ClusterNode,
   type ClusterView,
   type FeNode,
-  frontendRoleDiffers,
   isComputeNode,
   isContainerRunning,
+  isCrashLooping,
+  isFrontend,
   isNodeUp,
   isSelectedAndReachable,
   type MetadataCheckpointPhase,
   newestMetadataImages,
   observedReleases,
+  peerFrontendsFor,
   readOnlyView,
   unhealthyTabletBaseline,
   unhealthyTabletsAtRunStart,
 } from '../world/cluster-view.ts';
-import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
+import { majority, votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { tabletsThatNeedBackend } from '../world/gates/needed-replicas.ts';
+import { votesByMetadata } from '../world/lost-majority.ts';
 import { memoize } from '../world/memoize.ts';
-import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import type { Operation } from '../world/operation.ts';
-import { planProblem, type Refusal, stopProblem } from '../world/refusal.ts';
+import { startProblem, stopProblem } from '../world/refusal.ts';
 import { countTabletsIn } from '../world/replica-map.ts';
 import type { PlannerDecision, Step, WaitLimit } from '../world/step.ts';
 import { areUpgradeSettingsEqual, type SettingsOverriddenForUpgrade } from '../world/upgrade-overrides.ts';
 import type { World } from '../world/world.ts';
 import { nodesWhoseRestartCausesOutage, OUTAGE_ADVICE } from './outage.ts';
-import { type RestartStrategy, restartWithNewContainerDefinition } from './restart-strategies.ts';
+import { type RestartStrategy, restartStep, restartWithNewContainerDefinition } from './restart-strategies.ts';
 import { postponeChanges, type Rule, runStepsDecisionOrNull } from './rule.ts';
-import { machineStep, nodeStep, observedContainerRef } from './step-builders.ts';
+import { machineStep, nodeStep, observedContainerRef, stopOperation } from './step-builders.ts';
 import { waitLimit } from './wait-limit.ts';
 
 /*
@@ -57,7 +48,7 @@ export interface VersionChange {
 }
 
 /** The release that a node runs. The row of a silent node may show an older one, so its image tag comes first. */
-const releaseAt = (node: ClusterNode): string | null => {
+export const releaseAt = (node: ClusterNode): string | null => {
   const { told, tagged } = observedReleases(node);
   return node.answersRequests === true ? (told ?? tagged) : (tagged ?? told);
 };
@@ -72,22 +63,22 @@ export function nodeNeedsVersionChange(v: ClusterView, node: ClusterNode): boole
   return release !== null && release !== v.desired.version;
 }
 
-const pending = <N extends ClusterNode>(v: ClusterView, nodes: readonly N[]): N[] =>
+export const nodesOfOtherRelease = <N extends ClusterNode>(v: ClusterView, nodes: readonly N[]): N[] =>
   nodes.filter(node => nodeNeedsVersionChange(v, node));
 
-const releasesOf = (v: ClusterView, nodes: readonly ClusterNode[]): string[] =>
-  [...new Set(pending(v, nodes).map(node => releaseAt(node) ?? v.desired.version))].sort(compareReleases);
+export const otherReleasesOf = (v: ClusterView, nodes: readonly ClusterNode[]): string[] =>
+  [...new Set(nodesOfOtherRelease(v, nodes).map(node => releaseAt(node) ?? v.desired.version))].sort(compareReleases);
 
-const isNewer = (v: ClusterView, release: string | undefined): boolean =>
+export const isNewerThanDeclared = (v: ClusterView, release: string | undefined): boolean =>
   release !== undefined && compareReleases(release, v.desired.version) > 0;
 
 /** The part of the release change that is left to do; null if every node runs the declared release. */
 export const pendingVersionChange = memoize((v: ClusterView): VersionChange | null => {
-  const releases = releasesOf(v, [...v.frontends, ...v.backends]);
+  const releases = otherReleasesOf(v, [...v.frontends, ...v.backends]);
   const [lowest, highest] = [releases[0], releases.at(-1)];
   if (lowest === undefined || highest === undefined) return null;
   // BEs that an interrupted upgrade left newer than declared are a downgrade only if no other node is older.
-  const back = isNewer(v, lowest) || isNewer(v, releasesOf(v, v.frontends).at(-1));
+  const back = isNewerThanDeclared(v, lowest) || isNewerThanDeclared(v, otherReleasesOf(v, v.frontends).at(-1));
   return back ? { direction: 'downgrade', fromRelease: highest } : { direction: 'upgrade', fromRelease: lowest };
 });
 
@@ -113,159 +104,63 @@ export const keepsOldContainerDefinition = (v: ClusterView, node: ClusterNode): 
 export const postponeReleaseChangeForOutageRule: Rule = v => {
   if (!isReleaseChangePostponed(v)) return null;
   const outage = [...nodesWhoseRestartCausesOutage(v)].find(([node]) => nodeNeedsVersionChange(v, node))?.[1];
-  return postponeChanges(
-    pending<ClusterNode>(v, [...v.frontends, ...v.backends]).map(node =>
-      stopProblem(
-        node,
-        'E_OUTAGE',
-        `${node.service.name} on ${node.host.address} keeps release ${releaseAt(node)}, because the change to ${v.desired.version} causes an outage of ${outage}.`,
-        OUTAGE_ADVICE,
-      ),
+  const why = `because the change to ${v.desired.version} causes an outage of ${outage}`;
+  const told = (node: ClusterNode, does: string) => `${node.service.name} on ${node.host.address} ${does}, ${why}.`;
+  const nodes = [...v.frontends, ...v.backends];
+  const joining = nodes.filter(node => waitsForItsTurn(v, node) && !nodeNeedsVersionChange(v, node));
+  const replaced = joining.some(isFrontend) ? v.leavingFrontends.filter(node => node.row !== null) : [];
+  return postponeChanges([
+    ...nodesOfOtherRelease(v, nodes).map(node =>
+      stopProblem(node, 'E_OUTAGE', told(node, `keeps release ${releaseAt(node)}`), OUTAGE_ADVICE),
     ),
-  );
+    ...joining.map(node => startProblem(node, 'E_OUTAGE', told(node, 'does not join yet'), OUTAGE_ADVICE)),
+    ...replaced.map(node => stopProblem(node, 'E_OUTAGE', told(node, 'is not replaced yet'), OUTAGE_ADVICE)),
+  ]);
 };
 
 /** Whether the node may change its release now, or must wait for others. */
 export function mayChangeRelease(v: ClusterView, node: ClusterNode): boolean {
+  return !nodeNeedsVersionChange(v, node) || isTurnOf(v, node);
+}
+
+function isTurnOf(v: ClusterView, node: ClusterNode): boolean {
   const change = pendingVersionChange(v);
-  if (change === null || !nodeNeedsVersionChange(v, node)) return true;
+  if (change === null) return true;
   if (isReleaseChangePostponed(v)) return false;
   const first = change.direction === 'upgrade' ? v.backends : v.frontends;
-  return pending<ClusterNode>(v, first).length === 0 || first.some(one => one.key === node.key);
+  return nodesOfOtherRelease<ClusterNode>(v, first).length === 0 || first.some(one => one.key === node.key);
 }
 
-/** Returns all reasons why the release cannot change now; [] if it can. */
-export function versionProblems(v: ClusterView): Refusal[] {
-  const change = pendingVersionChange(v);
-  if (change === null) return [];
-  const { version } = v.desired;
-  const older = pending<ClusterNode>(v, v.backends).find(node => !isNewer(v, releaseAt(node) ?? version));
-  if (change.direction === 'downgrade' && older !== undefined) {
-    const message = `cluster.yaml says ${version}; an FE runs ${change.fromRelease}, and ${older.key} runs ${releaseAt(older)}.`;
-    return [
-      planProblem(
-        'E_VERSION_MIXED',
-        older.host.address,
-        message,
-        way`${setRelease(change.fromRelease)}, and ${DEPLOY} that first.`,
-      ),
-    ];
-  }
-  const path = pathProblems(v).map(({ fromRelease, why, advice }) =>
-    planProblem('E_VERSION_PATH', null, `StarRocks ${fromRelease} cannot change to ${version}: ${why}.`, advice),
-  );
-  const part =
-    v.request.hosts !== null || v.request.service !== null
-      ? [
-          planProblem(
-            'E_VERSION_PART',
-            null,
-            `The change from ${change.fromRelease} to ${version} must cover all machines, not only some of them.`,
-            way`${DEPLOY} to all hosts and services.`,
-          ),
-        ]
-      : [];
-  const away = v.desired.hosts
-    .filter(host => v.world.hosts[host.address]?.known !== true)
-    .map(host =>
-      planProblem(
-        'E_VERSION_AWAY',
-        host.address,
-        `The change from ${change.fromRelease} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyUnseen(v, host.address)}.`,
-        adviceForAbsentMachine(host),
-      ),
-    );
-  return [
-    ...path,
-    ...part,
-    ...away,
-    ...otherPendingChanges(v).map(what =>
-      planProblem(
-        'E_VERSION_AND_MORE',
-        what.host,
-        `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.changeText}.`,
-        way`${worded({ edit: 'revert' }, 'revert that edit for now')}, and ${DEPLOY} the release first.`,
-      ),
-    ),
-  ];
-}
-
-export const setRelease = (release: string): RemedyPhrase =>
-  worded({ edit: 'set', key: 'starrocks.version', value: release }, `set \`starrocks.version\` to ${release}`);
-
-const stayOn = (release: string): Advice => way`To stay on ${seriesOf(release)}, ${setRelease(release)} again.`;
-
-/** The first reason for each running release that cannot change to the declared one. */
-function pathProblems(
-  v: ClusterView,
-): { readonly fromRelease: string; readonly why: string; readonly advice: Advice }[] {
-  const ways = (['fe', 'be'] as const).flatMap(kind =>
-    releasesOf(v, kind === 'fe' ? v.frontends : v.backends).flatMap(from => {
-      const obstacle = directVersionChangeObstacle(kind, from, v.desired.version);
-      return obstacle === null
-        ? []
-        : [{ fromRelease: from, why: obstacle.why, advice: anyOf(obstacle.advice, stayOn(from)) }];
-    }),
-  );
-  const [newest] = releasesOf(v, v.backends).toReversed();
-  const { irreversible_settings: settings = knownValue([]) } = v.world;
-  const [setting] = settings.known ? settings.value : [];
-  if (newest !== undefined && !settings.known && isNewer(v, newest)) {
-    const why = `it is unknown whether BEs write data that ${seriesOf(v.desired.version)} cannot read (${settings.reason})`;
-    ways.unshift({
-      fromRelease: newest,
-      why,
-      advice: anyOf(
-        manualWay('Stop each BE that hangs,'),
-        way`or raise ${yamlKey('timeouts.query')}, and ${DEPLOY} again.`,
-      ),
-    });
-  }
-  if (newest !== undefined && setting !== undefined && isNewer(v, newest)) {
-    const why = `BEs have written data with \`${setting}\`, which ${seriesOf(v.desired.version)} cannot read`;
-    const advice = anyOf(
-      stayOn(newest),
-      'To roll back, bootstrap a cluster of the older release, and copy the tables.',
-    );
-    ways.unshift({ fromRelease: newest, why, advice });
-  }
-  return ways.filter(({ fromRelease }, at) => ways.findIndex(one => one.fromRelease === fromRelease) === at);
-}
-
-function whyUnseen(v: ClusterView, address: string): string {
-  const answer = v.world.hosts[address];
-  return answer === undefined || answer.known ? 'it was not asked' : answer.reason;
-}
+/** Whether the node has no container, and may not get one yet: that would have the declared release. */
+export const waitsForItsTurn = (v: ClusterView, node: FeNode | BeNode): boolean =>
+  node.container === null && (!isTurnOf(v, node) || (isFrontend(node) && goesBackASeries(v) && !readsNewer(node)));
 
 /**
- * Returns the pending additions, removals, role changes and data moves. An upgrade or downgrade refuses them, because
- * they would run in a cluster with two releases.
+ * Whether this FE rolls back without its metadata, which the declared release may be unable to read. A leader with that
+ * release has replayed the whole journal, so the FE can copy the metadata of that one.
  */
-function otherPendingChanges(v: ClusterView): { readonly host: string; readonly changeText: string }[] {
-  const added = [...v.frontends, ...v.backends].filter(node => node.row === null && node.container === null);
-  // Without a leader, a node on an unreachable machine may still be registered.
-  const leaving = [...v.leavingFrontends, ...v.leavingBackends].filter(node =>
-    v.rows === null ? node.machine === null || node.container !== null : node.row !== null,
+export function rollsBackByRejoining(v: ClusterView, node: ClusterNode): boolean {
+  const release = releaseAt(node);
+  if (
+    node.service.kind !== 'fe' ||
+    release === null ||
+    !nodeNeedsVersionChange(v, node) ||
+    !isNewerThanDeclared(v, release)
+  )
+    return false;
+  const leader = v.frontends.find(({ host }) => host.address === v.rows?.leader);
+  const isLeaderOld = leader !== undefined && releaseAt(leader) === v.desired.version;
+  return (
+    isLeaderOld &&
+    votingFrontendRows(v).length - Number(node.service.role === 'follower') >= majority(votingFrontendRows(v).length) &&
+    directVersionChangeObstacle('fe', release, v.desired.version) !== null
   );
-  const turned = v.frontends.filter(frontendRoleDiffers);
-  const moving = [...v.frontends, ...v.backends].filter(
-    node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
-  );
-  const says = (nodes: readonly ClusterNode[], does: string) =>
-    nodes.map(node => ({ host: node.host.address, changeText: `${node.key} ${does}` }));
-  if (v.rows === null) return says(leaving, 'is to leave');
-  return [
-    ...says(added, 'is to be added'),
-    ...says(leaving, 'is to leave'),
-    ...says(turned, 'is to change its role'),
-    ...says(moving, 'is to move its data'),
-  ];
 }
 
 /** Returns warnings for people who approve a release change: there may be no way back. [] if there is one. */
 export function upgradeWarnings(desired: ClusterJson, world: World, progress?: 'planned' | 'begun'): string[] {
   const v = readOnlyView(desired, world);
-  const [from] = releasesOf(v, v.frontends);
+  const [from] = otherReleasesOf(v, v.frontends);
   const advice = from === undefined ? null : downgradeWarning(from, v.desired.version, progress);
   return advice === null ? [] : [advice];
 }
@@ -282,12 +177,44 @@ export const restartWithDeclaredVersion =
     // The older release may be unable to read metadata that the newer one has written. This copy is the way back.
     const copy: Operation = { kind: 'copyMetadata', host, expected_digest, release: from };
     const before = node.service.kind === 'fe' ? [copy] : [];
+    if (rollsBackByRejoining(v, node))
+      return {
+        action: 'downgrade',
+        reason: `${from} becomes ${v.desired.version}: its metadata moves aside, and it copies that of the leader`,
+        operations: [
+          { kind: 'writeState', host, peers: peerFrontendsFor(v, host) },
+          stopOperation(node),
+          { kind: 'asideMetadata', host, reason: 'rollback' },
+          ...operations,
+        ],
+      };
     return {
-      action: isNewer(v, from) ? 'downgrade' : 'upgrade',
+      action: isNewerThanDeclared(v, from) ? 'downgrade' : 'upgrade',
       reason: `${from} becomes ${v.desired.version}`,
       operations: [...before, ...operations],
     };
   };
+
+/**
+ * Gives the declared release to a follower that crashes with another one, if no FE can lead without it. The usual steps
+ * of a release change need a leader.
+ */
+export const changeReleaseOfCrashingFollowerRule: Rule = v => {
+  const node = v.frontends.find(
+    one =>
+      votesByMetadata(one) &&
+      isCrashLooping(one) &&
+      nodeNeedsVersionChange(v, one) &&
+      isTurnOf(v, one) &&
+      one.isSelectedForRun,
+  );
+  if (v.rows !== null || node === undefined) return null;
+  const step = restartStep(node, restartWithDeclaredVersion(v), [{ kind: 'already-down', node: node.key }], null);
+  const written = { switches: savedSwitches(v), unhealthy_tablets_before: null, reads_newer_journal: true };
+  return goesBackASeries(v) && !readsNewer(node)
+    ? runStepsDecisionOrNull('save the tablet balancing settings', [note(node, 'it rolls back', written)])
+    : runStepsDecisionOrNull('change the release of an FE that crashes', [step]);
+};
 
 /** Whether no BE runs the new release yet. Then one BE tries it alone. */
 export function needsCanaryBackend(v: ClusterView): boolean {
@@ -308,7 +235,9 @@ const BALANCING_OFF = {
  * first unknown journal entry (EditLog.loadJournal), unless a setting lets it skip the entry (downgrade.md).
  */
 const goesBackASeries = (v: ClusterView): boolean =>
-  releasesOf(v, v.frontends).some(release => isNewer(v, release) && seriesOf(release) !== seriesOf(v.desired.version));
+  otherReleasesOf(v, v.frontends).some(
+    release => isNewerThanDeclared(v, release) && seriesOf(release) !== seriesOf(v.desired.version),
+  );
 
 /** Returns the tablet balancing settings from before the release change; null if none are saved. */
 const savedSwitches = (v: ClusterView): SettingsOverriddenForUpgrade | null =>
@@ -454,7 +383,7 @@ export const restoreBalancingAfterReleaseChangeRule: Rule = v => (changesNow(v) 
  * happens before any node changes its release, so that unwritable metadata stops the deploy while nothing has changed.
  */
 export const checkpointMetadataBeforeReleaseChangeRule: Rule = v => {
-  const changing = pending(v, v.frontends);
+  const changing = nodesOfOtherRelease(v, v.frontends);
   return changing.length === 0 || isReleaseChangePostponed(v)
     ? null
     : imageOn(v, changing, 'before', 'before the first node changes its release');

@@ -51,7 +51,7 @@ export function postponeUnfixableSettingDriftRule(v: ClusterView): PlannerDecisi
       'E_SETTING_DRIFT',
       nodes.length === 1 ? (nodes[0]?.host.address ?? null) : null,
       `${name} is ${running_value} instead of ${expected_value} on ${nodesText}, and this run cannot set it back without a restart.`,
-      way`A restart takes it back: ${command('restart')}. ${howToKeepValue}`,
+      way`A restart reverts it: ${command('restart')}. ${howToKeepValue}`,
     ),
   );
   return problems.length === 0 ? null : postponeChanges(problems);

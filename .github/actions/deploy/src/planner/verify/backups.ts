@@ -14,11 +14,11 @@ export interface ObservedBackup {
  */
 export function describeBackupAge(all: readonly ObservedBackup[], now: Date): string {
   const [last] = all;
-  if (last === undefined) return 'There is no whole backup of this cluster.';
+  if (last === undefined) return 'There is no complete backup of this cluster.';
   const proven = all.find(one => one.passedTestRestore);
   const ago = ({ startedAt }: ObservedBackup) =>
     `${roughDuration(Math.max(0, now.getTime() - startedAt.getTime()) / 1000)} old`;
-  return `The last backup is ${ago(last)}, ${proven === undefined ? 'and none has proven itself' : `and the last proven one ${ago(proven)}`}.`;
+  return `The last backup is ${ago(last)}, ${proven === undefined ? 'and none has passed a test restore' : `and the last tested one ${ago(proven)}`}.`;
 }
 
 /**
@@ -48,12 +48,12 @@ export function lateBackupDeviations(
       : []),
     // Without a backup, no test restore can be overdue.
     ...(last !== undefined && isLate(proven, prove)
-      ? [late('no-proven-backup', `a proven backup every ${prove}`, from(proven), PROVE)]
+      ? [late('no-proven-backup', `a test restore every ${prove}`, from(proven), PROVE)]
       : []),
   ];
 }
 
-const PROVE = '`npm run backup -- --prove` brings a part of the last one back, and compares it.';
+const PROVE = '`npm run backup -- --prove` runs a test restore of the last one.';
 
 /** Names the last backup by its start time. Its age would make the text differ in every check. */
 const from = (one: ObservedBackup | undefined): string =>
@@ -64,7 +64,7 @@ export const incompleteBackupWarning = (name: string, flaw: string): Deviation =
   kind: 'no-new-backup',
   severity: 'warning',
   node: null,
-  expected: 'a whole backup',
+  expected: 'a complete backup',
   found: `that the newest, ${name}, ${flaw}`,
   hint: 'It does not count. `npm run backup` makes another one.',
 });

@@ -96,7 +96,7 @@ export const manuallyChangedSettingWarnings = (v: ClusterView): Deviation[] =>
     node: keyOf(nodes),
     expected: `${name} at its default${expected_value === '' ? '' : ` of ${expected_value}`}`,
     found: `${running_value || 'an empty value'}${nodes.length === 1 ? '' : ` on ${nodesText}`}`,
-    hint: `The next restart takes it back. ${howToKeepValue}`,
+    hint: `The next restart reverts it. ${howToKeepValue}`,
   }));
 
 /** Returns a warning for running settings and global variables that could not be read, and so were not compared. */
@@ -110,7 +110,7 @@ const UNREAD_VARIABLES: Deviation = {
   severity: 'warning',
   node: null,
   expected: 'the values of its global variables',
-  found: 'none, because StarRocks did not tell them',
+  found: 'none, because StarRocks did not report them',
   hint: 'Look again later: this run has neither compared nor set them.',
 };
 
@@ -215,7 +215,7 @@ function nameOf(
   { hosts }: World,
 ): string {
   if (moving_address === undefined) return kind;
-  return `${kind} on ${host.address}${virtualIpHolders(moving_address, hosts).includes(host.address) ? ' (has the address)' : ''}`;
+  return `${kind} on ${host.address}${virtualIpHolders(moving_address, hosts).includes(host.address) ? ' (has the virtual IP)' : ''}`;
 }
 
 const stateOf = (tool: ServicePlacement<AuxiliaryService>, after: World): Row => ({

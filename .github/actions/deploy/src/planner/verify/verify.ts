@@ -1,4 +1,5 @@
 import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import { anyOf } from '#compiler/health/way-out.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import {
   type ClusterView,
@@ -9,6 +10,7 @@ import {
 } from '../world/cluster-view.ts';
 import { findLostMajority, lostMajorityProblem } from '../world/lost-majority.ts';
 import { isTimedOutAnswer, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
+import { adviceForAbsentMachine, adviceForDrain } from '../world/node-advice.ts';
 import type { BeData } from '../world/node-data.ts';
 import {
   declaredAndReportedPorts,
@@ -130,7 +132,7 @@ function withoutLeader(v: ClusterView, reason: string, elsewhere: boolean): Devi
       : startFollowers;
     return [finding('unknown', null, "the leader's rows", reason, hint)];
   }
-  const hint = 'Run `npm run deploy`: it founds the cluster.';
+  const hint = 'Run `npm run deploy`: it bootstraps the cluster.';
   return elsewhere ? [] : [finding('unknown', null, "the leader's rows", 'no FE was deployed yet', hint)];
 }
 
@@ -138,7 +140,7 @@ const START_HINT =
   '`npm run repair -- start` or a deploy starts it; `maintenance: true` at its host in cluster.yaml keeps it down.';
 
 const RESUME_REBOOT_HINT =
-  'A deploy starts it. `npm run repair -- reboot` does too, and goes on with the machines that are left.';
+  'A deploy starts it. `npm run repair -- reboot` does too, and continues with the remaining machines.';
 
 /**
  * Adds to a deviation that the node was stopped on purpose, if its container has exited. Docker would have restarted a
@@ -260,18 +262,17 @@ function wrongPorts(node: string, hint: string, pairs: readonly (readonly [strin
   return [finding('wrong-ports', node, text(1), text(2), hint)];
 }
 
+/** Replaces the hint for a host in maintenance, where neither a deploy nor `diagnose` helps. */
+const unlessInMaintenance =
+  (host: CompiledHost) =>
+  (one: Deviation): Deviation =>
+    host.maintenance ? { ...one, ...anyOf('Its host is in maintenance.', adviceForAbsentMachine(host)) } : one;
+
 function dead(node: string, host: CompiledHost, errMsg: string): Deviation {
   const why = errMsg === '' ? 'Alive false' : `Alive false, ErrMsg ${errMsg}`;
-  return host.maintenance
-    ? finding(
-        'dead',
-        node,
-        'Alive true',
-        why,
-        'Its host is in maintenance: start the node, then remove `maintenance: true`.',
-        'warning',
-      )
-    : finding('dead', node, 'Alive true', why, DIAGNOSE_HINT);
+  return unlessInMaintenance(host)(
+    finding('dead', node, 'Alive true', why, DIAGNOSE_HINT, host.maintenance ? 'warning' : 'error'),
+  );
 }
 
 function frontend(v: ClusterView, host: CompiledHost, fe: FeService, rows: ClusterStatusRows): Deviation[] {
@@ -280,7 +281,7 @@ function frontend(v: ClusterView, host: CompiledHost, fe: FeService, rows: Clust
   if (row === undefined) {
     if (mayHaveUndeclaredRow(v, node)) return [];
     const hint = 'Deploy again: it registers the FE and starts it with the others as helpers.';
-    return [finding('missing', node, 'a row in SHOW FRONTENDS', 'none', hint)];
+    return [finding('missing', node, 'a row in SHOW FRONTENDS', 'none', hint)].map(unlessInMaintenance(host));
   }
   const found = [
     ...wrongRole(node, fe, row),
@@ -315,7 +316,9 @@ function backend(v: ClusterView, host: CompiledHost, be: BeService, rows: Cluste
     if (mayHaveUndeclaredRow(v, node)) return [];
     const hint = 'Deploy again: it registers the BE; a BE never registers itself over storage that it already has.';
     const statement = isComputeService(be) ? 'SHOW COMPUTE NODES' : 'SHOW BACKENDS';
-    return [finding('missing', node, `a row ${declaredEndpoint(place)} in ${statement}`, 'none', hint)];
+    return [finding('missing', node, `a row ${declaredEndpoint(place)} in ${statement}`, 'none', hint)].map(
+      unlessInMaintenance(host),
+    );
   }
   const found = [
     ...decommissioned(node, row),
@@ -394,16 +397,8 @@ const extra = (row: FrontendRow | BackendRow, hint: string): Deviation =>
     hint,
   );
 
-const draining = (row: BackendRow, drain: BeData['drain'], cloneError: string | undefined): Deviation =>
-  finding(
-    'draining',
-    memberEndpoint(row),
-    'no tablet',
-    `${row.tablet_num} tablets left${drain === undefined ? '' : describeDrainProgress(row.tablet_num, drain)}`,
-    `Deploy again later: the BE is removed once it holds no tablet. ${
-      cloneError === undefined
-        ? 'StarRocks begins to move tablets a minute or more after the start of a drain.'
-        : `Of those that wait, StarRocks' tablet scheduler says: "${cloneError}".`
-    }`,
-    'warning',
-  );
+function draining(row: BackendRow, drain: BeData['drain'], cloneError: string | undefined): Deviation {
+  const found = `${row.tablet_num} tablets left${drain === undefined ? '' : describeDrainProgress(row.tablet_num, drain)}`;
+  const advice = adviceForDrain(row, cloneError);
+  return { kind: 'draining', severity: 'warning', node: memberEndpoint(row), expected: 'no tablet', found, ...advice };
+}

@@ -93,7 +93,7 @@ export function worldAfterHeartbeats(desired: ClusterJson, world: World): World 
   const answers = withAnswers(world.node_answers, answering);
   const frontends = withLeader(heard);
   if (frontends === null) {
-    return { ...world, node_answers: answers, cluster: unknownWithReason('no majority of followers is up') };
+    return { ...world, node_answers: answers, cluster: unknownWithReason('no quorum of followers is up') };
   }
   const leader = leaderRow(frontends)?.host ?? rows.leader;
   return {
@@ -400,7 +400,7 @@ function electLeader(desired: ClusterJson, world: World, machines: MachinesByAdd
   const asked = electing.filter(({ host }) => isRunning(machines.get(host.address), 'starrocks-fe'));
   if (asked.every(({ host, fe }) => isAtConnectionLimit({ node_answers }, nodeKey(host.address, fe.name))))
     return cluster;
-  const id = feData(leader)?.cluster_id ?? 'new';
+  const id = feData(leader)?.state.joined_cluster_id || (feData(leader)?.cluster_id ?? 'new');
   const frontends = electing.map((one): FrontendRow => {
     const { host, fe } = one;
     const role = observes(one) ? 'OBSERVER' : host.address === leader ? 'LEADER' : 'FOLLOWER';

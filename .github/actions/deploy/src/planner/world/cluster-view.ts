@@ -11,7 +11,14 @@ import type { Container, ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './placement.ts';
 import { countUnhealthyTablets } from './replica-map.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from './status-rows.ts';
-import { isNodeResponding, type MachinesByAddress, nodeKey, reachedMachines, type World } from './world.ts';
+import {
+  IN_MAINTENANCE,
+  isNodeResponding,
+  type MachinesByAddress,
+  nodeKey,
+  reachedMachines,
+  type World,
+} from './world.ts';
 
 /** The task of a run, and the part of the cluster that the person has selected for it. */
 export interface RunRequest {
@@ -20,6 +27,8 @@ export interface RunRequest {
   /** The only service that the run may change on these hosts, or null for all. */
   readonly service: ServiceName | null;
   readonly intent: PlannerIntent;
+  /** Nodes that the planner leaves out because a guard refuses them, by `address/service`. */
+  readonly skippedNodes?: readonly string[];
   /** Only for `reboot`: a shell command for each machine, before anything stops there. */
   readonly commandBeforeReboot?: string;
   /** Only for `recover`. */
@@ -98,12 +107,24 @@ export function initialRunProgress(world: World): MutableRunProgress {
   const unhealthy = countUnhealthyTablets(world.replicas);
   return {
     started_nodes: {},
-    // If a BE has lost a disk, tolerate no unhealthy tablets: no other BE may restart until its replicas are rebuilt.
-    unhealthy_tablets_before: unhealthy.known && initially_emptied_backends.size === 0 ? unhealthy.value : 0,
+    unhealthy_tablets_before: unhealthy.known && !mayLackReplicasForAWhile(world) ? unhealthy.value : 0,
     initially_dead_backend_ids: new Set(dead.map(({ id }) => id)),
     initially_emptied_backends,
   };
 }
+
+/**
+ * Whether a BE has lost a disk, or a killed run has blacklisted one, or a silent machine could hide either. No other BE
+ * may then stop until all replicas are rebuilt.
+ */
+const mayLackReplicasForAWhile = (world: World): boolean =>
+  backendsWithEmptiedFolder(world).length > 0 ||
+  (world.cluster.known ? world.cluster.value.backends : []).some(({ host, is_compute_node }) => {
+    const machine = world.hosts[host];
+    if (machine === undefined || is_compute_node === true) return false;
+    if (machine.known) return Object.values(machine.value.be).some(data => data?.blacklisted_on_fes !== undefined);
+    return machine !== IN_MAINTENANCE;
+  });
 
 const backendsWithEmptiedFolder = ({ hosts }: World): string[] =>
   [...reachedMachines(hosts)].flatMap(([address, { be }]) =>
@@ -245,7 +266,10 @@ export function buildView(situation: PlannerInput): ClusterView {
       container: machine?.containers.find(container => container.service === name) ?? null,
       answersRequests: answers?.known === true ? answers.value : null,
       isSelectedForRun:
-        !host.maintenance && requestIncludesHost(request, host.address) && requestIncludesService(request, name),
+        !host.maintenance &&
+        requestIncludesHost(request, host.address) &&
+        requestIncludesService(request, name) &&
+        request.skippedNodes?.includes(key) !== true,
     };
   };
   const frontend = (place: ServicePlacement<FeService>): FeNode => {
@@ -351,6 +375,14 @@ export const isNodeDown = (node: ClusterNode): boolean =>
   node.machine !== null &&
   node.answersRequests !== true &&
   (!isContainerRunning(node) || (node.answersRequests === false && !isContainerHealthy(node)));
+
+/** Whether Docker has started the node again and again, and it still does not work. */
+export const isCrashLooping = (node: ClusterNode): boolean =>
+  isNodeDown(node) && isRunningOrRestarting(node) && (node.container?.restarts ?? 0) > 2;
+
+/** Whether the node is down, or its machine is unreachable and the leader sees it dead. */
+export const isNodeStopped = (node: ClusterNode): boolean =>
+  node.machine === null ? node.row?.alive === false : isNodeDown(node);
 
 export const isContainerHealthy = (node: ClusterNode): boolean =>
   isContainerRunning(node) && node.container?.health === 'healthy';
@@ -467,6 +499,12 @@ export function clusterIdOf({ machine, service }: ClusterNode): string | null {
   if (service.kind === 'fe') return machine?.fe.cluster_id ?? machine?.fe.state.joined_cluster_id ?? null;
   const data = machine?.be[service.name];
   return data?.cluster_id ?? data?.joined_cluster_id ?? null;
+}
+
+/** Returns the id of the cluster that the node last ran in, by the machine's record. The data may have been swapped. */
+export function memberClusterIdOf(node: ClusterNode): string | null {
+  const record = node.service.kind === 'fe' ? node.machine?.fe.state : node.machine?.be[node.service.name];
+  return record?.joined_cluster_id || clusterIdOf(node);
 }
 
 /** Whether the node has no data, or data of the cluster whose leader answers. */

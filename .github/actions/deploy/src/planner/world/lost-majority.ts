@@ -1,4 +1,5 @@
 import { compareAddresses } from '#compiler/contract/address.ts';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import {
   type Advice,
@@ -19,10 +20,14 @@ import {
   clusterIdOf,
   type FeNode,
   hasUnfinishedJoin,
+  isContainerRunning,
+  isNodeDown,
   mayFrontendBeJoining,
+  memberClusterIdOf,
 } from './cluster-view.ts';
 import { majority } from './gates/frontend-majority.ts';
 import { formerAddress } from './moved-machines.ts';
+import { DECLARE_FORMER_HOSTS, RESTORE_CLUSTER, replaceGoneMachine } from './node-advice.ts';
 import { findOlderCopy } from './older-copies.ts';
 import { placeOfNode, planProblem, type Refusal } from './refusal.ts';
 import { errorAnswerOf } from './world.ts';
@@ -48,12 +53,14 @@ export const votesByMetadata = ({ machine, service }: FeNode): boolean =>
 export const keepsExiting = ({ container, answersRequests }: ClusterNode): boolean =>
   answersRequests !== true && (container?.restarts ?? 0) > 0;
 
-/** Whether the FE has whole metadata, and the BEs do not all belong to another cluster than that. */
+/** Whether the FE has whole metadata, and no other cluster has more of the BEs than that one. */
 function hasMetadataOfCluster(v: ClusterView, node: FeNode): boolean {
   if (node.machine?.fe.metadata !== 'whole') return false;
   if (hasUnfinishedJoin(node) && !mayFrontendBeJoining(node)) return false;
-  const ids = v.backends.flatMap(one => clusterIdOf(one) || []);
-  return ids.length === 0 || ids.includes(clusterIdOf(node) ?? '');
+  if (memberClusterIdOf(node) !== clusterIdOf(node)) return false;
+  const ids = v.backends.flatMap(one => memberClusterIdOf(one) || []);
+  const count = (id: string | null) => ids.filter(one => one === id).length;
+  return ids.every(id => count(id) <= count(clusterIdOf(node)));
 }
 
 /**
@@ -115,8 +122,16 @@ export const machinesToCallLost = (v: ClusterView, { gone }: Pick<VoterCensus, '
   ].sort(compareAddresses);
 
 /** Returns the FE on which a recovery has begun and not ended. */
-export const recoveringFrontend = (v: ClusterView): FeNode | undefined =>
-  v.frontends.find(({ machine }) => machine?.fe.metadata === 'whole' && machine.fe.recovery !== undefined);
+export function recoveringFrontend(v: ClusterView): FeNode | undefined {
+  const marked = v.frontends.filter(
+    ({ machine }) => machine?.fe.metadata === 'whole' && machine.fe.recovery !== undefined,
+  );
+  // A person gives up an FE that crashes before its reset by calling it lost. The recovery then takes another one.
+  const hasFailed = (node: FeNode): boolean => node.machine?.fe.recovery === 'reset' && keepsExiting(node);
+  return (
+    marked.find(node => !hasFailed(node)) ?? marked.find(node => v.request.recovery?.lost.has(addressOf(node)) !== true)
+  );
+}
 
 function lostMajorityText(v: ClusterView, { voters, able, gone }: VoterCensus): string {
   const why = (address: string): string => {
@@ -149,11 +164,28 @@ export function lostMajorityProblem(v: ClusterView, census: VoterCensus): Refusa
   const ifGone =
     census.survivors.length > 0
       ? way`If the loss is for good, run ${recoverCommand(machinesToCallLost(v, census))}.`
-      : way`If no FE has the metadata any more, bootstrap a new cluster, and run ${command('restore', {}, { '': 'all' })}.`;
+      : anyOf(DECLARE_FORMER_HOSTS, RESTORE_CLUSTER);
   return planProblem(
     'E_MAJORITY_LOST',
     null,
     lostMajorityText(v, census),
     anyOf(returns.length > 0 ? ifAway : null, ifGone),
   );
+}
+
+/** Returns what to do if this silent machine never returns. */
+export const adviceForGoneMachine = (v: ClusterView, { address, fe }: CompiledHost): Advice =>
+  fe !== null && v.rows === null && takeVoterCensus(v).survivors.length === 0
+    ? anyOf(DECLARE_FORMER_HOSTS, replaceGoneMachine(address), RESTORE_CLUSTER)
+    : replaceGoneMachine(address);
+
+/**
+ * Whether all followers that have metadata have run for longer than a start takes, and have elected nobody. A follower
+ * that has joined in an interrupted deploy is on no machine's list, so the census may have missed it.
+ */
+export function isElectionStuck(v: ClusterView, { survivors }: VoterCensus = takeVoterCensus(v)): boolean {
+  const followers = survivors.filter(votesByMetadata);
+  const isStuck = (node: FeNode): boolean =>
+    isNodeDown(node) && isContainerRunning(node) && node.container?.health === 'unhealthy';
+  return v.rows === null && followers.length > 0 && followers.every(isStuck);
 }

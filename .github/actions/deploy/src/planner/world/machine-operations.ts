@@ -509,7 +509,7 @@ const withNewStartScript = (machine: ObservedMachine, service: ServiceName): Obs
     : machine;
 
 function withEmptyStorage(machine: ObservedMachine, service: ServiceName, member: string | null): ObservedMachine {
-  const { lost_folders: _, ...data } = machine.be[service] ?? NO_DATA;
+  const { lost_folders: _, possibly_older_folders: __, ...data } = machine.be[service] ?? NO_DATA;
   return withBe(machine, service, { ...data, ...NO_DATA, joined_cluster_id: member });
 }
 

@@ -1,4 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import {
   type Advice,
   adviceAt,
@@ -6,8 +7,10 @@ import {
   byHand,
   command,
   DEPLOY,
+  phrase,
   type RemedyPhrase,
   RUN_AGAIN,
+  revertKey,
   way,
   worded,
 } from '#compiler/health/way-out.ts';
@@ -19,10 +22,13 @@ import {
   type FeNode,
   isComputeNode,
   isFrontend,
+  isNodeDown,
   isNodeUp,
 } from './cluster-view.ts';
 import { whyNodeDoesNotCount } from './health/cluster-health.ts';
-import { placeOfNode } from './refusal.ts';
+import { serviceStateFolder } from './placement.ts';
+import { canRejoin, placeOfNode, rejoinCommand } from './refusal.ts';
+import type { BackendRow } from './status-rows.ts';
 
 /** Advice about machines and nodes that are away, which refusals, timeouts and diagnoses share. */
 
@@ -32,11 +38,12 @@ export const USE_SUDO = worded({ edit: 'set', key: 'ssh.sudo', value: true }, '`
 
 export const DIAGNOSE = way`Find the cause with ${command('diagnose')} and \`logs\`, fix it, and deploy again.`;
 
-export const rejoinCommand = (node: ClusterNode, reason: string): RemedyPhrase =>
-  command('rejoin', placeOfNode(node), { reason });
-
 export const dockerStop = (node: ClusterNode): RemedyPhrase =>
   byHand('stop-container', `\`docker stop ${node.service.name}\``, placeOfNode(node));
+
+export const DECLARE_FORMER_HOSTS = way`If an FE that has left cluster.yaml still has the metadata, ${revertKey('hosts', 'put it back')}, and ${DEPLOY}.`;
+
+export const RESTORE_CLUSTER = way`If no FE has the metadata any more, bootstrap a new cluster, and run ${command('restore', {}, { '': 'all' })}.`;
 
 export const replaceGoneMachine = (host: string): Advice =>
   way`If it is gone for good, ${worded({ edit: 'replace-host', host }, 'replace its address in cluster.yaml with that of a new machine')}, and ${DEPLOY}.`;
@@ -75,6 +82,7 @@ function adviceForMember(v: ClusterView, node: FeNode | BeNode): Advice | null {
   const stays = [...v.frontends, ...v.backends].includes(node);
   if (!isNodeUp(node, v.progress)) {
     if (stays) return node.machine === null ? adviceForAbsentMachine(node.host) : DIAGNOSE;
+    if (!isFrontend(node) && node.row?.system_decommissioned === true) return adviceForDrain(node.row);
     const keep = worded({ edit: 'revert', host }, `put ${node.key} back into cluster.yaml until it works`);
     return anyOf(
       node.machine === null
@@ -91,3 +99,35 @@ function adviceForMember(v: ClusterView, node: FeNode | BeNode): Advice | null {
     ? way`If ${node.key} may work again, send ${unblacklistStatement(node)} to each FE, and ${RUN_AGAIN}.`
     : null;
 }
+
+/** The files `member` must go with the data, because they name the other cluster too. `rejoin` takes care of both. */
+export function adviceForForeignData(node: ClusterNode): Advice {
+  const { host, service } = node;
+  const folders = (...uses: readonly string[]) =>
+    service.folders.flatMap(folder => (uses.includes(folder.use) ? folder.host : []));
+  const members = [serviceStateFolder(host, service.name), ...folders('state-copy')].map(state => `${state}/member`);
+  const paths = joinWithAnd([...folders('meta', 'storage'), ...members]);
+  const stop = isNodeDown(node) ? '' : phrase`${command('stop', placeOfNode(node))}, and then `;
+  const check = 'Check that disk and machine are the right ones.';
+  return anyOf(
+    canRejoin(node)
+      ? way`${check} If nobody needs that data, run ${stop}${rejoinCommand(node, 'foreign')}: it moves the data aside.`
+      : null,
+    way`${canRejoin(node) ? 'Or' : `${check} If nobody needs that data,`} ${byHand('move-data-aside', `stop the container, move ${paths} aside by hand`, placeOfNode(node))}, and ${DEPLOY}.`,
+  );
+}
+
+/** @param cloneError why StarRocks copies no tablets, in its own words */
+export const adviceForDrain = (row: BackendRow, cloneError?: string): Advice =>
+  anyOf(
+    {
+      hint: 'Deploy again later: the BE is removed once it holds no tablet.',
+      ways_out: [[{ wait: true }, { run: 'deploy' }]],
+    },
+    cloneError === undefined
+      ? 'StarRocks begins to move tablets a minute or more after the start of a drain.'
+      : `Of those that wait, StarRocks' tablet scheduler says: "${cloneError}".`,
+    !row.alive
+      ? way`${command('status')} names the tables that have no other replica.`
+      : way`If the other BEs are too few for a table, ${worded({ edit: 'add-host' }, 'add a machine')}.`,
+  );

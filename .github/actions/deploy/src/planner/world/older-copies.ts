@@ -1,8 +1,8 @@
 import { type Advice, anyOf, byHand, way } from '#compiler/health/way-out.ts';
 import { shellQuote } from '../../base/shell-text.ts';
-import { type ClusterNode, isAtRest } from './cluster-view.ts';
+import { type ClusterNode, isAtRest, isNodeDown } from './cluster-view.ts';
 import { parseStarRocksTime } from './member-rows.ts';
-import { placeOfNode } from './refusal.ts';
+import { canRejoin, placeOfNode, rejoinCommand } from './refusal.ts';
 
 /*
  * A node that once ran without its disk has left a copy of its data below the mount point. That copy looks whole, and
@@ -35,6 +35,9 @@ export function findOlderCopy(node: ClusterNode): OlderCopy | null {
       message: `${folder} on ${host.address} holds an older copy of the data than ${service.name} last ran with.`,
       advice: anyOf(
         way`If a disk is not mounted there, ${byHand('mount', 'mount it', placeOfNode(node))}.`,
+        canRejoin(node) && isNodeDown(node)
+          ? way`If the newer data is gone, run ${rejoinCommand(node, 'outdated')}: the node copies everything from the others.`
+          : null,
         way`If this folder is the right one, run ${byHand('accept-older-copy', `\`${accept}\``, placeOfNode(node))} there: StarRocks then copies what it lacks from other nodes, and the rest is lost.`,
       ),
     };

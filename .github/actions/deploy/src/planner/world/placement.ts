@@ -141,3 +141,13 @@ export const ROOT_USER = 'root';
  */
 export const serviceStateFolder = (host: CompiledHost, name: ServiceName): string =>
   `${host.deploy_dir}/state/${name.replace('starrocks-', '')}`;
+
+/**
+ * Returns a host with only the services that leave it. For a machine that stays, cluster.yaml says how to reach it and
+ * where its files are. The maintenance of a machine ends with its entry, or no deploy could remove it.
+ */
+export const asLeavingHost = (
+  earlier: CompiledHost,
+  declared: CompiledHost | undefined,
+  services: Pick<CompiledHost, 'fe' | 'be'>,
+): CompiledHost => ({ ...(declared ?? { ...earlier, maintenance: false }), ...services });

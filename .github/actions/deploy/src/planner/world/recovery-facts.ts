@@ -1,5 +1,12 @@
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
-import { allBackends, type BeNode, type ClusterView, hasLostData, isComputeNode } from './cluster-view.ts';
+import {
+  allBackends,
+  type BeNode,
+  type ClusterView,
+  hasLostData,
+  isComputeNode,
+  nodeDataMatchesClusterId,
+} from './cluster-view.ts';
 import { keepsExiting, recoveringFrontend } from './lost-majority.ts';
 import { movedNodes } from './moved-machines.ts';
 import { findOlderCopy } from './older-copies.ts';
@@ -18,7 +25,8 @@ export const backendsToCompare = (v: ClusterView): BeNode[] =>
     const isKnown = node.row !== null || movedNodes(v).some(one => one.node === node);
     if (!isKnown || isComputeNode(node) || (node.machine?.be[node.service.name]?.storage ?? 'empty') === 'empty')
       return false;
-    if (hasLostData(node) || findOlderCopy(node) !== null) return false;
+    if (node.container === null && v.leavingBackends.includes(node)) return false;
+    if (hasLostData(node) || findOlderCopy(node) !== null || !nodeDataMatchesClusterId(v, node)) return false;
     return !(isCalledLost(v, node.host.address) && keepsExiting(node));
   });
 

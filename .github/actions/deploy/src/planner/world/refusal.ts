@@ -1,5 +1,5 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
-import type { Advice, RemedyPlace } from '#compiler/health/way-out.ts';
+import { type Advice, command, type RemedyPhrase, type RemedyPlace } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import type { ClusterNode } from './cluster-view.ts';
 
@@ -45,3 +45,9 @@ export const startProblem = refusalOfNode('start');
 
 /** Also for a restart and a removal, which begin with a stop. */
 export const stopProblem = refusalOfNode('stop');
+
+/** Whether `rejoin` has what it needs: the node keeps its row and its container. */
+export const canRejoin = ({ row, container }: ClusterNode): boolean => row !== null && container !== null;
+
+export const rejoinCommand = (node: ClusterNode, reason: string): RemedyPhrase =>
+  command('rejoin', placeOfNode(node), { reason });

@@ -82,7 +82,7 @@ const sqlOperations = {
    * there.
    */
   moveBackend: kind<AboutNode & { readonly new_address: string }>({
-    nameInErrors: 'telling the new address of the BE',
+    nameInErrors: 'registering the new address of the BE',
     worldAfter: movedBackend,
     statesIfCutOff: (world, { new_address, ...node }) => [
       updateBackendRow(world, node, { host: new_address, registered_host: `${IPV4_MAPPED_PREFIX}${new_address}` }),

@@ -8,7 +8,7 @@ import { nodeKey } from './world.ts';
 /** The title of each kind of step, as plans show it for approval. HOST and SERVICE are placeholders. */
 const TITLES = {
   prepare: 'prepare HOST',
-  found: 'found the cluster on HOST',
+  found: 'bootstrap the cluster on HOST',
   join: 'join SERVICE on HOST',
   rejoin: 'rejoin SERVICE on HOST',
   recover: 'recover the cluster from the metadata on HOST',

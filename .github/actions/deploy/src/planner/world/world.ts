@@ -1,5 +1,5 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { FrontendFacts, MetricSample, TabletTroubles } from '#compiler/health/health-check.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import type { RecoveryFacts } from './recovery-types.ts';
@@ -140,6 +140,9 @@ export interface MemoryChange {
    */
   readonly from_digest?: string;
 }
+
+/** Stands for a machine that no run looks at. A person has vouched for it. */
+export const IN_MAINTENANCE = unknownWithReason('it is in maintenance');
 
 /** Machines that answered, by address. */
 export type MachinesByAddress = ReadonlyMap<string, ObservedMachine>;

@@ -1,17 +1,12 @@
 import { isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import {
-  type KnownOrUnknown,
-  knownValue,
-  unknownWithCause,
-  unknownWithReason,
-} from '#compiler/contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import { Semaphore, withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { sshForwardingDisabledError } from '../../planner/conditions/network.ts';
 import type { ObservedMachine, UnobservedCause } from '../../planner/world/observed-machine.ts';
-import type { World } from '../../planner/world/world.ts';
+import { IN_MAINTENANCE, type World } from '../../planner/world/world.ts';
 import { BastionError, type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';
 import { ConnectionPool } from '../ssh/connection-pool.ts';
 import type { SshLoginOptions } from '../ssh/login.ts';
@@ -65,7 +60,7 @@ export class MachineConnections {
 
   /** Observes the machine with one command, and connects to it first if necessary. */
   async observe(host: CompiledHost): Promise<KnownOrUnknown<ObservedMachine>> {
-    if (host.maintenance) return unknownWithReason('it is in maintenance');
+    if (host.maintenance) return IN_MAINTENANCE;
     return this.parallelismLimit.run(async () => {
       try {
         const { address, ssh } = host;

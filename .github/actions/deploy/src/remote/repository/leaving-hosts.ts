@@ -1,7 +1,12 @@
 import { compareAddresses, generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson, readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
-import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../../planner/world/placement.ts';
+import {
+  asLeavingHost,
+  hasNoNodes,
+  isProxyOrMonitoringService,
+  nodeServicesOf,
+} from '../../planner/world/placement.ts';
 import type { World } from '../../planner/world/world.ts';
 import { commitsChangingPath, readClusterJsonAtCommit } from './git-history.ts';
 
@@ -93,9 +98,9 @@ async function leavingHostAt(
     services.be = [...services.be, ...before.be.filter(one => kept(one.name) && !known.has(one.name))];
     if (services.be.length + Number(services.fe !== null) >= wanted.length) break;
   }
-  // For a machine that stays, the current cluster.yaml says how to reach it and where its files are.
-  const host = now ?? last;
-  return host === null || (services.fe === null && services.be.length === 0) ? null : { ...host, ...services };
+  return last === null || (services.fe === null && services.be.length === 0)
+    ? null
+    : asLeavingHost(last, now, services);
 }
 
 /** Yields the host as compiled at HEAD, then before each commit that removed one of its services, newest first. */

@@ -204,7 +204,7 @@ function withGainsNamed(outcomes: readonly Outcome[], { isResumedRestore }: Targ
 
 function fewerReplicas({ tables }: ClusterDefinitions, backends: number): ItemResult[] {
   const names = tables.filter(({ replicas }) => replicas > backends).map(one => `${one.database}.${one.table}`);
-  const message = `The cluster has ${plural(backends, 'living BE')}, so ${joinWithAnd(names)} got fewer replicas than before.`;
+  const message = `The cluster has ${plural(backends, 'live BE')}, so ${joinWithAnd(names)} got fewer replicas than before.`;
   return names.map(name => openResult('differs', `the replicas of ${name}`, message));
 }
 

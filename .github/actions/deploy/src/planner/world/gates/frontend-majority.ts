@@ -20,7 +20,8 @@ export const majority = (followers: number): number => Math.floor(followers / 2)
 function unfitStandIns(v: ClusterView, address: string): ReadonlyMap<string, string> {
   const unfit = new Map<string, string>();
   for (const node of allFrontends(v)) {
-    const found = node.row?.role === 'OBSERVER' ? null : whyNodeDoesNotCount(v, node);
+    const hasNoVote = node.row === null ? v.rows !== null : node.row.role === 'OBSERVER';
+    const found = hasNoVote ? null : whyNodeDoesNotCount(v, node);
     if (found === null) continue;
     const verdict = found.level === 'fail' ? 'fails' : 'lacks the facts for';
     if (node.host.address !== address)
@@ -33,7 +34,7 @@ function unfitStandIns(v: ClusterView, address: string): ReadonlyMap<string, str
 export function whyMajorityNeedsFrontend(v: ClusterView, { node: key }: GateNode): string | null {
   const node = allFrontends(v).find(candidate => candidate.key === key);
   if (node === undefined) return `${key} is not an FE of this cluster`;
-  if (v.rows === null) return 'no leader answers, so it is unknown whether the other followers are a majority';
+  if (v.rows === null) return 'no leader answers, so it is unknown whether the other followers have a quorum';
   if (node.row?.role === 'OBSERVER' || node.row?.last_heartbeat === null || isNodeDown(node)) return null;
   const followers = votingFrontendRows(v);
   const others = followers.filter(row => row.host !== node.host.address);
@@ -44,7 +45,7 @@ export function whyMajorityNeedsFrontend(v: ClusterView, { node: key }: GateNode
   if (left >= needed) return null;
   const why =
     missing.length === 0 ? '' : ` (not healthy: ${missing.map(row => unfit.get(row.host) ?? row.host).join(', ')})`;
-  return `without ${node.host.address}, ${left} of ${followers.length} followers remain, but a majority needs ${needed}${why}`;
+  return `without ${node.host.address}, ${left} of ${followers.length} followers remain, but a quorum needs ${needed}${why}`;
 }
 
 export function whyMajorityByRolesNeedsFrontend(
@@ -58,7 +59,7 @@ export function whyMajorityByRolesNeedsFrontend(
   const [left, needed] = [others.length, majority(possibleVoters.size)];
   return left >= needed
     ? null
-    : `${left} of ${possibleVoters.size} followers would remain, but a majority needs ${needed}`;
+    : `${left} of ${possibleVoters.size} followers would remain, but a quorum needs ${needed}`;
 }
 
 export function whyNotBothFollowersVote(v: ClusterView): string | null {
@@ -68,10 +69,17 @@ export function whyNotBothFollowersVote(v: ClusterView): string | null {
   return sick === undefined ? null : `the drop needs the votes of both followers, and ${sick.host} is not healthy`;
 }
 
-export function whyOtherNodesAreUnhealthy(v: ClusterView, { nodes: keys }: GateNodes): string | null {
+export function whyOtherNodesAreUnhealthy(
+  v: ClusterView,
+  { nodes: keys, only }: GateNodes & { readonly only?: 'fe' | 'be' },
+): string | null {
   if (v.rows === null) return 'no leader answers, so it is unknown whether the other nodes are healthy';
   const sick = [...allFrontends(v), ...allBackends(v)].find(
-    node => node.row !== null && !keys.includes(node.key) && !isNodeUp(node, v.progress),
+    node =>
+      node.row !== null &&
+      (only ?? node.service.kind) === node.service.kind &&
+      !keys.includes(node.key) &&
+      !isNodeUp(node, v.progress),
   );
   if (sick !== undefined) return `${sick.key} is not healthy`;
   const frontend = allFrontends(v).find(node => keys.includes(node.key));
@@ -95,9 +103,7 @@ export function whyFrontendCannotBeDropped(v: ClusterView, { node: key }: GateNo
   const others = votingFrontendRows(v).filter(row => row !== node.row);
   const left = others.filter(row => isFrontendRowUp(v, row)).length;
   const needed = votesNeededToDropFollower(v);
-  return left >= needed
-    ? null
-    : `${left} of the other ${others.length} followers are up, but a majority needs ${needed}`;
+  return left >= needed ? null : `${left} of the other ${others.length} followers are up, but a quorum needs ${needed}`;
 }
 
 export function whyIntactFollowersAreNoMajority(v: ClusterView, { node: key }: GateNode): string | null {
@@ -108,5 +114,5 @@ export function whyIntactFollowersAreNoMajority(v: ClusterView, { node: key }: G
   const needed = majority(voters.length);
   return intact.length >= needed
     ? null
-    : `${intact.length} of ${voters.length} followers have their metadata and answer, but a majority needs ${needed}`;
+    : `${intact.length} of ${voters.length} followers have their metadata and answer, but a quorum needs ${needed}`;
 }

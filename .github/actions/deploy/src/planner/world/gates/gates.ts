@@ -58,8 +58,8 @@ const gates = {
   'leader-elsewhere': gate<{ readonly address: string }>((v, { address }) =>
     v.rows?.leader === address ? `${address} is the leader now` : null,
   ),
-  /** All other nodes are healthy. This is the only condition for a step whose outage cluster.yaml allows. */
-  'others-healthy': gate<GateNodes>(whyOtherNodesAreUnhealthy),
+  /** All other nodes are healthy, or those of the kind `only`. A step whose outage cluster.yaml allows needs no more. */
+  'others-healthy': gate(whyOtherNodesAreUnhealthy),
   /** The FE is stopped and is not the leader, and the other followers that are up are a majority of all. */
   'frontend-gone': gate<GateNode>(whyFrontendCannotBeDropped),
   /** The leader has no row for the node, or one under another name: the cluster does not need its metadata. */

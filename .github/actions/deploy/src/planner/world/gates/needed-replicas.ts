@@ -74,7 +74,7 @@ export function findReplicaObstacle(
     const needy = [...new Set(wave.flatMap(node => tabletsThatNeedBackend(v, groups, node, wave)))];
     if (needy.length === 0) return null;
     const tablets = `${plural(countTabletsIn(needy), 'tablet')} of ${abbreviateList(tablesOfGroups(needy), TABLES_SHOWN)}`;
-    return { kind, reason: `${tablets} would be left without a majority of healthy replicas` };
+    return { kind, reason: `${tablets} would be left without a quorum of healthy replicas` };
   };
   const [count, before] = [countTabletsIn(unhealthy), unhealthyTabletBaseline(v)];
   if (count > before)

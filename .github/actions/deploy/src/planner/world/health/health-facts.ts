@@ -126,8 +126,7 @@ export const olderCopiesOn = (v: ClusterView, host: CompiledHost): MachineFacts[
 
 /**
  * Compares a machine's clock with the clocks of the FEs. The runner's clock does not matter to StarRocks.
- * @returns null if the clock agrees with all FEs, or if some FE disagrees with more FEs than it does: then that FE's
- * clock is the wrong one
+ * @returns null if each FE that disagrees with the clock disagrees with more FEs than it does: then theirs are wrong
  */
 export function clockOffsetFromFrontends(
   address: string,
@@ -143,6 +142,8 @@ export function clockOffsetFromFrontends(
       .filter(({ ms }) => Math.abs(ms) > MAX_CLOCK_DELTA_MS);
   const own = machines.get(address);
   const found = own === undefined ? [] : off(own);
-  const isRight = found.length === 0 || fes.some(({ machine }) => off(machine).length > found.length);
+  const isRight = found.every(({ comparedWith }) =>
+    fes.some(({ from, machine }) => from === comparedWith && off(machine).length > found.length),
+  );
   return isRight ? null : (found[0] ?? null);
 }

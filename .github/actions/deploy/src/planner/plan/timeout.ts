@@ -1,0 +1,37 @@
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { type Advice, anyOf, byHand, command, DEPLOY, RUN_AGAIN, way, yamlKey } from '#compiler/health/way-out.ts';
+import { ALLOW_OUTAGE } from '../rules/outage.ts';
+import type { ClusterView } from '../world/cluster-view.ts';
+import { isElectionStuck, recoverCommand } from '../world/lost-majority.ts';
+import { DIAGNOSE } from '../world/node-advice.ts';
+import { planProblem, type Refusal } from '../world/refusal.ts';
+import type { PlannerDecision } from '../world/step.ts';
+
+type Wait = Extract<PlannerDecision, { kind: 'wait' }>;
+
+const UNLISTED_FOLLOWER = way`If a follower that had just joined is gone for good, run ${recoverCommand(['ADDRESS'])}.`;
+
+/** Returns the problem with which a run ends when the limit of this wait is over. */
+export function timeoutProblem(v: ClusterView, wait: Wait): Refusal {
+  const { reason, limit_seconds, limit_key, replica_obstacle: obstacle, hosts_to_observe } = wait;
+  const message = `Timed out after ${limit_seconds} s${limit_key === null ? '' : ` (\`timeouts.${limit_key}\`)`} waiting until ${reason}${obstacle === undefined ? '' : `: ${obstacle}`}.`;
+  const advice =
+    obstacle === undefined ? anyOf(DIAGNOSE, isElectionStuck(v) ? UNLISTED_FOLLOWER : null) : adviceForTablets(v);
+  return { ...planProblem('E_NOT_READY', hosts_to_observe[0] ?? null, message, advice), step: 'wait' };
+}
+
+function adviceForTablets({ world: { replicas } }: ClusterView): Advice {
+  if (!replicas.known)
+    return way`Check the load on the leader. If it is only slow, raise ${yamlKey('timeouts.query')} and ${RUN_AGAIN}.`;
+  const lagging = Object.keys(replicas.value.versions_behind_by_table).sort();
+  const pause = byHand('other', `pause the loads into ${abbreviateList(lagging, 2)}`);
+  return anyOf(
+    lagging.length > 0
+      ? way`New writes can leave a repaired replica behind again. ${pause}, then ${DEPLOY} again.`
+      : anyOf(
+          way`${command('status')} names the damage. Give these tables as many working BEs as they have replicas,`,
+          way`or write ${ALLOW_OUTAGE} into cluster.yaml if their writes may fail for now.`,
+        ),
+    way`To wait longer, raise ${yamlKey('timeouts.be_ready')}.`,
+  );
+}

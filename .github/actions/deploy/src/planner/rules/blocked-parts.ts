@@ -1,0 +1,67 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import {
+  buildView,
+  type ClusterView,
+  isNodeStopped,
+  isRunningOrRestarting,
+  requestIncludesHost,
+} from '../world/cluster-view.ts';
+import { majority } from '../world/gates/frontend-majority.ts';
+import { memoize } from '../world/memoize.ts';
+import { movedNodes } from '../world/moved-machines.ts';
+import { hasNoNodes, nodeServicesOf } from '../world/placement.ts';
+import type { Refusal } from '../world/refusal.ts';
+import { asFailingPostponedChange, type PostponedChange } from '../world/step.ts';
+import { nodeKey } from '../world/world.ts';
+import { refusalsOfRun } from './refusals.ts';
+import { pendingVersionChange } from './upgrade.ts';
+
+/** A run that goes on without the nodes and machines that its guards refuse. */
+export interface PartialRun {
+  /** The view in which they are not selected. */
+  readonly view: ClusterView;
+  /** Their refusals; [] if there are none, or if the whole run is refused. */
+  readonly skipped: readonly Refusal[];
+}
+
+/** Only a deploy and `start` leave nodes out. Another verb does all that a person has asked for, or nothing. */
+export const withoutBlockedParts = memoize((v: ClusterView): PartialRun => {
+  const mayLeaveOut = v.request.intent === 'converge' || v.request.intent === 'start';
+  const refused = mayLeaveOut ? refusalsOfRun(v) : [];
+  if (refused.length === 0 || refused.some(({ blocks }) => blocks === 'run')) return { view: v, skipped: [] };
+  const { desired, world, request, progress } = v;
+  const machines = new Set(refused.flatMap(({ blocks, host }) => (blocks === 'machine' ? host : [])));
+  const skippedNodes = refused.flatMap(({ host, service }) =>
+    service === undefined ? [] : nodeKey(host ?? '', service),
+  );
+  const hasMore = (host: CompiledHost): boolean =>
+    hasNoNodes(host) || nodeServicesOf(host).some(({ name }) => !skippedNodes.includes(nodeKey(host.address, name)));
+  const isDeclared = (address: string): boolean => desired.hosts.some(host => host.address === address);
+  const hosts = [...desired.hosts.filter(hasMore), ...world.leaving_hosts.filter(host => !isDeclared(host.address))]
+    .map(({ address }) => address)
+    .filter(address => !machines.has(address) && requestIncludesHost(request, address));
+  const rest = { ...request, hosts: new Set(hosts), skippedNodes };
+  return { view: buildView({ desired, world, progress, request: rest }), skipped: refused };
+});
+
+/** A data move that waits for a person's decision is no failure. All else that a run skips is broken. */
+export const asSkipped = (refusal: Refusal): PostponedChange =>
+  refusal.code === 'E_DATA_MOVED' ? refusal : asFailingPostponedChange(refusal);
+
+/**
+ * Whether a deploy that skips something may do more than start nodes. It may not while the cluster is being created, has
+ * no leader, or changes its release. Nor while an address changes, which all BEs of a machine must do together, or while
+ * a living node is to leave, because its replacement may be skipped.
+ */
+export const mayChangeTheRest = (v: ClusterView): boolean =>
+  (v.rows !== null || isElecting(v)) &&
+  pendingVersionChange(v) === null &&
+  movedNodes(v).length === 0 &&
+  [...v.leavingFrontends, ...v.leavingBackends].every(node => node.row === null || isNodeStopped(node));
+
+/** Whether the FEs find a leader by themselves, as after a restart of the last one. */
+function isElecting({ frontends }: ClusterView): boolean {
+  const voters = frontends.filter(({ service }) => service.role === 'follower');
+  const awake = voters.filter(node => isRunningOrRestarting(node) && node.machine?.fe.state.joined_cluster_id != null);
+  return awake.length >= majority(voters.length);
+}

@@ -1,0 +1,66 @@
+import {
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  clusterIdOf,
+  type FeNode,
+  hasLostData,
+  isFrontend,
+  isNodeDown,
+  memberClusterIdOf,
+} from '../world/cluster-view.ts';
+import { describeUnmountedDisks } from '../world/gates/giving-up-replicas.ts';
+import { adviceForForeignData, DIAGNOSE } from '../world/node-advice.ts';
+import { findOlderCopy } from '../world/older-copies.ts';
+import { type Refusal, startProblem } from '../world/refusal.ts';
+import { deployMarkerOfOtherCluster } from '../world/unmatched-members.ts';
+import { nodeProblem } from './rule.ts';
+import { isFrontendWithoutMetadata } from './start-nodes.ts';
+
+/** The id that the node's data should have: that of the leader, or else the one with which the node last ran. */
+const expectedIdOf = ({ rows }: ClusterView, node: ClusterNode): string | null =>
+  rows?.frontends[0]?.cluster_id ?? memberClusterIdOf(node);
+
+const foreignNodes = (v: ClusterView): (FeNode | BeNode)[] =>
+  [...v.frontends, ...v.backends].filter(
+    node =>
+      ![null, '', expectedIdOf(v, node)].includes(clusterIdOf(node)) &&
+      (node.machine === null || deployMarkerOfOtherCluster(node.machine, v.desired) === null),
+  );
+
+/** Whether most nodes were members of the leader's cluster. If not, an FE of a second cluster may have answered. */
+function isLeaderOurs(v: ClusterView): boolean {
+  const ids = [...v.frontends, ...v.backends].flatMap(node => memberClusterIdOf(node) || []);
+  return v.rows === null || 2 * ids.filter(id => id === v.rows?.frontends[0]?.cluster_id).length > ids.length;
+}
+
+/** Refuses to start a node with the data of another cluster. If it is unclear which cluster is ours, refuses the run. */
+export function foreignDataProblems(v: ClusterView): Refusal[] {
+  const { intent, hosts, service } = v.request;
+  const foreign = foreignNodes(v);
+  if (foreign.length === 0) return [];
+  const isClear = isLeaderOurs(v);
+  if (intent === 'stop' && (isClear || (hosts === null && service === null))) return [];
+  if (intent === 'recover') return [];
+  return foreign.flatMap(node => {
+    const message = `${node.service.name} on ${node.host.address} has data of cluster id ${clusterIdOf(node)}, but this cluster has id ${expectedIdOf(v, node)}.`;
+    const advice = isClear ? adviceForForeignData(node) : DIAGNOSE;
+    // With a node that is no member, cluster.yaml may name the wrong machine.
+    if (!isClear || (v.rows !== null && node.row === null && node.isSelectedForRun))
+      return nodeProblem(node, 'E_FOREIGN_CLUSTER_ID', message, advice);
+    return node.isSelectedForRun ? startProblem(node, 'E_FOREIGN_CLUSTER_ID', message, advice) : [];
+  });
+}
+
+/** Whether the node's data is of no use to the cluster for certain, so that its stop costs no vote and no replica. */
+export function hasWrongData(v: ClusterView, node: FeNode | BeNode): boolean {
+  if (foreignNodes(v).includes(node)) return isLeaderOurs(v);
+  if (isNodeDown(node)) return findOlderCopy(node) !== null || hasLostData(node) || isFrontendWithoutMetadata(node);
+  // A running container keeps a disk that its machine has unmounted.
+  return (
+    !isFrontend(node) &&
+    hasLostData(node) &&
+    node.machine?.be[node.service.name]?.storage === 'empty' &&
+    describeUnmountedDisks(node) === null
+  );
+}

@@ -1,0 +1,104 @@
+import { describe, expect, it } from 'vitest';
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
+import { findNodeContainer } from '#deploy/planner/world/world.ts';
+import {
+  type BadDay,
+  clusterAfter,
+  drawBadDays,
+  liveThrough,
+  THREE_MACHINES,
+} from '../../../worlds/operator/bad-days.ts';
+import { changeContainer } from '../../../worlds/operator/cluster.ts';
+import { simulateCommand } from '../../../worlds/operator/commands.ts';
+import { strike } from '../../../worlds/operator/faults.ts';
+import { rowsOf } from './worlds.ts';
+
+const CALM: BadDay = {
+  hosts: THREE_MACHINES,
+  replication: 3,
+  allow_outage: false,
+  password: false,
+  shared_data: false,
+  release: 4,
+  fresh: false,
+  edits: [],
+  killed: null,
+  crashing: null,
+  faults: [],
+};
+
+/** From 3.5.6 to 4.0.4, whose metadata 3.5.6 cannot read. */
+const UPGRADE: BadDay = { ...CALM, edits: [{ kind: 'release', by: 1 }] };
+
+const NODES = [0, 1, 2, 3, 4, 5];
+
+const failuresOf = (days: readonly BadDay[]): string[] =>
+  days.flatMap(day => {
+    const outcome = liveThrough(day);
+    return outcome.kind === 'failure' ? [JSON.stringify(day), ...outcome.story, outcome.why].join('\n') : [];
+  });
+
+describe('a person who does only what the program says has a healthy cluster within six commands', () => {
+  it('after random changes and faults, unless data is lost and the program names it', () => {
+    expect(failuresOf(drawBadDays(1, 300))).toEqual([]);
+  });
+
+  it('after a machine has died in an upgrade, forward and back', () => {
+    const days = [0, 2, 4].flatMap(at =>
+      [20, 28, 36, 38].flatMap(operations =>
+        [false, true].map(
+          (reverted): BadDay => ({
+            ...UPGRADE,
+            killed: { operations, torn: 0, reverted },
+            faults: [{ kind: 'machine-dies', at }],
+          }),
+        ),
+      ),
+    );
+    expect(failuresOf(days)).toEqual([]);
+  });
+
+  it('after a dead machine was put into maintenance', () => {
+    expect(liveThrough({ ...CALM, faults: [{ kind: 'machine-dies-and-gets-maintenance', at: 4 }] })).toMatchObject({
+      kind: 'healthy',
+      commands: 1,
+    });
+  });
+
+  it('after the first FE has crashed with a release that has no way back', () => {
+    expect(liveThrough({ ...UPGRADE, crashing: 'fe' })).toMatchObject({ kind: 'healthy', commands: 1 });
+  });
+});
+
+describe.each(['old-snapshot', 'data-lost', 'data-of-other-cluster'] as const)(
+  'with the fault %s at one node',
+  kind => {
+    it.each(['converge', 'start'] as const)('a run of %s starts all other nodes of a stopped cluster', intent => {
+      for (const at of NODES) {
+        const cluster = clusterAfter({
+          ...CALM,
+          faults: [
+            { kind, at },
+            { kind: 'all-stopped', at: 1 },
+          ],
+        });
+        simulateCommand(cluster, { ...FULL_DEPLOY, intent }, []);
+        const { frontends, backends } = rowsOf(cluster.world);
+        expect([...frontends, ...backends].filter(row => row.alive).length).toBeGreaterThanOrEqual(NODES.length - 1);
+      }
+    });
+
+    it('that node can stop, although no FE leads', () => {
+      for (const at of NODES) {
+        const cluster = clusterAfter({ ...CALM, faults: [{ kind: 'all-stopped', at: 1 }] });
+        const key = strike(cluster, kind, at) ?? '';
+        const [host, service] = key.split('/') as [string, ServiceName];
+        cluster.change(host, changeContainer(service, { state: 'running' }));
+        cluster.settle();
+        expect(simulateCommand(cluster, { intent: 'stop', hosts: new Set([host]), service }, [])).toEqual([]);
+        expect(findNodeContainer(cluster.world.hosts, key)?.state).toBe('exited');
+      }
+    });
+  },
+);

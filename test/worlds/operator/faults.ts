@@ -1,0 +1,261 @@
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { ManualTask, RemedyPlace } from '#compiler/health/way-out.ts';
+import { blacklistedIds, withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
+import { EMPTY_FE_DATA, updateFeData, withNewLeader } from '#deploy/planner/world/build-world.ts';
+import type { BeData, FeData } from '#deploy/planner/world/node-data.ts';
+import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
+import { findNodeContainer, nodeKey, reachedMachines } from '#deploy/planner/world/world.ts';
+import { emptyMachine, machineOf } from '../../unit/planner/plan/worlds.ts';
+import { damaged } from '../damaged.ts';
+import type { Damage } from '../recipe.ts';
+import {
+  changeContainer,
+  dataOfService,
+  FRONTEND,
+  keyOfRow,
+  OTHER_CLUSTER_ID,
+  type SimulatedCluster,
+} from './cluster.ts';
+
+interface Victim {
+  readonly host: string;
+  readonly service: ServiceName;
+}
+
+type Fault = (cluster: SimulatedCluster, victim: Victim, at: number) => void;
+
+const changeData =
+  ({ service }: Victim, fe: (data: FeData) => FeData, be: (data: BeData) => BeData) =>
+  (machine: ObservedMachine): ObservedMachine => {
+    const data = machine.be[service];
+    if (service === FRONTEND) return updateFeData(machine, fe);
+    return data === undefined ? machine : { ...machine, be: { ...machine.be, [service]: be(data) } };
+  };
+
+const emptyFolder = (victim: Victim) =>
+  changeData(
+    victim,
+    ({ state }) => ({ ...EMPTY_FE_DATA, state }),
+    ({ possibly_older_folders: _, ...data }) => ({
+      ...data,
+      storage: 'empty',
+      cluster_id: null,
+      lost_folders: [{ path: '/storage', unmounted: false }],
+    }),
+  );
+
+const older = <T>(data: T) => ({
+  ...data,
+  possibly_older_folders: [{ path: '/data', evidence: 'stamp', epoch_seconds: 2 }] as const,
+});
+
+const stops: Fault = (cluster, { host, service }) =>
+  cluster.change(host, changeContainer(service, { state: 'exited', health: 'unhealthy' }));
+
+/** The node is down, and its folder shows something else. Its data is `gone`, or `unmounted`. */
+const swapsData =
+  (fate: 'gone' | 'unmounted', shown: (victim: Victim) => (machine: ObservedMachine) => ObservedMachine): Fault =>
+  (cluster, victim, at) => {
+    const { host, service } = victim;
+    const before = machineOf(cluster.world, host);
+    if (!hasOwnData(cluster, victim)) return;
+    const mount = changeData(
+      victim,
+      ({ state }) => ({ ...before.fe, state }),
+      now => before.be[service] ?? now,
+    );
+    if (fate === 'gone') cluster.discardData(host, service);
+    else cluster.unmounted.set(nodeKey(host, service), mount);
+    cluster.change(host, shown(victim));
+    stops(cluster, victim, at);
+  };
+
+function hasOwnData({ world, damaged: broken }: SimulatedCluster, { host, service }: Victim): boolean {
+  const data = dataOfService(machineOf(world, host), service);
+  const isOwn = data?.cluster_id != null && data.cluster_id !== OTHER_CLUSTER_ID;
+  return isOwn && data.possibly_older_folders === undefined && !broken.has(nodeKey(host, service));
+}
+
+function wipe(cluster: SimulatedCluster, host: string): void {
+  for (const service of [FRONTEND, ...Object.keys(machineOf(cluster.world, host).be)])
+    cluster.discardData(host, service);
+  cluster.metadataCopies.delete(host);
+}
+
+const dies: Fault = (cluster, { host }) => {
+  wipe(cluster, host);
+  cluster.away.set(host, 'dead');
+};
+
+const ofRandomWorlds =
+  (kind: Damage['kind']): Fault =>
+  (cluster, _, at) => {
+    cluster.world = damaged(
+      cluster.repository.desired,
+      { world: cluster.world, downMachinesByAddress: {} },
+      { kind, at },
+    ).world;
+  };
+
+/** All that can happen to a cluster while nobody looks. None of it ends by itself. */
+export const LASTING_FAULTS = {
+  'machine-dies': dies,
+  'machine-dies-and-gets-maintenance': (cluster, victim, at) => {
+    dies(cluster, victim, at);
+    cluster.repository.prepare({ edit: 'set', key: 'maintenance', value: true }, victim.host)?.();
+  },
+  'machine-off': (cluster, { host }) => cluster.away.set(host, 'off'),
+  'machine-unreachable': (cluster, { host }) => cluster.away.set(host, 'unreachable'),
+  'machine-reinstalled': (cluster, { host }) => {
+    wipe(cluster, host);
+    cluster.change(host, emptyMachine);
+  },
+  'node-stopped': stops,
+  'all-stopped': ofRandomWorlds('power-cut'),
+  'container-removed': ofRandomWorlds('container-removed'),
+  'data-lost': swapsData('gone', emptyFolder),
+  'disk-unmounted': swapsData('unmounted', emptyFolder),
+  'old-snapshot': swapsData('gone', victim => changeData(victim, older, older)),
+  'older-copy-below-mount': swapsData('unmounted', victim => changeData(victim, older, older)),
+  'data-of-other-cluster': swapsData('gone', victim =>
+    changeData(
+      victim,
+      fe => ({ ...fe, cluster_id: OTHER_CLUSTER_ID }),
+      be => ({ ...be, cluster_id: OTHER_CLUSTER_ID }),
+    ),
+  ),
+  'data-damaged': (cluster, victim) => {
+    if (!hasOwnData(cluster, victim)) return;
+    cluster.discardData(victim.host, victim.service);
+    cluster.damaged.add(nodeKey(victim.host, victim.service));
+  },
+  'data-lost-under-running-be': (cluster, victim) => {
+    // No row shows this fault, and no run looks at a machine in maintenance.
+    const isSeen = cluster.observe().world.hosts[victim.host]?.known === true;
+    if (victim.service === FRONTEND || !isSeen || !hasOwnData(cluster, victim)) return;
+    cluster.discardData(victim.host, victim.service);
+    cluster.change(victim.host, emptyFolder(victim));
+  },
+  'no-room': (cluster, { host }) => {
+    const [folder] = Object.values(
+      findNodeContainer(cluster.world.hosts, nodeKey(host, FRONTEND))?.mount_sources_by_target ?? {},
+    );
+    if (folder !== undefined) cluster.fullFolders.set(host, folder);
+  },
+  'wrong-clock': ofRandomWorlds('wrong-clock'),
+  'leader-moves': ofRandomWorlds('leader-moves'),
+  'frontend-dropped': ofRandomWorlds('frontend-dropped'),
+  decommissioned: ofRandomWorlds('decommissioned'),
+  blacklisted: ofRandomWorlds('blacklisted'),
+} satisfies Record<string, Fault>;
+
+export type LastingFault = keyof typeof LASTING_FAULTS;
+
+/** Lets the fault strike a node that `at` chooses. Returns its key; null if there is none. */
+export function strike(cluster: SimulatedCluster, kind: LastingFault, at: number): string | null {
+  const nodes = [...reachedMachines(cluster.world.hosts)].flatMap(([host, { containers }]) =>
+    cluster.away.has(host) ? [] : containers.map(({ service }) => ({ host, service: service as ServiceName })),
+  );
+  const victim = nodes[at % nodes.length];
+  if (victim === undefined) return null;
+  LASTING_FAULTS[kind](cluster, victim, at);
+  cluster.settle();
+  return nodeKey(victim.host, victim.service);
+}
+
+/** Returns a function that does the work at this place, or anywhere without one; null if it cannot be done, or is not needed. */
+export function prepareManualWork(
+  cluster: SimulatedCluster,
+  task: ManualTask,
+  place: RemedyPlace,
+): (() => void) | null {
+  const hosts = place.host === undefined || task === 'set-clock' ? Object.keys(cluster.world.hosts) : [place.host];
+  const work = hosts.flatMap(host => (cluster.away.get(host) === 'dead' ? [] : workAt(cluster, task, host, place)));
+  if (work.length === 0) return null;
+  return () => {
+    for (const one of work) one();
+  };
+}
+
+function workAt(cluster: SimulatedCluster, task: ManualTask, host: string, place: RemedyPlace): (() => void)[] {
+  const named = place.service;
+  const machine = machineOf(cluster.world, host);
+  const victim = { host, service: named ?? FRONTEND };
+  const container = machine.containers.find(one => one.service === victim.service);
+  const when = (isPossible: boolean, work: () => void) => (isPossible ? [work] : []);
+  const remove = () =>
+    cluster.change(host, now => ({ ...now, containers: now.containers.filter(one => one.service !== victim.service) }));
+  const rows = cluster.world.cluster.known ? cluster.world.cluster.value : null;
+  switch (task) {
+    case 'reconnect': {
+      // A machine that no run looks at may be back already.
+      const isUnseen = cluster.repository.desired.hosts.every(
+        one => one.address !== host || one.maintenance || (one.fe === null && machine.fe.metadata === 'whole'),
+      );
+      return when(cluster.away.has(host) || (isUnseen && place.host === host), () => cluster.away.delete(host));
+    }
+    case 'mount':
+      return [...cluster.unmounted].flatMap(([key, mount]) =>
+        when(named === undefined ? key.startsWith(`${host}/`) : key === nodeKey(host, named), () => {
+          cluster.change(host, mount);
+          cluster.unmounted.delete(key);
+        }),
+      );
+    case 'free-space':
+      return when(cluster.fullFolders.has(host), () => cluster.fullFolders.delete(host));
+    case 'set-clock':
+      return when(machine.clock_skew_ms !== 0, () => cluster.change(host, now => ({ ...now, clock_skew_ms: 0 })));
+    case 'accept-older-copy':
+      return when(dataOfService(machine, victim.service)?.possibly_older_folders !== undefined, () => {
+        cluster.discardData(host, victim.service);
+        cluster.change(
+          host,
+          changeData(
+            victim,
+            ({ possibly_older_folders: _, ...fe }) => fe,
+            ({ possibly_older_folders: _, ...be }) => be,
+          ),
+        );
+      });
+    case 'move-data-aside':
+      return when(dataOfService(machine, victim.service)?.cluster_id != null, () => {
+        stops(cluster, victim, 0);
+        cluster.discardData(host, victim.service);
+        cluster.change(
+          host,
+          changeData(
+            victim,
+            ({ state }) => ({ ...EMPTY_FE_DATA, state: { ...state, joined_cluster_id: null } }),
+            () => ({ storage: 'empty', cluster_id: null, joined_cluster_id: null }),
+          ),
+        );
+      });
+    case 'restore-metadata-copy':
+      return when(cluster.metadataCopies.has(host) && container !== undefined, remove);
+    case 'remove-container':
+      return when(container !== undefined, remove);
+    case 'stop-container':
+      return when(container !== undefined && container.state !== 'exited', () => stops(cluster, victim, 0));
+    case 'move-leader':
+      return when(
+        rows?.frontends.some(row => row.host === host && row.alive && row.role === 'FOLLOWER') === true,
+        () => {
+          cluster.world = withNewLeader(cluster.world, host);
+        },
+      );
+    case 'unblacklist':
+      return (rows?.backends ?? []).flatMap(row =>
+        when(keyOfRow(row) === nodeKey(host, victim.service) && blacklistedIds(cluster.world).has(row.id), () => {
+          cluster.world = withBlacklistEntry(
+            cluster.world,
+            Object.keys(cluster.world.blacklists_by_fe ?? {}),
+            row.id,
+            null,
+          );
+        }),
+      );
+    case 'drop-tables':
+    case 'other':
+      return [];
+  }
+}
