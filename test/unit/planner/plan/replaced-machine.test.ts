@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
@@ -36,6 +37,10 @@ const replaced = (): World => {
 describe('a new machine at the address of one that died', () => {
   it('gets no empty BE while the leader counts tablets on it, unless cluster.yaml says that they are lost', () => {
     expect(skippedBy(declared, replaced())).toMatchSnapshot([{ code: 'E_STORAGE_LOST', host: '10.0.0.3' }]);
+  });
+
+  it('gets no FE meanwhile, whose disk may be unmounted too', () => {
+    expect(makePlan(declared, replaced(), everything).hosts).not.toContain('10.0.0.3');
   });
 
   it('gets no BE if only some of its disks are mounted', () => {

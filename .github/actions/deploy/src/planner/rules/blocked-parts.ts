@@ -1,7 +1,11 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import {
+  type BeNode,
   buildView,
   type ClusterView,
+  clusterIdOf,
+  type FeNode,
+  isFrontend,
   isNodeStopped,
   isRunningOrRestarting,
   requestIncludesHost,
@@ -14,6 +18,7 @@ import type { Refusal } from '../world/refusal.ts';
 import { asFailingPostponedChange, type PostponedChange } from '../world/step.ts';
 import { nodeKey } from '../world/world.ts';
 import { refusalsOfRun } from './refusals.ts';
+import { isFrontendWithoutMetadata } from './start-nodes.ts';
 import { pendingVersionChange } from './upgrade.ts';
 
 /** A run that goes on without the nodes and machines that its guards refuse. */
@@ -24,6 +29,15 @@ export interface PartialRun {
   readonly skipped: readonly Refusal[];
 }
 
+/** An empty node beside a refused one may lack the same disk, and would write its new data below the mount point. */
+const holdsBack =
+  (node: FeNode | BeNode) =>
+  ({ host, service }: Refusal): boolean =>
+    host === node.host.address && (service === node.service.name || isEmpty(node));
+
+const isEmpty = (node: FeNode | BeNode): boolean =>
+  isFrontend(node) ? isFrontendWithoutMetadata(node) : node.container === null && clusterIdOf(node) === null;
+
 /** Only a deploy and `start` leave nodes out. Another verb does all that a person has asked for, or nothing. */
 export const withoutBlockedParts = memoize((v: ClusterView): PartialRun => {
   const mayLeaveOut = v.request.intent === 'converge' || v.request.intent === 'start';
@@ -31,9 +45,9 @@ export const withoutBlockedParts = memoize((v: ClusterView): PartialRun => {
   if (refused.length === 0 || refused.some(({ blocks }) => blocks === 'run')) return { view: v, skipped: [] };
   const { desired, world, request, progress } = v;
   const machines = new Set(refused.flatMap(({ blocks, host }) => (blocks === 'machine' ? host : [])));
-  const skippedNodes = refused.flatMap(({ host, service }) =>
-    service === undefined ? [] : nodeKey(host ?? '', service),
-  );
+  const skippedNodes = [...v.frontends, ...v.backends]
+    .filter(node => refused.some(holdsBack(node)))
+    .map(({ key }) => key);
   const hasMore = (host: CompiledHost): boolean =>
     hasNoNodes(host) || nodeServicesOf(host).some(({ name }) => !skippedNodes.includes(nodeKey(host.address, name)));
   const isDeclared = (address: string): boolean => desired.hosts.some(host => host.address === address);
