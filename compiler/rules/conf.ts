@@ -262,7 +262,7 @@ const EMERGENCY_SETTINGS: ReadonlyMap<string, readonly [value: boolean, effect: 
 
 function warnOfEmergencySetting(name: string, written: string, at: Span): ClusterYamlFinding[] {
   const [value, effect] = EMERGENCY_SETTINGS.get(name) ?? [];
-  if (value !== (written === '1' || parseBooleanWord(written) === true)) return [];
+  if (value === undefined || (written !== String(Number(value)) && parseBooleanWord(written) !== value)) return [];
   const hint =
     'Delete the line. The manual’s page "Disaster recovery" has the steps for a lost password and for lost FEs.';
   return [{ code: 'W_CONF_EMERGENCY', at, message: `\`${name}: ${value}\` ${effect}.`, hint }];

@@ -44,7 +44,10 @@ describe('an FE that crashes because of its fe.conf', () => {
   it('is the only reported cause in a one-FE cluster, along with the conf change of this run', () => {
     const changes = new Map([['10.0.0.1/starrocks-fe', 'conf/fe/fe.conf differs']]);
     const found = diagnoseCluster(desired, world, logs('10.0.0.1'), changes);
-    expect(found.map(({ node, code }) => [node, code])).toEqual([['10.0.0.1/starrocks-fe', 'D_CRASHES']]);
+    expect(found.map(({ node, code }) => [node, code])).toEqual([
+      ['10.0.0.1/starrocks-fe', 'D_CONF'],
+      ['10.0.0.1/starrocks-fe', 'D_CRASHES'],
+    ]);
     expect(found[0]?.seen).toContain('Invalid edit log type: LOCALLY');
     expect(found[0]?.cause).toContain('conf/fe/fe.conf differs');
     expect(found[0]?.todo).toMatch(/^Revert that change and deploy/);
@@ -54,7 +57,8 @@ describe('an FE that crashes because of its fe.conf', () => {
     const v = readOnlyView(desired, world);
     const [fe] = v.frontends;
     if (fe === undefined) throw new Error('it has an FE');
-    expect(diagnoseFromLog(v, fe, LOG)).toBeNull();
+    expect(diagnoseFromLog(v, fe, LOG)?.code).toBe('D_CONF');
+    expect(diagnoseFromLog(v, fe, '')).toBeNull();
   });
 
   it('is reported as the cause, instead of a lost majority or waiting BEs', () => {
@@ -65,8 +69,10 @@ describe('an FE that crashes because of its fe.conf', () => {
       node_answers: { ...two.node_answers, '10.0.0.3/starrocks-fe': unknownWithReason('no answer within 20 s') },
     };
     const found = diagnoseCluster(three, alone, logs('10.0.0.1', '10.0.0.2'));
-    expect(found.slice(0, 2).map(({ node, code }) => [node, code])).toEqual([
+    expect(found.slice(0, 4).map(({ node, code }) => [node, code])).toEqual([
+      ['10.0.0.1/starrocks-fe', 'D_CONF'],
       ['10.0.0.1/starrocks-fe', 'D_CRASHES'],
+      ['10.0.0.2/starrocks-fe', 'D_CONF'],
       ['10.0.0.2/starrocks-fe', 'D_CRASHES'],
     ]);
     expect(found.map(one => one.code)).not.toContain('D_QUORUM_LOST');

@@ -62,7 +62,7 @@ describe('a value that would be misread', () => {
 
   it('is not suspected in spellings and sizes that StarRocks reads correctly', () => {
     const be = 'disable_storage_page_cache: TRUE, datacache_disk_size: 50.5G, storage_page_cache_limit: 20%';
-    expect(saidOf(`fe_conf: { enable_auth_check: no }, be_conf: { ${be} }`)).toEqual([]);
+    expect(saidOf(`fe_conf: { enable_udf: no }, be_conf: { ${be} }`)).toEqual([]);
     const largest = 'qe_max_connection: 2147483647, qe_slow_log_ms: 9223372036854775807';
     expect(saidOf(`fe_conf: { ${largest} }`)).toEqual([]);
     for (const size of ['50 G', '-1', '0', '.5T'])

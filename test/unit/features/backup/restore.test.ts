@@ -183,7 +183,7 @@ describe('a restore', () => {
       return stop(sql);
     };
     const report = await restore('hr.people');
-    expect(report.problems).toMatchObject([{ message: expect.stringContaining('has made hr.people meanwhile') }]);
+    expect(report.problems).toMatchObject([{ message: expect.stringContaining('has created hr.people meanwhile') }]);
     expect(restores()).toEqual([]);
   });
 
