@@ -133,7 +133,17 @@ export class SimulatedOperator {
       one.run === 'again' || isLook(one) || (!isRestore(one) && requestOfRemedy(one) !== null);
     if (remedies.every(one => isCommand(one) && (one.run === 'again' || this.#tried.has(JSON.stringify(one)))))
       return false;
-    return remedies.every(one => (isCommand(one) ? isUseful(one) : this.#prepare(one, place) !== null));
+    // Somebody who has reverted the cause already goes on with the manual work that follows.
+    const isBegun = (one: Remedy) =>
+      'edit' in one &&
+      one.edit === 'revert-commit' &&
+      this.#crashesByDefinition(one.host) &&
+      remedies.some(other => 'fix' in other);
+    return remedies.every(one => (isCommand(one) ? isUseful(one) : isBegun(one) || this.#prepare(one, place) !== null));
+  }
+
+  #crashesByDefinition(host: string | undefined): boolean {
+    return host !== undefined && machineOf(this.#cluster.world, host).containers.some(this.#cluster.isBadDefinition);
   }
 
   #prepare(remedy: Remedy, trouble: RemedyPlace): (() => void) | null {
@@ -150,11 +160,7 @@ export class SimulatedOperator {
     const isDead = cluster.away.get(place.host ?? '') === 'dead';
     const isDeclared = cluster.repository.desired.hosts.some(({ address }) => address === place.host);
     if (remedy.edit === 'replace-host' ? !isDead : remedy.edit === 'revert' && isDead && !isDeclared) return null;
-    if (
-      remedy.edit === 'revert-commit' &&
-      !machineOf(cluster.world, place.host ?? '').containers.some(cluster.isBadDefinition)
-    )
-      return null;
+    if (remedy.edit === 'revert-commit' && !this.#crashesByDefinition(place.host)) return null;
     return cluster.repository.prepare(remedy, place.host ?? null);
   }
 

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
 import type { Remedy } from '#compiler/health/way-out.ts';
 import { removedServicesByHost } from '#deploy/planner/review/review.ts';
+import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import { withDisksLost } from '../../unit/planner/plan/worlds.ts';
 import { compiledDraft, type Draft, type DraftHost, drafts } from '../declared.ts';
 import { RELEASES, type Recipe } from '../recipe.ts';
@@ -50,7 +51,19 @@ export class SimulatedRepository {
       const be = [...newer.be, ...host.be.filter(one => newer.be.every(({ name }) => name !== one.name))];
       removed.set(host.address, { ...newer, fe: newer.fe ?? host.fe, be });
     }
-    this.removed = [...removed.values()];
+    this.removed = [...removed.values()].map(host => this.#withFirstPorts(host));
+  }
+
+  /** No deploy changes the ports of a node, so its row has those of its first commit. */
+  #withFirstPorts(host: CompiledHost): CompiledHost {
+    const versions = this.#earlier.flatMap(({ compiled }) =>
+      compiled.hosts.filter(one => one.address === host.address).flatMap(nodeServicesOf),
+    );
+    const restore = <S extends FeService | BeService>(service: S): S => ({
+      ...service,
+      ports: (versions.findLast(one => one.name === service.name) ?? service).ports,
+    });
+    return { ...host, fe: host.fe && restore(host.fe), be: host.be.map(restore) };
   }
 
   /** Returns a function that makes the edit; null if it would change nothing, or needs a value that nobody has named. */
@@ -98,6 +111,8 @@ export class SimulatedRepository {
       case 'set':
         if (remedy.key === 'starrocks.version' && remedy.value !== undefined)
           return { ...draft, release: (RELEASES as readonly unknown[]).indexOf(remedy.value) };
+        if (remedy.key === 'fe' && own !== null)
+          return withHost(draft, at, { ...own, fe: remedy.value as DraftHost['fe'] });
         if (remedy.key !== 'maintenance' || own === null || (own.maintenance ?? false) === remedy.value) return draft;
         return withHost(draft, at, { ...own, maintenance: remedy.value === true });
     }
@@ -119,7 +134,10 @@ export class SimulatedRepository {
       if (old !== null && own !== null) return withHost(draft, at, withFields(own, old, FIELDS[key] ?? []));
       return key === '' && old !== own ? withHost(draft, at, old) : draft;
     });
-    return candidates.find(one => !isDeepStrictEqual(one, draft)) ?? draft;
+    const others = candidates.filter(one => !isDeepStrictEqual(one, draft));
+    // Nobody undoes the edit of the last hint if there is another choice.
+    const isUndoing = (one: Draft) => this.#earlier.length > 1 && isDeepStrictEqual(one, this.#earlier[0]?.draft);
+    return others.find(one => !isUndoing(one)) ?? others[0] ?? draft;
   }
 }
 

@@ -67,7 +67,7 @@ describe('a new machine at the address of one that died', () => {
     const [two, one] = [cluster([{}, {}]), cluster([{}])];
     const world = withMachine(becomes(one, two), '10.0.0.1', emptyMachine);
     expect(story(one, { ...world, node_answers: {}, cluster: unknownWithReason('no FE answers') }).at(-1)).toEqual([
-      'E_FOUNDING_REFUSED',
+      'E_MAJORITY_LOST',
     ]);
   });
 

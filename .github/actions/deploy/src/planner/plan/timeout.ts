@@ -2,21 +2,18 @@ import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, anyOf, byHand, command, DEPLOY, RUN_AGAIN, way, yamlKey } from '#compiler/health/way-out.ts';
 import { ALLOW_OUTAGE } from '../rules/outage.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
-import { isElectionStuck, recoverCommand } from '../world/lost-majority.ts';
+import { adviceForFailedElection } from '../world/lost-majority.ts';
 import { DIAGNOSE } from '../world/node-advice.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 
 type Wait = Extract<PlannerDecision, { kind: 'wait' }>;
 
-const UNLISTED_FOLLOWER = way`If a follower that had just joined is gone for good, run ${recoverCommand(['ADDRESS'])}.`;
-
 /** Returns the problem with which a run ends when the limit of this wait is over. */
 export function timeoutProblem(v: ClusterView, wait: Wait): Refusal {
   const { reason, limit_seconds, limit_key, replica_obstacle: obstacle, hosts_to_observe } = wait;
   const message = `Timed out after ${limit_seconds} s${limit_key === null ? '' : ` (\`timeouts.${limit_key}\`)`} waiting until ${reason}${obstacle === undefined ? '' : `: ${obstacle}`}.`;
-  const advice =
-    obstacle === undefined ? anyOf(DIAGNOSE, isElectionStuck(v) ? UNLISTED_FOLLOWER : null) : adviceForTablets(v);
+  const advice = obstacle === undefined ? anyOf(DIAGNOSE, adviceForFailedElection(v)) : adviceForTablets(v);
   return { ...planProblem('E_NOT_READY', hosts_to_observe[0] ?? null, message, advice), step: 'wait' };
 }
 

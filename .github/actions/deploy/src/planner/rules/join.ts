@@ -22,6 +22,7 @@ import { hasMetadataOfDroppedFe } from '../world/node-data.ts';
 import { type Operation, sqlOperationForNode } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { uncomparedClock } from './start-again.ts';
 import { awaitNodes, isFrontendWithoutMetadata, mustKeepOldRelease } from './start-nodes.ts';
 import {
   addBackendOperation,
@@ -74,6 +75,14 @@ export function moveAsideDroppedFeMetadataRule(v: ClusterView): PlannerDecision 
     return node.row === null || hasMetadataOfDroppedFe(fe, node.row);
   });
   if (first === undefined) return null;
+  const doubt = isNodeDown(first) ? null : uncomparedClock(v, first);
+  if (doubt !== null)
+    return refuseWithNodeProblem(
+      first,
+      'E_CANNOT_START',
+      `${first.key} cannot join again. ${doubt.message}`,
+      doubt.advice,
+    );
   const gates: SafetyGate[] = [{ kind: 'not-a-member', node: first.key }];
   return runStepsDecisionOrNull('move aside the metadata of a dropped FE', [
     moveMetadataAsideStep(first, 'dropped', gates),
@@ -150,7 +159,8 @@ function joinFrontends(v: ClusterView): PlannerDecision | null {
     ...waiting.filter(node => node.service.role === 'follower'),
     ...waiting.filter(node => node.service.role === 'observer'),
   ];
-  const [first] = order;
+  // A new follower waits for one that is joining, so that one must get a corrected definition first.
+  const first = order.find(node => joining(v).includes(node) && !isContainerUpToDate(node)) ?? order[0];
   if (first === undefined) return null;
   if (first.row !== null) return joinAgain(v, first);
   const fresh = order.filter(node => node.row === null && (node === first || !mustKeepOldRelease(v, node)));

@@ -15,21 +15,30 @@ import {
   type FeNode,
   isContainerRunning,
   isContainerUpToDate,
+  isCrashLooping,
   isRunningOrRestarting,
   isSelectedAndReachable,
   mayFrontendBeJoining,
 } from '../world/cluster-view.ts';
+import { majority } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
-import { canElectLeader, findLostMajority, lostMajorityProblem, votesByMetadata } from '../world/lost-majority.ts';
+import {
+  canElectLeader,
+  findLostMajority,
+  lostMajorityProblem,
+  takeVoterCensus,
+  votesByMetadata,
+} from '../world/lost-majority.ts';
 import { formerAddress } from '../world/moved-machines.ts';
-import { adviceForAbsentMachine, DECLARE_FORMER_HOSTS, DIAGNOSE, RESTORE_CLUSTER } from '../world/node-advice.ts';
+import { adviceForAbsentMachine, adviceToFindMetadata, DIAGNOSE, RESTORE_CLUSTER } from '../world/node-advice.ts';
+import type { Operation } from '../world/operation.ts';
 import { planProblem } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { moveMetadataAsideStep } from './join.ts';
 import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { canBeStarted, describeWhyNodeStarts, startWithOldContainerDefinition } from './start-nodes.ts';
 import { composeUpOperation, moveDataAndComposeUpOperations, nodeStep } from './step-builders.ts';
-import { isBalancingSuspended, nodeNeedsVersionChange } from './upgrade.ts';
+import { isBalancingSuspended, nodeNeedsVersionChange, pendingVersionChange } from './upgrade.ts';
 import { waitLimit } from './wait-limit.ts';
 
 const founderOf = (v: ClusterView): FeNode | undefined =>
@@ -67,7 +76,7 @@ export function bootstrapNewClusterRule(v: ClusterView): PlannerDecision | null 
   const trace = whyGateFails(gate, v);
   const founder = founderOf(v);
   if (trace !== null) {
-    const somebody = v.frontends.some(
+    const somebody = allFrontends(v).some(
       node => node.container !== null || (node.machine !== null && node.machine.fe.metadata !== 'empty'),
     );
     return somebody ? null : blockedFounding(v, trace);
@@ -118,7 +127,7 @@ const blockedFounding = (v: ClusterView, reason: string): PlannerDecision => ({
           ? reachAll(v, phrase`${DEPLOY} to all hosts`)
           : anyOf(
               way`${byHand('mount', 'mount their disks, or move old data away by hand')}, then ${DEPLOY} to all hosts.`,
-              DECLARE_FORMER_HOSTS,
+              adviceToFindMetadata(v),
               RESTORE_CLUSTER,
             ),
       ),
@@ -150,7 +159,8 @@ export function refuseIfMetadataMajorityLostRule(v: ClusterView): PlannerDecisio
  */
 export function coldStartFollowersRule(v: ClusterView): PlannerDecision | null {
   if (v.rows !== null) return null;
-  const asleep = v.frontends.filter(
+  const leaving = leavingFollowersNeededForQuorum(v);
+  const asleep = [...v.frontends, ...leaving].filter(
     node =>
       node.machine?.fe.metadata === 'whole' &&
       formerAddress(node) === null &&
@@ -161,12 +171,36 @@ export function coldStartFollowersRule(v: ClusterView): PlannerDecision | null {
     'start all followers together, because no leader answers',
     asleep.flatMap(node => {
       const gates: SafetyGate[] = [{ kind: 'already-down', node: node.key }];
-      if (!nodeNeedsVersionChange(v, node))
-        return [nodeStep(node, 'start', describeWhyNodeStarts(node), moveDataAndComposeUpOperations(node), gates)];
+      if (!nodeNeedsVersionChange(v, node) && !leaving.includes(node))
+        return [
+          nodeStep(
+            node,
+            'start',
+            describeWhyNodeStarts(node),
+            [...copyIfReleaseIsUnknown(v, node), ...moveDataAndComposeUpOperations(node)],
+            gates,
+          ),
+        ];
       // Start with the old release: a cold start and a new release together would leave no way back.
       return startWithOldContainerDefinition(v, node, gates);
     }),
   );
+}
+
+/** Without a container and a leader, nothing shows the FE's release. So its start may be an upgrade, which needs a way back. */
+function copyIfReleaseIsUnknown(v: ClusterView, { container, host }: FeNode): Operation[] {
+  const change = container === null ? pendingVersionChange(v) : null;
+  return change === null
+    ? []
+    : [{ kind: 'copyMetadata', host: host.address, expected_digest: '', release: change.fromRelease }];
+}
+
+/** Returns the followers that cluster.yaml no longer names, if the others cannot elect a leader without them. */
+function leavingFollowersNeededForQuorum(v: ClusterView): FeNode[] {
+  const { able, voters } = takeVoterCensus(v);
+  const leaving = v.leavingFrontends.filter(node => node.container !== null && able.includes(node.host.address));
+  const staying = v.frontends.filter(node => able.includes(node.host.address) && !isCrashLooping(node));
+  return staying.length < majority(voters.length) ? leaving : [];
 }
 
 export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {
@@ -186,7 +220,7 @@ export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {
   const hint = hasUnreachedMachine(v)
     ? reachAll(v, RUN_AGAIN)
     : v.request.intent === 'converge'
-      ? anyOf(DECLARE_FORMER_HOSTS, DIAGNOSE, RESTORE_CLUSTER)
+      ? anyOf(adviceToFindMetadata(v), DIAGNOSE, RESTORE_CLUSTER)
       : way`${DEPLOY}: that starts the FEs, or says which metadata is missing.`;
   return refuseIfAnyProblems([planProblem('E_NO_LEADER', null, message, hint)]);
 }

@@ -10,10 +10,11 @@ import {
   hasLostAllStorage,
   holdsNoTablets,
   isComputeNode,
-  isContainerRunning,
+  isCrashLooping,
   isFrontend,
   isNodeDown,
   isNodeStopped,
+  isRunningOrRestarting,
   isSelectedAndReachable,
   needsNewContainerDefinition,
   unhealthyBackends,
@@ -31,7 +32,13 @@ import { frontendStopOrder } from './restart-strategies.ts';
 import { postponeChanges, runStepsDecisionOrNull } from './rule.ts';
 import { startNodesOfOtherReleaseRule } from './start-nodes.ts';
 import { nodeStep, removeContainerOperation, stopOperation } from './step-builders.ts';
-import { pendingVersionChange, restoreBalancingRule, waitsForItsTurn } from './upgrade.ts';
+import {
+  mayChangeRelease,
+  nodesOfOtherRelease,
+  pendingVersionChange,
+  restoreBalancingRule,
+  waitsForItsTurn,
+} from './upgrade.ts';
 import { waitLimit } from './wait-limit.ts';
 import { waitOrPostpone, waitOrPostponeNodes } from './wait-or-postpone.ts';
 
@@ -360,7 +367,11 @@ export const awaitDrainsRule = (v: ClusterView): PlannerDecision | null =>
  * end before all replicas are copied: the gate of the next restart waits for those.
  */
 export function drainBeforeReleaseChangeRule(v: ClusterView): PlannerDecision | null {
-  const wait = pendingVersionChange(v) === null ? null : awaitDrainsRule(v);
+  // The drain may need a BE that works only with the declared release.
+  const isCureDue = nodesOfOtherRelease(v, v.backends).some(node => isCrashLooping(node) && mayChangeRelease(v, node));
+  // In a downgrade, its successor joins only after the FEs.
+  const awaitsFrontends = v.backends.some(node => waitsForItsTurn(v, node));
+  const wait = pendingVersionChange(v) === null || isCureDue || awaitsFrontends ? null : awaitDrainsRule(v);
   return wait && (startNodesOfOtherReleaseRule(v) ?? restoreBalancingRule(v) ?? wait);
 }
 
@@ -405,7 +416,7 @@ export function changeFrontendRolesRule(v: ClusterView): PlannerDecision | null 
   const why = whyGateFails(gate, v);
   if (why !== null) return waitOrPostpone(v, first, why, 'fe_ready', 'taken out to change its role');
   const out: Operation[] = [aside, dropStatement(first)];
-  const operations = isContainerRunning(first) ? [stopOperation(first), ...out] : out;
+  const operations = isRunningOrRestarting(first) ? [stopOperation(first), ...out] : out;
   return runStepsDecisionOrNull('take an FE out', [nodeStep(first, 'convert', reason, operations, [gate])]);
 }
 

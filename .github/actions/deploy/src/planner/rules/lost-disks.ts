@@ -13,14 +13,17 @@ import {
   yamlLine,
 } from '#compiler/health/way-out.ts';
 import {
+  allBackends,
   type BeNode,
   type ClusterNode,
   type ClusterView,
   emptiedStorageFolders,
   hasLostAllStorage,
+  hasLostData,
   hasLostSomeStorage,
   holdsNoTablets,
   isComputeNode,
+  isNodeStopped,
   isNodeUp,
   isRunningWithLostData,
   isSelectedAndReachable,
@@ -31,7 +34,7 @@ import { dataFoldersOf, pendingDataMoves } from '../world/data-moves.ts';
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
 import { describeUnmountedDisks } from '../world/gates/giving-up-replicas.ts';
 import { memoize } from '../world/memoize.ts';
-import { dockerStop, MOUNT_IT } from '../world/node-advice.ts';
+import { adviceForUnhealthyMember, dockerStop, MOUNT_IT } from '../world/node-advice.ts';
 import { findOlderCopy } from '../world/older-copies.ts';
 import { gatesOfOperations, type Operation } from '../world/operation.ts';
 import { hasConfirmedTablets } from '../world/other-replicas.ts';
@@ -151,7 +154,12 @@ function neededDiskProblems(v: ClusterView): Refusal[] {
         `${hadData(node)}, and cannot start without it: ${whyDisksAreNeeded(v, node)}.`,
         anyOf(
           MOUNT_AND_DEPLOY,
-          way`If its data is lost for good, write ${DISKS_LOST} at ${node.host.address} in cluster.yaml and ${DEPLOY}: the BE starts without that data, and StarRocks copies what other BEs have.`,
+          node.host.disks_lost === true
+            ? adviceForUnhealthyMember(
+                v,
+                allBackends(v).filter(one => !hasLostData(one)),
+              )
+            : way`If its data is lost for good, write ${DISKS_LOST} at ${node.host.address} in cluster.yaml and ${DEPLOY}: the BE starts without that data, and StarRocks copies what other BEs have.`,
         ),
       ),
     );
@@ -185,10 +193,11 @@ export const lostStorageProblems = (v: ClusterView, nodes: readonly BeNode[]): R
 
 const GIVE_UP_STORAGE = phrase`write ${DISKS_LOST} at this host in cluster.yaml and ${DEPLOY}: the BE starts empty, and StarRocks copies what other BEs have`;
 
-/** Names the tables of users with a tablet whose complete replicas were all in storage that is empty now. */
+/** Names the tables of users with a tablet whose complete replicas were all in storage that is empty now, or on dead machines that leave. */
 function tablesOnlyOnEmptiedBackends(v: ClusterView): string[] {
   const groups = allTabletGroups(v.world.replicas);
-  const emptied = new Set(v.backends.filter(hasLostAllStorage).map(({ row }) => row?.id));
+  const gone = v.leavingBackends.filter(node => node.machine === null && isNodeStopped(node));
+  const emptied = new Set([...v.backends.filter(hasLostAllStorage), ...gone].map(({ row }) => row?.id));
   const isLost = ({ is_internal, complete_backend_ids: ids }: TabletGroup) =>
     !is_internal && ids.length > 0 && ids.every(id => emptied.has(id));
   return groups.known ? tablesOfGroups(groups.value.filter(isLost)) : [];
@@ -224,7 +233,7 @@ export const olderCopyProblems = memoize(({ frontends, backends }: ClusterView):
  * tablet_sched_colocate_be_down_tolerate_time_s, which is 12 hours by default.
  */
 function lostStorageAdvice({ desired, backends }: ClusterView): Advice {
-  const others = backends.filter(node => !isComputeNode(node)).length - 1;
+  const others = backends.filter(node => !isComputeNode(node) && !hasLostAllStorage(node)).length;
   const { default_replication_num: replicas, be_awaited_seconds: seconds = DEFAULT_BE_DOWN_TOLERANCE_SECONDS } =
     desired;
 

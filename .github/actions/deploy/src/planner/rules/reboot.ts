@@ -283,13 +283,11 @@ function rank(v: ClusterView, { host: { address } }: ReachedMachine): number {
 
 const storing = (backends: readonly BeNode[]): BeNode[] => backends.filter(node => !holdsNoTablets(node));
 
-/**
- * Describes the unavoidable outages if the machine with these nodes reboots. Nodes that are already down do not count.
- */
+/** Describes the unavoidable outages if the machine with these nodes reboots, except those that have begun already. */
 function outagesOf(v: ClusterView, frontend: FeNode | undefined, backends: readonly BeNode[]): string[] {
   const votes =
     votingFrontendRows(v).some(row => row === frontend?.row) && frontend !== undefined && !isNodeDown(frontend);
-  const lost = storing(backends).filter(node => !isNodeDown(node));
+  const lost = storing(backends).every(isNodeDown) ? [] : storing(backends);
   const replicas = v.desired.default_replication_num;
   return [
     votes ? describeOutageIfFollowerStops(v) : null,

@@ -26,8 +26,8 @@ import {
   votesByMetadata,
 } from '../world/lost-majority.ts';
 import { formerAddress, movedNodes } from '../world/moved-machines.ts';
-import { DECLARE_FORMER_HOSTS, dockerStop, RESTORE_CLUSTER } from '../world/node-advice.ts';
-import { backendsToCompare, isCalledLost } from '../world/recovery-facts.ts';
+import { adviceToFindMetadata, dockerStop, RESTORE_CLUSTER } from '../world/node-advice.ts';
+import { backendsToCompare, hasReportedTablets, isCalledLost } from '../world/recovery-facts.ts';
 import { placeOfNode, planProblem, type Refusal, rejoinCommand } from '../world/refusal.ts';
 
 const calledLost = ({ request }: ClusterView): string[] => [...(request.recovery?.lost ?? [])];
@@ -58,7 +58,7 @@ function adviceToEndRecovery(v: ClusterView, survivor: FeNode): Advice {
     `${crashing.key} crashes.`,
     way`If a new release or setting is the cause, ${worded({ edit: 'revert-commit', host }, 'revert it')}, run ${remove} there, and then ${recoverCommand(lost)}.`,
     crashing === survivor && census.survivors.length === 0
-      ? anyOf(DECLARE_FORMER_HOSTS, RESTORE_CLUSTER)
+      ? anyOf(adviceToFindMetadata(v), RESTORE_CLUSTER)
       : way`If its data is damaged, run ${recoverCommand([...new Set([...gone, host])])}.`,
   );
 }
@@ -88,10 +88,18 @@ function unseenMachines(v: ClusterView): string[] {
 function unnamedMachineProblems(v: ClusterView, needed: readonly string[]): Refusal[] {
   const unnamed = needed.filter(address => !isCalledLost(v, address));
   if (unnamed.length === 0) return [];
+  // Only the recovered FE has told of these machines. The next run finds them in the history of cluster.yaml.
+  const isUnasked = (address: string) =>
+    !(address in v.world.hosts) && v.rows?.backends.some(row => row.host === address && hasReportedTablets(row));
   return cannotRecover(
     null,
     `${unnamed.join(', ')} may have newer metadata or data, and --lost does not name ${unnamed.length === 1 ? 'it' : 'them'}`,
-    way`Bring back what you can. If they are gone for good, run ${recoverCommand([...calledLost(v), ...unnamed])}.`,
+    anyOf(
+      unnamed.every(isUnasked)
+        ? way`For a machine that has left cluster.yaml and still works, run ${recoverCommand(calledLost(v))} again.`
+        : null,
+      way`Bring back what you can. If they are gone for good, run ${recoverCommand([...calledLost(v), ...unnamed])}.`,
+    ),
   );
 }
 
@@ -114,7 +122,9 @@ export function whyRecoveryCannotBegin(v: ClusterView, census: VoterCensus): Ref
         way`If not, ${waiting('wait a minute')} until it has exited, and ${RUN_AGAIN}.`,
       ),
     );
-  const voters = [...new Set([...census.voters, ...(isElectionStuck(v, census) ? calledLost(v) : [])])];
+  // Once this run has stopped FEs, they no longer show that they were stuck.
+  const isStuck = v.progress.has_stopped_node === true || isElectionStuck(v, census);
+  const voters = [...new Set([...census.voters, ...(isStuck ? calledLost(v) : [])])];
   if (canElectLeader({ ...census, voters }) && !isLoneFollowerStuck(v, census)) {
     const why = `${census.able.length} of ${plural(census.voters.length, 'follower')} have their metadata, and can elect a leader`;
     return cannotRecover(null, why, way`${DEPLOY}: that starts them.`);

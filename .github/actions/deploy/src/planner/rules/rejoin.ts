@@ -50,6 +50,7 @@ import { refusalsOfRun } from './refusals.ts';
 import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { awaitNodes } from './start-nodes.ts';
 import { nodeStep, restartOperation, stopOperation } from './step-builders.ts';
+import { restoreBalancingRule } from './upgrade.ts';
 import { waitLimit } from './wait-limit.ts';
 import { awaitReplicas } from './wait-or-postpone.ts';
 import { hasWrongData } from './wrong-data.ts';
@@ -299,5 +300,6 @@ export function awaitCopiedTabletsRule(v: ClusterView): PlannerDecision | null {
   const isAnyDown = allBackends(v).some(one => one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.progress));
   if (isAnyDown || (left.known && left.value === 0)) return null;
   const obstacle = left.known ? `${left.value} tablets are unhealthy` : `their state is unknown (${left.reason})`;
-  return awaitReplicas(v, 'StarRocks has copied the missing replicas', obstacle);
+  // An interrupted release change has switched the copying off. The next deploy does so again.
+  return restoreBalancingRule(v) ?? awaitReplicas(v, 'StarRocks has copied the missing replicas', obstacle);
 }

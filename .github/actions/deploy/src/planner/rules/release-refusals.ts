@@ -11,21 +11,24 @@ import {
   way,
   worded,
   yamlKey,
+  yamlLine,
 } from '#compiler/health/way-out.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
 import {
   type ClusterNode,
   type ClusterView,
+  type FeNode,
   frontendRoleDiffers,
   isCrashLooping,
   isNodeStopped,
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
 import { majority } from '../world/gates/frontend-majority.ts';
-import { findLostMajority, votesByMetadata } from '../world/lost-majority.ts';
+import { findLostMajority, takeVoterCensus, votesByMetadata } from '../world/lost-majority.ts';
 import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { placeOfNode, planProblem, type Refusal } from '../world/refusal.ts';
+import { isFrontendWithoutMetadata } from './start-nodes.ts';
 import {
   isNewerThanDeclared,
   nodesOfOtherRelease,
@@ -89,7 +92,7 @@ export function versionProblems(v: ClusterView): Refusal[] {
         'E_VERSION_AND_MORE',
         what.host,
         `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.changeText}.`,
-        oneAfterTheOther(v, change),
+        oneAfterTheOther(v, change, what.undo),
       ),
     ),
   ];
@@ -98,13 +101,19 @@ export function versionProblems(v: ClusterView): Refusal[] {
 const hasBegun = (v: ClusterView): boolean =>
   [...v.frontends, ...v.backends].some(node => releaseAt(node) === v.desired.version);
 
-function oneAfterTheOther(v: ClusterView, { fromRelease }: VersionChange): Advice {
-  const releaseFirst = phrase`${worded({ edit: 'revert' }, 'revert that edit for now')}, and ${DEPLOY} the release first`;
+function oneAfterTheOther(v: ClusterView, { fromRelease }: VersionChange, undo: RemedyPhrase): Advice {
+  const releaseFirst = phrase`${undo}, and ${DEPLOY} the release first`;
   const editFirst = phrase`${setRelease(fromRelease)}, and ${DEPLOY} that edit first`;
   return hasBegun(v)
     ? anyOf(way`${releaseFirst}.`, way`Or ${editFirst}.`)
     : anyOf(way`${editFirst}.`, way`Or ${releaseFirst}.`);
 }
+
+const REVERT_EDIT = worded({ edit: 'revert' }, 'revert that edit for now');
+
+/** There may be no edit to revert: `recover` makes a follower of an observer. */
+const keepRole = ({ row }: ClusterNode): RemedyPhrase =>
+  phrase`write ${yamlLine('fe', row !== null && 'role' in row && row.role === 'OBSERVER' ? 'observer' : 'follower')} at that host for now`;
 
 const setRelease = (release: string): RemedyPhrase =>
   worded({ edit: 'set', key: 'starrocks.version', value: release }, `set \`starrocks.version\` to ${release}`);
@@ -116,7 +125,8 @@ function rollBackWithoutLeader(v: ClusterView): Advice | null {
   if (v.rows !== null) return null;
   const followers = v.frontends.filter(votesByMetadata);
   const newer = nodesOfOtherRelease(v, followers);
-  if (followers.length - newer.length >= majority(followers.length))
+  const { able, voters } = takeVoterCensus(v);
+  if (able.filter(address => newer.every(({ host }) => host.address !== address)).length >= majority(voters.length))
     return way`A leader with ${v.desired.version} can take the newer FEs back: run ${command('start')}, and ${DEPLOY} again.`;
   const crashing = newer.filter(isCrashLooping).map(placeOfNode);
   if (crashing.length === 0) return null;
@@ -127,25 +137,28 @@ function rollBackWithoutLeader(v: ClusterView): Advice | null {
   return way`If the FE on ${joinWithAnd(crashing.map(({ host }) => host))} has never worked with the new release, ${swap}. Then ${DEPLOY}, and accept that older copy.`;
 }
 
+const hasNeverJoined = (node: FeNode): boolean => isFrontendWithoutMetadata(node) && node.row?.last_heartbeat === null;
+
 /** The first reason for each running release that cannot change to the declared one. */
 function pathProblems(
   v: ClusterView,
 ): { readonly fromRelease: string; readonly why: string; readonly advice: Advice }[] {
   const ways = (['fe', 'be'] as const).flatMap(kind =>
-    otherReleasesOf(v, kind === 'fe' ? v.frontends.filter(node => !rollsBackByRejoining(v, node)) : v.backends).flatMap(
-      from => {
-        const obstacle = directVersionChangeObstacle(kind, from, v.desired.version);
-        return obstacle === null
-          ? []
-          : [
-              {
-                fromRelease: from,
-                why: obstacle.why,
-                advice: anyOf(kind === 'fe' ? rollBackWithoutLeader(v) : null, obstacle.advice, stayOn(from)),
-              },
-            ];
-      },
-    ),
+    otherReleasesOf(
+      v,
+      kind === 'fe' ? v.frontends.filter(node => !rollsBackByRejoining(v, node) && !hasNeverJoined(node)) : v.backends,
+    ).flatMap(from => {
+      const obstacle = directVersionChangeObstacle(kind, from, v.desired.version);
+      return obstacle === null
+        ? []
+        : [
+            {
+              fromRelease: from,
+              why: obstacle.why,
+              advice: anyOf(kind === 'fe' ? rollBackWithoutLeader(v) : null, obstacle.advice, stayOn(from)),
+            },
+          ];
+    }),
   );
   const [newest] = otherReleasesOf(v, v.backends).toReversed();
   const { irreversible_settings: settings = knownValue([]) } = v.world;
@@ -182,7 +195,9 @@ function whyUnseen(v: ClusterView, address: string): string {
  * they would run in a cluster with two releases. But dead nodes may leave, and new ones may join in their place or in a
  * change that has begun, which could not end otherwise.
  */
-function otherPendingChanges(v: ClusterView): { readonly host: string; readonly changeText: string }[] {
+function otherPendingChanges(
+  v: ClusterView,
+): { readonly host: string; readonly changeText: string; readonly undo: RemedyPhrase }[] {
   const declared = [...v.frontends, ...v.backends];
   const removed = [...v.leavingFrontends, ...v.leavingBackends].filter(node => node.row !== null);
   const mayJoin = removed.some(isNodeStopped) || hasBegun(v) || v.rows?.backends.length === 0;
@@ -192,8 +207,11 @@ function otherPendingChanges(v: ClusterView): { readonly host: string; readonly 
   const moving = [...v.frontends, ...v.backends].filter(
     node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
   );
-  const says = (nodes: readonly ClusterNode[], does: string) =>
-    nodes.map(node => ({ host: node.host.address, changeText: `${node.key} ${does}` }));
+  const says = (
+    nodes: readonly ClusterNode[],
+    does: string,
+    undoOf: (node: ClusterNode) => RemedyPhrase = () => REVERT_EDIT,
+  ) => nodes.map(node => ({ host: node.host.address, changeText: `${node.key} ${does}`, undo: undoOf(node) }));
   if (v.rows === null)
     return says(
       v.leavingBackends.filter(node => node.answersRequests === true),
@@ -202,7 +220,7 @@ function otherPendingChanges(v: ClusterView): { readonly host: string; readonly 
   return [
     ...says(added, 'is to be added'),
     ...says(leaving, 'is to leave'),
-    ...says(turned, 'is to change its role'),
+    ...says(turned, 'is to change its role', keepRole),
     ...says(moving, 'is to move its data'),
   ];
 }

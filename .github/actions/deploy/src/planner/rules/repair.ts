@@ -45,6 +45,7 @@ import { describeOutageOfRestart } from './outage.ts';
 import { frontendStopOrder } from './restart-strategies.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { whyNodeCouldNotStartAgain } from './start-again.ts';
+import { isFrontendWithoutMetadata } from './start-nodes.ts';
 import { addBackendOperation, machineStep, nodeStep, restartOperation, stopOperation } from './step-builders.ts';
 import { awaitReplicasBeforeStop, waitOrPostpone } from './wait-or-postpone.ts';
 import { hasWrongData } from './wrong-data.ts';
@@ -95,7 +96,14 @@ const asleep =
 
 /** Starts all FEs together, because they open their ports only when a majority runs. */
 export const startExistingFeContainersRule = (v: ClusterView): PlannerDecision | null =>
-  runStepsDecisionOrNull('start FEs', v.frontends.filter(asleep(v)).map(startContainerStep));
+  runStepsDecisionOrNull(
+    'start FEs',
+    v.frontends.filter(node => asleep(v)(node) && !wouldJoin(v, node)).map(startContainerStep),
+  );
+
+/** An empty FE without a row registers itself. Only a deploy lets such FEs join one at a time. */
+const wouldJoin = (v: ClusterView, node: FeNode): boolean =>
+  v.rows !== null && node.row === null && isFrontendWithoutMetadata(node);
 
 /** A BE that is to leave starts too while it has tablets, because it may have their only replica. */
 export function startExistingBeContainersRule(v: ClusterView): PlannerDecision | null {

@@ -30,6 +30,7 @@ import { firstDecisionOfRules, type Rule, runStepsDecisionOrNull } from './rule.
 import { postponeIfCouldNotStartAgain, whyNodeCouldNotStartAgain } from './start-again.ts';
 import {
   isReleaseChangePostponed,
+  mayChangeRelease,
   pendingVersionChange,
   postponeReleaseChangeForOutageRule,
   restartWithDeclaredVersion,
@@ -58,7 +59,8 @@ export function restartFrontendsBeforeRemovingOneRule(v: ClusterView): PlannerDe
 
 /** Drains removed BEs before the rolling restart if one of them is down, because that can block every other restart. */
 export function drainBackendsBlockingRestartsRule(v: ClusterView): PlannerDecision | null {
-  if (isReleaseChangePostponed(v)) return null;
+  // A release change has its own rule, which lets StarRocks copy tablets meanwhile.
+  if (pendingVersionChange(v) !== null) return null;
   if (v.leavingBackends.every(node => isNodeUp(node, v.progress))) return null;
   const roll = restartNextBackends(v, dueBackends(v), restartWithDeclaredVersion(v));
   // Drain only if a safety check (E_GATE) blocks the restarts. Draining cannot prevent a forbidden outage.
@@ -92,7 +94,9 @@ export function rollingRestartRule(v: ClusterView): PlannerDecision | null {
   const change = pendingVersionChange(v);
   if (change === null) return firstDecisionOfRules([backends, frontends], v);
   // The order of a release change is fixed, so no node may be skipped.
-  const next = change.direction === 'downgrade' ? (frontends() ?? backends()) : (backends() ?? frontends());
+  // In an upgrade, FEs also wait for the BEs that leave.
+  const drain = () => (due.every(node => mayChangeRelease(v, node)) ? null : drainBackendsRule(v));
+  const next = change.direction === 'downgrade' ? (frontends() ?? backends()) : (backends() ?? drain() ?? frontends());
   return next?.kind === 'blocked' ? { kind: 'blocked', problems: next.problems } : next;
 }
 

@@ -28,7 +28,7 @@ export function whyNodeCouldNotStartAgain(
 }
 
 /** Beside other voters, a follower needs no such check: its gate asks for some whose machines answer. */
-function uncomparedClock(v: ClusterView, node: FeNode): ReturnType<typeof whyNodeCouldNotStartAgain> {
+export function uncomparedClock(v: ClusterView, node: FeNode): ReturnType<typeof whyNodeCouldNotStartAgain> {
   const others = v.frontends.filter(one => one !== node && !one.host.maintenance);
   const voters = votingFrontendRows(v);
   if (voters.length > 1 && voters.some(row => row === node.row)) return null;

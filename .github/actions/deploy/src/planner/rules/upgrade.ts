@@ -123,10 +123,14 @@ export function mayChangeRelease(v: ClusterView, node: ClusterNode): boolean {
   return !nodeNeedsVersionChange(v, node) || isTurnOf(v, node);
 }
 
+/** Whether a BE that leaves is still a member, and could start again with its old release. */
+const mayReturn = ({ row, container }: BeNode): boolean => row !== null && container !== null;
+
 function isTurnOf(v: ClusterView, node: ClusterNode): boolean {
   const change = pendingVersionChange(v);
   if (change === null) return true;
   if (isReleaseChangePostponed(v)) return false;
+  if (change.direction === 'upgrade' && node.service.kind === 'fe' && v.leavingBackends.some(mayReturn)) return false;
   const first = change.direction === 'upgrade' ? v.backends : v.frontends;
   return nodesOfOtherRelease<ClusterNode>(v, first).length === 0 || first.some(one => one.key === node.key);
 }
@@ -152,7 +156,7 @@ export function rollsBackByRejoining(v: ClusterView, node: ClusterNode): boolean
   const isLeaderOld = leader !== undefined && releaseAt(leader) === v.desired.version;
   return (
     isLeaderOld &&
-    votingFrontendRows(v).length - Number(node.service.role === 'follower') >= majority(votingFrontendRows(v).length) &&
+    votingFrontendRows(v).filter(row => row !== node.row).length >= majority(votingFrontendRows(v).length) &&
     directVersionChangeObstacle('fe', release, v.desired.version) !== null
   );
 }

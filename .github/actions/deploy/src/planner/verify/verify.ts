@@ -2,8 +2,10 @@ import type { BeService, ClusterJson, CompiledHost, FeService } from '#compiler/
 import { anyOf } from '#compiler/health/way-out.ts';
 import { releaseWithoutBuild } from '#compiler/releases/release-table.ts';
 import {
+  type BeNode,
   type ClusterView,
   frontendRoleDiffers,
+  isFrontend,
   isNodeDown,
   readOnlyView,
   wasNodeNeverDeployed,
@@ -11,7 +13,6 @@ import {
 import { findLostMajority, lostMajorityProblem } from '../world/lost-majority.ts';
 import { isTimedOutAnswer, memberEndpoint, nodeKindOfMember } from '../world/member-rows.ts';
 import { adviceForAbsentMachine, adviceForDrain } from '../world/node-advice.ts';
-import type { BeData } from '../world/node-data.ts';
 import {
   declaredAndReportedPorts,
   declaredEndpoint,
@@ -365,10 +366,11 @@ function silent(host: CompiledHost, after: World): Deviation[] {
 
 /** Registered nodes that cluster.yaml does not name, or names otherwise. */
 function undeclared(v: ClusterView): Deviation[] {
-  const leaving = [...v.leavingFrontends, ...v.leavingBackends].flatMap(({ row, key, machine, service }) => {
+  const leaving = [...v.leavingFrontends, ...v.leavingBackends].flatMap(node => {
+    const { row, key } = node;
     if (row === null) return [];
-    if ('system_decommissioned' in row && row.system_decommissioned)
-      return [draining(row, machine?.be[service.name]?.drain, v.rows?.clone_error)];
+    if (!isFrontend(node) && node.row?.system_decommissioned === true)
+      return [draining(node, node.row, v.rows?.clone_error)];
     return [extra(row, `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`)];
   });
   const others = didForeignStarRocksAnswer(v) ? [] : undeclaredMembers(v);
@@ -397,8 +399,9 @@ const extra = (row: FrontendRow | BackendRow, hint: string): Deviation =>
     hint,
   );
 
-function draining(row: BackendRow, drain: BeData['drain'], cloneError: string | undefined): Deviation {
+function draining(node: BeNode, row: BackendRow, cloneError: string | undefined): Deviation {
+  const drain = node.machine?.be[node.service.name]?.drain;
   const found = `${row.tablet_num} tablets left${drain === undefined ? '' : describeDrainProgress(row.tablet_num, drain)}`;
-  const advice = adviceForDrain(row, cloneError);
+  const advice = adviceForDrain(node, cloneError);
   return { kind: 'draining', severity: 'warning', node: memberEndpoint(row), expected: 'no tablet', found, ...advice };
 }

@@ -5,7 +5,7 @@ import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from '
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
 import { readOnlyView } from './cluster-view.ts';
 import { majority } from './gates/frontend-majority.ts';
-import { findLostMajority } from './lost-majority.ts';
+import { findLostMajority, isElectionStuck } from './lost-majority.ts';
 import { withStoppedContainer } from './machine-operations.ts';
 import { isVoter, leaderRow } from './member-rows.ts';
 import { type FeData, hasMetadataOfDroppedFe } from './node-data.ts';
@@ -124,7 +124,7 @@ const settledBlacklist = (
 
 /**
  * Marks a crash-looping container as stopped if cluster.yaml has a new definition for it with the same image, because
- * it cannot recover before it is replaced. If the image changes too, the node waits for its turn in the upgrade.
+ * it cannot recover before it is replaced. If the image changes too, a node with data waits for its turn in the upgrade.
  */
 function withoutCrashing(
   { hosts }: ClusterJson,
@@ -136,7 +136,8 @@ function withoutCrashing(
     const machine = (found ?? machines).get(host.address);
     const container = machine?.containers.find(one => one.service === service.name);
     if (machine === undefined || container === undefined || container.restarts === 0) continue;
-    const isCorrected = container.digest !== service.digest && container.image === service.image;
+    const isEmptyFrontend = service.kind === 'fe' && machine.fe.metadata === 'empty';
+    const isCorrected = container.digest !== service.digest && (container.image === service.image || isEmptyFrontend);
     if (!isCorrected || isHealthyContainer(container) || isNodeResponding(answers, key)) continue;
     found ??= new Map(machines);
     found.set(host.address, withStoppedContainer(machine, service.name));
@@ -395,7 +396,8 @@ function electLeader(desired: ClusterJson, world: World, machines: MachinesByAdd
   const running = voters.filter(({ host }) => isRunning(machines.get(host.address), 'starrocks-fe'));
   const leader = running[0]?.host.address;
   if (leader === undefined || running.length < majority(voters.length)) return cluster;
-  if (!founds && findLostMajority(readOnlyView(desired, world)) !== null) return cluster;
+  const v = readOnlyView(desired, world);
+  if (!founds && (findLostMajority(v) !== null || isElectionStuck(v))) return cluster;
   // Nobody can read the rows until an FE has a free connection.
   const asked = electing.filter(({ host }) => isRunning(machines.get(host.address), 'starrocks-fe'));
   if (asked.every(({ host, fe }) => isAtConnectionLimit({ node_answers }, nodeKey(host.address, fe.name))))

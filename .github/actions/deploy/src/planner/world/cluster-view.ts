@@ -81,6 +81,7 @@ export interface RunProgress {
   readonly tried_setting_assignments?: readonly string[];
   /** The nodes whose container this run has replaced with one of the declared definition, by `address/service`. */
   readonly redefined_nodes?: readonly string[];
+  readonly has_stopped_node?: true;
   /** This run has ended a recovery, so a leader is no reason to refuse it. */
   readonly has_ended_recovery?: true;
 }
@@ -93,6 +94,7 @@ export interface MutableRunProgress extends RunProgress {
   abandoned_waits_and_tools?: readonly string[];
   hosts_prepared_for_reboot?: readonly string[];
   tried_setting_assignments?: readonly string[];
+  has_stopped_node?: true;
   redefined_nodes?: readonly string[];
 }
 

@@ -27,7 +27,7 @@ import {
 } from './cluster-view.ts';
 import { majority } from './gates/frontend-majority.ts';
 import { formerAddress } from './moved-machines.ts';
-import { DECLARE_FORMER_HOSTS, RESTORE_CLUSTER, replaceGoneMachine } from './node-advice.ts';
+import { adviceToFindMetadata, RESTORE_CLUSTER, replaceGoneMachine } from './node-advice.ts';
 import { findOlderCopy } from './older-copies.ts';
 import { placeOfNode, planProblem, type Refusal } from './refusal.ts';
 import { errorAnswerOf } from './world.ts';
@@ -146,6 +146,9 @@ function lostMajorityText(v: ClusterView, { voters, able, gone }: VoterCensus): 
 export const recoverCommand = (lost: readonly string[], more: Readonly<Record<string, string>> = {}): RemedyPhrase =>
   command('recover', {}, { ...(lost.length > 0 && { lost: lost.join(',') }), ...more, reason: 'disaster' });
 
+const absentFrontends = (v: ClusterView): string[] =>
+  v.frontends.filter(({ machine }) => machine === null).map(addressOf);
+
 function bringBack(v: ClusterView, host: string): RemedyPhrase {
   const reconnect = byHand('reconnect', `bring ${host} back`, { host });
   const declared = v.frontends.find(node => addressOf(node) === host);
@@ -156,7 +159,9 @@ function bringBack(v: ClusterView, host: string): RemedyPhrase {
 }
 
 export function lostMajorityProblem(v: ClusterView, census: VoterCensus): Refusal {
-  const returns = census.gone.toSorted(compareAddresses).map(host => bringBack(v, host));
+  // Without a survivor, the metadata of an observer counts too.
+  const away = new Set([...census.gone, ...(census.survivors.length === 0 ? absentFrontends(v) : [])]);
+  const returns = [...away].sort(compareAddresses).map(host => bringBack(v, host));
   const ifAway: Advice = {
     hint: `If you can, ${returns.map(({ text }) => text).join(' or ')}, and deploy.`,
     ways_out: returns.map(one => [...one.remedies, ...DEPLOY.remedies]),
@@ -164,7 +169,10 @@ export function lostMajorityProblem(v: ClusterView, census: VoterCensus): Refusa
   const ifGone =
     census.survivors.length > 0
       ? way`If the loss is for good, run ${recoverCommand(machinesToCallLost(v, census))}.`
-      : anyOf(DECLARE_FORMER_HOSTS, RESTORE_CLUSTER);
+      : anyOf(
+          adviceToFindMetadata({ frontends: v.frontends.filter(node => !away.has(addressOf(node))) }),
+          RESTORE_CLUSTER,
+        );
   return planProblem(
     'E_MAJORITY_LOST',
     null,
@@ -176,7 +184,7 @@ export function lostMajorityProblem(v: ClusterView, census: VoterCensus): Refusa
 /** Returns what to do if this silent machine never returns. */
 export const adviceForGoneMachine = (v: ClusterView, { address, fe }: CompiledHost): Advice =>
   fe !== null && v.rows === null && takeVoterCensus(v).survivors.length === 0
-    ? anyOf(DECLARE_FORMER_HOSTS, replaceGoneMachine(address), RESTORE_CLUSTER)
+    ? anyOf(adviceToFindMetadata(v), replaceGoneMachine(address), RESTORE_CLUSTER)
     : replaceGoneMachine(address);
 
 /**
@@ -188,4 +196,18 @@ export function isElectionStuck(v: ClusterView, { survivors }: VoterCensus = tak
   const isStuck = (node: FeNode): boolean =>
     isNodeDown(node) && isContainerRunning(node) && node.container?.health === 'unhealthy';
   return v.rows === null && followers.length > 0 && followers.every(isStuck);
+}
+
+/** Returns the ways out if the FEs elect nobody although the census finds no lost majority; null if it knows none. */
+export function adviceForFailedElection(v: ClusterView): Advice | null {
+  if (v.rows !== null || findLostMajority(v) !== null) return null;
+  const census = takeVoterCensus(v);
+  if (census.survivors.length === 0 && v.frontends.some(node => memberClusterIdOf(node)))
+    return anyOf(adviceToFindMetadata(v), RESTORE_CLUSTER);
+  if (!isElectionStuck(v, census)) return null;
+  return anyOf(
+    ...absentFrontends(v).map(host => way`If you can, ${bringBack(v, host)}, and ${DEPLOY}.`),
+    adviceToFindMetadata(v),
+    way`If a follower that had just joined is gone for good, run ${recoverCommand(['ADDRESS'])}.`,
+  );
 }

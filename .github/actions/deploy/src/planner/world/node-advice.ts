@@ -20,6 +20,8 @@ import {
   type ClusterNode,
   type ClusterView,
   type FeNode,
+  hasLostData,
+  holdsNoTablets,
   isComputeNode,
   isFrontend,
   isNodeDown,
@@ -28,7 +30,6 @@ import {
 import { whyNodeDoesNotCount } from './health/cluster-health.ts';
 import { serviceStateFolder } from './placement.ts';
 import { canRejoin, placeOfNode, rejoinCommand } from './refusal.ts';
-import type { BackendRow } from './status-rows.ts';
 
 /** Advice about machines and nodes that are away, which refusals, timeouts and diagnoses share. */
 
@@ -41,7 +42,17 @@ export const DIAGNOSE = way`Find the cause with ${command('diagnose')} and \`log
 export const dockerStop = (node: ClusterNode): RemedyPhrase =>
   byHand('stop-container', `\`docker stop ${node.service.name}\``, placeOfNode(node));
 
-export const DECLARE_FORMER_HOSTS = way`If an FE that has left cluster.yaml still has the metadata, ${revertKey('hosts', 'put it back')}, and ${DEPLOY}.`;
+/** Says where metadata may still be that no run sees. */
+export const adviceToFindMetadata = ({ frontends }: Pick<ClusterView, 'frontends'>): Advice =>
+  anyOf(
+    ...frontends
+      .filter(({ machine }) => machine?.fe.metadata === 'empty' && machine.fe.state.joined_cluster_id !== null)
+      .map(
+        node =>
+          way`If the metadata disk of ${node.host.address} is not mounted, ${byHand('mount', 'mount it', placeOfNode(node))}, and ${DEPLOY}.`,
+      ),
+    way`If an FE that has left cluster.yaml still has the metadata, ${revertKey('hosts', 'put it back')}, and ${DEPLOY}.`,
+  );
 
 export const RESTORE_CLUSTER = way`If no FE has the metadata any more, bootstrap a new cluster, and run ${command('restore', {}, { '': 'all' })}.`;
 
@@ -82,12 +93,9 @@ function adviceForMember(v: ClusterView, node: FeNode | BeNode): Advice | null {
   const stays = [...v.frontends, ...v.backends].includes(node);
   if (!isNodeUp(node, v.progress)) {
     if (stays) return node.machine === null ? adviceForAbsentMachine(node.host) : DIAGNOSE;
-    if (!isFrontend(node) && node.row?.system_decommissioned === true) return adviceForDrain(node.row);
-    const keep = worded({ edit: 'revert', host }, `put ${node.key} back into cluster.yaml until it works`);
+    if (!isFrontend(node) && node.row?.system_decommissioned === true) return adviceForDrain(node);
     return anyOf(
-      node.machine === null
-        ? way`${byHand('reconnect', `bring ${host} back`, { host })}, and ${RUN_AGAIN}.`
-        : way`${keep}, and ${DEPLOY}.`,
+      reviveLeavingNode(node),
       way`Or ${worded({ edit: 'add-host' }, 'add a machine')} to take over from it, and ${DEPLOY}.`,
     );
   }
@@ -98,6 +106,12 @@ function adviceForMember(v: ClusterView, node: FeNode | BeNode): Advice | null {
   return blacklistEntriesForBackend(v.world, node).some(({ addedBy }) => addedBy === 'person')
     ? way`If ${node.key} may work again, send ${unblacklistStatement(node)} to each FE, and ${RUN_AGAIN}.`
     : null;
+}
+
+function reviveLeavingNode({ key, machine, host: { address: host } }: ClusterNode): Advice {
+  return machine === null
+    ? way`${byHand('reconnect', `bring ${host} back`, { host })}, and ${RUN_AGAIN}.`
+    : way`${worded({ edit: 'revert', host }, `put ${key} back into cluster.yaml until it works`)}, and ${DEPLOY}.`;
 }
 
 /** The files `member` must go with the data, because they name the other cluster too. `rejoin` takes care of both. */
@@ -118,8 +132,10 @@ export function adviceForForeignData(node: ClusterNode): Advice {
 }
 
 /** @param cloneError why StarRocks copies no tablets, in its own words */
-export const adviceForDrain = (row: BackendRow, cloneError?: string): Advice =>
-  anyOf(
+export function adviceForDrain(node: BeNode, cloneError?: string): Advice {
+  if (holdsNoTablets(node)) return way`${DEPLOY} again: that removes the BE.`;
+  const works = node.row?.alive === true && !hasLostData(node);
+  return anyOf(
     {
       hint: 'Deploy again later: the BE is removed once it holds no tablet.',
       ways_out: [[{ wait: true }, { run: 'deploy' }]],
@@ -127,7 +143,11 @@ export const adviceForDrain = (row: BackendRow, cloneError?: string): Advice =>
     cloneError === undefined
       ? 'StarRocks begins to move tablets a minute or more after the start of a drain.'
       : `Of those that wait, StarRocks' tablet scheduler says: "${cloneError}".`,
-    !row.alive
-      ? way`${command('status')} names the tables that have no other replica.`
-      : way`If the other BEs are too few for a table, ${worded({ edit: 'add-host' }, 'add a machine')}.`,
+    works || node.machine === null
+      ? null
+      : anyOf('Only a working BE can hand over a last replica.', reviveLeavingNode(node)),
+    works
+      ? way`If the other BEs are too few for a table, ${worded({ edit: 'add-host' }, 'add a machine')}.`
+      : way`${command('status')} names the tables that have no other replica.`,
   );
+}

@@ -1,6 +1,7 @@
 import { compareAddresses, generatedHostFolderPath } from '#compiler/contract/address.ts';
-import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson, readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
+import { groupBy } from '../../base/group-by.ts';
 import {
   asLeavingHost,
   hasNoNodes,
@@ -88,29 +89,49 @@ async function leavingHostAt(
 ): Promise<CompiledHost | null> {
   const now = desired.hosts.find(host => host.address === address);
   const gone = (name: ServiceName): boolean => now === undefined || nodeServicesOf(now).every(one => one.name !== name);
-  const services: { fe: CompiledHost['fe']; be: readonly CompiledHost['be'][number][] } = { fe: null, be: [] };
+  const found = new Map<IsStillKnown, FeService | BeService>();
   let last: CompiledHost | null = null;
   for await (const before of earlierVersionsOfHost(generated, address)) {
-    const kept = (name: ServiceName): boolean => gone(name) && wanted.some(is => is(before, name));
     last ??= before;
-    if (before.fe !== null && kept(before.fe.name)) services.fe ??= before.fe;
-    const known = new Set(services.be.map(one => one.name));
-    services.be = [...services.be, ...before.be.filter(one => kept(one.name) && !known.has(one.name))];
-    if (services.be.length + Number(services.fe !== null) >= wanted.length) break;
+    for (const is of wanted.filter(one => !found.has(one))) {
+      const service = nodeServicesOf(before).find(({ name }) => gone(name) && is(before, name));
+      if (service !== undefined) found.set(is, service);
+    }
+    if (found.size === wanted.length) break;
   }
-  return last === null || (services.fe === null && services.be.length === 0)
-    ? null
-    : asLeavingHost(last, now, services);
+  // Rows come before containers, and only a row shows the ports that were deployed.
+  const services = [
+    ...groupBy(
+      wanted.flatMap(is => found.get(is) ?? []),
+      ({ name }) => name,
+    ).values(),
+  ].map(([first]) => first);
+  if (last === null || services.length === 0) return null;
+  const be = services.filter(one => one.kind === 'be').sort((a, b) => a.name.localeCompare(b.name));
+  return asLeavingHost(last, now, { fe: services.find(one => one.kind === 'fe') ?? null, be });
 }
 
 /** Yields the host as compiled at HEAD, then before each commit that removed one of its services, newest first. */
 async function* earlierVersionsOfHost(generated: string, address: string): AsyncGenerator<CompiledHost> {
-  const removals = await commitsChangingPath(
-    generated,
-    `${generatedHostFolderPath(address)}/starrocks-*.env`,
-    '--diff-filter=D',
-  );
-  for (const commit of ['HEAD', ...removals.map(removal => `${removal}^`)]) {
+  const parentsOf = async (filter: string): Promise<string[]> =>
+    (
+      await commitsChangingPath(
+        generated,
+        `${generatedHostFolderPath(address)}/starrocks-*.env`,
+        `--diff-filter=${filter}`,
+      )
+    ).map(commit => `${commit}^`);
+  yield* hostAtCommits(generated, address, ['HEAD', ...(await parentsOf('D'))]);
+  // Its last ports may never have been deployed.
+  yield* hostAtCommits(generated, address, await parentsOf('M'));
+}
+
+async function* hostAtCommits(
+  generated: string,
+  address: string,
+  commits: readonly string[],
+): AsyncGenerator<CompiledHost> {
+  for (const commit of commits) {
     const text = await readClusterJsonAtCommit(generated, commit);
     const host = text === null ? null : readCompiledHost(text, address);
     if (host !== null) yield host;

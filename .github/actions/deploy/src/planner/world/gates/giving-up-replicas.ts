@@ -5,6 +5,7 @@ import {
   allBackends,
   type BeNode,
   type ClusterView,
+  clusterIdOf,
   hasLostData,
   holdsNoTablets,
   isComputeNode,
@@ -98,7 +99,7 @@ export function whyLostDisksCannotBeGivenUp(v: ClusterView, { node: key }: GateN
     one => one !== node && one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.progress),
   );
   if (node.host.disks_lost === true) {
-    const coming = away.find(one => isSelectedAndReachable(one) && !hasLostData(one));
+    const coming = away.find(one => isSelectedAndReachable(one) && !hasLostData(one) && clusterIdOf(one) !== null);
     return coming === undefined ? null : `${coming.key} must start first`;
   }
   const [sick] = away;
