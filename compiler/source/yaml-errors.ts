@@ -46,7 +46,7 @@ export const duplicateKeyError = (name: string, first: Span, second: Span): Clus
   code: 'E_DUPLICATE_KEY',
   at: second,
   message: `\`${name}\` is written twice.`,
-  hint: 'Keep one of the two.',
+  hint: 'Merge the two: move the lines below this key to the first one, or keep only one value.',
   related: [{ at: first, message: 'first written here' }],
 });
 

@@ -25,6 +25,7 @@ import { operationOutcomes, recordOperationInRunProgress } from '#deploy/planner
 import type { Refusal } from '#deploy/planner/world/refusal.ts';
 import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import { nodeKey, reachedMachines, type World } from '#deploy/planner/world/world.ts';
+import { mayGoOnWithLeavingHosts } from '#deploy/run/planner-facts.ts';
 import { omitSideEffectsOfUnreachableHosts, withAdviceForGoneMachine } from '#deploy/run/unreached-problems.ts';
 import type { Recipe } from '../recipe.ts';
 import type { SimulatedCluster } from './cluster.ts';
@@ -127,7 +128,7 @@ function planAndCarryOut(
   if (kill !== undefined) return [];
   if (failed.length > 0) carryOut(cluster, { request: { ...FULL_DEPLOY, intent: 'rebalance' }, leaving, log, kill });
   const isNew = ({ address }: CompiledHost) => leaving.every(host => host.address !== address);
-  if (!world.cluster.known && request.intent !== 'recover' && cluster.findLeavingHosts().some(isNew))
+  if (!world.cluster.known && mayGoOnWithLeavingHosts(request, failed) && cluster.findLeavingHosts().some(isNew))
     return planAndCarryOut(cluster, { request, log, kill }, unreached);
   const after = cluster.observe(leaving).world;
   return [

@@ -100,8 +100,11 @@ export class SimulatedOperator {
         this.#tried.clear();
       }
     }
+    // Work at one machine does not outdate a command for another.
+    const isElsewhere = ([first]: WayOut) =>
+      first?.host !== undefined && chosen.every(one => !one.isWork || (one.place.host ?? first.host) !== first.host);
     const advised = chosen
-      .filter(one => done.size === 0 || one.isWork || one.isRefusal)
+      .filter(one => done.size === 0 || one.isWork || one.isRefusal || isElsewhere(one.remedies))
       .map(({ remedies, isRefusal }) => (isRefusal && !remedies.some(isCommand) ? [again] : commandsOf(remedies)));
     // A deploy ends every way, and says itself what is left. It also starts all nodes.
     const isRepair = (one: Command) => one.run !== 'deploy' && !isLook(one);

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
@@ -31,6 +32,12 @@ const CALM: BadDay = {
 /** From 3.5.6 to 4.0.4, whose metadata 3.5.6 cannot read. */
 const UPGRADE: BadDay = { ...CALM, edits: [{ kind: 'release', by: 1 }] };
 
+/** Days that a short search rarely draws, each with a title. */
+const HARD_DAYS = readFileSync('test/worlds/operator/hard-days.jsonl', 'utf8')
+  .trim()
+  .split('\n')
+  .map((line): [string, BadDay] => JSON.parse(line));
+
 const NODES = [0, 1, 2, 3, 4, 5];
 
 const failuresOf = (days: readonly BadDay[]): string[] =>
@@ -42,6 +49,10 @@ const failuresOf = (days: readonly BadDay[]): string[] =>
 describe('a person who does only what the program says has a healthy cluster within six commands', () => {
   it('after random changes and faults, unless data is lost and the program names it', () => {
     expect(failuresOf(drawBadDays(1, 300))).toEqual([]);
+  });
+
+  it.each(HARD_DAYS)('or knows what is lost, if %s', (_, day) => {
+    expect(failuresOf([day])).toEqual([]);
   });
 
   it('after a machine has died in an upgrade, forward and back', () => {

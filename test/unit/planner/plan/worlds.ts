@@ -406,10 +406,12 @@ export const withoutRoom = ({ hosts }: ClusterJson, world: World, address: strin
 export function farBehind(world: World, address: string): World {
   if (!world.cluster.known) return world;
   const { frontends, leader } = world.cluster.value;
-  const current = frontends.find(row => row.host === leader)?.replayed_journal_id || 1e6;
-  const rest = withFrontends(world, host => frontends.some(row => row.host === host && row.replayed_journal_id === 0), {
-    replayed_journal_id: current,
-  });
+  const hasJournal = frontends.some(row => row.host === leader && row.replayed_journal_id > 0);
+  const rest = hasJournal
+    ? world
+    : withFrontends(world, host => frontends.some(row => row.host === host && row.replayed_journal_id === 0), {
+        replayed_journal_id: 1e6,
+      });
   return withFrontends(rest, host => host === address && host !== leader, { replayed_journal_id: 1 });
 }
 

@@ -84,6 +84,11 @@ describe('a reboot of machines', () => {
     ]);
   });
 
+  it('is an outage for a machine with too many BEs, also if one of them is down already', () => {
+    const crowded = cluster([{}, { be: 2 }, {}]);
+    expect(told(crowded, stopped(deployed(crowded), '10.0.0.2', 'starrocks-be'), only(2))).toEqual(['E_OUTAGE']);
+  });
+
   it('refuses a machine in maintenance, and one where the user may not reboot', () => {
     const resting = cluster([{}, {}, {}, { maintenance: true }]);
     expect(told(resting, deployed(resting), only(4))).toEqual(['E_MAINTENANCE']);

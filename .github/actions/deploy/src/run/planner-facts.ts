@@ -1,8 +1,8 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../base/async-limits.ts';
-import { DeployError } from '../base/error.ts';
+import { DeployError, type Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
-import { readOnlyView } from '../planner/world/cluster-view.ts';
+import { type RunRequest, readOnlyView } from '../planner/world/cluster-view.ts';
 import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
 import { unreachableLeavingHosts } from '../planner/world/moved-machines.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
@@ -165,3 +165,7 @@ async function hasRunningContainers(
 
 const timeoutError = (): DeployError =>
   new DeployError({ code: 'E_SSH_TIMEOUT', message: 'It does not answer.', hint: '' });
+
+/** A recovery removes no machine. It needs those that leave only if it has stopped because it cannot see their data. */
+export const mayGoOnWithLeavingHosts = ({ intent }: RunRequest, problems: readonly Problem[]): boolean =>
+  intent !== 'recover' || problems.some(({ code }) => code === 'E_RECOVER');

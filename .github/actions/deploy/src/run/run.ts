@@ -28,6 +28,7 @@ import {
   gatherFactsForPlanner,
   hasDiscoveredMoreHostsToRemove,
   hasLeader,
+  mayGoOnWithLeavingHosts,
 } from './planner-facts.ts';
 import {
   checkLastDeployAndPlan,
@@ -162,7 +163,11 @@ async function deploy(run: Run, world: World): Promise<boolean> {
   }
   if (acts && plan.problems.length === 0) {
     updateRunState(state, { problems: await act(run, worldBefore, plan) });
-    if (mode !== 'recover' && !hasLeader(world) && (await hasDiscoveredMoreHostsToRemove(options, state.world))) {
+    if (
+      mayGoOnWithLeavingHosts(options.request, state.problems) &&
+      !hasLeader(world) &&
+      (await hasDiscoveredMoreHostsToRemove(options, state.world))
+    ) {
       await machines.releaseAll();
       state.problems = [];
       await carryOut(run);

@@ -44,7 +44,7 @@ export const omitSideEffectsOfUnreachableHosts = <P extends Problem>(
 export function withAdviceForGoneMachine(problem: Problem, v: ClusterView): Problem & Partial<Advice> {
   const host = v.desired.hosts.find(({ address }) => address === problem.host);
   const isDeployed = [...v.machines.values()].some(({ containers }) => containers.length > 0);
-  return host !== undefined && isDeployed && ['E_UNREACHABLE', 'E_SSH_TIMEOUT'].includes(problem.code)
-    ? { ...problem, ...anyOf(manualWay(problem.hint, 'reconnect'), adviceForGoneMachine(v, host)) }
+  return host !== undefined && ['E_UNREACHABLE', 'E_SSH_TIMEOUT'].includes(problem.code)
+    ? { ...problem, ...anyOf(manualWay(problem.hint, 'reconnect'), isDeployed ? adviceForGoneMachine(v, host) : null) }
     : problem;
 }

@@ -3,6 +3,7 @@ import { META_DISK } from '#compiler/health/frontend-checks.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { unreadNodeFacts } from '#compiler/health/health-checks.ts';
 import { shellQuote } from '../../base/shell-text.ts';
+import { pendingDataMoves } from '../world/data-moves.ts';
 import { dataDisksOf } from '../world/health/health-facts.ts';
 import type { Disk } from '../world/observed-machine.ts';
 import { nodeServicesOf } from '../world/placement.ts';
@@ -111,7 +112,9 @@ const largest = (printed: string): readonly [mount: string, free: number] =>
  * Whether this BE folder has lost its data. The planner reports such folders, because it knows if the data is needed.
  */
 function hadData({ host, machine }: MachineCheckInput, path: string): boolean {
-  return nodeServicesOf(host).some(({ name, folders }) => {
+  return nodeServicesOf(host).some(service => {
+    const { name, folders } = service;
+    if (pendingDataMoves(service, machine).some(({ newFolder }) => newFolder === path)) return false;
     const data = name === 'starrocks-fe' ? undefined : machine.be[name];
     if (data === undefined || data.joined_cluster_id === null || folders.every(folder => folder.host !== path))
       return false;

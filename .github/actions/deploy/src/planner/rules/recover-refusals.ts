@@ -10,7 +10,16 @@ import {
   way,
   worded,
 } from '#compiler/health/way-out.ts';
-import { allBackends, type ClusterNode, type ClusterView, type FeNode, isCrashLooping } from '../world/cluster-view.ts';
+import { compareReleases } from '#compiler/releases/release-table.ts';
+import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
+import {
+  allBackends,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isCrashLooping,
+  observedReleases,
+} from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import { whyNodeCouldNotStart } from '../world/health/cluster-health.ts';
 import {
@@ -27,8 +36,9 @@ import {
 } from '../world/lost-majority.ts';
 import { formerAddress, movedNodes } from '../world/moved-machines.ts';
 import { adviceToFindMetadata, dockerStop, RESTORE_CLUSTER } from '../world/node-advice.ts';
-import { backendsToCompare, hasReportedTablets, isCalledLost } from '../world/recovery-facts.ts';
+import { backendsToCompare, isCalledLost } from '../world/recovery-facts.ts';
 import { placeOfNode, planProblem, type Refusal, rejoinCommand } from '../world/refusal.ts';
+import { setRelease } from './release-refusals.ts';
 
 const calledLost = ({ request }: ClusterView): string[] => [...(request.recovery?.lost ?? [])];
 
@@ -88,18 +98,10 @@ function unseenMachines(v: ClusterView): string[] {
 function unnamedMachineProblems(v: ClusterView, needed: readonly string[]): Refusal[] {
   const unnamed = needed.filter(address => !isCalledLost(v, address));
   if (unnamed.length === 0) return [];
-  // Only the recovered FE has told of these machines. The next run finds them in the history of cluster.yaml.
-  const isUnasked = (address: string) =>
-    !(address in v.world.hosts) && v.rows?.backends.some(row => row.host === address && hasReportedTablets(row));
   return cannotRecover(
     null,
     `${unnamed.join(', ')} may have newer metadata or data, and --lost does not name ${unnamed.length === 1 ? 'it' : 'them'}`,
-    anyOf(
-      unnamed.every(isUnasked)
-        ? way`For a machine that has left cluster.yaml and still works, run ${recoverCommand(calledLost(v))} again.`
-        : null,
-      way`Bring back what you can. If they are gone for good, run ${recoverCommand([...calledLost(v), ...unnamed])}.`,
-    ),
+    way`Bring back what you can. If they are gone for good, run ${recoverCommand([...calledLost(v), ...unnamed])}.`,
   );
 }
 
@@ -163,6 +165,16 @@ export const needsContainerForRecovery = (node: ClusterNode): boolean =>
       ({ use, container }) => use === 'state-copy' && node.container?.mount_sources_by_target[container] === undefined,
     ));
 
+/** Whether BEs with the declared release work under this FE, as they do in an upgrade. */
+function mayBackendsBeNewer({ desired: { version } }: ClusterView, frontend: FeNode): boolean {
+  const { tagged } = observedReleases(frontend);
+  return (
+    tagged !== null &&
+    compareReleases(tagged, version) < 0 &&
+    directVersionChangeObstacle('be', tagged, version) === null
+  );
+}
+
 export function whySurvivorCannotStart(v: ClusterView, node: FeNode): Refusal[] {
   const { address } = node.host;
   const refuse = (why: string, advice: Advice) => cannotRecover(address, `the FE on ${address} ${why}`, advice);
@@ -173,13 +185,21 @@ export function whySurvivorCannotStart(v: ClusterView, node: FeNode): Refusal[] 
     return refuse('has another metadata folder than cluster.yaml names', revert('put the old folder back'));
   const withData = v.backends.filter(({ machine, service }) => machine?.be[service.name]?.storage === 'whole');
   if (
-    [node, ...withData].some(needsContainerForRecovery) &&
+    [node, ...withData.filter(one => one.container !== null || !mayBackendsBeNewer(v, node))].some(
+      needsContainerForRecovery,
+    ) &&
     node.container !== null &&
     node.container.image !== node.service.image
   )
     return refuse(
       'or a BE needs a new container, which would have another image',
       way`${revertKey('starrocks.version', `declare ${node.container.image} again`)}, and ${RUN_AGAIN}.`,
+    );
+  const releases = [...v.frontends, ...v.backends].flatMap(one => observedReleases(one).tagged ?? []);
+  if (node.container === null && releases[0] !== undefined && !releases.includes(v.desired.version))
+    return refuse(
+      `needs a new container, and no node runs ${v.desired.version} yet`,
+      way`${setRelease(releases[0])}, and ${RUN_AGAIN}.`,
     );
   const trouble = whyNodeCouldNotStart(v, node);
   return trouble === null ? [] : [planProblem('E_RECOVER', node.host.address, trouble.message, trouble.check.advice)];

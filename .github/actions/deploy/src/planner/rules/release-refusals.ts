@@ -115,7 +115,7 @@ const REVERT_EDIT = worded({ edit: 'revert' }, 'revert that edit for now');
 const keepRole = ({ row }: ClusterNode): RemedyPhrase =>
   phrase`write ${yamlLine('fe', row !== null && 'role' in row && row.role === 'OBSERVER' ? 'observer' : 'follower')} at that host for now`;
 
-const setRelease = (release: string): RemedyPhrase =>
+export const setRelease = (release: string): RemedyPhrase =>
   worded({ edit: 'set', key: 'starrocks.version', value: release }, `set \`starrocks.version\` to ${release}`);
 
 const stayOn = (release: string): Advice => way`To stay on ${seriesOf(release)}, ${setRelease(release)} again.`;

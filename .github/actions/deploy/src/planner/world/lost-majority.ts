@@ -192,7 +192,9 @@ export const adviceForGoneMachine = (v: ClusterView, { address, fe }: CompiledHo
  * that has joined in an interrupted deploy is on no machine's list, so the census may have missed it.
  */
 export function isElectionStuck(v: ClusterView, { survivors }: VoterCensus = takeVoterCensus(v)): boolean {
-  const followers = survivors.filter(votesByMetadata);
+  const followers = survivors.filter(
+    node => votesByMetadata(node) && (v.frontends.includes(node) || isContainerRunning(node)),
+  );
   const isStuck = (node: FeNode): boolean =>
     isNodeDown(node) && isContainerRunning(node) && node.container?.health === 'unhealthy';
   return v.rows === null && followers.length > 0 && followers.every(isStuck);
@@ -202,12 +204,17 @@ export function isElectionStuck(v: ClusterView, { survivors }: VoterCensus = tak
 export function adviceForFailedElection(v: ClusterView): Advice | null {
   if (v.rows !== null || findLostMajority(v) !== null) return null;
   const census = takeVoterCensus(v);
-  if (census.survivors.length === 0 && v.frontends.some(node => memberClusterIdOf(node)))
-    return anyOf(adviceToFindMetadata(v), RESTORE_CLUSTER);
-  if (!isElectionStuck(v, census)) return null;
+  const mayBeLost =
+    census.survivors.length === 0 &&
+    v.frontends.some(
+      node => node.machine === null || node.machine.fe.state.peers.length > 0 || memberClusterIdOf(node),
+    );
+  if (!mayBeLost && !isElectionStuck(v, census)) return null;
   return anyOf(
     ...absentFrontends(v).map(host => way`If you can, ${bringBack(v, host)}, and ${DEPLOY}.`),
     adviceToFindMetadata(v),
-    way`If a follower that had just joined is gone for good, run ${recoverCommand(['ADDRESS'])}.`,
+    mayBeLost
+      ? RESTORE_CLUSTER
+      : way`If a follower that was joining or leaving is gone for good, run ${recoverCommand(['ADDRESS'])}.`,
   );
 }

@@ -31,7 +31,7 @@ const rootPasswordReconciler: SqlConfigReconciler<{ readonly kind: 'setRootPassw
       {
         waveTitle: rootPasswordReconciler.stepTitle,
         nodeOrHost: null,
-        reason: 'root has no password yet',
+        reason: 'cluster.yaml asks for one',
         statement: { kind: 'setRootPassword' },
         ...(desired.password_env !== null && { deviationIfUnfixed: ROOT_WITHOUT_PASSWORD }),
       },

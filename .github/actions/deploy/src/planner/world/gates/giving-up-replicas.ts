@@ -9,6 +9,7 @@ import {
   hasLostData,
   holdsNoTablets,
   isComputeNode,
+  isCrashLooping,
   isNodeUp,
   isSelectedAndReachable,
 } from '../cluster-view.ts';
@@ -90,6 +91,13 @@ export function describeUnmountedDisks(node: BeNode): string | null {
   return `/etc/fstab has a disk for ${unmounted.map(({ path }) => path).join(' and ')}, and it is not mounted`;
 }
 
+const canStartWithData = (node: BeNode): boolean =>
+  isSelectedAndReachable(node) &&
+  node.container !== null &&
+  !hasLostData(node) &&
+  clusterIdOf(node) !== null &&
+  !isCrashLooping(node);
+
 export function whyLostDisksCannotBeGivenUp(v: ClusterView, { node: key }: GateNode): string | null {
   const node = v.backends.find(one => one.key === key);
   if (node === undefined || v.rows === null) return `${key} is not a BE of this cluster, or no leader answers`;
@@ -99,7 +107,7 @@ export function whyLostDisksCannotBeGivenUp(v: ClusterView, { node: key }: GateN
     one => one !== node && one.row !== null && !holdsNoTablets(one) && !isNodeUp(one, v.progress),
   );
   if (node.host.disks_lost === true) {
-    const coming = away.find(one => isSelectedAndReachable(one) && !hasLostData(one) && clusterIdOf(one) !== null);
+    const coming = away.find(canStartWithData);
     return coming === undefined ? null : `${coming.key} must start first`;
   }
   const [sick] = away;
