@@ -102,15 +102,17 @@ export class SimulatedCluster {
     if (isWaiting && this.world.cluster.known) this.#beat(true);
     if (!this.world.cluster.known) return;
     const { backends } = this.world.cluster.value;
-    const reporting = backends.filter(row => {
-      const data = dataOfService(machineOf(this.world, row.host), keyOfRow(row).split('/')[1] ?? '');
-      return row.alive && data !== undefined && !('lost_folders' in data);
-    });
+    const reporting = backends.filter(row => this.#hasWorkingStorage(row));
     this.tablets.hear(backends, new Set(reporting.map(({ id }) => id)));
     this.world = updateClusterRows(this.world, () => ({
       backends: backends.map(row => ({ ...row, tablet_num: this.tablets.countOn(row.id) })),
     }));
     this.members = rowsOf(this.world);
+  }
+
+  #hasWorkingStorage(row: BackendRow): boolean {
+    const data = dataOfService(machineOf(this.world, row.host), keyOfRow(row).split('/')[1] ?? '');
+    return row.alive && data !== undefined && !('lost_folders' in data);
   }
 
   /** Returns whether a node does not work although Docker runs it. */
@@ -189,7 +191,11 @@ export class SimulatedCluster {
     if (!this.world.cluster.known) return [];
     const { leader, backends } = this.world.cluster.value;
     if (this.world.upgrade_overrides_by_fe[leader ?? '']?.tablet_sched_max_scheduling_tablets === '0') return [];
-    return this.tablets.repairs(backends, row => row.system_decommissioned || (time === 'hours' && !row.alive));
+    return this.tablets.repairs(
+      backends,
+      row => row.system_decommissioned || (time === 'hours' && !row.alive),
+      row => this.#hasWorkingStorage(row),
+    );
   }
 
   pass(time: 'minutes' | 'hours'): void {

@@ -52,13 +52,17 @@ export class SimulatedTablets {
    * Copies missing replicas, and takes replicas off the BEs that `leave`. A copy needs a living source.
    * @returns the work, which is empty if StarRocks can do nothing
    */
-  repairs(rows: readonly BackendRow[], leaves: (row: BackendRow) => boolean): (() => void)[] {
+  repairs(
+    rows: readonly BackendRow[],
+    leaves: (row: BackendRow) => boolean,
+    works: (row: BackendRow) => boolean,
+  ): (() => void)[] {
     return this.#tablets.flatMap(({ replicas }) => {
       const holders = rows.filter(({ id }) => replicas.has(id));
       if (!holders.some(({ id, alive }) => alive && replicas.get(id)?.exists)) return [];
       const missing = Math.max(0, this.#wanted - holders.filter(row => !leaves(row)).length);
       const targets = rows
-        .filter(row => row.alive && !row.is_compute_node && !leaves(row) && !holders.includes(row))
+        .filter(row => works(row) && !row.is_compute_node && !leaves(row) && !holders.includes(row))
         .slice(0, missing);
       const spare = holders.filter(leaves).slice(0, Math.max(0, holders.length + targets.length - this.#wanted));
       return [

@@ -3,9 +3,9 @@
  *
  * These signals of gates and waits have no recorded bad state:
  * - a running Broker Load or Spark Load in the leader's metrics: the recorded BEs have no readers for external storage;
- * - an FE that is alive with an old heartbeat: a real one that was cut off was dead in the first row with an old one;
- * - an automatic entry on a blacklist: a query that meets a crashed BE should provoke it, which is not recorded yet.
+ * - an FE that is alive with an old heartbeat: a real one that was cut off was dead in the first row with an old one.
  */
+
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
@@ -18,6 +18,7 @@ import { isVoter } from '#deploy/planner/world/member-rows.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { NodeVitals } from '#deploy/planner/world/world.ts';
 import { parseFeData } from '#deploy/remote/machine/stored-data.ts';
+import { readBlacklist } from '#deploy/remote/starrocks/blacklist.ts';
 import { parseMetricSamples, readBeMetrics } from '#deploy/remote/starrocks/read-metrics.ts';
 import { parseBackendRows, parseFrontendRows } from '#deploy/remote/starrocks/rows.ts';
 import { countJobsInMetrics, countRunningBackups, readOpenLoads } from '#deploy/remote/starrocks/running-jobs.ts';
@@ -233,6 +234,12 @@ describe('the gates, on answers of real StarRocks,', () => {
   it('see a schema change and a rollup once they convert data', () => {
     const jobsIn = (state: string) => Object.fromEntries(countJobsInMetrics(recordedText(state, 'GET /metrics')));
     expect(['a load is open', 'the load has ended'].map(jobsIn)).toEqual([{}, { 'schema change': 1, rollup: 1 }]);
+  });
+
+  it('see that an FE has blacklisted a BE by itself', async () => {
+    expect(await readBlacklist(recordedConnection('a query has met a killed BE'), 'be')).toEqual([
+      { backend_id: '10001', automatic: true },
+    ]);
   });
 
   it('see an open load', async () => {

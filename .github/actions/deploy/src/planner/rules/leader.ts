@@ -35,10 +35,11 @@ import type { Operation } from '../world/operation.ts';
 import { planProblem } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { moveMetadataAsideStep } from './join.ts';
-import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
+import { setRelease } from './release-refusals.ts';
+import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { canBeStarted, describeWhyNodeStarts, startWithOldContainerDefinition } from './start-nodes.ts';
 import { composeUpOperation, moveDataAndComposeUpOperations, nodeStep } from './step-builders.ts';
-import { isBalancingSuspended, nodeNeedsVersionChange, pendingVersionChange } from './upgrade.ts';
+import { isBalancingSuspended, nodeNeedsVersionChange, pendingVersionChange, waitsForItsTurn } from './upgrade.ts';
 import { waitLimit } from './wait-limit.ts';
 
 const founderOf = (v: ClusterView): FeNode | undefined =>
@@ -167,23 +168,47 @@ export function coldStartFollowersRule(v: ClusterView): PlannerDecision | null {
       votesByMetadata(node) &&
       canBeStarted(node),
   );
-  return runStepsDecisionOrNull(
-    'start all followers together, because no leader answers',
-    asleep.flatMap(node => {
-      const gates: SafetyGate[] = [{ kind: 'already-down', node: node.key }];
-      if (!nodeNeedsVersionChange(v, node) && !leaving.includes(node))
-        return [
-          nodeStep(
-            node,
-            'start',
-            describeWhyNodeStarts(node),
-            [...copyIfReleaseIsUnknown(v, node), ...moveDataAndComposeUpOperations(node)],
-            gates,
-          ),
-        ];
-      // Start with the old release: a cold start and a new release together would leave no way back.
-      return startWithOldContainerDefinition(v, node, gates);
-    }),
+  const early = pendingVersionChange(v)?.direction === 'upgrade' ? asleep.filter(node => waitsForItsTurn(v, node)) : [];
+  return (
+    refuseUpgradeByStart(v, early) ??
+    runStepsDecisionOrNull(
+      'start all followers together, because no leader answers',
+      asleep
+        .filter(node => !early.includes(node))
+        .flatMap(node => {
+          const gates: SafetyGate[] = [{ kind: 'already-down', node: node.key }];
+          if (!nodeNeedsVersionChange(v, node) && !leaving.includes(node))
+            return [
+              nodeStep(
+                node,
+                'start',
+                describeWhyNodeStarts(node),
+                [...copyIfReleaseIsUnknown(v, node), ...moveDataAndComposeUpOperations(node)],
+                gates,
+              ),
+            ];
+          // Start with the old release: a cold start and a new release together would leave no way back.
+          return startWithOldContainerDefinition(v, node, gates);
+        }),
+    )
+  );
+}
+
+/** Refuses if the quorum needs one of these followers, whose new containers would have the new release before the BEs. */
+function refuseUpgradeByStart(v: ClusterView, early: readonly FeNode[]): PlannerDecision | null {
+  const [[node], change] = [early, pendingVersionChange(v)];
+  if (node === undefined || change === null) return null;
+  const { able, voters } = takeVoterCensus(v);
+  const others = allFrontends(v).filter(
+    one => able.includes(one.host.address) && !early.includes(one) && !isCrashLooping(one),
+  );
+  if (others.length >= majority(voters.length)) return null;
+  const message = `The quorum needs ${node.key}, which has no container. A new one would run ${v.desired.version} before the BEs do.`;
+  return refuseWithNodeProblem(
+    node,
+    'E_VERSION_AND_MORE',
+    message,
+    way`${setRelease(change.fromRelease)}, and ${DEPLOY} that first.`,
   );
 }
 

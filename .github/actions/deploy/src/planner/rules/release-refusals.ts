@@ -104,7 +104,7 @@ const hasBegun = (v: ClusterView): boolean =>
 function oneAfterTheOther(v: ClusterView, { fromRelease }: VersionChange, undo: RemedyPhrase): Advice {
   const releaseFirst = phrase`${undo}, and ${DEPLOY} the release first`;
   const editFirst = phrase`${setRelease(fromRelease)}, and ${DEPLOY} that edit first`;
-  return hasBegun(v)
+  return hasBegun(v) || undo !== REVERT_EDIT
     ? anyOf(way`${releaseFirst}.`, way`Or ${editFirst}.`)
     : anyOf(way`${editFirst}.`, way`Or ${releaseFirst}.`);
 }

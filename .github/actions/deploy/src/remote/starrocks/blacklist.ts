@@ -27,7 +27,7 @@ const LISTS = {
 
 export type BlacklistKind = keyof typeof LISTS;
 
-async function readBlacklist(sql: SqlConnection, kind: BlacklistKind): Promise<BlacklistEntry[]> {
+export async function readBlacklist(sql: SqlConnection, kind: BlacklistKind): Promise<BlacklistEntry[]> {
   const { show, id } = LISTS[kind];
   return (await sql.query(show)).map(row => {
     const columns = new SqlRowReader(show, row);
