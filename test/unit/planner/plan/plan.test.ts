@@ -174,8 +174,8 @@ describe('the plan for a new cluster', () => {
   it.each(traces)('creates no cluster if any machine has %s', (_trace, change) => {
     const desired = cluster(three);
     for (const address of ['10.0.0.1', '10.0.0.2']) {
-      const titles = story(desired, withMachine(emptyWorld(desired), address, change)).flat();
-      expect(titles.filter(title => title.startsWith('found'))).toEqual([]);
+      const { waves } = makePlan(desired, withMachine(emptyWorld(desired), address, change), everything);
+      expect(waves.flatMap(wave => wave.steps).filter(step => step.action === 'found')).toEqual([]);
     }
   });
 

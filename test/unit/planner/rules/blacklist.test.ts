@@ -168,6 +168,15 @@ describe('a blacklist entry that a killed run has left', () => {
     });
   });
 
+  it('makes a run wait for these replicas too if no machine has a record of it', () => {
+    const progress = initialRunProgress(withUnhealthy(listed(due, three, all), 7));
+    const world = withUnhealthy(due, 7);
+    expect(decideNext(buildView({ desired: changed, world, request: everything, progress }))).toMatchObject({
+      kind: 'wait',
+      tablets_left: 7,
+    });
+  });
+
   it('counts as a BE that is down, for a run that may not remove it', () => {
     const request = { ...everything, hosts: new Set([one]) };
     const { waves, postponed } = makePlan(changed, leftOut(due, three), request);

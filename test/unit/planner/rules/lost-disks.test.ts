@@ -281,6 +281,7 @@ describe('two BEs that have lost a disk each', () => {
   const world = without(without(deployed(four), '10.0.0.2'), '10.0.0.3');
 
   it('are not repaired, because each may hold the replicas that the other has lost', () => {
+    expect(makePlan(four, withTablets(world), everything).waves).toEqual([]);
     expect(makePlan(four, world, everything).waves).toEqual([]);
     expect(problemsOf(four, world).map(([code, host]) => [code, host])).toEqual([
       ['E_DISK_LOST', '10.0.0.2'],
