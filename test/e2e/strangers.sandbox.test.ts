@@ -251,7 +251,9 @@ describe('a BE that somebody renamed with MODIFY BACKEND HOST', () => {
       expect([outcome, problems.map(one => [one.code, one.host])]).toEqual(['refused', [['E_RENAMED', address(1)]]]);
     }
     const { findings } = await run('status');
-    expect(findings.map(({ node, kind }) => [node, kind])).toEqual([[`${address(1)}/starrocks-be`, 'renamed']]);
+    // The name does not resolve, so after a while the BE's replicas are missing too.
+    const causes = findings.filter(({ kind }) => kind !== 'missing-replicas');
+    expect(causes.map(({ node, kind }) => [node, kind])).toEqual([[`${address(1)}/starrocks-be`, 'renamed']]);
     const [, statement = ''] = /`(ALTER SYSTEM [^`]+)`/.exec(findings[0]?.hint ?? '') ?? [];
     await sql(statement);
     await expect.poll(async () => (await run('drift')).outcome, { timeout: 60_000 }).toBe('converged');
