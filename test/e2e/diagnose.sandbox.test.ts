@@ -108,7 +108,8 @@ const troubles: readonly Trouble[] = [
       remove(host, 'data/fe', 'state');
       edit(host, 'starrocks-fe.env', text => text.replace('FE_INDEX=1', 'FE_INDEX=0'));
     }),
-    ['D_SECOND_CLUSTER', 'D_CLUSTER_ID'],
+    // It also fails the health check for two leaders.
+    ['D_HEALTH', 'D_SECOND_CLUSTER', 'D_CLUSTER_ID'],
   ],
   [
     'a process that hangs',

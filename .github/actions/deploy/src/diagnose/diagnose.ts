@@ -84,7 +84,8 @@ export function diagnoseCluster(
     .filter(node => !dark.has(node.host.address) && !told.has(node))
     .map(node => collectNodeEvidence(v, node, answers));
   const all = sick.flatMap(evidence => diagnoseNode(evidence, changes.get(evidence.node.key)));
-  const lost = findLostMajority(v);
+  // The metadata of another cluster names followers that this one never had.
+  const lost = machines.some(({ code }) => code === 'D_OTHER_CLUSTER') ? null : findLostMajority(v);
   if (lost !== null || recoveringFrontend(v) !== undefined) {
     const cluster =
       lost === null ? unfinishedRecoveryProblems(v).map(diagnoseRecovery) : [diagnoseLostMajority(v, lost)];
