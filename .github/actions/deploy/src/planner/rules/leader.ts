@@ -20,10 +20,10 @@ import {
   isSelectedAndReachable,
   mayFrontendBeJoining,
 } from '../world/cluster-view.ts';
-import { majority } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import {
   canElectLeader,
+  canElectLeaderWithout,
   findLostMajority,
   lostMajorityProblem,
   takeVoterCensus,
@@ -33,7 +33,7 @@ import { formerAddress } from '../world/moved-machines.ts';
 import { adviceForAbsentMachine, adviceToFindMetadata, DIAGNOSE, RESTORE_CLUSTER } from '../world/node-advice.ts';
 import type { Operation } from '../world/operation.ts';
 import { planProblem } from '../world/refusal.ts';
-import type { PlannerDecision } from '../world/step.ts';
+import type { PlannerDecision, Step } from '../world/step.ts';
 import { moveMetadataAsideStep } from './join.ts';
 import { setRelease } from './release-refusals.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
@@ -173,36 +173,25 @@ export function coldStartFollowersRule(v: ClusterView): PlannerDecision | null {
     refuseUpgradeByStart(v, early) ??
     runStepsDecisionOrNull(
       'start all followers together, because no leader answers',
-      asleep
-        .filter(node => !early.includes(node))
-        .flatMap(node => {
-          const gates: SafetyGate[] = [{ kind: 'already-down', node: node.key }];
-          if (!nodeNeedsVersionChange(v, node) && !leaving.includes(node))
-            return [
-              nodeStep(
-                node,
-                'start',
-                describeWhyNodeStarts(node),
-                [...copyIfReleaseIsUnknown(v, node), ...moveDataAndComposeUpOperations(node)],
-                gates,
-              ),
-            ];
-          // Start with the old release: a cold start and a new release together would leave no way back.
-          return startWithOldContainerDefinition(v, node, gates);
-        }),
+      asleep.filter(node => !early.includes(node)).flatMap(node => coldStartSteps(v, node)),
     )
   );
+}
+
+function coldStartSteps(v: ClusterView, node: FeNode): readonly Step[] {
+  const gates: SafetyGate[] = [{ kind: 'already-down', node: node.key }];
+  // Start with the old release: a cold start and a new release together would leave no way back.
+  if (nodeNeedsVersionChange(v, node) || v.leavingFrontends.includes(node))
+    return startWithOldContainerDefinition(v, node, gates);
+  const operations = [...copyIfReleaseIsUnknown(v, node), ...moveDataAndComposeUpOperations(node)];
+  return [nodeStep(node, 'start', describeWhyNodeStarts(node), operations, gates)];
 }
 
 /** Refuses if the quorum needs one of these followers, whose new containers would have the new release before the BEs. */
 function refuseUpgradeByStart(v: ClusterView, early: readonly FeNode[]): PlannerDecision | null {
   const [[node], change] = [early, pendingVersionChange(v)];
   if (node === undefined || change === null) return null;
-  const { able, voters } = takeVoterCensus(v);
-  const others = allFrontends(v).filter(
-    one => able.includes(one.host.address) && !early.includes(one) && !isCrashLooping(one),
-  );
-  if (others.length >= majority(voters.length)) return null;
+  if (canElectLeaderWithout(v, [...early, ...allFrontends(v).filter(isCrashLooping)])) return null;
   const message = `The quorum needs ${node.key}, which has no container. A new one would run ${v.desired.version} before the BEs do.`;
   return refuseWithNodeProblem(
     node,
@@ -222,10 +211,9 @@ function copyIfReleaseIsUnknown(v: ClusterView, { container, host }: FeNode): Op
 
 /** Returns the followers that cluster.yaml no longer names, if the others cannot elect a leader without them. */
 function leavingFollowersNeededForQuorum(v: ClusterView): FeNode[] {
-  const { able, voters } = takeVoterCensus(v);
-  const leaving = v.leavingFrontends.filter(node => node.container !== null && able.includes(node.host.address));
-  const staying = v.frontends.filter(node => able.includes(node.host.address) && !isCrashLooping(node));
-  return staying.length < majority(voters.length) ? leaving : [];
+  if (canElectLeaderWithout(v, [...v.leavingFrontends, ...v.frontends.filter(isCrashLooping)])) return [];
+  const { able } = takeVoterCensus(v);
+  return v.leavingFrontends.filter(node => node.container !== null && able.includes(node.host.address));
 }
 
 export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {

@@ -367,11 +367,12 @@ export const awaitDrainsRule = (v: ClusterView): PlannerDecision | null =>
  * end before all replicas are copied: the gate of the next restart waits for those.
  */
 export function drainBeforeReleaseChangeRule(v: ClusterView): PlannerDecision | null {
+  if (pendingVersionChange(v) === null) return null;
   // The drain may need a BE that works only with the declared release.
   const isCureDue = nodesOfOtherRelease(v, v.backends).some(node => isCrashLooping(node) && mayChangeRelease(v, node));
   // In a downgrade, its successor joins only after the FEs.
   const awaitsFrontends = v.backends.some(node => waitsForItsTurn(v, node));
-  const wait = pendingVersionChange(v) === null || isCureDue || awaitsFrontends ? null : awaitDrainsRule(v);
+  const wait = isCureDue || awaitsFrontends ? null : awaitDrainsRule(v);
   return wait && (startNodesOfOtherReleaseRule(v) ?? restoreBalancingRule(v) ?? wait);
 }
 

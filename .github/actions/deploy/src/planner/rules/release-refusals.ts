@@ -24,8 +24,7 @@ import {
   isNodeStopped,
 } from '../world/cluster-view.ts';
 import { foldersMovedByHand, pendingDataMoves } from '../world/data-moves.ts';
-import { majority } from '../world/gates/frontend-majority.ts';
-import { findLostMajority, takeVoterCensus, votesByMetadata } from '../world/lost-majority.ts';
+import { canElectLeaderWithout, findLostMajority, votesByMetadata } from '../world/lost-majority.ts';
 import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { placeOfNode, planProblem, type Refusal } from '../world/refusal.ts';
 import { isFrontendWithoutMetadata } from './start-nodes.ts';
@@ -90,9 +89,9 @@ export function versionProblems(v: ClusterView): Refusal[] {
     ...otherPendingChanges(v).map(what =>
       planProblem(
         'E_VERSION_AND_MORE',
-        what.host,
+        what.node.host.address,
         `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.changeText}.`,
-        oneAfterTheOther(v, change, what.undo),
+        oneAfterTheOther(v, change, what.node),
       ),
     ),
   ];
@@ -101,10 +100,12 @@ export function versionProblems(v: ClusterView): Refusal[] {
 const hasBegun = (v: ClusterView): boolean =>
   [...v.frontends, ...v.backends].some(node => releaseAt(node) === v.desired.version);
 
-function oneAfterTheOther(v: ClusterView, { fromRelease }: VersionChange, undo: RemedyPhrase): Advice {
+function oneAfterTheOther(v: ClusterView, { fromRelease }: VersionChange, node: ClusterNode): Advice {
+  const changesRole = v.frontends.some(one => one === node && frontendRoleDiffers(one));
+  const undo = changesRole ? keepRole(node) : REVERT_EDIT;
   const releaseFirst = phrase`${undo}, and ${DEPLOY} the release first`;
   const editFirst = phrase`${setRelease(fromRelease)}, and ${DEPLOY} that edit first`;
-  return hasBegun(v) || undo !== REVERT_EDIT
+  return hasBegun(v) || changesRole
     ? anyOf(way`${releaseFirst}.`, way`Or ${editFirst}.`)
     : anyOf(way`${editFirst}.`, way`Or ${releaseFirst}.`);
 }
@@ -125,8 +126,7 @@ function rollBackWithoutLeader(v: ClusterView): Advice | null {
   if (v.rows !== null) return null;
   const followers = v.frontends.filter(votesByMetadata);
   const newer = nodesOfOtherRelease(v, followers);
-  const { able, voters } = takeVoterCensus(v);
-  if (able.filter(address => newer.every(({ host }) => host.address !== address)).length >= majority(voters.length))
+  if (canElectLeaderWithout(v, newer))
     return way`A leader with ${v.desired.version} can take the newer FEs back: run ${command('start')}, and ${DEPLOY} again.`;
   const crashing = newer.filter(isCrashLooping).map(placeOfNode);
   if (crashing.length === 0) return null;
@@ -195,9 +195,7 @@ function whyUnseen(v: ClusterView, address: string): string {
  * they would run in a cluster with two releases. But dead nodes may leave, and new ones may join in their place or in a
  * change that has begun, which could not end otherwise.
  */
-function otherPendingChanges(
-  v: ClusterView,
-): { readonly host: string; readonly changeText: string; readonly undo: RemedyPhrase }[] {
+function otherPendingChanges(v: ClusterView): { readonly node: ClusterNode; readonly changeText: string }[] {
   const declared = [...v.frontends, ...v.backends];
   const removed = [...v.leavingFrontends, ...v.leavingBackends].filter(node => node.row !== null);
   const mayJoin = removed.some(isNodeStopped) || hasBegun(v) || v.rows?.backends.length === 0;
@@ -207,11 +205,8 @@ function otherPendingChanges(
   const moving = [...v.frontends, ...v.backends].filter(
     node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
   );
-  const says = (
-    nodes: readonly ClusterNode[],
-    does: string,
-    undoOf: (node: ClusterNode) => RemedyPhrase = () => REVERT_EDIT,
-  ) => nodes.map(node => ({ host: node.host.address, changeText: `${node.key} ${does}`, undo: undoOf(node) }));
+  const says = (nodes: readonly ClusterNode[], does: string) =>
+    nodes.map(node => ({ node, changeText: `${node.key} ${does}` }));
   if (v.rows === null)
     return says(
       v.leavingBackends.filter(node => node.answersRequests === true),
@@ -220,7 +215,7 @@ function otherPendingChanges(
   return [
     ...says(added, 'is to be added'),
     ...says(leaving, 'is to leave'),
-    ...says(turned, 'is to change its role', keepRole),
+    ...says(turned, 'is to change its role'),
     ...says(moving, 'is to move its data'),
   ];
 }

@@ -100,6 +100,13 @@ export function takeVoterCensus(v: ClusterView, calledLost: ReadonlySet<string> 
 
 export const canElectLeader = ({ able, voters }: VoterCensus): boolean => able.length >= majority(voters.length);
 
+/** Whether the followers can elect a leader if these FEs do not vote. */
+export function canElectLeaderWithout(v: ClusterView, absent: readonly FeNode[]): boolean {
+  const census = takeVoterCensus(v);
+  const addresses = absent.map(addressOf);
+  return canElectLeader({ ...census, able: census.able.filter(address => !addresses.includes(address)) });
+}
+
 /** Returns the census if too few followers are left to elect a leader; null if they suffice, or if nobody can tell. */
 export function findLostMajority(v: ClusterView): VoterCensus | null {
   if (v.rows !== null || recoveringFrontend(v) !== undefined) return null;
