@@ -12,7 +12,7 @@ import { patience, storyRelease } from '../lab/real-images.ts';
 import { program } from '../program.ts';
 import { becomes, codesOf, column, problemsOf, titlesOf } from './cluster.ts';
 import { killedAt } from './killed-runner.ts';
-import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
 import { CLIENT_DATABASE } from './writing-client.ts';
 
 const HOME = '/opt/starrocks-ha';
@@ -21,13 +21,7 @@ const FRESH = `${CLIENT_DATABASE}.fresh`;
 const PASSWORD = "it's a \\ & b";
 
 const DEFAULTS = {
-  // StarRocks would otherwise let 15 minutes pass before it copies the replicas of a dead BE.
-  fe_conf: {
-    tablet_sched_checker_interval_seconds: '2',
-    tablet_sched_repair_delay_factor_second: '1',
-    tablet_sched_consecutive_full_clone_delay_sec: '1',
-    tablet_sched_be_down_tolerate_time_s: '30',
-  },
+  fe_conf: QUICK_TABLET_REPAIR,
   be_conf: { report_tablet_interval_seconds: '10' },
   fe_env: { STANDIN_TABLETS_ON_DISK: 'kept' },
 };

@@ -61,13 +61,19 @@ function copyTablets(state: ClusterState, config: FeConfig): ClusterState {
     const leaving = state.backends.filter(be => be.tablets > 0 && (be.gone || (be.decommissioned && be.alive)));
     const wanted = total * Math.min(state.replication_num ?? 3, hosts.length);
     if (state.replication_num !== undefined) forget(counts, [...leaving, ...hosts], sum(state.backends) - wanted);
-    for (const be of leaving) move(counts, [be], hosts, movesPerRound);
+    for (const be of leaving) move(counts, [be], hosts, Math.min(movesPerRound, be.tablets - strandedOn(state, be)));
     const missing = wanted - [...counts.values()].reduce((a, b) => a + b, 0);
     place(counts, hosts, sum(state.backends) === 0 ? missing : Math.min(missing, movesPerRound));
     if (balances(config)) balance(counts, hosts);
   }
   return { ...state, backends: state.backends.map(be => ({ ...be, tablets: counts.get(be.id) ?? be.tablets })) };
 }
+
+/** Counts the tables of clients whose only replica is on this dead BE. Nobody can copy them, so its drain never ends. */
+const strandedOn = ({ databases = {} }: ClusterState, { id, alive }: Backend): number =>
+  Object.values(databases)
+    .flatMap(tables => Object.values(tables))
+    .filter(({ backends }) => !alive && backends.length === 1 && backends[0] === id).length;
 
 const sum = (backends: readonly Backend[]): number => backends.reduce((all, be) => all + be.tablets, 0);
 

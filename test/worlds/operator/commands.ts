@@ -6,6 +6,7 @@ import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { adviceOfDiagnosis } from '#deploy/diagnose/diagnosis.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { isDeadBackendDraining } from '#deploy/planner/plan/replica-needs.ts';
 import { timeoutProblem } from '#deploy/planner/plan/timeout.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations, leaderLosesMajority } from '#deploy/planner/prove/invariants.ts';
@@ -71,14 +72,16 @@ function diagnosesOf(cluster: SimulatedCluster, world: World): Told[] {
   }));
 }
 
+function withTabletHealth({ tablets }: SimulatedCluster, world: World): World {
+  if (!world.cluster.known) return world;
+  const troubles = knownValue(tablets.troubles(world.cluster.value.backends));
+  return { ...world, tablet_health: { totals: NOT_READ, troubles } };
+}
+
 /** Plays `status` or `diagnose`. */
 export function simulateLook(cluster: SimulatedCluster, verb: 'status' | 'diagnose'): Told[] {
   const { desired } = cluster.repository;
-  let { world } = cluster.observe();
-  if (world.cluster.known) {
-    const troubles = knownValue(cluster.tablets.troubles(world.cluster.value.backends));
-    world = { ...world, tablet_health: { totals: NOT_READ, troubles } };
-  }
+  const world = withTabletHealth(cluster, cluster.observe().world);
   if (verb === 'diagnose') return diagnosesOf(cluster, world);
   const { problems, postponed } = makePlan(desired, world, FULL_DEPLOY);
   return [...[...problems, ...postponed].map(ofRefusal), ...diagnosesOf(cluster, world), ...findingsOf(desired, world)];
@@ -131,12 +134,15 @@ function planAndCarryOut(
   if (!world.cluster.known && mayGoOnWithLeavingHosts(request, failed) && cluster.findLeavingHosts().some(isNew))
     return planAndCarryOut(cluster, { request, log, kill }, unreached);
   const after = cluster.observe(leaving).world;
+  const readsTablets = acts && failed.length === 0 && after.cluster.known && isDeadBackendDraining(after.cluster.value);
   return [
     ...[...failed, ...postponed].map(ofRefusal),
     ...(failed.some(({ code }) => log.length > linesBefore || code === 'E_NOT_READY')
       ? diagnosesOf(cluster, after)
       : []),
-    ...(request.intent === 'converge' ? findingsOf(desired, after) : []),
+    ...(request.intent === 'converge'
+      ? findingsOf(desired, readsTablets ? withTabletHealth(cluster, after) : after)
+      : []),
   ];
 }
 

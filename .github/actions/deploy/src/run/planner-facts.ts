@@ -2,6 +2,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { withDeadline } from '../base/async-limits.ts';
 import { DeployError, type Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
+import { isDeadBackendDraining } from '../planner/plan/replica-needs.ts';
 import { type RunRequest, readOnlyView } from '../planner/world/cluster-view.ts';
 import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
 import { unreachableLeavingHosts } from '../planner/world/moved-machines.ts';
@@ -117,6 +118,12 @@ export async function addFactsOfRunningNodes(
       vitals.map(([key, own]) => [key, { ...own, ...measured?.vitals_by_node?.[key] }]),
     ),
   };
+}
+
+/** Adds the facts for the health checks of tablets, if a run leaves a drain behind that may never end. */
+export async function addFactsOfUnfinishedDrain(machines: ClusterMachines, world: World): Promise<World> {
+  if (!world.cluster.known || !isDeadBackendDraining(world.cluster.value)) return world;
+  return { ...world, tablet_health: await machines.liveCluster.replicas.health(world.cluster.value) };
 }
 
 /** The timeout for contacting a machine that was removed while unreachable. It is short, as most never come back. */

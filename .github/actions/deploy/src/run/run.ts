@@ -25,6 +25,7 @@ import { freeLocksOfDeadRuns, lockAndObserve } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
 import {
   addFactsOfRunningNodes,
+  addFactsOfUnfinishedDrain,
   gatherFactsForPlanner,
   hasDiscoveredMoreHostsToRemove,
   hasLeader,
@@ -217,8 +218,11 @@ async function act({ options, machines, clients, state, report }: Run, before: W
   await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
   const done = await applyPlan(options, machines, clients, world, plan);
   updateRunState(state, done);
-  if (done.problems.length > 0 && !options.signal.aborted)
+  if (options.signal.aborted) return [];
+  if (done.problems.length > 0)
     updateRunState(state, await reenableBalancingAfterFailure(options, machines, done.world));
+  else if (options.request.intent === 'converge')
+    updateRunState(state, { world: await addFactsOfUnfinishedDrain(machines, done.world) });
   return [];
 }
 
