@@ -4,7 +4,7 @@ import { redactText } from '../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { diagnoseCluster } from '../diagnose/diagnose.ts';
 import { causeText, type Diagnosis } from '../diagnose/diagnosis.ts';
-import { probesForDiagnosis, probesForServiceLogs } from '../diagnose/evidence.ts';
+import { probesForDiagnosis, probesForServiceLogs, unhealthyNodes } from '../diagnose/evidence.ts';
 import { evaluatePreflight, probesForPreflightChecks } from '../diagnose/machine-checks.ts';
 import { describeExit, probesForExits, recentlyExitedNodes } from '../diagnose/recent-exits.ts';
 import type { Plan } from '../planner/plan/plan.ts';
@@ -30,7 +30,8 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   const { world } = state;
   const { cluster } = options.desired;
   if (world === null) return;
-  const answers = await probeMachines(options, machines, probesForDiagnosis(cluster, world));
+  const answers =
+    state.earlyProbeAnswers ?? (await probeMachines(options, machines, probesForDiagnosis(cluster, world)));
   const found = diagnoseCluster(cluster, world, answers, restartReasons(state));
   // The reports of other modes have their own lists of undeployed changes and of failed health checks.
   const isToldElsewhere = ({ code, check }: Diagnosis): boolean =>
@@ -47,6 +48,21 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   );
   const lastLines = await probeMachines(options, machines, probesForExits(exited));
   updateRunState(state, { notes: exited.map(node => describeExit(v, node, lastLines)) });
+}
+
+/**
+ * Probes for `diagnoseRun` while the health checks read their facts, since either can take seconds. Returns null if all
+ * nodes are up, or if the run may still change them.
+ */
+export async function probeForDiagnosisEarly(
+  options: RunOptions,
+  machines: ClusterMachines,
+  world: World,
+): Promise<ReadonlyMap<string, ProbeAnswer> | null> {
+  const { cluster } = options.desired;
+  if (VERB_DESCRIPTIONS[options.mode].kind !== 'observe' || unhealthyNodes(readOnlyView(cluster, world)).length === 0)
+    return null;
+  return probeMachines(options, machines, probesForDiagnosis(cluster, world));
 }
 
 /** Returns why this run has restarted nodes, by node key. */

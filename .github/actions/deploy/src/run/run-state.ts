@@ -10,6 +10,7 @@ import type { ClientInterruption } from '../planner/verify/interruption.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
+import type { ProbeAnswer } from '../remote/machine/probe.ts';
 import type { ExternalBackupSource } from '../remote/repository/external-backups.ts';
 import type { LowReplicaTables } from '../remote/starrocks/survey-types.ts';
 import type { FetchedLog, RunOutcome, RunReport } from '../report/run-report.ts';
@@ -74,6 +75,8 @@ export interface RunState {
   advice: readonly string[];
   /** The outcome, if the command sets it directly; null if it is to be derived from the run's problems and steps. */
   explicitOutcome: RunOutcome | null;
+  /** The machines' answers for the diagnosis, if they were probed before the end of the run. */
+  earlyProbeAnswers?: ReadonlyMap<string, ProbeAnswer>;
 }
 
 export const newRunState = (): RunState => ({

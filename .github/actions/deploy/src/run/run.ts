@@ -40,7 +40,7 @@ import {
   planUndeployedChanges,
   undoneDeployWarnings,
 } from './planning.ts';
-import { collectLogs, diagnoseRun, preflight } from './probe-machines.ts';
+import { collectLogs, diagnoseRun, preflight, probeForDiagnosisEarly } from './probe-machines.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
 import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
 import {
@@ -108,13 +108,15 @@ async function carryOut(run: Run): Promise<void> {
   if (VERB_DESCRIPTIONS[mode].watchesDrift && isLocked(observed))
     return void Object.assign(state, { explicitOutcome: 'locked', problems: [] });
   const showsMachines = VERB_DESCRIPTIONS[mode].kind === 'observe' && mode !== 'diagnose';
-  const [world, low_replica_tables] = await Promise.all([
+  const [world, low_replica_tables, earlyProbeAnswers] = await Promise.all([
     addFactsOfRunningNodes(options, machines, observed),
     showsMachines && hasLeader(observed) ? machines.liveCluster.replicas.lowReplicasByDefinition(observed) : null,
+    probeForDiagnosisEarly(options, machines, observed),
   ]);
   updateRunState(state, {
     worldBefore: world,
     world,
+    ...(earlyProbeAnswers !== null && { earlyProbeAnswers }),
     ...(low_replica_tables !== null && { low_replica_tables }),
   });
   // The failures of health checks become diagnoses.
