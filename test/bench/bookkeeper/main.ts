@@ -126,9 +126,12 @@ function submit(tasks: readonly Value[]): void {
   leader?.send('finishTask', results);
 }
 
+let errorStates = [...books.replicas.values()].filter(({ fault }) => fault === 'error-state').length;
+
 function obey(order: Order): void {
   if ('tablets' in order) {
     for (const tablet of order.tablets) books.amend(tablet, order.change);
+    if (order.change.fault === 'error-state') errorStates += order.tablets.length;
     books.save();
     return;
   }
@@ -162,6 +165,8 @@ thriftServer({
 }).listen(port('BE'));
 queryRefuser().listen(port('BRPC'));
 createServer(async (request, response) => {
+  if (request.url === '/metrics')
+    return void response.end(`starrocks_be_primary_key_table_error_state_total ${errorStates}\n`);
   if (request.url === '/books') obey((await json(request)) as Order);
   else if (request.url !== '/api/health') return void response.writeHead(404).end();
   response.end('{"status": "OK"}');

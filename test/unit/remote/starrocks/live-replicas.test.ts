@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { knownValue, mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { judgeHealth } from '#compiler/health/health-checks.ts';
@@ -35,12 +38,14 @@ const ALL = ['shop.orders', 'shop.paired', 'shop.rolled', 'shop.totals'];
 interface Circumstances {
   /** The troubled BE's row; null if it has none. */
   readonly row?: Partial<BackendRow> | null;
+  /** Returns what each BE answers to GET /metrics. Without it, their ports are closed. */
+  readonly metrics?: (address: string) => string;
   readonly querySeconds?: number;
   readonly instead?: (sql: string, recorded: Answer) => Answer | undefined;
 }
 
 /** A leader that repeats the answers of a real one. */
-async function leaderIn(state: string, { row = {}, querySeconds = 20, instead }: Circumstances = {}) {
+async function leaderIn(state: string, { row = {}, querySeconds = 20, instead, metrics }: Circumstances = {}) {
   const answers = recordedReplicaAnswers(state);
   const fe = await fakeFe(sql => {
     // Each recorded table has one partition, and only the database shop has tablets.
@@ -51,8 +56,16 @@ async function leaderIn(state: string, { row = {}, querySeconds = 20, instead }:
   });
   onTestFinished(() => fe.close());
   const desired = { ...plain, timeouts: { ...plain.timeouts, query: querySeconds } };
+  const backend = createServer(({ headers }, response) => response.end(metrics?.(headers.host?.split(':')[0] ?? '')));
+  await once(backend.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void backend.close());
+  const forward = async (_: string, port: number) => {
+    if (port === plain.fe_ports.query_port) return fe.connect();
+    if (metrics === undefined) throw new Error('refused');
+    return connect((backend.address() as AddressInfo).port, '127.0.0.1');
+  };
   const routes = {
-    ask: (address: string) => ({ address, clock_skew_ms: 0, forward: () => fe.connect() }),
+    ask: (address: string) => ({ address, clock_skew_ms: 0, forward }),
     lookUp: async () => undefined,
   };
   const { replicas } = new LiveCluster(desired, routes, { user: 'root', password: null }, undefined);
@@ -238,6 +251,49 @@ describe('a reading of the replicas', () => {
     expect(fe.statements).toEqual([]);
     await replicas.poll(withTablets(world, tabletOn([1])), 'unhealthy');
     expect(fe.statements).toEqual(['`orders`', '/partitions', '`orders`'].map(part => expect.stringContaining(part)));
+  });
+});
+
+describe('a further reading of a large catalog', () => {
+  const large = { tablet_num: 300_000 };
+  const counter = (value: number) => `starrocks_be_primary_key_table_error_state_total ${value}\n`;
+
+  /** The trouble begins after the first count. Returns the tables that the second reading names, and its counts. */
+  async function secondReading(state: string, { instead, ...circumstances }: Circumstances) {
+    let counts = 0;
+    const { read } = await leaderIn(state, {
+      row: large,
+      ...circumstances,
+      instead: (sql, answer) => {
+        if (sql === SHOW_STATISTIC && counts++ === 0) return recordedReplicaAnswers('healthy').get(sql);
+        // Only the troubled tablets have recorded rows of their own.
+        if (/partitions(\/\d+){3}'/.test(sql) && !recordedReplicaAnswers(state).has(sql)) return [];
+        return instead?.(sql, answer);
+      },
+    });
+    await read();
+    return { tables: unhealthyTables(await read()), counts: counts - 1 };
+  }
+
+  it('finds bad replicas, those of views too, without the count that locks whole databases', async () => {
+    expect(await secondReading('bad: marked', { metrics: () => counter(0) })).toEqual({ tables: ALL, counts: 0 });
+  });
+
+  it.each<[string, Circumstances]>([
+    ['one BE has counted one', { metrics: address => counter(Number(address === plain.hosts[2]?.address)) }],
+    ['the BEs lack the metric', { metrics: () => 'starrocks_be_load_bytes 0\n' }],
+    ['the BEs do not answer', {}],
+    ['a BE is dead', { metrics: () => counter(0), row: { ...large, alive: false } }],
+  ])('finds new replicas in error state if %s', async (_, circumstances) => {
+    expect(await secondReading('in error state', circumstances)).toEqual({ tables: ALL, counts: 1 });
+  });
+
+  it('counts again if the views have too many tablets to ask for each', async () => {
+    const instead = (_: string, answer: Answer) => withColumn(answer, 'ReplicaCount', () => '4000');
+    expect(await secondReading('bad: marked', { metrics: () => counter(0), instead })).toEqual({
+      tables: ALL,
+      counts: 1,
+    });
   });
 });
 

@@ -17,8 +17,8 @@ export function parseMetricSamples(text: string, names: readonly string[]): Metr
   }));
 }
 
-/** Reads metrics of one FE over HTTP, which needs no login and works while all SQL connections are taken. */
-export const readFeMetrics = (
+/** Reads metrics of one FE or BE over HTTP, which needs no login and works while all SQL connections are taken. */
+export const readNodeMetrics = (
   ask: MachineRoute,
   names: readonly string[],
   options: Pick<NodeQueryOptions, 'timeoutMs'> & { readonly http_port: number },

@@ -3,6 +3,7 @@ import type { MetadataGap } from '../../../planner/world/recovery-types.ts';
 import { qualifiedTableName, tablesOfGroups } from '../../../planner/world/replica-map.ts';
 import type { ClusterStatusRows } from '../../../planner/world/status-rows.ts';
 import type { World } from '../../../planner/world/world.ts';
+import type { SqlConnection } from '../client.ts';
 import type { ListedDataTable } from '../replicas.ts';
 import type { LowReplicaTables } from '../survey-types.ts';
 import { findTablesDefinedWithFewReplicas, readTableReplication, readTabletCloneError } from '../table-replicas.ts';
@@ -11,13 +12,17 @@ import { type BackendHoldings, readMetadataGap } from '../tablets/metadata-gap.t
 import { type ReplicaDepth, readReplicaMap } from '../tablets/read-replica-map.ts';
 import { mayHaveTabletTroubles, NO_TABLET_TROUBLES, readTabletTroubles } from '../tablets/read-tablet-troubles.ts';
 import { readTabletStatistic } from '../tablets/statistic.ts';
-import { readSweepContext } from '../tablets/table-tablets.ts';
+import { readSweepContext, type SweepContext } from '../tablets/table-tablets.ts';
 import type { ClusterAccess } from './cluster-access.ts';
+import { mayHaveReplicasInErrorState } from './error-state.ts';
 
 type ReplicaFacts = Pick<World, 'replicas' | 'table_replication'>;
 
 /** A statement that visits every replica gets `timeouts.query` once more for each this many. */
 const REPLICAS_PER_TIME_LIMIT = 300_000;
+
+/** Without the count, each tablet of a materialized view takes a statement. */
+const FEW_VIEW_REPLICAS = 3000;
 
 /** A wait pauses this many times as long as its last reading took, so that the leader mostly works for its clients. */
 const PAUSE_PER_READING = 9;
@@ -35,6 +40,7 @@ export class LiveReplicas {
   /** Tablets that the count has ever pointed at. They stay suspect, because a second reader can hide them from it. */
   readonly #suspects = { errorStateTabletIds: new Set<string>(), unhealthyTabletIds: new Set<string>() };
   #tables: readonly ListedDataTable[] = [];
+  #hasCounted = false;
   #nextPollAtMs = 0;
 
   constructor(access: ClusterAccess) {
@@ -56,10 +62,8 @@ export class LiveReplicas {
       const tables = await listDataTables(leader.sql);
       this.#tables = tables;
       if (!before.known) table_replication = knownValue(await readTableReplication(leader, tables));
-      const statistic = await readTabletStatistic(leader.sql, async name => hasViews(tables, name));
-      for (const id of statistic.errorStateTabletIds) this.#suspects.errorStateTabletIds.add(id);
-      for (const id of statistic.unhealthyTabletIds) this.#suspects.unhealthyTabletIds.add(id);
-      return readReplicaMap(leader, tables, await readSweepContext(leader.sql, rows.backends, this.#suspects), depth);
+      if (await this.#needsCount(rows)) await this.#findSuspects(leader.sql);
+      return readReplicaMap(leader, tables, await this.#sweepContext(leader.sql, rows), depth);
     });
     if (replicas.known) return { replicas, table_replication };
     // The leader may still work on a statement that has timed out.
@@ -80,11 +84,35 @@ export class LiveReplicas {
     const names = new Set(tablesOfGroups(before.value.unhealthy));
     const tables = this.#tables.filter(table => names.has(qualifiedTableName(table)));
     const replicas = await this.#sweep(cluster.value, async leader => {
-      const context = await readSweepContext(leader.sql, cluster.value.backends, this.#suspects);
+      const context = await this.#sweepContext(leader.sql, cluster.value);
       return { ...(await readReplicaMap(leader, tables, context, 'unhealthy')), healthy: before.value.healthy };
     });
     this.#pauseAfter(began);
     return { replicas, table_replication };
+  }
+
+  /** Whether the catalog is so large that the count holds up writers, and the views are small enough to do without it. */
+  #readsViewsByTablet(rows: ClusterStatusRows): boolean {
+    const views = this.#tables.filter(table => table.isMaterializedView);
+    return limitFactorOf(rows) > 1 && views.reduce((sum, view) => sum + view.replicaCount, 0) <= FEW_VIEW_REPLICAS;
+  }
+
+  /** The first reading always counts: the leader keeps an error state for a while after its BE has restarted. */
+  async #needsCount(rows: ClusterStatusRows): Promise<boolean> {
+    if (!this.#hasCounted || !this.#readsViewsByTablet(rows)) return true;
+    return mayHaveReplicasInErrorState(this.#access, rows.backends);
+  }
+
+  async #findSuspects(sql: SqlConnection): Promise<void> {
+    const statistic = await readTabletStatistic(sql, async name => hasViews(this.#tables, name));
+    for (const id of statistic.errorStateTabletIds) this.#suspects.errorStateTabletIds.add(id);
+    for (const id of statistic.unhealthyTabletIds) this.#suspects.unhealthyTabletIds.add(id);
+    this.#hasCounted = true;
+  }
+
+  async #sweepContext(sql: SqlConnection, rows: ClusterStatusRows): Promise<SweepContext> {
+    const context = await readSweepContext(sql, rows.backends, this.#suspects);
+    return this.#readsViewsByTablet(rows) ? { ...context, mayHaveBadReplica: () => true } : context;
   }
 
   #pauseAfter(beganAtMs: number): void {

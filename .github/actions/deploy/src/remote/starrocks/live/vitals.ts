@@ -12,7 +12,7 @@ import type { ConfTexts } from '../../../planner/world/setting-drift.ts';
 import type { NodeVitals, World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason } from '../cluster-state.ts';
 import { readCertificateExpiry } from '../read-certificate.ts';
-import { readBeMetrics, readFeMetrics } from '../read-metrics.ts';
+import { readBeMetrics, readNodeMetrics } from '../read-metrics.ts';
 import { readBeSettings } from '../read-settings.ts';
 import { errorMessageWithoutPeriod } from '../sql-failure.ts';
 import { readUserConnections } from '../user-connections.ts';
@@ -59,7 +59,7 @@ export class LiveVitals {
           return (expiry.getTime() - Date.now()) / DAY_MS;
         };
         const [metrics, certificate] = await Promise.all([
-          reading(readFeMetrics(ask, healthMetricNames('fe'), options)),
+          reading(readNodeMetrics(ask, healthMetricNames('fe'), options)),
           servesTls(node, files) ? reading(daysLeft()) : undefined,
         ]);
         const name = node.row?.name;

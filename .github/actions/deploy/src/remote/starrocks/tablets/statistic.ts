@@ -9,7 +9,7 @@ import { isTableOfUser } from './each-table.ts';
 /*
  * SHOW PROC '/statistic' holds the read lock of a whole database while it visits each replica, and all callers share
  * one set of lists, which each of them clears (StatisticProcDir.java). So it is never polled, and its count never opens
- * a gate. But only it finds replicas in error state, and bad replicas of materialized views.
+ * a gate. But only it lists replicas in error state, and bad replicas of materialized views.
  */
 export const SHOW_STATISTIC = "SHOW PROC '/statistic'";
 

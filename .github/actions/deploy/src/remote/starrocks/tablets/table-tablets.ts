@@ -36,8 +36,8 @@ export interface SweepContext {
   readonly registeredBackendIds: ReadonlySet<string>;
   /** By the `procPath` of their table, and then by id: the path under '/dbs' of each tablet in error state. */
   readonly errorStatePaths: ReadonlyMap<string, ReadonlyMap<string, string>>;
-  /** Tablets of materialized views that may have a bad replica. */
-  readonly unhealthyTabletIds: ReadonlySet<string>;
+  /** Chooses the tablets of materialized views that get a statement of their own. */
+  readonly mayHaveBadReplica: (tabletId: string) => boolean;
 }
 
 /** A statement holds the read lock of its database while it makes its rows, so a large table is read in parts. */
@@ -93,7 +93,7 @@ export class TableTablets {
   /** Returns every tablet; [] if the table was dropped. */
   async all(): Promise<TabletWithReplicas[]> {
     // ADMIN SHOW REPLICA STATUS refuses materialized views.
-    if (this.#table.isMaterializedView) return this.#allById(id => this.#context.unhealthyTabletIds.has(id));
+    if (this.#table.isMaterializedView) return this.#allById(this.#context.mayHaveBadReplica);
     try {
       return await this.#allByName();
     } catch (error) {
@@ -216,5 +216,9 @@ export async function readSweepContext(
     const path = `${table}/partitions/${place.number('PartitionId')}/${place.number('IndexId')}/${id}`;
     errorStatePaths.set(table, (errorStatePaths.get(table) ?? new Map()).set(id, path));
   }
-  return { registeredBackendIds: new Set(backends.map(row => row.id)), errorStatePaths, unhealthyTabletIds };
+  return {
+    registeredBackendIds: new Set(backends.map(row => row.id)),
+    errorStatePaths,
+    mayHaveBadReplica: id => unhealthyTabletIds.has(id),
+  };
 }
