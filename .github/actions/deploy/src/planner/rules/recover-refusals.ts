@@ -39,6 +39,7 @@ import { adviceToFindMetadata, dockerStop, RESTORE_CLUSTER } from '../world/node
 import { backendsToCompare, isCalledLost } from '../world/recovery-facts.ts';
 import { placeOfNode, planProblem, type Refusal, rejoinCommand } from '../world/refusal.ts';
 import { setRelease } from './release-refusals.ts';
+import { isNewerThanDeclared } from './upgrade.ts';
 
 const calledLost = ({ request }: ClusterView): string[] => [...(request.recovery?.lost ?? [])];
 
@@ -196,7 +197,9 @@ export function whySurvivorCannotStart(v: ClusterView, node: FeNode): Refusal[] 
       way`${revertKey('starrocks.version', `declare ${node.container.image} again`)}, and ${RUN_AGAIN}.`,
     );
   const releases = [...v.frontends, ...v.backends].flatMap(one => observedReleases(one).tagged ?? []);
-  if (node.container === null && releases[0] !== undefined && !releases.includes(v.desired.version))
+  // The FE may crash with the release that the BEs have already. A begun recovery has copied its metadata.
+  const isRollback = node === recoveringFrontend(v) && releases.every(release => isNewerThanDeclared(v, release));
+  if (node.container === null && releases[0] !== undefined && !releases.includes(v.desired.version) && !isRollback)
     return refuse(
       `needs a new container, and no node runs ${v.desired.version} yet`,
       way`${setRelease(releases[0])}, and ${RUN_AGAIN}.`,

@@ -25,6 +25,7 @@ import {
   type FeNode,
   holdsNoTablets,
   isComputeNode,
+  isCrashLooping,
   isFrontend,
   isNodeDown,
   isNodeUp,
@@ -38,6 +39,7 @@ import { dataFoldersOf } from '../world/data-moves.ts';
 import { majority, votingFrontendRows } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
+import { canElectLeaderWithout } from '../world/lost-majority.ts';
 import { adviceForAbsentMachine, adviceForUnhealthyMember, DIAGNOSE, MOUNT_IT } from '../world/node-advice.ts';
 import type { Operation } from '../world/operation.ts';
 import { hasConfirmedTablets } from '../world/other-replicas.ts';
@@ -100,7 +102,14 @@ function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Refusal[] {
   if (isUnderWay(v, node)) return [];
   if (node.machine === null) return unfit('its machine does not answer', adviceForAbsentMachine(node.host));
   if (v.rows === null) {
-    const advice = way`Start the other followers first: ${command('diagnose')} says why they are down.`;
+    const isStartEnough =
+      canElectLeaderWithout(
+        v,
+        v.frontends.filter(one => one === node || isCrashLooping(one)),
+      ) && v.frontends.some(one => one !== node && one.container?.state === 'exited');
+    const advice = isStartEnough
+      ? anyOf(way`Start the other followers first: ${command('start')}.`, DIAGNOSE)
+      : way`Start the other followers first: ${command('diagnose')} says why they are down.`;
     return cannotRejoin(node, 'E_NO_LEADER', 'no leader answers, so its data may be the newest', advice);
   }
   if (node.container === null) return unfit('it has no container', way`${DEPLOY}.`);
