@@ -31,6 +31,7 @@ import {
 } from '../../planner/plan/worlds.ts';
 import { type Answer, fakeFe } from './fake-fe.ts';
 import { recordedReplicaAnswers, TROUBLED } from './recorded-replicas.ts';
+import { recordedText } from './recorded-troubles.ts';
 
 const plain = cluster([{}, {}, {}, {}]);
 const ALL = ['shop.orders', 'shop.paired', 'shop.rolled', 'shop.totals'];
@@ -256,7 +257,8 @@ describe('a reading of the replicas', () => {
 
 describe('a further reading of a large catalog', () => {
   const large = { tablet_num: 300_000 };
-  const counter = (value: number) => `starrocks_be_primary_key_table_error_state_total ${value}\n`;
+  const clean = recordedText('a BE has healthy replicas', 'GET /metrics');
+  const damaged = recordedText('a write has met a damaged replica', 'GET /metrics');
 
   /** The trouble begins after the first count. Returns the tables that the second reading names, and its counts. */
   async function secondReading(state: string, { instead, ...circumstances }: Circumstances) {
@@ -276,21 +278,21 @@ describe('a further reading of a large catalog', () => {
   }
 
   it('finds bad replicas, those of views too, without the count that locks whole databases', async () => {
-    expect(await secondReading('bad: marked', { metrics: () => counter(0) })).toEqual({ tables: ALL, counts: 0 });
+    expect(await secondReading('bad: marked', { metrics: () => clean })).toEqual({ tables: ALL, counts: 0 });
   });
 
   it.each<[string, Circumstances]>([
-    ['one BE has counted one', { metrics: address => counter(Number(address === plain.hosts[2]?.address)) }],
+    ['one BE has counted one', { metrics: address => (address === plain.hosts[2]?.address ? damaged : clean) }],
     ['the BEs lack the metric', { metrics: () => 'starrocks_be_load_bytes 0\n' }],
     ['the BEs do not answer', {}],
-    ['a BE is dead', { metrics: () => counter(0), row: { ...large, alive: false } }],
+    ['a BE is dead', { metrics: () => clean, row: { ...large, alive: false } }],
   ])('finds new replicas in error state if %s', async (_, circumstances) => {
     expect(await secondReading('in error state', circumstances)).toEqual({ tables: ALL, counts: 1 });
   });
 
   it('counts again if the views have too many tablets to ask for each', async () => {
     const instead = (_: string, answer: Answer) => withColumn(answer, 'ReplicaCount', () => '4000');
-    expect(await secondReading('bad: marked', { metrics: () => counter(0), instead })).toEqual({
+    expect(await secondReading('bad: marked', { metrics: () => clean, instead })).toEqual({
       tables: ALL,
       counts: 1,
     });

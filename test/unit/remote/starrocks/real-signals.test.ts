@@ -141,6 +141,7 @@ const GATE_SIGNALS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   'an emptied disk, and a leader that does not know of it yet': story('missing-disks', 'whose disk was emptied'),
   'a BE that a person has blacklisted': story('blacklist', 'stops no other BE while it exists'),
   'a replica that is bad, in error state or behind': replicas("'bad: reported', 'in error state', 'lagging'"),
+  'a BE that has counted an error state': replicas('a write has met a damaged replica'),
   'a missing replica': replicas('are missing if'),
 };
 
