@@ -58,9 +58,13 @@ function hasMetadataOfCluster(v: ClusterView, node: FeNode): boolean {
   if (node.machine?.fe.metadata !== 'whole') return false;
   if (hasUnfinishedJoin(node) && !mayFrontendBeJoining(node)) return false;
   if (memberClusterIdOf(node) !== clusterIdOf(node)) return false;
+  return !isOutnumberedByOtherCluster(v, node);
+}
+
+function isOutnumberedByOtherCluster(v: ClusterView, node: FeNode): boolean {
   const ids = v.backends.flatMap(one => memberClusterIdOf(one) || []);
   const count = (id: string | null) => ids.filter(one => one === id).length;
-  return ids.every(id => count(id) <= count(clusterIdOf(node)));
+  return node.machine?.fe.metadata === 'whole' && ids.some(id => count(id) > count(clusterIdOf(node)));
 }
 
 /**
@@ -84,6 +88,8 @@ export function takeVoterCensus(v: ClusterView, calledLost: ReadonlySet<string> 
   const wasMember = (node: FeNode): boolean => {
     if (holders.includes(node)) return true;
     if (node.machine === null) return holders.length === 0 || met.has(addressOf(node));
+    // An observer that has bootstrapped a second cluster is a follower only there.
+    if (node.service.role === 'observer' && isOutnumberedByOtherCluster(v, node)) return false;
     // A deploy has removed this FE, and has yet to update the lists.
     if (v.leavingFrontends.includes(node) && node.container === null) return false;
     return node.machine.fe.state.joined_cluster_id !== null || met.has(addressOf(node));
