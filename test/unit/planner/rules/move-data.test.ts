@@ -269,6 +269,14 @@ describe('moving the data of BEs to another disk', () => {
   });
 });
 
+it('an FE that changes its role and its disk in an upgrade gets the advice for each change', () => {
+  const all = cluster([{}, {}, { fe: 'observer', meta: '/data1' }], { version: '3.4.10' });
+  expect(makePlan(all, meets(all, deployed(three)), everything).problems).toMatchObject([
+    { message: expect.stringContaining('change its role'), hint: expect.stringContaining('`fe: follower`') },
+    { message: expect.stringContaining('move its data'), hint: expect.stringContaining('revert that edit') },
+  ]);
+});
+
 it('the metadata of FEs moves to another disk one FE at a time, the leader’s last', () => {
   const meta = { meta: '/data1' };
   const other = cluster([meta, meta, meta]);

@@ -90,8 +90,8 @@ export function versionProblems(v: ClusterView): Refusal[] {
       planProblem(
         'E_VERSION_AND_MORE',
         what.node.host.address,
-        `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.changeText}.`,
-        oneAfterTheOther(v, change, what.node),
+        `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.node.key} ${OTHER_CHANGE_TEXTS[what.kind]}.`,
+        oneAfterTheOther(v, change, what),
       ),
     ),
   ];
@@ -100,8 +100,8 @@ export function versionProblems(v: ClusterView): Refusal[] {
 const hasBegun = (v: ClusterView): boolean =>
   [...v.frontends, ...v.backends].some(node => releaseAt(node) === v.desired.version);
 
-function oneAfterTheOther(v: ClusterView, { fromRelease }: VersionChange, node: ClusterNode): Advice {
-  const changesRole = v.frontends.some(one => one === node && frontendRoleDiffers(one));
+function oneAfterTheOther(v: ClusterView, { fromRelease }: VersionChange, { node, kind }: OtherChange): Advice {
+  const changesRole = kind === 'role';
   const undo = changesRole ? keepRole(node) : REVERT_EDIT;
   const releaseFirst = phrase`${undo}, and ${DEPLOY} the release first`;
   const editFirst = phrase`${setRelease(fromRelease)}, and ${DEPLOY} that edit first`;
@@ -190,12 +190,24 @@ function whyUnseen(v: ClusterView, address: string): string {
   return answer === undefined || answer.known ? 'it was not asked' : answer.reason;
 }
 
+const OTHER_CHANGE_TEXTS = {
+  addition: 'is to be added',
+  removal: 'is to leave',
+  role: 'is to change its role',
+  move: 'is to move its data',
+} as const;
+
+interface OtherChange {
+  readonly node: ClusterNode;
+  readonly kind: keyof typeof OTHER_CHANGE_TEXTS;
+}
+
 /**
  * Returns the pending additions, removals, role changes and data moves. An upgrade or downgrade refuses them, because
  * they would run in a cluster with two releases. But dead nodes may leave, and new ones may join in their place or in a
  * change that has begun, which could not end otherwise.
  */
-function otherPendingChanges(v: ClusterView): { readonly node: ClusterNode; readonly changeText: string }[] {
+function otherPendingChanges(v: ClusterView): OtherChange[] {
   const declared = [...v.frontends, ...v.backends];
   const removed = [...v.leavingFrontends, ...v.leavingBackends].filter(node => node.row !== null);
   const mayJoin = removed.some(isNodeStopped) || hasBegun(v) || v.rows?.backends.length === 0;
@@ -205,17 +217,16 @@ function otherPendingChanges(v: ClusterView): { readonly node: ClusterNode; read
   const moving = [...v.frontends, ...v.backends].filter(
     node => pendingDataMoves(node.service, node.machine).length + foldersMovedByHand(node).length > 0,
   );
-  const says = (nodes: readonly ClusterNode[], does: string) =>
-    nodes.map(node => ({ node, changeText: `${node.key} ${does}` }));
+  const changes = (kind: OtherChange['kind'], nodes: readonly ClusterNode[]) => nodes.map(node => ({ node, kind }));
   if (v.rows === null)
-    return says(
+    return changes(
+      'removal',
       v.leavingBackends.filter(node => node.answersRequests === true),
-      'is to leave',
     );
   return [
-    ...says(added, 'is to be added'),
-    ...says(leaving, 'is to leave'),
-    ...says(turned, 'is to change its role'),
-    ...says(moving, 'is to move its data'),
+    ...changes('addition', added),
+    ...changes('removal', leaving),
+    ...changes('role', turned),
+    ...changes('move', moving),
   ];
 }
