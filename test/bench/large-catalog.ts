@@ -39,14 +39,11 @@ async function* createCatalog(cluster: BookkeepingCluster): AsyncGenerator<strin
 }
 
 async function* writersInRestart(cluster: BookkeepingCluster): AsyncGenerator<string> {
-  await cluster.settle();
-  yield* writersBeside(cluster, 'a restart of all BEs', [
-    'restart',
-    '--service',
-    'starrocks-be',
-    '--reason',
-    'a benchmark',
-  ]);
+  const restart = ['restart', '--service', 'starrocks-be', '--reason', 'a benchmark'];
+  for (const round of rounds(3)) {
+    await cluster.settle();
+    yield* writersBeside(cluster, `restart ${round} of all BEs`, restart);
+  }
 }
 
 /** The drain of a large catalog goes on after the run, so both measurements have StarRocks' own work for it. */
@@ -88,7 +85,8 @@ async function* statusWithDeadBackend(cluster: BookkeepingCluster): AsyncGenerat
   }
   const [beyond, sweep] = [usualSeconds(dead) - usualSeconds(healthy), percentile(sweeps, 50)];
   const namings = dead.flatMap(({ report }) => /[^"]*\bd\d+\.t\d+[^"]*/.exec(JSON.stringify(report)) ?? []);
-  yield `status with a BE long dead: ${(beyond / sweep).toFixed(2)} times the bare sweep (${sweep.toFixed(1)} s) beyond a healthy status`;
+  yield `status with a BE long dead: ${(beyond / sweep).toFixed(2)} times the bare sweep beyond a healthy status`;
+  yield `  the bare sweep: ${secondsText(sweeps)}`;
   yield `  healthy: ${runsText(healthy)}`;
   yield `  with the dead BE: ${runsText(dead)}`;
   yield `  ${namings.length} of ${dead.length} name tables: ${namings[0]?.slice(0, 300) ?? ''}`;
@@ -113,7 +111,9 @@ const usualSeconds = (runs: readonly CommandRun[]): number =>
     50,
   );
 
+const secondsText = (all: readonly number[]): string => `${all.map(one => one.toFixed(1)).join(', ')} s`;
+
 function runsText(runs: readonly CommandRun[]): string {
   const ends = new Set(runs.map(({ report, code }) => `${report.outcome}, exit ${code}`));
-  return `${[...ends].join(' or ')}, ${usualSeconds(runs).toFixed(1)} s, at most ${Math.max(...runs.map(run => run.megabytes))} MB`;
+  return `${[...ends].join(' or ')}, ${secondsText(runs.map(run => run.seconds))}, at most ${Math.max(...runs.map(run => run.megabytes))} MB`;
 }
