@@ -29,15 +29,8 @@ describeInLab('tablets that are down to their last replica', () => {
   });
 
   it('a deploy that drains a dead BE names the table that no other BE has, and the restore', async () => {
-    await sql('CREATE DATABASE scratch');
-    await sql(
-      'CREATE TABLE scratch.single (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("replication_num" = "1")',
-    );
+    const holder = await cluster.createSingleReplica(cluster.host(0));
     await sql('INSERT INTO scratch.single VALUES (1)');
-    const [replica] = await sql('ADMIN SHOW REPLICA STATUS FROM `scratch`.`single`');
-    const holder = cluster.at(
-      (await sql('SHOW BACKENDS')).find(row => row['BackendId'] === replica?.['BackendId'])?.['IP'],
-    );
     await holder.kill();
     await becomes(deadBackends, 1);
     hosts = hosts.filter(host => host !== holder);

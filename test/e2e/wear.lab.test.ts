@@ -210,14 +210,7 @@ describeInLab('the health checks of a running cluster', () => {
     const leader = await cluster.leader();
     const sql = (statement: string) => cluster.sql(leader, statement);
     await sql('ADMIN SET FRONTEND CONFIG ("tablet_sched_be_down_tolerate_time_s" = "10")');
-    await sql('CREATE DATABASE scratch');
-    await sql(
-      'CREATE TABLE scratch.single (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("replication_num" = "1")',
-    );
-    const [replica] = await sql('ADMIN SHOW REPLICA STATUS FROM `scratch`.`single`');
-    const holder = cluster.at(
-      (await sql('SHOW BACKENDS')).find(row => row['BackendId'] === replica?.['BackendId'])?.['IP'],
-    );
+    const holder = await cluster.createSingleReplica(leader);
     await must(holder, 'docker stop -t 1 starrocks-be');
     await must(cluster.hosts.find(host => host !== leader) as LabHost, 'docker stop -t 1 starrocks-fe');
     await driftFinds('fail unreadable-tablets', 'warn journal-kept', 'warn missing-replicas');

@@ -11,6 +11,7 @@ import {
 } from '../world/cluster-view.ts';
 import { mountedDataCopies } from '../world/data-moves.ts';
 import { maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
+import { hasTabletsToDrain } from '../world/member-rows.ts';
 import { FLAWLESS_REPLICAS } from '../world/replica-map.ts';
 import type { ClusterStatusRows } from '../world/status-rows.ts';
 import type { PlannerDecision } from '../world/step.ts';
@@ -54,4 +55,4 @@ export function planNeedsReplicas(v: ClusterView): boolean {
 
 /** Whether a dead BE still drains. That never ends if it has a tablet's last replica, which only the health checks tell. */
 export const isDeadBackendDraining = ({ backends }: ClusterStatusRows): boolean =>
-  backends.some(row => row.system_decommissioned && !row.alive && row.tablet_num > 0);
+  backends.some(row => !row.alive && hasTabletsToDrain(row));

@@ -7,7 +7,7 @@ import { readOnlyView } from './cluster-view.ts';
 import { majority } from './gates/frontend-majority.ts';
 import { findLostMajority, isElectionStuck } from './lost-majority.ts';
 import { withStoppedContainer } from './machine-operations.ts';
-import { isVoter, leaderRow } from './member-rows.ts';
+import { hasTabletsToDrain, isVoter, leaderRow } from './member-rows.ts';
 import { type FeData, hasMetadataOfDroppedFe } from './node-data.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, servicePlacementsOf } from './placement.ts';
@@ -341,7 +341,7 @@ export const countBackendsAcceptingTablets = (rows: readonly BackendRow[]): numb
 
 /** Simulates a drain: decommissioned BEs end up with no tablets, if enough other BEs can take them. */
 function withDrainedTablets(desired: ClusterJson, rows: readonly BackendRow[]): readonly BackendRow[] {
-  if (!rows.some(row => row.system_decommissioned && row.tablet_num !== 0)) return rows;
+  if (!rows.some(hasTabletsToDrain)) return rows;
   if (countBackendsAcceptingTablets(rows) < desired.default_replication_num) return rows;
   return rows.map(row => (row.system_decommissioned ? { ...row, tablet_num: 0 } : row));
 }

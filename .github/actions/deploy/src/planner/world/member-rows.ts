@@ -16,6 +16,8 @@ export const memberEndpoint = (row: FrontendRow | BackendRow): string =>
 export const isVoter = ({ role, last_heartbeat }: FrontendRow): boolean =>
   role !== 'OBSERVER' && last_heartbeat !== null;
 
+export const hasTabletsToDrain = (row: BackendRow): boolean => row.system_decommissioned && row.tablet_num > 0;
+
 export const leaderRow = (frontends: readonly FrontendRow[]): FrontendRow | undefined =>
   frontends.find(({ role }) => role === 'LEADER');
 

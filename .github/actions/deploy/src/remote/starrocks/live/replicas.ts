@@ -1,4 +1,5 @@
 import { type KnownOrUnknown, knownValue, mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { hasTabletsToDrain } from '../../../planner/world/member-rows.ts';
 import type { MetadataGap } from '../../../planner/world/recovery-types.ts';
 import { qualifiedTableName, tablesOfGroups } from '../../../planner/world/replica-map.ts';
 import type { ClusterStatusRows } from '../../../planner/world/status-rows.ts';
@@ -142,8 +143,7 @@ export class LiveReplicas {
   async withCloneError(cluster: World['cluster']): Promise<World['cluster']> {
     if (!cluster.known) return cluster;
     const { backends, leader, answering_fe } = cluster.value;
-    const drains = backends.some(row => row.system_decommissioned && row.tablet_num > 0);
-    const clone_error = drains ? await this.cloneError(leader ?? answering_fe) : null;
+    const clone_error = backends.some(hasTabletsToDrain) ? await this.cloneError(leader ?? answering_fe) : null;
     return clone_error === null ? cluster : knownValue({ ...cluster.value, clone_error });
   }
 
