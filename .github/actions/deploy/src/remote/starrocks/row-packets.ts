@@ -43,12 +43,13 @@ export function collectTextRows(query: Query): TextRows {
   });
   const reader = query as unknown as { row: NonNullable<Next> };
   const { row: readEnd } = reader;
-  reader.row = function read(packet, own) {
+  const read: NonNullable<Next> = (packet, own) => {
     if (packet.isEOF()) return readEnd.call(query, packet, own);
     const { buffer, offset: start, end } = packet;
     // One decoding for a row is cheaper than one for each value.
     const text = buffer.toString('latin1', start, end);
-    const isAscii = !/[\x80-\xff]/.test(text);
+    // The bytes from 0xfb on mark NULL and long values, and UTF-8 has none of them.
+    const isAscii = !/[\x80-\xfa]/.test(text);
     const row = { ...nulls };
     for (const name of names) {
       const isPastEnd = packet.offset >= end;
@@ -63,5 +64,8 @@ export function collectTextRows(query: Query): TextRows {
     answer.rows.push(row);
     return read;
   };
+  // V8 creates a function that is written straight into a property in its old generation, where it would keep all rows
+  // of the answer until the next full collection.
+  reader.row = read;
   return answer;
 }

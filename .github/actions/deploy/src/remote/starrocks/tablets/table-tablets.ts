@@ -80,14 +80,15 @@ export class TableTablets {
     const table = this.#table;
     if (table.isMaterializedView || this.#context.errorStatePaths.has(table.procPath)) return null;
     const parts = table.replicaCount <= REPLICAS_PER_STATEMENT ? [{ names: null }] : await this.#parts();
-    const found: TabletReplica[][] = [];
+    const found: TabletReplica[] = [];
     try {
-      for (const { names } of parts) found.push(await this.#replicaStatus(showOddReplicasStatement(table, names)));
+      for (const { names } of parts)
+        for (const replica of await this.#replicaStatus(showOddReplicasStatement(table, names))) found.push(replica);
     } catch (error) {
       if (isGone(error)) return null;
       throw error;
     }
-    return found.flat();
+    return found;
   }
 
   /** Returns every tablet; [] if the table was dropped. */
