@@ -42,27 +42,41 @@ async function* writersInRestart(cluster: BookkeepingCluster): AsyncGenerator<st
   const restart = ['restart', '--service', 'starrocks-be', '--reason', 'a benchmark'];
   for (const round of rounds(3)) {
     await cluster.settle();
-    yield* writersBeside(cluster, `restart ${round} of all BEs`, restart);
+    yield* cluster.withFrontendFirst(writersBeside(cluster, `restart ${round} of all BEs`, restart));
   }
+  yield* cluster.withFrontendFirst(writersBesideCounting(cluster));
+  yield* writersBeside(cluster, "a restart that competes for the FE's cores", restart);
+}
+
+/** The control: the measurement must show the long locks of a client that polls `/statistic`. */
+async function* writersBesideCounting(cluster: BookkeepingCluster): AsyncGenerator<string> {
+  const [, during] = await underWriter(cluster, async () => {
+    for (let poll = 0; poll < 25; poll += 1) await cluster.total('TabletNum').then(() => sleep(200));
+  });
+  yield `a writer beside a client that polls /statistic: ${latencyText(during)}`;
 }
 
 /** The drain of a large catalog goes on after the run, so both measurements have StarRocks' own work for it. */
 async function* writersInDrain(cluster: BookkeepingCluster): AsyncGenerator<string> {
   await cluster.settle();
   await cluster.declare(cluster.lab.hosts.slice(0, 3));
-  yield* writersBeside(cluster, 'a drain', ['deploy', '--timeouts', `drain=${PERIOD_SECONDS}`]);
+  const deploy = ['deploy', '--timeouts', `drain=${PERIOD_SECONDS}`];
+  yield* cluster.withFrontendFirst(writersBeside(cluster, 'a drain', deploy));
+  yield* writersBeside(cluster, "a watch of that drain that competes for the FE's cores", deploy);
 }
+
+const underWriter = <T>(cluster: BookkeepingCluster, work: () => Promise<T>): Promise<[result: T, ms: number[]]> =>
+  underLockingClient(cluster.frontend.address, 'd0.t0', work);
 
 async function* writersBeside(
   cluster: BookkeepingCluster,
   name: string,
   command: readonly string[],
 ): AsyncGenerator<string> {
-  const measure = <T>(work: () => Promise<T>) => underLockingClient(cluster.frontend.address, 'd0.t0', work);
   // The FE's compiler warms up.
   for (let time = 0; time < 500; time += 1) await cluster.sql('ALTER TABLE d0.t0 COMMENT = "warm"');
-  const [run, during] = await measure(() => cluster.run(...command));
-  const [, without] = await measure(() => sleep(1000 * PERIOD_SECONDS));
+  const [run, during] = await underWriter(cluster, () => cluster.run(...command));
+  const [, without] = await underWriter(cluster, () => sleep(1000 * PERIOD_SECONDS));
   yield `${name}: a writer's p90 is ${(percentile(during, 90) / percentile(without, 90)).toFixed(2)} times that without a run`;
   yield `  during the run: ${latencyText(during)}`;
   yield `  after it: ${latencyText(without)}`;

@@ -16,6 +16,8 @@ export interface CommandResult {
 export interface LabHost {
   readonly name: string;
   readonly address: string;
+  /** Name of its network namespace, and of the control group of its containers. */
+  readonly namespace: string;
   /** `ssh-ed25519 AAAA…` */
   readonly hostKey: string;
   /** Its entry in cluster.yaml. */
@@ -108,6 +110,10 @@ class Host implements LabHost {
 
   get address(): string {
     return this.#machine.address;
+  }
+
+  get namespace(): string {
+    return this.#machine.namespace;
   }
 
   get entry(): LabHost['entry'] {

@@ -10,6 +10,7 @@ import { query, type Row } from '../../faults/ask.ts';
 import { type Lab, type LabHost, startLab } from '../../lab/lab.ts';
 import { isReal, storyRelease } from '../../lab/real-images.ts';
 import { timed, waitUntil } from '../waits.ts';
+import { giveIdlePriority } from './idle-priority.ts';
 import { importBookkeepers } from './image.ts';
 import type { Order } from './main.ts';
 
@@ -31,9 +32,6 @@ const FE_CONF = {
   enable_statistic_collect: false,
 };
 
-const PRINT_PEAK = `import fs from 'node:fs';
-  process.on('exit', () => fs.writeSync(2, /VmHWM.*/.exec(fs.readFileSync('/proc/self/status', 'utf8'))[0]));`;
-
 const version = storyRelease('4.1.8');
 
 /** One real FE and four bookkeepers. Each command is a process of its own, as in a terminal. */
@@ -41,6 +39,7 @@ export class BookkeepingCluster {
   readonly lab: Lab;
   readonly #project: Project;
   readonly #program: string;
+  #commandPrefix: readonly string[] = [];
 
   constructor(lab: Lab, project: Project, program: string) {
     this.lab = lab;
@@ -95,9 +94,21 @@ export class BookkeepingCluster {
     this.#project.commit('Change the cluster');
   }
 
+  /** Runs `work` while neither the commands nor the other machines can take processor time from the FE's machine. */
+  async *withFrontendFirst(work: AsyncGenerator<string>): AsyncGenerator<string> {
+    const priority = await giveIdlePriority([this.lab.host(1), ...this.lab.hosts.slice(2)]);
+    this.#commandPrefix = priority.commandPrefix;
+    try {
+      yield* work;
+    } finally {
+      this.#commandPrefix = [];
+      priority.end();
+    }
+  }
+
   async run(...words: readonly string[]): Promise<CommandRun> {
     const env = { ...process.env, SSH_PRIVATE_KEY: this.lab.privateKey };
-    const node = [process.execPath, '--import', `data:text/javascript,${encodeURIComponent(PRINT_PEAK)}`];
+    const node = [...this.#commandPrefix, process.execPath, '--require', join(import.meta.dirname, 'print-peak.cjs')];
     const inProject = $({
       cwd: this.#project.folder,
       env,
