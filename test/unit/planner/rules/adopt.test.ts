@@ -11,9 +11,9 @@ const desired = cluster([{}, {}, {}]);
 const adopt: RunRequest = { ...everything, intent: 'adopt' };
 
 /** The cluster as a person would have made it: the same containers, without our labels and files. */
-function byHand(change: (hand: HandMadeContainer) => HandMadeContainer = hand => hand): World {
-  let world = deployed(desired);
-  for (const { address } of desired.hosts) {
+function byHand(change: (hand: HandMadeContainer) => HandMadeContainer = hand => hand, declared = desired): World {
+  let world = deployed(declared);
+  for (const { address } of declared.hosts) {
     world = withMachine(world, address, machine => ({
       ...machine,
       file_hashes: {},
@@ -58,6 +58,16 @@ describe('`adopt`', () => {
       'adopt starrocks-be on 10.0.0.1',
       'adopt starrocks-be on 10.0.0.2',
       'adopt starrocks-be on 10.0.0.3',
+    ]);
+  });
+
+  it.each([1, 2])('takes over a cluster of %i without `allow_outage`, although no node could restart', machines => {
+    const small = cluster(Array(machines).fill({}), { default_replication_num: 1, allow_outage: false });
+    const { waves, problems } = makePlan(small, byHand(undefined, small), adopt);
+    expect(problems).toEqual([]);
+    expect(waves.map(wave => wave.steps.map(step => step.action))).toEqual([
+      Array(machines).fill('prepare'),
+      Array(2 * machines).fill('adopt'),
     ]);
   });
 

@@ -66,11 +66,12 @@ function lacksSomething(v: ClusterView, node: FeNode | BeNode): boolean {
 }
 
 /**
- * Whether the host's files must be uploaded: to start this node, or to replace files that need no restart. A start
- * takes its files from the upload even if none differs.
+ * Whether the host's files must be uploaded: to start or adopt this node, or to replace files that need no restart. A
+ * start takes its files from the upload even if none differs.
  */
 const needsUpload = (v: ClusterView, node: FeNode | BeNode, machine: ObservedMachine): boolean =>
   !machine.staged_digests.includes(node.host.digest) &&
   (startsAnew(v, node) ||
+    machine.hand_made_containers.some(one => one.service === node.service.name) ||
     takesNewConfLive(v, node) ||
     filesReplaceableWithoutRestart(v, node.host, machine).length > 0);
