@@ -77,7 +77,9 @@ export function findReplicaObstacle(
     return { kind, reason: `${tablets} would be left without a quorum of healthy replicas` };
   };
   const [count, before] = [countTabletsIn(unhealthy), unhealthyTabletBaseline(v)];
-  if (count > before)
+  // StarRocks repairs no replica on a BE that it calls dead. If a restart is the cure, that wait would never end.
+  const isAnyAlive = wave.some(node => node.row?.alive === true);
+  if (isAnyAlive && count > before)
     return { kind: 'unhealthy', reason: `${count} tablets are unhealthy, compared with ${before} before this run` };
   // `allow_outage` accepts an outage that no order avoids, and not one that only saves time.
   if (v.desired.allow_outage && awayCount === 1) return null;
