@@ -6,7 +6,7 @@ import {
   type SimulatedClusterState,
   type SimulatedFault,
 } from '#deploy/planner/prove/fault.ts';
-import { withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
+import { blacklistedIds, withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
 import { newBackendRow, updateFeData, updateMachine } from '#deploy/planner/world/build-world.ts';
 import { majority } from '#deploy/planner/world/gates/frontend-majority.ts';
 import type { FeData, LostFolder } from '#deploy/planner/world/node-data.ts';
@@ -19,6 +19,7 @@ import {
   addedAgain,
   emptyMachine,
   farBehind,
+  withoutFrontend,
   withoutRoom,
   withUnhealthy,
   withWrongClock,
@@ -63,13 +64,7 @@ export function damaged(
         })),
       );
     case 'frontend-dropped':
-      return onRows(truth, rows => {
-        const row = pick(
-          rows.frontends.filter(one => one.role !== 'LEADER'),
-          at,
-        );
-        return { ...rows, frontends: rows.frontends.filter(one => one !== row) };
-      });
+      return frontendDropped(truth, at);
     case 'frontend-added-again':
       return frontendAddedAgain(truth, at);
     case 'backend-dropped':
@@ -110,9 +105,12 @@ export function damaged(
       );
     case 'storage-lost-unnoticed':
       return onContainer(truth, at, (world, host, service) =>
-        updateMachine(world, host, machine =>
-          withoutStorage(machine, service, [{ path: '/storage', unmounted: false }]),
-        ),
+        // A compute node's start script records no folder, so none can be missed.
+        service === 'starrocks-cn'
+          ? world
+          : updateMachine(world, host, machine =>
+              withoutStorage(machine, service, [{ path: '/storage', unmounted: false }]),
+            ),
       );
     case 'storage-replaced':
       return onContainer(truth, at, (world, host, service) =>
@@ -237,14 +235,22 @@ const declined = (desired: ClusterJson, world: World): World =>
       world,
     );
 
+/** A dropped FE exits by itself, and its blacklist ends with that process. */
+function frontendDropped(truth: SimulatedClusterState, at: number): SimulatedClusterState {
+  const row = pickOtherThanLeader(truth.world, at);
+  if (row === null) return truth;
+  const world = [...blacklistedIds(truth.world)].reduce(
+    (before, id) => withBlacklistEntry(before, [row.host], id, null),
+    withoutFrontend(truth.world, row.host),
+  );
+  return { ...truth, world };
+}
+
+const pickOtherThanLeader = ({ cluster }: World, at: number) =>
+  pick(cluster.known ? cluster.value.frontends.filter(one => one.role !== 'LEADER') : [], at);
+
 function frontendAddedAgain(truth: SimulatedClusterState, at: number): SimulatedClusterState {
-  const { cluster } = truth.world;
-  const row = cluster.known
-    ? pick(
-        cluster.value.frontends.filter(one => one.role !== 'LEADER'),
-        at,
-      )
-    : null;
+  const row = pickOtherThanLeader(truth.world, at);
   if (row === null) return truth;
   return { ...truth, world: quiet(addedAgain(truth.world, row.host), row.host, 'starrocks-fe') };
 }
@@ -264,7 +270,6 @@ const sick = (machine: ObservedMachine, service: string): ObservedMachine => ({
   containers: machine.containers.map(one => (one.service === service ? { ...one, health: 'unhealthy' } : one)),
 });
 
-/** Plays machines whose BEs have no tablets on any disk. Disks that only cluster.yaml names are not observed. */
 /** Somebody has named a folder on another disk, and has not mounted that disk. */
 export function newDiskUnmounted(
   { hosts }: ClusterJson,
@@ -294,6 +299,7 @@ export function newDiskUnmounted(
   };
 }
 
+/** Plays machines whose BEs have no tablets on any disk. Disks that only cluster.yaml names are not observed. */
 const withVacantDisks = (machine: ObservedMachine): ObservedMachine => ({
   ...machine,
   undeclared_empty_folders: machine.containers.flatMap(({ mount_sources_by_target }) =>
