@@ -5,6 +5,8 @@ export async function importGraph(entryPoints: readonly string[]): Promise<Map<s
   const { metafile } = await build({
     entryPoints: [...entryPoints],
     bundle: true,
+    // Otherwise each entry point gets its own copy of the program, which takes most of the time.
+    splitting: true,
     write: false,
     outdir: 'unused',
     metafile: true,

@@ -35,8 +35,10 @@ async function next(): Promise<Answer> {
   const limit = setTimeout(stop, LIMIT_MS);
   const { value } = await answers.next();
   clearTimeout(limit);
-  if (value === undefined) throw new Error(`The runner has ended, or gave no answer within ${LIMIT_MS / 1000} s.`);
-  return JSON.parse(value);
+  if (value !== undefined) return JSON.parse(value);
+  // The remaining patches get a new runner.
+  runner = undefined;
+  throw new Error(`The runner has ended, or gave no answer within ${LIMIT_MS / 1000} s.`);
 }
 
 /** Ends the runner and its workers. */
@@ -51,7 +53,8 @@ describe('a patch that removes a safety rule makes the expected tests fail', () 
   it.for(patches.map(patch => [patch.name, patch] as const))('%s', async ([, patch], { task }) => {
     if (runner === undefined) {
       const wanted = task.suite?.tasks.filter(({ mode }) => mode === 'run').map(({ name }) => name);
-      start(patches.filter(one => wanted?.includes(one.name) && applies(one)).map(({ name }) => name));
+      const remaining = patches.slice(patches.indexOf(patch));
+      start(remaining.filter(one => wanted?.includes(one.name) && applies(one)).map(({ name }) => name));
     }
     const { missedBy } = patch;
     expect([patched(patch).size, missedBy.length]).not.toContain(0);
