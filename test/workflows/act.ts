@@ -470,13 +470,26 @@ export class Repository {
   }
 }
 
+/** Once a job of a matrix has failed, act calls each one failed that ends later. GitHub judges a job by its own steps. */
+function withOwnJobResults(lines: readonly string[]): string[] {
+  const all = lines.flatMap(line => parsed(line) ?? []);
+  const failures = all.filter(said => said['stepResult'] === 'failure');
+  return lines.map(line => {
+    const said = parsed(line);
+    if (said?.['jobResult'] !== 'failure') return line;
+    const inMatrix = failures.filter(one => one['jobID'] === said['jobID']);
+    const isInherited = inMatrix.length > 0 && inMatrix.every(one => one['job'] !== said['job']);
+    return isInherited ? JSON.stringify({ ...said, jobResult: 'success' }) : line;
+  });
+}
+
 function ran(lines: readonly string[], all: readonly string[]): Ran {
   const jobs: Record<string, string> = {};
   const summaries: string[] = [];
   const annotations: { level: string; message: string; at: string }[] = [];
   const outputs: Record<string, string> = {};
   const log: string[] = [];
-  for (const line of lines) {
+  for (const line of withOwnJobResults(lines)) {
     const said = parsed(line);
     if (said === null) {
       log.push(line);
@@ -512,7 +525,7 @@ function ran(lines: readonly string[], all: readonly string[]): Ran {
 
 function jobsAsGitHubListsThem(lines: readonly string[]): StoredJob[] {
   const jobs = new Map<string, StoredJob>();
-  for (const said of lines.map(parsed)) {
+  for (const said of withOwnJobResults(lines).map(parsed)) {
     if (said?.['job'] === undefined || said['jobResult'] === 'skipped') continue;
     // `staging-2/deploy cluster/plan` for a job of a called workflow, and otherwise `drift/drift staging-2`.
     const [caller, ...rest] = String(said['job'])
