@@ -49,12 +49,10 @@ async function* writersInRestart(cluster: BookkeepingCluster): AsyncGenerator<st
 }
 
 /** The control: the measurement must show the long locks of a client that polls `/statistic`. */
-async function* writersBesideCounting(cluster: BookkeepingCluster): AsyncGenerator<string> {
-  const [, during] = await underWriter(cluster, async () => {
+const writersBesideCounting = (cluster: BookkeepingCluster): AsyncGenerator<string> =>
+  compareWriters(cluster, 'a client that polls /statistic', async () => {
     for (let poll = 0; poll < 25; poll += 1) await cluster.total('TabletNum').then(() => sleep(200));
   });
-  yield `a writer beside a client that polls /statistic: ${latencyText(during)}`;
-}
 
 /** The drain of a large catalog goes on after the run, so both measurements have StarRocks' own work for it. */
 async function* writersInDrain(cluster: BookkeepingCluster): AsyncGenerator<string> {
@@ -68,18 +66,28 @@ async function* writersInDrain(cluster: BookkeepingCluster): AsyncGenerator<stri
 const underWriter = <T>(cluster: BookkeepingCluster, work: () => Promise<T>): Promise<[result: T, ms: number[]]> =>
   underLockingClient(cluster.frontend.address, 'd0.t0', work);
 
+/** Compares a writer during `work` with one after it, and returns the result of `work`. */
+async function* compareWriters<T>(
+  cluster: BookkeepingCluster,
+  name: string,
+  work: () => Promise<T>,
+): AsyncGenerator<string, T> {
+  // The FE's compiler warms up.
+  for (let time = 0; time < 500; time += 1) await cluster.sql('ALTER TABLE d0.t0 COMMENT = "warm"');
+  const [result, during] = await underWriter(cluster, work);
+  const [, without] = await underWriter(cluster, () => sleep(1000 * PERIOD_SECONDS));
+  yield `${name}: a writer's p90 is ${(percentile(during, 90) / percentile(without, 90)).toFixed(2)} times that without it`;
+  yield `  during it: ${latencyText(during)}`;
+  yield `  after it: ${latencyText(without)}`;
+  return result;
+}
+
 async function* writersBeside(
   cluster: BookkeepingCluster,
   name: string,
   command: readonly string[],
 ): AsyncGenerator<string> {
-  // The FE's compiler warms up.
-  for (let time = 0; time < 500; time += 1) await cluster.sql('ALTER TABLE d0.t0 COMMENT = "warm"');
-  const [run, during] = await underWriter(cluster, () => cluster.run(...command));
-  const [, without] = await underWriter(cluster, () => sleep(1000 * PERIOD_SECONDS));
-  yield `${name}: a writer's p90 is ${(percentile(during, 90) / percentile(without, 90)).toFixed(2)} times that without a run`;
-  yield `  during the run: ${latencyText(during)}`;
-  yield `  after it: ${latencyText(without)}`;
+  const run = yield* compareWriters(cluster, name, () => cluster.run(...command));
   yield `  the run: ${runsText([run])}`;
   yield* run.report.problems.map(({ code, message }) => `  ${code}: ${message}`);
 }
