@@ -62,13 +62,14 @@ export class LabCluster extends Cluster<LabHost> {
     this.#client = null;
   }
 
-  /** Creates the table `scratch.single` with one replica of one tablet, and returns the machine that has it. */
+  /** Creates the table `scratch.single` with one row in one replica, and returns the machine that has it. */
   async createSingleReplica(frontend: LabHost): Promise<LabHost> {
     const sql = (statement: string) => this.sql(frontend, statement);
     await sql('CREATE DATABASE scratch');
     await sql(
       'CREATE TABLE scratch.single (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 1 PROPERTIES ("replication_num" = "1")',
     );
+    await sql('INSERT INTO scratch.single VALUES (1)');
     const [replica] = await sql('ADMIN SHOW REPLICA STATUS FROM `scratch`.`single`');
     return this.at((await sql('SHOW BACKENDS')).find(row => row['BackendId'] === replica?.['BackendId'])?.['IP']);
   }

@@ -30,7 +30,6 @@ describeInLab('tablets that are down to their last replica', () => {
 
   it('a deploy that drains a dead BE names the table that no other BE has, and the restore', async () => {
     const holder = await cluster.createSingleReplica(cluster.host(0));
-    await sql('INSERT INTO scratch.single VALUES (1)');
     await holder.kill();
     await becomes(deadBackends, 1);
     hosts = hosts.filter(host => host !== holder);
