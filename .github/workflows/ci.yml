@@ -44,7 +44,7 @@ jobs:
     needs: scope
     if: needs.scope.outputs.all == 'true'
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 60
     permissions:
       contents: read
     steps:
