@@ -472,7 +472,7 @@ export class Repository {
 
 /** Once a job of a matrix has failed, act calls each one failed that ends later. GitHub judges a job by its own steps. */
 function withOwnJobResults(lines: readonly string[]): string[] {
-  const all = lines.flatMap(line => parsed(line) ?? []);
+  const all = lines.map(parsed).filter(said => said !== null);
   const failures = all.filter(said => said['stepResult'] === 'failure');
   return lines.map(line => {
     const said = parsed(line);
