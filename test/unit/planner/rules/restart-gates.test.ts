@@ -4,7 +4,7 @@ import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { buildView, EMPTY_RUN_PROGRESS, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { cluster, deployed, tabletOn, withBackends, withTablets } from '../plan/worlds.ts';
+import { cluster, deployed, tabletOn, uploaded, withBackends, withTablets } from '../plan/worlds.ts';
 
 /** Returns the title of the next wave for a node on 10.0.0.2, or else the whole decision. */
 function nextFor(desired: ClusterJson, world: World, asked: Omit<RunRequest, 'hosts'>): string {
@@ -39,7 +39,11 @@ describe('a BE that answers, while tablets have become unhealthy', () => {
 describe('an observer', () => {
   const desired = cluster([{}, { fe: 'observer' }], { default_replication_num: 1 });
   const seen = deployed(desired);
-  const alone = { ...seen, hosts: { ...seen.hosts, '10.0.0.1': unknownWithReason('it does not answer') } };
+  const withoutFirstMachine = (world: World): World => ({
+    ...world,
+    hosts: { ...world.hosts, '10.0.0.1': unknownWithReason('it does not answer') },
+  });
+  const alone = withoutFirstMachine(seen);
 
   it('restarts only if its clock can be compared with that of another FE', () => {
     const restart = { intent: 'restart', service: 'starrocks-fe' } as const;
@@ -47,7 +51,20 @@ describe('an observer', () => {
     expect(nextFor(desired, alone, restart)).toContain('it is unknown whether their clocks agree');
   });
 
-  it('can be stopped without that, because `stop` promises no start', () => {
+  it('becomes a follower only if its clock can be compared', () => {
+    const promoted = cluster([{}, {}], { default_replication_num: 1 });
+    const deploy = (world: World) => nextFor(promoted, world, { intent: 'converge', service: 'starrocks-fe' });
+    const ready = uploaded(promoted, seen);
+    expect(deploy(ready)).toBe('stop an FE to change its role');
+    expect(deploy(withoutFirstMachine(ready))).toContain('it is unknown whether their clocks agree');
+  });
+
+  it('restarts if the other machine is in maintenance, as the refusal advises', () => {
+    const hosts = desired.hosts.map((host, at) => ({ ...host, maintenance: at === 0 }));
+    expect(nextFor({ ...desired, hosts }, alone, { intent: 'restart', service: 'starrocks-fe' })).toBe('restart an FE');
+  });
+
+  it('can be stopped with an unknown clock, because `stop` promises no start', () => {
     expect(nextFor(desired, alone, { intent: 'stop', service: 'starrocks-fe' })).toBe('stop an FE');
   });
 });

@@ -30,6 +30,7 @@ import type { PlannerDecision, Step } from '../world/step.ts';
 import { tableNameForSql } from '../world/unspread-tables.ts';
 import { frontendStopOrder } from './restart-strategies.ts';
 import { postponeChanges, runStepsDecisionOrNull } from './rule.ts';
+import { postponeIfClockIsUncompared } from './start-again.ts';
 import { startNodesOfOtherReleaseRule } from './start-nodes.ts';
 import { nodeStep, removeContainerOperation, stopOperation } from './step-builders.ts';
 import {
@@ -404,7 +405,7 @@ export function changeFrontendRolesRule(v: ClusterView): PlannerDecision | null 
   const aside: Operation = { kind: 'asideMetadata', host, reason: 'role' };
   if (!isNodeDown(first)) {
     return (
-      (first.service.role === 'observer' ? postponeIfWrongLeader(v) : null) ??
+      (first.service.role === 'observer' ? postponeIfWrongLeader(v) : postponeIfClockIsUncompared(v, first)) ??
       dropSecondOfTwo(v, first, { action: 'convert', reason, operations: [stopOperation(first), aside] }) ??
       stopFrontendIfQuorumHolds(v, first, {
         waveTitle: 'stop an FE to change its role',

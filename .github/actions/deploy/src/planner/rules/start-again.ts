@@ -49,8 +49,19 @@ export function postponeIfCouldNotStartAgain(
   nodes: readonly (FeNode | BeNode)[],
   container?: NextContainer,
 ): PlannerDecision | null {
+  return postponeStops(nodes, node => whyNodeCouldNotStartAgain(v, node, container));
+}
+
+/** For an FE that will join anew. The state of its old metadata does not matter then, but its clock does. */
+export const postponeIfClockIsUncompared = (v: ClusterView, node: FeNode): PlannerDecision | null =>
+  postponeStops([node], () => uncomparedClock(v, node));
+
+function postponeStops(
+  nodes: readonly (FeNode | BeNode)[],
+  whyNoStart: (node: FeNode | BeNode) => ReturnType<typeof whyNodeCouldNotStartAgain>,
+): PlannerDecision | null {
   const problems = nodes.flatMap(node => {
-    const why = whyNodeCouldNotStartAgain(v, node, container);
+    const why = whyNoStart(node);
     if (why === null) return [];
     const message = `${node.service.name} on ${node.host.address} is not stopped, because it could not start again. ${why.message}`;
     return asFailingPostponedChange(stopProblem(node, 'E_CANNOT_START', message, why.advice));

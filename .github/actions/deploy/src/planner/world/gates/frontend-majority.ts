@@ -1,5 +1,5 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
-import { allBackends, allFrontends, type ClusterView, type FeNode, isNodeDown, isNodeUp } from '../cluster-view.ts';
+import { allBackends, allFrontends, type ClusterView, isNodeDown, isNodeUp } from '../cluster-view.ts';
 import { whyNodeDoesNotCount } from '../health/cluster-health.ts';
 import { isVoter } from '../member-rows.ts';
 import { followersByRole } from '../quorum-by-roles.ts';
@@ -31,20 +31,11 @@ function unfitStandIns(v: ClusterView, address: string): ReadonlyMap<string, str
   return unfit;
 }
 
-/** An observer has no vote. But with a wrong clock it cannot join again, and only another FE's machine shows that. */
-function whyObserverMayNotReturn(v: ClusterView, node: FeNode): string | null {
-  const staysDown = v.request.intent === 'stop' || !v.frontends.includes(node);
-  return staysDown || v.frontends.some(other => other !== node && other.machine !== null)
-    ? null
-    : 'no machine of another FE answers, so it is unknown whether their clocks agree';
-}
-
 export function whyMajorityNeedsFrontend(v: ClusterView, { node: key }: GateNode): string | null {
   const node = allFrontends(v).find(candidate => candidate.key === key);
   if (node === undefined) return `${key} is not an FE of this cluster`;
   if (v.rows === null) return 'no leader answers, so it is unknown whether the other followers have a quorum';
-  if (node.row?.last_heartbeat === null || isNodeDown(node)) return null;
-  if (node.row?.role === 'OBSERVER') return whyObserverMayNotReturn(v, node);
+  if (node.row?.role === 'OBSERVER' || node.row?.last_heartbeat === null || isNodeDown(node)) return null;
   const followers = votingFrontendRows(v);
   const others = followers.filter(row => row.host !== node.host.address);
   const unfit = unfitStandIns(v, node.host.address);

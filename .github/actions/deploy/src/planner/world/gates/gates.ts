@@ -34,10 +34,7 @@ const gate = <Fields>(check: Check<Fields>) => check;
 const gates = {
   /** No cluster exists: every machine answered, and none has a trace of an FE or a BE. */
   'nothing-founded': gate<{ readonly founderAddress: string }>(whyFoundingIsForbidden),
-  /**
-   * Without this FE, the followers that are up, and that no health check rules out, are still a majority. An observer
-   * needs only a clock to compare with.
-   */
+  /** Without this FE, the followers that are up, and that no health check rules out, are still a majority. */
   'quorum-without': gate<GateNode>(whyMajorityNeedsFrontend),
   /** Like `quorum-without`, while no FE has a free connection: by the roles that the FEs name over HTTP. */
   'quorum-by-roles': gate<{ readonly address: string }>(whyMajorityByRolesNeedsFrontend),
