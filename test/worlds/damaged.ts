@@ -11,7 +11,7 @@ import { newBackendRow, updateFeData, updateMachine } from '#deploy/planner/worl
 import { majority } from '#deploy/planner/world/gates/frontend-majority.ts';
 import type { FeData, LostFolder } from '#deploy/planner/world/node-data.ts';
 import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
-import { isStoragePath, nodeServicesOf } from '#deploy/planner/world/placement.ts';
+import { isProxyOrMonitoringService, isStoragePath, nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import type { ClusterStatusRows } from '#deploy/planner/world/status-rows.ts';
 import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '#deploy/planner/world/upgrade-overrides.ts';
 import { findNodeContainer, findReachedMachine, nodeKey, type World } from '#deploy/planner/world/world.ts';
@@ -365,6 +365,7 @@ function replaced(world: World, host: string, service: string): World {
 
 /** Plays a node that answers nobody. The leader has noticed it; if the node itself led, it leads no more. */
 export function quiet(world: World, host: string, service: string): World {
+  if (isProxyOrMonitoringService(service)) return world;
   const answers = { ...world.node_answers, [nodeKey(host, service)]: knownValue(false) };
   if (!world.cluster.known) return { ...world, node_answers: answers };
   const rows = world.cluster.value;

@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import type { ClusterJson, CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { PlannerIntent } from '#deploy/base/verbs.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { updateMachine } from '#deploy/planner/world/build-world.ts';
@@ -89,10 +89,18 @@ function withBadReplica(world: World, at: number): World {
   return withTablets(world, ...spoiled);
 }
 
+/** Plays a BE that the leader's heartbeats no longer reach, although it may still answer us. */
+function withBackendCalledDead(world: World, at: number): World {
+  if (!world.cluster.known) return world;
+  const rows = world.cluster.value;
+  const backends = rows.backends.map((row, index, all) => (index === at % all.length ? { ...row, alive: false } : row));
+  return { ...world, cluster: knownValue({ ...rows, backends }) };
+}
+
 const FAULTS = [
   ...(['no-room', 'far-behind', 'wrong-clock', 'bad-replica', 'late-replicas', 'silent', 'unreachable'] as const),
   ...(['answer-lost', 'blacklisted', 'storage-lost', 'storage-lost-unnoticed', 'older-copy', 'row-late'] as const),
-  ...(['container-removed', 'partial-metadata', 'reinstalled'] as const),
+  ...(['container-removed', 'partial-metadata', 'reinstalled', 'called-dead'] as const),
 ];
 
 interface Fault {
@@ -103,6 +111,7 @@ interface Fault {
 function withFault(desired: ClusterJson, world: World, { kind, at }: Fault): World {
   if (kind === 'bad-replica') return withBadReplica(world, at);
   if (kind === 'late-replicas') return withLateReplicas(world);
+  if (kind === 'called-dead') return withBackendCalledDead(world, at);
   if (kind !== 'wrong-clock') return damaged(desired, { world, downMachinesByAddress: {} }, { kind, at }).world;
   // Two clocks that are wrong in the same way would agree with each other.
   const index = at % desired.hosts.length;
@@ -121,10 +130,19 @@ function contributionOf(desired: ClusterJson, world: World, { host, service }: T
     return disks.some(({ free_bytes }) => free_bytes < 5e9) ? 'answers' : 'votes';
   }
   if (machine?.be[service]?.storage === 'empty') return 'answers';
-  const id = allBackends(readOnlyView(desired, world)).find(node => node.key === nodeKey(host, service))?.row?.id ?? '';
+  const row = allBackends(readOnlyView(desired, world)).find(node => node.key === nodeKey(host, service))?.row;
   const groups = world.replicas.known ? world.replicas.value.unhealthy : [];
-  return `serves, but for ${groups.filter(group => group.flawed_backend_ids.includes(id)).length} replicas`;
+  const flawed = groups.filter(group => group.flawed_backend_ids.includes(row?.id ?? '')).length;
+  // StarRocks sends no read and no write to a BE that it calls dead.
+  return `${row?.alive === false ? 'only stores' : 'serves'} all but ${flawed} of its replicas`;
 }
+
+/** A fault that only hides the rows or the replicas has taken nothing for certain. */
+const withLastKnownFacts = (before: World, after: World): World => ({
+  ...after,
+  cluster: after.cluster.known ? after.cluster : before.cluster,
+  replicas: after.replicas.known ? after.replicas : before.replicas,
+});
 
 /** Whether an FE has gone down that may have had BEs on its blacklist. The list ends with it, so that is a cure. */
 const endsBlacklist = (before: World, after: World): boolean =>
@@ -221,7 +239,7 @@ export function checkRefusedStops(property: StopProperty, seed: number, wanted: 
             other !== world &&
             !endsBlacklist(world, other) &&
             !electsLaggard(world, other) &&
-            keepsContribution(other.replicas.known ? other : { ...other, replicas: world.replicas }),
+            keepsContribution(withLastKnownFacts(world, other)),
         );
     for (const [what, other] of property === 'hidden fact' ? hidings(world) : worse()) {
       worlds += 1;
