@@ -1,7 +1,7 @@
 import { type Advice, byHand, manualWay, way, worded } from '#compiler/health/way-out.ts';
 import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../world/cluster-view.ts';
 import { dataFoldersOf } from '../world/data-moves.ts';
-import { foreignContainerPrefix, type HandMadeContainer } from '../world/observed-machine.ts';
+import { foreignContainerPrefix, type HandMadeContainer, handMadeContainerOf } from '../world/observed-machine.ts';
 import { declaredAndReportedPorts, isComputeService } from '../world/placement.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
@@ -15,8 +15,8 @@ interface AdoptionCandidate {
 
 const adoptionCandidates = (v: ClusterView): AdoptionCandidate[] =>
   [...v.frontends, ...v.backends].flatMap((node): AdoptionCandidate[] => {
-    const handMadeContainer = node.machine?.hand_made_containers.find(one => one.service === node.service.name);
-    return !isSelectedAndReachable(node) || handMadeContainer === undefined || node.container !== null
+    const handMadeContainer = handMadeContainerOf(node.machine, node.service.name);
+    return !isSelectedAndReachable(node) || handMadeContainer === null || node.container !== null
       ? []
       : [{ node, handMadeContainer }];
   });

@@ -12,7 +12,7 @@ import {
   isSelectedAndReachable,
   staleFiles,
 } from '../world/cluster-view.ts';
-import type { ObservedMachine } from '../world/observed-machine.ts';
+import { handMadeContainerOf, type ObservedMachine } from '../world/observed-machine.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { runStepsDecisionOrNull } from './rule.ts';
 import { machineStep, pullImageOperation, uploadFilesOperation } from './step-builders.ts';
@@ -72,6 +72,6 @@ function lacksSomething(v: ClusterView, node: FeNode | BeNode): boolean {
 const needsUpload = (v: ClusterView, node: FeNode | BeNode, machine: ObservedMachine): boolean =>
   !machine.staged_digests.includes(node.host.digest) &&
   (startsAnew(v, node) ||
-    machine.hand_made_containers.some(one => one.service === node.service.name) ||
+    handMadeContainerOf(machine, node.service.name) !== null ||
     takesNewConfLive(v, node) ||
     filesReplaceableWithoutRestart(v, node.host, machine).length > 0);

@@ -7,7 +7,7 @@ import { blacklistEntriesForBackend, blacklistedIds } from './blacklists.ts';
 import { hasHeartbeatSince, isVoter, missesHeartbeats, newestHeartbeat } from './member-rows.ts';
 import { memoize } from './memoize.ts';
 import type { FeData } from './node-data.ts';
-import type { Container, ObservedMachine } from './observed-machine.ts';
+import { type Container, handMadeContainerOf, type ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './placement.ts';
 import { countUnhealthyTablets } from './replica-map.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from './status-rows.ts';
@@ -469,12 +469,13 @@ export function lacksTabletsThatLeaderCounts(node: ClusterNode): boolean {
 export const isAtRest = (node: ClusterNode): boolean =>
   node.answersRequests !== true &&
   !isContainerRunning(node) &&
-  node.machine?.hand_made_containers.some(({ service }) => service === node.service.name) === false;
+  node.machine !== null &&
+  handMadeContainerOf(node.machine, node.service.name) === null;
 
 /** Whether no deploy has reached the node yet: it has neither a container nor data, and never was a member. */
 export function wasNodeNeverDeployed({ machine, service, container, row }: ClusterNode): boolean {
   if (machine === null || container !== null || row !== null) return false;
-  if (machine.hand_made_containers.some(one => one.service === service.name)) return false;
+  if (handMadeContainerOf(machine, service.name) !== null) return false;
   if (service.kind === 'fe') return machine.fe.metadata === 'empty' && machine.fe.state.joined_cluster_id === null;
   const data = machine.be[service.name];
   return data === undefined || (data.storage === 'empty' && data.joined_cluster_id === null);

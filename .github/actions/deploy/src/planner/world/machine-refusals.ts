@@ -5,7 +5,7 @@
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { findDataCopyByPath, pendingDataMoves } from './data-moves.ts';
 import { declaredHostAt, type MachineOperation, machineOperationDefinition } from './machine-operations.ts';
-import type { Container, ObservedMachine } from './observed-machine.ts';
+import { type Container, handMadeContainerOf, type ObservedMachine } from './observed-machine.ts';
 import { type Operation, operationText } from './operation.ts';
 import { allServicesOf, nodeServicesOf } from './placement.ts';
 import { findReachedMachine, type World } from './world.ts';
@@ -94,7 +94,7 @@ function whyNotActivated(
   const host = declaredHostAt(desired, operation.host);
   const container = containerOf(machine, service);
   if (container?.digest === digest && runs(container)) return null;
-  if (machine.hand_made_containers.some(one => one.service === service)) return 'a person has made its container';
+  if (handMadeContainerOf(machine, service) !== null) return 'a person has made its container';
   const node = nodeServicesOf(host).find(({ name }) => name === service);
   const uncopied = (node === undefined ? [] : pendingDataMoves(node, machine)).find(
     ({ newFolder }) => findDataCopyByPath(machine, newFolder)?.state !== 'whole',

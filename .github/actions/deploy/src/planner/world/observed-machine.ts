@@ -185,3 +185,6 @@ export interface Disk {
   /** Where this file system is mounted: `/` for the root disk. Absent if the machine does not tell. */
   readonly mount_point?: string;
 }
+
+export const handMadeContainerOf = (machine: ObservedMachine | null, service: ServiceName): HandMadeContainer | null =>
+  machine?.hand_made_containers.find(one => one.service === service) ?? null;

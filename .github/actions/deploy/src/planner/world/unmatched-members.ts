@@ -27,7 +27,7 @@ import {
 } from './cluster-view.ts';
 import { memberEndpoint, nodeKindOfMember, renameHostSql } from './member-rows.ts';
 import { memoize } from './memoize.ts';
-import type { DeployMarker, ObservedMachine } from './observed-machine.ts';
+import { type DeployMarker, handMadeContainerOf, type ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, isComputeService, servicePlacementsOf } from './placement.ts';
 import {
   type BackendRow,
@@ -162,7 +162,7 @@ function mayBeRowOf(v: ClusterView, node: FeNode | BeNode, row: FrontendRow | Ba
   if (address !== undefined) return address === resolvedIpOf(v.rows ?? {}, node.host.address);
   const { machine, service } = node;
   if (machine === null) return true;
-  const isThere = node.container !== null || machine.hand_made_containers.some(one => one.service === service.name);
+  const isThere = node.container !== null || handMadeContainerOf(machine, service.name) !== null;
   return isThere && nodeDataMatchesClusterId(v, node) && !(row.alive && node.answersRequests === false);
 }
 
