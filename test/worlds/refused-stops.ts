@@ -10,18 +10,20 @@ import { decideNext } from '#deploy/planner/plan/next.ts';
 import { updateMachine } from '#deploy/planner/world/build-world.ts';
 import { allBackends, buildView, initialRunProgress, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { leaderRow } from '#deploy/planner/world/member-rows.ts';
+import type { Disk } from '#deploy/planner/world/observed-machine.ts';
 import { recordOperationInRunProgress, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import { allTabletGroups } from '#deploy/planner/world/replica-map.ts';
 import { type PlannerDecision, stoppedNodes } from '#deploy/planner/world/step.ts';
 import {
+  findNodeContainer,
   findReachedMachine,
   isNodeResponding,
   nodeKey,
   reachedMachines,
   type World,
 } from '#deploy/planner/world/world.ts';
-import { tabletOn, withLateReplicas, withMachine, withTablets } from '../unit/planner/plan/worlds.ts';
+import { tabletOn, withLateReplicas, withMachine, withoutRoom, withTablets } from '../unit/planner/plan/worlds.ts';
 import { damaged } from './damaged.ts';
 import { recipe } from './recipe.ts';
 import { triple } from './triple.ts';
@@ -67,12 +69,21 @@ function* withOneFactHidden(part: unknown, path: string): Generator<readonly [wh
     for (const [what, changed] of withOneFactHidden(inner, `${path}.${key}`)) yield [what, { ...part, [key]: changed }];
 }
 
-function* hidings(world: World): Generator<readonly [what: string, world: World]> {
+/** A healthy machine of the model has no disk, so this takes the one that `withoutRoom` gives to its FE. */
+function withDiskSizeHidden(desired: ClusterJson, world: World, host: string): World {
+  const sizeless = (disks: readonly Disk[] = []) => disks.map(disk => ({ ...disk, free_bytes: 0, total_bytes: 0 }));
+  return withMachine(withoutRoom(desired, world, host), host, one => ({
+    ...one,
+    disks: sizeless(one.disks),
+    disks_of_old_folders: sizeless(one.disks_of_old_folders),
+  }));
+}
+
+function* hidings(desired: ClusterJson, world: World): Generator<readonly [what: string, world: World]> {
   yield* withOneFactHidden(world, 'world') as Generator<readonly [string, World]>;
   for (const [host, { disks }] of reachedMachines(world.hosts)) {
-    const sizeless = disks.map(disk => ({ ...disk, free_bytes: 0, total_bytes: 0 }));
-    if (disks.length > 0)
-      yield [`the disks of ${host}`, withMachine(world, host, one => ({ ...one, disks: sizeless }))];
+    if (disks.length > 0 || findNodeContainer(world.hosts, nodeKey(host, 'starrocks-fe')) !== undefined)
+      yield [`the disks of ${host}`, withDiskSizeHidden(desired, world, host)];
   }
 }
 
@@ -241,7 +252,7 @@ export function checkRefusedStops(property: StopProperty, seed: number, wanted: 
             !electsLaggard(world, other) &&
             keepsContribution(withLastKnownFacts(world, other)),
         );
-    for (const [what, other] of property === 'hidden fact' ? hidings(world) : worse()) {
+    for (const [what, other] of property === 'hidden fact' ? hidings(desired, world) : worse()) {
       worlds += 1;
       if (refusalOfStop(desired, other, target, one.intent) === null)
         throw new Error(
