@@ -10,7 +10,6 @@ import { decideNext } from '#deploy/planner/plan/next.ts';
 import { updateMachine } from '#deploy/planner/world/build-world.ts';
 import { allBackends, buildView, initialRunProgress, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { leaderRow } from '#deploy/planner/world/member-rows.ts';
-import type { Disk } from '#deploy/planner/world/observed-machine.ts';
 import { recordOperationInRunProgress, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import { allTabletGroups } from '#deploy/planner/world/replica-map.ts';
@@ -71,7 +70,7 @@ function* withOneFactHidden(part: unknown, path: string): Generator<readonly [wh
 
 /** A healthy machine of the model has no disk, so this takes the one that `withoutRoom` gives to its FE. */
 function withDiskSizeHidden(desired: ClusterJson, world: World, host: string): World {
-  const sizeless = (disks: readonly Disk[] = []) => disks.map(disk => ({ ...disk, free_bytes: 0, total_bytes: 0 }));
+  const sizeless = <T>(disks: readonly T[] = []) => disks.map(disk => ({ ...disk, free_bytes: 0, total_bytes: 0 }));
   return withMachine(withoutRoom(desired, world, host), host, one => ({
     ...one,
     disks: sizeless(one.disks),
