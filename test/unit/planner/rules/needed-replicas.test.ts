@@ -6,14 +6,19 @@ import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { buildView, initialRunProgress, type RunRequest, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
 import type { World } from '#deploy/planner/world/world.ts';
+import { quiet } from '../../../worlds/damaged.ts';
 import {
   cluster,
   deployed,
+  emptyMachine,
   everything,
   meets,
   plannedSteps,
   tabletOn,
   withLateReplicas,
+  withMachine,
+  withoutFrontend,
+  withRows,
   withTablets,
 } from '../plan/worlds.ts';
 
@@ -97,6 +102,34 @@ it('no BE stops while a live FE cannot be asked for its blacklist, until its mac
     node_answers: { ...world.node_answers, '10.0.0.3/starrocks-fe': lost },
   };
   expect([false, true].map(maintenance => decide(cut, 'restart', of(maintenance)).kind)).toEqual(['blocked', 'wave']);
+});
+
+it('an FE without a row holds back a BE only if it may be a member by another name', () => {
+  const desired = cluster([{}, {}, {}, { fe: 'observer', be: 0 }]);
+  const [world, lost] = [deployed(desired), unknownWithReason('no route')];
+  const unasked = { ...world, node_answers: { ...world.node_answers, '10.0.0.4/starrocks-fe': lost } };
+  const why = (one: World) =>
+    whyGateFails({ kind: 'replicas-without', nodes: ['10.0.0.1/starrocks-be'] }, readOnlyView(desired, one));
+  for (const one of [unasked, { ...unasked, hosts: { ...world.hosts, '10.0.0.4': lost } }]) {
+    const renamed = withRows(one, rows => ({
+      ...rows,
+      frontends: rows.frontends.map(row => (row.host === '10.0.0.4' ? { ...row, host: 'fe4.example' } : row)),
+    }));
+    expect(why(renamed)).toContain('the FE 10.0.0.4 has on its blacklist');
+    expect(why(withoutFrontend(one, '10.0.0.4'))).toBeNull();
+  }
+});
+
+it('no BE stops while the replicas of a reinstalled machine are rebuilt', () => {
+  const five = cluster([{}, {}, {}, { fe: null }, { fe: null }], { default_replication_num: 5 });
+  const filled = withRows(deployed(five), rows => ({
+    ...rows,
+    backends: rows.backends.map(row => ({ ...row, tablet_num: 1 })),
+  }));
+  const lacking = withTablets(filled, tabletOn([1, 2, 3, 4], { wanted_replicas: 5 }));
+  const dead = quiet(lacking, '10.0.0.5', 'starrocks-be');
+  expect(decide(dead, 'restart', five).kind).toBe('wave');
+  expect(decide(withMachine(dead, '10.0.0.5', emptyMachine), 'restart', five).kind).toBe('wait');
 });
 
 it('without a leader, the other nodes do not count as healthy', () => {

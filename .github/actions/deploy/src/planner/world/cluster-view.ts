@@ -121,11 +121,14 @@ export function initialRunProgress(world: World): MutableRunProgress {
  */
 const mayLackReplicasForAWhile = (world: World): boolean =>
   backendsWithEmptiedFolder(world).length > 0 ||
-  (world.cluster.known ? world.cluster.value.backends : []).some(({ host, is_compute_node }) => {
+  (world.cluster.known ? world.cluster.value.backends : []).some(({ host, alive, tablet_num, is_compute_node }) => {
     const machine = world.hosts[host];
     if (machine === undefined || is_compute_node === true) return false;
-    if (machine.known) return Object.values(machine.value.be).some(data => data?.blacklisted_on_fes !== undefined);
-    return machine !== IN_MAINTENANCE;
+    if (!machine.known) return machine !== IN_MAINTENANCE;
+    const backends = Object.values(machine.value.be);
+    // A reinstalled machine has lost the record of its folders too.
+    if (!alive && tablet_num > 0 && backends.every(data => data?.storage === 'empty')) return true;
+    return backends.some(data => data?.blacklisted_on_fes !== undefined);
   });
 
 const backendsWithEmptiedFolder = ({ hosts }: World): string[] =>

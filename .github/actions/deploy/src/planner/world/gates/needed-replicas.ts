@@ -80,7 +80,10 @@ export function findReplicaObstacle(
   // StarRocks repairs no replica on a BE that it calls dead. If a restart is the cure, that wait would never end.
   const isAnyAlive = wave.some(node => node.row?.alive === true);
   if (isAnyAlive && count > before)
-    return { kind: 'unhealthy', reason: `${count} tablets are unhealthy, compared with ${before} before this run` };
+    return {
+      kind: 'unhealthy',
+      reason: `${plural(count, 'tablet is', 'tablets are')} unhealthy, compared with ${before} before this run`,
+    };
   // `allow_outage` accepts an outage that no order avoids, and not one that only saves time.
   if (v.desired.allow_outage && awayCount === 1) return null;
   const damaged = obstacleIn(unhealthy, 'unhealthy');

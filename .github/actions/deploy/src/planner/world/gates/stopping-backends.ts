@@ -10,7 +10,6 @@ import {
   type FeNode,
   holdsNoTablets,
   isComputeNode,
-  isContainerRunning,
   isNodeDown,
   isNodeUp,
   undeclaredBackendMembers,
@@ -103,8 +102,12 @@ const blacklistClauses = (v: ClusterView, keys: readonly string[]): string =>
 
 /** An FE that the run cannot ask may still serve clients. With `maintenance: true`, a person has vouched for it. */
 function unreadBlacklist(v: ClusterView): string | null {
+  const rows = v.rows?.frontends ?? [];
+  // An FE without a row is no member, unless the leader knows it by another name.
+  const mayHaveOtherName = () =>
+    rows.some(row => row.alive && allFrontends(v).every(node => node.host.address !== row.host));
   const seemsAlive = (node: FeNode): boolean =>
-    v.rows?.frontends.find(row => row.host === node.host.address)?.alive ?? isContainerRunning(node);
+    rows.find(row => row.host === node.host.address)?.alive ?? (mayHaveOtherName() && !isNodeDown(node));
   const unasked = allFrontends(v).find(
     node => !node.host.maintenance && node.answersRequests === null && seemsAlive(node),
   );
