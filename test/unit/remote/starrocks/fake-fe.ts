@@ -29,6 +29,7 @@ export interface FakeFe {
   readonly sessions: string[];
   /** Every other statement that arrived. */
   readonly statements: string[];
+  readonly roundTrips: () => number;
   /** Connections that are open now. */
   readonly open: () => number;
   readonly connect: () => Promise<Duplex>;
@@ -70,7 +71,7 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
   const sockets = new Set<Socket>();
   const answerSession: FakeFe['answerSession'] = () => 'ok';
   const fe = { password: '', missing: '', answer, answerSession, sessions: [] as string[], statements: [] as string[] };
-  let id = 0;
+  let [id, packets] = [0, 0];
   const server = createServer(connection => {
     const side = connection as unknown as ServerSide;
     // mysql2 writes each packet by itself: otherwise every answer waits 40 ms for an acknowledgement.
@@ -103,10 +104,16 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
     });
     // StarRocks names utf8mb3, and sends all of UTF-8.
     side.serverConfig.encoding = 'utf8';
-    const take = (sql: string) => {
-      const isOfSession = /^SET \w+ = .*, sql_select_limit = /.test(sql);
-      (isOfSession ? fe.sessions : fe.statements).push(sql);
-      respond(side, isOfSession ? fe.answerSession(sql) : fe.answer(sql));
+    const take = (text: string) => {
+      packets += 1;
+      const batch = text.split('\n;');
+      for (const [at, sql] of batch.entries()) {
+        const isOfSession = /^SET \w+ = .*, sql_select_limit = /.test(sql);
+        (isOfSession ? fe.sessions : fe.statements).push(sql);
+        const answer = isOfSession ? fe.answerSession(sql) : fe.answer(sql);
+        respond(side, answer, at < batch.length - 1 ? MORE_RESULTS_EXIST : 0);
+        if (typeof answer === 'string' || 'error' in answer) return;
+      }
     };
     side.on('query', take);
     // mysql2's server tells of the text `SET …` as of a statement to prepare.
@@ -120,6 +127,7 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
   const port = typeof address === 'object' && address !== null ? address.port : 0;
   return Object.assign(fe, {
     port,
+    roundTrips: () => packets,
     open: () => sockets.size,
     connect: () => dial(port),
     async close() {
@@ -129,7 +137,7 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
   });
 }
 
-function respond(side: ServerSide, answer: Answer): void {
+function respond(side: ServerSide, answer: Answer, status = 0): void {
   if (answer === 'cut') side.stream.destroy();
   else if (answer === 'ok') side.writeOk();
   else if (answer === 'two results') {
@@ -140,8 +148,11 @@ function respond(side: ServerSide, answer: Answer): void {
   else if (answer !== 'hang' && 'sent' in answer) {
     side.writeColumns(columns(answer.columns));
     for (const row of answer.sent) side.writeTextRow(row);
-    side.writeEof();
-  } else if (answer !== 'hang') side.writeTextResult([...answer], columns(Object.keys(answer[0] ?? { empty: '' })));
+    side.writeEof(0, status);
+  } else if (answer !== 'hang') {
+    const names = Object.keys(answer[0] ?? { empty: '' });
+    respond(side, { columns: names, sent: answer.map(row => names.map(name => row[name] as string)) }, status);
+  }
 }
 
 const columns = (names: readonly string[]) =>

@@ -300,6 +300,15 @@ describe('a further reading of a large catalog', () => {
 });
 
 describe('the health checks of tablets', () => {
+  it('ask for several tables in one round trip, which a gate never does', async () => {
+    const { fe, read, findings } = await leaderIn('bad: marked');
+    const saved = () => fe.sessions.length + fe.statements.length - fe.roundTrips();
+    await read();
+    expect(saved()).toBe(0);
+    await findings();
+    expect(saved()).toBeGreaterThan(3);
+  });
+
   it('take one statement on a healthy cluster', async () => {
     const { findings, fe } = await leaderIn('healthy');
     expect([await findings(), fe.statements]).toEqual([[], [SHOW_STATISTIC]]);

@@ -4,7 +4,7 @@ import { withDeadline } from '../../base/async-limits.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
 import { collectTextRows, onShortRow } from './row-packets.ts';
 import { type SqlRow, unreadableAnswerError } from './rows.ts';
-import { isSingleStatement } from './split-statements.ts';
+import { isSelfContained, isSingleStatement } from './split-statements.ts';
 import { classifySqlError, SqlFailure, STARROCKS_ANSWERS } from './sql-failure.ts';
 
 export interface SqlCredentials {
@@ -25,6 +25,8 @@ export interface SqlConnection {
    * @throws SqlFailure; a connection that timed out or was cut stays closed
    */
   query(sql: string): Promise<SqlRow[]>;
+  /** Like `query` for each statement, in one round trip and one time limit. The first error fails them all. */
+  readonly queryTogether?: (statements: readonly string[]) => Promise<SqlRow[][]>;
   /** Closes the connection. A statement that is still waiting for its answer fails. */
   close(): void;
 }
@@ -57,24 +59,26 @@ function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure
 /** StarRocks sends the row of a missing replica without its last two values (MetadataViewer.java). */
 const STATEMENT_WITH_SHORT_ROWS = 'ADMIN SHOW REPLICA STATUS ';
 
-function queryRows(connection: Connection, sql: string, asker: ErrorContext): Promise<SqlRow[]> {
+/** Sends the statements in one packet, and returns the rows of each. */
+function queryRows(connection: Connection, statements: readonly string[], asker: ErrorContext): Promise<SqlRow[][]> {
   return new Promise((resolve, reject) => {
     // Do not quote the text: it may hold a secret that only the caller knows.
-    if (!isSingleStatement(sql))
+    if (!statements.every(statements.length === 1 ? isSingleStatement : isSelfContained))
       throw new SqlFailure(
         'several-statements',
         'A statement was not sent, because StarRocks could read it as several.',
       );
+    const sql = statements.join('\n;');
     const unreadable = (what: string) => reject(unreadableAnswerError(redactText(sql, asker.secrets), what));
-    const query = connection.query(sql, (error, _rows, fields) => {
+    const query = connection.query(sql, error => {
       if (error !== null) return reject(toSqlFailure(error, asker));
-      // For several results, mysql2 gives a list with the columns of each.
-      if (fields?.some(field => field?.name === undefined)) return unreadable('has several results');
-      if (answer.hasShortRow && !sql.startsWith(STATEMENT_WITH_SHORT_ROWS))
+      if (answers.length !== statements.length)
+        return unreadable(answers.length > statements.length ? 'has several results' : 'has too few results');
+      if (answers.some(({ hasShortRow }, at) => hasShortRow && !statements[at]?.startsWith(STATEMENT_WITH_SHORT_ROWS)))
         return unreadable('has a row with fewer values than columns');
-      resolve(answer.rows);
+      resolve(answers.map(({ rows }) => rows));
     });
-    const answer = collectTextRows(query);
+    const answers = collectTextRows(query);
   });
 }
 
@@ -131,7 +135,8 @@ export async function logInOverStream(
   return {
     id: connection.threadId ?? 0,
     isClosed: () => stream.destroyed || stream.readableEnded,
-    query: sql => limited(queryRows(connection, sql, asker), name(sql)),
+    query: async sql => (await limited(queryRows(connection, [sql], asker), name(sql)))[0] ?? [],
+    queryTogether: statements => limited(queryRows(connection, statements, asker), `${statements.length} statements`),
     answer: sql => streamStatement({ connection, stream }, sql, onShortRow),
     close,
   };

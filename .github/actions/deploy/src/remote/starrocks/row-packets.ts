@@ -31,13 +31,16 @@ interface TextRows {
 /**
  * Reads the rows in the place of mysql2, which expects a value for each column, and decodes each one through iconv.
  * All values stay text: types would round large ids and shift times into the runner's time zone.
- * @returns an answer that is complete when the query has ended
+ * @returns one answer for each result, complete when the query has ended
  */
-export function collectTextRows(query: Query): TextRows {
-  const answer: TextRows = { rows: [], hasShortRow: false };
+export function collectTextRows(query: Query): readonly TextRows[] {
+  const answers: TextRows[] = [];
+  let answer: TextRows = { rows: [], hasShortRow: false };
   let names: readonly string[] = [];
   let nulls: SqlRow = {};
   query.on('fields', (fields: readonly { readonly name: string }[] = []) => {
+    answer = { rows: [], hasShortRow: false };
+    answers.push(answer);
     names = fields.map(({ name }) => name);
     nulls = Object.fromEntries(names.map(name => [name, 'NULL']));
   });
@@ -67,5 +70,5 @@ export function collectTextRows(query: Query): TextRows {
   // V8 creates a function that is written straight into a property in its old generation, where it would keep all rows
   // of the answer until the next full collection.
   reader.row = read;
-  return answer;
+  return answers;
 }

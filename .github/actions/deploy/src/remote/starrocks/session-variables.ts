@@ -84,6 +84,7 @@ export async function withOwnVariables(sql: SqlConnection, settings: SessionSett
   await setAll();
   return {
     close: () => sql.close(),
+    ...(sql.queryTogether && { queryTogether: sql.queryTogether }),
     async query(statement) {
       const rows = await sql.query(statement);
       if (/^set global /i.test(statement)) await setAll();

@@ -71,7 +71,11 @@ export function splitStatements(text: string): SplitSqlResult {
  */
 export function isSingleStatement(text: string): boolean {
   const body = text.trimEnd().replace(/;$/, '');
-  if (!body.includes(';')) return true;
+  return !body.includes(';') || isSelfContained(body);
+}
+
+/** Whether every lexer finds no end of a statement in this text, and no token that would reach into a next line. */
+export function isSelfContained(body: string): boolean {
   // The line break ends a last comment. Only an unclosed token can swallow the mark after it.
   const parts = Array.from(`${body}\n.`.matchAll(PART), ([part]) => part);
   return parts.at(-1) === '.' && parts.every(part => /^(['"`]|--|\/\*)/.test(part) || !/[;#\\]|\$\$/.test(part));

@@ -79,5 +79,5 @@ export class SqlSession<Connection extends SqlConnection = SqlConnection> {
   }
 }
 
-const isUnanswered = (error: unknown): boolean =>
+export const isUnanswered = (error: unknown): boolean =>
   !(error instanceof SqlFailure) || error.kind === 'timeout' || error.kind === 'closed';

@@ -1,10 +1,12 @@
 import { STATISTICS_DATABASE } from '#compiler/contract/cluster-json.ts';
+import { withBatchedReads } from '../batched-reads.ts';
 import type { SqlConnection } from '../client.ts';
 import { listDatabases, readDataTables } from '../databases.ts';
 import { FORWARD_TO_LEADER } from '../probe-statements.ts';
 import type { ListedDataTable } from '../replicas.ts';
 import { emptyRowsOnNotFoundError } from '../sql-failure.ts';
 import { SqlSession } from '../sql-session.ts';
+import { REPLICAS_PER_STATEMENT } from './table-tablets.ts';
 
 /** Opens a connection that the leader answers, because a follower may lag. Its owner closes it. */
 export type OpenLeaderConnection = () => Promise<SqlConnection>;
@@ -46,24 +48,49 @@ async function connectionsForDistance(sql: SqlConnection): Promise<number> {
   return Math.ceil(roundTripMs / WORK_PER_TABLE_MS);
 }
 
-/**
- * Runs `ask` for every table. Returns the answers in no order.
- * @param atOnce how many statements the leader may work on at the same time
- */
+/** How hard a sweep works the leader. */
+export interface SweepPace {
+  /** How many statements the leader may work on at the same time. */
+  readonly statementsAtOnce: number;
+  /** How many small tables may share a round trip. */
+  readonly tablesPerBatch: number;
+}
+
+const GENTLE: SweepPace = { statementsAtOnce: 1, tablesPerBatch: 1 };
+
+/** A batch of several tables has no more replicas than one statement may list, so it needs no more memory. */
+function* batchesOf(tables: readonly ListedDataTable[], most: number): Generator<ListedDataTable[]> {
+  let [batch, replicas]: [ListedDataTable[], number] = [[], 0];
+  for (const table of tables) {
+    const fits = batch.length < most && replicas + table.replicaCount <= REPLICAS_PER_STATEMENT;
+    if (batch.length > 0 && !fits) {
+      yield batch;
+      [batch, replicas] = [[], 0];
+    }
+    batch.push(table);
+    replicas += table.replicaCount;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Runs `ask`, which must only read, for every table. Returns the answers in no order. */
 export async function queryEachTable<T>(
   { sql, open }: LeaderConnections,
   tables: readonly ListedDataTable[],
   ask: (sql: SqlConnection, table: ListedDataTable) => Promise<T>,
-  atOnce = 1,
+  { statementsAtOnce, tablesPerBatch }: SweepPace = GENTLE,
 ): Promise<T[]> {
-  const left = tables[Symbol.iterator]();
+  const left = [...batchesOf(tables, tablesPerBatch)].values();
   const answers: T[] = [];
   const work = async (own: SqlConnection): Promise<void> => {
     // All connections take from the same iterator.
-    for (const table of left) answers.push(await ask(own, table));
+    for (const batch of left) {
+      const shared = batch.length > 1 ? withBatchedReads(own) : own;
+      answers.push(...(await Promise.all(batch.map(table => ask(shared, table)))));
+    }
   };
   const useful = Math.min(MOST_CONNECTIONS, Math.ceil(tables.length / TABLES_PER_CONNECTION));
-  const further = useful > 1 ? Math.min(useful, atOnce * (await connectionsForDistance(sql))) - 1 : 0;
+  const further = useful > 1 ? Math.min(useful, statementsAtOnce * (await connectionsForDistance(sql))) - 1 : 0;
   // If an FE has no further connection to give, the first one asks for all tables.
   await Promise.all([work(sql), ...Array.from({ length: further }, () => open().then(work, () => undefined))]);
   return answers;

@@ -4,12 +4,12 @@ import { qualifiedTableName } from '../../../planner/world/replica-map.ts';
 import type { BackendRow } from '../../../planner/world/status-rows.ts';
 import type { SqlConnection } from '../client.ts';
 import type { ListedDataTable } from '../replicas.ts';
-import { isTableOfUser, type LeaderConnections, queryEachTable } from './each-table.ts';
+import { isTableOfUser, type LeaderConnections, queryEachTable, type SweepPace } from './each-table.ts';
 import type { TabletStatistic } from './statistic.ts';
 import { readSweepContext, TableTablets, type TabletReplica } from './table-tablets.ts';
 
 /** A person waits for this sweep, and it happens once, on a cluster that is in trouble already. */
-const STATEMENTS_AT_ONCE = 3;
+const HURRIED: SweepPace = { statementsAtOnce: 3, tablesPerBatch: 16 };
 
 export const NO_TABLET_TROUBLES: TabletTroubles = { unreadable: {}, lacking_replica: {}, in_error_state: {} };
 
@@ -37,7 +37,7 @@ export async function readTabletTroubles(
     const lacking_replica = statistic.unhealthyDatabases.has(table.database) ? found.lacking_replica : 0;
     return { ...found, lacking_replica, name: qualifiedTableName(table) };
   };
-  const counts = await queryEachTable(leader, tables.filter(isTableOfUser), count, STATEMENTS_AT_ONCE);
+  const counts = await queryEachTable(leader, tables.filter(isTableOfUser), count, HURRIED);
   const byTable = (kind: keyof TabletTroubles): TabletsByTable =>
     Object.fromEntries(counts.filter(one => one[kind] > 0).map(one => [one.name, one[kind]]));
   return {

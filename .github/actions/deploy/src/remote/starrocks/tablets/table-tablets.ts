@@ -41,7 +41,7 @@ export interface SweepContext {
 }
 
 /** A statement holds the read lock of its database while it makes its rows, so a large table is read in parts. */
-const REPLICAS_PER_STATEMENT = 5000;
+export const REPLICAS_PER_STATEMENT = 5000;
 
 /** Returns the statement that lists the replicas of a table. @param partitions null for all */
 export const showReplicaStatusStatement = (table: DataTable, partitions: readonly string[] | null): string =>
