@@ -6,10 +6,12 @@ import { FORWARD_TO_LEADER } from '../probe-statements.ts';
 import type { ListedDataTable } from '../replicas.ts';
 import { emptyRowsOnNotFoundError } from '../sql-failure.ts';
 import { SqlSession } from '../sql-session.ts';
-import { REPLICAS_PER_STATEMENT } from './table-tablets.ts';
 
 /** Opens a connection that the leader answers, because a follower may lag. Its owner closes it. */
 export type OpenLeaderConnection = () => Promise<SqlConnection>;
+
+/** A statement holds the read lock of its database while it makes its rows, so a large table is read in parts. */
+export const REPLICAS_PER_STATEMENT = 5000;
 
 const MOST_CONNECTIONS = 8;
 /** About the time that the leader works on the statement for one table. */

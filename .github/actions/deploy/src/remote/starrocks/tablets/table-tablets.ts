@@ -12,6 +12,7 @@ import {
 } from '../replicas.ts';
 import { type SqlRow, SqlRowReader } from '../rows.ts';
 import { emptyRowsOnNotFoundError, SqlFailure } from '../sql-failure.ts';
+import { REPLICAS_PER_STATEMENT } from './each-table.ts';
 import type { TabletStatistic } from './statistic.ts';
 
 /** `missing` stands for a replica that the tablet should have and lacks, or whose BE was dropped. */
@@ -39,9 +40,6 @@ export interface SweepContext {
   /** Chooses the tablets of materialized views that get a statement of their own. */
   readonly mayHaveBadReplica: (tabletId: string) => boolean;
 }
-
-/** A statement holds the read lock of its database while it makes its rows, so a large table is read in parts. */
-export const REPLICAS_PER_STATEMENT = 5000;
 
 /** Returns the statement that lists the replicas of a table. @param partitions null for all */
 export const showReplicaStatusStatement = (table: DataTable, partitions: readonly string[] | null): string =>
