@@ -132,6 +132,15 @@ it('no BE stops while the replicas of a reinstalled machine are rebuilt', () => 
   expect(decide(withMachine(dead, '10.0.0.5', emptyMachine), 'restart', five).kind).toBe('wait');
 });
 
+it('no BE stops until one that was dead at the start of the run has caught up', () => {
+  const desired = cluster([{}, {}, {}, { fe: null }]);
+  const world = withTablets(deployed(desired), tabletOn([2, 4]));
+  const request: RunRequest = { intent: 'restart', hosts: new Set(['10.0.0.1']), service: 'starrocks-be' };
+  const after = (start: World) =>
+    decideNext(buildView({ desired, world, request, progress: initialRunProgress(start) })).kind;
+  expect([after(world), after(quiet(world, '10.0.0.3', 'starrocks-be'))]).toEqual(['wave', 'wait']);
+});
+
 it('without a leader, the other nodes do not count as healthy', () => {
   const v = readOnlyView(three, { ...healthy, cluster: unknownWithReason('no FE answers') });
   expect(whyGateFails({ kind: 'others-healthy', nodes: ['10.0.0.1/starrocks-be'] }, v)).not.toBeNull();
