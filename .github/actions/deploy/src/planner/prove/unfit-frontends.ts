@@ -4,6 +4,7 @@ import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
+import { isVoter } from '../world/member-rows.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { servicePlacementsOf } from '../world/placement.ts';
 import { findReachedMachine, type World } from '../world/world.ts';
@@ -30,11 +31,15 @@ export function failedChecksOfFrontend(
   const journal = own &&
     leader && { isAlive: own.alive, entriesBehindLeader: leader.replayed_journal_id - own.replayed_journal_id };
   const disks = knownValue(disksOf(place.service, machine, folder));
-  const clocks = declared.frontends.flatMap(({ host: { address: from } }) => {
-    const other = from === address ? undefined : findReachedMachine(world.hosts, from);
+  const followers = world.cluster.known
+    ? rows.filter(isVoter).map(({ host }) => host)
+    : declared.frontends.flatMap(({ host, service }) => (service.role === 'observer' ? [] : host.address));
+  const clocks = followers.flatMap(from => {
+    const isAway = desired.hosts.some(host => host.address === from && host.maintenance);
+    const other = from === address || isAway ? undefined : findReachedMachine(world.hosts, from);
     return other === undefined ? [] : { comparedWith: from, ms: machine.clock_skew_ms - other.clock_skew_ms };
   });
-  // A clock is surely wrong if even the nearest other one is too far away.
+  // A clock is surely wrong if even that of the nearest other follower is too far away.
   const [nearest] = clocks.toSorted((a, b) => Math.abs(a.ms) - Math.abs(b.ms));
   const clockOffset = Math.abs(nearest?.ms ?? 0) > MAX_CLOCK_DELTA_MS ? nearest : undefined;
   return [
