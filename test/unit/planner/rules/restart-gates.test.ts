@@ -79,6 +79,15 @@ describe('an observer', () => {
   });
 });
 
+it('one of two voters does not restart while the clock of the other is unknown, even if an outage is allowed', () => {
+  const desired = cluster([{}, {}], { default_replication_num: 1, allow_outage: true });
+  const seen = deployed(desired);
+  const alone = { ...seen, hosts: { ...seen.hosts, '10.0.0.1': unknownWithReason('it does not answer') } };
+  const restart = { intent: 'restart', service: 'starrocks-fe' } as const;
+  expect(nextFor(desired, seen, restart)).toBe('restart with an outage');
+  expect(nextFor(desired, alone, restart)).toContain('it is unknown whether their clocks agree');
+});
+
 it('a dropped FE that runs on is not stopped while the free space for its metadata is unknown', () => {
   const desired = cluster([{}, {}, {}]);
   const dropped = withoutFrontend(deployed(desired), '10.0.0.2');

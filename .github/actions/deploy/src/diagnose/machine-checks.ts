@@ -17,6 +17,7 @@ import { lacksNodeImage } from '../planner/conditions/docker.ts';
 import { type RouteTarget, targetsOfProxiesAndMonitoring } from '../planner/conditions/network.ts';
 import { routesFrom } from '../planner/conditions/routes.ts';
 import type { ParallelStepWave } from '../planner/plan/plan.ts';
+import type { Fleet } from '../planner/world/cluster-view.ts';
 import type { ObservedMachine } from '../planner/world/observed-machine.ts';
 import { hasNoNodes } from '../planner/world/placement.ts';
 import { RESTART_ACTIONS, type StepAction } from '../planner/world/step.ts';
@@ -41,9 +42,7 @@ export const routeQuestions = (targets: readonly RouteTarget[]): ProbeQuestion[]
 };
 
 /** Returns the host names that a machine's probe should resolve; {} if the cluster uses only IP addresses. */
-const hostNamesToResolve = ({
-  hosts,
-}: MachineCheckInput['fleet']['desired']): { readonly hostNames?: readonly string[] } => {
+const hostNamesToResolve = ({ hosts }: Fleet['desired']): { readonly hostNames?: readonly string[] } => {
   const hostNames = hosts.map(({ address }) => address).filter(isHostNameRatherThanIp);
   return hostNames.length === 0 ? {} : { hostNames };
 };
@@ -54,7 +53,7 @@ const foldersToExamine = (host: CompiledHost) => ({
 });
 
 /** Returns the probe requests that collect the extra facts that `runMachineChecks` needs about one machine. */
-export const probesForMachineChecks = (host: CompiledHost, fleet: MachineCheckInput['fleet']): ProbeQuestion[] => [
+export const probesForMachineChecks = (host: CompiledHost, fleet: Fleet): ProbeQuestion[] => [
   { kind: 'machine', address: host.address, ...foldersToExamine(host), ...hostNamesToResolve(fleet.desired) },
   ...routeQuestions([...routesFrom(fleet, host, 'nodes'), ...targetsOfProxiesAndMonitoring(fleet, host)]),
 ];

@@ -5,6 +5,7 @@ import type { ConditionResult, MachineChange, MachineCheckInput } from '../plann
 import { UNREACHABLE_FROM_PEERS_PROBE_NAME } from '../planner/conditions/firewall.ts';
 import { formatSelfResolvedIps, SELF_RESOLVED_IPS_PROBE_NAME } from '../planner/conditions/host-names.ts';
 import { blockedRoutes } from '../planner/conditions/network.ts';
+import type { Fleet } from '../planner/world/cluster-view.ts';
 import type { ObservedMachine } from '../planner/world/observed-machine.ts';
 import { reachedMachines } from '../planner/world/world.ts';
 import { machineFixCommand } from '../remote/machine/make-change.ts';
@@ -16,7 +17,7 @@ import type { RunOptions } from './run-state.ts';
 export interface ExaminedMachine {
   readonly host: CompiledHost;
   readonly machine: ObservedMachine;
-  readonly fleet: MachineCheckInput['fleet'];
+  readonly fleet: Fleet;
   /** The result of every requirement check that applies to this machine. */
   readonly conditionResults: readonly ConditionResult[];
 }

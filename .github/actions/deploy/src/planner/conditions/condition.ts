@@ -4,7 +4,7 @@ import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { type Advice, type ManualTask, manualWay } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
 import { shellQuote } from '../../base/shell-text.ts';
-import type { ClusterView } from '../world/cluster-view.ts';
+import type { Fleet } from '../world/cluster-view.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { hasNoNodes } from '../world/placement.ts';
 import { machineProblem, type Refusal } from '../world/refusal.ts';
@@ -18,7 +18,7 @@ export interface MachineCheckInput {
   readonly host: CompiledHost;
   readonly machine: ObservedMachine;
   /** The cluster, with all machines that answered. */
-  readonly fleet: Pick<ClusterView, 'desired' | 'machines'>;
+  readonly fleet: Fleet;
   /** Answers to the probes that a normal observation does not run; absent if they were not run. */
   readonly probeAnswer?: ConditionProbeAnswer;
   /** The compiled files of the machine by path. */

@@ -2,6 +2,7 @@ import { hostNameDerivedFromIp, hostPort, isHostNameRatherThanIp } from '#compil
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
+import type { Fleet } from '../world/cluster-view.ts';
 import { KEEPALIVED } from '../world/placement.ts';
 import { virtualIpOf } from '../world/virtual-ip.ts';
 import {
@@ -20,8 +21,6 @@ import { type Route, type RouteSource, routesFrom } from './routes.ts';
 /** Advice for an SSH server that forwards no ports: a sentence without its full stop. */
 export const ALLOW_FORWARDING_HINT =
   'Set `AllowTcpForwarding local` in its sshd_config, or in a `Match` block there, remove any PermitOpen that forbids it, and reload sshd';
-
-type Fleet = MachineCheckInput['fleet'];
 
 /** The far end of a connection. */
 export type RouteTarget = Pick<Route, 'toAddress' | 'port'>;

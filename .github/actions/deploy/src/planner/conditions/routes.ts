@@ -1,9 +1,7 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type Caller, listeningNodesOf, type NeededPort, neededPorts } from '#compiler/ports/connections.ts';
+import type { Fleet } from '../world/cluster-view.ts';
 import { memoize } from '../world/memoize.ts';
-import type { MachineCheckInput } from './condition.ts';
-
-type Fleet = MachineCheckInput['fleet'];
 
 /** A connection that one machine needs to another. */
 export interface Route extends NeededPort {

@@ -1,11 +1,12 @@
 import { type Advice, anyOf, way, yamlLine } from '#compiler/health/way-out.ts';
-import { type BeNode, type ClusterView, type FeNode, isFrontend } from '../world/cluster-view.ts';
+import { isClockConfirmed, timekeepersOf } from '../world/clocks.ts';
+import { allFrontends, type BeNode, type ClusterView, type FeNode, isFrontend } from '../world/cluster-view.ts';
 import { whyNodeCouldNotStart, whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { isDown } from '../world/node-state.ts';
 import { findOlderCopy } from '../world/older-copies.ts';
 import { findOverwrittenFiles } from '../world/overwritten-files.ts';
-import { quorumOf } from '../world/quorum.ts';
+import { canSpareOneOf, quorumOf } from '../world/quorum.ts';
 import { stopProblem } from '../world/refusal.ts';
 import { asFailingPostponedChange, type PlannerDecision } from '../world/step.ts';
 import { postponeChanges } from './rule.ts';
@@ -33,20 +34,20 @@ export function whyNodeCouldNotStartAgain(
 }
 
 /**
- * An FE does not start if its clock differs from those of the other FEs. Returns why that cannot be checked, which is
- * so if no machine of another FE answers. One of several voters is exempt: it stops only while other voters serve, and
- * the machine of a serving node always answers.
+ * An FE does not start if its clock differs from the leader's, so most timekeepers must be seen to agree with it.
+ * Returns which machine must answer for that. A running voter that can be spared is exempt: it stops only while a
+ * majority of others is fit, and their machines answer then.
  */
 function uncomparedClock(v: ClusterView, node: FeNode): ReturnType<typeof whyNodeCouldNotStartAgain> {
-  const others = v.frontends.filter(one => one !== node && !one.host.maintenance);
-  if (node.row !== null && quorumOf(v).includes(node) && quorumOf(v).voters.length > 1) return null;
-  const [first] = others;
-  if (first === undefined || others.some(one => one.machine !== null)) return null;
+  const [quorum, timekeepers] = [quorumOf(v), timekeepersOf(v)];
+  if (node.row !== null && !isDown(node) && quorum.includes(node) && canSpareOneOf(quorum.voters.length)) return null;
+  const silent = allFrontends(v).find(one => one.machine === null && timekeepers.includes(one.host.address));
+  if (silent === undefined || isClockConfirmed(node.host.address, v)) return null;
   return {
-    message: 'No machine of another FE answers, so it is unknown whether their clocks agree.',
+    message: 'Too few machines of followers answer, so it is unknown whether their clocks agree.',
     advice: anyOf(
-      adviceForAbsentMachine(first.host),
-      way`To go on without these machines, set ${yamlLine('maintenance', true, { host: first.host.address })} for them.`,
+      adviceForAbsentMachine(silent.host),
+      way`To go on without these machines, set ${yamlLine('maintenance', true, { host: silent.host.address })} for them.`,
     ),
   };
 }

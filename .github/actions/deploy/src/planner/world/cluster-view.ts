@@ -379,3 +379,6 @@ export function peerFrontendsFor(v: ClusterView, address: string): string[] {
     .filter(host => host !== address)
     .sort();
 }
+
+/** The machines of a cluster, and the leader's rows if the caller has asked for them. */
+export type Fleet = Pick<ClusterView, 'desired' | 'machines'> & Partial<Pick<ClusterView, 'rows'>>;

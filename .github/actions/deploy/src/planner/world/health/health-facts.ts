@@ -1,10 +1,8 @@
 /** Picks from the observed world the facts that the health checks read. */
 
-import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { knownValue, mapKnown, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import {
-  type ClockOffset,
   type ClusterFacts,
   DOES_NOT_APPLY,
   type FrontendFacts,
@@ -13,16 +11,16 @@ import {
 } from '#compiler/health/health-check.ts';
 import { healthSettingReader } from '#compiler/health/health-checks.ts';
 import { callsItselfLeader } from '#compiler/health/recovery-checks.ts';
-import type { ClusterNode, ClusterView, FeNode } from '../cluster-view.ts';
+import { clockOffsetFromFrontends } from '../clocks.ts';
+import type { ClusterNode, ClusterView, FeNode, Fleet } from '../cluster-view.ts';
 import { leaderRow } from '../member-rows.ts';
 import { isAnswering } from '../node-state.ts';
-import type { ObservedMachine } from '../observed-machine.ts';
 import { findOlderCopy } from '../older-copies.ts';
-import { isComputeService, servicePlacementsOf } from '../placement.ts';
+import { isComputeService } from '../placement.ts';
 import { tablesBelowDefaultReplicas } from '../replica-counts.ts';
 import { qualifiedTableName } from '../replica-map.ts';
 import type { BackendRow, FrontendRow } from '../status-rows.ts';
-import { errorAnswerOf, type MachinesByAddress, nodeKey, type World } from '../world.ts';
+import { errorAnswerOf, nodeKey, type World } from '../world.ts';
 
 type NodeOnMachine = Pick<ClusterNode, 'service' | 'machine' | 'container'>;
 
@@ -136,12 +134,7 @@ export const clusterFactsOf = (
   ),
 });
 
-interface DeclaredAndObservedMachines {
-  readonly desired: ClusterJson;
-  readonly machines: MachinesByAddress;
-}
-
-export const machineFactsOf = (fleet: DeclaredAndObservedMachines, { address, fe }: CompiledHost): MachineFacts => ({
+export const machineFactsOf = (fleet: Fleet, { address, fe }: CompiledHost): MachineFacts => ({
   address,
   hasFrontend: fe !== null,
   clockOffset: fleet.machines.has(address) ? knownValue(clockOffsetFromFrontends(address, fleet)) : NOT_READ,
@@ -157,27 +150,3 @@ export const olderCopiesOn = (v: ClusterView, host: CompiledHost): MachineFacts[
         ),
       )
     : NOT_READ;
-
-/**
- * Compares a machine's clock with the clocks of the FEs. The runner's clock does not matter to StarRocks.
- * @returns null if each FE that disagrees with the clock disagrees with more FEs than it does: then theirs are wrong
- */
-export function clockOffsetFromFrontends(
-  address: string,
-  { desired, machines }: DeclaredAndObservedMachines,
-): ClockOffset | null {
-  const fes = servicePlacementsOf(desired.hosts).frontends.flatMap(({ host: { address: from } }) => {
-    const machine = machines.get(from);
-    return machine === undefined ? [] : [{ from, machine }];
-  });
-  const off = (one: ObservedMachine): ClockOffset[] =>
-    fes
-      .map(({ from, machine }) => ({ ms: one.clock_skew_ms - machine.clock_skew_ms, comparedWith: from }))
-      .filter(({ ms }) => Math.abs(ms) > MAX_CLOCK_DELTA_MS);
-  const own = machines.get(address);
-  const found = own === undefined ? [] : off(own);
-  const isRight = found.every(({ comparedWith }) =>
-    fes.some(({ from, machine }) => from === comparedWith && off(machine).length > found.length),
-  );
-  return isRight ? null : (found[0] ?? null);
-}
