@@ -19,9 +19,8 @@ import { memberEndpoint } from '../world/member-rows.ts';
 import { ADD_MACHINE_FOR_DRAIN, adviceForDrain, reviveLeavingNode } from '../world/node-advice.ts';
 import type { BeData } from '../world/node-data.ts';
 import { isServing } from '../world/node-state.ts';
-import { qualifiedTableName } from '../world/replica-map.ts';
+import { qualifiedTableName, tableNameForSql } from '../world/replica-map.ts';
 import type { BackendRow } from '../world/status-rows.ts';
-import { tableNameForSql } from '../world/unspread-tables.ts';
 import type { Deviation } from './deviation.ts';
 import { roughDuration } from './time-span.ts';
 import { adviceForTransactions, describeTransactions } from './transaction-advice.ts';
@@ -143,7 +142,7 @@ function adviceToGiveUp(tables: readonly TableInDatabase[]): (Advice | string | 
   return [
     internal.length < tables.length ? way`If the BE is gone for good, ${dropUsers}, and ${RESTORE_TABLES}.` : null,
     internal.length > 0
-      ? way`If the BE is gone for good, run ${byHand('drop-tables', `\`${statements}\``)}: StarRocks creates its own tables again, empty.`
+      ? way`If the BE is gone for good, run ${byHand('drop-tables', statements)} StarRocks then creates its own tables again, empty.`
       : null,
     internal.some(({ table }) => table === PIPES_TABLE)
       ? `${PIPES_TABLE} returns only when the leader restarts, and pipes may then load their files again: suspend them first.`

@@ -5,7 +5,7 @@ import { groupBy } from '../../base/group-by.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { parseCompiledConf } from './conf-values.ts';
 import type { MachineFileReader } from './live-changes.ts';
-import type { TableReplication } from './replica-map.ts';
+import { type TableReplication, tableNameForSql } from './replica-map.ts';
 
 /** Returns `default_replication_num` of the FE on this machine; undefined if its env file does not tell. */
 export function defaultReplicasOn(address: string, texts: MachineFileReader): number | undefined {
@@ -63,12 +63,14 @@ function replicaCountStatements(table: TableReplication, replicas: number): stri
   if (table.kind === 'view')
     return [
       comment(
-        `Drop the materialized view ${quoted(table)}, and create it again with "replication_num" = "${replicas}".`,
+        `Drop the materialized view ${tableNameForSql(table)}, and create it again with "replication_num" = "${replicas}".`,
       ),
     ];
   return [
-    `ALTER TABLE ${quoted(table)} MODIFY PARTITION (*) ${set('replication_num')}`,
-    ...(table.kind === 'partitioned' ? [`ALTER TABLE ${quoted(table)} ${set('default.replication_num')}`] : []),
+    `ALTER TABLE ${tableNameForSql(table)} MODIFY PARTITION (*) ${set('replication_num')}`,
+    ...(table.kind === 'partitioned'
+      ? [`ALTER TABLE ${tableNameForSql(table)} ${set('default.replication_num')}`]
+      : []),
   ];
 }
 
@@ -82,11 +84,7 @@ function regroupStatements(members: readonly [TableReplication, ...TableReplicat
 }
 
 const colocateStatement = (table: TableReplication, group: string): string =>
-  `ALTER TABLE ${quoted(table)} SET ("colocate_with" = "${group.replace(/["\\]/g, '\\$&')}");`;
-
-/** Quotes every name, because any may be a reserved word. */
-const quoted = ({ database, table }: TableReplication): string =>
-  [database, table].map(name => `\`${name.replaceAll('`', '``')}\``).join('.');
+  `ALTER TABLE ${tableNameForSql(table)} SET ("colocate_with" = "${group.replace(/["\\]/g, '\\$&')}");`;
 
 /** A line break in a name would end the comment. */
 const comment = (text: string): string => `-- ${escapeControlCharacters(text)}`;

@@ -101,3 +101,7 @@ export const replicasToKeepUp = ({
 /** Names the tables that have a partition with at most this many replicas. */
 export const tablesWithAtMostReplicas = (tables: readonly TableReplication[], replicas: number): string[] =>
   tables.filter(({ fewest_replicas }) => fewest_replicas <= replicas).map(qualifiedTableName);
+
+/** Returns the name for a statement that a person copies. It is always quoted, because it may be a reserved word. */
+export const tableNameForSql = ({ database, table }: Pick<TableReplication, 'database' | 'table'>): string =>
+  [database, table].map(name => `\`${name.replaceAll('`', '``')}\``).join('.');

@@ -4,16 +4,12 @@ import { allBackends, type ClusterView, holdsNoTablets } from './cluster-view.ts
 import {
   qualifiedTableName,
   replicasToKeepUp,
-  type TableReplication,
   type TabletGroup,
+  tableNameForSql,
   tablesOfGroups,
 } from './replica-map.ts';
 
 const TABLES_SHOWN = 5;
-
-/** Returns `database.table` for a statement that a person copies. */
-export const tableNameForSql = ({ database, table }: Pick<TableReplication, 'database' | 'table'>): string =>
-  [database, table].map(name => (/^\w+$/.test(name) ? name : `\`${name.replaceAll('`', '``')}\``)).join('.');
 
 /** Returns the property with which StarRocks spreads a table over these locations, such as `rack:r1`. */
 export function spreadingProperty(locations: readonly string[]): string {
@@ -54,8 +50,7 @@ export function unspreadTableAdvice(v: ClusterView): string[] {
     if (first === undefined) return [];
     const alike =
       others.length === 0 ? '' : `, and the same for ${plural(others.length, `other ${kind.toLowerCase()}`)}`;
-    const statement = `ALTER ${kind} ${tableNameForSql(first)} SET ${spreadingProperty(locations)}`;
-    return `Run ${statement.includes('`') ? statement : `\`${statement}\``}${alike}.`;
+    return `Run ALTER ${kind} ${tableNameForSql(first)} SET ${spreadingProperty(locations)}${alike}.`;
   });
   return [found, ...statements, ...fixed];
 }
