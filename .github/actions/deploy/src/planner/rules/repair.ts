@@ -24,6 +24,7 @@ import {
   requestIncludesService,
   whyAdoptedContainerMustGo,
 } from '../world/cluster-view.ts';
+import { whyNoQuorumCanDrop } from '../world/gates/frontend-majority.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { findStopObstacle, maxBackendsDown, maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
 import { memberEndpoint } from '../world/member-rows.ts';
@@ -341,17 +342,10 @@ function frontendDropProblems(v: ClusterView, row: FrontendRow): Refusal[] {
       ),
     ];
   }
-  const quorum = quorumOf(v);
-  if (row.role === 'OBSERVER' || quorum.holdsWith('serving')) return [];
-  const others = quorum.voters.filter(({ address }) => address !== row.host);
-  return [
-    planProblem(
-      'E_QUORUM',
-      row.host,
-      `Without ${at}, ${quorum.votersWith('serving').length} of ${others.length} followers are up, but a quorum needs ${quorum.needed}.`,
-      adviceForUnhealthyMember(v, v.frontends) ?? DIAGNOSE,
-    ),
-  ];
+  const reason = whyNoQuorumCanDrop(v, row);
+  if (reason === null) return [];
+  const advice = adviceForUnhealthyMember(v, v.frontends) ?? DIAGNOSE;
+  return [planProblem('E_QUORUM', row.host, `The FE ${at} cannot be dropped: ${reason}.`, advice)];
 }
 
 function backendDropProblems(v: ClusterView, row: BackendRow): Refusal[] {

@@ -5,6 +5,7 @@ import { whyNodeDoesNotCount } from '../health/cluster-health.ts';
 import { isDown, isDownOrDead, isServing } from '../node-state.ts';
 import type { Vote, Voter } from '../quorum.ts';
 import { namedRoleOf, quorumOf } from '../quorum.ts';
+import type { FrontendRow } from '../status-rows.ts';
 import type { GateNode, GateNodes } from './gate-subjects.ts';
 
 const frontendWithKey = (v: ClusterView, key: string): FeNode | undefined =>
@@ -92,9 +93,14 @@ export function whyFrontendCannotBeDropped(v: ClusterView, { node: key }: GateNo
   if (node?.row == null || v.rows === null) return `${key} is not registered, or no leader answers`;
   if (v.rows.leader === node.host.address) return `${node.host.address} is the leader`;
   if (!isDownOrDead(node)) return `${key} runs, or its state is unknown`;
+  return whyNoQuorumCanDrop(v, node.row);
+}
+
+/** Returns why the other voters could not write the drop of this FE into the journal; null if they could. */
+export function whyNoQuorumCanDrop(v: ClusterView, row: FrontendRow): string | null {
   const quorum = quorumOf(v);
-  if (node.row.role === 'OBSERVER' || quorum.holdsWith('serving')) return null;
-  const others = quorum.voters.filter(voter => voter.node !== node);
+  if (row.role === 'OBSERVER' || quorum.holdsWith('serving')) return null;
+  const others = quorum.voters.filter(({ address }) => address !== row.host);
   return `${quorum.votersWith('serving').length} of the other ${others.length} followers are up, but a quorum needs ${quorum.needed}`;
 }
 
