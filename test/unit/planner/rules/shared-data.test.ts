@@ -82,6 +82,20 @@ describe('a cluster on object storage', () => {
     ]);
   });
 
+  it('counts the restart of a compute node as an outage if the other one is in maintenance, and no member', () => {
+    const machines = (cn: string, maintenance: boolean) =>
+      cluster(
+        [
+          { be: 0, cn },
+          { be: 0, cn, fe: null, maintenance },
+        ],
+        { default_replication_num: 1, shared_data },
+      );
+    const changed = machines('b', true);
+    const alone = withRows(deployed(machines('a', false)), rows => ({ ...rows, backends: rows.backends.slice(0, 1) }));
+    expect(simulateRun(changed, meets(changed, alone), everything).postponed).toMatchObject([{ code: 'E_OUTAGE' }]);
+  });
+
   it('upgrades no node until every FE has new checkpoints of both the FE and the storage metadata', () => {
     const newer = lake(['a', 'a', 'a'], { version: '3.4.10' });
     const old = withImages(deployed(desired), 7, 5);

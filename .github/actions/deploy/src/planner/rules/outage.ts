@@ -28,7 +28,8 @@ import { postponeChanges, type Rule } from './rule.ts';
 export function describeOutageOfRestart(v: ClusterView, node: FeNode | BeNode): string | null {
   if (isFrontend(node)) return node.service.role === 'follower' ? describeOutageIfFollowerStops(v) : null;
   if (isComputeNode(node)) {
-    const alone = v.desired.shared_data !== undefined && v.backends.length === 1;
+    const hasLeft = ({ host, row }: BeNode): boolean => host.maintenance && row === null;
+    const alone = v.desired.shared_data !== undefined && v.backends.every(one => one === node || hasLeft(one));
     return alone ? 'all data: no other compute node can read it' : null;
   }
   const replicas = v.desired.default_replication_num;
@@ -36,11 +37,11 @@ export function describeOutageOfRestart(v: ClusterView, node: FeNode | BeNode): 
 }
 
 /** A plan warns of tables with one replica, which are unavailable during a BE's restart. Names them if it could not. */
-function unannouncedSingleReplicas({ progress, world: { table_replication } }: ClusterView): string | null {
+const unannouncedSingleReplicas = memoize(({ progress, world: { table_replication } }: ClusterView): string | null => {
   if (progress.was_planned_without_tables !== true || !table_replication.known) return null;
   const tables = tablesWithAtMostReplicas(table_replication.value, 1);
   return tables.length === 0 ? null : `tables with one replica: ${abbreviateList(tables, 3)}`;
-}
+});
 
 export const OUTAGE_WITHOUT_MAJORITY = 'the whole cluster: without this FE no quorum of followers remains';
 
@@ -63,19 +64,31 @@ function outageOfMove({ world }: ClusterView, { service, machine }: ClusterNode)
   return tables.value.length === 0 ? null : `${outage}: ${abbreviateList(tables.value, 3)}`;
 }
 
-/** Returns the nodes that must not restart because the outage is not allowed or was not announced, each with that outage. */
-export const nodesWhoseRestartCausesOutage = memoize((v: ClusterView): ReadonlyMap<ClusterNode, string> => {
-  const held = new Map<ClusterNode, string>();
-  const unannounced = unannouncedSingleReplicas(v);
-  if ((v.desired.allow_outage && unannounced === null) || v.rows === null) return held;
-  for (const node of [...v.frontends, ...v.backends]) {
-    if (isDown(node)) continue;
-    const known = describeOutageOfRestart(v, node) ?? outageOfMove(v, node);
-    const unknown = isFrontend(node) || holdsNoTablets(node) ? null : unannounced;
-    const outage = known === null ? unknown : v.desired.allow_outage ? null : known;
-    if (outage !== null) held.set(node, outage);
-  }
-  return held;
+/** What a restart would make unavailable, and the ways to go on. */
+export interface ForbiddenOutage {
+  readonly of: string;
+  readonly advice: Advice;
+}
+
+/** Returns the outage of a node's restart if cluster.yaml does not allow it, or the plan has not announced it. */
+function forbiddenOutage(v: ClusterView, node: FeNode | BeNode): ForbiddenOutage | null {
+  const ofRestart = describeOutageOfRestart(v, node);
+  const of = ofRestart ?? outageOfMove(v, node);
+  if (of !== null)
+    return v.desired.allow_outage ? null : { of, advice: ofRestart === null ? MOVE_ADVICE : OUTAGE_ADVICE };
+  const unannounced = isFrontend(node) || holdsNoTablets(node) ? null : unannouncedSingleReplicas(v);
+  return unannounced === null ? null : { of: unannounced, advice: PLAN_AGAIN };
+}
+
+/** Returns the nodes that must not restart, each with its outage. */
+export const nodesWhoseRestartCausesOutage = memoize((v: ClusterView): ReadonlyMap<ClusterNode, ForbiddenOutage> => {
+  if ((v.desired.allow_outage && unannouncedSingleReplicas(v) === null) || v.rows === null) return new Map();
+  return new Map(
+    [...v.frontends, ...v.backends].flatMap(node => {
+      const outage = isDown(node) ? null : forbiddenOutage(v, node);
+      return outage === null ? [] : [[node, outage] as const];
+    }),
+  );
 });
 
 /** Returns the rule that postpones each of these nodes whose restart would cause a forbidden outage. */
@@ -84,9 +97,9 @@ export const postponeRestartsCausingOutage =
   v => {
     const waiting = nodes.flatMap(node => {
       const outage = nodesWhoseRestartCausesOutage(v).get(node);
-      const what = `Restarting ${node.service.name} on ${node.host.address} causes an outage of ${outage}.`;
-      const advice = outage === outageOfMove(v, node) ? MOVE_ADVICE : adviceForOutage(v, outage);
-      return outage === undefined ? [] : [stopProblem(node, 'E_OUTAGE', what, advice)];
+      if (outage === undefined) return [];
+      const what = `Restarting ${node.service.name} on ${node.host.address} causes an outage of ${outage.of}.`;
+      return stopProblem(node, 'E_OUTAGE', what, outage.advice);
     });
     return waiting.length === 0 ? null : postponeChanges(waiting);
   };
@@ -100,7 +113,3 @@ const PLAN_AGAIN = way`If that is acceptable, ${DEPLOY} again. This run began wi
 const MOVE_ADVICE = anyOf(ACCEPT_OUTAGE, manualWay('or give these tables more replicas first.'));
 
 export const OUTAGE_ADVICE = anyOf(ACCEPT_OUTAGE, singleWay({ edit: 'add-host' }, 'or add machines first.'));
-
-/** Returns the ways out for a restart that waits because of this outage. */
-export const adviceForOutage = (v: ClusterView, outage: string | undefined): Advice =>
-  outage === unannouncedSingleReplicas(v) ? PLAN_AGAIN : OUTAGE_ADVICE;

@@ -5,7 +5,7 @@ import { isFrontend, observedReleases } from '../world/cluster-view.ts';
 import { memoize } from '../world/memoize.ts';
 import { isAnswering } from '../world/node-state.ts';
 import { canSpareOneOf, quorumOf } from '../world/quorum.ts';
-import { nodesWhoseRestartCausesOutage } from './outage.ts';
+import { type ForbiddenOutage, nodesWhoseRestartCausesOutage } from './outage.ts';
 
 /* Upgrades change BEs first, and downgrades change FEs first (StarRocks' documentation). */
 
@@ -51,15 +51,15 @@ export const pendingVersionChange = memoize((v: ClusterView): VersionChange | nu
   return back ? { direction: 'downgrade', fromRelease: highest } : { direction: 'upgrade', fromRelease: lowest };
 });
 
-/**
- * Whether the whole release change is postponed, because one node's restart would cause a forbidden outage. A cluster
- * must not stay between two releases.
- */
-export const isReleaseChangePostponed = memoize(
-  (v: ClusterView): boolean =>
-    pendingVersionChange(v) !== null &&
-    [...nodesWhoseRestartCausesOutage(v).keys()].some(node => nodeNeedsVersionChange(v, node)),
+/** Returns the forbidden outage of the first node that needs the declared release; null if none would cause one. */
+export const outageOfReleaseChange = memoize((v: ClusterView): ForbiddenOutage | null =>
+  pendingVersionChange(v) === null
+    ? null
+    : ([...nodesWhoseRestartCausesOutage(v)].find(([node]) => nodeNeedsVersionChange(v, node))?.[1] ?? null),
 );
+
+/** One forbidden outage postpones the whole change, because a cluster must not stay between two releases. */
+export const isReleaseChangePostponed = (v: ClusterView): boolean => outageOfReleaseChange(v) !== null;
 
 /** During a release change, the turn of a node says whether it may get the declared release now. */
 type Turn =

@@ -24,7 +24,7 @@ import type { PlannerDecision, Step } from '../world/step.ts';
 import { votesByMetadata } from '../world/surviving-metadata.ts';
 import { areUpgradeSettingsEqual, type SettingsOverriddenForUpgrade } from '../world/upgrade-overrides.ts';
 import type { World } from '../world/world.ts';
-import { adviceForOutage, nodesWhoseRestartCausesOutage } from './outage.ts';
+import { nodesWhoseRestartCausesOutage } from './outage.ts';
 import {
   goesBackASeries,
   isNewerThanDeclared,
@@ -32,6 +32,7 @@ import {
   nodeNeedsVersionChange,
   nodesOfOtherRelease,
   otherReleasesOf,
+  outageOfReleaseChange,
   pendingVersionChange,
   readsNewerJournal,
   releaseAt,
@@ -57,10 +58,10 @@ export const keepsOldContainerDefinition = (v: ClusterView, node: ClusterNode): 
 
 /** Postpones the release change on every node if it would cause an outage that cluster.yaml does not allow. */
 export const postponeReleaseChangeForOutageRule: Rule = v => {
-  if (!isReleaseChangePostponed(v)) return null;
-  const outage = [...nodesWhoseRestartCausesOutage(v)].find(([node]) => nodeNeedsVersionChange(v, node))?.[1];
-  const why = `because the change to ${v.desired.version} causes an outage of ${outage}`;
-  const advice = adviceForOutage(v, outage);
+  const outage = outageOfReleaseChange(v);
+  if (outage === null) return null;
+  const { of, advice } = outage;
+  const why = `because the change to ${v.desired.version} causes an outage of ${of}`;
   const sentence = (node: ClusterNode, does: string) => `${node.service.name} on ${node.host.address} ${does}, ${why}.`;
   const nodes = [...v.frontends, ...v.backends];
   const joining = nodes.filter(node => turnOf(v, node) === 'wait' && !nodeNeedsVersionChange(v, node));
