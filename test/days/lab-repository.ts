@@ -8,12 +8,14 @@ import { RELEASES } from '../worlds/recipe.ts';
 import { CHANGE_MARK, type Declaration, type DeclaredMachine, USUAL_FOLDERS } from './declaration.ts';
 import { type LabDay, recipeOf } from './lab-days.ts';
 
-/** Without these, StarRocks lets minutes or hours pass before it repairs tablets. */
+/** Without these, StarRocks lets minutes or hours pass before it repairs tablets, or erases a view's old partitions. */
 const QUICK_REPAIR = {
   fe_conf: {
     ...RECOVERY_DEFAULTS.fe_conf,
     tablet_sched_colocate_balance_wait_system_stable_time_s: '5',
     tablet_sched_colocate_be_down_tolerate_time_s: '30',
+    partition_recycle_retention_period_secs: '10',
+    catalog_recycle_bin_erase_min_latency_ms: '10000',
   },
   be_conf: { ...LAB_DEFAULTS.be_conf, ...RECOVERY_DEFAULTS.be_conf },
 };
