@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { writeFileAtomically } from '#compiler/command/command-io.ts';
+import { runCompilerCommand, writeFileAtomically } from '#compiler/command/command-io.ts';
 import { type CompileOptions, compileOrWatch } from '#compiler/command/compile-command.ts';
 import { repositoryRootOf } from '#compiler/command/find-clusters.ts';
 import { codeOwnersGapSentence, readCodeOwnersGap } from '../../remote/repository/code-owners.ts';
@@ -22,7 +22,7 @@ export const COMPILE_COMMAND: CommandDefinition = {
       .option('--check', 'write nothing; show what is stale, exit 2 when something is')
       .option('--json', 'diagnostics as JSON')
       .option('--watch', 'compile again whenever the cluster file is saved'),
-  run: (options: CompileOptions) => compileOrWatch(options) || compileCodeOwners(options),
+  run: (options: CompileOptions) => compileOrWatch(options) || runCompilerCommand(() => compileCodeOwners(options)),
 };
 
 /** Keeps CODEOWNERS in step with the operators. @returns the exit code: 2 if `--check` finds its block stale */
