@@ -19,6 +19,25 @@ describe('the planner, on randomly generated clusters,', () => {
     expect(failure, failure?.what).toBeNull();
   });
 
+  it('readmits a BE that a killed run has left on the blacklist of an FE which somebody has dropped since', () => {
+    const { complaint } = judged({
+      hosts: [1, 1, 1, 1].map(be => ({ fe: 'follower', be, rack: 0 })),
+      replication: 3,
+      allow_outage: false,
+      password: false,
+      shared_data: false,
+      release: 0,
+      fresh: false,
+      live: false,
+      monitoring: null,
+      edits: [{ kind: 'release', by: 1 }],
+      before: [],
+      killed: { operations: 26, reverted: false, torn: 0 },
+      after: [{ kind: 'frontend-dropped', at: 0 }],
+    });
+    expect(complaint).toBeNull();
+  });
+
   it('expects no BE registered at the old address after a BE changes address and loses its storage', () => {
     const { complaint } = judged({
       hosts: [1, 1, 1, 1].map(be => ({ fe: 'follower', be, rack: 0 })),

@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, releaseOfImage, seriesOf } from '#compiler/releases/release-table.ts';
 import type { MachineOperation } from '../world/machine-operations.ts';
+import { mayFrontendBeMember } from '../world/member-state.ts';
 import type { Container, ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import {
@@ -39,9 +40,14 @@ function* backendsOf(desired: ClusterJson, world: World, host: string | null = n
   }
 }
 
-/** Returns the BE's blacklist entries. Skips stopped FEs, because an FE loses its blacklist when its process ends. */
-const entriesFor = ({ blacklists_by_fe = {}, hosts }: World, row: BackendRow) =>
-  Object.entries(blacklists_by_fe).flatMap(([frontend, list]) => {
+/**
+ * Returns the BE's blacklist entries. Skips stopped FEs, because an FE loses its blacklist when its process ends, and
+ * dropped ones, which take no writes and must restart to join again.
+ */
+const entriesFor = (world: World, row: BackendRow) =>
+  Object.entries(world.blacklists_by_fe ?? {}).flatMap(([frontend, list]) => {
+    const { hosts } = world;
+    if (!mayFrontendBeMember(world, frontend)) return [];
     const container = findNodeContainer(hosts, nodeKey(frontend, 'starrocks-fe'));
     const hasEnded = findReachedMachine(hosts, frontend) !== undefined && container?.state !== 'running';
     const entries = list.known && !hasEnded ? list.value.filter(({ backend_id }) => backend_id === row.id) : [];
