@@ -189,7 +189,9 @@ function ofFrontend(host: CompiledHost, fe: FeService, world: World): Move[] {
 function ofBackend(host: CompiledHost, be: BeService, world: World): Move[] {
   const { address } = host;
   const { machine, container, rows } = seen(host, be.name, world);
-  if (machine === null) return [];
+  const data = machine?.be[be.name];
+  // The start script refuses a member whose storage is empty, until a person has given that data up.
+  if (machine === null || (data?.storage === 'empty' && data.joined_cluster_id !== null)) return [];
   const port = be.ports.heartbeat_service_port;
   const row = rows?.backends.find(one => isBackendAt(one, { host: address, port })) ?? null;
   const key = nodeKey(address, be.name);
