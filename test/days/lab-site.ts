@@ -79,7 +79,7 @@ export class LabSite implements Site {
     if ('wait' in remedy) return this.#waitedInVain.has(this.#sight.state) ? null : () => this.#wait();
     if ('fix' in remedy && remedy.fix === 'drop-tables') return this.#dropInternalTables();
     if ('fix' in remedy) {
-      const work = machines.prepare(remedy.fix, place, this.#sight);
+      const work = machines.prepare(remedy.fix, place, this.#sight, () => this.#leaderNow());
       return work && (() => work().then(() => this.#watch(QUIET_MS.usual)));
     }
     const edit = repository.prepare(remedy, place.host);
@@ -99,6 +99,13 @@ export class LabSite implements Site {
       for (const statement of statements) await this.#at.witness.sqlAt(leader)(statement);
       await this.#watch(QUIET_MS.usual);
     };
+  }
+
+  async #leaderNow(): Promise<string> {
+    const { witness, repository, log } = this.#at;
+    const leader = await witness.leader(repository.declaration);
+    log.push(`    ${leader} leads`);
+    return leader;
   }
 
   async #wait(): Promise<void> {

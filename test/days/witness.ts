@@ -76,6 +76,15 @@ export class Witness {
     return sight;
   }
 
+  /** Returns the leader's address as soon as there is one. Throws if none is elected. */
+  async leader(declaration: Declaration): Promise<string> {
+    for (const late = performance.now() + LONGEST_WAIT_MS; performance.now() < late; await sleep(PAUSE_MS)) {
+      const { members } = await this.look(declaration);
+      if (members !== null) return members.leader;
+    }
+    throw new Error('No FE leads.');
+  }
+
   async look(declaration: Declaration): Promise<Sight> {
     const containers = (await Promise.all(this.#runningHosts().map(containersOn))).flat();
     const frontends = containers.filter(({ service, isRunning }) => service === 'starrocks-fe' && isRunning);
