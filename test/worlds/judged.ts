@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Problem } from '#deploy/base/error.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
@@ -7,6 +6,7 @@ import { unexpectedMemberChanges } from '#deploy/planner/verify/unexpected-chang
 import { blacklistedIds } from '#deploy/planner/world/blacklists.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
+import type { Refusal } from '#deploy/planner/world/refusal.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import { nodeKey, type World } from '#deploy/planner/world/world.ts';
 import type { Recipe } from './recipe.ts';
@@ -84,7 +84,9 @@ export function judged(recipe: Recipe): Verdict {
     blacklistedIds(worldAfter).size > 0;
   // The invariants ask only for one compute node. The planner keeps two thirds of them, for the load.
   const keepsCompute = [...problems, ...postponed].some(({ message }) => /compute nodes would be down/.test(message));
-  const isGateMeant = isKeptOut || keepsCompute;
+  // The search takes an FE that cannot be asked for one that is down. It may serve clients, and keep another BE out.
+  const lacksBlacklist = [...problems, ...postponed].some(({ message }) => /unknown which BEs the FE/.test(message));
+  const isGateMeant = isKeptOut || keepsCompute || lacksBlacklist;
   const meant = [...refused].every(code => DELIBERATE.has(code) || (code === 'E_GATE' && isGateMeant));
   const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
   const search = refused.size > 0 && !meant && nodes <= MOST_NODES;
@@ -140,9 +142,13 @@ function contract({ desired, truth }: Triple, waves: Waves, last: World): string
 }
 
 /** Checks that the plan reaches its goal but for the nodes that it names, and that the next run finds nothing to do. */
-function atItsEnd({ desired, was, truth }: Triple, end: World, waiting: readonly Problem[]): string | null {
+function atItsEnd({ desired, was, truth }: Triple, end: World, waiting: readonly Refusal[]): string | null {
   const named = waiting.flatMap(({ host }) => host ?? []);
-  const first = undone(desired, was, end).find(what => !named.some(host => new RegExp(`^${host}[/: ]`).test(what)));
+  // FEs leave one at a time, so the others wait behind the one that is named.
+  const holdsFrontends = waiting.some(({ blocks, service }) => blocks === 'stop' && service === 'starrocks-fe');
+  const first = undone(desired, was, end)
+    .filter(what => !(holdsFrontends && what.endsWith('starrocks-fe is still a member')))
+    .find(what => !named.some(host => new RegExp(`^${host}[/: ]`).test(what)));
   if (first !== undefined) return `it says that it is done, and ${first}`;
   const away = Object.values(truth.world.hosts).some(host => !host.known);
   const held = Object.values(end.upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance === 'true');
