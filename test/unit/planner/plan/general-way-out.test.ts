@@ -20,6 +20,11 @@ describe('the general way out', () => {
     });
   });
 
+  it('is not offered instead of the consent to a loss, which only a recovery can ask for', () => {
+    const consent = [planProblem('E_RECOVERY_LOSS', '10.0.0.1', 'Rows may be lost.', way`${DEPLOY} later.`)];
+    expect(withGeneralWayOut(consent, changed, broken)).toEqual(consent);
+  });
+
   it.each([
     ['without a change', was, broken],
     ['without a fault', changed, healthy],

@@ -19,7 +19,8 @@ export function withGeneralWayOut<P extends Problem & Partial<Advice>>(
   desired: ClusterJson,
   world: World,
 ): readonly P[] {
-  const last = problems.findLast(({ ways_out }) => ways_out !== undefined);
+  // A loss that waits for a person's consent is no tangle.
+  const last = problems.findLast(({ code, ways_out }) => ways_out !== undefined && code !== 'E_RECOVERY_LOSS');
   if (last === undefined || !hasUndeployedChange(desired, world) || !hasFault(desired, world)) return problems;
   const { hint, ways_out = [] } = last;
   return problems.map(one => (one === last ? { ...one, ...anyOf({ hint, ways_out }, GENERAL_WAY_OUT) } : one));
