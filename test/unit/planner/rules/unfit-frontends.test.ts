@@ -7,6 +7,7 @@ import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { buildView, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
+  becomes,
   cluster,
   deployed,
   everything,
@@ -151,4 +152,14 @@ describe('a running BE whose data folder may be an outdated copy', () => {
     const world = withMachine(running, C, machine => ({ ...machine, be }));
     expect(codesOf(three, world, { ...only('restart', C), service: 'starrocks-be' })).toEqual(['E_CANNOT_START']);
   });
+});
+
+it('of two followers that leave, the one with a full disk goes first, because the quorum needs the other', () => {
+  const one = cluster([{}, { fe: null }, { fe: null }]);
+  const world = becomes(one, three, withoutRoom(three, running, C));
+  expect(
+    story(one, world)
+      .flat()
+      .filter(title => title.startsWith('remove')),
+  ).toEqual([C, B].map(host => `remove starrocks-fe on ${host}`));
 });

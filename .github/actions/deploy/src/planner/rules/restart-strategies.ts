@@ -1,6 +1,7 @@
 import type { ClusterNode, ClusterView, FeNode } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import type { SafetyGate } from '../world/gates/gates.ts';
+import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
 import { REQUESTED_REASON, type Step } from '../world/step.ts';
 import { describeDataMoves, describeNodeChange } from './restart-reasons.ts';
 import { moveDataAndComposeUpOperations, nodeStep, restartOperation } from './step-builders.ts';
@@ -35,6 +36,8 @@ export const restartStep = (
   return { ...nodeStep(node, action, reason, operations, gates), outage };
 };
 
-/** FEs stop in the order of this number: observers, followers, and then the leader. */
-export const frontendStopOrder = ({ rows }: ClusterView, { row, host }: FeNode): number =>
-  row?.role === 'OBSERVER' ? 0 : host.address === rows?.leader ? 2 : 1;
+/** FEs stop in the order of this number: observers, followers that do not count anyway, the others, and the leader. */
+export function frontendStopOrder(v: ClusterView, node: FeNode): number {
+  if (node.row?.role === 'OBSERVER') return 0;
+  return node.host.address === v.rows?.leader ? 3 : whyNodeDoesNotCount(v, node) === null ? 2 : 1;
+}
