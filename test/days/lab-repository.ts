@@ -61,11 +61,19 @@ export class LabRepository {
   }
 
   /** Returns a function that makes the edit; null if it is impossible, or would change nothing. */
-  prepare(remedy: Extract<Remedy, { edit: string }>, address: string | undefined): (() => void) | null {
+  prepare(
+    remedy: Extract<Remedy, { edit: string }>,
+    address: string | undefined,
+    hasMetadata?: (address: string) => boolean,
+  ): (() => void) | null {
     const index = this.#hosts.findIndex(host => host.address === address);
     const release = 'value' in remedy ? this.#releases.indexOf(`${remedy.value}`) : -1;
     const inModel = release < 0 ? remedy : { ...remedy, value: RELEASES[this.#day.release + release] ?? '' };
-    return this.#model.prepare(inModel, index < 0 ? null : `10.0.0.${index + 1}`);
+    return this.#model.prepare(
+      inModel,
+      index < 0 ? null : `10.0.0.${index + 1}`,
+      one => hasMetadata?.(this.inLab(one)) === true,
+    );
   }
 
   get declaration(): Declaration {

@@ -82,12 +82,18 @@ export class LabSite implements Site {
       const work = machines.prepare(remedy.fix, place, this.#sight, () => this.#leaderNow());
       return work && (() => work().then(() => this.#watch(QUIET_MS.usual)));
     }
-    const edit = repository.prepare(remedy, place.host);
+    const edit = repository.prepare(remedy, place.host, address => this.#hasMetadata(address));
     if (edit === null) return null;
     return async () => {
       if (remedy.edit === 'set' && remedy.key === 'disks_lost') judge.agree();
       this.#commit(edit);
     };
+  }
+
+  #hasMetadata(address: string): boolean {
+    const { before, machines } = this.#at;
+    const wasMember = before.members?.frontends.some(row => row['IP'] === address) === true;
+    return wasMember && !machines.destroyed.has(`${address}/starrocks-fe`);
   }
 
   /** The model has no tables of StarRocks' own. Only the words of the hint have their names. */

@@ -75,8 +75,22 @@ export class SimulatedRepository {
     return { ...host, fe: host.fe && restore(host.fe), be: host.be.map(restore) };
   }
 
-  /** Returns a function that makes the edit; null if it would change nothing, or needs a value that nobody has named. */
-  prepare(remedy: EditRemedy, host: string | null): (() => void) | null {
+  /**
+   * Returns a function that makes the edit; null if it would change nothing, or needs a value that nobody has named.
+   * @param hasMetadata tells the removed FEs that are worth putting back
+   */
+  prepare(
+    remedy: EditRemedy,
+    host: string | null,
+    hasMetadata: (address: string) => boolean = () => false,
+  ): (() => void) | null {
+    if (remedy.edit === 'revert' && remedy.key === 'hosts') {
+      const holders = this.removed.filter(({ address, fe }) => fe !== null && hasMetadata(address));
+      if (holders.length === 0) return null;
+      return () => {
+        for (const { address } of holders) this.prepare({ edit: 'revert' }, address)?.();
+      };
+    }
     if (remedy.edit === 'set' && remedy.key === 'allow_outage') {
       if (this.#allowsOutage) return null;
       return () => {

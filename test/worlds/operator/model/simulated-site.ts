@@ -43,15 +43,7 @@ export class SimulatedSite implements Site {
     const cluster = this.#cluster;
     if ('fix' in remedy) return prepareManualWork(cluster, remedy.fix, place);
     if (!('edit' in remedy)) return cluster.repairsWithin('hours').length > 0 ? () => cluster.pass('hours') : null;
-    if (remedy.edit !== 'revert' || remedy.key !== 'hosts')
-      return cluster.repository.prepare(remedy, place.host ?? null);
-    const holders = cluster.repository.removed.filter(
-      ({ address, fe }) => fe !== null && cluster.hasMetadataOn(address),
-    );
-    if (holders.length === 0) return null;
-    return () => {
-      for (const { address } of holders) cluster.repository.prepare({ edit: 'revert' }, address)?.();
-    };
+    return cluster.repository.prepare(remedy, place.host ?? null, address => cluster.hasMetadataOn(address));
   }
 
   #do(work: () => void): void {
