@@ -70,7 +70,10 @@ describe('in a cluster of two FE followers, the leader', () => {
   it("blocks the other follower's restart if the run cannot reach it to stop it", () => {
     const world = meets(changed, running);
     const away = { ...world, hosts: { ...world.hosts, '10.0.0.1': unknownWithReason('it does not answer') } };
-    expect(story(changed, away)).toEqual([['prepare 10.0.0.2'], ['later: E_GATE 10.0.0.1']]);
+    expect(story(changed, away)).toEqual([['prepare 10.0.0.2'], ['later: E_CANNOT_START 10.0.0.2']]);
+    // No clock is compared with that of a machine in maintenance.
+    const resting = two({ maintenance: true }, { fe_conf: 'x' });
+    expect(story(resting, away)).toEqual([['prepare 10.0.0.2'], ['later: E_GATE 10.0.0.2']]);
   });
 
   it('fails the safety check if it keeps running, stops at the same time, or starts again too early', () => {

@@ -1,10 +1,10 @@
-import { anyOf, command, manualWay, way } from '#compiler/health/way-out.ts';
+import { anyOf, command, singleWay, way } from '#compiler/health/way-out.ts';
 import { allFrontends, type ClusterView, type FeNode } from '../world/cluster-view.ts';
 import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { isDown } from '../world/node-state.ts';
 import type { Operation } from '../world/operation.ts';
 import { canSpareOneOf, quorumOf } from '../world/quorum.ts';
-import { stopProblem } from '../world/refusal.ts';
+import { placeOfNode, stopProblem } from '../world/refusal.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { postponeChanges } from './rule.ts';
 import { nodeStep, restartOperation, stopOperation } from './step-builders.ts';
@@ -28,18 +28,18 @@ export function leaderThatNeeds(v: ClusterView, node: FeNode): FeNode | null {
   return isNeeded && !isDown(node) && leader !== node ? leader : null;
 }
 
-/** Postpones what would take the majority from this leader if the run cannot stop it; otherwise returns null. */
-export const postponeIfLeaderCannotStop = (leader: FeNode): PlannerDecision | null =>
+/** Postpones the stop of `node`, which takes the majority from this leader, if the run cannot stop the leader first. */
+export const postponeIfLeaderCannotStop = (leader: FeNode, node = leader): PlannerDecision | null =>
   leader.container !== null
     ? null
     : postponeChanges([
         stopProblem(
-          leader,
+          node,
           'E_GATE',
           `The leader on ${leader.host.address} would lose its quorum, which can cost an acknowledged write, and this run cannot stop it first.`,
           anyOf(
             leader.machine === null ? adviceForAbsentMachine(leader.host) : way`Run ${command('adopt')} first.`,
-            manualWay('Or stop that FE by hand.', 'stop-container'),
+            singleWay({ fix: 'stop-container', ...placeOfNode(leader) }, 'Or stop that FE by hand.'),
           ),
         ),
       ]);
