@@ -144,10 +144,10 @@ function contract({ desired, truth }: Triple, waves: Waves, last: World): string
 /** Checks that the plan reaches its goal but for the nodes that it names, and that the next run finds nothing to do. */
 function atItsEnd({ desired, was, truth }: Triple, end: World, waiting: readonly Refusal[]): string | null {
   const named = waiting.flatMap(({ host }) => host ?? []);
-  // FEs leave one at a time, so the others wait behind the one that is named.
+  // FEs leave and change their role one at a time, so the others wait behind the one that is named.
   const holdsFrontends = waiting.some(({ blocks, service }) => blocks === 'stop' && service === 'starrocks-fe');
   const first = undone(desired, was, end)
-    .filter(what => !(holdsFrontends && what.endsWith('starrocks-fe is still a member')))
+    .filter(what => !(holdsFrontends && /starrocks-fe (is still a member|has the other role)$/.test(what)))
     .find(what => !named.some(host => new RegExp(`^${host}[/: ]`).test(what)));
   if (first !== undefined) return `it says that it is done, and ${first}`;
   const away = Object.values(truth.world.hosts).some(host => !host.known);
