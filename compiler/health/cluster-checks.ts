@@ -11,7 +11,7 @@ import {
   type Trouble,
   warning,
 } from './health-check.ts';
-import { anyOf, byHand, command, manualWay, phrase, waiting, way, worded, yamlKey } from './way-out.ts';
+import { anyOf, byHand, command, DEPLOY, manualWay, phrase, waiting, way, worded, yamlKey } from './way-out.ts';
 
 /** The largest allowed clock difference between FEs. Their journal (BDB JE) refuses more (max_bdbje_clock_delta_ms). */
 export const MAX_CLOCK_DELTA_MS = 5000;
@@ -93,7 +93,10 @@ const UNREADABLE_TABLETS: HealthCheck<'cluster'> = {
 };
 
 /** StarRocks pauses between two copies of one tablet (tablet_sched_consecutive_full_clone_delay_sec). */
-const WAIT_FOR_COPIES = way`${waiting('wait')}: StarRocks copies them if a machine without a replica has room. It pauses for 3 minutes between two copies of a tablet.`;
+const WAIT_FOR_COPIES = anyOf(
+  way`${waiting('wait')}: StarRocks copies them if a machine without a replica has room. It pauses for 3 minutes between two copies of a tablet.`,
+  way`If there is none, ${worded({ edit: 'add-host' }, 'add a machine')}, and ${DEPLOY}.`,
+);
 
 const MISSING_REPLICAS: HealthCheck<'cluster'> = {
   name: 'missing-replicas',
