@@ -48,6 +48,11 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')(
         'npm',
         `case $1 in pkg | pack) exec ${npm} "$@";; esac; echo "npm $*" >>'${repository.folder}/said'`,
       );
+      repository.tool(
+        'sudo',
+        `case $* in *' days '*) mkdir report && echo '3 days played' >report/summary.txt;; esac
+        echo "sudo $*" >>'${repository.folder}/said'`,
+      );
       repository.git('push', '-q', 'origin', `HEAD:refs/tags/v${VERSION}`);
       const payload = { ref: `refs/tags/v${VERSION}`, after: repository.head, repository: { is_template: true } };
       const { jobs, summaries, log } = await repository.act('push', 'release.yml', payload);
@@ -56,10 +61,13 @@ describe.skipIf(!hasTools && process.env['LAB'] !== 'required')(
         expect.arrayContaining([
           expect.stringMatching(/^docker run .* --all$/),
           expect.stringMatching(/ npm run test:real -- --release 4.1.8 --next 4.2.0 --shard 2\/3 --report report$/),
+          expect.stringMatching(/ npm run test:real -- days --runs 3 /),
           'docker pull haproxy:3.4.8',
         ]),
       );
-      expect(summaries).toEqual([expect.stringContaining('Stories on real StarRocks')]);
+      expect(summaries.toSorted()).toEqual(
+        ['3 days played', 'Stories on real StarRocks'].map(text => expect.stringContaining(text)),
+      );
       const packed = `starrocks-ha-${VERSION}.tgz`;
       expect(repository.said().slice(-6)).toEqual([
         'npm ci',
