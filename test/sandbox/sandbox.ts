@@ -92,12 +92,15 @@ const WITHOUT_DOCKER = `#!/bin/sh
 exec docker-client "$@"
 `;
 
-/** A `getent` for the names of a sandbox: a container has a copy of the machine's /etc/hosts. */
+/**
+ * A `getent` for the names of a sandbox. A container has a copy of the machine's /etc/hosts, from which the start script
+ * takes the machine's name beside loopback addresses. Here all addresses are such, so the original is asked next.
+ */
 const KNOWS_NAMES = `#!/bin/sh
 hosts=$HOME/etc/hosts
 [ -z "$STARROCKS_ROOT" ] || hosts=$STARROCKS_ROOT/etc/hosts
 [ "$2" != -- ] || shift
-awk -v asked="$2" '{ for (i = 1; i <= NF && $i != "#"; i++) if ($i == asked) { print $1, $2; found = 1; exit } } END { exit !found * 2 }' "$hosts"
+awk -v asked="$2" '{ for (i = 1; i <= NF && $i != "#"; i++) if ($i == asked) { print $1, $2; found = 1; exit } } END { exit !found * 2 }' "$hosts" "$HOME/etc/hosts"
 `;
 
 /** What an SSH client meets on a host. */
