@@ -155,7 +155,7 @@ export class Repository {
     this.git('config', 'user.email', start === 'template' ? 'noreply@github.com' : 'ada@example.org');
     this.commit('Initial commit');
     this.git('config', 'user.email', 'ada@example.org');
-    this.git('branch', '-M', 'main');
+    this.git('checkout', '-q', '-B', 'main');
     const single = ['--single-branch', '--branch=main'];
     execFileSync('git', ['clone', '-q', '--bare', ...single, `file://${this.clone}`, this.origin], { stdio: 'ignore' });
     this.git('config', 'remote.origin.url', this.origin);
