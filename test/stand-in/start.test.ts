@@ -18,13 +18,17 @@ function isOpen(host: string, port: number): Promise<boolean> {
 }
 
 describe('a single simulated FE', () => {
+  let conf: string;
+
   beforeAll(async () => {
     site = await openSite(103, '3.3.15');
     one = site.machine(1);
+    conf = one.read('fe/conf/fe.conf');
   });
   afterEach(async () => {
     await one.kill('fe');
     one.aside('fe', 'meta');
+    writeFileSync(one.path('fe/conf/fe.conf'), conf);
   });
   afterAll(() => site.close());
 
@@ -78,13 +82,11 @@ describe('a single simulated FE', () => {
     expect(one.read('fe/log/fe.log')).toContain('FE started successfully');
     await one.stop('fe');
     rmSync(one.path('fe/log/fe.log'));
-    one.copy('fe/conf/fe.conf', 'fe.conf-kept');
     appendFileSync(one.path('fe/conf/fe.conf'), 'sys_log_to_console = false\n');
     const quiet = one.startFe();
     await until('it is ready with the key, which wins over the option', () => one.isReady());
     expect(quiet.output).not.toContain('FE started successfully');
     expect(one.read('fe/log/fe.log')).toContain('FE started successfully');
-    one.copy('fe.conf-kept', 'fe/conf/fe.conf');
     rmSync(one.path('fe/log/fe.log'));
   });
 
