@@ -21,7 +21,7 @@ export const WRONG_CLOCK: HealthCheck<'machine'> = {
   subject: 'machine',
   code: 'D_CLOCK',
   healthyStateText: 'the clock of the FEs',
-  warnsWhen: `when the clock of a machine is more than ${MAX_CLOCK_DELTA_MS / 1000} s away from those of the FEs`,
+  warnsWhen: `when the clock of a machine is more than ${MAX_CLOCK_DELTA_MS / 1000} s away from those of the followers`,
   failsWhen: 'if that machine has an FE',
   whyItMatters: `FEs refuse each other if their clocks differ by more than ${MAX_CLOCK_DELTA_MS / 1000} s, and times in logs and rows are wrong.`,
   advice: manualWay('Start chrony or another NTP client on all machines, and correct the clock.', 'set-clock'),
