@@ -10,13 +10,17 @@ import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks, QUICK } from '../lab/starrocks-images.ts';
 import { hasRelease, unpackRelease } from '../old-release.ts';
 import { program } from '../program.ts';
+import { runOldVersion } from './adoption.ts';
 import { epilogue } from './epilogue.ts';
 import { LabCluster } from './lab-cluster.ts';
 import { Project } from './project.ts';
 
 const version = storyRelease('4.1.8');
 
-/** The program of 0.3.0 itself writes the backup of format 1. Each test continues from the one before. */
+/**
+ * The program of 0.6.0 deploys the cluster. It writes a backup of format 2, and that of 0.3.0 one of format 1. Each test
+ * continues from the one before.
+ */
 function story(): void {
   let lab: Lab;
   let cluster: LabCluster;
@@ -50,7 +54,7 @@ function story(): void {
     cluster.project.env = s3.env;
     const backup = { ...s3.backup, keep: 2 };
     cluster.declare({ more: { backup } });
-    await cluster.deploy();
+    await runOldVersion(cluster.project, 'deploy', '--yes');
     await sql('CREATE DATABASE sales');
     await sql('CREATE TABLE IF NOT EXISTS sales.orders (id BIGINT) PROPERTIES ("replication_num" = "1")');
     await sql('INSERT INTO sales.orders VALUES (7)');
@@ -64,24 +68,38 @@ function story(): void {
 
   const lateBackups = async () => (await cluster.run('status')).findings.filter(({ kind }) => kind === 'no-new-backup');
 
-  it('a backup in the old format is listed, and status counts it as a recent backup', async () => {
-    expect(await lateBackups()).toHaveLength(1);
+  /** Makes a backup with an earlier program, from a clone of its own. */
+  async function backUpWith(release: '0.3.0' | '0.6.0'): Promise<void> {
     const [source, clone] = [mkdtempSync(join(tmpdir(), 'starrocks-ha-source-')), new Project(lab.privateKey)];
     const then = (verb: string) =>
       succeeds(clone.folder, [join(source, '.github/actions/deploy/dist/index.cjs'), verb]);
     try {
-      unpackRelease('0.3.0', source);
+      unpackRelease(release, source);
       copyFileSync(join(cluster.project.folder, 'cluster.yaml'), join(clone.folder, 'cluster.yaml'));
       await then('compile');
       clone.commit('Our cluster');
-      // The proof of 0.3.0 would take the number of rows that the FE has stored, which is 0 right after a restore.
-      await sql('SET GLOBAL enable_rewrite_simple_agg_to_meta_scan = false');
       await then('backup');
-      await sql('SET GLOBAL enable_rewrite_simple_agg_to_meta_scan = true');
     } finally {
       clone.remove();
       rmSync(source, { recursive: true });
     }
+  }
+
+  it('the update from 0.6.0 restarts no node, and the history keeps the deploy of that version', async () => {
+    const before = await cluster.containers();
+    await today('compile');
+    cluster.project.commit('Update');
+    await cluster.deploy();
+    expect(await cluster.containers()).toEqual(before);
+    expect(await today('history', '--json')).toContain('bootstrap');
+  });
+
+  it('a backup in the old format is listed, and status counts it as a recent backup', async () => {
+    expect(await lateBackups()).toHaveLength(1);
+    // The proof of 0.3.0 would take the number of rows that the FE has stored, which is 0 right after a restore.
+    await sql('SET GLOBAL enable_rewrite_simple_agg_to_meta_scan = false');
+    await backUpWith('0.3.0');
+    await sql('SET GLOBAL enable_rewrite_simple_agg_to_meta_scan = true');
     const all = await listed();
     expect(all).toMatchObject([{ format: 1 }]);
     old = all[0]?.name ?? '';
@@ -96,9 +114,18 @@ function story(): void {
     expect([await rowsOf('sales.orders'), await rowsOf('sales.orders_restored')]).toEqual(['2', '1']);
   });
 
+  it('a backup of 0.6.0 is listed, and its rows can be restored', async () => {
+    await sql('CREATE TABLE IF NOT EXISTS sales.returns (id BIGINT) PROPERTIES ("replication_num" = "1")');
+    await sql('INSERT INTO sales.returns VALUES (9)');
+    await backUpWith('0.6.0');
+    const [newest] = await listed();
+    await today('restore', 'sales.returns', '--from', newest?.name ?? '', '--yes');
+    expect([newest?.format, await rowsOf('sales.returns_restored')]).toEqual([2, '1']);
+  });
+
   epilogue(() => cluster);
 }
 
-describeInLab('a backup that release 0.3.0 has made', () =>
+describeInLab('what releases 0.3.0 and 0.6.0 have left', () =>
   describe.skipIf(!hasRelease('0.3.0'))('on a real machine', story),
 );
