@@ -670,8 +670,8 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       parseObservedMachine(m.host, cluster, answer, Date.now() - seconds * 1000).clock_skew_ms;
     expect([skewOf(20), skewOf(3600)]).toEqual([0, 0]);
     expect(skewOf(-60)).toBeLessThan(-59_000);
-    m.fakeCommand('date', 'echo $(($(/usr/bin/date +%s) + 3600))');
-    expect((await look(m)).clock_skew_ms).toBeGreaterThan(3_000_000);
+    m.fakeCommand('date', 'echo $(($(/usr/bin/date +%s) + 60))');
+    expect((await look(m)).clock_skew_ms).toBeGreaterThan(50_000);
   });
 
   it('reads the clock correctly if `date` prints more digits than requested', async () => {
