@@ -64,7 +64,7 @@ function outageOfMove({ world }: ClusterView, { service, machine }: ClusterNode)
   return tables.value.length === 0 ? null : `${outage}: ${abbreviateList(tables.value, 3)}`;
 }
 
-/** What a restart would make unavailable, and the ways to go on. */
+/** A restart waits because of this outage. `of` names what clients would lose, and `advice` tells a person how to go on. */
 export interface ForbiddenOutage {
   readonly of: string;
   readonly advice: Advice;

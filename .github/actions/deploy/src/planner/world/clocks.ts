@@ -4,19 +4,20 @@ import { MAX_CLOCK_DELTA_MS } from '#compiler/health/cluster-checks.ts';
 import type { ClockOffset } from '#compiler/health/health-check.ts';
 import type { Fleet } from './cluster-view.ts';
 import { isVoter, majority } from './member-rows.ts';
+import { memoize } from './memoize.ts';
 import { servicePlacementsOf } from './placement.ts';
 
 /**
  * Returns the machines whose clocks set the time of the cluster: those of the voters, because an FE compares its clock
  * with the leader's. Without rows, these are the declared followers. A machine in maintenance is none.
  */
-export function timekeepersOf({ desired, rows }: Fleet): string[] {
+export const timekeepersOf = memoize(({ desired, rows }: Fleet): readonly string[] => {
   const { frontends, frontendsByHost } = servicePlacementsOf(desired.hosts);
   const voters =
     rows?.frontends.filter(isVoter).map(({ host }) => host) ??
     frontends.flatMap(({ host, service }) => (service.role === 'observer' ? [] : host.address));
   return voters.filter(address => frontendsByHost.get(address)?.[0]?.host.maintenance !== true);
-}
+});
 
 /** Returns how far a machine's clock is from that of each timekeeper that answers. */
 function offsetsOf(address: string, fleet: Fleet): ClockOffset[] {
