@@ -25,6 +25,11 @@ const LATER_OPERATIONS = 8;
 
 type End = Pick<DayResult, 'end' | 'why'>;
 
+interface Survey {
+  readonly before: Sight;
+  readonly tablets: readonly Tablet[];
+}
+
 /**
  * Plays a day in a lab of its own. Writes its story into the folder, and after a failure the reports and logs too.
  * @param releases the release with which the day begins, and the next one if the run has it
@@ -62,6 +67,12 @@ function stepsToKillIn({ killed, ...day }: LabDay): string[] {
   return Array.from({ length: LATER_OPERATIONS }, (_, later) => killed.operations + later).flatMap(stepAfter);
 }
 
+/** Returns the tables with a tablet whose replicas are all on BEs that have lost their data. */
+function tablesLostOn({ destroyed }: Machines, tablets: readonly Tablet[]): string[] {
+  const lost = tablets.filter(({ hosts }) => hosts.every(host => destroyed.has(`${host}/starrocks-be`)));
+  return [...new Set(lost.map(({ table }) => table))];
+}
+
 class PlayedDay {
   readonly story: string[] = [];
   readonly #day: LabDay;
@@ -89,10 +100,12 @@ class PlayedDay {
     const judge = new LabJudge(client);
     [this.#client, this.#judge] = [client, judge];
 
-    const { before, lostTables } = await this.#changeAndStrike(setting, machines, client);
+    const { before, tablets } = await this.#changeAndStrike(setting, machines, client);
+    await witness.watch(repository.declaration, QUIET_MS.usual);
+    // StarRocks may have finished a move to a BE that has lost its disk. Any later loss is the operator's.
+    const lostTables = tablesLostOn(machines, [...tablets, ...((await this.#survey(setting))?.tablets ?? [])]);
     const aftermath = { ...setting, machines, judge, before, tables: client.tables, lostTables };
     const site = new LabSite({ ...aftermath, log: this.story, folder: this.#folder });
-    await witness.watch(repository.declaration, QUIET_MS.usual);
     this.#tell('the operator arrives');
     const ending = await new Operator(site, this.story, day.mistake).work();
 
@@ -133,11 +146,7 @@ class PlayedDay {
   }
 
   /** Kills the runner in the step, and strikes the nodes, that the simulator has chosen for this day. */
-  async #changeAndStrike(
-    setting: Setting,
-    machines: Machines,
-    client: WritingClient,
-  ): Promise<{ before: Sight; lostTables: string[] }> {
+  async #changeAndStrike(setting: Setting, machines: Machines, client: WritingClient): Promise<Survey> {
     const { day, cluster, repository } = setting;
     const { victims } = stageAfter(day);
     const commit = (edit: (() => void) | null) => {
@@ -180,15 +189,13 @@ class PlayedDay {
       if (kind === 'machine-dies-and-gets-maintenance')
         commit(repository.prepare({ edit: 'set', key: 'maintenance', value: true }, address));
     }
-    const isDestroyed = (service: string) => (host?: string) => machines.destroyed.has(`${host}/${service}`);
-    if (before.members?.frontends.map(row => row['IP']).every(isDestroyed('starrocks-fe')))
+    if (before.members?.frontends.every(row => machines.destroyed.has(`${row['IP']}/starrocks-fe`)))
       throw new Error('The faults have destroyed all metadata, which they did not in the model.');
-    const lost = tablets.filter(({ hosts }) => hosts.every(isDestroyed('starrocks-be')));
-    return { before, lostTables: [...new Set(lost.map(({ table }) => table))] };
+    return { before, tablets };
   }
 
   /** Returns the members, and where the tablets are; null without a leader. */
-  async #survey({ witness, repository }: Setting): Promise<{ before: Sight; tablets: Tablet[] } | null> {
+  async #survey({ witness, repository }: Setting): Promise<Survey | null> {
     const before = await witness.look(repository.declaration);
     const tablets = before.members && (await witness.tablets(before.members).catch(() => null));
     return tablets && { before, tablets };
