@@ -6,7 +6,7 @@ import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { withGeneralWayOut } from '#deploy/planner/plan/general-way-out.ts';
 import { decideNext } from '#deploy/planner/plan/next.ts';
 import { makePlan, type Plan } from '#deploy/planner/plan/plan.ts';
-import { isDeadBackendDraining } from '#deploy/planner/plan/replica-needs.ts';
+import { mayHaveLostTablets } from '#deploy/planner/plan/replica-needs.ts';
 import { timeoutProblem } from '#deploy/planner/plan/timeout.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations, leaderLosesMajority } from '#deploy/planner/prove/invariants.ts';
@@ -150,7 +150,8 @@ function planAndCarryOut(stage: Stage, { request, kill }: Omit<Run, 'leaving'>, 
   if (!world.cluster.known && mayGoOnWithLeavingHosts(request, failed) && findLeavingHosts(cluster).some(isNew))
     return planAndCarryOut(stage, { request, kill }, unreached);
   const after = observe(cluster, leaving).world;
-  const readsTablets = acts && failed.length === 0 && after.cluster.known && isDeadBackendDraining(after.cluster.value);
+  const readsTablets =
+    acts && failed.length === 0 && after.cluster.known && mayHaveLostTablets(desired, after.cluster.value);
   const diagnoses = failed.some(({ code }) => log.length > linesBefore || code === 'E_NOT_READY');
   return {
     world: after,

@@ -3,7 +3,7 @@ import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { withDeadline } from '../base/async-limits.ts';
 import { DeployError, type Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
-import { isDeadBackendDraining } from '../planner/plan/replica-needs.ts';
+import { mayHaveLostTablets } from '../planner/plan/replica-needs.ts';
 import { type RunRequest, readOnlyView } from '../planner/world/cluster-view.ts';
 import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
 import { unreachableLeavingHosts } from '../planner/world/moved-machines.ts';
@@ -130,8 +130,8 @@ export async function addFactsOfRunningNodes(
 }
 
 /**
- * Adds facts after a deploy that leaves work behind: what holds a drain, and those for the health checks of tables if the
- * drain may never end, or if tables keep fewer replicas than the new default.
+ * Adds facts after a deploy that leaves work behind: what holds a drain, and those for the health checks of tables if
+ * tablets may be lost, or if tables keep fewer replicas than the new default.
  */
 export async function addFactsOfWorkLeft(
   { desired }: RunOptions,
@@ -141,7 +141,10 @@ export async function addFactsOfWorkLeft(
   const after = { ...seen, cluster: await machines.liveCluster.replicas.withDrains(seen.cluster) };
   if (!after.cluster.known) return after;
   const { deployedText } = desiredAndDeployedFileReaders(desired, before);
-  if (!isDeadBackendDraining(after.cluster.value) && !raisesDefaultReplicas(desired.cluster, deployedText))
+  if (
+    !mayHaveLostTablets(desired.cluster, after.cluster.value) &&
+    !raisesDefaultReplicas(desired.cluster, deployedText)
+  )
     return after;
   // Clients may have created tables during the deploy.
   const unread = { ...after, table_replication: NOT_READ };

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { backendToRejoin } from '../rules/rejoin.ts';
 import { pendingVersionChange } from '../rules/release-turns.ts';
 import { allBackends, type ClusterView, isComputeNode, needsNewContainerDefinition } from '../world/cluster-view.ts';
@@ -46,6 +47,9 @@ export function planNeedsReplicas(v: ClusterView): boolean {
   );
 }
 
-/** Whether a dead BE still drains. That never ends if it has a tablet's last replica, which only the health checks tell. */
-export const isDeadBackendDraining = ({ backends }: ClusterStatusRows): boolean =>
-  backends.some(row => !row.alive && hasTabletsToDrain(row));
+/**
+ * Whether a tablet may have lost its last replica, which only the health checks tell: a dead BE still drains, or a BE may
+ * have started without data that no other BE has.
+ */
+export const mayHaveLostTablets = ({ hosts }: ClusterJson, { backends }: ClusterStatusRows): boolean =>
+  hosts.some(host => host.disks_lost === true) || backends.some(row => !row.alive && hasTabletsToDrain(row));
