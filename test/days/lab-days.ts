@@ -72,7 +72,7 @@ function inLabSize(
     hosts,
     replication: Math.min(drawn.replication, 3),
     release: RELEASES.indexOf(MODEL_RELEASES[next]),
-    edits: drawn.edits.map(editInLabSize),
+    edits: drawn.edits.filter(isNoSecondRelease).map(editInLabSize),
     // For some numbers, the model spares a machine.
     faults: faults.map(({ kind, at }) => ({ kind, at: kind === 'all-stopped' ? 1 : at })),
     // Otherwise a real FE has caught up before the operator arrives.
@@ -89,6 +89,10 @@ const isLabFault = (fault: BadDay['faults'][number]): fault is LabDay['faults'][
 
 const isLabEdit = (edit: Edit): boolean =>
   LAB_EDITS.includes(edit.kind) && (edit.kind !== 'conf' || edit.of === 'fe' || edit.of === 'be');
+
+/** A run has the images of two releases. */
+const isNoSecondRelease = (edit: Edit, at: number, all: readonly Edit[]): boolean =>
+  edit.kind !== 'release' || at === all.findIndex(({ kind }) => kind === 'release');
 
 function editInLabSize(edit: Edit): Edit {
   if (edit.kind === 'release') return { ...edit, by: 1 };
