@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, vi } from 'vitest';
 import { failuresIn, type Sql, userTables } from '../e2e/epilogue-tables.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 import { query, type Row } from '../faults/ask.ts';
@@ -77,12 +78,9 @@ export class Witness {
   }
 
   /** Returns the leader's address as soon as there is one. Throws if none is elected. */
-  async leader(declaration: Declaration): Promise<string> {
-    for (const late = performance.now() + LONGEST_WAIT_MS; performance.now() < late; await sleep(PAUSE_MS)) {
-      const { members } = await this.look(declaration);
-      if (members !== null) return members.leader;
-    }
-    throw new Error('No FE leads.');
+  leader(declaration: Declaration): Promise<string> {
+    const leaderNow = async () => (await this.look(declaration)).members?.leader ?? expect.unreachable('no FE leads');
+    return vi.waitFor(leaderNow, { timeout: LONGEST_WAIT_MS, interval: PAUSE_MS });
   }
 
   async look(declaration: Declaration): Promise<Sight> {

@@ -26,6 +26,7 @@ import {
   uploaded,
   withBackends,
   withDisksLost,
+  withFrontends,
   withLateReplicas,
   withMachine,
   withTablets,
@@ -173,6 +174,11 @@ describe('a BE that keeps running after it has lost a disk', () => {
       ]);
     },
   );
+
+  it('is diagnosed before an FE that is unwell for no known reason', () => {
+    const met = withFrontends(world, host => host === '10.0.0.3', { alive: false });
+    expect(diagnoseCluster(four, met, new Map()).map(({ code }) => code)).toEqual(['D_DATA_LOST', 'D_UNKNOWN']);
+  });
 
   it.each([
     ['a new disk', { storage: 'partial', cluster_id: 'new', joined_cluster_id: 'new' }],

@@ -80,7 +80,10 @@ export function diagnoseCluster(
   const sick = unhealthyNodes(v)
     .filter(node => !dark.has(node.host.address) && !told.has(node))
     .map(node => collectNodeEvidence(v, node, answers));
-  const all = sick.flatMap(evidence => diagnoseNode(evidence, changes.get(evidence.node.key)));
+  // A node may be unwell for a moment, such as after a late heartbeat. That must not hide a known fault.
+  const all = sick
+    .flatMap(evidence => diagnoseNode(evidence, changes.get(evidence.node.key)))
+    .sort((one, other) => Number(one.code === 'D_UNKNOWN') - Number(other.code === 'D_UNKNOWN'));
   // The metadata of another cluster names followers that this one never had.
   const isLost = machines.every(({ code }) => code !== 'D_OTHER_CLUSTER') && isMajorityLost(v);
   if (isLost || recoveringFrontend(v) !== undefined) {
