@@ -18,7 +18,7 @@ export const QUIET_MS = { usual: patience(5000), waiting: patience(20_000) };
 const GOOD_NEWS: readonly RunReport['outcome'][] = ['converged', 'unchanged', 'changed'];
 
 /** The cluster as the faults have left it. */
-export interface Aftermath extends Setting, Pick<Inspection, 'tables' | 'lostTables'> {
+export interface Aftermath extends Setting, Pick<Inspection, 'tables'> {
   readonly machines: Machines;
   readonly judge: LabJudge;
   /** The last sight with a leader. */
@@ -40,10 +40,17 @@ export class LabSite implements Site {
   #goodNews: string | undefined;
   /** States of the cluster that waiting has not ended. */
   readonly #waitedInVain = new Set<string>();
+  readonly #lostTables = new Set<string>();
+  #hasRunStep = false;
 
   constructor(aftermath: Aftermath) {
     this.#at = aftermath;
     this.#sight = this.#note(aftermath.before);
+  }
+
+  /** The tables of which the faults have destroyed a tablet. */
+  get lostTables(): string[] {
+    return [...this.#lostTables];
   }
 
   addresses(of: 'machines' | 'frontends'): string[] {
@@ -61,6 +68,7 @@ export class LabSite implements Site {
     const report: RunReport = JSON.parse(stdout);
     for (const { title, outcome, started } of report.steps)
       if (started !== null) log.push(`    ${title}${outcome === 'done' ? '' : ` (${outcome})`}`);
+    this.#hasRunStep ||= report.steps.some(({ started }) => started !== null);
     const isWhole = command.host === undefined && (command.run === 'deploy' || command.run === 'status');
     if (isWhole && GOOD_NEWS.includes(report.outcome)) this.#goodNews = command.run;
     const told = toldIn(report);
@@ -129,17 +137,17 @@ export class LabSite implements Site {
   }
 
   async inspect(): Promise<Inspection> {
-    const { judge, tables, lostTables } = this.#at;
+    const { judge, tables } = this.#at;
     // One answer that comes late must not refute good news.
     await this.#watch(this.#goodNews === undefined ? QUIET_MS.usual : QUIET_MS.waiting);
     if (this.#goodNews !== undefined) judge.judgeGoodNews(this.#goodNews, this.#sight);
     this.#goodNews = undefined;
     // StarRocks repairs tablets by itself, and the model lets minutes pass for that.
     const { trouble, troubleOfNodes } = this.#sight;
-    if (trouble !== undefined && troubleOfNodes === undefined && lostTables.length === 0) await this.#wait();
+    if (trouble !== undefined && troubleOfNodes === undefined && this.#lostTables.size === 0) await this.#wait();
     const away = this.addresses('machines').find(address => this.fateOf(address) === 'away');
     const leftToDo = this.#sight.trouble ?? (away && `${away} is away`);
-    return { leftToDo, isMetadataLost: false, tables, lostTables };
+    return { leftToDo, isMetadataLost: false, tables, lostTables: this.lostTables };
   }
 
   async #watch(quietMs: number): Promise<void> {
@@ -150,7 +158,19 @@ export class LabSite implements Site {
     this.#at.judge.judgeClusterIds(sight);
     const voters = sight.members?.frontends.filter(row => row['Role'] !== 'OBSERVER');
     this.#voters = voters?.map(row => row['IP'] ?? '') ?? this.#voters;
+    if (!this.#hasRunStep) this.#noteLosses(sight);
     return sight;
+  }
+
+  /** StarRocks goes on moving tablets to a BE that runs without its disk. After a run's first step, a loss may be the run's. */
+  #noteLosses({ tablets }: Sight): void {
+    const { machines, log } = this.#at;
+    const isDestroyed = (host: string) => machines.destroyed.has(`${host}/starrocks-be`);
+    for (const { table, hosts } of tablets ?? []) {
+      if (this.#lostTables.has(table) || hosts.length === 0 || !hosts.every(isDestroyed)) continue;
+      this.#lostTables.add(table);
+      log.push(`! ${table} has lost a tablet`);
+    }
   }
 
   fateOf(host: string): 'there' | 'away' | 'gone' {

@@ -17,18 +17,13 @@ import { LabSite, QUIET_MS } from './lab-site.ts';
 import { Machines } from './machines.ts';
 import { giveItAPast, type Setting } from './past.ts';
 import { type DayResult, isFailure, NOT_PLAYED } from './summary.ts';
-import { type Sight, type Tablet, Witness } from './witness.ts';
+import { type Sight, Witness } from './witness.ts';
 
 /** For the machines that the operator replaces or adds. */
 const SPARE_MACHINES = 3;
 const LATER_OPERATIONS = 8;
 
 type End = Pick<DayResult, 'end' | 'why'>;
-
-interface Survey {
-  readonly before: Sight;
-  readonly tablets: readonly Tablet[];
-}
 
 /**
  * Plays a day in a lab of its own. Writes its story into the folder, and after a failure the reports and logs too.
@@ -67,12 +62,6 @@ function stepsToKillIn({ killed, ...day }: LabDay): string[] {
   return Array.from({ length: LATER_OPERATIONS }, (_, later) => killed.operations + later).flatMap(stepAfter);
 }
 
-/** Returns the tables with a tablet whose replicas are all on BEs that have lost their data. */
-function tablesLostOn({ destroyed }: Machines, tablets: readonly Tablet[]): string[] {
-  const lost = tablets.filter(({ hosts }) => hosts.every(host => destroyed.has(`${host}/starrocks-be`)));
-  return [...new Set(lost.map(({ table }) => table))];
-}
-
 class PlayedDay {
   readonly story: string[] = [];
   readonly #day: LabDay;
@@ -100,12 +89,10 @@ class PlayedDay {
     const judge = new LabJudge(client);
     [this.#client, this.#judge] = [client, judge];
 
-    const { before, tablets } = await this.#changeAndStrike(setting, machines, client);
-    await witness.watch(repository.declaration, QUIET_MS.usual);
-    // StarRocks may have finished a move to a BE that has lost its disk. Any later loss is the operator's.
-    const lostTables = tablesLostOn(machines, [...tablets, ...((await this.#survey(setting))?.tablets ?? [])]);
-    const aftermath = { ...setting, machines, judge, before, tables: client.tables, lostTables };
+    const before = await this.#changeAndStrike(setting, machines, client);
+    const aftermath = { ...setting, machines, judge, before, tables: client.tables };
     const site = new LabSite({ ...aftermath, log: this.story, folder: this.#folder });
+    await witness.watch(repository.declaration, QUIET_MS.usual);
     this.#tell('the operator arrives');
     const ending = await new Operator(site, this.story, day.mistake).work();
 
@@ -113,7 +100,7 @@ class PlayedDay {
     if (ending.kind !== 'healthy') await machines.bringAllBack();
     const end = { end: endOf({ ...ending, story: [] }), why: 'why' in ending ? ending.why : '' };
     try {
-      const excused = await judge.judgeRows(lostTables);
+      const excused = await judge.judgeRows(site.lostTables);
       if (excused.length > 0) this.#tell(`the judge excuses ${excused.join(', ')}`);
     } catch (error) {
       // A dead end fails the day anyway, and is often why no table can be read.
@@ -145,8 +132,8 @@ class PlayedDay {
     return [{ day, lab, cluster, repository, witness: new Witness(() => machines.running, password) }, machines];
   }
 
-  /** Kills the runner in the step, and strikes the nodes, that the simulator has chosen for this day. */
-  async #changeAndStrike(setting: Setting, machines: Machines, client: WritingClient): Promise<Survey> {
+  /** Kills the runner in the step, and strikes the nodes, that the simulator has chosen. Returns the last sight before. */
+  async #changeAndStrike(setting: Setting, machines: Machines, client: WritingClient): Promise<Sight> {
     const { day, cluster, repository } = setting;
     const { victims } = stageAfter(day);
     const commit = (edit: (() => void) | null) => {
@@ -155,7 +142,7 @@ class PlayedDay {
     };
     const morning = await this.#survey(setting);
     if (morning === null) throw new Error('The cluster has no leader before its change.');
-    this.#judge?.judgeClusterIds(morning.before);
+    this.#judge?.judgeClusterIds(morning);
 
     this.#tell(`the change begins: ${JSON.stringify(day.edits)}`);
     commit(() => repository.changeAgain());
@@ -178,7 +165,7 @@ class PlayedDay {
       commit(repository.prepare({ edit: 'revert-to-deployed' }, undefined));
     }
 
-    const { before, tablets } = (await this.#survey(setting)) ?? morning;
+    const before = (await this.#survey(setting)) ?? morning;
     for (const [index, { kind, at }] of day.faults.entries()) {
       const [address = cluster.host(0).address, service = ''] =
         repository.inLab(victims[index] ?? '').match(/[^/]+/g) ?? [];
@@ -191,14 +178,13 @@ class PlayedDay {
     }
     if (before.members?.frontends.every(row => machines.destroyed.has(`${row['IP']}/starrocks-fe`)))
       throw new Error('The faults have destroyed all metadata, which they did not in the model.');
-    return { before, tablets };
+    return before;
   }
 
   /** Returns the members, and where the tablets are; null without a leader. */
-  async #survey({ witness, repository }: Setting): Promise<Survey | null> {
-    const before = await witness.look(repository.declaration);
-    const tablets = before.members && (await witness.tablets(before.members).catch(() => null));
-    return tablets && { before, tablets };
+  async #survey({ witness, repository }: Setting): Promise<Sight | null> {
+    const sight = await witness.look(repository.declaration);
+    return sight.tablets && sight;
   }
 
   #tell(what: string): void {

@@ -25,7 +25,7 @@ interface Members {
   readonly backends: readonly Row[];
 }
 
-export interface Tablet {
+interface Tablet {
   readonly table: string;
   /** The machines with a replica. */
   readonly hosts: readonly string[];
@@ -36,6 +36,8 @@ export interface Sight {
   readonly containers: readonly Container[];
   /** Null without a leader. */
   readonly members: Members | null;
+  /** Of the client's tables; null if no leader lists them. */
+  readonly tablets: readonly Tablet[] | null;
   /** Of all FEs that answer. */
   readonly clusterIds: readonly string[];
   /** The first node that does not work, or is not as declared. */
@@ -90,7 +92,7 @@ export class Witness {
     const members = views.find((view, at) => view?.leader === frontends[at]?.host) ?? null;
     const clusterIds = [...new Set(views.flatMap(view => view?.frontends.map(row => row['ClusterId'] ?? '') ?? []))];
     const [troubleOfNodes] = troublesOfNodes(declaration, containers, members);
-    const tablets = members === null ? null : await this.tablets(members).catch(() => null);
+    const tablets = members === null ? null : await this.#tablets(members).catch(() => null);
     const rows = [...(members?.frontends ?? []), ...(members?.backends ?? [])];
     const trouble =
       troubleOfNodes ??
@@ -106,11 +108,11 @@ export class Witness {
       ]),
       tablets?.map(({ hosts }) => hosts),
     ]);
-    return { containers, members, clusterIds, troubleOfNodes, trouble, state };
+    return { containers, members, tablets, clusterIds, troubleOfNodes, trouble, state };
   }
 
   /** Returns the tablets of the client's tables. Throws if the leader does not list them. */
-  async tablets({ leader, backends }: Members): Promise<Tablet[]> {
+  async #tablets({ leader, backends }: Members): Promise<Tablet[]> {
     const sql = this.sqlAt(leader);
     const tablets: Tablet[] = [];
     for (const { name, quoted, takesLoads } of await userTables(sql)) {
