@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { knownValue, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { NO_TABLET_TROUBLES } from '#deploy/remote/starrocks/tablets/read-tablet-troubles.ts';
+import type { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { addFactsOfWorkLeft } from '#deploy/run/planner-facts.ts';
 import { cluster, deployed, withDisksLost } from '../planner/plan/worlds.ts';
 import { runOptions } from './run-options.ts';
@@ -9,15 +11,15 @@ import { runOptions } from './run-options.ts';
 const three = cluster([{}, {}, {}]);
 
 /** Returns the errors at the end of a deploy after which a table is unreadable. */
-async function errorsAfterDeploy(desired) {
+async function errorsAfterDeploy(desired: ClusterJson) {
   const troubles = knownValue({ ...NO_TABLET_TROUBLES, unreadable: { 'shop.orders': 2 } });
   const replicas = {
-    withDrains: async rows => rows,
+    withDrains: async (rows: unknown) => rows,
     health: async () => ({ tablet_health: { totals: NOT_READ, troubles } }),
   };
+  const machines = { liveCluster: { replicas } } as unknown as ClusterMachines;
   const world = deployed(desired);
-  const worlds = { before: world, after: world };
-  const after = await addFactsOfWorkLeft(runOptions(desired), { liveCluster: { replicas } }, worlds);
+  const after = await addFactsOfWorkLeft(runOptions(desired), machines, { before: world, after: world });
   return verifyCluster(desired, world, after, new Set()).filter(({ severity }) => severity === 'error');
 }
 
