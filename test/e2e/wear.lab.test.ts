@@ -213,13 +213,15 @@ describeInLab('the health checks of a running cluster', () => {
     const holder = await cluster.createSingleReplica(leader);
     await must(holder, 'docker stop -t 1 starrocks-be');
     await must(cluster.hosts.find(host => host !== leader) as LabHost, 'docker stop -t 1 starrocks-fe');
-    await driftFinds('fail unreadable-tablets', 'warn journal-kept', 'warn missing-replicas');
+    await driftFinds('fail unreadable-tablets', 'warn few-replicas', 'warn journal-kept', 'warn missing-replicas');
     const { diagnoses } = await cluster.run('diagnose');
     expect(diagnoses).toContainEqual(
       expect.objectContaining({ code: 'D_HEALTH', seen: '1 tablet has no readable replica, in scratch.single.' }),
     );
     await cluster.run('start', { reason: 'the advice says so' });
     await cluster.settles();
+    await driftFinds('warn few-replicas');
+    await cluster.sql(await cluster.leader(), 'DROP TABLE IF EXISTS `scratch`.`single` FORCE');
     await isWellAgain();
   });
 
