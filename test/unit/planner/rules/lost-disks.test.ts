@@ -229,6 +229,14 @@ describe('a BE that keeps running after it has lost a disk', () => {
     });
   });
 
+  it('is refused with the warning that waiting costs further tablets', () => {
+    const [refusal] = makePlan({ ...four, default_replication_num: 1 }, world, everything).postponed;
+    expect(refusal).toMatchObject({
+      message: expect.stringContaining('1 BE would be down (10.0.0.2/starrocks-be), but 1 replica allows only 0'),
+      hint: expect.stringContaining('do not wait: StarRocks goes on moving tablets to this BE'),
+    });
+  });
+
   it('is left running if the disk is only unmounted, because its container may still see the disk', () => {
     const met = unnoticed(deployed(four), '10.0.0.2', { unmounted: true });
     expect(story(four, met)).toEqual([['later: E_DISK_LOST 10.0.0.2']]);

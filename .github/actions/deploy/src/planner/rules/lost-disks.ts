@@ -260,7 +260,7 @@ function stillRunning(v: ClusterView): Refusal[] {
       `${hadData(node)}. It still runs, and cannot be stopped: ${whyCannotStop(v, node)}.`,
       anyOf(
         MOUNT_AND_DEPLOY,
-        way`If the data is lost, queries that read it fail: accept the outage with ${dockerStop(node)} on that machine, and ${DEPLOY} again.`,
+        way`If the data is lost, do not wait: StarRocks goes on moving tablets to this BE, and they are lost too. Accept the outage with ${dockerStop(node)} on that machine, and ${DEPLOY} again.`,
       ),
     ),
   );

@@ -1,5 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { abbreviateList, joinWithAnd } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../blacklists.ts';
 import {
   allBackends,
@@ -79,11 +79,12 @@ export function whyTooManyWouldBeDown(v: ClusterView, keys: readonly string[], i
   const anywhere = maxBackendsDown(replicas);
   const allowed = new Set(away.values()).size > 1 ? Math.min(anywhere, inOneLocation) : inOneLocation;
   if (away.size <= allowed) return null;
-  const limit = allowed === anywhere ? `${replicas} replicas allow` : '`max_unavailable` allows';
+  const limit =
+    allowed === anywhere ? plural(replicas, 'replica allows', 'replicas allow') : '`max_unavailable` allows';
   const where = allowed < inOneLocation ? ' across locations' : '';
   const names =
     away.size > BACKENDS_SHOWN ? abbreviateList([...away.keys()], BACKENDS_SHOWN) : [...away.keys()].join(', ');
-  return `${away.size} BEs would be down (${names}), but ${limit} only ${allowed}${where}${runningButAbsentClauses(v, keys)}`;
+  return `${plural(away.size, 'BE')} would be down (${names}), but ${limit} only ${allowed}${where}${runningButAbsentClauses(v, keys)}`;
 }
 
 /** Names the other nodes that run but count as down: `; 10.0.0.1/starrocks-be is on the blacklist of 10.0.0.2`. */
