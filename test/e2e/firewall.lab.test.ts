@@ -105,9 +105,10 @@ describeInLab('a cluster behind firewalls that pass only the rules of generated/
 
   it('`doctor` names each port between the machines when it alone is closed', async () => {
     const all = readRules();
-    const blocked = async (): Promise<string[]> => {
+    const expectBlocked = async (wanted: readonly string[], closed: string) => {
       const { screen } = await runIn(cluster.project, 'doctor', '--details');
-      return [...new Set(screen.match(/[\d.]+:\d+(?= \(\w+_port\))/g))].toSorted();
+      const named = new Set(screen.match(/[\d.]+:\d+(?= \(\w+_port\))/g));
+      expect([...named].toSorted(), `${closed}\n${screen}`).toEqual(wanted);
     };
     const between = all.filter(({ from }) => from.endsWith(' machines'));
     expect(between).toHaveLength(14);
@@ -116,10 +117,11 @@ describeInLab('a cluster behind firewalls that pass only the rules of generated/
         lab.hosts,
         all.filter(rule => rule !== closed),
       );
-      expect(await blocked(), nameOf(closed)).toEqual(closed.targets.map(target => `${target}:${closed.port}`));
+      const wanted = closed.targets.map(target => `${target}:${closed.port}`);
+      await expectBlocked(wanted, nameOf(closed));
     }
     await allowOnly(lab.hosts, all);
-    expect(await blocked()).toEqual([]);
+    await expectBlocked([], 'no port');
   });
 
   epilogue(() => cluster);
