@@ -101,7 +101,8 @@ function editInLabSize(edit: Edit): Edit {
     : edit;
 }
 
-const fitsTheLab = ({ hosts }: Draft): boolean => hosts.every(host => (host?.be ?? 0) <= 1);
+/** No machine has several BEs, and one has a BE: a cluster without any does not compile. */
+const fitsTheLab = ({ hosts }: Draft): boolean => Math.max(...hosts.map(host => host?.be ?? 0)) === 1;
 
 /** A lab has no backup, so a day that destroys all metadata would leave nothing to judge. */
 const keepsMetadata = (day: BadDay): boolean => stageAfter(day).cluster.hasMetadata;

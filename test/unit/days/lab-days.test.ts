@@ -35,8 +35,8 @@ describe('the days for real machines', () => {
   });
 
   it('each change cluster.yaml, which compiles before and after the change', () => {
-    // The model changes the release twice on the first day of seed 3.
-    for (const day of [...days, ...drawLabDays(3, 1, 'patch')]) {
+    // Seed 3 draws a day that changes the release twice, and one that removes the only BE.
+    for (const day of [...days, ...drawLabDays(3, 20, 'patch')]) {
       const repository = new LabRepository(day, hosts, ['4.1.7', '4.1.8']);
       const before = { options: repository.clusterOptions, errors: errorsOf(repository) };
       repository.changeAgain();
