@@ -302,6 +302,31 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     expect((await look(m)).be['starrocks-be']).not.toHaveProperty('lost_folders');
   });
 
+  it('reports an emptied folder of an adopted BE as lost, although no start script has recorded it', async () => {
+    const m = machine(shell);
+    const storage = `${m.deploy}/data/be/storage`;
+    const lostWith = async (state: object) => {
+      const [usual] = inspected(1, {});
+      const Mounts = [{ Source: storage, Destination: '/opt/starrocks/be/storage' }];
+      const Config = { Image: 'starrocks/be-ubuntu:3.3.18', Labels: null, Env: [] };
+      const State = { ...usual?.State, ...state };
+      m.set('inspect', JSON.stringify([{ ...usual, Name: '/starrocks-be', Config, Mounts, State }]));
+      return (await look(m)).be['starrocks-be']?.lost_folders;
+    };
+    m.set('ps', listed('starrocks-be', 'starrocks/be-ubuntu:3.3.18', ''));
+    write(m, 'state/adopted', `starrocks-be ${id} ${FE_DIGEST}\n`);
+    // A BE makes this folder again for the next tablet. The container does not mount the second disk, which is new.
+    write(m, 'data/be/storage/data/0', '');
+    expect(await lostWith({})).toEqual([{ path: storage, unmounted: false }]);
+    expect(await lostWith({ StartedAt: new Date().toISOString() }), 'before its first heartbeat').toBeUndefined();
+
+    m.variables['LIBMOUNT_FSTAB'] = join(m.root, 'fstab');
+    writeFileSync(join(m.root, 'fstab'), `/dev/sdb ${storage} ext4\n`);
+    expect(await lostWith({})).toEqual([{ path: storage, unmounted: true }]);
+    write(m, 'data/be/storage/cluster_id', '12345-3.3.18');
+    expect(await lostWith({})).toBeUndefined();
+  });
+
   it('names the disk of each data folder, and new folders whose disk is not mounted', async () => {
     const m = machine(shell);
     write(m, 'data/be/storage/cluster_id', '12345-3.3.18');

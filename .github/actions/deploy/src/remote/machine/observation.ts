@@ -153,8 +153,10 @@ export function parseObservedMachine(
   const unmounted = lines(text('unmounted')).filter(path => !(ofContainersOnly.includes(path) && inUse.includes(path)));
   const [memory, clock = ''] = text('machine').split('\n');
   if (!/^\d{9,11}$/.test(clock)) throw unreadableClockError(host, clock);
+  const nowMs = Number(clock) * 1000;
+  const own = withOverwrittenFiles(host, containers, placed);
   return {
-    clock_skew_ms: skew(Number(clock) * 1000, asked, Date.now()),
+    clock_skew_ms: skew(nowMs, asked, Date.now()),
     docker: parseDockerStatus(found('docker'), found('docker-error'), before.docker, unfit),
     last_deploy: markerOf(found('marker')),
     file_hashes: asCompiled(withHeldFiles(hashes, containers), text('definitions')),
@@ -167,8 +169,8 @@ export function parseObservedMachine(
     staged_digests: text('staged')
       .split('\n')
       .filter(name => /^[0-9a-f]{64}$/.test(name)),
-    containers: withOverwrittenFiles(host, containers, placed),
-    ...parseRecentExits(containers, { uptime: text('uptime'), kills: text('kills'), nowMs: Number(clock) * 1000 }),
+    containers: own,
+    ...parseRecentExits(containers, { uptime: text('uptime'), kills: text('kills'), nowMs }),
     hand_made_containers: inspected.flatMap(({ clusterName: name, handMadeContainer }) =>
       name === '' && handMadeContainer !== null
         ? [addConfFileToContainer(handMadeContainer, confs.get(handMadeContainer.service) ?? null)]
@@ -185,7 +187,7 @@ export function parseObservedMachine(
     ...(found('brought') !== null && { folders_moved_by_hand: lines(text('brought')) }),
     ...(unmounted.length > 0 && { unmounted_folders: unmounted }),
     fe: parseFeData(text('fe'), Number(clock)),
-    be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host))),
+    be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host, { containers: own, nowMs }))),
     listeners: parsePortListeners(host, text('listening'), text('holders'), pids),
     ...keepalivedOf(text('keepalived')),
     disks: parseDisks(text('disks'), text('df')).map(disk =>

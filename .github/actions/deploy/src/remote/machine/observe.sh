@@ -260,11 +260,9 @@ unmounted() {
 
 look_be() { # NAME STATE COPY COUNT FOLDER...
   told="name $1$line_end"
-  carried=''
   if remembers "$2" "$3" member; then
     told="${told}member $line$line_end"
     # Below the cluster id, the file names the folders that had data, by their paths in the container.
-    carried=yes
     each "$copy" carried
   fi
   first "$2/draining"
@@ -281,7 +279,7 @@ look_be() { # NAME STATE COPY COUNT FOLDER...
     id=${line%%[!0-9]*}
     told="${told}folder ${id:--}$line_end"
     [ -z "$id" ] || age "$lies" "$state"
-    if [ -z "$id" ] && [ -n "$carried" ] && unmounted "$lies"; then told="${told}unmounted $1$line_end"; fi
+    if [ -z "$id" ] && unmounted "$lies"; then told="${told}unmounted $1$line_end"; fi
     number=${name#storage} number=${number#-} name=storage-$((${number:-0} + 1))
     left=$((left - 1))
     shift

@@ -3,7 +3,7 @@ import type { BeService, CompiledHost, ServiceName } from '#compiler/contract/cl
 import type { FolderDisk } from '#compiler/health/health-check.ts';
 import type { BeData, DataFolderCopy, FeData, LostFolder, PossiblyOlderFolder } from '../../planner/world/node-data.ts';
 import { RECOVERY_PHASES } from '../../planner/world/node-data.ts';
-import type { Disk, ObservedMachine } from '../../planner/world/observed-machine.ts';
+import type { Container, Disk, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '../../planner/world/upgrade-overrides.ts';
 import { splitIntoLineGroups } from './command-output.ts';
 
@@ -84,7 +84,24 @@ function unhealthyOf(text: string): { unhealthy_tablets_before?: number } {
   return count === undefined ? {} : { unhealthy_tablets_before: Number(count) };
 }
 
-export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeData] {
+/** A BE writes the cluster id into its storage folders at its first heartbeat, which comes well within this time. */
+const FIRST_HEARTBEAT_MS = 60_000;
+
+/**
+ * Returns the machine's folders with which an adopted BE has been running. It has no start script that records them.
+ * @param nowMs by the machine's clock
+ */
+function foldersOfAdoptedBackend(container: Container | undefined, nowMs: number): string[] {
+  if (container?.is_adopted !== true || container.state !== 'running') return [];
+  const hasJoined = nowMs - Date.parse(container.started_at) > FIRST_HEARTBEAT_MS;
+  return hasJoined ? Object.values(container.mount_sources_by_target) : [];
+}
+
+export function parseBeData(
+  text: string,
+  host: CompiledHost,
+  { containers, nowMs }: { readonly containers: readonly Container[]; readonly nowMs: number },
+): [ServiceName, BeData] {
   const name = (/^name (.+)$/m.exec(text)?.[1] ?? 'starrocks-be') as ServiceName;
   const ids = [...text.matchAll(/^folder (.+)$/gm)].flatMap(match => match[1] ?? []);
   const carried = ids.filter(id => id !== '-');
@@ -94,8 +111,10 @@ export function parseBeData(text: string, host: CompiledHost): [ServiceName, BeD
     ids,
     host.be.find(be => be.name === name),
   );
+  const container = containers.find(({ service }) => service === name);
+  const inUse = foldersOfAdoptedBackend(container, nowMs);
   const lost = folders.flatMap(({ path, unmounted, hadData, hasData }) =>
-    hadData && !hasData ? { path, unmounted } : [],
+    (hadData || inUse.includes(path)) && !hasData ? { path, unmounted } : [],
   );
   const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
   const drain = { initial_tablet_count: Number(tablets), elapsed_seconds: Math.max(0, Number(now) - Number(since)) };
