@@ -17,6 +17,9 @@ export const QUIET_MS = { usual: patience(5000), waiting: patience(20_000) };
 
 const GOOD_NEWS: readonly RunReport['outcome'][] = ['converged', 'unchanged', 'changed'];
 
+const DROP_OF_OWN_TABLE = /DROP TABLE `?_statistics_`?\.\S+ FORCE/g;
+const DROP_OF_DEAD_BACKEND = /ALTER SYSTEM DROP BACKEND "[^"]+" FORCE/g;
+
 /** The cluster as the faults have left it. */
 export interface Aftermath extends Setting, Pick<Inspection, 'tables'> {
   readonly machines: Machines;
@@ -85,7 +88,8 @@ export class LabSite implements Site {
   #workFor(remedy: Exclude<Remedy, Command>, place: RemedyPlace): Work | null {
     const { repository, machines, judge } = this.#at;
     if ('wait' in remedy) return this.#waitedInVain.has(this.#sight.state) ? null : () => this.#wait();
-    if ('fix' in remedy && remedy.fix === 'drop-tables') return this.#dropInternalTables();
+    if ('fix' in remedy && remedy.fix === 'drop-tables') return this.#runFromHints(DROP_OF_OWN_TABLE);
+    if ('fix' in remedy && remedy.fix === 'other') return this.#runFromHints(DROP_OF_DEAD_BACKEND);
     if ('fix' in remedy) {
       const work = machines.prepare(remedy.fix, place, this.#sight, () => this.#leaderNow());
       return work && (() => work().then(() => this.#watch(QUIET_MS.usual)));
@@ -104,13 +108,13 @@ export class LabSite implements Site {
     return wasMember && !machines.destroyed.has(`${address}/starrocks-fe`);
   }
 
-  /** The model has no tables of StarRocks' own. Only the words of the hint have their names. */
-  #dropInternalTables(): Work | null {
-    const statements = new Set(this.#lastHints.match(/DROP TABLE `?_statistics_`?\.\S+ FORCE/g));
+  /** The model has neither StarRocks' own tables nor tablets of no table. Only the words of a hint have these statements. */
+  #runFromHints(statement: RegExp): Work | null {
+    const statements = new Set(this.#lastHints.match(statement));
     const leader = this.#sight.members?.leader;
     if (leader === undefined || statements.size === 0) return null;
     return async () => {
-      for (const statement of statements) await this.#at.witness.sqlAt(leader)(statement);
+      for (const one of statements) await this.#at.witness.sqlAt(leader)(one);
       await this.#watch(QUIET_MS.usual);
     };
   }
