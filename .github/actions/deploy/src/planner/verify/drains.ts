@@ -50,7 +50,7 @@ const HOLD_NAMES: Readonly<Record<DrainHold['kind'], string>> = {
   transactions: 'an open transaction',
   colocated: 'colocated tables',
   'last-replicas': 'last replicas',
-  'recycle-bin': 'the recycle bin',
+  'recycle-bin': 'the recycle bin or a failed CREATE TABLE',
 };
 
 const holdsOf = ({ rows }: ClusterView, { id }: BackendRow): readonly DrainHold[] =>
@@ -152,10 +152,11 @@ function adviceToGiveUp(tables: readonly TableInDatabase[]): (Advice | string | 
 
 /** FORCE skips StarRocks' check for last replicas, so it is advised only if no table has anything left on the BE. */
 function adviceForRecycleBin(row: BackendRow, tablets: number, company: 'alone' | 'with-others'): Advice {
-  const found = `The recycle bin has ${plural(tablets, 'tablet')} on the BE. By default, it keeps a replaced partition for 30 minutes, and what was dropped for a day`;
+  const found = `The BE has ${plural(tablets, 'tablet')} that no table lists. By default, the recycle bin keeps a replaced partition for 30 minutes, and what was dropped for a day`;
   const statement = `ALTER SYSTEM DROP BACKEND "${hostPort(row.registered_host ?? row.host, row.heartbeat_port)}" FORCE`;
   return anyOf(
     way`${found}: ${waiting('wait')}.`,
+    'Waiting does not remove those of a table that was being created when the BE died.',
     company === 'alone' ? way`If nobody will RECOVER them, run ${byHand('other', `\`${statement}\``)}.` : null,
   );
 }

@@ -56,7 +56,7 @@ export async function readStrandedTablets(
     const own = shares.filter(share => share.backendId === backendId);
     const tables = own.flatMap(share => (share.lastReplicaCount > 0 ? share.table : []));
     tables.sort((a, b) => qualifiedTableName(a).localeCompare(qualifiedTableName(b)));
-    // No statement lists the tablets of the recycle bin by BE, but TabletNum counts them.
+    // No statement lists the tablets of the recycle bin or of a failed CREATE TABLE by BE, but TabletNum counts them.
     const inTables = own.reduce((sum, share) => sum + share.replicaCount, 0);
     const tablet_count = (after.find(row => row.id === backendId)?.tablet_num ?? 0) - inTables;
     const isRest = tablet_count > 0 && own.every(share => share.lastReplicaCount === share.replicaCount);
