@@ -141,7 +141,7 @@ export class LabRepository {
   }
 }
 
-/** Has only what differs from the defaults, as a person would write it. */
+/** Has little more than what differs from the defaults, as a person would write it. */
 function entryOf({ fe, be, isInMaintenance }: DeclaredMachine): Yaml {
   const mark = { [CHANGE_MARK]: 'yes' };
   return {
@@ -151,7 +151,8 @@ function entryOf({ fe, be, isInMaintenance }: DeclaredMachine): Yaml {
     ...(be === null && { be: 'none' }),
     ...(be?.isChanged && { be_env: mark }),
     ...(be && be.folders.join() !== USUAL_FOLDERS.be && { be: { storage: be.folders.map(path => ({ path })) } }),
-    ...(be?.port === HEARTBEAT_PORTS.moved && { ports: { heartbeat_service_port: be.port } }),
+    // A BE without this line keeps its last port, so the hint for a moved one asks for the line.
+    ...(be && { ports: { heartbeat_service_port: be.port } }),
     ...(isInMaintenance && { maintenance: true }),
   };
 }
