@@ -270,7 +270,9 @@ function dropIfGone(row: FrontendRow | BackendRow): Advice | null {
   return way`If its machine is gone for good, let StarRocks copy its ${plural(row.tablet_num, 'tablet')} from other BEs with ${drain}. Once none is left, ${dropCommand(row)} removes its row.`;
 }
 
-const oldPort = (name: string): RemedyPhrase => revertKey(`ports.${name}`, 'put the old port back');
+/** Deleting the line is not enough, because a node without one keeps the port that generated/ has. */
+const oldPort = (name: string, port: number): RemedyPhrase =>
+  revertKey(`ports.${name}`, `put the old port back by writing \`${name}: ${port}\` under \`ports\``);
 
 function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
   const node = v.frontends.find(one => one.host.address === row.host);
@@ -280,7 +282,7 @@ function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
       row,
       candidateNodes: [node],
       message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${v.desired.fe_ports.edit_log_port}.`,
-      ...way`An FE's edit_log_port is part of its identity, and all FEs share it: ${oldPort('edit_log_port')}. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.`,
+      ...way`An FE's edit_log_port is part of its identity, and all FEs share it: ${oldPort('edit_log_port', row.edit_log_port)}. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.`,
     };
   }
   return {
@@ -305,7 +307,7 @@ function strangeBackend(v: ClusterView, row: BackendRow): UndeclaredMember {
       candidateNodes: [node],
       message: `The ${what} of ${host} is registered with heartbeat_service_port ${port}, but cluster.yaml has another port.`,
       ...anyOf(
-        way`Its address and heartbeat_service_port are its identity: ${oldPort('heartbeat_service_port')},`,
+        way`Its address and heartbeat_service_port are its identity: ${oldPort('heartbeat_service_port', port)},`,
         way`or take the ${what} out (${yamlLine(cn ? 'cn' : 'be', 'none')}), ${DEPLOY} until it is gone, and add it with the new port.`,
       ),
     };
