@@ -32,6 +32,7 @@ import {
   isRunningWithLostData,
 } from '../world/node-state.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
+import { howToPutPortBack } from '../world/old-port.ts';
 import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/placement.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
 import { didForeignStarRocksAnswer, machineAddressOfMember, undeclaredMembers } from '../world/unmatched-members.ts';
@@ -252,15 +253,16 @@ const movedFrontendPorts: Guard = v => {
   const elsewhere = frontendsAtOtherQueryPort(v.frontends);
   return v.frontends.flatMap(node => {
     const { http_port, query_port } = node.service.ports;
-    const advice = way`All FEs must use the same ports, so the ports cannot change one FE at a time. ${revertKey('ports', 'put the old ports back')}.`;
+    const advice = (name: 'query_port' | 'http_port', port: number | null) =>
+      way`All FEs must use the same ports, so the ports cannot change one FE at a time. ${revertKey('ports', howToPutPortBack(name, port))}.`;
     if (elsewhere.includes(node) && node.isSelectedForRun && !isContainerUpToDate(node)) {
       const message = `The FE of ${node.host.address} is healthy but does not answer on query_port ${query_port}.`;
-      return [planProblem('E_FE_PORT_MOVED', node.host.address, message, advice)];
+      return [planProblem('E_FE_PORT_MOVED', node.host.address, message, advice('query_port', null))];
     }
     const asked = Number(node.row?.raw_columns['HttpPort'] ?? 0);
     if (asked <= 0 || asked === http_port) return [];
     const message = `The FE of ${node.host.address} is registered with http_port ${asked}, and cluster.yaml says ${http_port}.`;
-    return [planProblem('E_FE_PORT_MOVED', node.host.address, message, advice)];
+    return [planProblem('E_FE_PORT_MOVED', node.host.address, message, advice('http_port', asked))];
   });
 };
 
@@ -275,7 +277,7 @@ const movedJournalPort: Guard = ({ rows, request, frontends }) =>
         'E_FE_PORT_MOVED',
         host.address,
         message,
-        way`${revertKey('ports.edit_log_port', 'put the old port back')}.`,
+        way`${revertKey('ports.edit_log_port', howToPutPortBack('edit_log_port', Number(port)))}.`,
       );
     },
   );

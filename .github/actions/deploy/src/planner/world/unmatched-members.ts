@@ -29,6 +29,7 @@ import { isShownAlive } from './member-state.ts';
 import { memoize } from './memoize.ts';
 import { isAnswering } from './node-state.ts';
 import { type DeployMarker, handMadeContainerOf, type ObservedMachine } from './observed-machine.ts';
+import { howToPutPortBack } from './old-port.ts';
 import { backendPlacementOf, isComputeService, servicePlacementsOf } from './placement.ts';
 import {
   type BackendRow,
@@ -270,9 +271,8 @@ function dropIfGone(row: FrontendRow | BackendRow): Advice | null {
   return way`If its machine is gone for good, let StarRocks copy its ${plural(row.tablet_num, 'tablet')} from other BEs with ${drain}. Once none is left, ${dropCommand(row)} removes its row.`;
 }
 
-/** Deleting the line is not enough, because a node without one keeps the port that generated/ has. */
-const oldPort = (name: string, port: number): RemedyPhrase =>
-  revertKey(`ports.${name}`, `put the old port back by writing \`${name}: ${port}\` under \`ports\``);
+const oldPort = (name: 'edit_log_port' | 'heartbeat_service_port', port: number): RemedyPhrase =>
+  revertKey(`ports.${name}`, howToPutPortBack(name, port));
 
 function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
   const node = v.frontends.find(one => one.host.address === row.host);
