@@ -7,7 +7,7 @@ import { CLIENT_DATABASE, type ClientTable, WritingClient } from '../e2e/writing
 import type { Lab, LabHost } from '../lab/lab.ts';
 import { isReal, patience } from '../lab/real-images.ts';
 import type { LabDay } from './lab-days.ts';
-import type { LabRepository } from './lab-repository.ts';
+import type { Imported, LabRepository } from './lab-repository.ts';
 import type { Witness } from './witness.ts';
 
 const SPREAD = 'DISTRIBUTED BY HASH (id) BUCKETS 2';
@@ -86,12 +86,19 @@ async function createCluster({ day, lab, cluster, repository }: Setting): Promis
     case 'adopted': {
       await startAllByHand(cluster, Array(day.hosts.length).fill('file'));
       const { clusterYaml } = await imported(cluster, lab.knownHosts);
-      repository.imported = parse(clusterYaml);
+      repository.imported = partsOfImport(clusterYaml);
       cluster.project.compile(clusterYaml);
       cluster.project.commit('from hand to git');
       expect(problemsOf(await cluster.run('adopt', { reason: 'from hand to git' }))).toEqual([]);
     }
   }
+}
+
+/** For a single machine, `import` writes no `defaults`: the settings stand at the host. */
+function partsOfImport(clusterYaml: string): Imported {
+  const { cluster, hosts, defaults } = parse(clusterYaml);
+  const { address: _address, ssh: _ssh, ...ofFirstHost } = hosts[0];
+  return { cluster, defaults: defaults ?? ofFirstHost };
 }
 
 /** Runs the script that a deploy prints for tables with too few replicas, and waits where it says so. */
