@@ -51,7 +51,8 @@ describeInLab('a cluster behind firewalls that pass only the rules of generated/
   beforeAll(async () => {
     lab = await startLab({ hosts: 5, docker: true });
     await importStarRocks(lab, version, { ...QUICK, STANDIN_TABLES: 'none' });
-    cluster = new Cluster(lab, { version });
+    // The program's own limit: with a closed port, `doctor` waits for 4 of the 10 seconds that other stories allow.
+    cluster = new Cluster(lab, { version, limits: isReal ? {} : { query: 20 } });
     s3 = await startBackupBucket(lab);
     cluster.project.env = s3.env;
     declare(5);
