@@ -39,7 +39,9 @@ describe("a running FE without Docker's health check", () => {
   });
 
   it('shows by its open HTTP port that query_port has changed', () => {
-    expect(makePlan(edited, listening(unanswered), everything).problems).toMatchObject([{ code: 'E_FE_PORT_MOVED' }]);
+    expect(makePlan(edited, listening(unanswered), everything).problems).toMatchObject([
+      { code: 'E_FE_PORT_MOVED', hint: expect.stringContaining('as `query_port` under `defaults.ports`') },
+    ]);
   });
 
   it('keeps its vote while the leader has its heartbeats, although it refuses SQL', () => {

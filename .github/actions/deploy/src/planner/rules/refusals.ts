@@ -32,7 +32,7 @@ import {
   isRunningWithLostData,
 } from '../world/node-state.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
-import { howToPutPortBack } from '../world/old-port.ts';
+import { howToPutPortBack, oldPort } from '../world/old-port.ts';
 import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/placement.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
 import { didForeignStarRocksAnswer, machineAddressOfMember, undeclaredMembers } from '../world/unmatched-members.ts';
@@ -273,12 +273,7 @@ const movedJournalPort: Guard = ({ rows, request, frontends }) =>
       const [, port] = /_(\d{1,5})(?:_\d+)?$/.exec(machine?.fe.node_name ?? '') ?? [];
       if (port === undefined || Number(port) === service.ports.edit_log_port) return [];
       const message = `The metadata on ${host.address} has edit_log_port ${port}, and cluster.yaml says ${service.ports.edit_log_port}.`;
-      return planProblem(
-        'E_FE_PORT_MOVED',
-        host.address,
-        message,
-        way`${revertKey('ports.edit_log_port', howToPutPortBack('edit_log_port', Number(port)))}.`,
-      );
+      return planProblem('E_FE_PORT_MOVED', host.address, message, way`${oldPort('edit_log_port', Number(port))}.`);
     },
   );
 

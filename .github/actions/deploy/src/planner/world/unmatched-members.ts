@@ -10,7 +10,6 @@ import {
   phrase,
   type RemedyPhrase,
   RUN_AGAIN,
-  revertKey,
   singleWay,
   way,
   yamlLine,
@@ -29,7 +28,7 @@ import { isShownAlive } from './member-state.ts';
 import { memoize } from './memoize.ts';
 import { isAnswering } from './node-state.ts';
 import { type DeployMarker, handMadeContainerOf, type ObservedMachine } from './observed-machine.ts';
-import { howToPutPortBack } from './old-port.ts';
+import { oldPort } from './old-port.ts';
 import { backendPlacementOf, isComputeService, servicePlacementsOf } from './placement.ts';
 import {
   type BackendRow,
@@ -270,9 +269,6 @@ function dropIfGone(row: FrontendRow | BackendRow): Advice | null {
   const drain = byHand('other', `\`ALTER SYSTEM DECOMMISSION BACKEND "${memberEndpoint(row)}"\``);
   return way`If its machine is gone for good, let StarRocks copy its ${plural(row.tablet_num, 'tablet')} from other BEs with ${drain}. Once none is left, ${dropCommand(row)} removes its row.`;
 }
-
-const oldPort = (name: 'edit_log_port' | 'heartbeat_service_port', port: number): RemedyPhrase =>
-  revertKey(`ports.${name}`, howToPutPortBack(name, port));
 
 function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
   const node = v.frontends.find(one => one.host.address === row.host);
