@@ -1,6 +1,6 @@
 /** What a run of the program sees of the simulated cluster. */
 
-import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { hasReportedTablets, rowsToAbandon } from '#deploy/planner/world/backend-comparison.ts';
@@ -154,8 +154,20 @@ function machineAt(cluster: SimulatedCluster, address: string): ObservedMachine 
   return {
     ...machine,
     containers: machine.containers.map(shown),
+    be: withoutRecordsOfAdopted(machine),
     listeners: ports.map(port => ({ port, owner_process: 'java', service: FRONTEND })),
   };
+}
+
+/** Only our start script records that a BE had data. Of an adopted one, a run knows that only while it runs. */
+function withoutRecordsOfAdopted({ be, containers }: ObservedMachine): ObservedMachine['be'] {
+  const shown = containers.flatMap(({ service, is_adopted, state }) => {
+    const data = be[service as ServiceName];
+    if (is_adopted !== true || data === undefined) return [];
+    const { lost_folders: _, ...withoutLoss } = data;
+    return [[service, { ...(state === 'running' ? data : withoutLoss), joined_cluster_id: null }] as const];
+  });
+  return { ...be, ...Object.fromEntries(shown) };
 }
 
 function withFullDisk(cluster: SimulatedCluster, address: string, machine: ObservedMachine): ObservedMachine {
