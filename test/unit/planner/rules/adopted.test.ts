@@ -21,6 +21,7 @@ import {
   stopped,
   withBackends,
   withContainer,
+  withMachine,
 } from '../plan/worlds.ts';
 
 const three = cluster([{}, {}, {}]);
@@ -113,14 +114,41 @@ describe.each(['converge', 'start'] as const)('a run with the intent %s', intent
     ]);
   });
 
-  it('replaces all of them when they keep exiting after a power loss', () => {
+  it.each(['restarting', 'running'] as const)('replaces all that keep exiting after a power loss, seen %s', state => {
     const dark = servicePlacementsOf(three.hosts).nodes.reduce(
       (world, node) => stopped(world, node.host.address, node.service.name),
       deployed(three),
     );
-    const exiting = adopted(three, { state: 'restarting', restarts: 9, overwritten_files: [conf] }, dark);
+    const exiting = adopted(three, { state, restarts: 9, overwritten_files: [conf] }, dark);
     const world = { ...exiting, cluster: unknownWithReason('no FE answers') };
     expect(changes(three, world, as(intent)).sort()).toEqual(forAll('activate', three));
+  });
+
+  describe('with a silent BE that Docker has restarted, and that the leader still calls alive', () => {
+    const be = 'starrocks-be';
+    const heard = withBackends(silent(adopted(three), `${host}/${be}`), host, {
+      last_start_time: '2026-01-01 10:00:00',
+    });
+    const since = (time: string, restarts = 9) =>
+      withContainer(heard, host, be, { restarts, started_at: `2026-01-01T${time}Z` });
+    const listening = (world: World) =>
+      withMachine(world, host, machine => ({
+        ...machine,
+        listeners: [{ port: 1, owner_process: 'starrocks_be (7)', service: be }],
+      }));
+
+    it('replaces it if the leader has heard only an earlier process', () => {
+      const world = withContainer(since('10:05:00'), host, be, { overwritten_files: [conf] });
+      expect(changes(three, world, as(intent))).toEqual([`activate ${host}/${be}`]);
+    });
+
+    it.each([
+      ['the leader has heard this process', since('10:00:00')],
+      ['it has an open port', listening(since('10:05:00'))],
+      ['its restarts were few', since('10:05:00', 1)],
+    ])('leaves it alone if %s', (_, world) => {
+      expect(plannedSteps(three, world, as(intent))).toEqual([]);
+    });
   });
 
   it('leaves an adopted FE alone that is silent while the leader hears it', () => {

@@ -3,7 +3,7 @@ import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, byHand, manualWay, way, worded } from '#compiler/health/way-out.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../world/cluster-view.ts';
-import { isAnswering, isContainerRunning, isDown } from '../world/node-state.ts';
+import { isAnswering, isContainerRunning, isCrashLooping, isDown } from '../world/node-state.ts';
 import {
   containerStatePhrase,
   foreignContainerPrefix,
@@ -185,8 +185,9 @@ export function restoreOverwrittenFilesRule(v: ClusterView): PlannerDecision | n
   const restorable = [...v.frontends, ...v.backends].filter(isSelectedAndReachable).flatMap(node => {
     const { container, service } = node;
     if (container?.overwritten_files === undefined) return [];
-    if (isDown(node) && !isContainerRunning(node) && container.digest === service.digest) return [];
     // A container that keeps exiting runs for moments, so only an answer shows that it still has its own files.
+    const hasExited = isCrashLooping(node) || (isDown(node) && !isContainerRunning(node));
+    if (hasExited && container.digest === service.digest) return [];
     const hasOwnFiles = isAnswering(node);
     return container.overwritten_files
       .filter(({ is_shared, substitute }) => is_shared !== true && (hasOwnFiles || substitute !== undefined))

@@ -265,15 +265,15 @@ function hasHeartbeatSinceStart({ container, machine, row }: ObservedNode, { lea
 /**
  * Whether a running node that gives no answer really does not work. It may only have been asked at the wrong port. So
  * Docker's health check must fail too, and the leader must have no recent heartbeat of this process. An adopted
- * container may have no health check: then the leader's row decides, or else restarts that have left no port open.
+ * container may have no health check: then the leader must call it dead, or restarts must have left no port open.
  */
 function isFailureConfirmed(node: ObservedNode, { hasRecentHeartbeat }: Surroundings): boolean {
   const { container, row, machine, service } = node;
   if (container === null || container.health === 'healthy') return false;
-  if (container.health !== 'none')
-    return row === null || !hasRecentHeartbeat || isRestartUnseenByLeader(container.started_at, reportedStartTime(row));
-  if (row !== null) return !row.alive;
-  return wasRestartedOften(node) && !machine?.listeners.some(one => one.service === service.name);
+  const isUnheard = row === null || isRestartUnseenByLeader(container.started_at, reportedStartTime(row));
+  if (container.health !== 'none') return isUnheard || !hasRecentHeartbeat;
+  if (row?.alive === false) return true;
+  return isUnheard && wasRestartedOften(node) && !machine?.listeners.some(one => one.service === service.name);
 }
 
 /** If several states apply, the first one in this function counts. */
