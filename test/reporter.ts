@@ -15,8 +15,8 @@ export interface TestedFile {
 const INTERVAL_MS = 10_000;
 
 /**
- * Says how far the tests are, also where no terminal shows a live summary, and prints only files that failed. Writes the
- * result to the file that TEST_REPORT names.
+ * Says how far the tests are, also where no terminal shows a live summary, and prints only files that failed. Fails a
+ * run that has skipped a test. Writes the result to the file that TEST_REPORT names.
  */
 export class Reporter extends DefaultReporter {
   #files = 0;
@@ -24,10 +24,14 @@ export class Reporter extends DefaultReporter {
   #passed = 0;
   #began = 0;
   #said = 0;
+  /** With `-t` or `FILE:LINE`, the tests that the person has not chosen look like skipped ones. */
+  #hasChosenTests = false;
 
   override onTestRunStart(specifications: readonly TestSpecification[]): void {
     super.onTestRunStart(specifications);
     this.#files = specifications.length;
+    this.#hasChosenTests =
+      this.ctx.config.testNamePattern !== undefined || specifications.some(({ testLines }) => testLines?.length);
     this.#began = this.#said = performance.now();
     this.log(` ${this.#files} test files\n`);
   }
@@ -62,13 +66,18 @@ export class Reporter extends DefaultReporter {
 
   override onTestRunEnd(...[modules, errors, reason]: Parameters<DefaultReporter['onTestRunEnd']>): void {
     super.onTestRunEnd(modules, errors, reason);
-    const skipped = new Set(modules.flatMap(reasonsToSkip));
-    if (skipped.size > 0) this.log(` Some tests were left out: ${[...skipped].join('; ')}.`);
+    if (!this.#hasChosenTests && modules.some(hasSkippedTests)) this.#failForSkips(modules.filter(hasSkippedTests));
     const report = process.env['TEST_REPORT'];
     if (report === undefined) return;
     const files: TestedFile[] = modules.map(tested);
     if (errors.length > 0) files.push({ name: '', seconds: 0, passed: 0, complaints: errors.map(line) });
     writeFileSync(report, JSON.stringify(files));
+  }
+
+  #failForSkips(modules: readonly TestModule[]): void {
+    this.log(' This run fails, because it has skipped tests. .ci/run installs what they need.');
+    for (const module of modules) this.log(`   ${[module.relativeModuleId, ...reasonsToSkip(module)].join(': ')}`);
+    process.exitCode = 1;
   }
 }
 
@@ -78,9 +87,13 @@ function unskipIfRun(task: RunnerTask): void {
   if (task.type === 'suite') task.tasks.forEach(unskipIfRun);
 }
 
-/** A suite that this machine cannot run is named `… (left out: REASON)`. */
-const reasonsToSkip = (module: TestModule): string[] =>
-  [...module.children.allSuites()].flatMap(({ name }) => /\(left out: (.+)\)$/.exec(name)?.[1] ?? []);
+/** A failed hook skips the tests of its suite too, and that failure has been reported. */
+const hasSkippedTests = (module: TestModule): boolean =>
+  module.state() !== 'failed' && [...module.children.allTests('skipped')].length > 0;
+
+/** `describeUnless` names a suite that this machine cannot run `… (left out: REASON)`. */
+const reasonsToSkip = (module: TestModule): Set<string> =>
+  new Set([...module.children.allSuites()].flatMap(({ name }) => /\(left out: (.+)\)$/.exec(name)?.[1] ?? []));
 
 function tested(module: TestModule): TestedFile {
   const tests = [...module.children.allTests()];

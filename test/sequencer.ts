@@ -4,7 +4,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  * These kinds come last, in this order. Stories come before them: they mostly wait, which leaves the processors to the lab
  * beside them. The files of one kind stay together, because a process goes on only with files of its kind.
  */
-const LAST = ['stand-in', 'mutations', 'shells', 'search', 'check', 'unit'];
+const LAST = ['stand-in', 'mutations', 'shells', 'search', 'equipped', 'check', 'unit'];
 
 /** Within each kind, vitest takes the longest file first. */
 export class LongFirst extends BaseSequencer {

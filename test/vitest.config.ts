@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
+import { EQUIPPED_FILES } from './equipped-files.ts';
 import { Reporter } from './reporter.ts';
 import { LongFirst } from './sequencer.ts';
-import { SLOW_FILES } from './slow-files.ts';
 
 /** The same rule as in compiler/run.mjs. */
 export const textFiles = {
@@ -16,13 +16,21 @@ export const textFiles = {
 /** In a repository that was made from the template, README and workflows belong to its owner. */
 const isProject = readFileSync('README.md', 'utf8').startsWith('# starrocks-ha\n');
 
-/** `npm test` sets this, and gets only the first story and the fast unit tests. */
-const isQuick = process.env['TEST_QUICK'] === '1';
+/** `npm start`: a new cluster that grows. It is the only story of `npm test`. */
+const FIRST_STORY = 'test/e2e/start.sandbox.test.ts';
 
-/** A new cluster that grows, a rollout beside clients, a cancelled run, and what GitHub shows. */
-const STORIES = ['start', 'interruption', 'cancel', 'action', 'told-at-github'].map(
-  name => `test/e2e/${name}.sandbox.test.ts`,
-);
+/** A rollout beside clients, a cancelled run, and what GitHub shows. */
+const STORIES = ['interruption', 'cancel', 'action', 'told-at-github'].map(name => `test/e2e/${name}.sandbox.test.ts`);
+
+const UNIT_SETTINGS = {
+  setupFiles: ['test/seed.ts', 'test/ways-out-serializer.ts'],
+  testTimeout: 120_000,
+  hookTimeout: 120_000,
+};
+
+const STORY_SETTINGS = { testTimeout: 240_000, hookTimeout: 240_000 };
+
+const OTHER_KINDS = '**/*.{search,kills,sandbox,lab}.test.ts';
 
 /** It needs programs that take minutes to build. */
 const LINTERS = 'test/workflows/linters.test.ts';
@@ -78,12 +86,14 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'unit',
-          setupFiles: ['test/seed.ts', 'test/ways-out-serializer.ts'],
           include: ['test/unit/**/*.test.ts', 'test/faults/*.test.ts'],
-          exclude: ['**/*.{search,kills,sandbox,lab}.test.ts', ...(isQuick ? SLOW_FILES : [])],
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
+          exclude: [OTHER_KINDS, ...EQUIPPED_FILES],
+          ...UNIT_SETTINGS,
         },
+      },
+      {
+        extends: true,
+        test: { name: 'equipped', include: [...EQUIPPED_FILES], exclude: [OTHER_KINDS], ...UNIT_SETTINGS },
       },
       // The same tests with the other shells that machines have.
       {
@@ -124,23 +134,15 @@ export default defineConfig({
           hookTimeout: 90_000,
         },
       },
-      {
-        extends: true,
-        test: {
-          name: 'story',
-          include: isQuick ? STORIES.slice(0, 1) : STORIES,
-          testTimeout: 240_000,
-          hookTimeout: 240_000,
-        },
-      },
+      { extends: true, test: { name: 'start', include: [FIRST_STORY], ...STORY_SETTINGS } },
+      { extends: true, test: { name: 'story', include: STORIES, ...STORY_SETTINGS } },
       {
         extends: true,
         test: {
           name: 'sandbox',
           include: ['test/{e2e,faults,workflows}/**/*.sandbox.test.ts'],
-          exclude: STORIES,
-          testTimeout: 240_000,
-          hookTimeout: 240_000,
+          exclude: [FIRST_STORY, ...STORIES],
+          ...STORY_SETTINGS,
         },
       },
       {

@@ -1,9 +1,8 @@
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { VERSION } from '#deploy/base/version.ts';
 import released from '#deploy/features/install/released-files.json' with { type: 'json' };
-import { hasRelease, type OldRelease } from '../old-release.ts';
+import type { OldRelease } from '../old-release.ts';
 
 const versions = Object.keys(released.releases) as OldRelease[];
 
@@ -11,9 +10,4 @@ it('`migrate` knows every earlier release: add its commit to released-files.json
   const changelog = readFileSync('.github/actions/deploy/CHANGELOG.md', 'utf8');
   const earlier = [...changelog.matchAll(/^## (\S+)$/gm)].flatMap(([, one = '']) => (one === VERSION ? [] : [one]));
   expect(earlier.filter(version => !versions.includes(version as OldRelease))).toEqual([]);
-});
-
-it.skipIf(!versions.every(hasRelease))('`migrate` removes only files that a release held, byte for byte', () => {
-  const { status, stderr } = spawnSync('node', ['.ci/released-files.mjs', '--check'], { encoding: 'utf8' });
-  expect(status, stderr).toBe(0);
 });

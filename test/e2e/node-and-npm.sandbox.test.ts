@@ -65,12 +65,11 @@ function pair(node: number, npm: number): Pair {
   return { name: `Node ${node} with npm ${npm}`, bin };
 }
 
-const required = process.env['LAB'] === 'required';
-const found = required ? await pairs() : [];
+const found = await pairs();
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-describe.skipIf(!required)('the CLI under different Node and npm versions (downloaded when LAB=required)', () => {
+describe('the CLI under different Node and npm versions, which it downloads', () => {
   independentTests();
 
   let sandbox: Sandbox;

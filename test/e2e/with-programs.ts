@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { describe, it } from 'vitest';
+import { describeUnless } from '../left-out.ts';
 
 function isInstalled(program: string): boolean {
   try {
@@ -10,14 +10,8 @@ function isInstalled(program: string): boolean {
   }
 }
 
-/** A suite that needs these programs: skipped where one is not installed, and failed there with `LAB=required`. */
+/** Declares a suite that needs these programs. */
 export function describeWith(programs: readonly string[], name: string, tests: () => void): void {
   const missing = programs.find(program => !isInstalled(program));
-  if (missing === undefined) return void describe(name, tests);
-  if (process.env['LAB'] !== 'required') return void describe.skip(`${name} (left out: ${missing} is missing)`, tests);
-  describe(name, () => {
-    it(`finds ${missing} installed, as LAB=required demands`, () => {
-      throw new Error(`there is no ${missing}; .ci/run installs it`);
-    });
-  });
+  describeUnless(missing === undefined ? null : `${missing} is missing`, name, tests);
 }

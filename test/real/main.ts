@@ -129,7 +129,6 @@ try {
       ...process.env,
       ...(report !== null && { TEST_REPORT: join(report, 'tested.json') }),
       ...(values['one-machine'] && { EPILOGUE_MACHINES: '1' }),
-      LAB: 'required',
       TEST_WORKERS: '1',
       ...(!values['stand-in'] && { [REAL_RUN_VARIABLE]: JSON.stringify(run) }),
       ...(days !== null && { [DAYS_VARIABLE]: JSON.stringify(days) }),

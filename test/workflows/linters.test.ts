@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { hasTools, tools } from './act.ts';
 
 /** Two linters of other projects. Each finds problems that the other one and our own rules miss. */
-describe.skipIf(!hasTools && process.env['LAB'] !== 'required')('linters', () => {
+describe.skipIf(!hasTools)('linters', () => {
   let folder: string;
   const deploy = '.github/workflows/deploy-cluster.yml';
 

@@ -18,7 +18,7 @@ const GREEN = { check: 'success', plan: 'success', compile: 'skipped', gate: 'su
 const COMPILED = { check: 'failure', plan: 'success', compile: 'success', gate: 'failure' };
 const DEPLOYED = { clusters: 'success', plan: 'success', approve: 'success', deploy: 'success' };
 
-describe.skipIf(!hasTools && process.env['LAB'] !== 'required')('a team on GitHub, under a real runner', () => {
+describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
   let api: GitHubServer;
   let repository: Repository;
   let start: string;

@@ -373,10 +373,6 @@ function testOfPanel({ panel, input, finds, host }: Shown): object {
   };
 }
 
-it('promtool is installed when LAB=required', () => {
-  expect(there || process.env['LAB'] !== 'required').toBe(true);
-});
-
 describe.skipIf(!there)('promtool', () => {
   for (const [path, text] of standaloneMonitoringFiles(cluster())) save(path, text);
 

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { MANUAL_PAGES } from '#deploy/features/install/manual.ts';
-import { hasRelease, unpackRelease } from '../../../old-release.ts';
+import released from '#deploy/features/install/released-files.json' with { type: 'json' };
+import { hasRelease, type OldRelease, unpackRelease } from '../../../old-release.ts';
 
 let folder: string;
 beforeAll(() => {
@@ -187,4 +188,11 @@ describe('migrate of a repository from the template as it is today', () => {
       stderr: expect.stringContaining('E_NOT_A_TEMPLATE'),
     });
   });
+});
+
+const versions = Object.keys(released.releases) as OldRelease[];
+
+it.skipIf(!versions.every(hasRelease))('`migrate` removes only files that a release held, byte for byte', () => {
+  const { status, stderr } = spawnSync('node', ['.ci/released-files.mjs', '--check'], { encoding: 'utf8' });
+  expect(status, stderr).toBe(0);
 });

@@ -25,21 +25,18 @@ it('the session script has a function for each operation on a machine', () => {
   expect(functions.sort()).toEqual([...kinds, 'logs', 'record', 'writeBackups', 'writeRestores'].sort());
 });
 
-describe.skipIf(!installed && process.env['LAB'] !== 'required')(
-  'the scripts of hosts and containers (by shellcheck)',
-  () => {
-    const isPart = (file: string) => SESSION_SCRIPT_WITH_ALL_OPERATIONS.includes(readFileSync(file, 'utf8'));
-    it.each([
-      ...onHosts.filter(file => !isPart(file)).map(file => ['dash', file, readFileSync(file)] as const),
-      ['dash', 'a whole session', Buffer.from(SESSION_SCRIPT_WITH_ALL_OPERATIONS)] as const,
-      ...inContainers.map(file => ['bash', file, readFileSync(file)] as const),
-    ])('have no findings as %s: %s', (shell, _, input) => {
-      const { stdout, status } = spawnSync(program, [`--shell=${shell}`, '-'], { encoding: 'utf8', input });
-      expect(stdout).toBe('');
-      expect(status).toBe(0);
-    });
-  },
-);
+describe.skipIf(!installed)('the scripts of hosts and containers (by shellcheck)', () => {
+  const isPart = (file: string) => SESSION_SCRIPT_WITH_ALL_OPERATIONS.includes(readFileSync(file, 'utf8'));
+  it.each([
+    ...onHosts.filter(file => !isPart(file)).map(file => ['dash', file, readFileSync(file)] as const),
+    ['dash', 'a whole session', Buffer.from(SESSION_SCRIPT_WITH_ALL_OPERATIONS)] as const,
+    ...inContainers.map(file => ['bash', file, readFileSync(file)] as const),
+  ])('have no findings as %s: %s', (shell, _, input) => {
+    const { stdout, status } = spawnSync(program, [`--shell=${shell}`, '-'], { encoding: 'utf8', input });
+    expect(stdout).toBe('');
+    expect(status).toBe(0);
+  });
+});
 
 it.each(onHosts)('the host script %s uses no here-document, which older bash reads as empty on a full disk', file => {
   // bash before 5.1 writes each of them to a file: on a full disk it would read nothing, and go on.

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
-import { describe, it } from 'vitest';
+import { describeUnless } from '../../../left-out.ts';
 
 const program = '/usr/sbin/sshd';
 
@@ -18,17 +18,9 @@ function whySshdCannotServe(): string | null {
   }
 }
 
-/** A suite against OpenSSH's own server: skipped where that cannot serve this user, and failing there with LAB=required. */
-export function describeWithSshd(name: string, tests: () => void): void {
-  const why = whySshdCannotServe();
-  if (why === null) return void describe(name, tests);
-  if (process.env['LAB'] !== 'required') return void describe.skip(`${name} (left out: ${why})`, tests);
-  describe(name, () => {
-    it('has the sshd that LAB=required asks for', () => {
-      throw new Error(why);
-    });
-  });
-}
+/** Declares a suite against OpenSSH's own server. */
+export const describeWithSshd = (name: string, tests: () => void): void =>
+  describeUnless(whySshdCannotServe(), name, tests);
 
 /** OpenSSH servers of the current user, on loopback ports of their own. */
 export class Sshds {

@@ -1,21 +1,28 @@
 /**
- * The unit tests that `npm test` leaves to `npm run test:ci`, because each file takes more than about five seconds.
- * `.ci/run` ends with a list of the slowest files.
+ * The unit tests of the project `equipped`, which `npm test` leaves out. Each file needs more than Linux, Node and git, or
+ * takes more than about five seconds. `.ci/run` ends with a list of the slowest files.
  */
-export const SLOW_FILES: readonly string[] = [
+export const EQUIPPED_FILES: readonly string[] = [
+  // They need the commits of earlier releases.
+  'compiler/back/since-release',
+  'features/install/{migrate,update,update-plan}',
+  // They need programs that `.ci/run` installs, such as fish, OpenSSH, Java or Prometheus.
+  'base/quote',
+  'cli/{trust,user-keys}',
+  'compiler/back/{backup-rules,compose-config,promtool,proxy,tools}',
+  'compiler/front/java-options',
+  'remote/ssh/{connection,login-key,pool}',
+  'run/forwarding',
   // They start this program, npm or git many times.
   'action/{action,compile-branch,privileged-changes}',
-  'cli/{choose-clusters,cli,npm-flags,user-keys}',
-  'compiler/back/{format-command,known-ports,main,merges,since-release}',
-  'features/install/{migrate,update}',
+  'cli/{choose-clusters,cli,npm-flags}',
+  'compiler/back/{format-command,known-ports,main,merges}',
   'remote/repository/base-digests',
   'run/{bad-input,review}',
-  // They start shells, OpenSSH or the tools of other projects.
-  'compiler/back/{backup-rules,compose-config,promtool}',
+  // They start many shells.
   'diagnose/probe',
   'planner/conditions/next-boot',
   'remote/machine/{attached,ending-holder,move-data,observe,scripts,send-image,session,settle}',
-  'remote/ssh/connection',
   'scripts/*',
   // It plays hundreds of deploys.
   'planner/plan/ways-out',
