@@ -117,9 +117,14 @@ describe('changed privileged files', () => {
       '.npmrc',
       'CODEOWNERS',
       'clusters/.gitattributes',
+      'clusters/package.json',
+      'clusters/staging/.npmrc',
+      'clusters/staging/node_modules/.bin/node',
+      'clusters/staging/package.json',
       'node_modules/a/index.js',
     ];
-    for (const path of [...added, 'README.md', '.github/actions/deploy/docs/ssh.md']) write(path, '');
+    const planned = ['clusters/staging/cluster.yaml', 'clusters/staging/generated/cluster.json'];
+    for (const path of [...added, ...planned, 'README.md', '.github/actions/deploy/docs/ssh.md']) write(path, '');
     gitIn(project.folder, 'mv', '.github/operators', 'notes');
     rmSync(PROGRAM_PATH);
     project.compile(yaml(three, 'allow_outage: true\n'));

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isClusterFile } from '#compiler/command/find-clusters.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 
@@ -9,7 +10,7 @@ import { runProgram } from '../../base/run-program.ts';
 export const CODE_OWNERS_FILES = ['.github/CODEOWNERS', 'CODEOWNERS', 'docs/CODEOWNERS'] as const;
 
 /** Files and folders, as CODEOWNERS writes them: a leading slash means the top, and no slash means any folder. */
-const TOOLING_PATTERNS = [
+export const PRIVILEGED_PATTERNS: readonly string[] = [
   // The program, the workflows, the operators and the host keys.
   '/.github',
   ...CODE_OWNERS_FILES.slice(1).map(path => `/${path}`),
@@ -21,28 +22,30 @@ const TOOLING_PATTERNS = [
   '/compiler',
   // It decides which files GitHub folds in a review.
   '.gitattributes',
+  // `plan`, `drift` and the nightly backup need no approval, and these files say where they send passwords and data.
+  '/cluster.yaml',
+  '/cluster.yml',
+  '/generated',
+  // People also run npm in these folders, where it obeys a package.json, an .npmrc and node_modules/.
+  '/clusters',
 ];
-
-/** `plan`, `drift` and the nightly backup need no approval, and these files say where they send passwords and data. */
-const CLUSTER_PATTERNS = ['/cluster.yaml', '/cluster.yml', '/generated', '/clusters'];
-
-export const PRIVILEGED_PATTERNS: readonly string[] = [...TOOLING_PATTERNS, ...CLUSTER_PATTERNS];
 
 /** The manual runs nowhere, and the check compares all of generated/ with a compile. */
 const HARMLESS = /^\.github\/actions\/deploy\/.*\.md$|^(clusters\/[^/]+\/)?generated\//;
 
 /**
- * Returns the changed privileged files, by their paths from the top. It leaves out those of clusters, which a plan describes.
+ * Returns the changed privileged files, by their paths from the top. It leaves out cluster files, which a plan describes.
  * @param head a commit; null for the files on the disk
  * @throws DeployError E_GIT
  */
 export async function changedPrivilegedFiles(base: string, head: string | null): Promise<string[]> {
-  const pathspecs = TOOLING_PATTERNS.map(one =>
+  const pathspecs = PRIVILEGED_PATTERNS.map(one =>
     one.startsWith('/') ? `:(top)${one.slice(1)}` : `:(top,glob)**/${one}`,
   );
   const list = async (...words: string[]): Promise<string[]> => {
     const { exitCode, stdout, stderr } = await runProgram('git', [...words, '--', ...pathspecs]);
-    if (exitCode === 0) return stdout.split('\0').filter(path => path !== '' && !HARMLESS.test(path));
+    if (exitCode === 0)
+      return stdout.split('\0').filter(path => path !== '' && !HARMLESS.test(path) && !isClusterFile(path));
     throw new DeployError({
       code: 'E_GIT',
       message: `git cannot list the changed files: ${stderr.trim()}`,
