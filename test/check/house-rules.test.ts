@@ -235,7 +235,9 @@ it('every Vitest project is run by an npm test script', async () => {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
   const { default: config } = await import('../vitest.config.ts');
   const kinds = config.test?.projects?.map(project => (project as { test: { name: string } }).test.name);
-  const run = Object.entries<string>(scripts).filter(([name]) => /^test\b/.test(name));
-  const named = run.flatMap(([, command]) => [...command.matchAll(/--project ([\w-]+)/g)].map(([, kind]) => kind));
-  expect(named.toSorted()).toEqual(kinds?.toSorted());
+  const projectsOf = (name: string) => [...scripts[name].matchAll(/--project ([\w-]+)/g)].map(([, kind]) => kind);
+  const parts = Object.keys(scripts).filter(name => /^test\b/.test(name) && name !== 'test:ci');
+  expect(parts.flatMap(projectsOf).toSorted()).toEqual(kinds?.toSorted());
+  // It adds these to `npm test`.
+  expect(projectsOf('test:ci')).toEqual(projectsOf('test:equipped'));
 });
