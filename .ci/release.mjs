@@ -1,14 +1,24 @@
-// `pack` writes the files of a release into release/; `publish` makes them a GitHub release. The tag must be the version.
+// `judge REPORTS` fails unless the required stories have passed on real StarRocks. `pack` writes the files of a release into
+// release/, and `publish REPORTS` makes them a GitHub release. The tag must be the version.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readStoryResults } from './story-results.mjs';
 
 const FOLDER = 'release';
 const { GITHUB_REF_NAME: tag, GITHUB_REPOSITORY: repository, GITHUB_TOKEN: token, GITHUB_API_URL: api } = process.env;
 const server = process.env.GITHUB_SERVER_URL || 'https://github.com';
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 if (tag !== `v${version}`) throw new Error(`The tag is ${tag}, and package.json says ${version}.`);
+
+function judge(reports) {
+  const required = readStoryResults(reports).filter(({ isRequired }) => isRequired);
+  const unproven = required.filter(({ state }) => state !== 'passed');
+  if (required.length === 0) console.error('No job has left a report for the recommended release of StarRocks.');
+  for (const { release, story, markdown } of unproven) console.error(`${story} on StarRocks ${release}: ${markdown}`);
+  if (required.length === 0 || unproven.length > 0) process.exitCode = 1;
+}
 
 function pack() {
   mkdirSync(FOLDER, { recursive: true });
@@ -24,11 +34,11 @@ function pack() {
 }
 
 /** A draft until all files are there, so that nobody gets a release without its checksums. */
-async function publish() {
+async function publish(reports) {
   const release = await ask('POST', `${api}/repos/${repository}/releases`, {
     tag_name: tag,
     name: version,
-    body: notes(),
+    body: `${listedChanges()}\n\n${storyNotes(readStoryResults(reports))}`,
     draft: true,
   });
   for (const name of readdirSync(FOLDER)) {
@@ -38,11 +48,25 @@ async function publish() {
   await ask('PATCH', `${api}/repos/${repository}/releases/${release.id}`, { draft: false });
 }
 
-function notes() {
+function listedChanges() {
   const changes = readFileSync('.github/actions/deploy/CHANGELOG.md', 'utf8').split(/^(?=## )/m);
   const own = changes.find(section => section.startsWith(`## ${version}\n`));
   if (own === undefined) throw new Error(`CHANGELOG.md has no section ${version}.`);
   return own.split('\n').slice(1).join('\n').trim();
+}
+
+/** Counts the passed stories of each release of StarRocks, and names all others. Those with the same words share a line. */
+function storyNotes(results) {
+  const lines = [...new Set(results.map(({ release }) => release))].flatMap(release => {
+    const own = results.filter(one => one.release === release);
+    const others = own.filter(({ state }) => state !== 'passed');
+    const storiesWith = markdown => others.filter(one => one.markdown === markdown).map(({ story }) => `\`${story}\``);
+    return [
+      `- **${release}:** ${own.length - others.length} of ${own.length} stories passed.`,
+      ...[...new Set(others.map(({ markdown }) => markdown))].map(one => `  - ${storiesWith(one).join(', ')}: ${one}`),
+    ];
+  });
+  return ['### Tests on the official images of StarRocks', '', ...lines].join('\n');
 }
 
 async function ask(method, url, body) {
@@ -60,5 +84,5 @@ async function ask(method, url, body) {
   return answer.json();
 }
 
-const commands = { pack, publish };
-await commands[process.argv[2]]();
+const commands = { judge, pack, publish };
+await commands[process.argv[2]](process.argv[3]);

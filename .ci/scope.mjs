@@ -45,6 +45,10 @@ function decide() {
   const none = why => ({ quick: false, all: false, why });
   const force = 'To run them all the same, tick "Template repository" in the settings.';
   if (isChange && changesOnlyClusters()) return none('this change is only about the cluster.');
+  // A private repository pays for its minutes, and one night takes more than a month's free ones.
+  // https://docs.github.com/en/billing/concepts/product-billing/github-actions
+  if (env.GITHUB_EVENT_NAME === 'schedule' && event.repository?.private !== false && env.STARROCKS_NIGHTLY !== 'true')
+    return none('they take many hours, which a private repository pays for. To run them every night, set the variable STARROCKS_NIGHTLY to true.');
   if (event.repository?.is_template === true) return { quick: true, all: true };
   if (isMadeFromTemplate()) return none(`this repository was made from the template. ${force}`);
   if (!isChange && env.GITHUB_EVENT_NAME !== 'workflow_dispatch' && hasRealCluster())

@@ -1,10 +1,15 @@
 # Everything that is too long for a pull request: all tests with new seeds, and stories and bad days on real StarRocks.
-# A release runs this workflow first.
+# A release runs this workflow first. A private repository runs it at night only with the variable STARROCKS_NIGHTLY.
 name: nightly
 on:
   schedule: [{ cron: '23 1 * * *' }]
   workflow_dispatch:
   workflow_call:
+    inputs:
+      part:
+        description: "`stories` for the stories on real StarRocks, or `others` for all other jobs"
+        type: string
+        required: true
 permissions: {}
 jobs:
   scope:
@@ -21,10 +26,12 @@ jobs:
           fetch-depth: 0
       - id: scope
         run: node .ci/scope.mjs
+        env:
+          STARROCKS_NIGHTLY: ${{ vars.STARROCKS_NIGHTLY }}
 
   all:
     needs: scope
-    if: needs.scope.outputs.all == 'true'
+    if: needs.scope.outputs.all == 'true' && inputs.part != 'stories'
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     permissions:
@@ -42,7 +49,7 @@ jobs:
 
   starrocks:
     needs: scope
-    if: needs.scope.outputs.all == 'true'
+    if: needs.scope.outputs.all == 'true' && inputs.part != 'others'
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     permissions:
@@ -85,7 +92,7 @@ jobs:
 
   days:
     needs: scope
-    if: needs.scope.outputs.all == 'true'
+    if: needs.scope.outputs.all == 'true' && inputs.part != 'stories'
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     permissions:
@@ -116,7 +123,7 @@ jobs:
 
   table:
     needs: [scope, starrocks]
-    if: always() && needs.scope.outputs.all == 'true'
+    if: always() && needs.scope.outputs.all == 'true' && inputs.part != 'others'
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
@@ -134,7 +141,7 @@ jobs:
 
   images:
     needs: scope
-    if: needs.scope.outputs.all == 'true'
+    if: needs.scope.outputs.all == 'true' && inputs.part != 'stories'
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:

@@ -21,19 +21,35 @@ jobs:
       - id: scope
         run: node .ci/scope.mjs
 
-  nightly:
+  tests:
     needs: scope
     if: needs.scope.outputs.all == 'true'
     permissions:
       actions: read
       contents: read
     uses: ./.github/workflows/nightly.yml # zizmor: ignore[self-repository] Enterprise Server and act know no other form
+    with:
+      part: others
+
+  stories:
+    needs: scope
+    if: needs.scope.outputs.all == 'true'
+    permissions:
+      actions: read
+      contents: read
+    uses: ./.github/workflows/nightly.yml # zizmor: ignore[self-repository] Enterprise Server and act know no other form
+    with:
+      part: stories
 
   release:
-    needs: nightly
+    needs: [tests, stories]
+    # Also after a failed story: `judge` requires those of the recommended release, and the notes report the others.
+    # https://docs.github.com/en/actions/reference/workflows-and-actions/expressions#status-check-functions
+    if: ${{ !cancelled() && needs.tests.result == 'success' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
+      actions: read
       contents: write
       id-token: write
       attestations: write
@@ -47,6 +63,10 @@ jobs:
           node-version: '24'
           # What pull requests have cached must not get into a release.
           package-manager-cache: false
+      - run: gh run download "$GITHUB_RUN_ID" --pattern 'stories-*' --dir "$RUNNER_TEMP/reports"
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - run: node .ci/release.mjs judge "$RUNNER_TEMP/reports"
       - run: npm ci
       - run: npm run lint
       - run: npm test
@@ -56,6 +76,6 @@ jobs:
         uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
         with:
           subject-path: release/*
-      - run: node .ci/release.mjs publish
+      - run: node .ci/release.mjs publish "$RUNNER_TEMP/reports"
         env:
           GITHUB_TOKEN: ${{ github.token }}

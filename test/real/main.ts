@@ -2,7 +2,7 @@
  * `npm run test:real -- --release 4.1.8 [--next 4.2.0] [--images FOLDER] [--shard 1/3] [--record] [STORY …]`: the stories of the
  * lab on real StarRocks. With `--one-machine`, their epilogues switch off only the first machine, instead of each in turn.
  * With `--bench NAME`, which may be repeated, it runs these benchmarks instead. `--report FOLDER` is for
- * the nightly run, and writes what `.ci/story-table.mjs` reads. test/docs/real-starrocks.md has the details.
+ * the nightly run, and writes what `.ci/story-results.mjs` reads. test/docs/real-starrocks.md has the details.
  * `npm run test:real -- days --seed N --runs M` plays random bad days instead: see test/docs/real-days.md.
  */
 import { spawnSync } from 'node:child_process';
@@ -52,13 +52,16 @@ if (!playsDays && (values.seed ?? values.runs ?? values.day ?? values['stand-in'
 
 const report = values.report === undefined ? null : resolve(values.report);
 
+/** A version of this program needs these stories. Those that change the release depend on another series too. */
+const required = release === RECOMMENDED_RELEASE ? stories().filter(name => !CHANGE_THE_RELEASE.has(name)) : [];
+
 /** Says which stories this run is about, and why some do not run. */
 async function writeAbout(leftOut: Iterable<string>, why: string): Promise<void> {
   if (report === null || playsDays) return;
   await mkdir(report, { recursive: true });
   await writeFile(
     join(report, 'about.json'),
-    JSON.stringify({ release, stories: stories(), leftOut: [...leftOut], why }),
+    JSON.stringify({ release, stories: stories(), required, leftOut: [...leftOut], why }),
   );
 }
 

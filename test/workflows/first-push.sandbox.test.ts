@@ -34,7 +34,8 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
 
   const ref = 'refs/heads/main';
   const pushed = (workflow: string): Promise<Ran> => repository.act('push', workflow, { ref, before: '0'.repeat(40) });
-  const scheduled = (workflow: string): Promise<Ran> => repository.act('schedule', workflow, { ref, schedule: 'x' });
+  const scheduled = (workflow: string, isPrivate = false): Promise<Ran> =>
+    repository.act('schedule', workflow, { ref, schedule: 'x', repository: { private: isPrivate } });
   const proposed = (workflow: string): Promise<Ran> =>
     repository.act('pull_request', workflow, { action: 'opened', ...repository.propose(7) });
   const merged = (): Promise<Ran> => {
@@ -86,6 +87,12 @@ describe.skipIf(!hasTools)('the workflows in a new GitHub account, under a real 
     it('deploys nothing, and says which steps are missing, with their commands', async () => {
       const summary = await expectNotSetUp();
       expect(summary).toMatch(/npm run trust.*environments\/starrocks-approval.*gh secret set SSH_PRIVATE_KEY/s);
+    });
+
+    it('starts no long job at night while it is private', async () => {
+      const { jobs, summaries, log } = await scheduled('nightly.yml', true);
+      const started = Object.keys(jobs).filter(job => jobs[job] !== 'skipped');
+      expect([started, summaries], log).toEqual([['scope'], [expect.stringContaining('STARROCKS_NIGHTLY')]]);
     });
 
     it.each(['drift.yml', 'backup.yml', 'update.yml'])(

@@ -1,9 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { VERSION } from '#deploy/base/version.ts';
 import { GitHubServer } from '../github/server.ts';
-import { hasTools, Repository } from './act.ts';
+import { hasTools, type Ran, Repository } from './act.ts';
 
 describe.skipIf(!hasTools)("this repository's own tests, under a real runner", () => {
   let api: GitHubServer;
@@ -39,8 +41,24 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
     ).toEqual([expect.stringMatching(/^docker run .*\.ci\/run/), 'npm ci', 'npm test']);
   });
 
-  it('run before a release, which is published only with all its files, checksums and attestations', async () => {
+  /**
+   * Pushes the tag. The reports say that a story has failed on one release of StarRocks. Its job stays green, because act,
+   * unlike GitHub, ends the whole run when a called workflow fails. rules.ts checks the condition for that case.
+   */
+  function release(failing: string): Promise<Ran> {
     playTools();
+    for (const one of ['3.5.21', '4.1.8']) {
+      const folder = join(repository.folder, 'reports', one);
+      const about = { release: one, stories: ['life'], required: one === '4.1.8' ? ['life'] : [], leftOut: [] };
+      const complaints = one === failing ? ['failed: grows: no leader'] : [];
+      mkdirSync(folder, { recursive: true });
+      writeFileSync(join(folder, 'about.json'), JSON.stringify(about));
+      writeFileSync(
+        join(folder, 'tested.json'),
+        JSON.stringify([{ name: 'life.lab.test.ts', seconds: 1, complaints }]),
+      );
+    }
+    repository.tool('gh', `cp -r '${repository.folder}/reports' "$7"`);
     const npm = execFileSync('sh', ['-c', 'command -v npm'], { encoding: 'utf8' }).trim();
     repository.tool(
       'npm',
@@ -53,8 +71,28 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
     );
     repository.git('push', '-q', 'origin', `HEAD:refs/tags/v${VERSION}`);
     const payload = { ref: `refs/tags/v${VERSION}`, after: repository.head, repository: { is_template: true } };
-    const { jobs, summaries, log } = await repository.act('push', 'release.yml', payload);
-    expect([jobs['release'], new Set(Object.values(jobs))], log).toEqual(['success', new Set(['success'])]);
+    return repository.act('push', 'release.yml', payload);
+  }
+
+  it('hold up a release if a story fails on the recommended release of StarRocks', async () => {
+    const { jobs, log } = await release('4.1.8');
+    expect([jobs['release'], api.release, log]).toEqual([
+      'failure',
+      {},
+      expect.stringContaining('life on StarRocks 4.1.8'),
+    ]);
+  });
+
+  it('run before a release, which is published with all its files, checksums and attestations, and reports the other series', async () => {
+    const { jobs, summaries, log } = await release('3.5.21');
+    expect([jobs['release'], Object.values(jobs).includes('failure')], log).toEqual(['success', false]);
+    expect(api.release['body']).toContain(
+      [
+        '- **3.5.21:** 0 of 1 stories passed.',
+        '  - `life`: ❌ grows: no leader',
+        '- **4.1.8:** 1 of 1 stories passed.',
+      ].join('\n'),
+    );
     expect(repository.said()).toEqual(
       expect.arrayContaining([
         expect.stringMatching(/^docker run .* --all$/),

@@ -31,35 +31,48 @@ beforeEach(() => {
 afterEach(() => project.remove());
 
 /** Returns the outputs that are true. Whenever one is not, the summary must say why. */
-function scope(name: string, event: object = {}, type = 'branch'): string[] {
+function scope(name: string, event: object = {}, type = 'branch', more: object = {}): string[] {
   const [output, summary] = ['output', 'summary'].map(file => join(project.folder, '.git', file)) as [string, string];
   for (const file of [output, summary]) writeFileSync(file, '');
   write('.git/event', JSON.stringify(event));
   const files = { GITHUB_OUTPUT: output, GITHUB_STEP_SUMMARY: summary, GITHUB_EVENT_PATH: '.git/event' };
-  const env = { PATH: process.env['PATH'], GITHUB_EVENT_NAME: name, GITHUB_REF_TYPE: type, ...files };
+  const env = { PATH: process.env['PATH'], GITHUB_EVENT_NAME: name, GITHUB_REF_TYPE: type, ...files, ...more };
   execFileSync(process.execPath, [resolve('.ci/scope.mjs')], { cwd: project.folder, env });
   const runs = readFileSync(output, 'utf8').match(/\w+(?==true)/g) ?? [];
   expect(readFileSync(summary, 'utf8').includes('left out, because')).toBe(runs.length < 2);
   return [...runs];
 }
 
+const PUBLIC = { repository: { private: false } };
 const ALL = ['quick', 'all'];
 
 describe("this project's tests", () => {
   it('run at the first push, every night and for a tag, without any setting', () => {
-    expect([scope('push', { before: '0'.repeat(40) }), scope('schedule'), scope('push', {}, 'tag')]).toEqual([
+    expect([scope('push', { before: '0'.repeat(40) }), scope('schedule', PUBLIC), scope('push', {}, 'tag')]).toEqual([
       ALL,
       ALL,
       ALL,
     ]);
   });
 
+  it.each([{ private: true }, { private: true, is_template: true }, undefined])(
+    'run at night in the repository %j only if its owner asks for that',
+    repository => {
+      const night = (STARROCKS_NIGHTLY: string) => scope('schedule', { repository }, 'branch', { STARROCKS_NIGHTLY });
+      expect([night(''), night('false'), night('true')]).toEqual([[], [], ALL]);
+      expect([scope('workflow_dispatch', { repository }), scope('push', { repository }, 'tag')]).toEqual([ALL, ALL]);
+    },
+  );
+
   it("run in a repository with a real cluster only for a change of the tool's code, by hand, or in a template", () => {
     const before = head();
     project.compile(sampleClusterYaml().replaceAll('192.168.1.', '192.0.2.'));
     project.commit('my machines');
-    expect([scope('push', { before }), scope('schedule'), scope('push', {}, 'tag')]).toEqual([[], [], []]);
-    expect([scope('workflow_dispatch'), scope('schedule', { repository: { is_template: true } })]).toEqual([ALL, ALL]);
+    expect([scope('push', { before }), scope('schedule', PUBLIC), scope('push', {}, 'tag')]).toEqual([[], [], []]);
+    expect([
+      scope('workflow_dispatch'),
+      scope('schedule', { repository: { private: false, is_template: true } }),
+    ]).toEqual([ALL, ALL]);
     write('compiler/compile.ts', '');
     project.commit('a change of the project');
     expect(scope('push', { before })).toEqual(ALL);
@@ -67,7 +80,7 @@ describe("this project's tests", () => {
 
   it("do not run at night in a repository whose real cluster has the sample's addresses", () => {
     write('.github/known_hosts', '');
-    expect(scope('schedule')).toEqual([]);
+    expect(scope('schedule', PUBLIC)).toEqual([]);
   });
 
   it('are limited to `npm test` if the git history of earlier releases is missing', () => {

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { VERSION } from '#deploy/base/version.ts';
 import type { TestedFile } from '../reporter.ts';
 
 let folder: string;
@@ -19,13 +20,20 @@ const table = (): string[] =>
 function reported(job: string, release: string, tested: Readonly<Record<string, readonly string[]>>): void {
   const files = Object.entries(tested).map(
     ([story, complaints]): TestedFile => ({
-      name: `test/e2e/${story}.lab.test.ts`,
+      name: story && `test/e2e/${story}.lab.test.ts`,
       seconds: 100,
       passed: 1,
       complaints,
     }),
   );
-  const about = { release, stories: ['first', 'life', 'release'], leftOut: ['release'], why: 'no next release' };
+  const required = release === '4.1.8' ? ['first', 'life'] : [];
+  const about = {
+    release,
+    stories: ['first', 'life', 'release'],
+    required,
+    leftOut: ['release'],
+    why: 'no next release',
+  };
   mkdirSync(join(folder, job));
   writeFileSync(join(folder, job, 'about.json'), JSON.stringify(about));
   writeFileSync(join(folder, job, 'tested.json'), JSON.stringify(files));
@@ -42,6 +50,20 @@ it('the nightly table joins the shards of each release, with the first cause of 
     '| life | ✅ 2 min | ❌ grows: no &#124; leader |',
     '| release | ➖ no next release | ➖ no next release |',
   ]);
+});
+
+it.each<[string, Readonly<Record<string, readonly string[]>> | null, number]>([
+  ['has passed', { first: [], life: [] }, 0],
+  ['has failed only in a change of the series', { first: [], life: [], release: ['failed: no leader'] }, 0],
+  ['has failed', { first: [], life: ['failed: no leader'] }, 1],
+  ['has an error outside of its stories', { first: [], life: [], '': ['Unhandled rejection'] }, 1],
+  ['lacks a result', { first: [] }, 1],
+  ['has no report', null, 1],
+])('a release, beside a failure on another series, where the recommended release %s', (_, tested, code) => {
+  reported('a', '3.5.21', { first: ['failed: no leader'] });
+  if (tested !== null) reported('b', '4.1.8', tested);
+  const env = { GITHUB_REF_NAME: `v${VERSION}` };
+  expect(spawnSync(process.execPath, ['.ci/release.mjs', 'judge', folder], { env }).status).toBe(code);
 });
 
 it.each([
