@@ -206,7 +206,8 @@ const MUTATIONS: readonly (readonly [rule: string, file: string, from: string, t
     'on: ubuntu-24.04',
     'on: ubuntu-latest',
   ],
-  ['a release only after all tests, also on real StarRocks', 'release.yml', '    needs: nightly\n', ''],
+  ['a release only after all tests, also on real StarRocks', 'release.yml', 'needs: [tests, stories]', 'needs: tests'],
+  ['a release only after all tests, also on real StarRocks', 'release.yml', 'release.mjs judge', 'release.mjs pack'],
   ['real StarRocks of each series that gets fixes, and the change to the next', 'nightly.yml', '3.5.21', '3.5.20'],
   [
     "the project's own jobs only where `scope` allows them",
@@ -214,12 +215,7 @@ const MUTATIONS: readonly (readonly [rule: string, file: string, from: string, t
     "    if: needs.scope.outputs.all == 'true'\n",
     '',
   ],
-  [
-    "the project's own jobs only where `scope` allows them",
-    'release.yml',
-    'needs: nightly',
-    'needs: nightly\n    if: always()',
-  ],
+  ["the project's own jobs only where `scope` allows them", 'release.yml', " && needs.tests.result == 'success'", ''],
   ['a record of each run that was skipped for lack of a key', 'drift.yml', 'name: Not set up yet', 'name: No key'],
   ['a record of each run that was skipped for lack of a key', 'backup.yml', '          skip-until-set-up: true\n', ''],
   ['machines for the head of main only', 'repair.yml', "    if: github.ref == 'refs/heads/main'\n", ''],

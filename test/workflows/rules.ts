@@ -48,9 +48,12 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'pull-request.yml/plan': { permissions: { ...read, 'pull-requests': 'write' } },
   'pull-request.yml/compile': { permissions: { contents: 'write' } },
   'pull-request.yml/gate': { permissions: {} },
-  'release.yml/nightly': { permissions: withRuns },
-  'release.yml/release': { permissions: { contents: 'write', 'id-token': 'write', attestations: 'write' } },
+  'release.yml/release': {
+    permissions: { actions: 'read', contents: 'write', 'id-token': 'write', attestations: 'write' },
+  },
   'release.yml/scope': { permissions: read },
+  'release.yml/stories': { permissions: withRuns },
+  'release.yml/tests': { permissions: withRuns },
   'repair.yml/plan': { permissions: read, environment: withSecrets, machines: true },
   'repair.yml/approve': approval,
   'repair.yml/repair': { permissions: withRuns, environment: withSecrets, machines: true },
@@ -65,7 +68,7 @@ const EVENTS: Readonly<Record<string, Yaml>> = {
   'deploy.yml': { push: { branches: ['main'] }, workflow_dispatch: null },
   'deploy-cluster.yml': { workflow_call: 'any' },
   'drift.yml': { schedule: 'any', workflow_dispatch: null },
-  'nightly.yml': { schedule: 'any', workflow_dispatch: null, workflow_call: null },
+  'nightly.yml': { schedule: 'any', workflow_dispatch: null, workflow_call: 'any' },
   'pull-request.yml': { pull_request: null, merge_group: { types: ['checks_requested'] } },
   'release.yml': { push: { tags: ['v*'] } },
   'repair.yml': { workflow_dispatch: 'any' },
@@ -76,6 +79,7 @@ const ACTION = './.github/actions/deploy';
 /** Deploys one cluster; `deploy.yml` calls it for each. */
 const DEPLOY_CLUSTER = './.github/workflows/deploy-cluster.yml';
 const NIGHTLY = './.github/workflows/nightly.yml';
+const AFTER_GREEN_TESTS = "${{ !cancelled() && needs.tests.result == 'success' }}";
 const SECRETS: Yaml = {
   'ssh-key': '${{ secrets.SSH_PRIVATE_KEY }}',
   'ssh-passphrase': '${{ secrets.SSH_PASSPHRASE }}',
@@ -368,9 +372,11 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
       .filter(({ name, workflow }) => PROJECT.has(workflow.file) && !name.endsWith('/scope'))
       .filter(({ name, job }) => {
         const always = name === 'nightly.yml/table' ? 'always() && ' : '';
-        const wanted = `${always}needs.scope.outputs.${name === 'ci.yml/test' ? 'quick' : 'all'} == 'true'`;
+        const otherPart = /\/(starrocks|table)$/.test(name) ? 'others' : 'stories';
+        const part = name.startsWith('nightly.yml') ? ` && inputs.part != '${otherPart}'` : '';
+        const wanted = `${always}needs.scope.outputs.${name === 'ci.yml/test' ? 'quick' : 'all'} == 'true'${part}`;
         // A release is skipped with the job that it needs.
-        return job.if !== (name === 'release.yml/release' ? undefined : wanted);
+        return job.if !== (name === 'release.yml/release' ? AFTER_GREEN_TESTS : wanted);
       })
       .map(({ name }) => name),
 
@@ -389,7 +395,18 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
   'a release only after all tests, also on real StarRocks': ({ workflows }) =>
     workflows
       .filter(({ file }) => file === 'release.yml')
-      .filter(({ jobs: { nightly, release } }) => nightly?.uses !== NIGHTLY || release?.needs !== 'nightly')
+      .filter(({ jobs: { tests, stories, release } }) => {
+        const calls = [tests, stories].map(job => `${job?.uses} ${job?.with?.['part']}`);
+        const commands = release?.steps.flatMap(step => /release\.mjs (\w+)/.exec(step.run ?? '')?.[1] ?? []);
+        return !isDeepStrictEqual(
+          [calls, release?.needs, commands],
+          [
+            [`${NIGHTLY} others`, `${NIGHTLY} stories`],
+            ['tests', 'stories'],
+            ['judge', 'pack', 'publish'],
+          ],
+        );
+      })
       .map(({ file }) => file),
 
   'real StarRocks of each series that gets fixes, and the change to the next': context =>
