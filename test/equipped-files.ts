@@ -8,7 +8,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'features/install/{migrate,update,update-plan}',
   // They need programs that `.ci/run` installs, such as fish, OpenSSH, Java or Prometheus.
   'base/quote',
-  'cli/{trust,user-keys}',
+  'cli/{github-commands,trust,user-keys}',
   'compiler/back/{backup-rules,compose-config,promtool,proxy,tools}',
   'compiler/front/java-options',
   'remote/ssh/{connection,login-key,pool}',

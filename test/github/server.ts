@@ -128,6 +128,8 @@ export class GitHubServer {
     if (this.issuesOff && path === 'issues') {
       return { status: 410, value: { message: 'Issues has been disabled in this repository.' } };
     }
+    if (method === 'POST' && path === 'pulls' && !this.settings.workflowsMayOpenPullRequests)
+      return refused('GitHub Actions is not permitted to create or approve pull requests.');
     if (method !== 'GET') {
       if (this.readOnly) return refused('Resource not accessible by integration');
       if (String(body['body'] ?? '').length > BODY_LIMIT) {

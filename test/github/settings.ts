@@ -9,6 +9,9 @@ export const WITH_REVIEWERS = { protection_rules: [{ type: 'required_reviewers',
 export class RepositorySettings {
   plan: GitHubPlan = 'enterprise';
   visibility: 'private' | 'public' = 'private';
+  defaultBranch = 'main';
+  /** GitHub's default for a new repository is false. */
+  workflowsMayOpenPullRequests = true;
   /** Everybody else has write access. */
   readonly administrators = new Set<string>();
   /** The reviews of the current run, in all its attempts. */
@@ -37,12 +40,18 @@ export class RepositorySettings {
     if (path === '/repos/acme/infra')
       return {
         name: 'infra',
+        default_branch: this.defaultBranch,
         visibility: this.visibility,
         has_issues: true,
         owner: { login: 'acme', type: 'Organization' },
       };
     if (path === '/orgs/acme') return { plan: { name: this.plan } };
     if (path === 'rules/branches/main') return [];
+    if (path === 'actions/permissions/workflow')
+      return {
+        default_workflow_permissions: 'read',
+        can_approve_pull_request_reviews: this.workflowsMayOpenPullRequests,
+      };
     if (/^actions\/runs\/\d+\/approvals$/.test(path)) return this.reviews;
     const login = /^collaborators\/(.+)\/permission$/.exec(path)?.[1];
     return login === undefined ? null : { permission: this.administrators.has(login) ? 'admin' : 'write' };
@@ -53,6 +62,21 @@ export class RepositorySettings {
     this.answers
       .set('contents/.github/operators', { content: btoa(text) })
       .set('contents/.github/CODEOWNERS', { content: btoa(codeOwnersGap(parseOperators(text), null)?.text ?? '') });
+  }
+
+  /** Does what `POST rulesets` does for a ruleset of main. */
+  addRuleset({
+    rules,
+    bypass_actors,
+  }: {
+    readonly rules: readonly object[];
+    readonly bypass_actors: readonly object[];
+  }): void {
+    const earlier = (this.answers.get('rules/branches/main') ?? []) as readonly object[];
+    const ruleset_id = 100 + earlier.length;
+    this.answers
+      .set('rules/branches/main', [...earlier, ...rules.map(rule => ({ ...rule, ruleset_id }))])
+      .set(`rulesets/${ruleset_id}`, { id: ruleset_id, bypass_actors });
   }
 
   /** Makes the settings that limit who can reach the cluster of an environment. */
@@ -71,8 +95,8 @@ export class RepositorySettings {
       })
       .set(`environments/${environment}-approval`, WITH_REVIEWERS)
       .set('rules/branches/main', [
-        { type: 'pull_request', parameters: reviews },
-        { type: 'required_status_checks', parameters: checks },
+        { type: 'pull_request', parameters: reviews, ruleset_id: 1 },
+        { type: 'required_status_checks', parameters: checks, ruleset_id: 2 },
       ]);
   }
 }

@@ -134,6 +134,8 @@ export class Repository {
   readonly #secretFile = join(this.folder, 'secrets.yml');
   readonly #api: GitHubServer;
   #running: ChildProcess | undefined;
+  /** The variables of the repository. */
+  readonly variables = new Map<string, string>();
   /** Starts the next runs. */
   actor = 'ada';
   /** Is asked when a run begins to wait for an approval, and returns whether it gets one. */
@@ -351,6 +353,9 @@ export class Repository {
       `.github/workflows/${workflow}`,
       '-P',
       'ubuntu-24.04=-self-hosted',
+      '-P',
+      'starrocks=-self-hosted',
+      ...[...this.variables].flatMap(pair => ['--var', pair.join('=')]),
       '--no-cache-server',
       '--no-skip-checkout',
       '--rm',

@@ -1,5 +1,7 @@
+import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { missingSetupSteps, wasClusterSetUp } from '#deploy/action/not-set-up.ts';
+import { BUNDLED_WORKFLOWS } from '#deploy/features/install/program-files.ts';
 import { createGitHubClient } from '#deploy/remote/github/client.ts';
 import { fetchRepositoryFeatures } from '#deploy/remote/github/repository-features.ts';
 import { Project } from '../../e2e/project.ts';
@@ -63,7 +65,9 @@ hosts: [${host}]
     const facts = {
       features: await fetchRepositoryFeatures(github(), 'acme/infra', 'github.com'),
       clusterFolder: 'eu',
+      clusterYamlPath: join(project.folder, 'cluster.yaml'),
       generatedFolder: project.generated,
+      workflows: new Map(Object.entries(BUNDLED_WORKFLOWS)),
       knownHostsFile: '',
       hasPassword: isDone,
       isSelfHosted: isDone,

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { reviewPullRequest } from '#deploy/action/review.ts';
 import { VERSION } from '#deploy/base/version.ts';
 import { findPrivilegedChanges } from '#deploy/features/install/privileged-changes.ts';
-import { PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH } from '#deploy/features/install/program-files.ts';
+import { BUNDLED_WORKFLOWS, PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH } from '#deploy/features/install/program-files.ts';
 import { versionClaimedBy } from '#deploy/features/install/published-program.ts';
 import { Project } from '../../e2e/project.ts';
 import { GitHubServer } from '../../github/server.ts';
@@ -197,5 +197,44 @@ describe('the check of a pull request', () => {
     expect(await check()).toEqual({ code: 1, said: expect.stringMatching(/^::error.*CODEOWNERS does not match/m) });
     gitIn(project.folder, 'mv', '.github/operators', '.github/operators.txt');
     expect(await check()).toEqual({ code: 1, said: expect.stringMatching(/^::error.*operators.txt is not read/m) });
+  });
+
+  describe('with a secret that the workflows do not pass', () => {
+    const checkSince = async (base: string) => {
+      write('.git/summary.md', '');
+      const env = {
+        INPUT_MODE: 'check',
+        INPUT_BASE: base,
+        RUNNER_TEMP: '.git',
+        GITHUB_STEP_SUMMARY: '.git/summary.md',
+      };
+      const { code, said } = await run([], env);
+      return { code, annotations: said.match(/^::\w+(?= title=E_SECRET_MISSING)/gm) ?? [] };
+    };
+
+    beforeEach(() => {
+      write(PROGRAM_PATH, programOf(VERSION));
+      for (const [path, content] of Object.entries(BUNDLED_WORKFLOWS)) write(path, content);
+      base = commit();
+      project.compile(yaml(three, 'defaults: { fe_secrets: { a_password: LDAP_PASSWORD } }\n'));
+    });
+
+    it('fails with the lines to add, and passes once `doctor` has added them', async () => {
+      commit();
+      expect(await checkSince(base)).toEqual({ code: 1, annotations: ['::error', '::error'] });
+      expect(readFileSync('.git/summary.md', 'utf8').replace(/line \d+/g, 'line N')).toMatchSnapshot();
+      expect(await run(['doctor', '--github'])).toEqual({
+        code: 2,
+        said: expect.stringMatching(/FAIL .*workflows.*gh secret set LDAP_PASSWORD --env starrocks/s),
+      });
+      expect((await run(['doctor', '--github', '--fix'])).code).toBe(0);
+      expect(await checkSince(base)).toEqual({ code: 0, annotations: [] });
+    });
+
+    it('only warns if main has that gap, and the pull request changes something else', async () => {
+      base = commit();
+      write(PROGRAM_PATH, programOf('1.1.0'));
+      expect(await checkSince(base)).toEqual({ code: 0, annotations: ['::warning', '::warning'] });
+    });
   });
 });

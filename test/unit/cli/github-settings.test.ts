@@ -1,12 +1,10 @@
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { deployKeyCommand, gitHubSetupSteps } from '#deploy/cli/github-setup/commands.ts';
+import { gitHubSetupSteps } from '#deploy/cli/github-setup/commands.ts';
 import { checkGitHubSettings, type GitHubSetup } from '#deploy/cli/github-setup/settings.ts';
+import { BUNDLED_WORKFLOWS } from '#deploy/features/install/program-files.ts';
+import type { BranchRule } from '#deploy/remote/github/branch-rules.ts';
 import { gitUrlRepository } from '#deploy/remote/github/server.ts';
 import { GitHubServer } from '../../github/server.ts';
 import { WITH_REVIEWERS } from '../../github/settings.ts';
@@ -17,6 +15,8 @@ const cluster = clusterWith('');
 const behindBastion = clusterWith(
   'defaults: { ssh: { bastion: { host: bastion.example, user: jump, port: 2222 } } }\n',
 );
+const workflows = new Map(Object.entries(BUNDLED_WORKFLOWS));
+const usual = { repository: 'acme/infra', environment: 'starrocks', cluster, workflows };
 const runner = { status: 'online', labels: [{ name: 'starrocks' }] };
 const secrets = { secrets: [{ name: 'SSH_PRIVATE_KEY' }, { name: 'STARROCKS_PASSWORD' }] };
 const GROUPS = '/orgs/acme/actions/runner-groups';
@@ -46,11 +46,16 @@ type Answers = Readonly<Record<string, object | number>>;
 async function look(changes: Answers = {}, setup: Partial<GitHubSetup> = {}): Promise<string[]> {
   for (const [path, answer] of Object.entries(changes)) api.settings.answers.set(path, answer);
   const env = { GH_TOKEN: 'marked-token', GITHUB_API_URL: api.url };
-  const all = await checkGitHubSettings({ repository: 'acme/infra', environment: 'starrocks', cluster, ...setup }, env);
+  const all = await checkGitHubSettings({ ...usual, ...setup }, env);
   return all.flatMap(({ level, check, seen, mend }) => (level === 'ok' ? [] : `${level} ${check}: ${seen} → ${mend}`));
 }
 
-const rulesetIn = (found: readonly string[]) => JSON.parse(/echo '(.*?)' \|/.exec(found.join())?.[1] ?? '');
+const rulesetsIn = (found: readonly string[]) =>
+  [...found.join().matchAll(/echo '(.*?)' \|/g)].map(([, json = '']) => JSON.parse(json));
+
+function addPrintedRulesets(found: readonly string[]): void {
+  for (const ruleset of rulesetsIn(found)) api.settings.addRuleset(ruleset);
+}
 
 const like = (...patterns: RegExp[]) => patterns.map(one => expect.stringMatching(one));
 
@@ -135,7 +140,7 @@ describe('the check of the GitHub settings that the workflows need', () => {
       { [OPERATORS]: 404, 'contents/.github': [{ name: 'workflows' }, { name: 'OPERATORS' }] },
       [/^fail file .*\.github\/OPERATORS is not read/],
     ],
-    ['no runner for private addresses', { [VARIABLE]: 404 }, [/^fail variable STARROCKS_RUNNER.*first register two/]],
+    ['no runner for private addresses', { [VARIABLE]: 404 }, [/^fail variable STARROCKS_RUNNER.*runners\.md/]],
     [
       'a variable of the organization',
       {
@@ -163,6 +168,7 @@ describe('the check of the GitHub settings that the workflows need', () => {
       'Issues that are switched off',
       {
         '/repos/acme/infra': {
+          default_branch: 'main',
           visibility: 'internal',
           has_issues: false,
           owner: { login: 'acme', type: 'Organization' },
@@ -182,21 +188,74 @@ describe('the check of the GitHub settings that the workflows need', () => {
       const rules = [{ type: 'pull_request', parameters: { required_approving_review_count: 1, ...parameters } }, gate];
       const found = await look({ 'rules/branches/main': rules });
       expect(found).toEqual(like(/^warn branch main: .*code owners/));
-      expect(await look({ 'rules/branches/main': [...rules, ...rulesetIn(found).rules] })).toEqual([]);
+      addPrintedRulesets(found);
+      expect(await look()).toEqual([]);
     },
   );
 
-  it('prints one ruleset that protects a new main, and that only administrators bypass, by a pull request', async () => {
-    const { rules, bypass_actors } = rulesetIn(await look({ 'rules/branches/main': [] }));
-    expect(bypass_actors).toEqual([{ actor_type: 'RepositoryRole', actor_id: 5, bypass_mode: 'pull_request' }]);
-    expect(await look({ 'rules/branches/main': rules })).toEqual([]);
+  it('prints a review that only administrators bypass, by a pull request, and a gate that nobody bypasses', async () => {
+    const found = await look({ 'rules/branches/main': [] });
+    expect(
+      rulesetsIn(found).map(({ rules, bypass_actors }) => [rules.map(({ type }: BranchRule) => type), bypass_actors]),
+    ).toEqual([
+      [['pull_request'], [{ actor_type: 'RepositoryRole', actor_id: 5, bypass_mode: 'pull_request' }]],
+      [['required_status_checks'], []],
+    ]);
+    addPrintedRulesets(found);
+    expect(await look()).toEqual([]);
   });
 
-  it('asks a single operator to be an administrator, who can merge without a review', async () => {
-    api.settings.listOperators('olga\ngithub-merge-queue[bot]\n');
-    expect(await look()).toEqual(like(/^warn file CODEOWNERS: names only olga/));
-    api.settings.administrators.add('olga');
+  it.each<[string, object, number]>([
+    ['a bypass', { bypass_actors: [{ actor_type: 'RepositoryRole', actor_id: 5 }] }, 1],
+    ['a bypass that the token may not see', {}, 1],
+    ['no bypass', { bypass_actors: [] }, 0],
+  ])('judges the one ruleset of 0.7.0 with %s, and passes once the printed one is added', async (_, ruleset, count) => {
+    const both = (api.settings.answers.get('rules/branches/main') as object[]).map(rule => ({
+      ...rule,
+      ruleset_id: 1,
+    }));
+    const found = await look({ 'rules/branches/main': both, 'rulesets/1': ruleset });
+    expect(found).toEqual(like(...Array(count).fill(/^warn branch main: .*skip the check gate too/)));
+    expect(rulesetsIn(found).map(({ name }) => name)).toEqual(Array(count).fill('starrocks-ha gate'));
+    addPrintedRulesets(found);
     expect(await look()).toEqual([]);
+  });
+
+  it('warns of a protection rule that lets administrators skip the gate', async () => {
+    const [review] = api.settings.answers.get('rules/branches/main') as object[];
+    const protection = (enabled: boolean) => ({
+      'rules/branches/main': [review],
+      'branches/main/protection': {
+        required_status_checks: { strict: true, contexts: ['gate'] },
+        enforce_admins: { enabled },
+      },
+    });
+    expect([await look(protection(false)), await look(protection(true))]).toEqual([
+      like(/skip the check gate too/),
+      [],
+    ]);
+  });
+
+  it('warns of a single operator, and asks them to be an administrator, who can merge without a review', async () => {
+    api.settings.listOperators('olga\ngithub-merge-queue[bot]\n');
+    expect(await look()).toEqual(like(/^warn file CODEOWNERS: names only olga.*make olga an administrator/));
+    api.settings.administrators.add('olga');
+    expect(await look()).toEqual(like(/^warn file CODEOWNERS: names only olga.*another writer.*write access\.$/));
+  });
+
+  it('fails for another default branch, and renames it unless there is a main', async () => {
+    api.settings.defaultBranch = "olga's/master";
+    expect(await look()).toEqual(
+      like(/^fail default branch: .*branches\/olga'\\''s%2Fmaster\/rename' -f new_name=main/),
+    );
+    api.main = () => 'a'.repeat(40);
+    expect(await look()).toEqual(like(/^fail default branch: .* → gh repo edit --default-branch main$/));
+  });
+
+  it('warns if workflows may not create pull requests, and does not call that known if it may not ask', async () => {
+    api.settings.workflowsMayOpenPullRequests = false;
+    expect(await look()).toEqual(like(/^warn workflow permissions: .*-F can_approve_pull_request_reviews=true$/));
+    expect(await look({ 'actions/permissions/workflow': 403 })).toEqual(like(/^unknown workflow permissions/));
   });
 
   it('asks Team for operators, and not for reviewers', async () => {
@@ -241,6 +300,14 @@ describe('the check of the GitHub settings that the workflows need', () => {
     );
   });
 
+  it('asks for every other secret of cluster.yaml, and first for the lines that pass it', async () => {
+    const more =
+      'images: { login: { user: ci, password: REGISTRY_TOKEN } }\ndefaults: { fe_secrets: { a_password: LDAP_PASSWORD } }\n';
+    expect(await look({}, { cluster: clusterWith(more) })).toEqual(
+      like(/^fail workflows: .*--github --fix$/, /^fail secret LDAP_PASSWORD/, /^fail secret REGISTRY_TOKEN/),
+    );
+  });
+
   it('uses the GitHub environments of the given cluster', async () => {
     expect(await look({}, { environment: 'starrocks-staging' })).toEqual(
       like(
@@ -251,14 +318,16 @@ describe('the check of the GitHub settings that the workflows need', () => {
       ),
     );
     // No command for one cluster touches the environment of another.
-    const lines = gitHubSetupSteps('starrocks-staging').filter(line => /^ {2}.*(environments|--env)/.test(line));
+    const lines = gitHubSetupSteps('starrocks-staging', ['S3_KEY']).filter(line =>
+      /^ {2}.*(environments|--env)/.test(line),
+    );
     expect(lines.filter(line => !line.includes('starrocks-staging'))).toEqual([]);
   });
 
   it('is skipped, with a note, if there is no token or no git origin', async () => {
-    expect(
-      await checkGitHubSettings({ environment: 'starrocks', cluster, repository: 'acme/infra' }, {}),
-    ).toMatchObject([{ level: 'unknown', seen: expect.stringContaining('nothing was checked') }]);
+    expect(await checkGitHubSettings(usual, {})).toMatchObject([
+      { level: 'unknown', seen: expect.stringContaining('nothing was checked') },
+    ]);
     expect([await look({}, { repository: null }), api.requests]).toEqual([like(/^unknown .*no origin/), 0]);
   });
 
@@ -271,8 +340,7 @@ describe('the check of the GitHub settings that the workflows need', () => {
     await new Promise<void>(done => proxy.listen(0, '127.0.0.1', done));
     vi.stubEnv('https_proxy', `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
     try {
-      const used = { repository: 'acme/infra', environment: 'starrocks', cluster };
-      const found = await checkGitHubSettings({ ...used, host: 'ghe.example' }, { GH_TOKEN: 'marked-token' });
+      const found = await checkGitHubSettings({ ...usual, host: 'ghe.example' }, { GH_TOKEN: 'marked-token' });
       expect(found).toMatchObject([{ level: 'unknown', seen: expect.stringContaining('so it got no token') }]);
       expect(new Set(reached)).toEqual(new Set(['ghe.example:443']));
     } finally {
@@ -288,75 +356,5 @@ describe('the check of the GitHub settings that the workflows need', () => {
     ['', null],
   ])('derives the repository from the git origin %j', (origin, expected) => {
     expect(gitUrlRepository(origin)).toBe(expected);
-  });
-});
-
-describe('the `gh` commands that are printed for the first setup', () => {
-  it('name every secret and variable that the workflows need from the beginning', () => {
-    const texts = readdirSync('.github/workflows').map(name => readFileSync(join('.github/workflows', name), 'utf8'));
-    const used = new Set(
-      texts.flatMap(text => [...text.matchAll(/\b(?:secrets|vars)\.(\w+)/g)].map(match => match[1])),
-    );
-    const ofAnotherCluster = ['RESTORE_ACCESS_KEY', 'RESTORE_ENDPOINT', 'RESTORE_REGION', 'RESTORE_SECRET_KEY'];
-    expect([...used].sort()).toEqual([
-      'BACKUP_ACCESS_KEY',
-      'BACKUP_SECRET_KEY',
-      ...ofAnotherCluster,
-      'SSH_PASSPHRASE',
-      'SSH_PRIVATE_KEY',
-      'STARROCKS_PASSWORD',
-      'STARROCKS_PASSWORD_NEW',
-      'STARROCKS_PULL_REQUEST_RUNNER',
-      'STARROCKS_RUNNER',
-    ]);
-    // One is there only while root's password changes, and a key of its own has no passphrase.
-    for (const name of ['STARROCKS_PASSWORD_NEW', 'SSH_PASSPHRASE', ...ofAnotherCluster]) used.delete(name);
-    for (const name of used) expect(gitHubSetupSteps('starrocks').join('\n')).toContain(` set ${name} `);
-  });
-
-  it('pass through a shell unchanged, including brackets and braces', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-gh-'));
-    try {
-      mkdirSync(join(folder, '.ssh'));
-      mkdirSync(join(folder, '.github'));
-      const script =
-        '#!/bin/sh\n[ "$2" != user ] || { echo 42; exit; }\nprintf "<%s>" "$@" >>"$SAID"; echo >>"$SAID"\n';
-      for (const name of ['gh', 'npm', 'ssh-copy-id']) writeFileSync(join(folder, name), script, { mode: 0o755 });
-      const said = join(folder, 'said');
-      const lines = [
-        ...gitHubSetupSteps('starrocks').filter(line => line.startsWith('  ')),
-        deployKeyCommand(null, behindBastion),
-      ];
-      // Where a pattern that matches nothing is an error, as in zsh.
-      const ran = spawnSync('bash', ['-c', `shopt -s failglob\n${lines.join('\n')}`], {
-        env: { PATH: `${folder}:${process.env['PATH']}`, HOME: folder, SAID: said },
-        cwd: folder,
-        encoding: 'utf8',
-      });
-      expect([ran.status, ran.stderr]).toEqual([0, '']);
-      expect(readFileSync(said, 'utf8').replaceAll(folder, '~').trim().split('\n')).toEqual([
-        '<run><compile>',
-        '<api><-X><PUT><repos/{owner}/{repo}/environments/starrocks><-F><deployment_branch_policy[protected_branches]=false><-F><deployment_branch_policy[custom_branch_policies]=true>',
-        '<api><-X><POST><repos/{owner}/{repo}/environments/starrocks/deployment-branch-policies><-f><name=main>',
-        '<api><-X><POST><repos/{owner}/{repo}/rulesets><--input><->',
-        '<api><-X><PUT><repos/{owner}/{repo}/environments/starrocks-approval><-F><reviewers[][type]=User><-F><reviewers[][id]=42>',
-        '<variable><set><STARROCKS_RUNNER><--body><starrocks>',
-        '<variable><set><STARROCKS_PULL_REQUEST_RUNNER><--body><LABEL>',
-        ...['STARROCKS_PASSWORD', 'BACKUP_ACCESS_KEY', 'BACKUP_SECRET_KEY'].map(
-          name => `<secret><set><${name}><--env><starrocks>`,
-        ),
-        '<-f><-i><~/.ssh/starrocks-deploy.pub><USER@MACHINE>',
-        '<secret><set><SSH_PRIVATE_KEY><--env><starrocks>',
-        '<-f><-i><~/.ssh/analytics-deploy.pub><-p><2222><jump@bastion.example>',
-        ...three.map(
-          host =>
-            `<-f><-i><~/.ssh/analytics-deploy.pub><-p><22><-o><ProxyJump=jump@bastion.example:2222><root@${host}>`,
-        ),
-        '<secret><set><SSH_PRIVATE_KEY>',
-      ]);
-      expect(readFileSync(join(folder, '.ssh/analytics-deploy.pub'), 'utf8')).toMatch(/^ssh-ed25519 /);
-    } finally {
-      rmSync(folder, { recursive: true });
-    }
   });
 });

@@ -424,8 +424,8 @@ runs:
       means: "A backup is damaged, a restore lacks rows, or `--check-writes` misses an acknowledged row."
       do: "For a backup: make a new one, restore an older one with `--from`, and look for the bucket's lifecycle rules. For lost writes: keep the logs, and check your own tables."
     E_SECRET_MISSING:
-      means: "The run lacks an environment variable with a secret."
-      do: "Set it. In a workflow, write it under `env` of the step that runs the Action."
+      means: "The run lacks an environment variable with a secret, or a workflow does not pass it."
+      do: "Set it. On GitHub, [store the secret and pass it](github.md#secrets)."
     E_SETTING:
       means: "A running node did not take a setting."
       do: "Deploy again, which restarts that node."

@@ -211,7 +211,6 @@ describe('the workflow `update`', () => {
       { GITHUB_SERVER_URL: 'https://ghe.example' },
       'https://api.github.com/repos/acme/starrocks-ha/releases/latest cannot be reached',
     ],
-    ['workflows may not write', () => Object.assign(api, { readOnly: true }), {}, 'E_GITHUB_FORBIDDEN'],
   ])('warns and exits with 0 if %s, instead of failing every week', async (_, prepare, env, words) => {
     prepare();
     // So no request leaves this machine.
@@ -219,6 +218,20 @@ describe('the workflow `update`', () => {
     expect(said).toContain('::warning');
     expect(said).toContain(words);
     expect(code).toBe(0);
+  });
+
+  it('fails, so that GitHub notifies somebody, until it may write and open its pull request', async () => {
+    const failure = (words: string) => ({
+      code: 1,
+      said: expect.stringMatching(`::error::E_GITHUB_FORBIDDEN: No pull request offers starrocks-ha ${NEXT}.*${words}`),
+    });
+    api.readOnly = true;
+    expect(await look()).toEqual(failure('permission'));
+    api.readOnly = false;
+    api.settings.workflowsMayOpenPullRequests = false;
+    expect(await look()).toEqual(failure('allow GitHub Actions to create pull requests.*starrocks-ha/update'));
+    api.settings.workflowsMayOpenPullRequests = true;
+    expect(await look()).toMatchObject({ code: 0, said: expect.stringContaining('#70 was opened') });
   });
 
   it('does not go back to an older release than that of the repository', async () => {

@@ -4,6 +4,7 @@ import { backupContentsText, listBackups } from '../features/backup/list-backups
 import { type ClusterCommandInput, dispatchClusterCommand } from '../features/dispatch.ts';
 import { outdatedWorkflows, outdatedWorkflowsWarning } from '../features/install/outdated-workflows.ts';
 import { runningProgramPath } from '../features/install/running-program.ts';
+import { readOurWorkflows } from '../features/install/workflow-secrets.ts';
 import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../remote/github/client.ts';
 import { syncIssue } from '../remote/github/comments-and-issues.ts';
 import { NoReleaseError } from '../remote/github/release-assets.ts';
@@ -62,7 +63,7 @@ import {
 } from './job.ts';
 import { missingSetupSteps, notSetUpSummary, wasClusterSetUp } from './not-set-up.ts';
 import { runReviewMode } from './review.ts';
-import { openSelfUpdatePullRequest } from './self-update.ts';
+import { openSelfUpdatePullRequest, UpdateNotOfferedError } from './self-update.ts';
 
 /** Runs this program as a step of a GitHub workflow: reads the step's inputs, and sets its outputs and job summary. */
 export async function runAsAction(): Promise<void> {
@@ -149,8 +150,10 @@ async function reportMissingKey(): Promise<void> {
   const steps = await missingSetupSteps(github, {
     features: await fetchRepositoryFeatures(github, repository, defaultGitHubServer(env)),
     clusterFolder: folder,
+    clusterYamlPath,
     generatedFolder,
     knownHostsFile: readKnownHostsPathInput(),
+    workflows: readOurWorkflows('.'),
     hasPassword: secretInput('starrocks-password') !== null,
     isSelfHosted: env['RUNNER_ENVIRONMENT'] === 'self-hosted',
   });
@@ -268,9 +271,9 @@ async function runUpdate(): Promise<void> {
     printToJobLog(`${done}\n`);
     await appendJobSummary(`${done}\n`);
   } catch (error) {
-    // Only a damaged or forged release fails the job. Other problems are warnings, because this job runs every week and
-    // would fail each time.
-    if (!(error instanceof DeployError)) throw error;
+    // GitHub notifies a person of a failed job, and nobody of a warning. So the job fails for a damaged or forged release,
+    // and for a release that it could not offer. A look that finds no release only warns, or it would fail every week.
+    if (!(error instanceof DeployError) || error instanceof UpdateNotOfferedError) throw error;
     if (error.problem.code === 'E_RELEASE' && !(error instanceof NoReleaseError)) throw error;
     emitWarningAnnotation(error);
     await appendJobSummary(`${error.problem.message} ${error.problem.hint}\n`);

@@ -1,25 +1,34 @@
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { runProgram } from '../base/run-program.ts';
+import { readOurWorkflows, secretGapsOf } from '../features/install/workflow-secrets.ts';
 import { diffGeneratedFolder, type GeneratedFolderDiff } from '../remote/repository/check-generated.ts';
 import { codeOwnersGapSentence, readCodeOwnersGap } from '../remote/repository/code-owners.ts';
 import { diffGeneratedSinceCommit, hasCommit } from '../remote/repository/compare-commits.ts';
 import { mistakesInOperators, readOperators } from '../remote/repository/operators.ts';
 import { checkAnnotations, checkSummary } from '../report/check-summary.ts';
 import { problemText } from '../report/note-renderers.ts';
+import { secretGapAnnotations, secretGapsClause, secretGapsSummary } from '../report/secret-gaps.ts';
 import { allClustersIfNoneSelected, type ClusterFiles, clusterFilesToProcess } from './inputs.ts';
 import { annotateJob, appendJobSummary, failJob, ReportFolder, setOutputs, stepInput } from './job.ts';
 import { baseOfPullRequest, readPullRequestEvent } from './pull-request-event.ts';
 
-/** Checks that each generated/ follows from its cluster.yaml, and CODEOWNERS from the operators. Needs no secret or machine. */
+/**
+ * Checks that each generated/ follows from its cluster.yaml, and CODEOWNERS from the operators, and that the workflows
+ * pass each secret. Needs no secret or machine.
+ */
 export async function runCheckMode(): Promise<void> {
   const folder = await ReportFolder.open('check');
   const base = await readBase();
   const checked: GeneratedFolderDiff[] = [];
-  for (const cluster of clusterFilesToProcess(allClustersIfNoneSelected()))
-    checked.push(await checkCluster(cluster, base));
+  const errors = operatorErrors();
+  for (const cluster of clusterFilesToProcess(allClustersIfNoneSelected())) {
+    const found = await checkCluster(cluster, base);
+    checked.push(found);
+    errors.push(...(await secretErrors(found, cluster, base)));
+  }
   const whole = checked.map(({ patch }) => patch).join('');
   const patch = whole === '' ? '' : await folder.write('generated.patch', whole);
   const changed = checked.some(isStale);
-  const errors = operatorErrors();
   for (const error of errors) failJob(error);
   const outcome = changed || checked.some(isInvalid) || errors.length > 0 ? 'failed' : 'converged';
   setOutputs({ changed, outcome, patch, report: folder.path });
@@ -38,6 +47,25 @@ function operatorErrors(): string[] {
   const [operators, gap] = [readOperators(), readCodeOwnersGap()];
   if (operators?.misnamedFile !== undefined) return mistakesInOperators(operators);
   return gap?.kind === 'stale' ? [codeOwnersGapSentence(gap)] : [];
+}
+
+/**
+ * Shows the lines that the workflows lack for the secrets of a cluster. A pull request that changes neither the cluster
+ * file nor those workflows only gets a warning: the weekly update may not write workflows, and must stay mergeable.
+ */
+async function secretErrors(
+  { compiled }: GeneratedFolderDiff,
+  { clusterYamlPath }: ClusterFiles,
+  base: string | null,
+): Promise<string[]> {
+  const gaps = compiled === null ? [] : secretGapsOf(compiled.clusterJson, readOurWorkflows('.'));
+  if (gaps.length === 0) return [];
+  const paths = [clusterYamlPath, ...gaps.map(({ path }) => path)];
+  const isUntouched =
+    base !== null && (await runProgram('git', ['diff', '--quiet', base, '--', ...paths])).exitCode === 0;
+  annotateJob(secretGapAnnotations(gaps, isUntouched ? 'warning' : 'error'));
+  await appendJobSummary(secretGapsSummary(gaps, clusterYamlPath));
+  return isUntouched ? [] : [`The workflows ${secretGapsClause(gaps)}. The summary has the lines to add.`];
 }
 
 const isStale = ({ differences }: GeneratedFolderDiff): boolean => differences.length > 0;

@@ -3,14 +3,18 @@
 import { quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { nullOnDeployError } from '../base/error.ts';
 import { checkGitHubAccess } from '../cli/github-setup/access-checks.ts';
-import { deployKeyCommand, SET_RUNNER_LINE, secretCommand } from '../cli/github-setup/commands.ts';
+import { checkDefaultBranch } from '../cli/github-setup/branch-checks.ts';
+import { deployKeyCommand, RUNNER_ADVICE, SET_RUNNER_LINE, secretCommand } from '../cli/github-setup/commands.ts';
 import { judgeHostedRunners } from '../cli/github-setup/runner-checks.ts';
-import { workflowSecretsOf } from '../cli/github-setup/settings.ts';
+import { checkPassedSecrets } from '../cli/github-setup/secret-checks.ts';
 import { untrustedHostNames } from '../diagnose/host-keys.ts';
+import type { TextsByPath } from '../features/install/release.ts';
+import { gitHubSecretsOf, PASSWORD_SECRET } from '../features/install/workflow-secrets.ts';
 import { type GitHub, GitHubError } from '../remote/github/client.ts';
 import { environmentOfCluster } from '../remote/github/environments.ts';
 import type { RepositoryFeatures } from '../remote/github/repository-features.ts';
 import { fetchJobsOfRun, fetchWorkflowRuns, type WorkflowJob } from '../remote/github/workflow-runs.ts';
+import { readDeclaredCluster } from '../remote/repository/check-generated.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../remote/repository/known-hosts-file.ts';
 import { codeFence, escapeMarkdown } from '../report/markdown.ts';
@@ -56,8 +60,10 @@ export interface SetupFacts {
   readonly features: RepositoryFeatures;
   /** '' for the cluster at the top. */
   readonly clusterFolder: string;
+  readonly clusterYamlPath: string;
   readonly generatedFolder: string;
   readonly knownHostsFile: string;
+  readonly workflows: TextsByPath;
   readonly hasPassword: boolean;
   readonly isSelfHosted: boolean;
 }
@@ -71,15 +77,22 @@ export interface SetupStep {
 export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Promise<SetupStep[]> {
   const environment = environmentOfCluster(facts.clusterFolder);
   const secretsIn = facts.features.hasProtection ? environment : null;
-  const cluster = (await nullOnDeployError(readDesiredState(facts.generatedFolder)))?.cluster ?? null;
+  const cluster = await readDeclaredCluster(facts.clusterYamlPath, facts.generatedFolder);
+  const compiled = (await nullOnDeployError(readDesiredState(facts.generatedFolder)))?.cluster ?? null;
   const isTrusted =
-    cluster !== null && untrustedHostNames(cluster, await readKnownHosts(facts.knownHostsFile)).length === 0;
+    compiled !== null && untrustedHostNames(compiled, await readKnownHosts(facts.knownHostsFile)).length === 0;
   // A workflow's token may read neither secrets, variables nor runners.
-  const access = (await checkGitHubAccess(github, facts.features, environment)).filter(({ level }) => level !== 'ok');
-  const secrets = workflowSecretsOf(cluster).filter(name => name !== 'STARROCKS_PASSWORD' || !facts.hasPassword);
+  const settings = [
+    ...(await checkDefaultBranch(github, facts.features)),
+    ...checkPassedSecrets({ cluster, workflows: facts.workflows }),
+    ...(await checkGitHubAccess(github, facts.features, environment)),
+  ].filter(({ level }) => level !== 'ok');
+  const secrets = gitHubSecretsOf(cluster, facts.workflows).filter(
+    name => name !== PASSWORD_SECRET || !facts.hasPassword,
+  );
   const [reach, why] = judgeHostedRunners(cluster);
   const runner = {
-    instruction: `The variable STARROCKS_RUNNER ${why}. Any branch${facts.features.isPublic ? ' or fork' : ''} can use a self-hosted runner, so each job needs a fresh one. With a bastion, you need none.`,
+    instruction: `The variable STARROCKS_RUNNER ${why}. ${RUNNER_ADVICE}.${facts.features.isPublic ? ' So can any fork.' : ''} With a bastion, you need no runner.`,
     command: SET_RUNNER_LINE,
   };
   const machines = {
@@ -88,7 +101,7 @@ export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Prom
   };
   return [
     ...(isTrusted ? [] : [machines]),
-    ...access.map(({ check, level, seen, mend }) => ({
+    ...settings.map(({ check, level, seen, mend }) => ({
       instruction:
         level === 'unknown'
           ? `Set up the ${check}, unless you have: this job cannot read its settings.`
@@ -114,11 +127,14 @@ export const notSetUpSummary = (file: string, steps: readonly SetupStep[]): stri
     '',
     'Nothing is deployed, watched or backed up from here until you have done this in a clone, in this order:',
     '',
-    ...steps.flatMap(({ instruction, command }, at) => [
-      `${at + 1}. ${escapeMarkdown(instruction)}`,
-      ...codeFence([command], 'sh').map(line => line && `   ${line}`),
-      '',
-    ]),
+    ...steps.flatMap((step, at) => listItemOf(step, `${at + 1}. `)),
     `Then merge a change of the cluster, or run \`gh workflow run deploy.yml\`. ${quoteCommand('doctor --github')} checks the settings.`,
     '',
   ].join('\n');
+
+/** A code block belongs to its item only if it is indented as far as the item's text, which is further from "10." on. */
+const listItemOf = ({ instruction, command }: SetupStep, marker: string): string[] => [
+  `${marker}${escapeMarkdown(instruction)}`,
+  ...codeFence([command], 'sh').map(line => line && `${' '.repeat(marker.length)}${line}`),
+  '',
+];

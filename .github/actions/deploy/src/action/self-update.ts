@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { DeployError } from '../base/error.ts';
 import { outdatedWorkflowsWarning } from '../features/install/outdated-workflows.ts';
 import { isUnmigratedTemplateRepository, prepareUpdate, workflowPatch } from '../features/install/repository-update.ts';
 import {
@@ -18,10 +19,13 @@ import { annotateJob } from './job.ts';
 
 const BRANCH = 'starrocks-ha/update';
 
+/** A newer release exists, and no pull request offers it. */
+export class UpdateNotOfferedError extends DeployError {}
+
 /**
  * Looks for a newer release of this program, and opens or updates one pull request with it.
  * @returns one sentence about it
- * @throws DeployError E_RELEASE, E_GITHUB…
+ * @throws DeployError E_RELEASE, E_GITHUB…; as an UpdateNotOfferedError once it has found a newer release
  */
 export async function openSelfUpdatePullRequest(
   knownHosts: string,
@@ -68,6 +72,10 @@ export async function openSelfUpdatePullRequest(
     }
     const number = await openPullRequest(github, { title, body, head: BRANCH, base: env['GITHUB_REF_NAME'] ?? 'main' });
     return `Pull request #${number} was opened: ${title}.`;
+  } catch (error) {
+    if (!(error instanceof DeployError)) throw error;
+    const message = `No pull request offers starrocks-ha ${found.toVersion}. ${error.problem.message}`;
+    throw new UpdateNotOfferedError({ ...error.problem, message });
   } finally {
     found.close();
   }

@@ -4,16 +4,17 @@ import { enclosingClusterFolder, repositoryRootOf } from '#compiler/command/find
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
-import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { DeployError } from '../../base/error.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import { type MachineCheck, toMachineCheck } from '../../diagnose/machine-checks.ts';
 import { outdatedWorkflows } from '../../features/install/outdated-workflows.ts';
+import { gitHubSecretsOf, readOurWorkflows } from '../../features/install/workflow-secrets.ts';
 import type { CheckLevel } from '../../planner/conditions/condition.ts';
 import { describeDataFolders } from '../../planner/review/headline.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { environmentOfCluster } from '../../remote/github/environments.ts';
 import { gitUrlHost, gitUrlRepository } from '../../remote/github/server.ts';
-import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
+import { assertGeneratedIsFresh, readDeclaredCluster } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
 import { secretWithoutTrailingNewline, variableInUse } from '../../remote/repository/secrets.ts';
@@ -34,8 +35,14 @@ import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
 import { gitHubSetupSteps } from '../github-setup/commands.ts';
 import { checkOperatorsInCheckout } from '../github-setup/operator-checks.ts';
+import {
+  type ClusterWithWorkflows,
+  checkPassedSecrets,
+  passSecretsInWorkflows,
+} from '../github-setup/secret-checks.ts';
 import { checkGitHubSettings } from '../github-setup/settings.ts';
 import { hideOptions, withReportOptions } from '../options.ts';
+import { printNotice } from '../output.ts';
 import { fixableProblems, prepareMachines } from '../prepare-machines.ts';
 import { runInputFromCliOptions, type TerminalOptions, terminalColour } from '../run-in-terminal.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
@@ -54,14 +61,17 @@ export const DOCTOR_COMMAND: CommandDefinition = {
   clusterSelection: 'each',
   declareOptions: command =>
     hideOptions(withReportOptions(command), ['wide'])
-      .option('--fix', 'prepare the machines: Docker, settings, clock; lists everything, and asks once')
+      .option(
+        '--fix',
+        'prepare the machines: Docker, settings, clock; lists everything, and asks once. With --github: let the workflows pass the secrets of cluster.yaml',
+      )
       .option('--yes', 'do not ask, because you agree to what --fix lists')
       .option('--github', 'only the settings on GitHub that the workflows need, and the commands that create them'),
   run: doctor,
 };
 
 interface DoctorOptions extends TerminalOptions {
-  /** `--fix`: install and configure what the machines lack, after one confirmation. */
+  /** `--fix`: install and configure what the machines lack, after one confirmation. With `--github`, edit the workflows. */
   readonly fix?: boolean;
   /** `--github`: check only the repository's settings on GitHub, and print the commands that set them up. */
   readonly github?: boolean;
@@ -157,22 +167,34 @@ function machineChecks({ machines, errorsByAddress }: MachineCheckResults): Doct
 
 /** Prints the checks of the settings on GitHub, and the commands that make these settings. */
 async function printGitHubChecks(options: DoctorOptions): Promise<number> {
-  const settings = await gitHubChecks(options);
+  if (options.fix === true) fixWorkflows(options, await readClusterWithWorkflows(options));
+  const [settings, checkout] = [await gitHubChecks(options), await readClusterWithWorkflows(options)];
   const isUnread = settings.every(({ level }) => level === 'unknown');
-  const operators = isUnread ? checkOperatorsInCheckout(repositoryRootOf(options.cluster)) : [];
-  const found = [...settings, ...operators, ...checkWorkflows(options)];
-  const steps = isUnread ? ['', ...gitHubSetupSteps(environmentOf(options))] : [];
+  const inCheckout = isUnread
+    ? [...checkPassedSecrets(checkout), ...checkOperatorsInCheckout(repositoryRootOf(options.cluster))]
+    : [];
+  const found = [...settings, ...inCheckout, ...checkWorkflows(options)];
+  const secrets = gitHubSecretsOf(checkout.cluster, checkout.workflows);
+  const steps = isUnread ? ['', ...gitHubSetupSteps(environmentOf(options), secrets)] : [];
   printLines(options.json === true ? [JSON.stringify(found, null, 2)] : [...detailedCheckLines(found), ...steps]);
   return exitCode(found);
 }
 
+function fixWorkflows(options: DoctorOptions, { cluster }: ClusterWithWorkflows): void {
+  if (cluster === null) return;
+  const paths = passSecretsInWorkflows(repositoryRootOf(options.cluster), cluster);
+  if (paths.length > 0)
+    printNotice(`Added the secrets of ${cluster.cluster} to ${paths.join(', ')}. Commit these files.`);
+}
+
+const readClusterWithWorkflows = async ({ cluster, generated }: DoctorOptions): Promise<ClusterWithWorkflows> => ({
+  cluster: await readDeclaredCluster(cluster, generated),
+  workflows: readOurWorkflows(repositoryRootOf(cluster)),
+});
+
 const gitHubChecks = async (options: DoctorOptions): Promise<MachineCheck[]> =>
   checkGitHubSettings(
-    {
-      ...(await origin(options)),
-      environment: environmentOf(options),
-      cluster: (await nullOnDeployError(readDesiredState(options.generated)))?.cluster ?? null,
-    },
+    { ...(await origin(options)), ...(await readClusterWithWorkflows(options)), environment: environmentOf(options) },
     process.env,
   );
 
@@ -299,7 +321,7 @@ async function checkCommitted({ cluster, generated, knownHosts }: TerminalOption
   const git = $({ cwd: dirname(resolve(cluster)), nothrow: true, quiet: true });
   const status = await git`git status --porcelain -- ${files}`;
   if (status.exitCode !== 0)
-    return localCheck('git', 'warn', 'this is not a git repository', 'git init && git add . && git commit');
+    return localCheck('git', 'warn', 'this is not a git repository', 'git init -b main && git add . && git commit');
   const open = status.stdout
     .trim()
     .split('\n')

@@ -1,23 +1,11 @@
 /** Who can read the secrets, change main, and start a run that changes the cluster. */
 import { nullOnDeployError } from '../../base/error.ts';
 import type { MachineCheck } from '../../diagnose/machine-checks.ts';
-import {
-  type BranchProtection,
-  type BranchRule,
-  fetchProtectionOfMain,
-  fetchRulesOfMain,
-  requiresCodeOwnerReview,
-} from '../../remote/github/branch-rules.ts';
 import type { GitHub } from '../../remote/github/client.ts';
 import { approvalEnvironmentOf, fetchEnvironment, hasRequiredReviewers } from '../../remote/github/environments.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
-import {
-  environmentCommand,
-  ghApiCommand,
-  PROTECT_MAIN_LINE,
-  REQUIRE_CODE_OWNERS_LINE,
-  reviewersCommand,
-} from './commands.ts';
+import { checkRulesOfMain } from './branch-checks.ts';
+import { environmentCommand, ghApiCommand, reviewersCommand } from './commands.ts';
 import { checkCodeOwnersOnMain, checkOperatorsOnMain } from './operator-checks.ts';
 import { checkSetting, type SettingVerdict } from './setting-check.ts';
 
@@ -45,7 +33,7 @@ export async function checkGitHubAccess(
     checkSetting(`environment ${environment}`, environmentCommand(environment), () =>
       judgeEnvironment(github, environment),
     ),
-    checkSetting('branch main', PROTECT_MAIN_LINE, () => judgeMain(github)),
+    checkRulesOfMain(github, features),
     ...(features.hasReviewers === false
       ? []
       : [checkSetting(`environment ${approval}`, reviewersCommand(environment), judgeReviewers)]),
@@ -86,34 +74,4 @@ async function judgeEnvironment(github: GitHub, name: string): Promise<SettingVe
     `must be only for the branch main, but allows ${all.map(one => one.name).join(', ') || 'none'}`,
     fixes.join(' && '),
   ];
-}
-
-async function judgeMain(github: GitHub): Promise<SettingVerdict> {
-  const rules = await fetchRulesOfMain(github);
-  const isEnough = missingRules(rules, {}).length === 0 && requiresCodeOwnerReview(rules);
-  const protection = isEnough ? {} : await fetchProtectionOfMain(github);
-  const missing = missingRules(rules, protection);
-  if (missing.length > 0) return ['warn', `does not require ${missing.join(', or ')}`];
-  if (requiresCodeOwnerReview(rules, protection))
-    return ['ok', 'requires a review from code owners, and the check gate on an up-to-date branch'];
-  return [
-    'warn',
-    'does not require a review from code owners after the last push, so a writer can merge a program that runs with the SSH key',
-    REQUIRE_CODE_OWNERS_LINE,
-  ];
-}
-
-function missingRules(rules: readonly BranchRule[], protection: BranchProtection): string[] {
-  const given = rules.flatMap(({ parameters }) => parameters ?? []);
-  const { required_pull_request_reviews: reviews = {}, required_status_checks: checks = {} } = protection;
-  const contexts = given.flatMap(({ required_status_checks = [] }) => required_status_checks.map(one => one.context));
-  const required = {
-    'a review': [...given, reviews].some(({ required_approving_review_count: count = 0 }) => count > 0),
-    'the check gate': [...contexts, ...(checks.contexts ?? [])].includes('gate'),
-    'up-to-date branches, so two merges can leave generated/ stale':
-      checks.strict ||
-      given.some(one => one.strict_required_status_checks_policy) ||
-      rules.some(({ type }) => type === 'merge_queue'),
-  };
-  return Object.entries(required).flatMap(([name, isThere]) => (isThere ? [] : name));
 }

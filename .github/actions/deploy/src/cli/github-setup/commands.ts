@@ -5,10 +5,12 @@ import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { approvalEnvironmentOf } from '../../remote/github/environments.ts';
+import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
 import { OPERATORS_FILE } from '../../remote/repository/operators.ts';
+import { wrapText } from '../../report/terminal-text.ts';
 
 export const ghApiCommand = (method: string, path: string): string =>
-  `gh api -X ${method} 'repos/{owner}/{repo}/${path}'`;
+  `gh api -X ${method} ${shellQuote(`repos/{owner}/{repo}/${path}`)}`;
 
 export const environmentCommand = (environment: string): string =>
   `${ghApiCommand('PUT', `environments/${environment}`)} -F 'deployment_branch_policy[protected_branches]=false' -F 'deployment_branch_policy[custom_branch_policies]=true' && ${ghApiCommand('POST', `environments/${environment}/deployment-branch-policies`)} -f name=main`;
@@ -18,44 +20,64 @@ export const reviewersCommand = (environment: string): string =>
 
 export const ADD_OPERATOR_LINE = `gh api user --jq .login >> ${OPERATORS_FILE} && ${spellCommand('compile')}   # commit it to main, with CODEOWNERS`;
 
-const ADMIN_ROLE = 5;
+/** https://docs.github.com/en/rest/branches/branches#rename-a-branch */
+export const renameToMainCommand = (branch: string): string =>
+  [
+    `${ghApiCommand('POST', `branches/${encodeURIComponent(branch)}/rename`)} -f new_name=main`,
+    `git branch -m ${shellQuote(branch)} main`,
+    'git fetch origin',
+    'git branch -u origin/main main',
+  ].join(' && ');
 
-function rulesetCommand(name: string, rules: readonly object[]): string {
+/** Nobody can review their own pull request, and a repository may have only one operator. Role 5 is "admin". */
+const ADMINISTRATORS_BY_PULL_REQUEST = { actor_type: 'RepositoryRole', actor_id: 5, bypass_mode: 'pull_request' };
+
+/**
+ * A bypass covers a whole ruleset, so each rule gets its own. Rulesets add up, so existing ones stay as they are.
+ * https://docs.github.com/en/repositories/configuring-branches-and-merges-in-your-repository/managing-rulesets/about-rulesets
+ */
+function rulesetCommand(name: string, rule: object, bypass_actors: readonly object[]): string {
   const ruleset = {
     name,
     target: 'branch',
     enforcement: 'active',
     conditions: { ref_name: { include: ['refs/heads/main'], exclude: [] } },
-    // Nobody can review their own pull request, and a repository may have only one operator.
-    bypass_actors: [{ actor_type: 'RepositoryRole', actor_id: ADMIN_ROLE, bypass_mode: 'pull_request' }],
-    rules,
+    bypass_actors,
+    rules: [rule],
   };
   return `echo '${JSON.stringify(ruleset)}' | ${ghApiCommand('POST', 'rulesets')} --input -`;
 }
 
-const REVIEW_RULE = {
-  type: 'pull_request',
-  parameters: {
+export function requireReviewCommand({ hasHostedRunners }: Pick<RepositoryFeatures, 'hasHostedRunners'>): string {
+  const parameters = {
     required_approving_review_count: 1,
     dismiss_stale_reviews_on_push: true,
     require_code_owner_review: true,
     require_last_push_approval: false,
     required_review_thread_resolution: false,
-  },
-};
+    // Otherwise GitHub may ask for a second approval after our workflow's commit. Enterprise Server may not know this key.
+    ...(hasHostedRunners && { require_extra_approval_for_unattributed_changes: false }),
+  };
+  return rulesetCommand('starrocks-ha code owners', { type: 'pull_request', parameters }, [
+    ADMINISTRATORS_BY_PULL_REQUEST,
+  ]);
+}
 
 const GATE_RULE = {
   type: 'required_status_checks',
   parameters: { strict_required_status_checks_policy: true, required_status_checks: [{ context: 'gate' }] },
 };
 
-export const PROTECT_MAIN_LINE = rulesetCommand('starrocks-ha', [REVIEW_RULE, GATE_RULE]);
+export const REQUIRE_GATE_LINE = rulesetCommand('starrocks-ha gate', GATE_RULE, []);
 
-/** For a main that has the other rules. Rulesets add up, so the existing ones stay as their owner has made them. */
-export const REQUIRE_CODE_OWNERS_LINE = rulesetCommand('starrocks-ha code owners', [REVIEW_RULE]);
+/** https://docs.github.com/en/rest/actions/permissions#set-default-workflow-permissions-for-a-repository */
+export const ALLOW_PULL_REQUESTS_LINE = `${ghApiCommand('PUT', 'actions/permissions/workflow')} -F can_approve_pull_request_reviews=true`;
 
-export const SET_RUNNER_LINE =
-  'gh variable set STARROCKS_RUNNER --body starrocks   # first register two ephemeral runners with this label that reach the machines';
+export const SET_RUNNER_LINE = 'gh variable set STARROCKS_RUNNER --body starrocks';
+
+export const RUNNERS_PAGE = '.github/actions/deploy/docs/runners.md';
+
+export const RUNNER_ADVICE = `Run two runners as services, with the recipe in ${RUNNERS_PAGE}. It starts a fresh container for each job, and needs a token that administers the repository. Permanent runners need no such token, but any branch can leave something on them that reads the SSH key`;
 
 export const SET_PULL_REQUEST_RUNNER_LINE =
   'gh variable set STARROCKS_PULL_REQUEST_RUNNER --body LABEL   # of a runner that cannot reach the machines';
@@ -98,21 +120,27 @@ function copyCommands(copy: string, { hosts }: ClusterJson): string[] {
   });
 }
 
-/** Returns all steps as lines, for somebody whose plan and settings could not be read. */
-export const gitHubSetupSteps = (environment: string): string[] => [
+/**
+ * Returns all steps as lines, for somebody whose plan and settings could not be read.
+ * @param secrets those of the cluster, besides the SSH key
+ */
+export const gitHubSetupSteps = (environment: string, secrets: readonly string[]): string[] => [
   'On GitHub, once, in this order (with gh, in a clone):',
   `  ${ADD_OPERATOR_LINE}`,
   'Except in a private repository on Free:',
   `  ${environmentCommand(environment)}`,
-  `  ${PROTECT_MAIN_LINE}`,
+  `  ${requireReviewCommand({ hasHostedRunners: false })}`,
+  `  ${REQUIRE_GATE_LINE}`,
+  'For the weekly update:',
+  `  ${ALLOW_PULL_REQUESTS_LINE}`,
   'On Enterprise, and in a public repository:',
   `  ${reviewersCommand(environment)}`,
-  'For private addresses without a bastion, and on Enterprise Server. Any branch can use a self-hosted runner:',
+  'For private addresses without a bastion, and on Enterprise Server:',
+  ...wrapText(`${RUNNER_ADVICE}.`, 0),
   `  ${SET_RUNNER_LINE}`,
   'On Enterprise Server:',
   `  ${SET_PULL_REQUEST_RUNNER_LINE}`,
   'The secrets. In a private repository on Free, leave out --env and its value:',
-  `  ${secretCommand('STARROCKS_PASSWORD', environment)}   # with starrocks.password`,
-  `  ${secretCommand('BACKUP_ACCESS_KEY', environment)} && ${secretCommand('BACKUP_SECRET_KEY', environment)}   # with backup`,
+  ...secrets.map(name => `  ${secretCommand(name, environment)}`),
   `  ${deployKeyCommand(environment, null)}`,
 ];

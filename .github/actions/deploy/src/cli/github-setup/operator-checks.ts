@@ -88,12 +88,13 @@ async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<Se
       `has lines that GitHub rejects: ${error.kind} in line ${error.line} of ${error.path}`,
       `# Each operator needs write access. Remove the others from ${OPERATORS_FILE}.`,
     ];
-  if (others.length > 0 || (await isAdministrator(github, first))) return ['ok', 'names the operators'];
-  return [
-    'warn',
-    `names only ${first}, who cannot approve their own pull requests, and is not an administrator`,
-    `# List a second operator, or make ${first} an administrator.`,
-  ];
+  if (others.length > 0) return ['ok', 'names the operators'];
+  // GitHub does not document this case, and the reports of its users differ. So assume the worse one.
+  const danger = `names only ${first}. GitHub may ask no code owner to review a pull request of ${first}, so another writer could push a program to it, approve it and merge it`;
+  const advice = '# List a second operator, or give nobody else write access';
+  return (await isAdministrator(github, first))
+    ? ['warn', danger, `${advice}.`]
+    : ['warn', danger, `${advice} and make ${first} an administrator, who can merge without a review.`];
 }
 
 interface CodeOwnersErrors {

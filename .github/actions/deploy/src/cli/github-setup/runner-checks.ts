@@ -5,7 +5,7 @@ import { nullOnDeployError } from '../../base/error.ts';
 import type { MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { GitHub } from '../../remote/github/client.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
-import { SET_PULL_REQUEST_RUNNER_LINE, SET_RUNNER_LINE } from './commands.ts';
+import { RUNNER_ADVICE, RUNNERS_PAGE, SET_PULL_REQUEST_RUNNER_LINE, SET_RUNNER_LINE } from './commands.ts';
 import { checkSetting, type SettingVerdict } from './setting-check.ts';
 
 const PRIVATE_NETWORKS = ['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', 'fc00::/7'];
@@ -36,7 +36,8 @@ export async function checkGitHubRunners(
   const variables = await Promise.all([
     checkSetting('variable STARROCKS_RUNNER', SET_RUNNER_LINE, async () => {
       if ((await reading) !== null) return ['ok', `is ${label}`];
-      return features.hasHostedRunners ? judgeHostedRunners(cluster) : noneHosted;
+      const [level, seen] = features.hasHostedRunners ? judgeHostedRunners(cluster) : noneHosted;
+      return [level, level === 'ok' ? seen : `${seen}. ${RUNNER_ADVICE}`];
     }),
     checkSetting('variable STARROCKS_PULL_REQUEST_RUNNER', SET_PULL_REQUEST_RUNNER_LINE, async () => {
       const own = await fetchVariable(github, features, 'STARROCKS_PULL_REQUEST_RUNNER');
@@ -49,8 +50,10 @@ export async function checkGitHubRunners(
   const runners = fetchRunners(github, features, label);
   return Promise.all([
     ...variables,
-    checkSetting('number of runners', `# Register two runners with the label ${label}.`, async () =>
-      judgeCount(await runners),
+    checkSetting(
+      'number of runners',
+      `# Run two runners with the label ${label} as services: see ${RUNNERS_PAGE}`,
+      async () => judgeCount(await runners),
     ),
     checkSetting('access to the runners', ISOLATION_ADVICE, async () =>
       judgeIsolation(await nullOnDeployError(runners), features),
@@ -58,8 +61,7 @@ export async function checkGitHubRunners(
   ]);
 }
 
-const ISOLATION_ADVICE =
-  '# Register them with --ephemeral, on a fresh machine for each job. On Enterprise, limit their runner group to the workflows on main.';
+const ISOLATION_ADVICE = `# Start a fresh container for each job, or on Enterprise limit their runner group: see ${RUNNERS_PAGE}`;
 
 function judgeCount(runners: readonly Runner[]): SettingVerdict {
   const count = runners.filter(({ status }) => status === 'online').length;

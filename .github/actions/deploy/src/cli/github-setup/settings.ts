@@ -1,4 +1,3 @@
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
 import type { MachineCheck } from '../../diagnose/machine-checks.ts';
 import { createGitHubClient, type GitHub, type ProcessEnvironment } from '../../remote/github/client.ts';
@@ -12,25 +11,25 @@ import {
 } from '../../remote/github/server.ts';
 import { GITHUB } from '../../report/doctor-report.ts';
 import { checkGitHubAccess } from './access-checks.ts';
-import { deployKeyCommand, secretCommand } from './commands.ts';
+import { checkDefaultBranch } from './branch-checks.ts';
+import { ALLOW_PULL_REQUESTS_LINE } from './commands.ts';
 import { checkGitHubRunners } from './runner-checks.ts';
+import { type ClusterWithWorkflows, checkPassedSecrets, checkStoredSecrets } from './secret-checks.ts';
 import { checkSetting, type SettingVerdict } from './setting-check.ts';
 
 /** Describes which GitHub repository to check, and what the workflows of a cluster need there. */
-export interface GitHubSetup {
+export interface GitHubSetup extends ClusterWithWorkflows {
   /** `owner/name`, or null if the clone's `origin` remote names no such repository. */
   readonly repository: string | null;
   /** The host name of the clone's `origin` remote. If absent, the default GitHub server is used. */
   readonly host?: string | null;
   /** The environment with the cluster's secrets: `starrocks`, or `starrocks-NAME` for a cluster in `clusters/NAME`. */
   readonly environment: string;
-  /** null if it is not compiled. */
-  readonly cluster: ClusterJson | null;
 }
 
 /** Checks the settings on GitHub that the workflows need and cannot make, in the order in which to make them. */
 export async function checkGitHubSettings(
-  { repository, host, environment, cluster }: GitHubSetup,
+  { repository, host, environment, cluster, workflows }: GitHubSetup,
   env: ProcessEnvironment,
 ): Promise<MachineCheck[]> {
   const unknown = (seen: string, mend: string): MachineCheck[] => [
@@ -60,10 +59,13 @@ export async function checkGitHubSettings(
     return unknown(features.message, `Give a token of an administrator of ${repository}; ${byHand}`);
   const all = await Promise.all([
     checkSetting('repository', '', async () => judgePlan(features)),
+    checkDefaultBranch(github, features),
+    checkPassedSecrets({ cluster, workflows }),
     checkGitHubAccess(github, features, environment),
     checkGitHubRunners(github, features, cluster),
+    checkSetting('workflow permissions', ALLOW_PULL_REQUESTS_LINE, () => judgePullRequestPermission(github)),
     features.hasIssues ? [] : NO_ISSUES,
-    checkSecrets(github, features.hasProtection ? environment : null, cluster),
+    checkStoredSecrets(github, features.hasProtection ? environment : null, { cluster, workflows }),
   ]);
   return all.flat();
 }
@@ -74,6 +76,19 @@ function judgePlan({ isPublic, hasProtection }: RepositoryFeatures): SettingVerd
   return ['warn', 'is private on the Free plan, so everybody with write access can push to main and read the secrets'];
 }
 
+/** One switch lets workflows create and approve pull requests, and its key names only the latter. */
+async function judgePullRequestPermission(github: GitHub): Promise<SettingVerdict> {
+  const permissions = await github.get<{ readonly can_approve_pull_request_reviews: boolean }>(
+    'actions/permissions/workflow',
+  );
+  return permissions.can_approve_pull_request_reviews
+    ? ['ok', 'allow workflows to create pull requests']
+    : [
+        'warn',
+        'do not allow workflows to create pull requests, so the weekly update fails when it finds a new version',
+      ];
+}
+
 const NO_ISSUES: MachineCheck = {
   host: GITHUB,
   check: 'Issues',
@@ -81,34 +96,3 @@ const NO_ISSUES: MachineCheck = {
   seen: 'are switched off: drift fails its job, and no issue says what differs',
   mend: 'gh repo edit --enable-issues',
 };
-
-/** Returns the secrets that the workflows need for a cluster, besides the SSH key. */
-export const workflowSecretsOf = (cluster: ClusterJson | null): string[] => [
-  ...(cluster?.password_env ? ['STARROCKS_PASSWORD'] : []),
-  ...new Set(Object.values(cluster?.backup?.secrets ?? {})),
-];
-
-/** The key comes last: with it, the next merge deploys. @param environment null if the plan has none */
-function checkSecrets(
-  github: GitHub,
-  environment: string | null,
-  cluster: ClusterJson | null,
-): Promise<MachineCheck[]> {
-  const [path, place] =
-    environment === null
-      ? ['actions', 'the repository']
-      : [`environments/${environment}`, `the environment ${environment}`];
-  const listed = github.find<{ readonly secrets: readonly { readonly name: string }[] }>(
-    `${path}/secrets?per_page=100`,
-  );
-  const check = (name: string, fix: string) =>
-    checkSetting(`secret ${name}`, fix, async () =>
-      (await listed)?.secrets.some(one => one.name === name.toUpperCase())
-        ? ['ok', 'is there']
-        : ['fail', `is not in ${place}`],
-    );
-  return Promise.all([
-    ...workflowSecretsOf(cluster).map(name => check(name, secretCommand(name, environment))),
-    check('SSH_PRIVATE_KEY', deployKeyCommand(environment, cluster)),
-  ]);
-}

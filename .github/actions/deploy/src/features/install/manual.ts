@@ -45,6 +45,7 @@ import repair from '../../../docs/repair.md';
 import requirements from '../../../docs/requirements.md';
 import restarts from '../../../docs/restarts.md';
 import restore from '../../../docs/restore.md';
+import runners from '../../../docs/runners.md';
 import settings from '../../../docs/settings.md';
 import severalClusters from '../../../docs/several-clusters.md';
 import ssh from '../../../docs/ssh.md';
@@ -104,6 +105,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'requirements.md': requirements,
   'restarts.md': restarts,
   'restore.md': restore,
+  'runners.md': runners,
   'settings.md': settings,
   'several-clusters.md': severalClusters,
   'ssh.md': ssh,

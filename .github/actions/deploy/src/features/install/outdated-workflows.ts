@@ -1,7 +1,7 @@
 /** The weekly update cannot write workflows, and `update` keeps those that people have edited. So they can lag. */
 import { basename, join } from 'node:path';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { BUNDLED_WORKFLOWS } from './program-files.ts';
+import { ACTION_IN_WORKFLOWS, BUNDLED_WORKFLOWS } from './program-files.ts';
 import { isNewerProgramVersion } from './program-version.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 
@@ -10,7 +10,7 @@ export const versionOfWorkflow = (text: string): string =>
   /^# Last changed in starrocks-ha (\d+\.\d+\.\d+)/m.exec(text)?.[1] ?? '0.5.0';
 
 /** A workflow of the user's own may have the name of one of ours. */
-const usesOurAction = (text: string): boolean => text.includes('./.github/actions/deploy');
+const usesOurAction = (text: string): boolean => text.includes(ACTION_IN_WORKFLOWS);
 
 export const isWorkflowOutdated = (text: string, current: string): boolean =>
   usesOurAction(text) && isNewerProgramVersion(versionOfWorkflow(current), versionOfWorkflow(text));

@@ -16,6 +16,8 @@ import { MANUAL_PAGES } from './manual.ts';
 import type { ProgramRelease } from './release.ts';
 
 const ACTION = '.github/actions/deploy';
+/** As a step names it after `uses`. */
+export const ACTION_IN_WORKFLOWS = `./${ACTION}`;
 export const PROGRAM_PATH = `${ACTION}/dist/index.cjs`;
 /** The path of the file that records where this program was installed from. `update` looks there for new releases. */
 export const UPDATE_SOURCE_FILE_PATH = `${ACTION}/release.json`;

@@ -18,6 +18,7 @@ import { isNewerProgramVersion } from './program-version.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 import type { ProgramRelease, TextsByPath } from './release.ts';
 import { isAsReleased } from './template.ts';
+import { withAddedSecrets, withoutAddedSecrets } from './workflow-secrets.ts';
 
 export interface PreparedUpdate {
   readonly fromVersion: string;
@@ -214,17 +215,18 @@ export function planUpdate(
   const manualWorkflowChanges: ManualWorkflowChange[] = [];
   const workflows = Object.keys(next.workflows).flatMap(path => there.get(path) ?? []);
   for (const [path, to] of Object.entries(next.workflows)) {
-    const text = there.get(path) ?? '';
+    const own = there.get(path) ?? '';
+    const text = withoutAddedSecrets(own, to);
     // The weekly pull request cannot write workflows, so they may be older than the program.
     const isNew = !there.has(path) && isWorkflowNewerThan(path, workflows);
     const oldText = isNew || isAsReleased(path, text) ? text : (old.workflows[path] ?? '');
     // The program no longer has the text that the user has edited, so show all that differs.
     if (oldText === to && isWorkflowOutdated(text, to))
       manualWorkflowChanges.push({ path, oldText: text, newText: to });
-    if (oldText === to || there.get(path) === to) continue;
+    if (oldText === to || text === to) continue;
     // Do not bring back a workflow that the user has deleted.
     if (oldText !== '' && !there.has(path)) continue;
-    if (mayWriteWorkflows && text === oldText) filesToWrite.set(path, to);
+    if (mayWriteWorkflows && text === oldText) filesToWrite.set(path, withAddedSecrets(path, own, to));
     else manualWorkflowChanges.push({ path, oldText, newText: to });
   }
   const ofProgram = Object.keys(old.action).filter(path => path !== PACKAGE_JSON);

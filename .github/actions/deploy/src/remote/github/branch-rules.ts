@@ -3,6 +3,7 @@ import type { GitHub } from './client.ts';
 
 export interface BranchRule {
   readonly type: string;
+  readonly ruleset_id: number;
   readonly parameters?: {
     readonly required_approving_review_count?: number;
     readonly require_code_owner_review?: boolean;
@@ -19,11 +20,22 @@ export interface BranchProtection {
     readonly dismiss_stale_reviews?: boolean;
   };
   readonly required_status_checks?: { readonly strict?: boolean; readonly contexts?: readonly string[] };
+  readonly enforce_admins?: { readonly enabled: boolean };
 }
 
 /** Returns the rules of all rulesets together. Every token may read them. @throws GitHubError */
 export const fetchRulesOfMain = async (github: GitHub): Promise<readonly BranchRule[]> =>
   (await github.find<readonly BranchRule[]>('rules/branches/main?per_page=100')) ?? [];
+
+/**
+ * Whether anybody may bypass a ruleset; null if GitHub hides that, as it does from a token that may not edit the ruleset.
+ * https://docs.github.com/en/rest/repos/rules#get-a-repository-ruleset
+ * @throws GitHubError
+ */
+export async function fetchBypassOfRuleset(github: GitHub, id: number): Promise<boolean | null> {
+  const actors = (await github.find<{ readonly bypass_actors?: readonly unknown[] }>(`rulesets/${id}`))?.bypass_actors;
+  return actors === undefined ? null : actors.length > 0;
+}
 
 /** Only an administrator may read it. @throws GitHubError */
 export const fetchProtectionOfMain = async (github: GitHub): Promise<BranchProtection> =>

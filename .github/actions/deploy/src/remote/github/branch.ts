@@ -44,7 +44,8 @@ export async function commitToBranch(
 /** Marks a commit as ours. The author would not: an amended commit keeps it, and a personal token writes as its owner. */
 const treeTrailer = ({ sha }: Sha): string => `Starrocks-Ha-Tree: ${sha}`;
 
-const fetchBranchTip = async (github: GitHub, branch: string): Promise<string | null> =>
+/** Returns null if there is no such branch. */
+export const fetchBranchTip = async (github: GitHub, branch: string): Promise<string | null> =>
   (await github.find<{ readonly object: Sha }>(`git/ref/heads/${branch}`))?.object.sha ?? null;
 
 /** Whether `commitToBranch` would discard work that is not its own, and that `last` has not merged. */
@@ -87,7 +88,7 @@ export async function openPullRequest(
     if (!(error instanceof GitHubError) || error.status !== 403) throw error;
     throw new DeployError({
       ...error.problem,
-      hint: 'In the settings of the repository, under Actions, General, allow GitHub Actions to create pull requests.',
+      hint: `In the settings of the repository, under Actions, General, allow GitHub Actions to create pull requests. Or open it from the branch ${pull.head} yourself.`,
     });
   });
   return made.number;

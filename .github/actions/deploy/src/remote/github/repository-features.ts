@@ -7,6 +7,7 @@ export interface RepositoryFeatures {
   /** null for the repository of a user. */
   readonly organization: string | null;
   readonly name: string;
+  readonly defaultBranch: string;
   readonly isPublic: boolean;
   readonly hasIssues: boolean;
   readonly hasHostedRunners: boolean;
@@ -19,6 +20,7 @@ export interface RepositoryFeatures {
 interface Repository {
   readonly name: string;
   readonly visibility: 'public' | 'private' | 'internal';
+  readonly default_branch: string;
   readonly has_issues: boolean;
   readonly owner: { readonly login: string; readonly type: string };
 }
@@ -33,11 +35,12 @@ export async function fetchRepositoryFeatures(
   repository: string,
   server: string,
 ): Promise<RepositoryFeatures> {
-  const { name, visibility, has_issues, owner } = await github.get<Repository>(`/repos/${repository}`);
+  const { name, default_branch, visibility, has_issues, owner } = await github.get<Repository>(`/repos/${repository}`);
   const organization = owner.type === 'Organization' ? owner.login : null;
   const known = {
     organization,
     name,
+    defaultBranch: default_branch,
     isPublic: visibility === 'public',
     hasIssues: has_issues,
     hasHostedRunners: isHostedByGitHub(server),

@@ -9,6 +9,7 @@ import {
 } from '#compiler/command/earlier-compiles.ts';
 import { otherClusters } from '#compiler/command/find-clusters.ts';
 import { compile } from '#compiler/compile.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import type { Diagnostic } from '#compiler/diagnostics/diagnostic.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
@@ -21,8 +22,8 @@ import {
   type GeneratedFileOnDisk,
   gitPatch,
 } from '#compiler/stale/difference.ts';
-import { DeployError } from '../../base/error.ts';
-import { RECOMPILE_HINT } from './desired-state.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { RECOMPILE_HINT, readDesiredState } from './desired-state.ts';
 
 /** The difference between `generated/` and what the cluster file compiles to. */
 export interface GeneratedFolderDiff {
@@ -128,4 +129,10 @@ export async function readGeneratedTree(folder: string): Promise<Map<string, Gen
     found.set(withSlashes(relative(folder, path)), { text, mode: runs ? '0755' : '0644' });
   }
   return found;
+}
+
+/** Returns the cluster that a compile would write now, or else the one in generated/; null if neither can be read. */
+export async function readDeclaredCluster(clusterFile: string, generated: string): Promise<ClusterJson | null> {
+  const compiled = (await nullOnDeployError(diffGeneratedFolder(clusterFile, generated)))?.compiled;
+  return compiled?.clusterJson ?? (await nullOnDeployError(readDesiredState(generated)))?.cluster ?? null;
 }

@@ -47,29 +47,56 @@ export const secretVariablesOf = (cluster: ClusterJson): string[] => [
   ...new Set([cluster.password_env ?? [], ...Object.values(secretVariablesByUse(cluster))].flat()),
 ];
 
+interface RunKind {
+  readonly mode: Verb;
+  readonly dryRun: boolean;
+}
+
 /**
- * Reads the secrets that this run needs from the environment variables that cluster.yaml names.
+ * Returns the variables without which a run refuses to begin, except that of the StarRocks password.
  * - A backup or a restore requires those of `backup.secrets`.
  * - A run that starts services requires those of `fe_secrets`, `be_secrets` and `images.login`.
  * - A deploy also requires those of `shared_data.secrets`.
- * - Other runs, including the dry run of a deploy, require none. They get those of the storage volume and the backups
- * if
- *   they are set: a plan compares the former, and `status` needs the latter to read the age of the backups.
+ * @returns null for all other runs, including the dry run of a deploy
+ */
+function requiredVariablesOf({ mode, dryRun }: RunKind, cluster: ClusterJson): string[] | null {
+  const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariablesByUse(cluster);
+  const { usesBucket, startsServices, appliesWholeClusterYaml } = VERB_DESCRIPTIONS[mode];
+  if (usesBucket) return ofBackup;
+  return startsServices && !dryRun ? [...inConf, ...ofRegistry, ...(appliesWholeClusterYaml ? ofVolume : [])] : null;
+}
+
+/**
+ * Returns the variables that a workflow must give to a run. Besides the required ones, the plan of a deploy needs the
+ * keys of the storage volume, or it misses their change. And `drift` needs those of the backups, to read their age.
+ */
+export function secretVariablesNeededBy(run: RunKind, cluster: ClusterJson): string[] {
+  const { ofVolume, ofBackup } = secretVariablesByUse(cluster);
+  const { isPreview, appliesWholeClusterYaml, watchesDrift } = VERB_DESCRIPTIONS[run.mode];
+  return [
+    ...(cluster.password_env === null ? [] : [cluster.password_env]),
+    ...(requiredVariablesOf(run, cluster) ?? []),
+    ...(isPreview || appliesWholeClusterYaml ? ofVolume : []),
+    ...(watchesDrift ? ofBackup : []),
+  ];
+}
+
+/**
+ * Reads the secrets that this run requires from the environment variables that cluster.yaml names. A run that requires
+ * none gets those of the storage volume and the backups, if they are set.
  * @throws DeployError E_SECRET_MISSING, E_INPUT
  */
 export function readServiceSecrets(
   cluster: ClusterJson,
-  { mode, dryRun }: { readonly mode: Verb; readonly dryRun: boolean },
+  run: RunKind,
   env: ProcessEnvironment,
 ): Readonly<Record<string, string>> {
-  const { inConf, ofRegistry, ofVolume, ofBackup } = secretVariablesByUse(cluster);
+  const { inConf, ofVolume, ofBackup } = secretVariablesByUse(cluster);
   const given = (name: string) => [name, readClusterSecret(name, cluster, env)] as const;
-  const { usesBucket, startsServices, appliesWholeClusterYaml } = VERB_DESCRIPTIONS[mode];
-  if (!usesBucket && (!startsServices || dryRun))
+  const required = requiredVariablesOf(run, cluster);
+  if (required === null)
     return Object.fromEntries([...ofVolume, ...ofBackup].map(given).filter(([, value]) => value !== ''));
-  const values = [
-    ...new Set(usesBucket ? ofBackup : [...inConf, ...ofRegistry, ...(appliesWholeClusterYaml ? ofVolume : [])]),
-  ].map(given);
+  const values = [...new Set(required)].map(given);
   const missing = values.filter(([, value]) => value === '').map(([name]) => variableInUse(name, cluster, env));
   const [first = ''] = missing;
   if (missing.length > 0) {
@@ -79,6 +106,7 @@ export function readServiceSecrets(
       hint: `Set it; in a workflow, write \`${first}: \${{ secrets.${first} }}\` under \`env\` of the step that runs the Action.`,
     });
   }
+  const { usesBucket } = VERB_DESCRIPTIONS[run.mode];
   const long = values.find(([name, value]) => !usesBucket && inConf.includes(name) && /[\r\n\0]/.test(value));
   if (long === undefined) return Object.fromEntries(values);
   throw new DeployError({
