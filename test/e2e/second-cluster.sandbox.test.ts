@@ -13,6 +13,7 @@ it('a commit that replaces all machines bootstraps no second cluster beside the 
   const report = await cluster.run('deploy');
   expect([codesOf(report), report.outcome]).toEqual([['E_FOUNDING_REFUSED'], 'refused']);
   expect(problemsOf(report).join()).toContain(`metadata is on ${old.address}`);
+  expect(report.problems[0]?.hint).toContain(`${old.address} and ${fresh.address}`);
 });
 
 it('once the old machine is gone, the plan names it, and would bootstrap', async () => {

@@ -1,7 +1,10 @@
+import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
 import type { Log } from '../process/log.ts';
 import { scaled, sleep } from '../process/pace.ts';
+import { isAtLeast } from '../process/release.ts';
 import { askJsonLines, connectJsonLines, listenJsonLines, type Peer } from '../wire/json-lines.ts';
 import { type ClusterState, emptyState, type Frontend, majorityOf, voters } from './cluster-state.ts';
+import { GROUP_HANDSHAKE, serveGroupRequest } from './group-service.ts';
 import { type Entry, isNewer, type Journal, type Position } from './journal.ts';
 
 /** The identity of this FE, from ROLE and VERSION. */
@@ -143,7 +146,14 @@ export class Replication {
   }
 
   async start(addresses: readonly string[]): Promise<void> {
-    await listenJsonLines(addresses, this.#me.edit_log_port, peer => this.#serve(peer));
+    const afterTransfer = (): void => {
+      if (!isAtLeast(this.#release, FIRST_RELEASE_BY_FEATURE.transferLeader))
+        this.#exit('transfer FE type from LEADER to UNKNOWN. exit');
+    };
+    await listenJsonLines(addresses, this.#me.edit_log_port, peer => this.#serve(peer), {
+      handshake: GROUP_HANDSHAKE,
+      serve: socket => serveGroupRequest(socket, this, afterTransfer),
+    });
     void this.#run();
   }
 

@@ -61,15 +61,26 @@ export async function listen(server: Server, port: number, host: string): Promis
   });
 }
 
-/** Listens on every address; rejects (EADDRINUSE) if one is taken. */
+/**
+ * Listens on every address; rejects (EADDRINUSE) if one is taken.
+ * @param other serves the connections that begin with its handshake
+ */
 export async function listenJsonLines(
   addresses: readonly string[],
   port: number,
   onPeer: (peer: Peer) => void,
+  other?: { readonly handshake: string; serve(socket: Socket): void },
 ): Promise<readonly Server[]> {
   const servers: Server[] = [];
   for (const address of addresses) {
-    const server = createServer(socket => onPeer(peerOf(socket)));
+    const server = createServer(socket => {
+      socket.once('data', first => {
+        if (other === undefined || `${first}` !== other.handshake) return;
+        socket.removeAllListeners('data');
+        other.serve(socket);
+      });
+      onPeer(peerOf(socket));
+    });
     await listen(server, port, address);
     servers.push(server);
   }

@@ -150,3 +150,17 @@ describe('a machine whose address is a prefix of another address', () => {
     ]);
   });
 });
+
+it('the screen shows the error of a failed step before the diagnosis of its machine', () => {
+  const { diagnoses } = reports[3]['Docker stopped on one machine'] ?? expect.unreachable();
+  const [step = expect.unreachable()] = reports[3]['one key changed']?.steps ?? [];
+  const problem: Problem = {
+    code: 'E_SQL_CLOSED',
+    host: '10.0.0.13',
+    step: step.title,
+    message: '10.0.0.13:9030 cannot be reached.',
+    hint: 'Deploy again.',
+  };
+  const failed = report({ outcome: 'failed', diagnoses, problems: [problem], steps: [{ ...step, outcome: 'failed' }] });
+  expect(renderRunSummaryScreen(failed, 'never')).toMatch(/\n✗ .*9030 cannot be reached.*\n✗ Docker cannot be used/s);
+});

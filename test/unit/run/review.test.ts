@@ -107,7 +107,7 @@ describe('the plan comment on a pull request', () => {
     mkdirSync('.github');
     writeFileSync('.github/known_hosts', `192.168.1.10 ${keyPair().public}\n`);
     const real = commit(yaml(three));
-    expect((await reviewed(commit(own), real)).headline).toContain('removes 192.168.1.10');
+    expect((await reviewed(commit(own), real)).markdown).toMatch(/FOUNDING.*metadata is on 192.168.1.10/);
   });
 
   it('compares with the base commit of the event if the branch head is checked out, even if that is a merge', async () => {

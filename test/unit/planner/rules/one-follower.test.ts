@@ -2,10 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
+import { rolloutDangers } from '#deploy/planner/review/headline.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import type { Operation } from '#deploy/planner/world/operation.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
-import { becomes, cluster, everything, type HostSketch, plannedSteps, rowsOf, story } from '../plan/worlds.ts';
+import { becomes, cluster, everything, type HostSketch, plannedSteps, rowsOf } from '../plan/worlds.ts';
 
 const none: HostSketch = { fe: null };
 const three = cluster([{}, {}, {}]);
@@ -37,16 +38,21 @@ describe('shrinking from three followers to one', () => {
     ]);
   });
 
-  it('is postponed until the follower that stays is the leader', () => {
-    const led = withNewLeader(world, '10.0.0.3');
+  it.each([
+    ['an old release', {}],
+    ['object storage', { version: '4.2.0', shared_data: { location: 's3://lake', properties: {}, secrets: {} } }],
+  ])('makes the follower that stays the leader without SQL, while three still vote: %s', (_, more) => {
+    const nodes = 'shared_data' in more ? { be: 0, cn: '' } : {};
+    const fewer = cluster([nodes, { ...nodes, ...none }, { ...nodes, ...none }], more);
+    const led = withNewLeader(becomes(fewer, cluster([nodes, nodes, nodes], more)), '10.0.0.3');
+    const { waves, postponed, worldAfter } = makePlan(fewer, led, everything);
+    const [first] = plannedSteps(fewer, led).filter(({ service }) => service === 'starrocks-fe');
+    expect(first && [first.host, kinds(first)]).toEqual(['10.0.0.3', ['replaceLeader']]);
+    expect([postponed, rowsOf(worldAfter).frontends.map(({ host }) => host)]).toEqual([[], ['10.0.0.1']]);
+    expect(rolloutDangers(fewer, led, waves).join()).not.toContain('Writes');
     expect(
-      story(one, led)
-        .flat()
-        .filter(title => title.includes('starrocks-fe')),
-    ).toEqual([]);
-    expect(makePlan(one, led, everything).postponed).toMatchObject([
-      { code: 'E_LEADER', host: '10.0.0.3', hint: expect.stringContaining('until 10.0.0.1 leads') },
-    ]);
+      exploreStates(fewer, led, everything, { maxFaults: 1, maxStates: 9000, safetyOnly: true }).counterexample,
+    ).toBeNull();
   });
 
   it('transfers the leadership first on a release that supports it', () => {
@@ -64,6 +70,19 @@ describe('shrinking from three followers to one', () => {
     const found = exploreStates(one, world, everything, { maxFaults: 1, maxStates: 9000, safetyOnly: true });
     expect(found).toMatchObject({ exhaustive: true, counterexample: null });
   });
+});
+
+it('the only FE moves in one run, and the plan warns that writes fail while the old leader restarts', () => {
+  const moved = cluster([none, {}, none], { master_host: '10.0.0.2' });
+  const before = becomes(moved, one);
+  const { waves, postponed, worldAfter } = makePlan(moved, before, everything);
+  const last = plannedSteps(moved, before).findLast(({ action }) => action === 'remove');
+  expect(last && kinds(last).slice(0, 3)).toEqual(['replaceLeader', 'dropFollower', 'stop']);
+  expect([postponed, rowsOf(worldAfter).frontends.map(({ host }) => host)]).toEqual([[], ['10.0.0.2']]);
+  expect(rolloutDangers(moved, before, waves).join()).toContain('10.0.0.1 restarts when 10.0.0.2 becomes the leader');
+  expect(
+    exploreStates(moved, before, everything, { maxFaults: 1, maxStates: 9000, safetyOnly: true }).counterexample,
+  ).toBeNull();
 });
 
 describe('the safety check for dropping a running follower', () => {

@@ -117,7 +117,11 @@ test('an empty SHOW FRONTENDS leaves the cluster state unknown, even if no other
 });
 
 test('the cluster state is unknown if there is no FE to ask', async () => {
-  expect(await observeCluster([], options)).toEqual({ known: false, reason: 'no FE could be asked' });
+  expect(await observeCluster([], options)).toEqual({
+    known: false,
+    cause: 'not-asked',
+    reason: 'no FE could be asked',
+  });
 });
 
 test('a probe times out if its SSH tunnel hangs, and a tunnel that opens late is closed', async () => {

@@ -197,11 +197,16 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
     'The cluster',
   );
   const deviationsOf = (level: Note['severity']): Note[] => deviations.filter(({ severity }) => severity === level);
+  // Skip problems of diagnosed machines, except those with detail lines, which have the log of a node.
+  const problems = report.problems.filter(({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0);
+  // A diagnosis sees only what a failed step has left behind, so the step's own error comes before it.
+  const failed = new Set(report.steps.flatMap(({ title, outcome }) => (outcome === 'failed' ? title : [])));
+  const ofFailedSteps = report.problems.filter(one => failed.has(one.step ?? '') && !problems.includes(one));
   return [
     ...(report.uncommitted === true && plan.length > 0 ? [warningNote(UNCOMMITTED)] : []),
+    ...mergedProblemNotes(ofFailedSteps),
     ...causes.map(withNodesNamed),
-    // Skip problems of diagnosed machines, except those with detail lines: only they show the log of a failed step.
-    ...mergedProblemNotes(report.problems.filter(({ host, detail = [] }) => !isDiagnosed(host) || detail.length > 0)),
+    ...mergedProblemNotes(problems),
     ...deviationsOf('error'),
     ...postponedChangeNotes(waiting.filter(({ host }) => !isDiagnosed(host))),
     ...warningsBesideHeadline(report).map(warningNote),

@@ -17,7 +17,7 @@ import { findRemovedHosts } from '../remote/repository/removed-hosts.ts';
 import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '../remote/repository/settings-diff.ts';
 import { execOnce } from '../remote/ssh/connection-pool.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
-import { findFactsOfFormerHosts } from './former-hosts.ts';
+import { findClusterOnFormerHosts, findFactsOfFormerHosts } from './former-hosts.ts';
 import type { RunOptions } from './run-state.ts';
 
 /**
@@ -28,7 +28,7 @@ import type { RunOptions } from './run-state.ts';
 export async function gatherFactsForPlanner(
   options: RunOptions,
   machines: ClusterMachines,
-  seen: World,
+  ofDeclaredMachines: World,
 ): Promise<{
   readonly world: World;
   readonly notes: readonly string[];
@@ -36,6 +36,7 @@ export async function gatherFactsForPlanner(
 }> {
   const { desired, generatedFolder } = options;
   const { cluster } = desired;
+  const seen = await findClusterOnFormerHosts(options, machines, ofDeclaredMachines);
   const [former, known, back, old_locations_by_host, irreversible_settings] = await Promise.all([
     findFactsOfFormerHosts(options, seen),
     findHostsAwaitingRemoval(generatedFolder, cluster, seen),

@@ -141,6 +141,7 @@ export function rolloutDangers(
   const v = readOnlyView(desired, world);
   return [
     ...describeOutages(steps),
+    ...leaderReplacements(steps),
     ...recoveryDangers(world, steps),
     ...(steps.some(({ action }) => action === 'found') ? secondClusterDangers(world) : []),
     ...(changesRelease && noWayBack.length === 0 && progress === 'planned' ? seriesChange(v) : noWayBack),
@@ -148,6 +149,16 @@ export function rolloutDangers(
     ...replicaDangers(v, steps),
   ];
 }
+
+/** Only the last two followers have no quorum while the old leader restarts. */
+const leaderReplacements = (steps: readonly Step[]): string[] =>
+  steps.flatMap(({ host, operations, gates }) =>
+    (gates.some(({ kind }) => kind === 'both-vote') ? operations : []).flatMap(one =>
+      one.kind === 'sql' && one.statement.kind === 'replaceLeader'
+        ? `The FE on ${host} restarts when ${one.statement.host} becomes the leader. Writes and DDL fail until it is back.`
+        : [],
+    ),
+  );
 
 /** A patch of the same series can always be rolled back, and needs no warning. */
 function seriesChange(v: ClusterView): string[] {

@@ -12,11 +12,13 @@ import { emptyObservedMachine, worldOfEmptyMachines } from '../world/build-world
 import { withSqlStateOfBaseCommit } from '../world/by-sql/reconcilers.ts';
 import { FULL_DEPLOY } from '../world/cluster-view.ts';
 import { describeContainerDefinitionChanges } from '../world/describe-changes.ts';
+import { factsOfFormerMachines } from '../world/former-frontends.ts';
+import { frontendsToAsk, hasFrontend, NO_FE_TO_ASK } from '../world/frontends-to-ask.ts';
 import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/member-rows.ts';
 import { asLeavingHost, nodeServicesOf, servicePlacementsOf } from '../world/placement.ts';
 import type { Step } from '../world/step.ts';
-import { IN_MAINTENANCE, nodeKey, type World } from '../world/world.ts';
+import { findReachedMachine, IN_MAINTENANCE, nodeKey, type World } from '../world/world.ts';
 import {
   confChangesByFile,
   type DeploySettingChange,
@@ -45,7 +47,22 @@ export function simulateClusterAtBaseCommit(base: ClusterJson | null, head: Clus
   const leaving = removedServicesByHost(base, head);
   const addresses = new Set([...head.hosts, ...leaving].map(host => host.address));
   const hosts = [...addresses].map(address => [address, before.hosts[address] ?? fresh]);
-  return withMaintenance(head, { ...before, leaving_hosts: leaving, hosts: Object.fromEntries(hosts) });
+  const world = withMaintenance(head, { ...before, leaving_hosts: leaving, hosts: Object.fromEntries(hosts) });
+  const canAsk = frontendsToAsk(head, world.hosts).some(one => hasFrontend(findReachedMachine(world.hosts, one)));
+  return canAsk || head.cluster !== base.cluster ? world : withoutMembers(head, world);
+}
+
+/** A deploy that can ask no FE learns nothing of the members, and knows the removed machines only from git. */
+function withoutMembers(head: ClusterJson, world: World): World {
+  const isDeclared = (address: string): boolean => head.hosts.some(host => host.address === address);
+  const former = world.leaving_hosts.filter(({ address }) => !isDeclared(address));
+  return {
+    ...world,
+    ...factsOfFormerMachines(former, world.hosts, head),
+    cluster: NO_FE_TO_ASK,
+    hosts: Object.fromEntries(Object.entries(world.hosts).filter(([address]) => isDeclared(address))),
+    leaving_hosts: world.leaving_hosts.filter(({ address }) => isDeclared(address)),
+  };
 }
 
 /**

@@ -1,3 +1,5 @@
+import { compareAddresses } from '#compiler/contract/address.ts';
+import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import {
   type Advice,
   anyOf,
@@ -18,6 +20,7 @@ import {
   isSelectedAndReachable,
 } from '../world/cluster-view.ts';
 import { formerFrontendsWithMetadata } from '../world/former-frontends.ts';
+import { describeMissingLeader, wasNoFrontendAsked } from '../world/frontends-to-ask.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { isMajorityLost, lostMajorityProblem } from '../world/lost-majority.ts';
 import { formerAddress } from '../world/moved-machines.ts';
@@ -106,9 +109,15 @@ function reachAll({ desired }: ClusterView, then: RemedyPhrase): Advice {
 }
 
 function blockedFounding(v: ClusterView, reason: string): PlannerDecision | null {
-  const message = `No leader answers, and a new cluster cannot be bootstrapped: ${reason}.`;
+  const message = `${describeMissingLeader(v.world)}, and a new cluster cannot be bootstrapped: ${reason}.`;
   const problem = planProblem('E_FOUNDING_REFUSED', v.desired.master_host, message, adviceForBlockedFounding(v));
   return refuseIfAnyProblems([{ ...problem, step: 'found' }]);
+}
+
+/** Lists the old and the new machines, which the first of two commits has if all machines are replaced. */
+function hostsOfFirstCommit({ desired, world }: ClusterView): string {
+  const old = new Set([...formerFrontendsWithMetadata(world), ...(world.former_members ?? [])]);
+  return joinWithAnd([...[...old].sort(compareAddresses), ...desired.hosts.map(({ address }) => address)]);
 }
 
 function adviceForBlockedFounding(v: ClusterView): Advice {
@@ -119,7 +128,7 @@ function adviceForBlockedFounding(v: ClusterView): Advice {
   };
   if (former.length > 0)
     return anyOf(
-      way`To move the cluster to new machines, ${revertKey('hosts', 'put the old machines back')} beside them, and ${DEPLOY}. Then remove the old ones, and deploy again.`,
+      way`To move the cluster to new machines, ${revertKey('hosts', 'put the old machines back')} beside them as they were, and ${DEPLOY}. That commit has the hosts ${hostsOfFirstCommit(v)}. Then remove the old ones, and deploy again.`,
       way`To begin an empty cluster, ${setAside}, and ${DEPLOY}.`,
     );
   return anyOf(
@@ -230,7 +239,9 @@ export function awaitLeaderRule(v: ClusterView): PlannerDecision | null {
   if (started.length > 0) {
     return waitUntil(v, 'fe_ready', 'a leader answers', started);
   }
-  const message = `No FE of ${v.desired.cluster} answers, and none can be started: ${why}.`;
+  const message = wasNoFrontendAsked(v.world)
+    ? `No FE of ${v.desired.cluster} could be asked or started: none of the machines that were reached has one.`
+    : `No FE of ${v.desired.cluster} answers, and none can be started: ${why}.`;
   const hint = hasUnreachedMachine(v)
     ? reachAll(v, RUN_AGAIN)
     : v.request.intent === 'converge'

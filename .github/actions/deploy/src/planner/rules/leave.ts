@@ -1,7 +1,6 @@
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
-import { type Advice, anyOf, byHand, DEPLOY, manualWay, singleWay, way } from '#compiler/health/way-out.ts';
+import { anyOf, byHand, DEPLOY, manualWay, singleWay, way } from '#compiler/health/way-out.ts';
 import {
-  allFrontends,
   type BeNode,
   type ClusterNode,
   type ClusterView,
@@ -16,13 +15,19 @@ import {
 import { type SafetyGate, whyAnyGateFails, whyGateFails } from '../world/gates/gates.ts';
 import { adviceForAbsentMachine } from '../world/node-advice.ts';
 import { isCrashLooping, isDown, isDownOrDead, isRunningOrRestarting } from '../world/node-state.ts';
-import { leaderTransferOperations, type Operation, sqlOperationForNode, withGracefulExit } from '../world/operation.ts';
+import {
+  leaderReplacementOperations,
+  type Operation,
+  sqlOperationForNode,
+  withGracefulExit,
+} from '../world/operation.ts';
 import { dataPathsOf } from '../world/placement.ts';
-import { canSpareOneOf, quorumOf } from '../world/quorum.ts';
+import { quorumOf } from '../world/quorum.ts';
 import { type Refusal, stopProblem } from '../world/refusal.ts';
 import { statementsToLowerReplicas } from '../world/replica-counts.ts';
 import { qualifiedTableName } from '../world/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
+import { runningLeader } from './leader-first.ts';
 import { backendsStoppedWithoutStorage } from './lost-disks.ts';
 import { pendingVersionChange, turnOf } from './release-turns.ts';
 import { frontendStopOrder } from './restart-strategies.ts';
@@ -99,7 +104,7 @@ function stopFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
     ]);
   }
   return (
-    (node.row?.role === 'OBSERVER' ? null : postponeIfWrongLeader(v)) ??
+    handOverToLastFollower(v) ??
     dropSecondOfTwo(v, node, {
       action: 'remove',
       reason: NO_LONGER_DECLARED,
@@ -115,7 +120,8 @@ function stopFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
 
 /**
  * Drops one of two followers while it still runs, which StarRocks allows (seen on a real FE): the other one alone is no
- * majority, so the drop needs both votes. Returns null for any other FE.
+ * majority, so the drop needs both votes. StarRocks cannot drop its leader, so the other FE takes that role first.
+ * Returns null for any other FE.
  * @param then the rest of the step, whose operations begin with the stop of the FE
  */
 function dropSecondOfTwo(
@@ -126,20 +132,10 @@ function dropSecondOfTwo(
   const quorum = quorumOf(v);
   if (quorum.voters.length !== 2 || !quorum.includes(node)) return null;
   const both: SafetyGate = { kind: 'both-vote', node: node.key };
-  const transfer = leaderTransferOperations(v, node);
+  const transfer = leaderReplacementOperations(v, node);
   const gates: SafetyGate[] =
     transfer.length > 0 ? [both] : [both, { kind: 'leader-elsewhere', address: node.host.address }];
   const why = whyAnyGateFails(gates, v);
-  const other = quorum.voters.find(voter => voter.node !== node);
-  if (why !== null && other !== undefined && whyGateFails(both, v) === null)
-    return postponeChanges([
-      stopProblem(
-        node,
-        'E_LEADER',
-        `${node.host.address} leads, and StarRocks cannot drop its leader.`,
-        electAnother(v, other.address),
-      ),
-    ]);
   if (why !== null) return waitOrPostpone(v, node, why, 'fe_ready', 'taken out');
   const operations = [...transfer, dropStatement(node), ...then.operations];
   return runStepsDecisionOrNull('take one of two followers out', [
@@ -148,36 +144,19 @@ function dropSecondOfTwo(
 }
 
 /**
- * Postpones the removal of followers if only one is to stay, and the leader is another FE that cannot hand over.
- * StarRocks cannot drop its leader, so two followers would remain, and the failure of either would stop the cluster.
+ * Moves the leader role early if only one follower is to stay, and the old leader has to restart for that. With three
+ * voters, writes go on during that restart. With the last two, they would not.
  */
-function postponeIfWrongLeader(v: ClusterView): PlannerDecision | null {
+function handOverToLastFollower(v: ClusterView): PlannerDecision | null {
   const [stays, ...more] = v.frontends.filter(({ service }) => service.role === 'follower');
-  const leader = allFrontends(v).find(({ row }) => row?.role === 'LEADER');
-  if (stays === undefined || more.length > 0 || leader === undefined || leader === stays) return null;
-  if (leaderTransferOperations(v, leader).length > 0) return null;
-  const { address } = stays.host;
-
-  return postponeChanges([
-    stopProblem(
-      leader,
-      'E_LEADER',
-      `Only ${address} is to stay a follower, but ${leader.host.address} leads, and StarRocks cannot drop its leader.`,
-      anyOf(
-        stays.machine === null ? adviceForAbsentMachine(stays.host) : electAnother(v, address),
-        singleWay({ edit: 'revert' }, `Or keep ${leader.host.address} as the follower instead.`),
-      ),
-    ),
-  ]);
-}
-
-function electAnother(v: ClusterView, host: string): Advice {
-  const restart = byHand(
-    'move-leader',
-    `\`docker restart starrocks-fe\` on the machine of the leader until ${host} leads`,
-    { host },
-  );
-  return way`Run ${restart}, and ${DEPLOY} again.${canSpareOneOf(quorumOf(v).voters.length) ? '' : ' The cluster does not answer meanwhile.'}`;
+  const leader = runningLeader(v);
+  if (stays === undefined || more.length > 0 || leader === null || leader === stays) return null;
+  const gate: SafetyGate = { kind: 'quorum-without', node: leader.key };
+  const operations = leaderReplacementOperations(v, leader);
+  const isDue = operations.some(one => one.kind === 'sql' && one.statement.kind === 'replaceLeader');
+  if (!isDue || !isSelectedAndReachable(leader) || whyGateFails(gate, v) !== null) return null;
+  const reason = `${stays.host.address} takes the leader role over`;
+  return runStepsDecisionOrNull('hand the leader role over', [nodeStep(leader, 'restart', reason, operations, [gate])]);
 }
 
 const NO_LONGER_DECLARED = 'it is no longer in cluster.yaml';
@@ -373,7 +352,7 @@ export function changeFrontendRolesRule(v: ClusterView): PlannerDecision | null 
   const aside = asideMetadataOperation(first, 'role');
   if (!isDown(first)) {
     return (
-      (first.service.role === 'observer' ? postponeIfWrongLeader(v) : postponeIfClockIsUncompared(v, first)) ??
+      (first.service.role === 'observer' ? handOverToLastFollower(v) : postponeIfClockIsUncompared(v, first)) ??
       dropSecondOfTwo(v, first, { action: 'convert', reason, operations: [stopOperation(first), aside] }) ??
       stopFrontendIfQuorumHolds(v, first, {
         waveTitle: 'stop an FE to change its role',

@@ -1,7 +1,9 @@
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { hasNodes } from './frontends-to-ask.ts';
 import type { ObservedMachine } from './observed-machine.ts';
 import { deployMarkerOfOtherCluster } from './unmatched-members.ts';
-import type { FormerMetadata, World } from './world.ts';
+import { type FormerMetadata, findReachedMachine, type World } from './world.ts';
 
 /*
  * The FE machines that only git's history has. If all addresses in cluster.yaml change at once, they alone show that the
@@ -13,6 +15,22 @@ export function formerMetadataOf(machine: ObservedMachine, desired: ClusterJson)
   if (deployMarkerOfOtherCluster(machine, desired) !== null) return 'none';
   if (machine.fe.metadata === 'whole') return 'whole';
   return machine.fe.state.joined_cluster_id === null ? 'none' : 'missing';
+}
+
+/** Returns what a bootstrap must know of these hosts of earlier commits. */
+export function factsOfFormerMachines(
+  former: readonly CompiledHost[],
+  machines: World['hosts'],
+  desired: ClusterJson,
+): Pick<World, 'metadata_by_former_frontend' | 'former_members'> {
+  const metadataOn = (address: string) =>
+    mapKnown(machines[address] ?? NOT_READ, one => formerMetadataOf(one, desired));
+  return {
+    metadata_by_former_frontend: Object.fromEntries(
+      former.flatMap(({ address, fe }) => (fe === null ? [] : [[address, metadataOn(address)]])),
+    ),
+    former_members: former.flatMap(({ address }) => (hasNodes(findReachedMachine(machines, address)) ? address : [])),
+  };
 }
 
 export const formerFrontendsWithMetadata = ({ metadata_by_former_frontend = {} }: World): string[] =>

@@ -14,6 +14,7 @@ import {
   yamlLine,
 } from '#compiler/health/way-out.ts';
 import type { ClusterView, FeNode } from './cluster-view.ts';
+import { describeMissingLeader } from './frontends-to-ask.ts';
 import { adviceToFindMetadata, adviceToRestoreCluster, replaceGoneMachine } from './node-advice.ts';
 import { hasWholeFolders, isContainerRunning, isStuck, memberClusterIdOf } from './node-state.ts';
 import { type Quorum, quorumByMachines, quorumOf } from './quorum.ts';
@@ -79,7 +80,7 @@ function lostMajorityText(v: ClusterView, { voters }: Quorum, gone: readonly str
     return v.machines.has(address) ? 'has lost its metadata' : 'does not answer';
   };
   const others = voters.flatMap(({ address, vote }) => (vote === 'none' ? address : [])).sort(compareAddresses);
-  return `No leader answers, and only ${voters.length - others.length} of ${plural(voters.length, 'follower')} can vote: ${others.map(address => `${address} ${why(address)}`).join(', ')}.`;
+  return `${describeMissingLeader(v.world)}, and only ${voters.length - others.length} of ${plural(voters.length, 'follower')} can vote: ${others.map(address => `${address} ${why(address)}`).join(', ')}.`;
 }
 
 export const recoverCommand = (lost: readonly string[], more: Readonly<Record<string, string>> = {}): RemedyPhrase =>

@@ -203,6 +203,18 @@ export function leaderTransferOperations(v: ClusterView, node: FeNode): readonly
 }
 
 /**
+ * Returns the statement that certainly makes another FE the leader; [] if this FE does not lead, or none can follow it.
+ * `TRANSFER LEADER` needs a new release, and a cluster that is not on object storage.
+ */
+export function leaderReplacementOperations(v: ClusterView, node: FeNode): readonly Operation[] {
+  const next = v.frontends.find(one => canLead(one) && one.service.role === 'follower');
+  if (node.row?.role !== 'LEADER' || next === undefined) return [];
+  const hasSql =
+    v.desired.shared_data === undefined && runsReleaseAtLeast(node, FIRST_RELEASE_BY_FEATURE.transferLeader);
+  return [sqlOperationForNode(next, hasSql ? 'transferLeader' : 'replaceLeader')];
+}
+
+/**
  * Whether the node runs this release or a later one. The release that the leader shows may be outdated, so the
  * container's image tag must agree.
  */

@@ -105,6 +105,14 @@ const sqlOperations = {
     nameInErrors: 'handing leadership over to',
     worldAfter: (world, { host }) => withNewLeader(world, host),
   }),
+  /**
+   * Makes this follower the leader through the FEs' journal, where `transferLeader` is not available. The process of the
+   * old leader ends, and the statement lasts until Docker has started it again.
+   */
+  replaceLeader: kind<AboutNode>({
+    nameInErrors: 'handing leadership over to',
+    worldAfter: (world, { host }) => withNewLeader(world, host),
+  }),
   /** Sets the tablet balancing settings on all running FEs. An FE that starts later has the values of its fe.conf. */
   setSwitches: kind<{ readonly switches: SettingsOverriddenForUpgrade }>({
     nameInErrors: 'changing tablet balancing',

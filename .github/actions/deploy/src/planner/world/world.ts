@@ -63,6 +63,8 @@ export interface World {
   readonly unnamed_former_frontends?: readonly string[];
   /** The metadata on the former machines that had an FE, by address. Read only before a bootstrap. */
   readonly metadata_by_former_frontend?: Readonly<Record<string, KnownOrUnknown<FormerMetadata>>>;
+  /** The former machines that still have a node of this cluster. Read only before a bootstrap. */
+  readonly former_members?: readonly string[];
   /** Facts for the health checks, by `address/service`. A run that may change the cluster reads only settings. */
   readonly vitals_by_node?: Readonly<Record<string, NodeVitals>>;
   /** Facts for the health checks of tablets. Absent in a run that may change the cluster, which skips these checks. */

@@ -24,7 +24,10 @@ import { SqlFailure, type SqlFailureKind } from './sql-failure.ts';
 import { raiseVersionStatement } from './tablets/metadata-gap.ts';
 
 /** Statements whose effect a SHOW statement can confirm. The others change only a node's memory, or nothing. */
-type PersistentStatement = Exclude<SqlStatement, { readonly kind: 'setSettings' | 'awaitLoads' } | BlacklistStatement>;
+type PersistentStatement = Exclude<
+  SqlStatement,
+  { readonly kind: 'setSettings' | 'awaitLoads' | 'replaceLeader' } | BlacklistStatement
+>;
 
 /**
  * The retry policy for moving the leader role to another FE, which takes up to 3 s according to StarRocks' developers.

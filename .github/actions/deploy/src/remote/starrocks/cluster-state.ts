@@ -4,6 +4,7 @@ import type { AuxiliaryServiceKind } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue, mapKnown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { withDeadline } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
+import { NO_FE_TO_ASK } from '../../planner/world/frontends-to-ask.ts';
 import { isVoter, leaderRow, timedOutAnswer } from '../../planner/world/member-rows.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { quorumOfRows } from '../../planner/world/quorum.ts';
@@ -70,9 +71,8 @@ export async function observeCluster(
   // although their answer comes from the leader too.
   if (leaderless !== null) return knownValue(leaderless);
   if (refused !== null) throw refused;
-  return unknownWithReason(
-    reasons.length === 0 ? 'no FE could be asked' : `no FE returned the leader's rows (${reasons.join('; ')})`,
-  );
+  if (ask.length === 0) return NO_FE_TO_ASK;
+  return unknownWithReason(`no FE returned the leader's rows (${reasons.join('; ')})`);
 }
 
 /**

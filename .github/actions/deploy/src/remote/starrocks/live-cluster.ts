@@ -23,7 +23,7 @@ export class LiveCluster {
   constructor(desired: ClusterJson, routes: ClusterRoutes, account: SqlAccount, volume: VolumeSettings | undefined) {
     const { http_port, query_port } = desired.fe_ports;
     const options = { ...account, http_port, query_port, timeoutMs: desired.timeouts.query * 1000, volume };
-    this.#access = new ClusterAccess(desired, routes, options, () => this.frontends());
+    this.#access = new ClusterAccess(desired, routes, options);
     this.members = new LiveMembers(this.#access);
     this.probes = new LiveProbes(this.#access);
     this.replicas = new LiveReplicas(this.#access);
@@ -32,10 +32,9 @@ export class LiveCluster {
     this.vitals = new LiveVitals(this.#access);
   }
 
-  /** The FEs whose machines were reached. */
+  /** The FEs that may be asked, as `ClusterAccess.frontends` returns them. */
   frontends(): MachineRoute[] {
-    const { desired, routes } = this.#access;
-    return desired.hosts.flatMap(({ address, fe }) => (fe === null ? [] : (routes.ask(address) ?? [])));
+    return this.#access.frontends();
   }
 
   /** Reads the cluster's members, as `LiveMembers.readRows` does. */

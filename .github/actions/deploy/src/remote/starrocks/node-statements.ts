@@ -8,7 +8,7 @@ import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '../../
 /** Statements about one node. */
 export type NodeStatement = Exclude<
   Extract<SqlStatement, { readonly host: string }>,
-  { readonly kind: 'moveBackend' } | BlacklistStatement
+  { readonly kind: 'moveBackend' | 'replaceLeader' } | BlacklistStatement
 >;
 
 const LOCATION_LABEL = /^[A-Za-z0-9_.-]+:[A-Za-z0-9_.-]+$/;

@@ -11,6 +11,7 @@ import { logInToFe } from '../login.ts';
 import { ANSWERED_BY_LEADER } from '../session-variables.ts';
 import { errorMessageWithoutPeriod, SqlFailure } from '../sql-failure.ts';
 import { type LeaderConnections, withLeaderConnections } from '../tablets/each-table.ts';
+import { FrontendRoster } from './frontend-roster.ts';
 
 /** How a run reaches the nodes of the cluster. */
 export interface ClusterRoutes {
@@ -27,14 +28,18 @@ export class ClusterAccess {
   readonly desired: ClusterJson;
   readonly routes: ClusterRoutes;
   readonly options: AccessOptions;
-  readonly frontends: () => MachineRoute[];
+  readonly roster: FrontendRoster;
 
-  /** @param frontends returns the FEs whose machines were reached */
-  constructor(desired: ClusterJson, routes: ClusterRoutes, options: AccessOptions, frontends: () => MachineRoute[]) {
+  constructor(desired: ClusterJson, routes: ClusterRoutes, options: AccessOptions) {
     this.desired = desired;
     this.routes = routes;
     this.options = options;
-    this.frontends = frontends;
+    this.roster = new FrontendRoster(desired);
+  }
+
+  /** Returns the FEs of the roster whose machines were reached, in its order. */
+  frontends(): MachineRoute[] {
+    return this.roster.addresses.flatMap(address => this.routes.ask(address) ?? []);
   }
 
   /**
@@ -85,9 +90,7 @@ export class ClusterAccess {
   }
 
   #routeToLeader(leader: string | null): MachineRoute | undefined {
-    // An FE that is no longer declared may still lead.
-    const leading = this.routes.ask(leader ?? '') ?? [];
-    const [ask] = new FeChoice(() => this.frontends().concat(leading), leader).inOrder();
+    const [ask] = new FeChoice(() => this.frontends(), leader).inOrder();
     return ask;
   }
 

@@ -27,6 +27,7 @@ export class LiveMembers {
 
   /** Reads the cluster's members as the leader lists them. Begins with the FE that answered last time. */
   async readRows(before: Pick<World, 'hosts' | 'cluster' | 'old_values_by_variable'>): Promise<World['cluster']> {
+    this.#access.roster.noteMachines(before.hosts);
     const last = before.cluster.known ? before.cluster.value.answering_fe : null;
     const mayAnswer = ({ address }: MachineRoute) => this.#access.mayAnswer(before.hosts, address, 'starrocks-fe');
     const asks = new FeChoice(() => this.#access.frontends().filter(mayAnswer), last).inOrder();
@@ -34,7 +35,9 @@ export class LiveMembers {
       ...this.#access.options,
       variableNames: variablesToRead(this.#access.desired, before),
     });
-    if (!rows.known || rows.value.leader === null) return rows;
+    if (!rows.known) return rows;
+    this.#access.roster.noteMembers(rows.value);
+    if (rows.value.leader === null) return rows;
     this.#leadersDuringRun.add(rows.value.leader);
     const all = {
       ...rows.value,

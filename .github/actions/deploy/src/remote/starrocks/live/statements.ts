@@ -18,6 +18,7 @@ import {
   type NodeHealth,
 } from '../live-settings.ts';
 import { readOpenTransactions } from '../open-transactions.ts';
+import { replaceLeader } from '../replace-leader.ts';
 import { type ProgressAndAbortOptions, RunningLoadsWaiter } from '../running-jobs.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import type { LiveMembers } from './members.ts';
@@ -50,6 +51,7 @@ export class LiveStatements {
       };
       return this.runningLoadsWaiter.wait(read, watcher);
     }
+    if (statement.kind === 'replaceLeader') return this.#replaceLeader(statement, rows, watcher);
     // Send FE settings to that FE itself and not to the leader, because each FE shows only its own settings.
     const isOfFe = statement.kind === 'setSettings' && statement.service === 'starrocks-fe';
     const asked = isOfFe ? statement.node.host : leader;
@@ -73,6 +75,21 @@ export class LiveStatements {
         onProgress: watcher?.onProgress,
       });
     }
+  }
+
+  async #replaceLeader(
+    successor: Extract<SqlStatement, { kind: 'replaceLeader' }>,
+    rows: World['cluster'],
+    watcher?: ProgressAndAbortOptions,
+  ): Promise<void> {
+    if (!rows.known) throw noFeError();
+    const { desired, routes, options } = this.#access;
+    const [from, to] = [rows.value.leader, successor.host].map(address => {
+      const [row, route] = [rows.value.frontends.find(({ host }) => host === address), routes.ask(address ?? '')];
+      return row === undefined || route === undefined ? undefined : { row, route };
+    });
+    if (from === undefined || to === undefined) throw noFeError();
+    await replaceLeader(from, to, { ...options, limitMs: desired.timeouts.fe_ready * 1000, signal: watcher?.signal });
   }
 
   /** Returns the health of the node whose settings are being changed: whether it responds, and its row in SHOW. */
