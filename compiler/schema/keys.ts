@@ -124,6 +124,7 @@ export function schemaTypes(node: SchemaNode): readonly string[] {
 const EDIT_CLAUSES = {
   none: 'changes nothing on the machines',
   live: 'is applied by SQL, and nothing restarts',
+  setting: 'is applied by SQL and written into files, and nothing restarts',
   refresh: 'replaces files, and nothing restarts',
   restart: 'restarts',
   rolling: 'rolls through',

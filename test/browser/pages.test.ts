@@ -84,7 +84,9 @@ describeInBrowser('a report rendered in a browser as GitHub shows it', () => {
   it('a plan with an outage shows the warning right under the headline', async () => {
     const page = await pageOf('config change with an outage');
     expect(page.order.slice(0, 3)).toEqual(['h2', 'WARNING', 'h3']);
-    expect(page.headings[0]).toBe('⚠️ analytics: restarts 1 FE and 1 BE');
+    expect(page.headings[0]).toBe(
+      '⚠️ analytics: restarts 1 FE and 1 BE (qe_max_connection = 2048, load_process_max_memory_limit_percent = 5)',
+    );
     expect(page.alerts[0]?.text).toMatch(
       /restart starrocks-fe on 192\.168\.1\.10 causes an outage of the whole cluster/,
     );

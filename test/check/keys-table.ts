@@ -30,6 +30,7 @@ function defaultOrExample({ default: standard, 'x-default': inWords, examples = 
 const EFFECTS: Readonly<Record<KeyChangeImpactKind, string>> = {
   none: '',
   live: 'is applied by SQL',
+  setting: 'is applied by SQL',
   refresh: 'replaces files',
   restart: 'restarts',
   rolling: 'rolls through',

@@ -1,8 +1,9 @@
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ask } from '../faults/ask.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
+import { becomes } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { Project } from './project.ts';
 
@@ -24,8 +25,8 @@ afterAll(async () => {
 });
 
 /** @param more further keys of each machine, each after a comma */
-function declare(more: string): void {
-  const yaml = sandbox.clusterYaml('timeouts: { query: 60 }\n', () => more);
+function declare(more: string, topLines = ''): void {
+  const yaml = sandbox.clusterYaml(`${topLines}timeouts: { query: 60 }\n`, () => more);
   project.compile(yaml.replace('version: 3.3.18', 'version: 4.1.8'));
   project.commit('another cluster.yaml');
 }
@@ -35,6 +36,11 @@ const containers = () =>
 const valueOn = async (address: string, name: string) =>
   (await ask(address, `ADMIN SHOW FRONTEND CONFIG LIKE '${name}'`))?.[0]?.['Value'];
 const valuesOf = (name: string) => Promise.all(sandbox.hosts.map(({ address }) => valueOn(address, name)));
+
+async function restartFrontend(): Promise<void> {
+  await sandbox.host(1).run('docker restart starrocks-fe');
+  await becomes(async () => (await project.run('status')).findings.filter(({ severity }) => severity === 'error'), []);
+}
 
 describe('a setting that StarRocks can change at runtime', { timeout: 300_000 }, () => {
   it('reaches all FEs without a restart, and the next deploy finds nothing to do', async () => {
@@ -91,6 +97,19 @@ describe('a setting that StarRocks can change at runtime', { timeout: 300_000 },
     for (const { deployDir } of sandbox.hosts) expect(readFileSync(join(deployDir, 'state/live'), 'utf8')).toBe('');
   });
 
+  it('also if it is `default_replication_num`, which an FE keeps after a crash', async () => {
+    const before = containers();
+    declare('', 'default_replication_num: 2\n');
+    const { problems, headline } = await project.run('deploy');
+    expect([problems, headline, containers()]).toEqual([[], expect.stringContaining('3 → 2 live on 3 FEs'), before]);
+    await restartFrontend();
+    expect(await valuesOf('default_replication_num')).toEqual(['2', '2', '2']);
+    expect((await project.run('deploy')).outcome).toBe('unchanged');
+    declare('');
+    expect((await project.run('deploy')).problems).toEqual([]);
+    expect(await valuesOf('default_replication_num')).toEqual(['3', '3', '3']);
+  });
+
   it('that crashes a BE reaches only one BE, which comes back with the old value', async () => {
     const before = containers();
     declare(', be_conf: { compact_threads: 32 }');
@@ -105,6 +124,41 @@ describe('a setting that StarRocks can change at runtime', { timeout: 300_000 },
       expect(readFileSync(join(deployDir, 'conf/be/be.conf'), 'utf8')).not.toContain('compact_threads');
     declare('');
     expect((await project.run('drift')).outcome).toBe('converged');
+  });
+});
+
+describe('a line that somebody adds to fe.conf', { timeout: 300_000 }, () => {
+  const edit = (line: string) => appendFileSync(join(sandbox.host(1).deployDir, 'conf/fe/fe.conf'), `${line}\n`);
+
+  /** Deploys, and returns how many containers have started for that. */
+  async function undo(): Promise<number> {
+    const before = containers();
+    expect((await project.run('deploy')).problems).toEqual([]);
+    const { outcome, dangers } = await project.run('drift');
+    expect([outcome, dangers]).toEqual(['converged', []]);
+    return containers().filter(one => !before.includes(one)).length;
+  }
+
+  it('is named with the place of its copy, and undone without a restart if the FE has not loaded it', async () => {
+    const folder = join(sandbox.host(1).deployDir, 'replaced/');
+    edit('qe_max_connection = 77');
+    const { dangers } = await project.run('status');
+    expect(dangers).toEqual([expect.stringMatching(new RegExp(`qe_max_connection = 77.*${folder}`))]);
+    expect(await undo()).toBe(0);
+    expect(readdirSync(join(folder, 'conf/fe'))).toHaveLength(1);
+  });
+
+  it('is undone by SQL if the FE has loaded it', async () => {
+    edit('qe_slow_log_ms = 8000');
+    await restartFrontend();
+    expect([await undo(), await valuesOf('qe_slow_log_ms')]).toEqual([0, ['5000', '5000', '5000']]);
+  });
+
+  it('is undone by a restart if the FE has loaded it, and SQL cannot change it', async () => {
+    edit('qe_max_connection = 78');
+    await restartFrontend();
+    expect(await undo()).toBe(1);
+    expect(await valuesOf('qe_max_connection')).not.toContain('78');
   });
 });
 

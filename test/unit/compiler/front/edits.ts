@@ -231,6 +231,8 @@ export function changeOf({ before, after }: Edited): Change {
   const change = (name: Change['class']): Change => ({ class: name, services, hosts });
   if (old.size !== there.length || now.size !== there.length) return change('membership');
   if (there.some(({ was, service }) => was.image !== service.image)) return change('rolling');
+  if (services === 'FE' && before.default_replication_num !== after.default_replication_num)
+    return { ...change('setting'), services: null };
   if (services !== null) return change('restart');
   if (toolsOf(before, false) !== toolsOf(after, false)) return change('tools');
   if (toolsOf(before, true) !== toolsOf(after, true)) return change('proxy');

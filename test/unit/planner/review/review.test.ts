@@ -72,13 +72,13 @@ describe('the headline of a plan review', () => {
       'a second BE of a machine',
       base,
       yaml(['192.168.1.10', '192.168.1.11', '{ address: 192.168.1.12, be: { count: 2 } }']),
-      'adds starrocks-be-1 on 192.168.1.12; restarts 1 BE (BE_MEM_LIMIT 70% → 35%)',
+      'adds starrocks-be-1 on 192.168.1.12; restarts 1 BE (mem_limit 70% → 35%)',
     ],
     [
       'a BE that leaves a machine that stays',
       yaml([...three, '192.168.1.13']),
       yaml([...three, '{ address: 192.168.1.13, be: none }']),
-      'takes starrocks-be on 192.168.1.13 out; restarts 1 FE (FE_HEAP_MIB 4096 → 8192)',
+      'takes starrocks-be on 192.168.1.13 out; restarts 1 FE (heap 4G → 8G)',
     ],
     ['nothing', base, `${base}# a comment\n`, 'changes nothing on any machine'],
   ])('summarises the change for %s', (_what, before, after, expected) => {

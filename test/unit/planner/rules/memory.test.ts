@@ -57,10 +57,7 @@ describe('the FE of a machine whose BE is removed', () => {
   });
 
   it('restarts for a larger heap only once the BE is gone', () => {
-    expect(change('fe: follower', 'be: none', {})).toEqual([
-      ...LEAVES,
-      'restart starrocks-fe: FE_HEAP_MIB 4096 → 8192',
-    ]);
+    expect(change('fe: follower', 'be: none', {})).toEqual([...LEAVES, 'restart starrocks-fe: heap 4G → 8G']);
   });
 
   it('is shown in the pull request review as getting its new memory limit without a restart', () => {

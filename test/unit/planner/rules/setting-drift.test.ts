@@ -8,7 +8,8 @@ import {
   unreadableSettingDeviations,
 } from '#deploy/planner/verify/service-deviations.ts';
 import { FULL_DEPLOY, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { findSettingDrift, groupDrift, type RunningSetting } from '#deploy/planner/world/setting-drift.ts';
+import type { RunningSetting } from '#deploy/planner/world/conf-sources.ts';
+import { findSettingDrift, groupDrift } from '#deploy/planner/world/setting-drift.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { desiredAndDeployedFileReaders, diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';
 import { Compiled } from '../world/compiled.ts';
@@ -186,7 +187,7 @@ describe('default_replication_num', () => {
 
   it('is not called lost when cluster.yaml raises it', () => {
     const world = meets(three, [shows('default_replication_num', '1')], { from: one });
-    expect(told(three, world)).toContain('restart: default_replication_num 1 → 3');
+    expect(told(three, world)).toContain('set: default_replication_num 1 → 3');
     expect(warnings(world)).toEqual([]);
   });
 

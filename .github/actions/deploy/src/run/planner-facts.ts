@@ -5,12 +5,14 @@ import { DeployError, type Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { mayHaveLostTablets } from '../planner/plan/replica-needs.ts';
 import { type RunRequest, readOnlyView } from '../planner/world/cluster-view.ts';
+import { describeHandEdits } from '../planner/world/hand-edits.ts';
 import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
 import { unreachableLeavingHosts } from '../planner/world/moved-machines.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
 import { raisesDefaultReplicas } from '../planner/world/replica-counts.ts';
 import { declaredBeSettingNames, findSettingDrift } from '../planner/world/setting-drift.ts';
 import { reachedMachines, type World } from '../planner/world/world.ts';
+import { findEditedFiles } from '../remote/machine/edited-files.ts';
 import { findDowngradeBlockers, findRemovedLocationLabels } from '../remote/repository/earlier-settings.ts';
 import { findHostsAwaitingRemoval } from '../remote/repository/leaving-hosts.ts';
 import { findRemovedHosts } from '../remote/repository/removed-hosts.ts';
@@ -59,8 +61,12 @@ export async function gatherFactsForPlanner(
     leaving,
   );
   const mayPlan = options.mode !== 'logs' && options.mode !== 'unlock';
-  const world =
-    mayPlan && machines.planNeedsReplicas(followed) ? await machines.withReplicas(followed, 'read') : followed;
+  const texts = desiredAndDeployedFileReaders(desired, followed);
+  const edited = {
+    ...followed,
+    ...(mayPlan && (await findEditedFiles(machines.connections, cluster, followed, texts))),
+  };
+  const world = mayPlan && machines.planNeedsReplicas(edited) ? await machines.withReplicas(edited, 'read') : edited;
   const unreachable = unreachableLeavingHosts(cluster.hosts, world);
   const notes = unreachable.map(
     ({ host, reason }) =>
@@ -68,7 +74,7 @@ export async function gatherFactsForPlanner(
   );
   return {
     world,
-    notes: [...notes, ...returned.map(returnedHostNote)],
+    notes: [...notes, ...returned.map(returnedHostNote), ...describeHandEdits(cluster, world, texts)],
     removedWhileUnreachable: unreachable.map(({ host }) => host.address),
   };
 }
@@ -123,7 +129,9 @@ export async function addFactsOfRunningNodes(
     ...world,
     ...tables,
     cluster: rows,
-    ...(running !== null && { setting_drift_by_node: findSettingDrift(cluster, world, texts, running) }),
+    ...((running ?? world.edited_files_by_node) && {
+      setting_drift_by_node: findSettingDrift(cluster, world, texts, running ?? {}),
+    }),
     vitals_by_node: Object.fromEntries(
       vitals.map(([key, own]) => [key, { ...own, ...measured?.vitals_by_node?.[key] }]),
     ),

@@ -171,7 +171,7 @@ function seriesChange(v: ClusterView): string[] {
 /** Warns of running values that are not in cluster.yaml, because a restart loses them. */
 function lostSettings(v: ClusterView, steps: readonly Step[]): string[] {
   const stopped = stoppedNodes(steps.flatMap(step => step.operations));
-  return groupDrift(v, (_, { key }) => stopped.has(key)).map(
+  return groupDrift(v, ({ is_hand_edit }, { key }) => is_hand_edit !== true && stopped.has(key)).map(
     ({ name, running_value, nodesText, howToKeepValue }) =>
       `${name} = ${running_value} is not in cluster.yaml, and is lost with the restart of ${nodesText}. ${howToKeepValue}`,
   );
@@ -273,11 +273,18 @@ function nodesOf(steps: readonly Step[]): string {
   return [...(fe > 0 ? [plural(fe, 'FE')] : []), ...(be > 0 ? [plural(be, 'BE')] : [])].join(' and ');
 }
 
-/** Returns the reason of the restarts in brackets, if it is the same change for all nodes; otherwise ''. */
+/** The reasons of several restarts may take so many characters of the headline together. */
+const LONGEST_REASONS = 100;
+
+/** Returns the reasons of the restarts in brackets, if they are one change or a few short ones; otherwise ''. */
 function reasonOf(steps: readonly Step[]): string {
-  const [reason, ...others] = new Set(steps.map(step => step.reason));
-  const isChange = steps.every(({ action }) => action === 'restart') && reason !== REQUESTED_REASON;
-  return isChange && others.length === 0 ? ` (${reason})` : '';
+  const frontendsFirst = steps.toSorted(
+    (a, b) => Number(b.service === 'starrocks-fe') - Number(a.service === 'starrocks-fe'),
+  );
+  const reasons = [...new Set(frontendsFirst.map(step => step.reason))];
+  const isChange = steps.every(({ action }) => action === 'restart') && !reasons.includes(REQUESTED_REASON);
+  const text = reasons.join(', ');
+  return isChange && (reasons.length === 1 || text.length <= LONGEST_REASONS) ? ` (${text})` : '';
 }
 
 const listed = (names: readonly string[]): string => abbreviateList([...new Set(names)], SHOWN);

@@ -30,7 +30,10 @@ function changeOfFiles({ world }: ClusterView, { host, service, machine }: Clust
   const stale = new Set(machine === null ? [] : staleFiles(host, machine));
   const own = host.files.filter(file => file.service === service.name && stale.has(file.path)).map(file => file.path);
   const settings = own.map(path => world.change_texts_by_conf?.[`${host.address}/${path}`]);
-  if (own.length > 0 && !settings.includes(undefined)) return settings.join(', ');
+  // An env file without a text differs only in variables that a member does not read.
+  const isTold = own.every((path, at) => settings[at] !== undefined || path.endsWith('.env'));
+  const told = settings.filter(text => text !== undefined);
+  if (isTold && told.length > 0) return told.join(', ');
   const forced = forcedRestartReasons(service.name);
   if (forced.length > 0) return forced.join(', ');
   return own.length === 0 ? undefined : `${own.join(', ')} ${own.length === 1 ? 'differs' : 'differ'}`;

@@ -1,10 +1,14 @@
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import type { ClusterNode, ClusterView, FeNode } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import type { SafetyGate } from '../world/gates/gates.ts';
+import { staleFilesOf } from '../world/hand-edits.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
+import type { Operation } from '../world/operation.ts';
+import { handEditsOfNode } from '../world/setting-drift.ts';
 import { REQUESTED_REASON, type Step } from '../world/step.ts';
 import { describeDataMoves, describeNodeChange } from './restart-reasons.ts';
-import { moveDataAndComposeUpOperations, nodeStep, restartOperation } from './step-builders.ts';
+import { moveDataAndComposeUpOperations, nodeStep, restartOperation, stopOperation } from './step-builders.ts';
 
 /** Returns the action, reason and operations with which a rolling restart restarts one node. */
 export type RestartStrategy = (node: ClusterNode) => Pick<Step, 'action' | 'reason' | 'operations'>;
@@ -25,6 +29,20 @@ export const restartExistingContainer: RestartStrategy = node => ({
   reason: REQUESTED_REASON,
   operations: [restartOperation(node)],
 });
+
+/** The node stops before its files are put back, so that a killed run leaves no edit in force without its file. */
+export const restartWithoutHandEdits =
+  (v: ClusterView): RestartStrategy =>
+  node => {
+    const { address, digest } = node.host;
+    const names = handEditsOfNode(v.world, node.key).map(({ name }) => name);
+    const refresh: Operation = { kind: 'refresh', host: address, digest, only_paths: staleFilesOf(node) };
+    return {
+      action: 'restart',
+      reason: `to undo the hand edit of ${abbreviateList(names, 3)}`,
+      operations: [stopOperation(node), refresh, restartOperation(node)],
+    };
+  };
 
 export const restartStep = (
   node: ClusterNode,

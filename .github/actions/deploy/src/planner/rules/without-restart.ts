@@ -24,7 +24,7 @@ import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import { hasNoNodes } from '../world/placement.ts';
 import { planProblem } from '../world/refusal.ts';
-import { groupDrift } from '../world/setting-drift.ts';
+import { groupDrift, handEditsOfNode } from '../world/setting-drift.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { pendingVersionChange } from './release-turns.ts';
 import { describeMemoryChange } from './restart-reasons.ts';
@@ -40,8 +40,9 @@ export function postponeUnfixableSettingDriftRule(v: ClusterView): PlannerDecisi
   if (v.world.setting_drift_by_node === undefined) return null;
   const left = groupDrift(
     v,
-    ({ is_in_conf_file, value_to_send }, node) =>
+    ({ is_in_conf_file, is_hand_edit, value_to_send }, node) =>
       is_in_conf_file &&
+      is_hand_edit !== true &&
       isSelectedAndReachable(node) &&
       isContainerUpToDate(node) &&
       (value_to_send === undefined || !canChangeSettingsLive(v, node)),
@@ -96,9 +97,10 @@ export function replaceFilesStep(
 
 /** Services that do not run as declared yet, by the address of their machine. */
 const outdatedServicesByHost = memoize((v: ClusterView): ReadonlyMap<string, ReadonlySet<string>> => {
-  const frontends = v.frontends.filter(node => !isContainerUpToDate(node) || frontendRoleDiffers(node));
+  const differs = (node: ClusterNode) => !isContainerUpToDate(node) || handEditsOfNode(v.world, node.key).length > 0;
+  const frontends = v.frontends.filter(node => differs(node) || frontendRoleDiffers(node));
   const found = new Map<string, Set<string>>();
-  for (const { host, service } of [...frontends, ...v.backends.filter(node => !isContainerUpToDate(node))])
+  for (const { host, service } of [...frontends, ...v.backends.filter(differs)])
     found.set(host.address, (found.get(host.address) ?? new Set()).add(service.name));
   return found;
 });

@@ -1,5 +1,6 @@
 import { parseDocument } from 'yaml';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { envKeysForJoiningCluster, withoutEnvKeys } from '#compiler/emit/env-files.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { parseCompiledConf } from './conf-values.ts';
 import { diffLiveSettings } from './live-changes.ts';
@@ -23,10 +24,16 @@ export const describeSettingChanges = (before: string, after: string): string =>
 
 /** Like `describeSettingChanges`, for a machine's file. If only some lines need a restart, it says which. */
 export function describeFileChanges(path: string, release: string, before: string, after: string): string {
+  if (path.endsWith('.env')) {
+    const unread = envKeysForJoiningCluster(path);
+    return describeSettingChanges(withoutEnvKeys(before, unread), withoutEnvKeys(after, unread));
+  }
   const node = path.endsWith('/fe.conf') ? 'fe' : 'be';
-  const live = path.endsWith('.conf')
-    ? diffLiveSettings(node, release, { deployedConfText: before, declaredConfText: after, settingsBeingChanged: [] })
-    : {};
+  const live = diffLiveSettings(node, release, {
+    deployedConfText: before,
+    declaredConfText: after,
+    settingsBeingChanged: [],
+  });
   const [free, costly] = [true, false].map(isLive => {
     const part = (text: string) =>
       new Map([...parseCompiledConf(text, {})].filter(([name]) => name in live === isLive));
@@ -38,7 +45,7 @@ export function describeFileChanges(path: string, release: string, before: strin
 }
 
 /** Names the values that differ between two maps, such as `qe_max_connection 4096 → 4097`; '' if none does. */
-function describeValueChanges(was: ReadonlyMap<string, string>, is: ReadonlyMap<string, string>): string {
+export function describeValueChanges(was: ReadonlyMap<string, string>, is: ReadonlyMap<string, string>): string {
   const names = [...new Set([...was.keys(), ...is.keys()])].filter(name => was.get(name) !== is.get(name));
   const changes = [...new Set(names.map(name => changeOf(name, was.get(name), is.get(name))))];
   const more = changes.length > SHOWN ? ` and ${changes.length - SHOWN} more settings` : '';
@@ -48,11 +55,24 @@ function describeValueChanges(was: ReadonlyMap<string, string>, is: ReadonlyMap<
 /** The variables of the env files that people know by another name, which is their key in cluster.yaml. */
 const KEYS_BY_VARIABLE: ReadonlyMap<string, string> = new Map([
   ['DEFAULT_REPLICATION_NUM', 'default_replication_num'],
+  ['FE_HEAP_MIB', 'heap'],
+  ['BE_MEM_LIMIT', 'mem_limit'],
   ['BE_STORAGE_ROOT_PATH', 'be.storage'],
   ['BE_STORAGE_PATHS', 'be.storage'],
 ]);
 
-function changeOf(variable: string, was: string | undefined, is: string | undefined): string {
+/** Bytes in the unit of the variables that hold a size as a bare number. */
+const UNITS_BY_VARIABLE: Readonly<Record<string, number>> = { FE_HEAP_MIB: 2 ** 20, BE_MEM_LIMIT: 1 };
+
+/** Returns a size as cluster.yaml would have it. It is not rounded to G, so that a small change still shows. */
+function withUnit(variable: string, value: string | undefined): string | undefined {
+  const mib = ((UNITS_BY_VARIABLE[variable] ?? Number.NaN) * Number(value || Number.NaN)) / 2 ** 20;
+  if (!Number.isInteger(mib)) return value;
+  return mib % 1024 === 0 ? `${mib / 1024}G` : `${mib}M`;
+}
+
+function changeOf(variable: string, before: string | undefined, after: string | undefined): string {
+  const [was, is] = [withUnit(variable, before), withUnit(variable, after)];
   const name = KEYS_BY_VARIABLE.get(variable) ?? variable;
   // These values are paths inside the container, which nobody has written.
   if (name === 'be.storage') return `a change to ${name}`;

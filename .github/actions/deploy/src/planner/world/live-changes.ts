@@ -35,26 +35,42 @@ export function findLiveSettingChanges(
       const [before, after] = [deployedText(host.address, path), declaredText(host.address, path)];
       if (from === undefined || before === undefined || after === undefined) continue;
       if (from === digest && settings_being_changed.length === 0) continue;
-      const settings = diffLiveSettings(kind, version, {
-        deployedConfText: before,
-        declaredConfText: after,
-        settingsBeingChanged: settings_being_changed,
-      });
-      const names = new Set(Object.keys(settings));
-      if (names.size === 0) continue;
+      const envPath = `${name}.env`;
+      const [oldEnv = '', env = ''] = [deployedText(host.address, envPath), declaredText(host.address, envPath)];
+      const diff = (deployedConfText: string, declaredConfText: string) =>
+        diffLiveSettings(kind, version, {
+          deployedConfText,
+          declaredConfText,
+          settingsBeingChanged: settings_being_changed,
+        });
+      const [was, is] = [withVariables(before, oldEnv), withVariables(after, env)];
+      const settings = diff(was, is);
+      const names = Object.keys(settings);
+      if (names.length === 0) continue;
+      const lines = parseCompiledConf(after, {});
+      const variableOfSetting = (one: string) => /^\$\{(\w+)\}$/.exec(lines.get(one) ?? '')?.[1];
+      const variables = names.flatMap(one => variableOfSetting(one) ?? []);
       const texts = new Map(host.files.map(file => [file.path, declaredText(host.address, file.path) ?? '']));
-      const isOf = (one: string, text: string) => {
-        const all = digestInputsFromHostFolder(host, name, new Map([...texts, [path, text]]), shared);
+      const isOf = (one: string, confText: string, envText: string) => {
+        const all = digestInputsFromHostFolder(
+          host,
+          name,
+          new Map([...texts, [path, confText], [envPath, envText]]),
+          shared,
+        );
         return isContainerDigestCurrent(one, all, version, recordedDigests.get(`${host.address} ${name}`) ?? []);
       };
       // The change is live only if putting the old values back gives exactly the container's digest.
-      if (!isOf(digest, after) || !isOf(from, withOld(after, before, names))) continue;
-      const deployed = diffLiveSettings(kind, version, {
-        deployedConfText: after,
-        declaredConfText: before,
-        settingsBeingChanged: settings_being_changed,
-      });
-      found[key] = { from_digest: from, to_digest: digest, conf_path: path, settings, rollback_values: deployed };
+      const oldLines = withOld(after, before, new Set(names.filter(one => variableOfSetting(one) === undefined)));
+      if (!isOf(digest, after, env) || !isOf(from, oldLines, withOldVariables(env, oldEnv, variables))) continue;
+      found[key] = {
+        from_digest: from,
+        to_digest: digest,
+        conf_path: path,
+        ...(variables.length > 0 && { env_path: envPath }),
+        settings,
+        rollback_values: diff(is, was),
+      };
     }
   }
   const isForAll = sameOnAllFrontendsPredicate(desired, declaredText);
@@ -62,6 +78,20 @@ export function findLiveSettingChanges(
     Object.entries(found).filter(
       ([key, { settings }]) => !key.endsWith('/starrocks-fe') || Object.entries(settings).every(isForAll),
     ),
+  );
+}
+
+const variablesIn = (env: string): Record<string, string> => Object.fromEntries(parseCompiledConf(env, {}));
+
+/** Returns the lines of a conf file with the values that StarRocks fills in from the node's env file. */
+const withVariables = (conf: string, env: string): string =>
+  [...parseCompiledConf(conf, variablesIn(env))].map(([name, value]) => `${name} = ${value}`).join('\n');
+
+/** Returns the env file `text` with the named variables put back to their values in `old`. */
+function withOldVariables(text: string, old: string, names: readonly string[]): string {
+  const values = variablesIn(old);
+  return text.replace(/^(\w+)=.*$/gm, (line, name: string) =>
+    names.includes(name) ? `${name}=${values[name]}` : line,
   );
 }
 
@@ -78,7 +108,10 @@ export function sameOnAllFrontendsPredicate(
 ): (setting: readonly [name: string, value: string]) => boolean {
   const frontends = hosts.filter(({ fe }) => fe !== null);
   const values = frontends.map(host =>
-    parseCompiledConf(declaredText(host.address, confPath(host, 'starrocks-fe')) ?? '', {}),
+    parseCompiledConf(
+      declaredText(host.address, confPath(host, 'starrocks-fe')) ?? '',
+      variablesIn(declaredText(host.address, 'starrocks-fe.env') ?? ''),
+    ),
   );
   return ([name, value]) => values.every(of => shownAs('fe', name, of.get(name), version) === value);
 }

@@ -13,7 +13,9 @@ import {
   observedReleases,
   readOnlyView,
 } from './cluster-view.ts';
+import type { ConfTexts, RunningSetting } from './conf-sources.ts';
 import { confValueEqualsReportedValue, parseCompiledConf, toConfSyntax } from './conf-values.ts';
+import { editedSettingNames, handEditsInForce } from './hand-edits.ts';
 import {
   confPath,
   type MachineFileReader,
@@ -28,6 +30,9 @@ export function settingDriftOfNode({ setting_drift_by_node }: World, key: string
   const drift = setting_drift_by_node?.[key];
   return drift?.known === true ? drift.value : [];
 }
+
+export const handEditsOfNode = (world: World, key: string): readonly SettingDrift[] =>
+  settingDriftOfNode(world, key).filter(({ is_hand_edit }) => is_hand_edit === true);
 
 /** Returns the world in which the node with this key has these settings as declared. */
 export function withSettingDriftCleared(world: World, key: string, names: readonly string[]): World {
@@ -89,35 +94,19 @@ export function describeNodes(nodes: readonly ClusterNode[]): string {
   return nodes.length === 1 ? `the ${kind} on ${hosts}` : `${plural(nodes.length, kind)} (${hosts})`;
 }
 
-/** A setting with the value that the running node reports. */
-export interface RunningSetting {
-  readonly name: string;
-  /** Older names, which a conf file may use. */
-  readonly aliases: readonly string[];
-  readonly value: string;
-  /** The setting's default value. Only BEs report it. */
-  readonly defaultValue?: string;
-  /** The setting cannot change at runtime, so it cannot drift. Only FEs report such settings. */
-  readonly isImmutable?: true;
-}
-
 /** The runtime settings that each node reports, by `address/service`. */
 export type RunningSettings = Readonly<Record<string, KnownOrUnknown<readonly RunningSetting[]>>>;
-
-/** The files of each machine: as cluster.yaml declares them, and as the machine has them. */
-export interface ConfTexts {
-  readonly declaredText: MachineFileReader;
-  readonly deployedText: MachineFileReader;
-}
 
 /** Returns the text of the node's conf file; '' if it is unknown. */
 export const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader): string =>
   texts(host.address, confPath(host, service.name)) ?? '';
 
-/** Returns the names of the settings in the compiled conf files of all BEs. */
-export const declaredBeSettingNames = (desired: ClusterJson, world: World, { declaredText }: ConfTexts): string[] => {
-  const texts = new Set(readOnlyView(desired, world).backends.map(node => confOf(node, declaredText)));
-  return [...new Set([...texts].flatMap(text => [...parseCompiledConf(text, {}).keys()]))];
+/** Returns the names of the settings in the compiled conf files of all BEs, and of the edited ones. */
+export const declaredBeSettingNames = (desired: ClusterJson, world: World, texts: ConfTexts): string[] => {
+  const { backends } = readOnlyView(desired, world);
+  const declared = new Set(backends.map(node => confOf(node, texts.declaredText)));
+  const edited = backends.flatMap(node => editedSettingNames(node, world, texts));
+  return [...new Set([...[...declared].flatMap(text => [...parseCompiledConf(text, {}).keys()]), ...edited])];
 };
 
 /** Compares the values of the running nodes with their declared conf files. */
@@ -136,11 +125,15 @@ export function findSettingDrift(
   const held: readonly string[] = isHeld ? UPGRADE_SETTING_NAMES : [];
   const found = [...v.frontends, ...v.backends].flatMap((node): [string, KnownOrUnknown<readonly SettingDrift[]>][] => {
     const shown = running[node.key];
-    if (shown === undefined || node.container === null) return [];
-    if (!shown.known) return [[node.key, shown]];
+    if (node.container === null) return [];
+    const settings = shown?.known === true ? shown.value : [];
+    const edits = handEditsInForce({ desired, world, texts }, node, settings);
+    if (edits.length === 0 && shown?.known !== true) return shown === undefined ? [] : [[node.key, shown]];
     const compare = comparer(desired, node, texts);
-    const drift = shown.value
-      .flatMap(setting => (setting.isImmutable || held.includes(setting.name) ? [] : compare(setting)))
+    const skipped = [...held, ...edits.map(({ name }) => name)];
+    const drift = settings
+      .flatMap(setting => (setting.isImmutable || skipped.includes(setting.name) ? [] : compare(setting)))
+      .concat(edits)
       .map(({ value_to_send, ...one }) =>
         value_to_send === undefined || (node.service.kind === 'fe' && !isForAll([one.name, value_to_send]))
           ? one

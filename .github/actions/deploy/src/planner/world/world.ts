@@ -40,6 +40,8 @@ export interface World {
    * forgets them when the node stops. Nodes without such differences are left out.
    */
   readonly setting_drift_by_node?: Readonly<Record<string, KnownOrUnknown<readonly SettingDrift[]>>>;
+  /** The conf and env files that a person has edited, by `address/service`. Absent if there are none. */
+  readonly edited_files_by_node?: Readonly<Record<string, readonly EditedFile[]>>;
   /** The planned change of each node's share of its machine's memory, by `address/service`. */
   readonly memory_changes_by_node?: Readonly<Record<string, MemoryChange>>;
   /** Read only when a decision depends on it, and forgotten after each step: no stop rests on an older reading. */
@@ -115,6 +117,8 @@ export interface LiveSettingChange {
   readonly to_digest: string;
   /** Path of the conf file that has the changed settings. */
   readonly conf_path: string;
+  /** Path of the env file, if the conf file takes a changed value from there. */
+  readonly env_path?: string;
   /** The new value of each changed setting, by name. */
   readonly settings: Readonly<Record<string, string>>;
   /** Their values by the conf file on the machine, or their defaults. One that no running node can take is left out. */
@@ -134,6 +138,14 @@ export interface SettingDrift {
   readonly value_to_send?: string;
   /** The value differs only from our table of defaults, and the FE cannot tell whether somebody has set it. */
   readonly may_be_default?: true;
+  /** The value comes from a line that a person has edited on the machine. */
+  readonly is_hand_edit?: true;
+}
+
+export interface EditedFile {
+  readonly path: string;
+  /** The container has started since the last write to the file. */
+  readonly predates_start: boolean;
 }
 
 export interface MemoryChange {

@@ -1,6 +1,6 @@
 import { DeployError } from '../../base/error.ts';
 import { groupBy } from '../../base/group-by.ts';
-import type { RunningSetting } from '../../planner/world/setting-drift.ts';
+import type { RunningSetting } from '../../planner/world/conf-sources.ts';
 import { type SettingsOverriddenForUpgrade, UPGRADE_SETTING_NAMES } from '../../planner/world/upgrade-overrides.ts';
 import type { SqlConnection } from './client.ts';
 import { UNSUPPORTED_RELEASE_HINT } from './rows.ts';

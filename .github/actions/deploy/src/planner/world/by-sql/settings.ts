@@ -11,7 +11,7 @@ import { confPath } from '../live-changes.ts';
 import { isServing } from '../node-state.ts';
 import type { Container } from '../observed-machine.ts';
 import { nodeHostAndPort } from '../placement.ts';
-import { settingDriftOfNode, withSettingDriftCleared } from '../setting-drift.ts';
+import { handEditsOfNode, settingDriftOfNode, withSettingDriftCleared } from '../setting-drift.ts';
 import { type LiveSettingChange, nodeKey, type World } from '../world.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 
@@ -108,6 +108,8 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
   const change = changeOf(v, node);
   // A node that differs in more than live settings restarts instead.
   if (container === null || (change === null && !isContainerUpToDate(node))) return null;
+  // The new conf file would replace the only record of such an edit.
+  if (handEditsOfNode(v.world, key).some(({ value_to_send }) => value_to_send === undefined)) return null;
   const drift = settingDriftOfNode(v.world, key).flatMap(({ value_to_send, ...one }) =>
     value_to_send === undefined ? [] : [{ ...one, value_to_send }],
   );
@@ -118,10 +120,12 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
   if (Object.keys(values).length === 0 || !canChangeSettingsLive(v, node)) return null;
   const [path, expects, digest] = [change?.conf_path ?? confPath(host, service.name), container.digest, service.digest];
   const again = Object.entries(change?.settings ?? {}).filter(([name]) => drift.every(one => one.name !== name));
+  const envPaths = change?.env_path === undefined || isContainerUpToDate(node) ? [] : [change.env_path];
+  const texts = [path, ...envPaths].flatMap(one => v.world.change_texts_by_conf?.[`${host.address}/${one}`] ?? []);
   const reasons = [
     ...(isContainerUpToDate(node)
       ? again.map(([name, value]) => `${name} = ${value} again`)
-      : [v.world.change_texts_by_conf?.[`${host.address}/${path}`] ?? `${path} differs`]),
+      : [texts.join(', ') || `${path} differs`]),
     ...drift.map(({ name, running_value, expected_value }) => `${name} ${running_value} → ${expected_value}`),
   ];
   const process = {
@@ -144,7 +148,13 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
       digest,
       ...(change?.rollback_values !== undefined && { rollback_values: change.rollback_values }),
     },
-    operationsAfter: [{ kind: 'settle', ...process, digest, conf_path: path }],
+    operationsAfter: [
+      // A container must not count for the new digest while a restart would bring the old value back.
+      ...envPaths.map(
+        one => ({ kind: 'refresh', host: host.address, digest: host.digest, only_paths: [one] }) as const,
+      ),
+      { kind: 'settle', ...process, digest, conf_path: path },
+    ],
   };
 }
 

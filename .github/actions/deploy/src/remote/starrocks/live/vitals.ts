@@ -2,9 +2,9 @@ import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#c
 import { DOES_NOT_APPLY } from '#compiler/health/health-check.ts';
 import { healthMetricNames } from '#compiler/health/health-checks.ts';
 import { type BeNode, type ClusterView, readOnlyView } from '../../../planner/world/cluster-view.ts';
+import type { ConfTexts } from '../../../planner/world/conf-sources.ts';
 import { declaredConfKeys, servesTls, shouldListConnections } from '../../../planner/world/health/vitals.ts';
 import { isContainerRunning } from '../../../planner/world/node-state.ts';
-import type { ConfTexts } from '../../../planner/world/setting-drift.ts';
 import type { NodeVitals, World } from '../../../planner/world/world.ts';
 import { queryFeOrFailureReason } from '../cluster-state.ts';
 import { readCertificateExpiry } from '../read-certificate.ts';
