@@ -9,7 +9,7 @@ import { CHANGE_MARK, type Declaration, type DeclaredMachine, USUAL_FOLDERS } fr
 import { type LabDay, recipeOf } from './lab-days.ts';
 
 /** Without these, StarRocks lets minutes or hours pass before it repairs tablets, or erases a view's old partitions. */
-const QUICK_REPAIR = {
+export const QUICK_REPAIR = {
   fe_conf: {
     ...RECOVERY_DEFAULTS.fe_conf,
     tablet_sched_colocate_balance_wait_system_stable_time_s: '5',

@@ -75,14 +75,19 @@ export class WritingClient {
   #isOver = true;
   #writing = Promise.resolve();
 
-  private constructor(frontends: readonly Reachable[], password: string) {
+  private constructor(frontends: readonly Reachable[], login: Omit<Login, 'limitMs'>) {
     this.#frontends = frontends;
-    this.#login = { password, limitMs: patience(4000) };
+    this.#login = { ...login, limitMs: patience(4000) };
   }
 
   /** Resolves when each table has a row. @param frontends machines that may have an FE, now or later */
-  static async begin(frontends: readonly Reachable[], password = '', schema: Schema = {}): Promise<WritingClient> {
-    const client = new WritingClient(frontends, password);
+  static async begin(
+    frontends: readonly Reachable[],
+    password = '',
+    schema: Schema = {},
+    transport: Pick<Login, 'tls'> = {},
+  ): Promise<WritingClient> {
+    const client = new WritingClient(frontends, { password, ...transport });
     // A tablet has at most one replica on a machine. On object storage, there are no BEs.
     const machines = new Set((await client.#insist('SHOW BACKENDS')).map(row => row['IP'])).size;
     const { tables = PLAIN_TABLES, replicas = Math.min(3, machines) || 1 } = schema;

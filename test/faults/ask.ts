@@ -8,6 +8,7 @@ export interface Login {
   readonly password?: string;
   /** For the connection, and again for the statement. */
   readonly limitMs: number;
+  readonly tls?: boolean;
   /** A statement that prepares the session. */
   readonly setUp?: string;
 }
@@ -16,7 +17,7 @@ export interface Login {
 export async function query(
   host: string,
   sql: string,
-  { user = 'root', password = '', limitMs, setUp }: Login,
+  { user = 'root', password = '', limitMs, tls = false, setUp }: Login,
 ): Promise<Row[]> {
   const connection = await createConnection({
     host,
@@ -25,6 +26,8 @@ export async function query(
     password,
     connectTimeout: limitMs,
     maxPreparedStatements: 1,
+    // The tests make their own certificates.
+    ...(tls && { ssl: { rejectUnauthorized: false } }),
     // The stand-in gives every column the type of a text.
     typeCast: field => field.string() ?? 'NULL',
   });

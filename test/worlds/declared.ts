@@ -254,6 +254,26 @@ function edited(draft: Draft, edit: Edit): Draft {
       return { ...draft, edit_log_port: 9011 };
     case 'query-port-moved':
       return { ...draft, query_port: MOVED_QUERY_PORT };
+    case 'master-replaced':
+      return {
+        ...draft,
+        hosts: [
+          ...draft.hosts.map((host, at) => (at === draft.master ? null : host)),
+          draft.hosts[draft.master] ?? null,
+        ],
+        master: draft.hosts.length,
+      };
+    case 'frontends-moved': {
+      const moving = draft.hosts.flatMap((host, at) => (host?.fe == null ? [] : { at, fe: host.fe }));
+      return {
+        ...draft,
+        hosts: [
+          ...draft.hosts.map(host => (host === null || host.be === 0 ? null : { ...host, fe: null })),
+          ...moving.map(({ fe }) => drafted({ fe, be: 0, rack: 0 })),
+        ],
+        master: draft.hosts.length + moving.findIndex(({ at }) => at === draft.master),
+      };
+    }
     case 'machines-replaced':
       return {
         ...draft,

@@ -42,7 +42,9 @@ export type Edit =
   | { readonly kind: 'replication'; readonly to: number }
   | { readonly kind: 'fe-port-moved' }
   /** Only bad days draw these: the model of the other worlds cannot ask an FE at the wrong port, or a former machine. */
-  | { readonly kind: 'query-port-moved' | 'machines-replaced' };
+  | { readonly kind: 'query-port-moved' | 'machines-replaced' }
+  /** Only ordinary days draw these. All FEs move to machines of their own, or a new machine replaces `master_host`. */
+  | { readonly kind: 'frontends-moved' | 'master-replaced' };
 
 /** Damage to the running cluster before anybody observes it. `at` chooses among the possible places. */
 export interface Damage {

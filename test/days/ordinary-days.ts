@@ -1,0 +1,188 @@
+/** Draws ordinary days: a healthy cluster, and a valid change of it. Nothing fails on such a day. */
+
+import { isDeepStrictEqual } from 'node:util';
+import fc from 'fast-check';
+import { compile } from '#compiler/compile.ts';
+import { type Draft, drafts, withEdits } from '../worlds/declared.ts';
+import { CALM_DAY, THREE_MACHINES } from '../worlds/operator/bad-days.ts';
+import { type Edit, type HostRecipe, recipe } from '../worlds/recipe.ts';
+import { recipeOf } from './lab-days.ts';
+import { ordinaryClusterYaml, replicasOf, type Stage } from './ordinary-yaml.ts';
+
+/** Each feature, with the number of days of which one has it. */
+const RARITY_BY_FEATURE = {
+  password: 2,
+  'deploy user': 4,
+  'host names': 2,
+  TLS: 2,
+  racks: 2,
+  proxy: 2,
+  monitoring: 2,
+  bastion: 2,
+  sudo: 2,
+  maintenance: 4,
+  'object storage': 4,
+} as const;
+
+export type Feature = keyof typeof RARITY_BY_FEATURE;
+export const FEATURES = Object.keys(RARITY_BY_FEATURE) as Feature[];
+
+/** No deploy may carry out the last four, and the review must say so. */
+export const EDIT_KINDS = [
+  ...(['frontends-moved', 'conf', 'host-added', 'master-replaced', 'role-changed', 'replication'] as const),
+  ...(['host-removed', 'release', 'fe-removed', 'data-moved', 'address-changed', 'be-added', 'location'] as const),
+  ...(['fe-added', 'metadata-moved', 'be-removed', 'master-moved', 'disk-added'] as const),
+  ...(['machines-replaced', 'be-port-moved', 'fe-port-moved', 'query-port-moved'] as const),
+] satisfies Edit['kind'][];
+
+type EditKind = (typeof EDIT_KINDS)[number];
+const SOUND_KINDS = EDIT_KINDS.slice(0, -4);
+
+/** Compute nodes have no storage folders, and tables on object storage have no replicas. */
+const NOT_ON_OBJECT_STORAGE: readonly EditKind[] = ['replication', 'data-moved', 'disk-added', 'location'];
+
+export interface OrdinaryDay {
+  readonly hosts: readonly HostRecipe[];
+  readonly replication: number;
+  readonly allow_outage: boolean;
+  readonly features: readonly Feature[];
+  readonly edits: readonly Edit[];
+  /** A `conf` edit changes a line that a running node can take. */
+  readonly live: boolean;
+  /** The lines of `hosts` are sorted by these numbers, of which each machine has one. */
+  readonly lines: readonly number[];
+  /** Chooses the follower that leads. */
+  readonly leader: number;
+  /** Chooses the machine in maintenance. */
+  readonly resting: number;
+}
+
+/** What the images of a run allow. */
+export interface Offer {
+  readonly hasNextRelease: boolean;
+  readonly hasObjectStorage: boolean;
+}
+
+const MOST_MACHINES = { before: 6, ofTheDay: 9 };
+const at = fc.nat({ max: 11 });
+
+const machine: fc.Arbitrary<HostRecipe> = fc.record({
+  fe: fc.constantFrom('follower' as const, null, null, 'observer' as const),
+  be: fc.constantFrom(1, 1, 0),
+  rack: fc.integer({ min: 1, max: 3 }),
+});
+
+function editOf(kind: EditKind): fc.Arbitrary<Edit> {
+  switch (kind) {
+    case 'conf':
+      return fc.record({ kind: fc.constant(kind), of: fc.constantFrom('fe', 'be'), at, everywhere: fc.boolean() });
+    case 'host-added':
+      return machine.map(host => ({ kind, host }));
+    case 'release':
+      return fc.constant({ kind, by: 1 });
+    case 'replication':
+      return fc.integer({ min: 1, max: 3 }).map(to => ({ kind, to }));
+    case 'location':
+      return at.map(place => ({ kind, at: place, rack: 4 }));
+    default:
+      return at.map(place => ({ kind, at: place }));
+  }
+}
+
+/** A cluster of the simulator's worlds in the size of a lab. Half of them begin with the usual three machines. */
+const dayWith = (first: EditKind, others: readonly EditKind[], features: readonly Feature[]) =>
+  fc
+    .record({
+      recipe,
+      isUsual: fc.boolean(),
+      edits: fc.tuple(editOf(first), fc.array(fc.oneof(...others.map(editOf)), { maxLength: 2 })),
+      lines: fc.array(fc.nat({ max: 99 }), { minLength: MOST_MACHINES.ofTheDay, maxLength: MOST_MACHINES.ofTheDay }),
+      leader: at,
+      resting: at,
+    })
+    .map(({ recipe: { hosts, replication, allow_outage, live }, isUsual, edits, ...drawn }): OrdinaryDay => {
+      const machines = (isUsual ? [...THREE_MACHINES, ...hosts.slice(4)] : hosts)
+        .filter(({ fe, be }) => fe !== null || be > 0)
+        .slice(0, MOST_MACHINES.before)
+        .map(({ fe, be }, index) => ({ fe, be: Math.min(be, 1), rack: (index % 3) + 1 }));
+      const racked = <Host extends HostRecipe>(host: Host) =>
+        features.includes('racks') ? host : { ...host, rack: 0 };
+      return {
+        hosts: machines.map(racked),
+        replication: Math.min(replication, 3),
+        allow_outage,
+        features,
+        edits: edits.flat().map(edit => (edit.kind === 'host-added' ? { ...edit, host: racked(edit.host) } : edit)),
+        live,
+        ...drawn,
+      };
+    });
+
+/** Returns cluster.yaml in the morning, and after each edit. */
+export function draftsOf({ hosts, replication, edits }: OrdinaryDay): [Draft, ...Draft[]] {
+  const { was } = drafts(recipeOf({ ...CALM_DAY, hosts, replication, release: 0 }));
+  return [was, ...edits.map((_, index) => withEdits(was, edits.slice(0, index + 1)))];
+}
+
+/**
+ * The same seed gives the same days, and a higher count only adds days. The first edits go through all kinds in turn,
+ * and each kind meets each feature within four turns.
+ */
+export function drawOrdinaryDays(seed: number, count: number, offer: Offer): OrdinaryDay[] {
+  const kinds = EDIT_KINDS.filter(kind => kind !== 'release' || offer.hasNextRelease);
+  const phases = fc.sample(fc.nat({ max: 3 }), { seed, numRuns: kinds.length * FEATURES.length, unbiased: true });
+  const seeds = fc.sample(fc.nat(), { seed, numRuns: count, unbiased: true });
+  return seeds.map((own, index) => {
+    const [turn, place] = [Math.floor(index / kinds.length), index % kinds.length];
+    const first = kinds[place] ?? 'conf';
+    const drawn = FEATURES.filter(
+      (feature, number) => (turn + (phases[place * FEATURES.length + number] ?? 0)) % RARITY_BY_FEATURE[feature] === 0,
+    );
+    const isShared =
+      drawn.includes('object storage') && offer.hasObjectStorage && !NOT_ON_OBJECT_STORAGE.includes(first);
+    const features = drawn.filter(feature => feature !== 'object storage' || isShared);
+    const others = SOUND_KINDS.filter(
+      kind => kinds.includes(kind) && !(isShared && NOT_ON_OBJECT_STORAGE.includes(kind)),
+    );
+    const validAmong = (numRuns: number) =>
+      fc.sample(dayWith(first, others, features), { seed: own, numRuns, unbiased: true }).find(isValid);
+    const day = validAmong(10) ?? validAmong(400);
+    if (day === undefined) throw new Error(`No valid day has the edit ${first} and ${features.join(', ')}.`);
+    return day;
+  });
+}
+
+const PAPER_STAGE: Stage = {
+  machines: Array.from({ length: MOST_MACHINES.ofTheDay + 1 }, (_, index) => ({
+    address: `10.0.0.${index + 1}`,
+    name: `host-${index + 1}`,
+    entry: { ssh: {} },
+  })),
+  releases: ['4.1.8', '4.1.9'],
+  s3Endpoint: 'http://10.0.0.100:9000',
+};
+
+/** Each edit changes the file, each file compiles, and enough BEs stay for the tables. */
+function isValid(day: OrdinaryDay): boolean {
+  const all = draftsOf(day);
+  const [was, now = was] = [all[0], all.at(-1)];
+  const backends = ({ hosts }: Draft): number[] => hosts.map(host => host?.be ?? 0);
+  const staying = backends(now).reduce((sum, count) => sum + count, 0);
+  if (now.hosts.length > MOST_MACHINES.ofTheDay || now.release > 1) return false;
+  if (all.some(draft => Math.max(...backends(draft)) !== 1) || staying < replicasOf(day, was)) return false;
+  const texts = all.map(draft => ordinaryClusterYaml(day, draft, PAPER_STAGE));
+  if (new Set(texts).size < texts.length) return false;
+  // A machine in maintenance takes no change, and leaves enough others to work with.
+  const resting = restingMachineOf(day);
+  if (day.features.includes('maintenance') && (resting === null || !keepsMachine(day, was, now, resting))) return false;
+  return [texts[0], texts.at(-1)].every(
+    text => compile({ file: 'cluster.yaml', text: text ?? '', previous: null }).files !== null,
+  );
+}
+
+const keepsMachine = ({ edits }: OrdinaryDay, was: Draft, now: Draft, index: number): boolean =>
+  edits[0]?.kind === 'machines-replaced' || isDeepStrictEqual(was.hosts[index], now.hosts[index]);
+
+/** Returns the index of the machine that is in maintenance all day; null if there is none. It is never the first. */
+export const restingMachineOf = ({ features, hosts, resting }: OrdinaryDay): number | null =>
+  features.includes('maintenance') && hosts.length > 1 ? 1 + (resting % (hosts.length - 1)) : null;
