@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { addressOf } from '../process/host-names.ts';
 import { scaled } from '../process/pace.ts';
 import type { HttpAnswer } from '../wire/http-request.ts';
 import { codeOf } from '../wire/json-lines.ts';
@@ -54,7 +55,7 @@ async function send(
   const endpoint = params['aws.s3.endpoint'] || 'amazonaws.com';
   const { hostname, port } = new URL(/^https?:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`);
   if (isIP(hostname) === 0) throw new Error(`${hostname}: Name or service not known`);
-  if (!isNear(hostname, fe.me.host)) throw new Error('Connect timed out');
+  if (!isNear(hostname, addressOf(fe.me.host))) throw new Error('Connect timed out');
   const target = { host: hostname, port: Number(port || 80), from: fe.me.host };
   try {
     return await askS3(target, method, object, limitMs, body);

@@ -40,3 +40,8 @@ test('a busy lock, an election, a timeout and a closed connection are transient 
     false,
   ]);
 });
+
+test('a bucket that the leader cannot reach is no missing leader', () => {
+  const text = "Storage volume accessibility check failed. storage volume: 'default_volume', error: Connect timed out";
+  expect(classifySqlError(text)).toBe('refused');
+});

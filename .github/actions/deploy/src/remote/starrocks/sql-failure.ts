@@ -31,6 +31,8 @@ export type SqlFailureKind =
  * SystemInfoService, SystemHandler) and from answers of real FEs.
  */
 const FAULT_PATTERNS: readonly (readonly [SqlFailureKind, RegExp])[] = [
+  // This text quotes the error of the object storage, such as a timeout, which says nothing of the FEs.
+  ['refused', /storage volume accessibility check failed/i],
   ['access-denied', /access denied for user/i],
   ['plain-text', /insecure transport/i],
   ['connection-limit', /\bReach (?:cluster-wide|user-level\b.*) connection limit/],
