@@ -49,7 +49,7 @@ describe('shrinking from three followers to one', () => {
     const [first] = plannedSteps(fewer, led).filter(({ service }) => service === 'starrocks-fe');
     expect(first && [first.host, kinds(first)]).toEqual(['10.0.0.3', ['replaceLeader']]);
     expect([postponed, rowsOf(worldAfter).frontends.map(({ host }) => host)]).toEqual([[], ['10.0.0.1']]);
-    expect(rolloutDangers(fewer, led, waves).join()).not.toContain('Writes');
+    expect(rolloutDangers(fewer, led, waves).join()).not.toContain('becomes the leader');
     expect(
       exploreStates(fewer, led, everything, { maxFaults: 1, maxStates: 9000, safetyOnly: true }).counterexample,
     ).toBeNull();
@@ -72,7 +72,7 @@ describe('shrinking from three followers to one', () => {
   });
 });
 
-it('the only FE moves in one run, and the plan warns that writes fail while the old leader restarts', () => {
+it('the only FE moves in one run, and the plan warns of the pause while the old leader restarts', () => {
   const moved = cluster([none, {}, none], { master_host: '10.0.0.2' });
   const before = becomes(moved, one);
   const { waves, postponed, worldAfter } = makePlan(moved, before, everything);

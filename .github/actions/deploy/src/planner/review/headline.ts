@@ -155,7 +155,7 @@ const leaderReplacements = (steps: readonly Step[]): string[] =>
   steps.flatMap(({ host, operations, gates }) =>
     (gates.some(({ kind }) => kind === 'both-vote') ? operations : []).flatMap(one =>
       one.kind === 'sql' && one.statement.kind === 'replaceLeader'
-        ? `The FE on ${host} restarts when ${one.statement.host} becomes the leader. Writes and DDL fail until it is back.`
+        ? `The FE on ${host} restarts when ${one.statement.host} becomes the leader. The cluster does not answer until it is back.`
         : [],
     ),
   );
