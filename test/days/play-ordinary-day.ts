@@ -14,7 +14,7 @@ import { WritingClient } from '../e2e/writing-client.ts';
 import { query, type Row } from '../faults/ask.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
-import { patience } from '../lab/real-images.ts';
+import { isReal, patience } from '../lab/real-images.ts';
 import { importReleases, importStarRocks } from '../lab/starrocks-images.ts';
 import { importProxies, importTools } from '../lab/tool-images.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
@@ -84,6 +84,7 @@ class PlayedDay {
     const now = later.at(-1) ?? was;
     await this.#prepareMachines(now);
     const client = await this.#buildCluster(was);
+    if (!isReal) await this.#lowerReplicasOfSample(was, now);
     const [before, base] = [await this.#look(), await this.#compiledFiles()];
 
     this.#write(now, restingMachineOf(day), 'after.yaml');
@@ -137,6 +138,14 @@ class PlayedDay {
     this.#write(was, resting, 'before.yaml');
     project.commit('a machine goes into maintenance');
     return this.#client;
+  }
+
+  /** The stand-in's own tables have three replicas whatever the default is, and would keep a BE from leaving. */
+  async #lowerReplicasOfSample(was: Draft, now: Draft): Promise<void> {
+    const backendsIn = ({ hosts }: Draft): number => hosts.filter(host => host?.be).length;
+    if (this.#day.features.includes('object storage') || backendsIn(now) >= Math.min(3, backendsIn(was))) return;
+    const replicas = `("replication_num" = "${replicasOf(this.#day, was)}")`;
+    await this.#sql(this.#cluster.host(0), `ALTER TABLE \`shop\`.\`orders\` MODIFY PARTITION (*) SET ${replicas}`);
   }
 
   async #electLeader({ hosts }: Draft): Promise<void> {
