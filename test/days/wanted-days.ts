@@ -10,4 +10,5 @@ export interface WantedDays {
 
 export const DAYS_VARIABLE = 'LAB_DAYS';
 export const DAYS_FILE = 'test/days/days.lab.test.ts';
+export const ORDINARY_DAYS_FILE = 'test/days/ordinary-days.lab.test.ts';
 export const SUMMARY_FILE = 'summary.txt';

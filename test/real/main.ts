@@ -13,7 +13,7 @@ import { parseArgs } from 'node:util';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { RECOMMENDED_RELEASE, seriesOf } from '#compiler/releases/release-table.ts';
 import { RECORDED_RELEASE } from '../contract/record.ts';
-import { DAYS_FILE, DAYS_VARIABLE, SUMMARY_FILE, type WantedDays } from '../days/wanted-days.ts';
+import { DAYS_FILE, DAYS_VARIABLE, ORDINARY_DAYS_FILE, SUMMARY_FILE, type WantedDays } from '../days/wanted-days.ts';
 import { labAvailable, labRoot } from '../lab/available.ts';
 import { REAL_RUN_VARIABLE, type RealRun } from '../lab/real-images.ts';
 import { KINDS } from '../lab/starrocks-images.ts';
@@ -32,6 +32,7 @@ const { values, positionals } = parseArgs({
     runs: text,
     day: text,
     'stand-in': { type: 'boolean', default: false },
+    ordinary: { type: 'boolean', default: false },
     bench: { ...text, multiple: true },
     record: { type: 'boolean', default: false },
     'one-machine': { type: 'boolean', default: false },
@@ -47,8 +48,8 @@ function refuse(why: string): never {
 }
 
 const playsDays = positionals.join() === 'days';
-if (!playsDays && (values.seed ?? values.runs ?? values.day ?? values['stand-in']) !== false)
-  refuse('--seed, --runs, --day and --stand-in are only for `days`.');
+if (!playsDays && (values.seed ?? values.runs ?? values.day ?? (values['stand-in'] || values.ordinary)) !== false)
+  refuse('--seed, --runs, --day, --ordinary and --stand-in are only for `days`.');
 
 const report = values.report === undefined ? null : resolve(values.report);
 
@@ -111,9 +112,10 @@ async function wantedDays(): Promise<WantedDays> {
 }
 
 const days = playsDays ? await wantedDays() : null;
+const daysFile = values.ordinary ? ORDINARY_DAYS_FILE : DAYS_FILE;
 const script =
   values.bench === undefined
-    ? ['test:lab', '--', ...(days === null ? [...shard, ...chosenStories().map(fileOf)] : [DAYS_FILE])]
+    ? ['test:lab', '--', ...(days === null ? [...shard, ...chosenStories().map(fileOf)] : [daysFile])]
     : ['bench', '--', ...values.bench];
 const lab = await labAvailable();
 if (!lab.ok) refuse(`No lab can run here: ${lab.why}.`);
