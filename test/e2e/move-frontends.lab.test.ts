@@ -15,7 +15,7 @@ describeInLab('FEs that move to other machines', () => {
   const addressesOf = (hosts: readonly Named[]): string[] => hosts.map(({ address }) => address).sort();
 
   /** Deploys once, and expects these members and no work left. The FEs are on the first lines of `hosts`. */
-  async function deploy(frontends: readonly Named[], backends: readonly Named[]): Promise<void> {
+  async function deploy(frontends: readonly Named[], backends: readonly Named[], more = {}): Promise<void> {
     cluster.declare({
       hosts: [...new Set([...frontends, ...backends])],
       password: true,
@@ -24,7 +24,7 @@ describeInLab('FEs that move to other machines', () => {
         ...(!backends.includes(host) && { be: 'none' }),
       }),
       defaults: { fe_conf: QUICK_TABLET_REPAIR },
-      more: { timeouts: { drain: patience(120_000) / 1000 } },
+      more: { timeouts: { drain: patience(120_000) / 1000 }, ...more },
     });
     const report = await cluster.deploy();
     clusterId ??= report.frontends[0]?.['ClusterId'];
@@ -55,7 +55,8 @@ describeInLab('FEs that move to other machines', () => {
     await deploy(followers.slice(0, 1), hostsAt(1, 2, 3));
   });
 
-  it('the only FE moves, and its machine leaves cluster.yaml', () => deploy(hostsAt(0), hostsAt(1, 2, 3)));
+  it('the only FE moves, and its machine leaves cluster.yaml', () =>
+    deploy(hostsAt(0), hostsAt(1, 2, 3), { allow_outage: true }));
 
   epilogue(() => cluster);
 });

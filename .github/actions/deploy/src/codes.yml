@@ -46,8 +46,8 @@ plan:
       means: "The cluster cannot spare a node now: others are down, or it changed during the run."
       do: "Fix the nodes that the message names, and deploy again."
     E_LEADER:
-      means: "The leader would have to be dropped, which StarRocks cannot do."
-      do: "Keep the leader as a follower, or restart it until an FE that stays leads."
+      means: "The leader cannot be dropped, or has not handed its role over."
+      do: "Deploy again when both FEs run. For `drop`, stop the leader first."
     E_MAINTENANCE:
       means: "`reboot` was asked for a machine with `maintenance: true`."
       do: "Reboot it by hand, or remove that line first."

@@ -19,10 +19,11 @@ describe('the review of a move', () => {
     expect(leftOver(yaml(three), onNewMachines([...only('fe', fresh), ...only('be', three)]))).toEqual([]);
   });
 
-  it("lets the only FE's machine be replaced", () => {
+  it("lets the only FE's machine be replaced once the pause is allowed", () => {
     const backends = only('be', ['192.168.1.31', '192.168.1.32', '192.168.1.33']);
     const base = yaml([...only('fe', ['192.168.1.10']), ...backends]);
-    expect(leftOver(base, onNewMachines([...only('fe', ['192.168.1.20']), ...backends]))).toEqual([]);
+    const head = onNewMachines([...only('fe', ['192.168.1.20']), ...backends]);
+    expect([leftOver(base, head), leftOver(base, `${head}allow_outage: true\n`)]).toEqual([['E_OUTAGE'], []]);
   });
 
   it('refuses to replace all addresses, and shows the hosts of the first of two commits that do it', () => {

@@ -72,8 +72,22 @@ describe('shrinking from three followers to one', () => {
   });
 });
 
+it('the only FE stays a member while cluster.yaml allows no outage, unless StarRocks can transfer its role', () => {
+  const planFor = (version: string) => {
+    const moved = cluster([none, {}, none], { master_host: '10.0.0.2', version });
+    const { postponed, worldAfter } = makePlan(
+      moved,
+      becomes(moved, cluster([{}, none, none], { version })),
+      everything,
+    );
+    return [postponed.map(({ code }) => code), rowsOf(worldAfter).frontends.map(({ host }) => host)];
+  };
+  expect(planFor('4.1.8')).toEqual([['E_OUTAGE'], ['10.0.0.1', '10.0.0.2']]);
+  expect(planFor('4.2.0')).toEqual([[], ['10.0.0.2']]);
+});
+
 it('the only FE moves in one run, and the plan warns of the pause while the old leader restarts', () => {
-  const moved = cluster([none, {}, none], { master_host: '10.0.0.2' });
+  const moved = cluster([none, {}, none], { master_host: '10.0.0.2', allow_outage: true });
   const before = becomes(moved, one);
   const { waves, postponed, worldAfter } = makePlan(moved, before, everything);
   const last = plannedSteps(moved, before).findLast(({ action }) => action === 'remove');

@@ -174,8 +174,8 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
   const world = withLikelyReplicas(withSettings(simulateClusterAtBaseCommit(base, head), sides), head);
   const plan = makePlan(head, world, FULL_DEPLOY);
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
-  // a problem. E_OUTAGE and E_LEADER do not: a person may allow the outage, and another FE may become the leader.
-  const never = plan.postponed.filter(({ code }) => code !== 'E_OUTAGE' && code !== 'E_LEADER');
+  // a problem. E_OUTAGE does not, because a person may allow the outage.
+  const never = plan.postponed.filter(({ code }) => code !== 'E_OUTAGE');
   const problems = [...plan.problems, ...never];
   const postponed = plan.postponed.filter(one => !never.includes(one));
   const impact = availabilityImpactPerWave(head, plan);

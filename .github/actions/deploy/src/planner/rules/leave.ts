@@ -29,6 +29,7 @@ import { qualifiedTableName } from '../world/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { runningLeader } from './leader-first.ts';
 import { backendsStoppedWithoutStorage } from './lost-disks.ts';
+import { OUTAGE_ADVICE, OUTAGE_WITHOUT_MAJORITY } from './outage.ts';
 import { pendingVersionChange, turnOf } from './release-turns.ts';
 import { frontendStopOrder } from './restart-strategies.ts';
 import { postponeChanges, runStepsDecisionOrNull } from './rule.ts';
@@ -137,11 +138,23 @@ function dropSecondOfTwo(
     transfer.length > 0 ? [both] : [both, { kind: 'leader-elsewhere', address: node.host.address }];
   const why = whyAnyGateFails(gates, v);
   if (why !== null) return waitOrPostpone(v, node, why, 'fe_ready', 'taken out');
+  if (restartsLeader(transfer) && !v.desired.allow_outage) return postponeChanges([handoverOutageProblem(node)]);
   const operations = [...transfer, dropStatement(node), ...then.operations];
   return runStepsDecisionOrNull('take one of two followers out', [
     nodeStep(node, then.action, then.reason, operations, gates),
   ]);
 }
+
+const restartsLeader = (operations: readonly Operation[]): boolean =>
+  operations.some(one => one.kind === 'sql' && one.statement.kind === 'replaceLeader');
+
+const handoverOutageProblem = (leader: FeNode): Refusal =>
+  stopProblem(
+    leader,
+    'E_OUTAGE',
+    `The FE on ${leader.host.address} restarts when it hands the leader role over, which causes an outage of ${OUTAGE_WITHOUT_MAJORITY}.`,
+    OUTAGE_ADVICE,
+  );
 
 /**
  * Moves the leader role early if only one follower is to stay, and the old leader has to restart for that. With three
@@ -153,8 +166,7 @@ function handOverToLastFollower(v: ClusterView): PlannerDecision | null {
   if (stays === undefined || more.length > 0 || leader === null || leader === stays) return null;
   const gate: SafetyGate = { kind: 'quorum-without', node: leader.key };
   const operations = leaderReplacementOperations(v, leader);
-  const isDue = operations.some(one => one.kind === 'sql' && one.statement.kind === 'replaceLeader');
-  if (!isDue || !isSelectedAndReachable(leader) || whyGateFails(gate, v) !== null) return null;
+  if (!restartsLeader(operations) || !isSelectedAndReachable(leader) || whyGateFails(gate, v) !== null) return null;
   const reason = `${stays.host.address} takes the leader role over`;
   return runStepsDecisionOrNull('hand the leader role over', [nodeStep(leader, 'restart', reason, operations, [gate])]);
 }
