@@ -36,6 +36,7 @@ class Locks {
           return { locked: true, machine: emptyMachine() };
         },
       }),
+      holdCluster: () => undefined,
       release: async address => {
         if (this.held.get(address) !== run) return;
         this.held.delete(address);

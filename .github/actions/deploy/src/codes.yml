@@ -384,6 +384,9 @@ runs:
     E_LOCKED:
       means: "Another run holds the lock, or has taken over a backup."
       do: "Wait for that run, or cancel it. `npm run repair -- unlock` shows the holder."
+    E_LOCK_LOST:
+      means: "The run no longer holds the locks of a majority of the FE machines, so it changed nothing more."
+      do: "See in `npm run history` who has deployed since, pull their commits, and run it again."
     E_METADATA:
       means: "The FE metadata image could not be saved in a backup, or read from one."
       do: "Fix the reason in the message."

@@ -19,7 +19,7 @@ import type { ClusterStatusRows } from '../planner/world/status-rows.ts';
 import type { World } from '../planner/world/world.ts';
 import { MachineConnections } from '../remote/machine/connections.ts';
 import type { MachineSession } from '../remote/machine/session.ts';
-import { MachineSessions } from '../remote/machine/sessions.ts';
+import { type ClusterLock, MachineSessions } from '../remote/machine/sessions.ts';
 import type { DesiredState } from '../remote/repository/desired-state.ts';
 import type { RunProvenance } from '../remote/repository/provenance.ts';
 import type { SshLoginOptions } from '../remote/ssh/login.ts';
@@ -67,7 +67,8 @@ export class ClusterMachines implements FleetOperations {
     this.#viewOf = world => buildView({ desired: cluster, world, request, progress: EMPTY_RUN_PROGRESS });
     this.#signal = sshOptions.signal;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
-    this.connections = new MachineConnections({ cluster, sshLogin: sshOptions, parallelism });
+    const beforeChange = () => this.#sessions.confirmLocks();
+    this.connections = new MachineConnections({ cluster, sshLogin: sshOptions, parallelism, beforeChange });
     this.#sessions = new MachineSessions(this.connections, {
       cluster,
       filesByHost,
@@ -235,7 +236,16 @@ export class ClusterMachines implements FleetOperations {
     return this.#sessions.release(address);
   }
 
+  holdCluster(lock: ClusterLock): void {
+    this.#sessions.holdCluster(lock);
+  }
+
+  lostLocksError(): Promise<DeployError | null> {
+    return this.#sessions.lostLocksError();
+  }
+
   async releaseAll(): Promise<void> {
+    this.#sessions.holdCluster(null);
     await Promise.all([...this.lockedHosts].map(address => this.release(address)));
   }
 

@@ -9,6 +9,7 @@ import { majority } from '../planner/world/member-rows.ts';
 import type { LockOwner, ObservedMachine } from '../planner/world/observed-machine.ts';
 import type { World } from '../planner/world/world.ts';
 import type { MachineSession } from '../remote/machine/session.ts';
+import type { ClusterLock } from '../remote/machine/sessions.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import type { RunOptions, RunState } from './run-state.ts';
@@ -20,6 +21,8 @@ export interface LockableMachines {
   open(host: CompiledHost): Promise<Pick<MachineSession, 'lock'>>;
   /** Releases the machine's lock, held or not. */
   release(address: string): Promise<void>;
+  /** Makes every later change depend on these locks. */
+  holdCluster(lock: ClusterLock): void;
 }
 
 type LockOptions = Pick<RunOptions, 'onProgress' | 'signal'> & {
@@ -77,7 +80,11 @@ export async function lockHosts(
     for (const host of majorityFeHosts) busy ??= await lockOne(machines, host, seen);
     busy ??=
       (await Promise.all(otherHosts.map(host => lockOne(machines, host, seen)))).find(one => one !== null) ?? null;
-    if (busy === null) return seen;
+    if (busy === null) {
+      const feAddresses = hosts.flatMap(({ address, fe }) => (fe === null ? [] : address));
+      machines.holdCluster({ feAddresses, needed: majority(feAddresses.length) });
+      return seen;
+    }
     await Promise.all([...majorityFeHosts, ...otherHosts].map(host => machines.release(host.address)));
     const by = busy.owner === null ? 'another run' : `${busy.owner.run} (${busy.owner.actor})`;
     onProgress({ host: busy.host.address, service: null, activity: `waiting for the lock of ${by}` });

@@ -233,7 +233,7 @@ function isOutcomeUpToCluster(mode: Verb, world: World, { problems, waves }: Pla
 
 /**
  * Checks that the plan is approved and safe, locks the machines, and applies the plan. Returns the problems that kept
- * it from starting; [] if it started.
+ * it from starting, or the loss of its locks.
  */
 async function lockAndApply(run: Run, before: World, first: Plan): Promise<readonly Problem[]> {
   const { options, machines, clients, state, report } = run;
@@ -255,6 +255,8 @@ async function lockAndApply(run: Run, before: World, first: Plan): Promise<reado
   updateRunState(state, done);
   updateRunState(state, { notes: haltedJobNotes(done.world, options.desired.cluster.user) });
   if (options.signal.aborted) return [];
+  const lost = await machines.lostLocksError();
+  if (lost !== null) return done.problems.some(({ code }) => code === lost.problem.code) ? [] : [lost.problem];
   if (done.problems.length > 0)
     updateRunState(state, await reenableBalancingAfterFailure(options, machines, done.world));
   else if (options.request.intent === 'converge')

@@ -137,6 +137,7 @@ export class BackupOrRestoreRun {
       return true;
     } catch (error) {
       if (!(error instanceof DeployError) || this.options.signal.aborted) throw error;
+      if (error.problem.code === 'E_LOCK_LOST') throw error;
       this.notes.push(`${note} ${error.problem.message}`);
       return false;
     }

@@ -32,8 +32,9 @@ export function openBackupBucket(
   patience: Pick<BucketClientOptions, 'retryPausesMs' | 'signal'> = {},
 ): BackupBucket {
   const machineRoutes = () => connections.addresses.flatMap(address => connections.ask(address) ?? []);
+  const beforeChange = () => connections.confirmChange();
   return new BackupBucket(
-    new BucketClient(settings, { machineRoutes, timeoutMs: timeouts.query * 1000, ...patience }),
+    new BucketClient(settings, { machineRoutes, beforeChange, timeoutMs: timeouts.query * 1000, ...patience }),
     cluster,
   );
 }

@@ -7,6 +7,7 @@ import { shellQuote } from '../../base/shell-text.ts';
 import { sshForwardingDisabledError } from '../../planner/conditions/network.ts';
 import type { ObservedMachine, UnobservedCause } from '../../planner/world/observed-machine.ts';
 import { IN_MAINTENANCE, type World } from '../../planner/world/world.ts';
+import { type ChangeGuard, withChangeGuard } from '../ssh/change-guard.ts';
 import { BastionError, type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';
 import { ConnectionPool } from '../ssh/connection-pool.ts';
 import type { SshLoginOptions } from '../ssh/login.ts';
@@ -23,6 +24,8 @@ interface Options {
   readonly sshLogin: Omit<SshLoginOptions, 'limitSeconds'>;
   /** Number of machines to connect to, and to upload to, at the same time. */
   readonly parallelism: number;
+  /** Guards the changes that are sent through forwarded ports. */
+  readonly beforeChange?: ChangeGuard;
 }
 
 const OUTPUT_BYTES = 16 * 2 ** 20;
@@ -114,13 +117,18 @@ export class MachineConnections {
   wayTo(address: string): MachineRoute {
     const forward: MachineRoute['forward'] = async (host, port) => {
       try {
-        return await this.reached(address).forward(host, port);
+        return withChangeGuard(await this.reached(address).forward(host, port), () => this.confirmChange());
       } catch (error) {
         if (isForwardingForbidden(error)) this.#hostsWithoutForwarding.add(address);
         throw error;
       }
     };
     return { address, clock_skew_ms: this.#lastObservedByAddress.get(address)?.clock_skew_ms ?? 0, forward };
+  }
+
+  /** @throws DeployError if the run must change nothing more */
+  async confirmChange(): Promise<void> {
+    await this.#options.beforeChange?.();
   }
 
   /** Returns whether the machine's SSH server forwards to the ports of its nodes; null if that cannot be tested. */

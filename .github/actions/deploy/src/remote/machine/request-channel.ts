@@ -1,5 +1,5 @@
 import type { Duplex, Readable } from 'node:stream';
-import { DeployError } from '../../base/error.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { connectionLostError } from '../ssh/connection.ts';
 
 /** A request to session.sh: an operation with its arguments and its standard input. */
@@ -15,6 +15,8 @@ export interface SessionResponse {
 }
 
 const PING_MS = 10_000;
+/** A longer time between two pings means that this process was paused, as on a laptop that sleeps. */
+const PAUSE_MS = 15_000;
 /** How long the shell gets to exit and release the lock. */
 const RELEASE_MS = 5_000;
 const STDERR_WAIT_MS = 500;
@@ -67,6 +69,9 @@ export class ShellRequestChannel {
   #partialLine: Buffer[] = [];
   #stderrText = '';
   #isClosed = false;
+  /** By the wall clock, because the monotonic clock stands still while a computer sleeps. */
+  #lastPingAtMs = Date.now();
+  #wasPaused = false;
 
   constructor(stream: Duplex, stderr: Readable, nonce: string, address: string) {
     this.#stream = stream;
@@ -75,7 +80,7 @@ export class ShellRequestChannel {
     this.#ended = new Promise(resolve => {
       this.#resolveEnded = resolve;
     });
-    this.#pingTimer = setInterval(() => stream.write(frame({ operationName: 'ping', args: [] })), PING_MS);
+    this.#pingTimer = setInterval(() => this.#ping(), PING_MS);
     stderr.on('data', (chunk: Buffer) => {
       this.#stderrText = `${this.#stderrText}${chunk.toString('utf8')}`.slice(-2000);
     });
@@ -103,6 +108,25 @@ export class ShellRequestChannel {
       this.#pendingRequests.push({ resolve, reject, description, limitSeconds });
       if (this.#pendingRequests.length === 1) this.#watch();
     });
+  }
+
+  /**
+   * Whether the shell still runs. A shell that ends closes the stream. But after a pause of this process, that news may
+   * not have been read yet, or the connection may be dead. Only then does this cost an exchange.
+   */
+  async isAlive(limitSeconds: number): Promise<boolean> {
+    if (Date.now() - this.#lastPingAtMs > PAUSE_MS) this.#ping();
+    if (this.#wasPaused) {
+      await nullOnDeployError(this.ask({ operationName: 'observe', args: [] }, 'its lock was checked', limitSeconds));
+      this.#wasPaused = false;
+    }
+    return !this.#isClosed && !this.#stream.readableEnded;
+  }
+
+  #ping(): void {
+    this.#wasPaused ||= Date.now() - this.#lastPingAtMs > PAUSE_MS;
+    this.#lastPingAtMs = Date.now();
+    if (!this.#isClosed) this.#stream.write(frame({ operationName: 'ping', args: [] }));
   }
 
   /** Tells the shell to end after the requests that it already has. */

@@ -41,6 +41,8 @@ export interface MachineSession {
     | { readonly locked: true; readonly machine: ObservedMachine }
     | { readonly locked: false; readonly owner: LockOwner | null }
   >;
+  /** Whether the shell still runs, and so still holds the lock that it has taken. */
+  isAlive(): Promise<boolean>;
   observe(): Promise<ObservedMachine>;
   /** @param told receives the progress of a long operation, such as `41 % of 120 GB` */
   run(operation: SessionOperation, told?: (progress: string) => void): Promise<void>;
@@ -69,7 +71,11 @@ export const SESSION_SCRIPT_WITH_ALL_OPERATIONS = [...ON_DEMAND_SCRIPTS, ...PART
  */
 export const SESSION_SCRIPT = `# session.sh NONCE\n${minifyScript(PARTS.join(''))}`;
 
-const SILENCE_SECONDS = 60;
+/**
+ * How long the shell keeps its lock without a ping. The run must notice a dead connection before that, which takes
+ * twice `timeouts.ssh`.
+ */
+const silenceSeconds = ({ timeouts }: MachineSessionContext['cluster']): number => Math.max(60, 2 * timeouts.ssh + 20);
 /**
  * The timeout of one operation on a machine, in seconds. It is longer than any graceful stop of a container, so that
  * the timeouts of Compose and Docker end first.
@@ -90,7 +96,7 @@ export async function openMachineSession(
   const words = [
     nonce,
     host.deploy_dir,
-    String(context.idleLimitSeconds ?? SILENCE_SECONDS),
+    String(context.idleLimitSeconds ?? silenceSeconds(context.cluster)),
     minifyScript(observeScript),
     ...observeScriptArguments(host, context.cachedFacts),
   ];
@@ -153,6 +159,7 @@ export async function openMachineSession(
       if (exitCode === 75) return { locked: false, owner: ownerOf(output.toString()) };
       throw operationError(host, 'lock', say(output));
     },
+    isAlive: () => frames.isAlive(query),
     observe,
     run: async (operation, told) => {
       await begin(await sessionRequestFor(operation, host, context), operation, told);

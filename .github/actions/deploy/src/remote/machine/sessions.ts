@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unknown.ts';
+import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import type { ObservedMachine } from '../../planner/world/observed-machine.ts';
 import type { MachineConnections } from './connections.ts';
@@ -32,6 +33,12 @@ type Context = Omit<MachineSessionContext, 'filesByPath' | 'cachedFacts'> & {
   readonly signal: AbortSignal;
 };
 
+/** A run holds the cluster for as long as it holds the locks of `needed` of these machines. */
+export interface ClusterLock {
+  readonly feAddresses: readonly string[];
+  readonly needed: number;
+}
+
 /** The open shells (`MachineSession`) on all machines that a run changes. Each shell holds the lock of its machine. */
 export class MachineSessions {
   readonly #connections: MachineConnections;
@@ -39,6 +46,10 @@ export class MachineSessions {
   readonly #openSessions = new Map<string, { readonly host: CompiledHost; readonly session: MachineSession }>();
   readonly #lastOperationByAddress = new Map<string, AfterOperation>();
   readonly #imageSender = new ImageSender();
+  /** The machines that the run reboots now. Their locks end on purpose, and `#reboot` takes them again. */
+  readonly #rebooting = new Set<string>();
+  /** null while the run does not hold the cluster. */
+  #clusterLock: ClusterLock | null = null;
 
   constructor(connections: MachineConnections, context: Context) {
     this.#connections = connections;
@@ -49,16 +60,48 @@ export class MachineSessions {
     return new Set(this.#openSessions.keys());
   }
 
+  /** From now on, every change needs these locks. Pass null when the run gives them up on purpose. */
+  holdCluster(lock: ClusterLock | null): void {
+    this.#clusterLock = lock;
+  }
+
+  /** Returns the error of a run that has locked the cluster and lost it since; null for every other run. */
+  async lostLocksError(): Promise<DeployError | null> {
+    if (this.#clusterLock === null) return null;
+    const { feAddresses, needed } = this.#clusterLock;
+    const taken = feAddresses.filter(address => this.#openSessions.has(address) || this.#rebooting.has(address));
+    const held = await Promise.all(taken.map(address => this.#holdsLock(address)));
+    const lost = taken.filter((_, at) => !held[at]);
+    return taken.length - lost.length >= needed ? null : locksLost(lost);
+  }
+
+  async #holdsLock(address: string): Promise<boolean> {
+    return this.#rebooting.has(address) || (await this.#openSessions.get(address)?.session.isAlive()) === true;
+  }
+
+  /**
+   * Runs right before each change of a machine, of StarRocks or of the bucket.
+   * @throws DeployError E_LOCK_LOST if another run may have changed the cluster since this one locked it
+   */
+  async confirmLocks(): Promise<void> {
+    const error = await this.lostLocksError();
+    if (error !== null) throw error;
+  }
+
   /** Opens a session on a machine that was reached, or returns the one that is open. */
   async open(host: CompiledHost): Promise<MachineSession> {
     const there = this.#openSessions.get(host.address);
     if (there !== undefined) return there.session;
+    const session = await this.#newSession(host);
+    this.#openSessions.set(host.address, { host, session });
+    return session;
+  }
+
+  #newSession(host: CompiledHost): Promise<MachineSession> {
     const connection = this.#connections.reached(host.address);
     const filesByPath = this.#context.filesByHost.get(host.address) ?? new Map();
     const context = { ...this.#context, filesByPath, cachedFacts: this.#connections.cachedFacts(host.address) };
-    const session = await this.#connections.parallelismLimit.run(() => openMachineSession(connection, host, context));
-    this.#openSessions.set(host.address, { host, session });
-    return session;
+    return this.#connections.parallelismLimit.run(() => openMachineSession(connection, host, context));
   }
 
   /** Releases the lock of a machine and ends its session. */
@@ -91,9 +134,13 @@ export class MachineSessions {
     const there = this.#openSessions.get(address);
     if (there === undefined) throw notLocked(address);
     const { host, session } = there;
+    await this.confirmLocks();
     if (operation.kind === 'pull' && this.#context.cluster.images_over_ssh)
       await this.#sendImage(operation.image, host);
-    if (operation.kind === 'reboot') return this.#reboot(operation, host, session);
+    if (operation.kind === 'reboot') {
+      this.#rebooting.add(address);
+      return this.#reboot(operation, host, session).finally(() => this.#rebooting.delete(address));
+    }
     this.#lastOperationByAddress.set(address, { operation, machine: null, observedAtMs: 0 });
     const running = async () =>
       then === 'observe' ? session.runAndObserve(operation, told) : session.run(operation, told);
@@ -145,11 +192,25 @@ export class MachineSessions {
    * @returns the addresses where that failed
    */
   async record(addresses: ReadonlySet<string>, text: string): Promise<string[]> {
-    const written = [...this.#openSessions].map(async ([address, { session }]) => {
+    const written = [...this.#openSessions].map(async ([address, { host }]) => {
       if (!addresses.has(address)) return [];
-      return (await nullOnDeployError(session.record(text).then(() => true))) === null ? [address] : [];
+      return (await nullOnDeployError(this.#recordOn(host, text))) === true ? [] : [address];
     });
     return (await Promise.all(written)).flat();
+  }
+
+  /** If the shell has ended, takes the lock again for the record alone. @returns false if another run has the lock */
+  async #recordOn(host: CompiledHost, text: string): Promise<boolean> {
+    const held = await this.open(host);
+    if (await held.isAlive()) return held.record(text).then(() => true);
+    const session = await this.#newSession(host);
+    try {
+      const { locked } = await session.lock();
+      if (locked) await session.record(text);
+      return locked;
+    } finally {
+      await session.close();
+    }
   }
 
   /** Releases all locks. */
@@ -164,6 +225,13 @@ const notLocked = (address: string): DeployError =>
     host: address,
     message: `This run does not hold the lock of ${address}.`,
     hint: 'Deploy again.',
+  });
+
+const locksLost = (addresses: readonly string[]): DeployError =>
+  new DeployError({
+    code: 'E_LOCK_LOST',
+    message: `This run has lost its ${addresses.length === 0 ? 'locks' : `lock on ${addresses.join(', ')}`}, so it changes nothing more: another run may have changed the cluster meanwhile.`,
+    hint: `A lock ends with its SSH connection, and when this computer sleeps. See in ${quoteCommand('history')} who has deployed since, pull their commits, and run this again.`,
   });
 
 const notBack = (address: string, seen: KnownOrUnknown<ObservedMachine>): DeployError =>

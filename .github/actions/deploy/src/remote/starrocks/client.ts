@@ -2,6 +2,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { type Connection, createConnection, type Query } from 'mysql2';
 import { withDeadline } from '../../base/async-limits.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
+import { confirmChangeOver } from '../ssh/change-guard.ts';
 import { collectTextRows, onShortRow } from './row-packets.ts';
 import { type SqlRow, unreadableAnswerError } from './rows.ts';
 import { isSelfContained, isSingleStatement } from './split-statements.ts';
@@ -22,7 +23,7 @@ export interface SqlConnection {
   /**
    * Returns the rows as text, with the columns in their order; no rows for a statement that has none. Sends nothing if
    * StarRocks could read several statements in `sql`.
-   * @throws SqlFailure; a connection that timed out or was cut stays closed
+   * @throws SqlFailure; a connection that timed out or was cut stays closed. DeployError E_LOCK_LOST for a change
    */
   query(sql: string): Promise<SqlRow[]>;
   /** Like `query` for each statement, in one round trip and one time limit. The first error fails them all. */
@@ -58,6 +59,9 @@ function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure
 
 /** StarRocks sends the row of a missing replica without its last two values (MetadataViewer.java). */
 const STATEMENT_WITH_SHORT_ROWS = 'ADMIN SHOW REPLICA STATUS ';
+
+/** Matches reads, and settings of the session alone. Every other statement counts as a change of the cluster. */
+const CHANGES_NOTHING = /^(?:(?:ADMIN )?SHOW |SELECT |DESC |USE |SET CATALOG |SET [a-z_]+ = )/;
 
 /** Sends the statements in one packet, and returns the rows of each. */
 function queryRows(connection: Connection, statements: readonly string[], asker: ErrorContext): Promise<SqlRow[][]> {
@@ -132,11 +136,15 @@ export async function logInOverStream(
     throw error;
   }
   const name = (sql: string) => redactText(sql.startsWith('SET PASSWORD') ? 'SET PASSWORD' : sql, secrets);
+  const send = async (statements: readonly string[], what: string): Promise<SqlRow[][]> => {
+    if (!statements.every(sql => CHANGES_NOTHING.test(sql))) await confirmChangeOver(stream);
+    return limited(queryRows(connection, statements, asker), what);
+  };
   return {
     id: connection.threadId ?? 0,
     isClosed: () => stream.destroyed || stream.readableEnded,
-    query: async sql => (await limited(queryRows(connection, [sql], asker), name(sql)))[0] ?? [],
-    queryTogether: statements => limited(queryRows(connection, statements, asker), `${statements.length} statements`),
+    query: async sql => (await send([sql], name(sql)))[0] ?? [],
+    queryTogether: statements => send(statements, `${statements.length} statements`),
     answer: sql => streamStatement({ connection, stream }, sql, onShortRow),
     close,
   };

@@ -7,6 +7,7 @@ import { confValueEqualsReportedValue, toConfSyntax } from '../../planner/world/
 import { reportedStartTime } from '../../planner/world/member-rows.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import { isBackendAt } from '../../planner/world/status-rows.ts';
+import { confirmChangeOver } from '../ssh/change-guard.ts';
 import type { SqlConnection } from './client.ts';
 import { type MachineRoute, type NodeQueryOptions, withStreamsToNodePort } from './cluster-state.ts';
 import { type FeConnectionSettings, withFeLogin } from './login.ts';
@@ -187,7 +188,11 @@ export async function applySettingsToOneFe(
   const path = `/api/_set_config?${new URLSearchParams(values)}`;
   const place = { host: ask.address, port, path, auth: `${ROOT_USER}:${options.password ?? ''}` };
   try {
-    await withStreamsToNodePort(ask, port, options, async connect => httpGet(await connect(), place, ANSWER_BYTES));
+    await withStreamsToNodePort(ask, port, options, async connect => {
+      const stream = await connect();
+      await confirmChangeOver(stream);
+      return httpGet(stream, place, ANSWER_BYTES);
+    });
   } catch (error) {
     if (error instanceof SqlFailure && error.kind === 'timeout') throw error;
   }

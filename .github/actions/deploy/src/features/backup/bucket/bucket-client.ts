@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../../base/error.ts';
+import type { ChangeGuard } from '../../../remote/ssh/change-guard.ts';
 import type { MachineRoute } from '../../../remote/starrocks/cluster-state.ts';
 import {
   AssumeRoleDeniedError,
@@ -29,6 +30,8 @@ export interface BucketClientOptions {
   readonly timeoutMs: number;
   /** The pauses between retries, once the bucket has answered any request. */
   readonly retryPausesMs?: readonly number[];
+  /** Runs before each attempt to write or delete. */
+  readonly beforeChange?: ChangeGuard;
   /** Stops the retries. */
   readonly signal?: AbortSignal;
 }
@@ -159,11 +162,13 @@ export class BucketClient {
   }
 
   async #ask(request: Request): Promise<StorageResponse> {
-    const { retryPausesMs = SHORT_RETRY_PAUSES_MS, signal } = this.#options;
+    const { retryPausesMs = SHORT_RETRY_PAUSES_MS, signal, beforeChange } = this.#options;
+    const confirm = () => (request.method === 'GET' ? undefined : beforeChange?.());
     // Retry only briefly until the bucket has answered once: a wrong endpoint is then likelier than a transient
     // failure.
     const hasAnswered = this.#workingBaseUrl !== null;
     for (const ms of hasAnswered ? retryPausesMs : SHORT_RETRY_PAUSES_MS) {
+      await confirm();
       const answer = await this.#askMachines(request).catch(error => {
         if (hasAnswered && error instanceof DeployError && !(error instanceof AssumeRoleDeniedError)) return null;
         throw error;
@@ -172,6 +177,7 @@ export class BucketClient {
       await sleep(ms, undefined, { signal }).catch(() => undefined);
       if (signal?.aborted) break;
     }
+    await confirm();
     return this.#askMachines(request);
   }
 
