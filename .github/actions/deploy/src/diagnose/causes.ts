@@ -470,9 +470,10 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_OLD_EPOCH',
     symptom: symptomOnlyForNodeKind('be', errMsgColumnSymptom(/Out-dated epoch/i)),
-    cause: 'It has obeyed a leader of a later election: another FE leads too, or this leader has older metadata.',
+    cause:
+      'It has obeyed a leader of a later election: another FE leads too, perhaps on a copy of this cluster, or this leader has older metadata.',
     advice: manualWay(
-      'Stop all loads, and move no metadata. The BE’s log names its leader after `Updating master info`: keep that FE, and stop those that do not follow it. See "Two leaders" in the manual’s page "Disaster recovery".',
+      'Stop all loads, and move no metadata. The BE’s log names the other leader after `Updating master info`. Decide which of the two is your real cluster: the BE cannot tell. Stop the other one’s FEs, and restart the BEs. See "Two leaders" in the manual’s page "Disaster recovery".',
     ),
   },
   {

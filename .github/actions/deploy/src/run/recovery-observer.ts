@@ -4,13 +4,15 @@ import { backendsWithComparison, hasReportedTablets, rowsToAbandon } from '../pl
 import { type ClusterNode, type ClusterView, type FeNode, isComputeNode } from '../planner/world/cluster-view.ts';
 import { recoveringFrontend } from '../planner/world/lost-majority.ts';
 import { isRunningOrRestarting } from '../planner/world/node-state.ts';
-import { canCompareVersions, possibleQuorumWitnesses } from '../planner/world/recovery-facts.ts';
-import type { MetadataGap, RecoveryFacts } from '../planner/world/recovery-types.ts';
+import { canCompareVersions, endpointsOutsideRun, possibleQuorumWitnesses } from '../planner/world/recovery-facts.ts';
+import type { MetadataGap, Outsider, RecoveryFacts } from '../planner/world/recovery-types.ts';
 import type { FrontendRow } from '../planner/world/status-rows.ts';
 import { frontendsWithMetadata } from '../planner/world/surviving-metadata.ts';
 import type { MachineConnections } from '../remote/machine/connections.ts';
 import {
+  clusterTokenCommand,
   journalEndCommand,
+  parseClusterToken,
   parseJournalEnd,
   parseStoredTablets,
   storedTabletsCommand,
@@ -18,6 +20,7 @@ import {
 import type { ExecResult } from '../remote/ssh/connection.ts';
 import { readOwnRole } from '../remote/starrocks/fe-role.ts';
 import type { LiveCluster } from '../remote/starrocks/live-cluster.ts';
+import { findOutsiders } from '../remote/starrocks/outside-nodes.ts';
 import { errorMessageWithoutPeriod } from '../remote/starrocks/sql-failure.ts';
 
 /** A lost machine answers nothing, so this is how long each look before the reset waits. */
@@ -43,11 +46,12 @@ export class RecoveryObserver {
       return halted_jobs === undefined ? {} : { halted_jobs };
     const copies = frontendsWithMetadata(v);
     const choices = survivor === undefined && copies.length > 1 ? copies : [];
-    const [roles_by_host, ends] = await Promise.all([
+    const [roles_by_host, outsiders, ends] = await Promise.all([
       this.#roles(v, possibleQuorumWitnesses(v)),
+      Promise.all(copies.map(node => this.#outsiders(v, node))),
       Promise.all(choices.map(async node => [node.host.address, await this.#journalEnd(v, node)] as const)),
     ]);
-    return { roles_by_host, journal_ends_by_host: Object.fromEntries(ends) };
+    return { roles_by_host, outsiders: outsiders.flat(), journal_ends_by_host: Object.fromEntries(ends) };
   }
 
   /** An FE whose machine SSH does not reach is asked from another machine: it may run all the same. */
@@ -61,6 +65,15 @@ export class RecoveryObserver {
       }),
     );
     return Object.fromEntries(roles.flat());
+  }
+
+  /** Asks from the machine of this FE, because only its network decides which nodes the FE would reach. */
+  async #outsiders(v: ClusterView, node: FeNode): Promise<Outsider[]> {
+    const endpoints = endpointsOutsideRun(v);
+    if (endpoints.length === 0) return [];
+    const token = await this.#read(v, node, clusterTokenCommand(node), parseClusterToken);
+    const question = { token: token.known ? token.value : null, timeoutMs: LOST_MACHINE_LIMIT_MS };
+    return findOutsiders(this.#connections.wayTo(node.host.address), endpoints, question);
   }
 
   async #journalEnd(v: ClusterView, node: FeNode): Promise<KnownOrUnknown<number>> {

@@ -1,4 +1,4 @@
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import {
   type Advice,
   anyOf,
@@ -33,9 +33,10 @@ import {
   recoverCommand,
   recoveringFrontend,
 } from '../world/lost-majority.ts';
-import { formerAddress, movedNodes } from '../world/moved-machines.ts';
+import { formerAddress, formerVariable, movedNodes } from '../world/moved-machines.ts';
 import { adviceToFindMetadata, adviceToRestoreCluster, dockerStop } from '../world/node-advice.ts';
 import { isCrashLooping } from '../world/node-state.ts';
+import { oldPort } from '../world/old-port.ts';
 import { type Quorum, quorumByMachines } from '../world/quorum.ts';
 import { placeOfNode, planProblem, type Refusal, rejoinCommand } from '../world/refusal.ts';
 import { survivorsOf, votesByMetadata } from '../world/surviving-metadata.ts';
@@ -96,6 +97,30 @@ const rivalProblems = (survivor: FeNode, rival: QuorumWitness): Refusal[] =>
     way`To give the recovery up, run ${dockerStop(survivor)} on ${survivor.host.address}, and ${rejoinCommand(survivor, 'abandoned')}.`,
   );
 
+/** Refuses to start an FE while a node of this cluster may live outside the run. */
+function outsiderProblems({ world }: ClusterView): Refusal[] {
+  const all = world.recovery?.outsiders ?? [];
+  const living = all.filter(({ state }) => state === 'alive');
+  const [first] = living.length > 0 ? living : all;
+  if (first === undefined) return [];
+  const { host, asked_from } = first;
+  const hosts = joinWithAnd([...new Set((living.length > 0 ? living : all).map(one => one.host))]);
+  if (living.length === 0)
+    return cannotRecover(
+      asked_from,
+      `its nodes may still run on ${hosts}, and the SSH server of ${asked_from} forwards no port there`,
+      way`${byHand('other', 'take `PermitOpen` out of its sshd_config', { host: asked_from })}, and ${RUN_AGAIN}.`,
+    );
+  return cannotRecover(
+    host,
+    `its nodes still run on ${hosts}, outside this run, and a recovered FE would take the BEs away from their leader`,
+    anyOf(
+      way`If the machines of cluster.yaml are copies, ${byHand('other', 'cut them off from the real cluster', { host: asked_from })}, and ${RUN_AGAIN}: see "Rehearse on a copy" in the manual’s page "Disaster recovery".`,
+      way`If those nodes are left over, ${byHand('other', 'switch their machines off', { host })}, and ${RUN_AGAIN}.`,
+    ),
+  );
+}
+
 /** Returns the machines with nodes that this run cannot see. Only the recovered FE knows those of former BEs. */
 function unseenMachines(v: ClusterView): string[] {
   const seen = new Set([...allBackends(v).filter(node => node.machine !== null), ...movedNodes(v)].map(one => one.row));
@@ -121,6 +146,7 @@ export function whyRecoveryCannotGoOn(v: ClusterView, survivor: FeNode): Refusal
   const rival = findOtherQuorum(v, survivor);
   if (rival !== undefined) return rivalProblems(survivor, rival);
   return [
+    ...outsiderProblems(v),
     ...unnamedMachineProblems(v, unseenMachines(v)),
     // Once the FE has taken writes, the comparison is over.
     ...(survivor.machine?.fe.recovery === 'done' ? [] : uncomparableBackendProblems(v)),
@@ -165,6 +191,8 @@ export function whyRecoveryCannotBegin(v: ClusterView): Refusal[] {
         way`If not, ${waiting('wait a minute')} until it has noticed that, and ${RUN_AGAIN}.`,
       ),
     );
+  const outsiders = outsiderProblems(v);
+  if (outsiders.length > 0) return outsiders;
   const mistyped = unknownAddressProblems(v);
   if (mistyped.length > 0) return mistyped;
   const lost = v.request.recovery?.lost;
@@ -240,6 +268,13 @@ export function whySurvivorCannotStart(v: ClusterView, node: FeNode): Refusal[] 
     return refuse('has the newest metadata, and is not in cluster.yaml', revert('put it back'));
   if (pendingDataMoves(node.service, node.machine).length > 0)
     return refuse('has another metadata folder than cluster.yaml names', revert('put the old folder back'));
+  const queryPort = Number(formerVariable(node, 'FE_QUERY_PORT') ?? node.service.ports.query_port);
+  if (queryPort !== node.service.ports.query_port && !needsContainerForRecovery(node)) {
+    const message = `The FE of ${address} starts with query_port ${queryPort}, and cluster.yaml says ${node.service.ports.query_port}.`;
+    return [
+      planProblem('E_FE_PORT_MOVED', address, message, way`${oldPort('query_port', queryPort)}, and ${RUN_AGAIN}.`),
+    ];
+  }
   const withData = v.backends.filter(node => !isComputeNode(node) && node.state.data === 'current');
   if (
     [node, ...withData.filter(one => one.container !== null || !mayBackendsBeNewer(v, node))].some(

@@ -28,10 +28,18 @@ export function formerAddress({
   // An FE whose name has the declared address has not moved, or was recovered there: StarRocks' metadata recovery names
   // an FE after its current address (NodeMgr.isFeNodeNameValid).
   if (service.kind === 'fe' && machine?.fe.node_name?.startsWith(`${host.address}_`) === true) return null;
+  const before = formerVariable({ machine, service, host }, 'HOST_IP');
+  return before === host.address ? null : before;
+}
+
+/** Returns a value of the service's env file on the machine; null if that file is the compiled one, or is missing. */
+export function formerVariable(
+  { machine, service, host }: Pick<ClusterNode, 'machine' | 'service' | 'host'>,
+  name: string,
+): string | null {
   const path = `${service.name}.env`;
   if (host.files.some(file => file.path === path && file.sha256 === machine?.file_hashes[path])) return null;
-  const [, before] = /^HOST_IP=(\S+)$/m.exec(machine?.differing_file_texts?.[path] ?? '') ?? [];
-  return before === undefined || before === host.address ? null : before;
+  return new RegExp(`^${name}=(\\S+)$`, 'm').exec(machine?.differing_file_texts?.[path] ?? '')?.[1] ?? null;
 }
 
 /** Whether the machine that had this address has another one now. */

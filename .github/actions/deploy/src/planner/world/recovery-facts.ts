@@ -1,10 +1,12 @@
+import { hostPort } from '#compiler/contract/address.ts';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { backendsWithComparison, hasReportedTablets } from './backend-comparison.ts';
-import { type BeNode, type ClusterView, isComputeNode } from './cluster-view.ts';
+import { allBackends, allFrontends, type BeNode, type ClusterView, isComputeNode } from './cluster-view.ts';
 import { isCalledLost, recoveringFrontend } from './lost-majority.ts';
+import { formerAddress, formerVariable } from './moved-machines.ts';
 import { isServing } from './node-state.ts';
 import { quorumByMachines } from './quorum.ts';
-import type { LaggingPartition, MetadataGap } from './recovery-types.ts';
+import type { LaggingPartition, MetadataGap, RecordedEndpoint } from './recovery-types.ts';
 import { findReachedMachine, type World } from './world.ts';
 
 export const NO_METADATA_GAP: MetadataGap = {
@@ -28,6 +30,29 @@ export function possibleQuorumWitnesses(v: ClusterView): string[] {
       ...(v.world.former_addresses ?? []).filter(address => isCalledLost(v, address)),
     ]),
   ];
+}
+
+/**
+ * Returns every place outside this run at which the metadata or a machine's records have a node of this cluster. If such
+ * a node lives, the machines of the run are copies, or have been cut off. A recovered FE would then take the BEs away from
+ * the real leader: a BE obeys whichever FE has seen more elections.
+ */
+export function endpointsOutsideRun(v: ClusterView): RecordedEndpoint[] {
+  const frontends = allFrontends(v).flatMap(node => {
+    const port = Number(formerVariable(node, 'HTTP_PORT') ?? node.service.ports.http_port);
+    const { node_name = '', state } = node.machine?.fe ?? {};
+    // The name is `HOST_PORT` or `HOST_PORT_TIME`.
+    const [, named] = /^(.+?)_\d{1,5}(?:_\d+)?$/.exec(node_name) ?? [];
+    const hosts = [node.host.address, formerAddress(node), named, ...(state?.peers ?? [])];
+    return hosts.flatMap((host): RecordedEndpoint[] => (host == null ? [] : [{ kind: 'fe', host, port }]));
+  });
+  const backends = allBackends(v).flatMap((node): RecordedEndpoint[] => {
+    const host = formerAddress(node);
+    const port = Number(formerVariable(node, 'BE_HTTP_PORT') ?? node.service.ports.be_http_port);
+    return host === null ? [] : [{ kind: 'be', host, port }];
+  });
+  const outside = [...frontends, ...backends].filter(({ host }) => !v.machines.has(host));
+  return [...new Map(outside.map(one => [hostPort(one.host, one.port), one])).values()];
 }
 
 /** Returns the nodes that the comparison still waits for. Only its second report shows which tablets a BE has lost. */

@@ -8,12 +8,28 @@ export interface RecoveryFacts {
    * while it has a leader.
    */
   readonly roles_by_host?: Readonly<Record<string, FrontendRow['role']>>;
+  /** The nodes outside this run that may belong to this cluster. Read only while the recovered FE does not run. */
+  readonly outsiders?: readonly Outsider[];
   /** The number of the last entry in each FE's journal, by address. Read only if several FEs have metadata. */
   readonly journal_ends_by_host?: Readonly<Record<string, KnownOrUnknown<number>>>;
   /** Absent until all BEs have reported to the recovered FE. */
   readonly gap?: KnownOrUnknown<MetadataGap>;
   /** Absent until the recovered FE takes writes. */
   readonly halted_jobs?: KnownOrUnknown<readonly HaltedJob[]>;
+}
+
+/** Where the machines' records place a node of this cluster. `port` is its HTTP port. */
+export interface RecordedEndpoint {
+  readonly kind: 'fe' | 'be';
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface Outsider extends RecordedEndpoint {
+  /** The machine from which it was asked. */
+  readonly asked_from: string;
+  /** `unasked`: the SSH server of that machine forwards nothing there. */
+  readonly state: 'alive' | 'unasked';
 }
 
 /** How the recovered metadata differs from the data on the BEs. */

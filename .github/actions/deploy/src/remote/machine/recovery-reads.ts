@@ -22,6 +22,13 @@ export const journalEndCommand = (node: FeNode): string =>
     .map(shellQuote)
     .join(' ');
 
+/** Prints the token by which the nodes of a cluster know each other. It is a secret, so no observation keeps it. */
+export const clusterTokenCommand = (node: FeNode): string =>
+  ['sed', '-n', 's/^token=//p', `${foldersInUse(node)[0]}/image/VERSION`].map(shellQuote).join(' ');
+
+export const parseClusterToken = (result: ExecResult): KnownOrUnknown<string> =>
+  result.exitCode === 0 && result.stdout.trim() !== '' ? knownValue(result.stdout.trim()) : failureOf(result);
+
 const failureOf = ({ exitCode, stderr }: ExecResult): KnownOrUnknown<never> =>
   unknownWithReason(stderr.trim().split('\n')[0]?.slice(0, 200) || `exit code ${exitCode}`);
 
