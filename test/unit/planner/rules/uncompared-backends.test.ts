@@ -169,6 +169,28 @@ describe('a BE that `recover` has dropped, and that returns', () => {
     expect(machineOf(worldAfter, C).fe.state.uncompared_backends).toBeUndefined();
   });
 
+  it('is moved aside under another port too, and the proof demands that', () => {
+    const moved = {
+      ...three,
+      hosts: three.hosts.map(host =>
+        host.address === A
+          ? { ...host, be: host.be.map(be => ({ ...be, ports: { ...be.ports, heartbeat_service_port: 29_950 } })) }
+          : host,
+      ),
+    };
+    const steps = provenPlan(moved, returned(), everything).waves.flatMap(wave => wave.steps);
+    expect(steps.filter(({ service, host }) => service === BE && host === A).map(({ action }) => action)).toEqual([
+      'clear',
+      'add',
+    ]);
+    const register = readOnlyView(moved, returned())
+      .backends.slice(0, 1)
+      .map(node => nodeStep(node, 'register', '', [sqlOperationForNode(node, 'addBackend')]));
+    expect(invariantViolations(moved, { world: returned(), downMachinesByAddress: {} }, register).join()).toContain(
+      'a recovery has not compared',
+    );
+  });
+
   it('is refused by `register`, and by the proof', () => {
     expect(codes(returned(), { ...everything, intent: 'register' })).toEqual(['E_UNCOMPARED', 'E_UNCOMPARED']);
     const steps = readOnlyView(three, returned())

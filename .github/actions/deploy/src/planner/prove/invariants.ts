@@ -10,7 +10,7 @@ import { type BackendRow, type FrontendRow, isBackendAt } from '../world/status-
 import { type Step, stepTitle } from '../world/step.ts';
 import { errorAnswerOf, findReachedMachine, isNodeResponding, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
-import { isOnRecordAsUncompared, isOutOfServiceForRecovery, recoveryViolations } from './recovery-invariants.ts';
+import { hasUncomparedBackends, isOutOfServiceForRecovery, recoveryViolations } from './recovery-invariants.ts';
 import {
   blacklistViolations,
   earlyFolderRenameViolations,
@@ -454,8 +454,7 @@ function neededStorageViolations(
       backends.filter(row => isBackendAt(row, nodeHostAndPort(placement))).map(row => ({ placement, row })),
     );
   const own = members.find(({ placement }) => placement.key === nodeKey(host, service));
-  if (service === 'starrocks-cn' || (own === undefined && isOnRecordAsUncompared(desired, truth.world, host, service)))
-    return [];
+  if (service === 'starrocks-cn' || (own === undefined && hasUncomparedBackends(truth.world))) return [];
   const holders = members.filter(({ placement, row }) => {
     const data = findReachedMachine(hosts, row.host)?.be[placement.service.name];
     return row !== own?.row && data?.lost_folders === undefined && works(truth, placement.key, row, newest);

@@ -1,5 +1,5 @@
 import { hostPort } from '#compiler/contract/address.ts';
-import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import type { SqlStatement } from '../world/sql-operations.ts';
@@ -50,15 +50,9 @@ export function recoveryViolations(desired: ClusterJson, world: World, operation
 const isOnRecord = ({ hosts }: World, host: string, port: number): boolean =>
   [...reachedMachines(hosts).values()].some(({ fe }) => fe.state.uncompared_backends?.includes(hostPort(host, port)));
 
-export const isOnRecordAsUncompared = (
-  desired: ClusterJson,
-  world: World,
-  host: string,
-  service: ServiceName,
-): boolean =>
-  [...desired.hosts, ...world.leaving_hosts]
-    .flatMap(({ address, be }) => (address === host ? be : []))
-    .some(({ name, ports }) => name === service && isOnRecord(world, host, ports.heartbeat_service_port));
+/** Such a BE can return under any address and port. */
+export const hasUncomparedBackends = ({ hosts }: World): boolean =>
+  [...reachedMachines(hosts).values()].some(({ fe }) => (fe.state.uncompared_backends ?? []).length > 0);
 
 function uncomparedBackendViolations(desired: ClusterJson, world: World, statement: SqlStatement): string[] {
   if (statement.kind !== 'abandonBackend' && statement.kind !== 'addBackend') return [];
@@ -69,7 +63,7 @@ function uncomparedBackendViolations(desired: ClusterJson, world: World, stateme
     .find(({ address }) => address === host)
     ?.be.find(({ ports }) => ports.heartbeat_service_port === port);
   const storage = service && findReachedMachine(world.hosts, host)?.be[service.name]?.storage;
-  return (storage ?? 'empty') !== 'empty' && isOnRecord(world, host, port)
+  return (storage ?? 'empty') !== 'empty' && hasUncomparedBackends(world)
     ? ['a BE joins with data that a recovery has not compared']
     : [];
 }

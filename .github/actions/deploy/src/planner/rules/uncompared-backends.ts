@@ -8,7 +8,7 @@ import type { Operation } from '../world/operation.ts';
 import { dataPathsOf, declaredEndpoint } from '../world/placement.ts';
 import { startProblem } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
-import { recordedUncomparedEndpoints, wasDroppedUncompared } from '../world/uncompared-backends.ts';
+import { mayBeUncompared, recordedUncomparedEndpoints } from '../world/uncompared-backends.ts';
 import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { machineStep, nodeStep, stopIfPresent } from './step-builders.ts';
 
@@ -59,11 +59,9 @@ function saveRecord(v: ClusterView, endpoints: readonly string[]): PlannerDecisi
   return runStepsDecisionOrNull('save which BEs were not compared', steps);
 }
 
-/** Returns the chosen BEs that a recovery has dropped, and that still have their data or their old membership. */
+/** Returns the chosen BEs that a recovery may have dropped, and that still have their data or their old membership. */
 const backendsWithUncomparedData = (v: ClusterView): BeNode[] =>
-  v.backends.filter(
-    node => wasDroppedUncompared(v, node) && isSelectedAndReachable(node) && clusterIdOf(node) !== null,
-  );
+  v.backends.filter(node => mayBeUncompared(v, node) && isSelectedAndReachable(node) && clusterIdOf(node) !== null);
 
 /** Stops a BE or compute node, and moves everything in its storage folders aside. */
 export const clearStorageOperations = (node: BeNode): Operation[] => [

@@ -12,7 +12,7 @@ import { memoize } from './memoize.ts';
 import { isServing } from './node-state.ts';
 import type { TabletGroup } from './replica-map.ts';
 import { tablesOfGroups, tabletsOnBackend } from './replica-map.ts';
-import { wasDroppedUncompared } from './uncompared-backends.ts';
+import { mayBeUncompared } from './uncompared-backends.ts';
 
 /** Whether the BE works, but must report its tablets before its replicas count. That takes up to a minute. */
 export const awaitsTabletReport = (node: BeNode): boolean =>
@@ -39,7 +39,7 @@ export const countReplicasLeft = (v: ClusterView, group: TabletGroup, away: read
  */
 export function whyDataIsNeeded(v: ClusterView, { node: key }: { readonly node: string }): string | null {
   const backend = allBackends(v).find(node => node.key === key);
-  if (backend !== undefined && (isComputeNode(backend) || wasDroppedUncompared(v, backend))) return null;
+  if (backend !== undefined && (isComputeNode(backend) || mayBeUncompared(v, backend))) return null;
   const own = backend?.row;
   const tablets =
     own == null ? unknownWithReason('the leader does not list it') : tabletsOnBackend(v.world.replicas, own.id);

@@ -12,9 +12,16 @@ import { declaredEndpoint } from './placement.ts';
 export const recordedUncomparedEndpoints = ({ machines }: ClusterView): string[] =>
   [...new Set([...machines.values()].flatMap(({ fe }) => fe.state.uncompared_backends ?? []))].sort();
 
-/** Whether a recovery has dropped this BE without comparing it. A member that has moved to such an endpoint is another BE. */
-export const wasDroppedUncompared = (v: ClusterView, node: ClusterNode): boolean =>
+/**
+ * Whether this may be a BE that a recovery has dropped without comparing it. Addresses and ports change after a disaster,
+ * so that is true of every BE without a row, for as long as the record has any entry.
+ */
+export const mayBeUncompared = (v: ClusterView, node: ClusterNode): boolean =>
   v.rows !== null &&
   node.row === null &&
-  recordedUncomparedEndpoints(v).includes(declaredEndpoint(node)) &&
+  recordedUncomparedEndpoints(v).length > 0 &&
   movedNodes(v).every(moved => moved.node !== node);
+
+/** Whether the record names this very BE, so that a person has given up its data already. */
+export const wasDroppedUncompared = (v: ClusterView, node: ClusterNode): boolean =>
+  mayBeUncompared(v, node) && recordedUncomparedEndpoints(v).includes(declaredEndpoint(node));
