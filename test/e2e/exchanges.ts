@@ -37,7 +37,7 @@ export class Exchanges {
             arrived = session ? Buffer.concat([arrived, chunk]) : arrived;
             for (let frame = sessionFrame(arrived); frame !== null; frame = sessionFrame(arrived)) {
               arrived = arrived.subarray(frame.bytes.length);
-              if (frame.op !== 'ping') ask(frame.name);
+              if (frame.op !== 'ping' && frame.op !== 'load') ask(frame.name);
             }
             done(null, chunk);
           },

@@ -10,7 +10,7 @@ export interface Request {
 export type ReadRequest = (arrived: Buffer, address: string) => Request | null;
 
 const HEADER_BYTES = 2048;
-const HARMLESS = new Set(['ping', 'observe', 'logs', 'release']);
+const HARMLESS = new Set(['ping', 'load', 'observe', 'logs', 'release']);
 
 interface Frame {
   readonly bytes: Buffer;

@@ -285,6 +285,15 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     /an older copy/,
   ],
   [
+    'a folder of another BE',
+    BE,
+    cursed(
+      '2026-01-01T00:00:00Z be-entrypoint: NOT STARTED: /opt/starrocks/be/storage holds the data of another BE. Have disks changed places?',
+    ),
+    'D_MISPLACED',
+    /another BE/,
+  ],
+  [
     'a role that changed',
     FE,
     cursed('current node role is OBSERVER not match with frontend recorded role FOLLOWER. will exit'),

@@ -7,6 +7,7 @@ const SOURCE = '.github/actions/deploy/src/diagnose';
 const TESTS = [
   'test/e2e/diagnose.lab.test.ts',
   'test/e2e/diagnose.sandbox.test.ts',
+  'test/e2e/exchanged-disks.lab.test.ts',
   'test/e2e/missing-disks.lab.test.ts',
   'test/e2e/wear.lab.test.ts',
   'test/e2e/rejoin.lab.test.ts',

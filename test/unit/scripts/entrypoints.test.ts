@@ -223,6 +223,41 @@ ${last}
       });
     });
 
+    describe('the id of a BE', () => {
+      const [own, kept] = ['be/storage/starrocks-ha.owner', 'run/state/be/starrocks-ha.owner'];
+      const ranBefore = (files: Readonly<Record<string, string>>): void => {
+        c.write('be/storage/cluster_id', '7-3.3.18');
+        for (const [path, text] of Object.entries(files)) c.write(path, `${text}\n`);
+      };
+      const member = (): Record<string, string> => ({ 'run/state/be/member': `7\n${c.path('be/storage')}` });
+
+      it.each([
+        ['another id than state/ has', () => ({ ...member(), [kept]: 'mine', [own]: 'theirs' })],
+        [
+          'the id of another BE of the machine',
+          () => ({ 'run/state/be-1/member': '7', 'run/state/be-1/starrocks-ha.owner': 'theirs', [own]: 'theirs' }),
+        ],
+      ])('keeps the BE from starting with a folder that has %s', async (_, files) => {
+        ranBefore(files());
+        const { log } = c.start('be-entrypoint.sh');
+        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .* the data of another BE/);
+        expect([c.starts, c.read(own)]).toEqual([[], 'theirs\n']);
+      });
+
+      it.each([
+        ['has none yet', () => member(), /^[\da-f-]{36}\n$/],
+        ['has its own', () => ({ ...member(), [kept]: 'mine', [own]: 'mine' }), /^mine\n$/],
+        ['has lost state/', () => ({ [own]: 'mine' }), /^mine\n$/],
+        ['has left the cluster, and comes back empty', () => ({ [kept]: 'old' }), /^[\da-f-]{36}\n$/],
+      ])('is in its folder and in state/ after the start of a BE that %s', async (_, files, id) => {
+        ranBefore(files());
+        c.start('be-entrypoint.sh');
+        await expect.poll(() => c.read('run/state/be/starrocks-ha.stamp'), { timeout: 5000 }).not.toBe('');
+        await started();
+        expect([c.read(own), c.read(kept)]).toEqual([expect.stringMatching(id), c.read(own)]);
+      });
+    });
+
     describe.each([
       { node: 'an FE', script: 'fe-entrypoint.sh', state: 'run/state/fe', folder: 'fe/meta/image' },
       { node: 'a BE', script: 'be-entrypoint.sh', state: 'run/state/be', folder: 'be/storage' },

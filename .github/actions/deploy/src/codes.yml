@@ -54,6 +54,9 @@ plan:
     E_MAJORITY_LOST:
       means: "Too few followers are left to elect a leader."
       do: "Bring them back. If they are gone for good, [recover](disaster-recovery.md)."
+    E_MISPLACED:
+      means: "A data folder holds the data of another node, or its own data is on another disk of the machine."
+      do: "Mount each disk where it was: see [disks that change places](disks.md#disks-that-change-places)."
     E_OLDER_COPY:
       means: "A data folder holds an older copy than its node last ran with."
       do: "Mount the disk, or see [older copies](disks.md#older-copies)."
@@ -884,6 +887,9 @@ diagnoses:
     D_META_UNREADABLE:
       means: "The metadata is damaged, or another release wrote it."
       do: "Roll back to the release that ran last, or `rejoin` it."
+    D_MISPLACED:
+      means: "A data folder holds the data of another node, or its own data is on another disk."
+      do: "Mount each disk where it was: see [disks that change places](disks.md#disks-that-change-places)."
     D_NEWER_META:
       means: "A newer release wrote a journal entry that this one cannot read."
       do: "Return to the newer release, or set `metadata_ignore_unknown_operation_type` until all FEs run."

@@ -236,7 +236,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
       },
     });
     expect(world.be).toEqual({
-      'starrocks-be': { storage: 'partial', cluster_id: '12345', joined_cluster_id: '12345' },
+      'starrocks-be': { storage: 'partial', cluster_id: '12345', joined_cluster_id: '12345', is_unclaimed: true },
     });
     expect(world.image_ids_by_reference['starrocks/fe-ubuntu:3.3.18']).toBe('sha256:starrocks/fe-ubuntu:3.3.18');
   });
@@ -264,6 +264,39 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
 
     for (const folder of ['data/fe/meta/image', 'data/be/storage']) write(m, `${folder}/starrocks-ha.stamp`, '100\n');
     expect(await doubts()).toEqual([undefined, undefined]);
+  });
+
+  it('finds a storage folder that has the id of another BE', async () => {
+    const m = machine(shell);
+    write(m, 'state/be/member', '7\n/opt/starrocks/be/storage\n');
+    for (const folder of ['state/be', 'data/be/storage', 'data/be/second'])
+      write(m, `${folder}/starrocks-ha.owner`, 'a\n');
+    for (const folder of ['storage', 'second']) write(m, `data/be/${folder}/cluster_id`, '7-3.3.18');
+    expect((await look(m)).misplaced_folders).toBeUndefined();
+    write(m, 'data/be/second/starrocks-ha.owner', 'b\n');
+    const { misplaced_folders, be } = await look(m);
+    expect(misplaced_folders).toEqual([{ service: 'starrocks-be', path: join(m.deploy, 'data/be/second') }]);
+    expect(be['starrocks-be']?.is_unclaimed).toBeUndefined();
+  });
+
+  it('finds the data of an empty folder on another disk, unless it is that of another BE', async () => {
+    const m = machine(shell);
+    const disk = join(m.deploy, 'disk2');
+    m.fakeCommand('df', `echo head; shift; for one; do echo "dev 100 50 50 50% ${disk}"; done`);
+    write(m, 'state/fe/member', '7\n');
+    write(m, 'state/be/member', '7\n/opt/starrocks/be/storage\n');
+    write(m, 'state/be/starrocks-ha.owner', 'a\n');
+    expect((await look(m)).misplaced_folders).toBeUndefined();
+    write(m, 'disk2/fe/meta/image/VERSION', 'clusterId=7\n');
+    write(m, 'disk2/storage/cluster_id', '7-3.3.18');
+    write(m, 'disk2/storage/starrocks-ha.owner', 'a\n');
+    const metadata = { service: 'starrocks-fe', path: join(m.deploy, 'data/fe/meta'), found_in: `${disk}/fe/meta` };
+    expect((await look(m)).misplaced_folders).toEqual([
+      metadata,
+      { service: 'starrocks-be', path: join(m.deploy, 'data/be/storage'), found_in: `${disk}/storage` },
+    ]);
+    write(m, 'disk2/storage/starrocks-ha.owner', 'b\n');
+    expect((await look(m)).misplaced_folders).toEqual([metadata]);
   });
 
   it('reads the name of an FE with an IPv6 address as Java wrote it, and its peers', async () => {

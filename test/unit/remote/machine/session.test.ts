@@ -1344,7 +1344,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     const block = (...words: string[]) => words.map(word => `${word}\n`).join('');
     const request = (op: string, block = '') => `${`${op} ${block.length} 0\n${block}`.padEnd(2047)}.`;
     const raw = (m: Machine) => {
-      const child = spawn(join(m.root, 'bin/sh'), ['-c', SESSION_SCRIPT, 'sh', 'N', m.deploy, '5', 'echo', '/'], {
+      const child = spawn(join(m.root, 'bin/sh'), ['-c', SESSION_SCRIPT, 'sh', 'N', m.deploy, '5', '/'], {
         env: { PATH: `${join(m.root, 'bin')}:${process.env['PATH']}`, FAKE: m.fake },
       });
       let said = '';

@@ -13,7 +13,7 @@ export const shellWord = (text: string): string => (/^[\p{L}\p{N}_.,:/-]+$/u.tes
 
 /**
  * Removes comments, empty lines, indentation and the blanks around `&&`, `||` and keywords from a shell script, because some SSH
- * servers refuse a command above 35000 bytes, and one of our commands holds two scripts. They are removed inside strings
+ * servers refuse a command above 35000 bytes. They are removed inside strings
  * and here-documents too, so no script may rely on them.
  */
 export const minifyScript = (text: string): string =>

@@ -23,6 +23,7 @@ import { DOCKER_ALLOWS_ULIMITS, DOCKER_HAS_SPACE } from '../planner/conditions/d
 import { HAS_AVX2, HAS_ENOUGH_MEMORY } from '../planner/conditions/hardware-and-kernel.ts';
 import { REACHES_OTHER_MACHINES, REVERSE_DNS_RESPONDS } from '../planner/conditions/network.ts';
 import { PORTS_ARE_FREE } from '../planner/conditions/ports.ts';
+import { findMisplacedData } from '../planner/world/misplaced-data.ts';
 import { adviceForForeignData, dockerStop, MOUNT_IT } from '../planner/world/node-advice.ts';
 import {
   emptiedStorageFolders,
@@ -418,6 +419,15 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
     advice: unreadableDataAdvice,
   },
   {
+    code: 'D_MISPLACED',
+    symptom: anySymptom(
+      ({ node }) => findMisplacedData(node)?.message ?? null,
+      stillWaitingLogSymptom(/NOT STARTED: .* holds the data of another BE/),
+    ),
+    cause: 'Its disks have probably changed places. No data is known to be lost.',
+    advice: ({ node }) => findMisplacedData(node)?.advice ?? way`${byHand('mount', 'mount each disk where it was')}.`,
+  },
+  {
     code: 'D_OLDER_COPY',
     symptom: anySymptom(
       ({ node }) => findOlderCopy(node)?.message ?? null,
@@ -439,7 +449,7 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   {
     code: 'D_DATA_LOST',
     symptom: evidence =>
-      isRunningWithLostData(evidence.node)
+      isRunningWithLostData(evidence.node) || evidence.node.state.data === 'misplaced'
         ? null
         : anySymptom(
             stillWaitingLogSymptom(/NOT STARTED: (?!.* older copy).*Is its disk mounted\?/),

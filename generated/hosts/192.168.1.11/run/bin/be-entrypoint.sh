@@ -12,6 +12,7 @@ RUN=$ROOT/run
 ENV_FILE=$RUN/starrocks-be.env
 COPY=$RUN/state-copy
 STAMP=starrocks-ha.stamp
+OWNER=starrocks-ha.owner
 # Seconds to wait for an FE before the container restarts, between two attempts, and between two log lines.
 WAIT_SECONDS=${BE_WAIT_SECONDS:-300}
 POLL_SECONDS=${BE_POLL_SECONDS:-0.5}
@@ -135,6 +136,41 @@ keep_stamping() {
   done
 }
 
+# Nothing that StarRocks writes into a storage folder names its BE, and disks can change places at a boot. So each BE has a
+# random id, in its folders and in state/. The id in state/ counts for as long as the BE is a member.
+owner_of() { head -n 1 "$1/$OWNER" 2>/dev/null || true; }
+
+recorded_owner() { [[ ! -e $1/member ]] || owner_of "$1"; } # recorded_owner STATE
+
+# Prints the id of this BE: the recorded one, or else the first one in its folders; nothing if it has none yet.
+own_id() {
+  local path
+  { recorded_owner "$STATE" && while read -r path; do owner_of "$path"; done < <(paths); } | sed -n '/./ { p; q; }' || true
+}
+
+# Prints the first storage folder that belongs to another BE.
+misplaced_folder() {
+  local path state id own others=''
+  own=$(own_id)
+  for state in "$RUN"/state/be*; do [[ $state == "$STATE" ]] || others+=" $(recorded_owner "$state")"; done
+  while read -r path; do
+    id=$(owner_of "$path")
+    if [[ -n $id && ($id != "$own" || "$others " == *" $id "*) ]]; then echo "$path" && return; fi
+  done < <(paths)
+}
+
+# claim FOLDER...: state/ comes last, so that it never has an id that the folders lack.
+claim() {
+  local folder id
+  id=$(own_id)
+  [[ -n $id ]] || read -r id </proc/sys/kernel/random/uuid || return 1
+  for folder in "$@" "$STATE"; do
+    [[ $(owner_of "$folder") != "$id" ]] || continue
+    { mkdir -p "$folder" && echo "$id" >"$folder/$OWNER.new" && sync "$folder/$OWNER.new" &&
+      mv "$folder/$OWNER.new" "$folder/$OWNER" && sync "$folder"; } || return 1
+  done
+}
+
 # sql HOST STATEMENT: prints tab-separated rows below a header line, or fails and prints the error. MariaDB's client also
 # warns on stderr when it succeeds. mysql takes a password from MYSQL_PWD.
 sql() {
@@ -206,6 +242,7 @@ watch_until_initialised() {
   local first all
   until [[ $(initialised | wc -l) -eq $(paths | wc -l) ]]; do sleep "$POLL_SECONDS"; done
   mapfile -t all < <(paths)
+  claim "${all[@]}" || rm -f "$STATE/$OWNER" || true
   stamp "${all[@]}"
   first=$(paths | head -n 1)
   remember member "$(id_of "$first")"$'\n'"$(initialised)"$'\n'
@@ -280,6 +317,8 @@ main() {
     run cn
   fi
   local known was path
+  path=$(misplaced_folder)
+  [[ -z $path ]] || refuse "$path holds the data of another BE. Have disks changed places?"
   known=$(initialised)
   was=$(member || true)
   while read -r path; do

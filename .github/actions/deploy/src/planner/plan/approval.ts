@@ -101,6 +101,7 @@ const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
   ...([
     'prepare',
     'remember',
+    'claim',
     'track',
     'note',
     'hold',

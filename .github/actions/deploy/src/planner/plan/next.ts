@@ -110,6 +110,7 @@ import {
   skipDuringReleaseChange,
   sqlReconcileRule,
 } from '../rules/without-restart.ts';
+import { claimFoldersRule } from '../rules/wrong-data.ts';
 import type { ClusterView } from '../world/cluster-view.ts';
 import { movedNodes } from '../world/moved-machines.ts';
 import type { Refusal } from '../world/refusal.ts';
@@ -249,6 +250,7 @@ const ROLL_OUT: readonly Rule[] = [
   rollingRestartRule,
   replaceFilesWithoutRestartRule,
   saveFrontendPeerListsRule,
+  claimFoldersRule,
   updateRecordOfUncomparedBackendsRule,
   postponeUnfixableSettingDriftRule,
   // Set global variables after the restarts, because a variable may exist only in the new release.

@@ -71,6 +71,7 @@ const SECONDS: Readonly<Record<StepAction, number>> = {
   aside: 1,
   refresh: 1,
   remember: 0,
+  claim: 0,
   track: 0,
   command: 1,
   reboot: 120,

@@ -116,7 +116,7 @@ const machineText = ({
     `${fe.metadata[0]}${fe.node_name}${fe.role}${fe.recovery}${Number(fe.state.joined_cluster_id !== null)}${Number(fe.state.joining)}${Number(fe.state.founding)}${Number(fe.state.metadata_refused)}${fe.state.peers}${fe.state.uncompared_backends ?? ''}${fe.image_journal_id}${fe.state.settings_before_upgrade === null ? '' : Object.values(fe.state.settings_before_upgrade)}${Number(fe.state.reads_newer_journal === true)}`,
     Object.values(be).map(
       data =>
-        `${data?.storage[0]}${Number(data?.joined_cluster_id !== null)}${data?.lost_folders?.length ?? ''}${data?.blacklisted_on_fes ?? ''}`,
+        `${data?.storage[0]}${Number(data?.joined_cluster_id !== null)}${data?.lost_folders?.length ?? ''}${data?.blacklisted_on_fes ?? ''}${data?.is_unclaimed ?? ''}`,
     ),
     staged_digests.join(','),
     data_copies.map(({ path, state }) => `${path}${state}`).join(','),

@@ -148,6 +148,8 @@ export function wrongDataViolations(
   { host, service }: OperationOfKind<'activate'> | OperationOfKind<'restart'>,
 ): string[] {
   const machine = findReachedMachine(world.hosts, host);
+  if (machine?.misplaced_folders?.some(one => one.service === service) === true)
+    return ['a node starts although its disks have changed places'];
   const data = service === 'starrocks-fe' ? machine?.fe : machine?.be[service];
   if (data?.possibly_older_folders?.some(({ evidence }) => evidence === 'stamp') === true)
     return ['a node starts with an older copy of its data'];

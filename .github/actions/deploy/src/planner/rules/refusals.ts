@@ -48,7 +48,7 @@ import { unmovableDataProblems } from './move-data.ts';
 import { addressChangeProblems } from './new-address.ts';
 import { unfinishedRecoveryProblems } from './recover-refusals.ts';
 import { versionProblems } from './release-refusals.ts';
-import { foreignDataProblems } from './wrong-data.ts';
+import { foreignDataProblems, misplacedDataProblems } from './wrong-data.ts';
 
 /** A check that returns reasons to refuse a run. `chosen` are the reachable machines that the run may change. */
 type Guard = (v: ClusterView, chosen: readonly ReachedMachine[]) => readonly Refusal[];
@@ -324,6 +324,7 @@ const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
     // The conditions of a machine depend on the task there.
     ofMachines,
     foreignDataProblems,
+    misplacedDataProblems,
     emptyByAnotherName,
     movedJournalPort,
     movedBackendPorts,

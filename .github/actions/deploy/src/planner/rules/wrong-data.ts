@@ -1,9 +1,21 @@
-import { type BeNode, type ClusterNode, type ClusterView, type FeNode, isFrontend } from '../world/cluster-view.ts';
+import {
+  type BeNode,
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isContainerUpToDate,
+  isFrontend,
+  requestIncludesHost,
+} from '../world/cluster-view.ts';
+import { findMisplacedData } from '../world/misplaced-data.ts';
 import { adviceForForeignData, DIAGNOSE } from '../world/node-advice.ts';
-import { clusterIdOf, isDown, memberClusterIdOf } from '../world/node-state.ts';
-import { type Refusal, startProblem } from '../world/refusal.ts';
+import { clusterIdOf, hasUnclaimedFolders, isDown, memberClusterIdOf } from '../world/node-state.ts';
+import { dataPathsOf } from '../world/placement.ts';
+import { machineProblem, placeOfNode, type Refusal, startProblem } from '../world/refusal.ts';
+import type { PlannerDecision } from '../world/step.ts';
 import { deployMarkerOfOtherCluster } from '../world/unmatched-members.ts';
-import { nodeProblem } from './rule.ts';
+import { nodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { nodeStep } from './step-builders.ts';
 
 /** The id that the node's data should have: that of the leader, or else the one with which the node last ran. */
 const expectedIdOf = ({ rows }: ClusterView, node: ClusterNode): string | null =>
@@ -40,6 +52,31 @@ export function foreignDataProblems(v: ClusterView): Refusal[] {
   });
 }
 
+/**
+ * Refuses all work on a machine whose disks have changed places. Its other nodes may have the wrong disks too, and an empty
+ * one would start there.
+ */
+export const misplacedDataProblems = (v: ClusterView): Refusal[] =>
+  (v.request.intent === 'stop' || v.request.intent === 'rebalance' ? [] : [...v.frontends, ...v.backends]).flatMap(
+    node => {
+      const found = requestIncludesHost(v.request, node.host.address) ? findMisplacedData(node) : null;
+      return found === null ? [] : machineProblem('E_MISPLACED', node.host.address, found.message, found.advice);
+    },
+  );
+
+/** Gives an id to each BE that has started without one, so that its next start knows its folders. */
+export const claimFoldersRule = (v: ClusterView): PlannerDecision | null =>
+  runStepsDecisionOrNull(
+    'mark data folders',
+    v.backends
+      .filter(node => node.isSelectedForRun && hasUnclaimedFolders(node) && isContainerUpToDate(node))
+      .map(node =>
+        nodeStep(node, 'claim', 'they do not name their BE yet', [
+          { kind: 'claimFolders', ...placeOfNode(node), folders: dataPathsOf(node) },
+        ]),
+      ),
+  );
+
 /** Whether the node's data is of no use to the cluster for certain, so that its stop costs no vote and no replica. */
 export function hasWrongData(v: ClusterView, node: FeNode | BeNode): boolean {
   switch (node.state.data) {
@@ -54,6 +91,7 @@ export function hasWrongData(v: ClusterView, node: FeNode | BeNode): boolean {
       return isDown(node);
     case 'empty':
       return isFrontend(node) && isDown(node);
+    case 'misplaced':
     case 'current':
     case 'joining':
     case 'half-joined':

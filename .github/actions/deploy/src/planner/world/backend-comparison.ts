@@ -3,6 +3,7 @@ import { type Advice, anyOf, RUN_AGAIN, way, worded, yamlLine } from '#compiler/
 import { allBackends, type BeNode, type ClusterView, isComputeNode } from './cluster-view.ts';
 import { isCalledLost, recoverCommand } from './lost-majority.ts';
 import { memoize } from './memoize.ts';
+import { findMisplacedData } from './misplaced-data.ts';
 import { movedNodes } from './moved-machines.ts';
 import { adviceForUnmountedDisks, describeUnmountedDisks, mountAdvice } from './node-advice.ts';
 import { emptiedStorageFolders } from './node-state.ts';
@@ -59,6 +60,12 @@ function comparisonByData(v: ClusterView, node: BeNode): Comparison | null {
   switch (node.state.data) {
     case 'unmounted':
       return { kind: 'refuse', why: describeUnmountedDisks(node), advice: adviceForUnmountedDisks(node) };
+    case 'misplaced':
+      return {
+        kind: 'refuse',
+        why: 'its disks have changed places',
+        advice: findMisplacedData(node)?.advice ?? mountAdvice(node),
+      };
     case 'lost':
     case 'partly-lost':
       return emptiedStorageFolders(node).length > 0 ? comparisonWithoutDisks(v, node) : emptyStorage();

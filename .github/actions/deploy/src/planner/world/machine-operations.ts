@@ -213,6 +213,14 @@ export const machineOperations = {
         state: { ...state, ...(endpoints.length > 0 && { uncompared_backends: endpoints }) },
       })),
   }),
+  /** Write the id of a running BE into its storage folders and into state/, as its start script does at each start. */
+  claimFolders: kind<OnService & OnFolders>({
+    nameInErrors: 'marking the data folders of',
+    machineAfter: (machine, { service }) => {
+      const { is_unclaimed: _, ...data } = machine.be[service] ?? NO_DATA;
+      return withBe(machine, service, data);
+    },
+  }),
   /** Move unusable metadata to a dated folder beside it. The container must be stopped. */
   asideMetadata: kind<{ readonly reason: string }>({
     nameInErrors: 'moving the metadata aside',

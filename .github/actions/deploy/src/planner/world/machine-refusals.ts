@@ -67,6 +67,8 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
     case 'asideStorage':
     case 'forgetDisks':
       return stillRunning(container);
+    case 'claimFolders':
+      return runs(container) ? null : 'its container does not run';
     case 'writeRecovery':
       return machine.fe.metadata === 'empty' ? 'it has no metadata' : null;
     case 'reboot':

@@ -1,3 +1,4 @@
+import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FrontendRow } from './status-rows.ts';
 import type { SettingsOverriddenForUpgrade } from './upgrade-overrides.ts';
 
@@ -103,10 +104,20 @@ export interface BeData {
   readonly lost_folders?: readonly LostFolder[];
   /** Absent if the machine knows these as the folders with which the BE last ran. */
   readonly possibly_older_folders?: readonly PossiblyOlderFolder[];
+  /** The BE is a member, and its machine has no id for it yet: it has started with an older start script. */
+  readonly is_unclaimed?: true;
   /** Tablets that the BE held when this tool began its drain, and the seconds since then; absent without a drain. */
   readonly drain?: { readonly initial_tablet_count: number; readonly elapsed_seconds: number };
   /** Addresses of the FEs that a run has asked to blacklist the BE; absent once the run has removed the entries. */
   readonly blacklisted_on_fes?: readonly string[];
+}
+
+/** A data folder whose disk has probably changed places with another one. */
+export interface MisplacedFolder {
+  readonly service: ServiceName;
+  readonly path: string;
+  /** The folder is empty, and its data is in this one. Absent if it holds the data of another node. */
+  readonly found_in?: string;
 }
 
 export interface LostFolder {

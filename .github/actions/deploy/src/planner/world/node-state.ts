@@ -7,7 +7,7 @@ import {
   parseStarRocksTime,
   reportedStartTime,
 } from './member-rows.ts';
-import type { BeData, PossiblyOlderFolder } from './node-data.ts';
+import type { BeData, MisplacedFolder, PossiblyOlderFolder } from './node-data.ts';
 import { type Container, containerStatePhrase, handMadeContainerOf, type ObservedMachine } from './observed-machine.ts';
 import { dataFoldersOf } from './placement.ts';
 import type { BackendRow, FrontendRow } from './status-rows.ts';
@@ -60,6 +60,8 @@ type DataState =
   | 'partly-lost'
   /** The BE had data, and none is known to be left. */
   | 'lost'
+  /** A folder holds the data of another node, or the node's data is on another disk. Nothing is known to be lost. */
+  | 'misplaced'
   /** A folder holds an older copy than the node last ran with. */
   | 'older'
   /** The data, or the machine's record of the node, has another id than the leader's cluster. */
@@ -280,6 +282,7 @@ function isFailureConfirmed(node: ObservedNode, { hasRecentHeartbeat }: Surround
 function dataStateOf(node: ObservedNode, { clusterId }: Surroundings): DataState {
   const { machine, service } = node;
   if (machine === null) return 'unknown';
+  if (misplacedFoldersOf(node).length > 0) return 'misplaced';
   // Without a leader, the data must have the id with which the node last ran.
   if (![null, '', clusterId ?? memberClusterIdOf(node)].includes(clusterIdOf(node))) return 'foreign';
   const incomplete = service.kind === 'fe' ? incompleteMetadata(node, machine) : incompleteStorage(node, machine);
@@ -303,6 +306,16 @@ function incompleteStorage(node: ObservedNode, { be }: ObservedMachine): DataSta
   if (lacksTabletsThatLeaderCounts(node)) return 'lost';
   return isEmpty ? 'empty' : null;
 }
+
+export const misplacedFoldersOf = ({ machine, service }: NodeOnMachine): readonly MisplacedFolder[] =>
+  machine?.misplaced_folders?.filter(one => one.service === service.name) ?? [];
+
+/** Whether the BE works with its folders, and they do not have its id yet. */
+export const hasUnclaimedFolders = (node: JudgedNode): boolean =>
+  node.machine?.be[node.service.name]?.is_unclaimed === true &&
+  isServing(node) &&
+  node.state.data === 'current' &&
+  hasWholeFolders(node);
 
 /** Returns the storage folders of a BE that had data and are empty now. Newly declared folders do not count. */
 export function emptiedStorageFolders({ machine, service }: ObservedNode): readonly string[] {

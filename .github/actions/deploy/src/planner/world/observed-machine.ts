@@ -1,6 +1,6 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { FolderDisk } from '#compiler/health/health-check.ts';
-import type { BeData, DataFolderCopy, FeData } from './node-data.ts';
+import type { BeData, DataFolderCopy, FeData, MisplacedFolder } from './node-data.ts';
 
 /** The versions of Docker and Compose on a machine, or why Docker is unusable there, with advice in `fix` if needed. */
 type Docker =
@@ -51,6 +51,8 @@ export interface ObservedMachine {
    * Folders (deploy_dir and empty data folders) whose disk is in /etc/fstab but not mounted; absent if there are none.
    */
   readonly unmounted_folders?: readonly string[];
+  /** Absent if there are none. */
+  readonly misplaced_folders?: readonly MisplacedFolder[];
   /** StarRocks that this tool did not start: containers of other projects and plain processes. */
   readonly foreign_starrocks: readonly string[];
   /** The cluster whose containers this tool has made here from another `deploy_dir`; absent on a machine of ours. */

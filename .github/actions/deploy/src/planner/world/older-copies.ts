@@ -14,7 +14,8 @@ export interface OlderCopy {
 /** Describes a data folder that is older than the one with which the node last ran; null if none is known to be. */
 export function findOlderCopy(node: ClusterNode): OlderCopy | null {
   const older = olderFolderOf(node);
-  if (older === null) return null;
+  // The stamp in another node's folder says nothing about this node.
+  if (older === null || node.state.data === 'misplaced') return null;
   const { service, host } = node;
   const folder = service.kind === 'fe' ? older.path.replace(/\/image$/, '') : older.path;
   const stamp = `echo ${older.epoch_seconds} | sudo tee ${shellQuote(`${older.path}/starrocks-ha.stamp`)}`;

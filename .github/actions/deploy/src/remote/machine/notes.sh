@@ -65,3 +65,18 @@ do_writeUncompared() {
     { printf '%s\n' "$@" | put "$file" && sync -f "$file"; } || die "$file cannot be written"
   fi
 }
+
+# claimFolders SERVICE STATE FOLDER...: gives a running BE the id that be-entrypoint.sh writes at a start. STATE comes last,
+# so that it never has an id that the folders lack.
+do_claimFolders() {
+  [ "$(state_of "$1")" = running ] || die "$1 does not run: its folders are not marked"
+  state=$2
+  shift 2
+  id=$(for folder; do head -n 1 "$folder/starrocks-ha.owner" 2>/dev/null; done | sed '/./!d' | sort -u)
+  case $id in *"$line_end"*) die "$* hold the data of several BEs" ;; esac
+  [ -n "$id" ] || read -r id </proc/sys/kernel/random/uuid || die 'the kernel gives no random id'
+  for folder; do [ -s "$folder/cluster_id" ] || die "$folder holds no data"; done
+  for folder in "$@" "$state"; do
+    { write "$folder/starrocks-ha.owner" "$id" && sync -f "$folder"; } || die "$folder/starrocks-ha.owner cannot be written"
+  done
+}

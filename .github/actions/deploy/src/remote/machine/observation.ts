@@ -22,6 +22,7 @@ import {
 } from './docker-inspect.ts';
 import exitsScript from './exits.sh';
 import { parseRecentExits } from './exits.ts';
+import { parseMisplacedFolders } from './folder-owners.ts';
 import observeScript from './observe.sh';
 import { parsePortListeners, unmanagedStarRocksProcesses } from './processes.ts';
 import { parseBeData, parseDataMoveProgress, parseDisks, parseFeData, parseFormerDisks } from './stored-data.ts';
@@ -186,6 +187,7 @@ export function parseObservedMachine(
     ...(found('taken') !== null && { occupied_new_folders: lines(text('taken')) }),
     ...(found('brought') !== null && { folders_moved_by_hand: lines(text('brought')) }),
     ...(unmounted.length > 0 && { unmounted_folders: unmounted }),
+    ...parseMisplacedFolders(all('be'), text('elsewhere')),
     fe: parseFeData(text('fe'), Number(clock)),
     be: Object.fromEntries(all('be').map(fact => parseBeData(fact, host, { containers: own, nowMs }))),
     listeners: parsePortListeners(host, text('listening'), text('holders'), pids),

@@ -30,7 +30,7 @@ content() {
   while IFS= read -r line || [ -n "$line" ]; do text=$text$line$line_end; done <"$1"
 }
 
-inside='' again='' engine='' compose='' inspected='' files='' staged='' mounted=''
+inside='' again='' engine='' compose='' inspected='' files='' staged='' mounted='' sought=''
 [ "$1" != inside ] || { inside=$2; shift 2; }
 dir=$1
 shift
@@ -229,6 +229,7 @@ look_fe() { # META STATE COPY
   elif filled "$1"; then
     told="meta partial$line_end"
   fi
+  if [ ! -s "$1/image/VERSION" ] && [ -e "$2/member" ]; then sought="${sought}image/VERSION $1$line_end"; fi
   # Since 3.5 the image is only in image/v2 (GlobalStateMgr.saveImage).
   newest image "$1"/image/image.[0-9]* "$1"/image/v2/image.[0-9]*
   [ "$highest" = -1 ] ||
@@ -265,6 +266,7 @@ look_be() { # NAME STATE COPY COUNT FOLDER...
     # Below the cluster id, the file names the folders that had data, by their paths in the container.
     each "$copy" carried
   fi
+  if [ -e "$2/member" ]; then first "$2/starrocks-ha.owner" && told="${told}owner $line$line_end"; fi
   first "$2/draining"
   [ -z "$line" ] || told="${told}drain $line $(date +%s)$line_end"
   first "$2/blacklisted"
@@ -278,7 +280,9 @@ look_be() { # NAME STATE COPY COUNT FOLDER...
     first "$lies/cluster_id"
     id=${line%%[!0-9]*}
     told="${told}folder ${id:--}$line_end"
-    [ -z "$id" ] || age "$lies" "$state"
+    first "$lies/starrocks-ha.owner"
+    told="${told}owned ${line:--} $lies$line_end"
+    if [ -n "$id" ]; then age "$lies" "$state"; elif [ -e "$state/member" ]; then sought="${sought}cluster_id $lies$line_end"; fi
     if [ -z "$id" ] && unmounted "$lies"; then told="${told}unmounted $1$line_end"; fi
     number=${name#storage} number=${number#-} name=storage-$((${number:-0} + 1))
     left=$((left - 1))
@@ -430,6 +434,25 @@ if [ -n "$former" ]; then
   fact former-df "$(printf '%s' "$former" | while IFS= read -r path; do df -aPk "$path" 2>/dev/null | tail -n 1 | grep . || echo -; done)"
 fi
 [ -z "$absent" ] || fact unmounted "$absent"
+
+# seek FILE FOLDER MOUNT_POINT: prints FOLDER, each place on that disk that ends as FOLDER does and has FILE, and its owner
+seek() {
+  rest=$2/
+  while [ -n "$rest" ]; do
+    rest=${rest#*/} there=${3%/}/$rest there=${there%/}
+    if [ -s "$there/$1" ] && [ ! -e "$there/.starrocks-ha-copy" ] && ! { [ -e "$there.retired" ] && vacant "$there"; }; then
+      first "$there/starrocks-ha.owner"
+      printf '%s\n' "$2" "$there" "${line:--}"
+    fi
+  done
+}
+
+# --- data that a member's folder lacks: it is on another disk if disks have changed places
+told=''
+[ -z "$sought" ] || told=$(printf '%s\n' "$table" | sed -n 's|.*% *\(/.*\)|\1|p' | sort -u | while read -r at; do
+  printf %s "$sought" | while read -r name path; do seek "$name" "$path" "$at"; done
+done)
+[ -z "$told" ] || fact elsewhere "$told$line_end"
 
 # --- listeners on the wanted ports: address, port, inode, then the processes that hold the sockets. The kernel names them
 # before all other sockets, of which a busy machine has thousands.

@@ -96,6 +96,11 @@ export class ShellRequestChannel {
     stream.once('end', over).once('close', over);
   }
 
+  /** Sends a request that gets no answer. */
+  send(request: SessionRequest): void {
+    if (!this.#isClosed) this.#stream.write(frame(request));
+  }
+
   ask(request: SessionRequest, what: string, seconds: number): Promise<SessionResponse> {
     if (this.#isClosed) return Promise.reject(this.#lost(what));
     this.#stream.write(frame(request));
@@ -126,7 +131,7 @@ export class ShellRequestChannel {
   #ping(): void {
     this.#wasPaused ||= Date.now() - this.#lastPingAtMs > PAUSE_MS;
     this.#lastPingAtMs = Date.now();
-    if (!this.#isClosed) this.#stream.write(frame({ operationName: 'ping', args: [] }));
+    this.send({ operationName: 'ping', args: [] });
   }
 
   /** Tells the shell to end after the requests that it already has. */

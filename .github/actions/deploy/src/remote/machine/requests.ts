@@ -116,6 +116,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     feFolderOnHost(host, 'state-copy'),
     ...(phase === null ? [] : [phase]),
   ],
+  claimFolders: ({ service, folders }, host) => [service, serviceStateFolder(host, service), ...folders],
   writeUncompared: ({ endpoints }) => [...endpoints],
   asideMetadata: ({ reason }, host) => [
     feFolderOnHost(host, 'meta'),

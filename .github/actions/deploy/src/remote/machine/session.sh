@@ -1,13 +1,13 @@
 # Runs on a machine while a deploy changes it: takes the lock and runs each operation as its own child, so that a cut
 # connection cannot free the lock while `docker compose up` still runs. POSIX sh.
 #
-#   session.sh NONCE DEPLOY_DIR SILENCE OBSERVE [argument of observe.sh ...]
+#   session.sh NONCE DEPLOY_DIR SILENCE [argument of observe.sh ...]
 #
 # A request on standard input is a header of 2048 bytes and a payload. The header holds `op argument-bytes
 # payload-bytes`, a newline, the arguments (one a line, for printf %b), blanks and a full stop. Arguments that do not
 # fit come after it. An answer is one line: `= NONCE op exit-code` if there is no output, else base64 of a 64-byte
-# header (`NONCE op exit-code`, blanks, newline) and the output. A ping gets no answer. Starting programs is slow,
-# so the shell does what it can itself.
+# header (`NONCE op exit-code`, blanks, newline) and the output. A ping gets no answer, and neither does `load`,
+# whose payload is observe.sh. Starting programs is slow, so the shell does what it can itself.
 #
 # session.ts puts files.sh, definitions.sh and containers.sh in front of this text. They hold a function `do_OP` for each
 # operation. Those of the other scripts come with their requests (requests.ts), because some SSH servers accept no command
@@ -22,8 +22,8 @@ umask 022
 line_end='
 '
 
-nonce=$1 dir=$2 silence=$3 observe=$4
-shift 4
+nonce=$1 dir=$2 silence=$3 observe=''
+shift 3
 # A lost connection must not stop an operation that has begun.
 trap '' HUP PIPE
 
@@ -132,6 +132,7 @@ while :; do
     received "$words" "$tmp/words" "$silence" || break
   fi
   received "$bytes" "$payload" 600 || break
+  if [ "$op" = load ]; then observe=$(cat "$payload") && continue; fi
   prepare || break
   case $op in
     observe) look "$@" ;;

@@ -97,7 +97,6 @@ export async function openMachineSession(
     nonce,
     host.deploy_dir,
     String(context.idleLimitSeconds ?? silenceSeconds(context.cluster)),
-    minifyScript(observeScript),
     ...observeScriptArguments(host, context.cachedFacts),
   ];
   const command = [
@@ -110,6 +109,7 @@ export async function openMachineSession(
   ].join(' ');
   const { stream, stderr } = await connection.open(command);
   const frames = new ShellRequestChannel(stream, stderr, nonce, host.address);
+  frames.send({ operationName: 'load', args: [], payload: Buffer.from(minifyScript(observeScript)) });
   const { query, pull } = context.cluster.timeouts;
   const ready = await frames.answer('the session was started', query);
   if (ready.exitCode !== 0) throw operationError(host, 'starting the session', ready.output.toString());

@@ -127,6 +127,7 @@ export function parseBeData(
       joined_cluster_id: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
       ...(lost.length === 0 ? {} : { lost_folders: lost }),
       ...doubtsOf(text, nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true),
+      ...(/^owner $/m.test(text) && { is_unclaimed: true }),
       ...(tablets === undefined ? {} : { drain }),
       ...(blacklisted_on_fes === undefined ? {} : { blacklisted_on_fes }),
     },
