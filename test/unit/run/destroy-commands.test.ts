@@ -1,10 +1,12 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
+import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import { destroyCommands } from '#deploy/run/destroy-commands.ts';
 
 let top = '';
@@ -32,11 +34,20 @@ ${more || 'default_replication_num: 1'}
   return JSON.parse(files?.get('cluster.json')?.text ?? '');
 }
 
+/** The folders that the machine's containers mount. */
+let mounted: readonly string[] = [];
+
+/** Returns the text of a file of the cluster with this id. */
+const textOf = (path: string, id: string): string =>
+  ({ cluster_id: `${id}-4.1.8`, VERSION: `#Mon\nclusterId=${id}\n`, member: `${id}\n` })[basename(path)] ?? 'x';
+
 /** Lays out a deployed machine with these further files. */
 function deployed(ofHost: string, paths: readonly string[]): ClusterJson {
   const cluster = compiled(ofHost);
-  for (const { path } of cluster.hosts[0]?.files ?? []) write(`home/${path}`);
-  for (const path of ['home/.lock', 'home/.staged/1/.env', 'home/state/be/member', ...paths]) write(path);
+  for (const { path } of cluster.hosts[0]?.files ?? [])
+    for (const folder of ['home', 'home/.staged/1']) write(`${folder}/${path}`, path);
+  for (const path of ['home/.lock', 'home/state/be/member', ...paths]) write(path, textOf(path, '7'));
+  mounted = cluster.hosts.flatMap(nodeServicesOf).flatMap(({ folders }) => folders.map(({ host }) => host));
   write('home/state/deployed.json', '{"cluster":"shop","repository":""}');
   return cluster;
 }
@@ -44,7 +55,8 @@ function deployed(ofHost: string, paths: readonly string[]): ClusterJson {
 /** Runs the printed commands here, with an `ssh` and a `docker` that reach nothing. */
 function destroy(cluster: ClusterJson) {
   write('../bin/ssh', '#!/bin/sh\nshift\nexec "$@"\n');
-  write('../bin/docker', `#!/bin/sh\necho "$*" >>${top}/docker\n`);
+  write('../bin/docker', `#!/bin/sh\n[ "$1" != inspect ] || exec cat ${top}/mounts\necho "$*" >>${top}/docker\n`);
+  write('../mounts', mounted.map(path => `/in/container ${path}\n`).join(''));
   const env = { PATH: `${top}/bin:${process.env['PATH']}` };
   const { status, stdout, stderr } = spawnSync('sh', { input: destroyCommands(cluster, []), env, encoding: 'utf8' });
   const left = readdirSync(root, { recursive: true, withFileTypes: true }).flatMap(one =>
@@ -57,11 +69,30 @@ function destroy(cluster: ClusterJson) {
 const onDisks = (): string =>
   `be: { storage: [{ path: ${root}/disk }] }, folders: { fe_meta: ${root}/meta, fe_log: ${root}/logs, be_spill: ${root}/spill }`;
 
+const OTHER_FOLDERS = [
+  ...['home', 'home/data', 'home/data/fe', 'home/data/be', 'home/log', 'home/log/be', 'home/conf/fe', 'home/state'],
+  ...['home/data/fe/meta.moved-by-me', 'home/data/fe/meta.copy-of-ann', 'home/data/be/storage.moved', 'beside'],
+];
+const NAMES_OF_NODES = ['data/PG_VERSION', 'tmp/report', 'meta/notes', 'image/logo.png', 'bdb/1.jdb', 'fe.log'];
+const OTHER_NAMES = ['meta.bak/image/VERSION', 'orders export.csv', '.hidden', 'be-notes', 'data.old/1', '-rf', '*'];
+
+const machineWithOtherFiles = fc.record({
+  isOnDisks: fc.boolean(),
+  isUsed: fc.boolean(),
+  strays: fc.array(fc.record({ at: fc.nat(1000), name: fc.constantFrom(...NAMES_OF_NODES, ...OTHER_NAMES) }), {
+    minLength: 30,
+    maxLength: 60,
+  }),
+});
+
 describe.runIf(process.platform === 'linux')('the commands of `destroy`', () => {
   it('leave no folder of a cluster that has its folders to itself', () => {
     const own = [
       'data/fe/meta/bdb/0.jdb',
-      'data/fe/meta.copy-1/bdb/0.jdb',
+      'data/fe/meta/image/VERSION',
+      'data/fe/meta.copy-1/image/VERSION',
+      'data/fe/state/member',
+      'data/be/storage/cluster_id',
       'data/be/storage/.testfile',
       'log/be/be.out',
     ];
@@ -75,7 +106,7 @@ describe.runIf(process.platform === 'linux')('the commands of `destroy`', () => 
 
   it('delete the data on other disks with its copies, logs and spilled rows', () => {
     const cluster = deployed(onDisks(), [
-      ...['cluster_id', 'data/0/1/a.dat', 'starrocks-ha-moved.aside-1/meta/CURRENT'].map(path => `disk/${path}`),
+      ...['cluster_id', 'data/0/1/a.dat', 'starrocks-ha-moved.aside-1/cluster_id'].map(path => `disk/${path}`),
       ...['disk.state/member', 'disk.retired', 'disk.moved/cluster_id', 'spill/data/1', 'logs/fe.audit.log.20260101-1'],
       ...['', '.copy-1-4.1.7', '.copying', '.aside-1-rejoin', '.moved-older'].map(end => `meta${end}/image/VERSION`),
     ]);
@@ -94,7 +125,7 @@ describe.runIf(process.platform === 'linux')('the commands of `destroy`', () => 
       'meta.aside-1-rejoin/notes',
       'spill/scratch',
     ];
-    const cluster = deployed(onDisks(), [...theirs, 'disk/cluster_id', 'home/data/fe/plugins/a.jar']);
+    const cluster = deployed(onDisks(), [...theirs, 'disk/cluster_id', 'meta.aside-1-rejoin/image/VERSION']);
     write('home/state/foreign', `${root}/disk/tmp\n`);
     const { status, said, left } = destroy(cluster);
     expect([status, left]).toEqual([0, theirs]);
@@ -106,6 +137,51 @@ describe.runIf(process.platform === 'linux')('the commands of `destroy`', () => 
     const cluster = deployed('', [theirs, 'home/data/be/storage/cluster_id']);
     write('home/state/foreign', `${root}/${theirs}\n`);
     expect(destroy(cluster)).toMatchObject({ status: 0, left: [theirs] });
+  });
+
+  it('delete nothing in a folder that no node has used, or that has the id of another cluster', () => {
+    const theirs = ['disk/data/PG_VERSION', 'logs/fe.log', 'meta/bdb/0.jdb', 'meta/image/VERSION', 'spill/data/1'];
+    const cluster = deployed(onDisks(), theirs);
+    write('meta/image/VERSION', textOf('VERSION', '8'));
+    mounted = [];
+    expect(destroy(cluster)).toMatchObject({ status: 0, left: theirs });
+  });
+
+  it('keep the file of an adopted container that has the name of a compiled one', () => {
+    const cluster = deployed('', []);
+    write('home/conf/fe/fe.conf', 'written by hand');
+    expect(destroy(cluster)).toEqual({ status: 0, said: ['This stays: home/conf'], left: ['home/conf/fe/fe.conf'] });
+  });
+
+  it("delete all of the cluster, and keep and list other people's files, wherever these are", () => {
+    fc.assert(
+      fc.property(machineWithOtherFiles, ({ isOnDisks, isUsed, strays }) => {
+        rmSync(root, { recursive: true, force: true });
+        const [meta, storage, log] = isOnDisks
+          ? ['meta', 'disk', 'logs']
+          : ['home/data/fe/meta', 'home/data/be/storage', 'home/log/fe'];
+        const data = [`${meta}/bdb/0.jdb`, `${meta}/image/VERSION`, `${storage}/data/0/1.dat`, `${storage}/cluster_id`];
+        const inUse = ['home/log/fe', 'home/log/be', ...(isUsed ? [meta, storage, log, 'spill'] : [])];
+        const cluster = deployed(isOnDisks ? onDisks() : '', isUsed ? [...data, `${log}/fe.log`] : []);
+        if (!isUsed) mounted = [];
+        const folders = [meta, storage, log, 'spill', `${storage}.state`, ...OTHER_FOLDERS];
+        const theirs = strays.flatMap(({ at, name }) => {
+          const folder = folders[at % folders.length] ?? '';
+          const path = `${folder}/${name}`;
+          // Only the names of a node, in a folder that the node uses, are not for other people.
+          const isTaken = inUse.some(used => NAMES_OF_NODES.some(one => path === `${used}/${one}`));
+          return isTaken ? [] : path;
+        });
+        for (const path of theirs) write(path, 'theirs');
+        const { status, said, left } = destroy(cluster);
+        expect([status, left]).toEqual([0, [...new Set(theirs)].sort()]);
+        const listed = said.map(line => `${line.replace('This stays: ', '')}/`);
+        const isDeclared = (path: string) => path.startsWith('home/') || (isOnDisks && !path.startsWith('beside/'));
+        expect(left.filter(path => isDeclared(path) && !listed.some(one => `${path}/`.startsWith(one)))).toEqual([]);
+        expect(listed.filter(one => !left.some(path => `${path}/`.startsWith(one)))).toEqual([]);
+      }),
+      { numRuns: 10 },
+    );
   });
 
   it('delete nothing on a machine of another cluster', () => {
