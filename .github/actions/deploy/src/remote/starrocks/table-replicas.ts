@@ -47,53 +47,9 @@ export async function readTableReplication(
 /** A person waits for this sweep. The leader still works on one statement at a time, so writers get their turn. */
 const FOR_A_REPORT: SweepPace = { statementsAtOnce: 1, tablesPerBatch: 16 };
 
-/** Up to this number of tables, a statement for each adds little to a report. */
-export const FEW_TABLES = 500;
-
-/** The replicas that new tables get, and the leader's count of those that exist. */
-interface ReplicaSums {
-  readonly defaultReplicas: number;
-  /** By database. Empty if the count has failed. */
-  meanReplicas(): Promise<ReadonlyMap<string, number>>;
-}
-
-/**
- * Reads the same of all tables, for a command that only reports. No gate may rest on this.
- *
- * With `sums`, a large catalog is asked only about the databases whose replicas do not add up. They add up if the
- * database has exactly the default number for each tablet, and each of its tables a multiple of that number. Only
- * tablets with more replicas can hide those with fewer there, and only if the surplus equals the lack.
- */
-export async function surveyTableReplication(
-  leader: LeaderConnections,
-  sums?: ReplicaSums,
-): Promise<TableReplication[]> {
-  const tables = (await listDataTables(leader.sql)).filter(isTableOfUser);
-  if (sums === undefined || tables.length <= FEW_TABLES) return readTableReplication(leader, tables, FOR_A_REPORT);
-  const { defaultReplicas: replicas } = sums;
-  const means = await sums.meanReplicas();
-  const isOdd = ({ database, replicaCount }: ListedDataTable): boolean =>
-    means.get(database) !== replicas || replicaCount % replicas !== 0;
-  const odd = new Set(tables.filter(isOdd).map(({ database }) => database));
-  const read = await readTableReplication(
-    leader,
-    tables.filter(({ database }) => odd.has(database)),
-    FOR_A_REPORT,
-  );
-  const counted = tables
-    .filter(({ database, replicaCount }) => !odd.has(database) && replicaCount > 0)
-    .map(
-      ({ database, table, isMaterializedView }): TableReplication => ({
-        database,
-        table,
-        fewest_replicas: replicas,
-        most_replicas: replicas,
-        kind: isMaterializedView ? 'view' : 'partitioned',
-        colocation_group: null,
-      }),
-    );
-  return [...read, ...counted].sort(byName);
-}
+/** Reads the same of all tables, for a command that only reports. */
+export const surveyTableReplication = async (leader: LeaderConnections): Promise<TableReplication[]> =>
+  readTableReplication(leader, await listDataTables(leader.sql), FOR_A_REPORT);
 
 const byName = (a: TableReplication, b: TableReplication): number =>
   qualifiedTableName(a) < qualifiedTableName(b) ? -1 : 1;

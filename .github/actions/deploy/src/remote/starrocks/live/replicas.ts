@@ -137,16 +137,9 @@ export class LiveReplicas {
     world: World,
     rows: ClusterStatusRows,
   ): Promise<Required<Pick<World, 'tablet_health' | 'table_replication'>>> {
-    const tablets = this.#tabletHealth(rows);
-    const sums = {
-      defaultReplicas: this.#access.desired.default_replication_num,
-      meanReplicas: () => tablets.then(found => (found.known ? found.value.meanReplicas : new Map<string, number>())),
-    };
     const [found, table_replication] = await Promise.all([
-      tablets,
-      world.table_replication.known
-        ? world.table_replication
-        : this.#sweep(rows, leader => surveyTableReplication(leader, sums)),
+      this.#tabletHealth(rows),
+      world.table_replication.known ? world.table_replication : this.#sweep(rows, surveyTableReplication),
     ]);
     const [totals, troubles] = [mapKnown(found, one => one.totals), mapKnown(found, one => one.troubles)];
     return { tablet_health: { totals, troubles }, table_replication };

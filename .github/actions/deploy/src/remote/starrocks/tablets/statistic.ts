@@ -65,8 +65,6 @@ export function parseTabletTotals(rows: readonly SqlRow[]): KnownOrUnknown<Table
 export interface TabletStatistic {
   readonly totals: TabletTotals;
   readonly unhealthyDatabases: ReadonlySet<string>;
-  /** By database: how many replicas its tablets have on average. */
-  readonly meanReplicas: ReadonlyMap<string, number>;
   readonly errorStateTabletIds: ReadonlySet<string>;
   /** Only those of databases that have a materialized view. */
   readonly unhealthyTabletIds: ReadonlySet<string>;
@@ -102,7 +100,6 @@ async function readOnce(
   // The totals do without this column, because `look` also reads releases that are older than it.
   const databases = rows.map(row => ({
     ...parseRow(row),
-    replicas: new SqlRowReader(SHOW_STATISTIC, row).number('ReplicaNum'),
     inErrorState: new SqlRowReader(SHOW_STATISTIC, row).number('ErrorStateTabletNum'),
   }));
   if (databases.pop()?.inErrorState !== databases.reduce((sum, row) => sum + row.inErrorState, 0)) throw disturbed();
@@ -122,6 +119,5 @@ async function readOnce(
     if (mayHideBadReplicas) collect('UnhealthyTablets', unhealthy, unhealthyTabletIds);
   }
   const unhealthyDatabases = new Set(databases.flatMap(row => (row.unhealthy > 0 ? row.database : [])));
-  const meanReplicas = new Map(databases.map(({ database, replicas, total }) => [database, replicas / total]));
-  return { totals: totals.value, unhealthyDatabases, meanReplicas, errorStateTabletIds, unhealthyTabletIds };
+  return { totals: totals.value, unhealthyDatabases, errorStateTabletIds, unhealthyTabletIds };
 }
