@@ -140,6 +140,9 @@ machines:
   title: Machine codes
   about: "A machine lacks something, or an operation on it has failed. `npm run doctor` finds most of these beforehand."
   codes:
+    E_ADDRESS_ABSENT:
+      means: "No network interface of the machine has its `address`, as with the public address of a cloud machine."
+      do: "Declare its own address, and the public one as `ssh.ssh_host`."
     E_ADDRESS_TAKEN:
       means: "Another machine answers at the new `clients.address`."
       do: "Write an address that no machine has."

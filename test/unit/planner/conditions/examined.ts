@@ -57,6 +57,8 @@ export const good: Readonly<Record<string, string>> = {
   late_settings: 'vm.max_map_count=2000000=/etc/sysctl.d/99-sysctl.conf;',
   hosts_template: '',
   passing_lines: '',
+  disks_by_device: '',
+  own_addresses: '127.0.0.1 10.0.0.1 10.0.0.2 10.0.0.3 ',
 };
 
 const GB = 1e9;
@@ -102,6 +104,16 @@ export const lacking: readonly (readonly [string, Lack, string, string, string])
     'fail',
     'root is not root on 10.0.0.1',
     " 'root ALL=(ALL) NOPASSWD: ALL'",
+  ],
+  [
+    'has its address',
+    { facts: { own_addresses: '127.0.0.1 172.31.0.9 fd000000000000000000000000000009 ' } },
+    ...(['fail', 'It has 172.31.0.9, fd00::9.', 'ssh_host'] as const),
+  ],
+  [
+    'disks keep their places at the next boot',
+    { facts: { disks_by_device: '/dev/nvme1n1 /data1;' } },
+    ...(['warn', '/dev/nvme1n1 at /data1', 'UUID='] as const),
   ],
   ['no other StarRocks', { machine: { foreign_starrocks: ['the container theirs (x)'] } }, 'fail', 'theirs', 'adopt'],
   [

@@ -123,3 +123,11 @@ it('a fix that writes a file keeps a copy of another text there, and none of its
   const texts = readdirSync(dirname(path)).map(name => readFileSync(join(dirname(path), name), 'utf8'));
   expect(texts).toEqual(['ours\n', 'mine\n']);
 });
+
+it("`doctor` warns of the cluster's disks that /etc/fstab names by device, and of no others", async () => {
+  const lines = ['/dev/sda1 /', '/dev/nvme1n1 /srv/', '/dev/sdb /sr', 'UUID=1 /srv/a', '/dev/mapper/v /srv/a/b'];
+  write('etc/fstab', [...lines, '#/dev/sdc /srv'].map(line => `${line} ext4 defaults 0 0\n`).join(''));
+  const asked: ProbeQuestion[] = [{ kind: 'machine', address: '10.0.0.1', deployFolder: '/srv/a/b', hostNames: [] }];
+  const { machineFacts } = parseProbeAnswer(asked, (await machine.exec(probeCommand(asked))).stdout);
+  expect(machineFacts['disks_by_device']).toBe('/dev/nvme1n1 /srv;');
+});

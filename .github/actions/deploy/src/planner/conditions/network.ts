@@ -1,6 +1,6 @@
-import { hostNameDerivedFromIp, hostPort, isHostNameRatherThanIp } from '#compiler/contract/address.ts';
+import { hostNameDerivedFromIp, hostPort, isHostNameRatherThanIp, shortIpv6 } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { plural } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import type { Fleet } from '../world/cluster-view.ts';
 import { KEEPALIVED } from '../world/placement.ts';
@@ -208,8 +208,35 @@ export const REVERSE_DNS_RESPONDS = conditionFromShellProbes({
     ),
 });
 
+/** Reads an address as the kernel lists it. */
+const fromKernel = (listed: string): string =>
+  listed.includes('.') ? listed : (shortIpv6(listed.replace(/(.{4})(?=.)/g, '$1:')) ?? listed);
+
+const HAS_ITS_ADDRESS = conditionFromShellProbes({
+  name: 'has its address',
+  appliesTo: 'nodes',
+  checkedBefore: 'start',
+  refusalCode: 'E_ADDRESS_ABSENT',
+  factCommands: { own_addresses: 'own_addresses' },
+  findFault: ({ own_addresses }, { host: { address } }) => {
+    // host-names.ts checks where a name leads. Every machine has all of 127.0.0.0/8.
+    if (isHostNameRatherThanIp(address) || address.startsWith('127.')) return false;
+    const own = (own_addresses.match(/\S+/g) ?? []).map(fromKernel);
+    if (own.length === 0) return null;
+    const usable = own.filter(one => !/^(127\.|::1$|fe80:)/.test(one));
+    const others = usable.length === 0 ? '' : ` It has ${abbreviateList(usable, 4)}.`;
+    return !own.includes(address) && `No network interface of the machine ${address} has that address.${others}`;
+  },
+  whyItMatters: 'A node must find its own address there, so one that NAT forwards does not work.',
+  fix: {
+    todo: 'Write an address of the machine as its `address` in cluster.yaml, and the one for SSH as `ssh_host` under `ssh`',
+    command: '',
+  },
+});
+
 export const NETWORK_CONDITIONS: readonly MachineCondition[] = [
   SSH_FORWARDS_PORTS,
+  HAS_ITS_ADDRESS,
   REVERSE_DNS_RESPONDS,
   REACHES_OTHER_MACHINES,
   PROMETHEUS_REACHES_NODES,

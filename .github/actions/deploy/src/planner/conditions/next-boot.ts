@@ -93,5 +93,20 @@ const NAMES_STAY = conditionFromShellProbes({
     ),
 });
 
+const DISKS_STAY = conditionFromShellProbes({
+  name: 'disks keep their places at the next boot',
+  appliesTo: 'nodes',
+  checkedBefore: 'reboot',
+  refusalCode: null,
+  factCommands: { disks_by_device: 'disks_by_device "$2" $4' },
+  findFault: ({ disks_by_device }, { host }) => {
+    const disks = passingLines(disks_by_device).map(line => line.replace(' ', ' at '));
+    return disks.length > 0 && `/etc/fstab on ${host.address} names disks by device: ${disks.join(', ')}.`;
+  },
+  whyItMatters:
+    'Linux may give them other names at a boot, and nodes do not start while their disks have changed places.',
+  fix: { todo: 'Write `UUID=…` there instead. This shows the UUIDs', command: 'sudo blkid' },
+});
+
 /** Conditions about settings that are right now, but that the next boot would undo. */
-export const SURVIVES_REBOOT_CONDITIONS: readonly MachineCondition[] = [SETTINGS_STAY, NAMES_STAY];
+export const SURVIVES_REBOOT_CONDITIONS: readonly MachineCondition[] = [SETTINGS_STAY, NAMES_STAY, DISKS_STAY];

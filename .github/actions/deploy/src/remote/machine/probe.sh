@@ -394,6 +394,23 @@ passing_lines() {
     }' "$top/etc/hosts"
 }
 
+# own_addresses: prints the addresses of the machine's interfaces, those of IPv6 as 32 digits; `?` if the kernel hides them
+own_addresses() {
+  [ -r /proc/net/fib_trie ] || { echo '?' && return; }
+  awk '$1 == "|--" { at = $2 } $1 == "/32" && $3 == "LOCAL" && !seen[at]++ { printf "%s ", at }' /proc/net/fib_trie
+  [ ! -r /proc/net/if_inet6 ] || awk '{ printf "%s ", $1 }' /proc/net/if_inet6
+}
+
+# disks_by_device FOLDER...: prints `DEVICE MOUNT_POINT;` for each disk of these folders that fstab names by its place on a bus
+disks_by_device() {
+  [ ! -r "$top/etc/fstab" ] || awk -v folders="$*" '
+    BEGIN { split(folders, folder, " ") }
+    $1 ~ /^[/]dev[/]((s|v|xv|h)d[a-z]|nvme[0-9])/ && $2 ~ /^[/]./ {
+      sub(/[/]$/, "", $2)
+      for (i in folder) if (index(folder[i] "/", $2 "/") == 1) { printf "%s %s;", $1, $2; next }
+    }' "$top/etc/fstab"
+}
+
 machine() { # ADDRESS FOLDER FACTS NAMES FOLDERS
   fact system "$(system)"
   fact zone "$(date +%z)"
