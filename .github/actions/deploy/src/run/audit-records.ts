@@ -1,3 +1,4 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type DeployError, makeProblem, nullOnDeployError } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
 import type { World } from '../planner/world/world.ts';
@@ -89,8 +90,7 @@ export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
     await machines.observeMachines();
     for (const host of hosts) {
       if (host.maintenance || machines.unreached.has(host.address)) continue;
-      const { stdout } = await machines.connections.exec(host, readAuditRecordsCommand(host));
-      for (const record of splitAuditRecords(stdout).flatMap(parseRecord)) {
+      for (const record of await readAuditRecords(machines, host)) {
         const key = `${record.started} ${record.run}`;
         const known = runs.get(key);
         if (known === undefined) runs.set(key, { ...record, hosts: [host.address] });
@@ -102,6 +102,12 @@ export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   }
   const newestFirst = [...runs.values()].sort((a, b) => (a.started < b.started ? 1 : -1));
   return { runs: newestFirst, errorsByAddress: machines.unreached };
+}
+
+/** Returns the records on one machine, newest first. @throws DeployError if it does not answer */
+export async function readAuditRecords(machines: ClusterMachines, host: CompiledHost): Promise<AuditRecord[]> {
+  const { stdout } = await machines.connections.exec(host, readAuditRecordsCommand(host));
+  return splitAuditRecords(stdout).flatMap(parseRecord);
 }
 
 /** Parses one audit record. Returns [] for text that is not a record of this program. */

@@ -1,4 +1,5 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { byHand, RUN_AGAIN, way } from '#compiler/health/way-out.ts';
 import type { Problem } from '../base/error.ts';
 import { groupBy } from '../base/group-by.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
@@ -9,6 +10,7 @@ import { provePlan } from '../planner/prove/prove.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
+import { isShallowClone } from '../remote/repository/git-history.ts';
 import { assertSameRepoAndNewerCommit, describeUnmergedDeploy } from '../remote/repository/provenance.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import { outdatedApprovalProblem, unapprovedStepsProblem } from './approval.ts';
@@ -52,6 +54,22 @@ export async function undoneDeployWarnings(options: RunOptions, world: World, { 
       : `The files on ${where} are from ${deploy}. That commit is not on main, so this plan undoes its changes, unless main has them too. To keep them, merge it first.`;
   });
   return (await Promise.all(warnings)).flat();
+}
+
+/** The codes of refusals that say that git's history does not have a node. */
+const NOT_IN_HISTORY: ReadonlySet<string> = new Set(['E_UNKNOWN_MEMBER', 'E_UNDECLARED', 'E_COMPUTE_NODES']);
+
+/** In a shallow clone, the commit that has removed such a node may only be missing. So fetching it comes first. */
+export async function withAdviceForShallowClone(
+  { generatedFolder }: Pick<RunOptions, 'generatedFolder'>,
+  { problems, postponed }: Pick<RunState, 'problems' | 'postponed'>,
+): Promise<Pick<RunState, 'problems' | 'postponed'>> {
+  const isMeant = ({ code }: Problem): boolean => NOT_IN_HISTORY.has(code);
+  if (![...problems, ...postponed].some(isMeant) || !(await isShallowClone(generatedFolder)))
+    return { problems, postponed };
+  const fetch = way`This clone is shallow, so it lacks older commits. Run ${byHand('other', '`git fetch --unshallow`')}, and ${RUN_AGAIN}.`;
+  const advised = <P extends Problem>(one: P): P => (isMeant(one) ? { ...one, ...fetch } : one);
+  return { problems: problems.map(advised), postponed: postponed.map(advised) };
 }
 
 /**

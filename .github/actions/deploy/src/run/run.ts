@@ -21,6 +21,7 @@ import {
   catchDeployError,
   releaseLocksAndDisconnect,
 } from './cancellation.ts';
+import { requestedHosts } from './chosen-hosts.ts';
 import { ClusterMachines } from './cluster-machines.ts';
 import { freeLocksOfDeadRuns, lockAndObserve } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
@@ -40,10 +41,12 @@ import {
   isSupersededByNewerCommit,
   planUndeployedChanges,
   undoneDeployWarnings,
+  withAdviceForShallowClone,
 } from './planning.ts';
 import { collectLogs, diagnoseRun, preflight, preflightWarnings, probeForDiagnosisEarly } from './probe-machines.ts';
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
 import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
+import { stoppedNodeWarnings } from './stopped-nodes.ts';
 import {
   omitSideEffectsOfUnreachableHosts,
   unreachedMachineProblems,
@@ -79,6 +82,7 @@ export async function executeRun(options: RunOptions, checkBackups: CheckBackups
       CANCELLED_DURING_WAIT_PROBLEM,
       fails,
     );
+    Object.assign(state, await withAdviceForShallowClone(options, state));
     updateRunState(state, await stopSimulatedClients(options, clients, state.problems.length > 0));
     if (!options.signal.aborted) await catchDeployError(diagnoseRun(options, machines, state), fails);
     const record = await recordRun(options, machines, state, report);
@@ -190,6 +194,9 @@ async function observe({ options, machines, state }: Run): Promise<World> {
   });
   const { world, ...news } = await gatherFactsForPlanner(options, machines, seen);
   updateRunState(state, { worldBefore: world, world, ...news });
+  // A run that changes something has shown its plan before.
+  if (VERB_DESCRIPTIONS[options.mode].kind !== 'change' || options.dryRun)
+    updateRunState(state, { notes: await stoppedNodeWarnings(requestedHosts(options), machines, world) });
   return world;
 }
 

@@ -39,3 +39,7 @@ export async function commitsChangingPath(
 /** Returns the text of cluster.json as of a commit; null if that commit has none. */
 export const readClusterJsonAtCommit = (generated: string, commit: string): Promise<string | null> =>
   gitOutput(generated, 'show', `${commit}:./${gitPathOfGeneratedFile(generated, 'cluster.json')}`);
+
+/** Whether the clone lacks older commits, as after `git clone --depth 1`. */
+export const isShallowClone = async (generated: string): Promise<boolean> =>
+  (await gitOutput(generated, 'rev-parse', '--is-shallow-repository'))?.trim() === 'true';
