@@ -1,8 +1,11 @@
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
+import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import { MachineSessions } from '#deploy/remote/machine/sessions.ts';
+import { SqlFailure, STARROCKS_ANSWERS } from '#deploy/remote/starrocks/sql-failure.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { cluster } from '../planner/plan/worlds.ts';
+import { A, accepting, B, recover } from '../planner/rules/recoveries.ts';
 import { problemOf } from '../problem-of.ts';
 import { runOptions } from './run-options.ts';
 
@@ -33,4 +36,29 @@ it("a node's refusal of a setting is recorded on its machine, and the error is p
   await expect(all.run({ kind: 'sql', statement }, 'more')).rejects.toBe(refusal);
   expect(asked.mock.calls).toEqual([[{ kind: 'decline', host: '10.0.0.2', ...of }, 'more']]);
   vi.restoreAllMocks();
+});
+
+describe('a counter that StarRocks refuses to raise in a recovery', () => {
+  const counters = ['a', 'b'].map(table => ({ database: 'shop', table, highest_id: '7' }));
+
+  function raise(request: RunRequest) {
+    const all = new ClusterMachines({ ...runOptions(cluster([{}, {}, {}])), request });
+    const sent = vi
+      .spyOn(all.liveCluster.statements, 'apply')
+      .mockRejectedValueOnce(new SqlFailure('refused', `${STARROCKS_ANSWERS}The table is in a schema change.`))
+      .mockResolvedValue();
+    return { all, sent, done: all.run({ kind: 'sql', statement: { kind: 'raiseCounters', counters } }, 'more') };
+  }
+
+  it('is a loss to accept, and the other counters are raised', async () => {
+    const { done, sent } = raise(recover(A, B));
+    expect(await problemOf(done)).toMatchSnapshot({ code: 'E_RECOVERY_LOSS' });
+    expect(sent).toHaveBeenCalledTimes(2);
+  });
+
+  it('is only a warning once the loss is accepted', async () => {
+    const { all, done } = raise(accepting);
+    await done;
+    expect(all.notes).toEqual([expect.stringMatching(/shop\.a .* schema change/)]);
+  });
 });

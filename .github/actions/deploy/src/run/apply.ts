@@ -68,6 +68,7 @@ export async function applyPlan(
   });
   const notes = [
     ...jobs.notes,
+    ...machines.notes,
     ...overdueLoadNotes(cluster, done.world, liveCluster.statements.runningLoadsWaiter.overdue),
     ...samePasswordNotes(cluster, done.records),
     ...oldDataNotes(cluster, done.records),

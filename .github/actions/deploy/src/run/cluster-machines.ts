@@ -1,7 +1,9 @@
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { capitalize } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, nullOnDeployError } from '../base/error.ts';
 import { needsReplicaPlaces, planNeedsReplicas } from '../planner/plan/replica-needs.ts';
+import { describeReusedIds, RAISE_BY_HAND, refusedCountersProblem } from '../planner/rules/recovery-losses.ts';
 import { hasUnreadOrAutomaticBlacklists } from '../planner/world/blacklists.ts';
 import { type SetSettingsStatement, worldAfterSettingsChange } from '../planner/world/by-sql/settings.ts';
 import {
@@ -13,6 +15,8 @@ import {
 } from '../planner/world/cluster-view.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import { servicePlacementsOf } from '../planner/world/placement.ts';
+import type { IdCounter } from '../planner/world/recovery-types.ts';
+import { qualifiedTableName } from '../planner/world/replica-map.ts';
 import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../planner/world/setting-drift.ts';
 import type { SqlStatement } from '../planner/world/sql-operations.ts';
 import type { ClusterStatusRows } from '../planner/world/status-rows.ts';
@@ -26,6 +30,7 @@ import type { SshLoginOptions } from '../remote/ssh/login.ts';
 import { hasBePortChanged } from '../remote/starrocks/live/probes.ts';
 import { LiveCluster } from '../remote/starrocks/live-cluster.ts';
 import { sqlAccountOf } from '../remote/starrocks/login.ts';
+import { bareStarRocksErrorText, isErrorOfStarRocks, isTransientFailure } from '../remote/starrocks/sql-failure.ts';
 import { volumeSettings } from '../remote/starrocks/storage-volume.ts';
 import type { FleetOperations, ObservationScope } from './converge-types.ts';
 import { RecoveryObserver } from './recovery-observer.ts';
@@ -56,6 +61,9 @@ export class ClusterMachines implements FleetOperations {
   readonly liveCluster: LiveCluster;
   readonly #recovery: RecoveryObserver | null;
   readonly #signal: AbortSignal | undefined;
+  readonly #request: RunRequest;
+  /** Warnings about operations that have done only a part of their work. */
+  readonly notes: string[] = [];
   /** The statements that have changed settings of running nodes since the last observation. */
   readonly #settingsSentSinceObservation: SetSettingsStatement[] = [];
 
@@ -66,6 +74,7 @@ export class ClusterMachines implements FleetOperations {
     this.#declaredHosts = cluster.hosts;
     this.#viewOf = world => buildView({ desired: cluster, world, request, progress: EMPTY_RUN_PROGRESS });
     this.#signal = sshOptions.signal;
+    this.#request = request;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
     const beforeChange = () => this.#sessions.confirmLocks();
     this.connections = new MachineConnections({ cluster, sshLogin: sshOptions, parallelism, beforeChange });
@@ -211,7 +220,28 @@ export class ClusterMachines implements FleetOperations {
     return this.#sessions.run(operation, then, told);
   }
 
+  /**
+   * Raises each counter that StarRocks lets this run raise. The others are a loss that a person must accept.
+   * @throws DeployError E_RECOVERY_LOSS if nobody has
+   */
+  async #raiseCounters(counters: readonly IdCounter[]): Promise<void> {
+    const losses: string[] = [];
+    for (const counter of counters) {
+      try {
+        await this.liveCluster.statements.apply({ kind: 'raiseCounters', counters: [counter] });
+      } catch (error) {
+        if (!isErrorOfStarRocks(error) || isTransientFailure(error)) throw error;
+        losses.push(...describeReusedIds([qualifiedTableName(counter)], bareStarRocksErrorText(error.message)));
+      }
+    }
+    const { recovery } = this.#request;
+    if (losses.length > 0 && recovery?.acceptsLoss !== true)
+      throw new DeployError(refusedCountersProblem([...(recovery?.lost ?? [])], losses));
+    this.notes.push(...losses.map(loss => `${capitalize(loss)}. ${RAISE_BY_HAND}`));
+  }
+
   async #apply(statement: SqlStatement, onProgress?: (progress: string) => void): Promise<void> {
+    if (statement.kind === 'raiseCounters') return this.#raiseCounters(statement.counters);
     try {
       await this.liveCluster.statements.apply(statement, { onProgress, signal: this.#signal });
       if (statement.kind === 'setSettings') this.#settingsSentSinceObservation.push(statement);

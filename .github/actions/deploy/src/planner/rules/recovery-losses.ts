@@ -19,43 +19,70 @@ const NAMES_SHOWN = 20;
 export const canRaiseCounters = (survivor: FeNode): boolean =>
   runsReleaseAtLeast(survivor, FIRST_RELEASE_BY_FEATURE.alterAutoIncrement);
 
-/** Returns one clause for each loss that a person must accept before the FE takes writes. */
-export function describeLosses({ desired }: ClusterView, survivor: FeNode, gap: MetadataGap): string[] {
+/** Something that a person must accept before the FE takes writes. */
+export interface RecoveryLoss {
+  readonly kind: 'unknown-tablets' | 'unreadable' | 'no-replica' | 'hidden-rows' | 'reused-ids' | 'uncompared-storage';
+  /** One clause, which names the tables. */
+  readonly text: string;
+}
+
+export function listLosses({ desired }: ClusterView, survivor: FeNode, gap: MetadataGap): RecoveryLoss[] {
   const unread = (wanted: UnreadCounter['cause']): string[] =>
     gap.unread_counters.flatMap(({ table, cause }) => (cause === wanted ? table : []));
-  const reusedIds = (tables: readonly string[], why: string): string[] =>
-    tables.length === 0
-      ? []
-      : [
-          `new rows in ${abbreviateList(tables, NAMES_SHOWN)} may get the AUTO_INCREMENT ids of old rows, and replace them: ${why}`,
-        ];
+  const ofKind = (kind: RecoveryLoss['kind'], texts: readonly string[]): RecoveryLoss[] =>
+    texts.map(text => ({ kind, text }));
   return [
-    ...gap.unknown_tablets.map(
-      ({ owner, tablet_ids, row_count }) =>
-        `the BEs will drop ${plural(tablet_ids.length, 'tablet')} of ${owner}${row_count === null ? '' : ` with ${plural(row_count, 'row')}`} (${abbreviateList(tablet_ids, 5)})`,
+    ...ofKind(
+      'unknown-tablets',
+      gap.unknown_tablets.map(
+        ({ owner, tablet_ids, row_count }) =>
+          `the BEs will drop ${plural(tablet_ids.length, 'tablet')} of ${owner}${row_count === null ? '' : ` with ${plural(row_count, 'row')}`} (${abbreviateList(tablet_ids, 5)})`,
+      ),
     ),
-    ...gap.partitions.map(
-      one =>
-        `partition ${one.id} of ${qualifiedTableName(one)} will be unreadable, because only some of its tablets have version ${one.be_version}`,
+    ...ofKind(
+      'unreadable',
+      gap.partitions.map(
+        one =>
+          `partition ${one.id} of ${qualifiedTableName(one)} will be unreadable, because only some of its tablets have version ${one.be_version}`,
+      ),
     ),
-    ...gap.tables_without_replica.map(table => `${table} has tablets that no remaining BE has`),
-    ...gap.tables_with_hidden_rows.map(
-      table => `${table} hides the rows of each partition that was empty in the metadata, until the next load into it`,
+    ...ofKind(
+      'no-replica',
+      gap.tables_without_replica.map(table => `${table} has tablets that no remaining BE has`),
     ),
-    ...reusedIds(unread('no-privilege'), `the user ${desired.user ?? 'root'} may not look for such a column`),
-    ...reusedIds(unread('unreadable'), 'the highest id cannot be read, or is too high'),
-    ...reusedIds(
-      canRaiseCounters(survivor) ? [] : gap.counters.map(qualifiedTableName),
-      `StarRocks can raise the counter only from ${FIRST_RELEASE_BY_FEATURE.alterAutoIncrement} on`,
+    ...ofKind(
+      'hidden-rows',
+      gap.tables_with_hidden_rows.map(
+        table =>
+          `${table} hides the rows of each partition that was empty in the metadata, until the next load into it`,
+      ),
     ),
-    ...(desired.shared_data === undefined
-      ? []
-      : [
-          'versions on object storage cannot be compared, so writes that the metadata has missed are lost',
-          'a table is unreadable if the metadata has lagged for so long that vacuum has deleted its version',
-        ]),
+    ...ofKind('reused-ids', [
+      ...describeReusedIds(unread('no-privilege'), `the user ${desired.user ?? 'root'} may not look for such a column`),
+      ...describeReusedIds(unread('unreadable'), 'the highest id cannot be read, or is too high'),
+      ...describeReusedIds(
+        canRaiseCounters(survivor) ? [] : gap.counters.map(qualifiedTableName),
+        `StarRocks can raise the counter only from ${FIRST_RELEASE_BY_FEATURE.alterAutoIncrement} on`,
+      ),
+    ]),
+    ...ofKind('uncompared-storage', desired.shared_data === undefined ? [] : LOSSES_ON_OBJECT_STORAGE),
   ];
 }
+
+const LOSSES_ON_OBJECT_STORAGE = [
+  'versions on object storage cannot be compared, so writes that the metadata has missed are lost',
+  'a table is unreadable if the metadata has lagged for so long that vacuum has deleted its version',
+];
+
+export const describeReusedIds = (tables: readonly string[], why: string): string[] =>
+  tables.length === 0
+    ? []
+    : [
+        `new rows in ${abbreviateList(tables, NAMES_SHOWN)} may get the AUTO_INCREMENT ids of old rows, and replace them: ${why}`,
+      ];
+
+export const describeLosses = (v: ClusterView, survivor: FeNode, gap: MetadataGap): string[] =>
+  listLosses(v, survivor, gap).map(({ text }) => text);
 
 /** Asks the person before anything is given up. */
 export function recoveryLossProblem(v: ClusterView, survivor: FeNode, gap: MetadataGap): Refusal {
@@ -84,6 +111,23 @@ export function recoveryLossProblem(v: ClusterView, survivor: FeNode, gap: Metad
     detail: describeLosses(v, survivor, gap),
   };
 }
+
+export const RAISE_BY_HAND =
+  'Before you load into that table, run `ALTER TABLE … AUTO_INCREMENT = N` with a number above its ids.';
+
+/** Asks the person before writes begin with counters that StarRocks has refused to raise. */
+export const refusedCountersProblem = (lost: readonly string[], losses: readonly string[]): Refusal => ({
+  ...planProblem(
+    'E_RECOVERY_LOSS',
+    null,
+    `StarRocks has refused to raise ${plural(losses.length, 'AUTO_INCREMENT counter')}. The cluster answers queries, and takes no writes.`,
+    anyOf(
+      way`${byHand('other', 'fix the cause')}, and run ${recoverCommand(lost)}.`,
+      way`Or run ${recoverCommand(lost, { 'accept-loss': '' })}.`,
+    ),
+  ),
+  detail: losses,
+});
 
 /** Returns one sentence for each journal that is or may be newer than the one on `chosenHost`. */
 export function describeUnusedJournals({ recovery }: World, chosenHost: string): string[] {
