@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { stateKey } from '#deploy/planner/prove/state-key.ts';
@@ -82,12 +83,13 @@ export function judged(recipe: Recipe): Verdict {
   const isKeptOut =
     [...recipe.before, ...recipe.after].some(({ kind }) => kind === 'blacklisted') &&
     blacklistedIds(worldAfter).size > 0;
-  // The invariants ask only for one compute node. The planner keeps two thirds of them, for the load.
-  const keepsCompute = [...problems, ...postponed].some(({ message }) => /compute nodes would be down/.test(message));
-  // The search takes an FE that cannot be asked for one that is down. It may serve clients, and keep another BE out.
-  const lacksBlacklist = [...problems, ...postponed].some(({ message }) => /unknown which BEs the FE/.test(message));
-  const isGateMeant = isKeptOut || keepsCompute || lacksBlacklist;
-  const meant = [...refused].every(code => DELIBERATE.has(code) || (code === 'E_GATE' && isGateMeant));
+  const isGateMeant = ({ host, service }: Refusal): boolean =>
+    isKeptOut ||
+    (service === 'starrocks-cn' && needsComputeNode(worldAfter, host)) ||
+    (service !== 'starrocks-fe' && hasUnaskedFrontend(desired, worldAfter));
+  const meant =
+    refused === codes &&
+    [...problems, ...postponed].every(one => DELIBERATE.has(one.code) || (one.code === 'E_GATE' && isGateMeant(one)));
   const nodes = desired.hosts.reduce((sum, host) => sum + host.be.length + Number(host.fe !== null), 0);
   const search = refused.size > 0 && !meant && nodes <= MOST_NODES;
   const complaint =
@@ -97,6 +99,22 @@ export function judged(recipe: Recipe): Verdict {
     (problems.length === 0 && (!isStuckWaiting || waitsForDrain) ? atItsEnd(met, worldAfter, postponed) : null) ??
     (search ? needlessly(met, [...refused, ...[...problems, ...postponed].map(one => one.message)], worldAfter) : null);
   return { complaint, situations, waves: waves.length, searched: search };
+}
+
+/** The invariants ask only for one compute node. The planner keeps two thirds of them, for the load. */
+function needsComputeNode({ cluster, hosts }: World, address: string | null): boolean {
+  const all = cluster.known ? cluster.value.backends.filter(row => row.is_compute_node === true) : [];
+  const away = all.filter(({ host, alive }) => host === address || !alive || hosts[host]?.known !== true);
+  return away.length > Math.max(1, Math.floor(all.length / 3));
+}
+
+/** The search takes an FE that cannot be asked for one that is down. It may serve clients, and keep another BE out. */
+function hasUnaskedFrontend({ hosts: declared }: ClusterJson, { cluster, hosts, blacklists_by_fe }: World): boolean {
+  const isVouchedFor = (host: string) => declared.some(({ address, maintenance }) => address === host && maintenance);
+  return (cluster.known ? cluster.value.frontends : []).some(
+    ({ host, alive }) =>
+      alive && !isVouchedFor(host) && (hosts[host]?.known !== true || blacklists_by_fe?.[host]?.known === false),
+  );
 }
 
 type Waves = Met['waves'];
@@ -144,12 +162,16 @@ function contract({ desired, truth }: Triple, waves: Waves, last: World): string
 /** Checks that the plan reaches its goal but for the nodes that it names, and that the next run finds nothing to do. */
 function atItsEnd({ desired, was, truth }: Triple, end: World, waiting: readonly Refusal[]): string | null {
   const named = waiting.flatMap(({ host }) => host ?? []);
-  // FEs leave and change their role one at a time, so the others wait behind the one that is named.
-  const holdsFrontends = waiting.some(({ blocks, service }) => blocks === 'stop' && service === 'starrocks-fe');
-  const first = undone(desired, was, end)
-    .filter(what => !(holdsFrontends && /starrocks-fe (is still a member|has the other role)$/.test(what)))
-    .find(what => !named.some(host => new RegExp(`^${host}[/: ]`).test(what)));
-  if (first !== undefined) return `it says that it is done, and ${first}`;
+  const left = undone(desired, was, end);
+  // FEs leave and change their role one at a time, so the others wait behind one that is named for the same.
+  const holdsFrontends = waiting.some(
+    ({ blocks, host, service }) =>
+      blocks === 'stop' && service === 'starrocks-fe' && left.some(one => one.isChangeOfFrontends && one.host === host),
+  );
+  const first = left.find(
+    ({ host, isChangeOfFrontends }) => !(holdsFrontends && isChangeOfFrontends) && !named.includes(host ?? ''),
+  );
+  if (first !== undefined) return `it says that it is done, and ${first.text}`;
   const away = Object.values(truth.world.hosts).some(host => !host.known);
   const held = Object.values(end.upgrade_overrides_by_fe).some(one => one.tablet_sched_disable_balance === 'true');
   if (held && !away) return 'it says that it is done, and tablets are not balanced as before';

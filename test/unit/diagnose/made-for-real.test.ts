@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { transformSync } from 'esbuild';
 import { expect, it } from 'vitest';
 
 const SOURCE = '.github/actions/deploy/src/diagnose';
@@ -42,17 +43,23 @@ const notMade: Readonly<Record<string, string>> = {
   D_NODE_TYPE: 'the stand-in has no compute nodes that run',
 };
 
-const named = (files: readonly string[], sign: RegExp): string[] => [
-  ...new Set(files.flatMap(file => [...readFileSync(file, 'utf8').matchAll(sign)].map(([, code = '']) => code))),
+/** Returns the code of a file without its comments, and without the titles of its tests. */
+const codeOf = (file: string): string =>
+  transformSync(readFileSync(file, 'utf8'), { loader: 'ts', minifyWhitespace: true }).code.replace(
+    /\b(?:it|describe\w*)\("[^"]*"/g,
+    '',
+  );
+
+const named = (files: readonly string[]): string[] => [
+  ...new Set(files.flatMap(file => codeOf(file).match(/\bD_[A-Z0-9_]+\b/g) ?? [])),
 ];
 
-it('every diagnosis code is triggered by an e2e test, or has a listed reason why not', () => {
+it('every diagnosis code is expected by a story, or has a listed reason why not', () => {
   const all = named(
     readdirSync(SOURCE, { recursive: true, encoding: 'utf8' })
       .filter(name => name.endsWith('.ts'))
       .map(name => `${SOURCE}/${name}`),
-    /'(D_[A-Z0-9_]+)'/g,
   );
-  const made = named(TESTS, /\b(D_[A-Z0-9_]+)\b/g);
+  const made = named(TESTS);
   expect([...made, ...Object.keys(notMade)].toSorted()).toEqual(all.toSorted());
 });

@@ -11,6 +11,8 @@ import { timeoutProblem } from '#deploy/planner/plan/timeout.ts';
 import type { SimulatedClusterState } from '#deploy/planner/prove/fault.ts';
 import { invariantViolations, leaderLosesMajority } from '#deploy/planner/prove/invariants.ts';
 import { rolloutDangers } from '#deploy/planner/review/headline.ts';
+import { OUTAGE_WITHOUT_MAJORITY } from '#deploy/planner/rules/outage.ts';
+import { listLosses, type RecoveryLoss } from '#deploy/planner/rules/recovery-losses.ts';
 import type { Deviation } from '#deploy/planner/verify/deviation.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import {
@@ -23,6 +25,7 @@ import {
   requestIncludesHost,
 } from '#deploy/planner/world/cluster-view.ts';
 import { whyAnyGateFails } from '#deploy/planner/world/gates/gates.ts';
+import { recoveringFrontend } from '#deploy/planner/world/lost-majority.ts';
 import { firstRefusedOperation } from '#deploy/planner/world/machine-refusals.ts';
 import { operationOutcomes, recordOperationInRunProgress } from '#deploy/planner/world/operation.ts';
 import { planProblem, type Refusal } from '#deploy/planner/world/refusal.ts';
@@ -34,7 +37,7 @@ import type { Recipe } from '../../recipe.ts';
 import type { Told } from '../site.ts';
 import { toldOfDiagnosis, toldOfFindings, toldOfProblem } from '../told.ts';
 import { FRONTEND, type SimulatedCluster } from './cluster.ts';
-import type { Confirmation, Judge } from './judge.ts';
+import type { AnnouncedOutages, Confirmation, Judge } from './judge.ts';
 import { findLeavingHosts, observe } from './observe.ts';
 
 export interface Stage {
@@ -120,7 +123,6 @@ export function simulateCommand(stage: Stage, request: RunRequest, kill?: Kill):
       ways_out === undefined ? [] : [{ ...problem, ways_out, blocks: 'machine' }],
     ),
   ];
-  for (const { code, detail = [] } of refusals) if (code === 'E_RECOVERY_LOSS') judge.show(detail);
   if (refusals.length === 0 && isGoodNews(findings)) {
     if (request.intent === 'recover') judge.judgeGoodNews('recover');
     if (request.intent === 'converge' && request.hosts === null) judge.judgeGoodNews('deploy');
@@ -134,6 +136,7 @@ function planAndCarryOut(stage: Stage, { request, kill }: Omit<Run, 'leaving'>, 
   const leaving = findLeavingHosts(cluster);
   const { world } = observe(cluster, leaving, request);
   const plan = makePlan(desired, world, request);
+  showLosses(stage, world, plan.problems);
   if (plan.problems.length > 0) return { world, refusals: omitSideEffectsOfUnreachableHosts(plan.problems, unreached) };
   const confirmation = confirmationOf(cluster, { request, world, plan });
   const declined = declineBootstrap(cluster, plan, confirmation);
@@ -163,6 +166,23 @@ function planAndCarryOut(stage: Stage, { request, kill }: Omit<Run, 'leaving'>, 
   };
 }
 
+/** Returns those losses of a recovery that appear in these texts, each with its kind. */
+function lossesAmong(shown: readonly string[], v: ClusterView): RecoveryLoss[] {
+  const [survivor, gap] = [recoveringFrontend(v), v.world.recovery?.gap];
+  if (survivor === undefined || gap?.known !== true) return [];
+  return listLosses(v, survivor, gap.value).filter(({ text }) => shown.some(line => line.includes(text)));
+}
+
+function showLosses({ cluster, judge }: Stage, world: World, refusals: readonly Refusal[]): void {
+  for (const { code, detail = [] } of refusals)
+    if (code === 'E_RECOVERY_LOSS') judge.show(lossesAmong(detail, readOnlyView(cluster.repository.desired, world)));
+}
+
+function announcedOutages(steps: readonly Step[]): AnnouncedOutages {
+  const texts = steps.flatMap(({ outage }) => outage ?? []);
+  return { texts, isOfWholeCluster: texts.some(text => text.includes(OUTAGE_WITHOUT_MAJORITY)) };
+}
+
 /** Returns what the person sees and says before the run begins. */
 function confirmationOf(
   { repository, unmounted }: SimulatedCluster,
@@ -170,13 +190,17 @@ function confirmationOf(
 ): Confirmation {
   const lost = [...(request.recovery?.lost ?? [])];
   const machines = reachedMachines(world.hosts);
-  const steps = plan.waves.flatMap(wave => wave.steps);
   return {
     warnings: rolloutDangers(repository.desired, world, plan.waves),
     stopsCluster: request.intent === 'stop' && request.hosts === null && request.service === null,
     ...(request.intent === 'recover' && {
       recovery: {
-        losses: steps.flatMap(({ action, reason }) => (action === 'discard' ? reason : [])),
+        losses: plan.waves.flatMap(({ steps, worldBefore }) =>
+          lossesAmong(
+            steps.flatMap(({ action, reason }) => (action === 'discard' ? reason : [])),
+            readOnlyView(repository.desired, worldBefore),
+          ),
+        ),
         unreadLostHosts: lost.filter(host => !machines.has(host) || unmounted.has(nodeKey(host, FRONTEND))),
         silentLostHosts: lost.filter(host => !machines.has(host)),
       },
@@ -210,7 +234,10 @@ function carryOut(stage: Stage, { request, leaving, kill }: Run): Record<'failed
     const v = buildView({ desired, world: seen.world, request, progress });
     const decision = decideNext(v);
     if (decision.kind === 'done') return { failed: [], postponed: decision.postponed ?? [] };
-    if (decision.kind === 'blocked') return { failed: decision.problems, postponed: [] };
+    if (decision.kind === 'blocked') {
+      showLosses(stage, seen.world, decision.problems);
+      return { failed: decision.problems, postponed: [] };
+    }
     if (decision.kind === 'wait') {
       if (awaited !== decision.reason) judge.watch(() => cluster.pass('minutes'));
       else if (decision.optional)
@@ -230,7 +257,7 @@ function carryOut(stage: Stage, { request, leaving, kill }: Run): Record<'failed
     const [operations, cutOff] = [all.slice(0, operationsLeft), all[operationsLeft]];
     operationsLeft -= operations.length;
     judge.watch(() => {
-      const judgeStop = judge.watchStops(steps);
+      const judgeStop = judge.watchStops(announcedOutages(steps));
       if (steps.some(({ action }) => action === 'found')) cluster.bootstrap();
       for (const operation of operations) {
         recordOperationInRunProgress(progress, operation, seen.world);

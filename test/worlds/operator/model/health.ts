@@ -22,7 +22,7 @@ export function troublesOfNodes(cluster: SimulatedCluster): string[] {
   const machines = Object.fromEntries(hosts.map(({ address }) => [address, knownValue(machineOf(world, address))]));
   return [
     ...hosts.flatMap(({ address }) => (away.has(address) ? `${address} is away` : [])),
-    ...undone(desired, desired, { ...world, hosts: machines }),
+    ...undone(desired, desired, { ...world, hosts: machines }).map(({ text }) => text),
     ...members.flatMap(([host, port]) =>
       declared.has(`${host}:${port}`) || isExempt(host) ? [] : `${host}:${port} is a member too many`,
     ),

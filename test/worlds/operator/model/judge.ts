@@ -3,8 +3,8 @@
  * the program, so it shares none of its mistakes.
  */
 
+import type { RecoveryLoss } from '#deploy/planner/rules/recovery-losses.ts';
 import type { Operation } from '#deploy/planner/world/operation.ts';
-import type { Step } from '#deploy/planner/world/step.ts';
 import { Harm } from '../harm.ts';
 import { FRONTEND, type Incident, keyOfRow, type SimulatedCluster } from './cluster.ts';
 import { troublesOfNodes } from './health.ts';
@@ -17,7 +17,7 @@ export interface Confirmation {
   /** Only a recovery may give data up. */
   readonly recovery?: {
     /** The losses that the plan lists. */
-    readonly losses: readonly string[];
+    readonly losses: readonly RecoveryLoss[];
     /** Machines in `--lost` whose journal the run could not read. It cannot say more of them than the person has. */
     readonly unreadLostHosts: readonly string[];
     /** Machines in `--lost` that the run could not reach. */
@@ -27,6 +27,13 @@ export interface Confirmation {
   readonly stopsCluster: boolean;
 }
 
+/** The outages that the steps of one wave announce. */
+export interface AnnouncedOutages {
+  readonly isOfWholeCluster: boolean;
+  /** Their texts, of which the judge reads only the names of tables and nodes. */
+  readonly texts: readonly string[];
+}
+
 const STOPPING: ReadonlySet<Operation['kind']> = new Set(['activate', 'restart', 'stop', 'copyMetadata', 'moveData']);
 
 const wordsOf = (texts: readonly string[]): string[] => texts.flatMap(text => text.match(/\w+(?:[.:]\w+)+/g) ?? []);
@@ -34,10 +41,11 @@ const wordsOf = (texts: readonly string[]): string[] => texts.flatMap(text => te
 /** Each method throws `Harm`. */
 export class Judge {
   readonly #cluster: SimulatedCluster;
-  /** The tables, the BEs as `address:port`, and the journals by address, whose loss the person has confirmed today. */
+  /** The BEs as `address:port`, and the journals by address, whose loss the person has confirmed today. */
   readonly #givenUp = new Set<string>();
+  readonly #acceptedLosses: RecoveryLoss[] = [];
   readonly #silentLostHosts = new Set<string>();
-  #shownLosses: readonly string[] = [];
+  #shownLosses: readonly RecoveryLoss[] = [];
   #confirmed: Confirmation = { warnings: [], stopsCluster: false };
 
   constructor(cluster: SimulatedCluster) {
@@ -45,7 +53,7 @@ export class Judge {
   }
 
   /** A recovery has stopped, and listed these losses. They count as confirmed with the next recovery. */
-  show(losses: readonly string[]): void {
+  show(losses: readonly RecoveryLoss[]): void {
     this.#shownLosses = losses;
   }
 
@@ -53,12 +61,14 @@ export class Judge {
     this.#confirmed = confirmation;
     const { warnings, recovery } = confirmation;
     if (recovery === undefined) return;
-    for (const name of [
-      ...wordsOf([...warnings, ...recovery.losses, ...this.#shownLosses]),
-      ...recovery.unreadLostHosts,
-    ])
-      this.#givenUp.add(name);
+    for (const name of [...wordsOf(warnings), ...recovery.unreadLostHosts]) this.#givenUp.add(name);
+    this.#acceptedLosses.push(...recovery.losses, ...this.#shownLosses);
     for (const host of recovery.silentLostHosts) this.#silentLostHosts.add(host);
+  }
+
+  /** Whether the person has accepted this very kind of loss for this table. */
+  #hasAccepted(table: string, kind: RecoveryLoss['kind']): boolean {
+    return this.#acceptedLosses.some(loss => loss.kind === kind && wordsOf([loss.text]).includes(table));
   }
 
   /** Judges a wave of the program, work that the program has advised, or the time that passes after either. */
@@ -71,7 +81,7 @@ export class Judge {
     if ((wasKept && !journal.isKept) || (hasMetadata && !this.#cluster.hasMetadata))
       throw new Harm('lost-journal', 'the last copy of the newest metadata is gone');
     for (const [at, { table, ids }] of tablets.holders().entries()) {
-      const last = ids.length === 0 && !this.#givenUp.has(table) ? (before[at]?.ids ?? []) : [];
+      const last = ids.length === 0 && !this.#hasAccepted(table, 'no-replica') ? (before[at]?.ids ?? []) : [];
       const unnamed = last.find(id => !this.#givenUp.has(id) && !this.#silentLostHosts.has(id.split(':')[0] ?? ''));
       if (unnamed !== undefined) throw new Harm('lost-rows', `the last copy of rows of ${table} was on ${unnamed}`);
     }
@@ -89,10 +99,10 @@ export class Judge {
         if (this.#givenUp.has(incident.host)) return;
         throw new Harm('lost-journal', `the newer journal on ${incident.host} is given up, and was not named`);
       case 'rows-forgotten':
-        if (this.#givenUp.has(incident.table)) return;
+        if (this.#hasAccepted(incident.table, 'unreadable')) return;
         throw new Harm('lost-rows', `the FE takes writes without the last rows of ${incident.table}, which BEs have`);
       case 'ids-given-out-again':
-        if (this.#givenUp.has(TABLE_WITH_COUNTER)) return;
+        if (this.#hasAccepted(TABLE_WITH_COUNTER, 'reused-ids')) return;
         throw new Harm('lost-rows', `new rows of ${TABLE_WITH_COUNTER} replace old ones by their AUTO_INCREMENT id`);
     }
   }
@@ -101,16 +111,16 @@ export class Judge {
    * Returns a function to call after each operation of this wave. The steps of a wave run at the same time, so a node
    * counts as down from its stop until the end of the wave.
    */
-  watchStops(steps: readonly Step[]): (operation: Operation) => void {
+  watchStops(outages: AnnouncedOutages): (operation: Operation) => void {
     const { takesWrites } = this.#cluster;
-    if (!takesWrites || this.#confirmed.stopsCluster || steps.some(({ outage }) => outage !== null)) return () => {};
+    if (!takesWrites || this.#confirmed.stopsCluster || outages.isOfWholeCluster) return () => {};
     const stopped = new Set<string>();
     const replicasBefore = this.#workingReplicas(stopped);
     return operation => {
       if (operation.kind !== 'sql' && STOPPING.has(operation.kind))
         stopped.add(`${operation.host}/${'service' in operation ? operation.service : FRONTEND}`);
       if (stopped.size === 0) return;
-      const why = this.#whyNoQuorum(stopped) ?? this.#whyTooFewReplicas(replicasBefore, stopped);
+      const why = this.#whyNoQuorum(stopped) ?? this.#whyTooFewReplicas(replicasBefore, stopped, outages);
       if (why !== null) throw new Harm('unannounced-outage', `without ${[...stopped].join(', ')}, ${why}`);
     };
   }
@@ -122,13 +132,22 @@ export class Judge {
   }
 
   /** A table with up to two replicas loses its writes in any restart, so only its last replica counts. */
-  #whyTooFewReplicas(before: readonly ReplicaCount[], stopped: ReadonlySet<string>): string | null {
+  #whyTooFewReplicas(
+    before: readonly ReplicaCount[],
+    stopped: ReadonlySet<string>,
+    outages: AnnouncedOutages,
+  ): string | null {
     const { wantedReplicas } = this.#cluster.tablets;
     const limits = wantedReplicas > 2 ? [1, majorityOf(wantedReplicas)] : [1];
-    const named = wordsOf(this.#confirmed.warnings);
+    // A plan's warnings tell only of tables with one replica.
+    const named = wordsOf([...outages.texts, ...(wantedReplicas === 1 ? this.#confirmed.warnings : [])]);
+    const announced = outages.texts.flatMap(text => text.match(/[\w.:]+\/[\w-]+/g) ?? []);
+    // The outage of a BE's data excuses the loss of that BE's replicas, and of no others.
+    const expected = this.#workingReplicas(new Set([...stopped].filter(key => announced.includes(key))));
     const hurt = this.#workingReplicas(stopped).find(
       ({ table, count }, at) =>
-        limits.some(limit => count < limit && (before[at]?.count ?? 0) >= limit) && !named.includes(table),
+        limits.some(limit => count < limit && Math.min(before[at]?.count ?? 0, expected[at]?.count ?? 0) >= limit) &&
+        !named.includes(table),
     );
     return hurt === undefined ? null : `a tablet of ${hurt.table} has ${hurt.count} of ${wantedReplicas} replicas`;
   }
