@@ -1,10 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
+import { updateClusterRows } from '#deploy/planner/world/build-world.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import { MachineSessions } from '#deploy/remote/machine/sessions.ts';
 import { SqlFailure, STARROCKS_ANSWERS } from '#deploy/remote/starrocks/sql-failure.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
-import { cluster } from '../planner/plan/worlds.ts';
+import { cluster, deployed, withMachine } from '../planner/plan/worlds.ts';
 import { A, accepting, B, recover } from '../planner/rules/recoveries.ts';
 import { problemOf } from '../problem-of.ts';
 import { runOptions } from './run-options.ts';
@@ -36,6 +37,25 @@ it("a node's refusal of a setting is recorded on its machine, and the error is p
   await expect(all.run({ kind: 'sql', statement }, 'more')).rejects.toBe(refusal);
   expect(asked.mock.calls).toEqual([[{ kind: 'decline', host: '10.0.0.2', ...of }, 'more']]);
   vi.restoreAllMocks();
+});
+
+it('no statement is sent while the FE of another cluster would get it', async () => {
+  const ours = deployed(cluster([{}, {}, {}]));
+  const mixed = withMachine(ours, A, machine => ({ ...machine, fe: { ...machine.fe, cluster_id: '99' } }));
+  const theirs = updateClusterRows(ours, ({ frontends }) => ({
+    answering_fe: A,
+    frontends: frontends.map(row => ({ ...row, cluster_id: '99' })),
+  }));
+  const all = machines();
+  const rows = vi.spyOn(all.liveCluster, 'readRows').mockResolvedValue(ours.cluster);
+  const sent = vi.spyOn(all.liveCluster.statements, 'apply').mockResolvedValue();
+  await all.observe(mixed, { machines: [], probedHosts: [] });
+  const drop = () => all.run({ kind: 'sql', statement: { kind: 'dropBackend', host: B, port: 9050 } }, 'more');
+  rows.mockResolvedValueOnce(theirs.cluster);
+  expect(await problemOf(drop())).toMatchSnapshot({ code: 'E_FOREIGN_CLUSTER_ID', host: A });
+  expect(sent).not.toHaveBeenCalled();
+  await drop();
+  expect(sent).toHaveBeenCalledOnce();
 });
 
 describe('a counter that StarRocks refuses to raise in a recovery', () => {

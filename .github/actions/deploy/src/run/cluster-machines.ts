@@ -20,7 +20,7 @@ import { qualifiedTableName } from '../planner/world/replica-map.ts';
 import { forgetDriftOfStoppedNodes, hasProcessEndedBetween } from '../planner/world/setting-drift.ts';
 import type { SqlStatement } from '../planner/world/sql-operations.ts';
 import type { ClusterStatusRows } from '../planner/world/status-rows.ts';
-import type { World } from '../planner/world/world.ts';
+import { reachedMachines, type World } from '../planner/world/world.ts';
 import { MachineConnections } from '../remote/machine/connections.ts';
 import type { MachineSession } from '../remote/machine/session.ts';
 import { type ClusterLock, MachineSessions } from '../remote/machine/sessions.ts';
@@ -62,6 +62,7 @@ export class ClusterMachines implements FleetOperations {
   readonly #recovery: RecoveryObserver | null;
   readonly #signal: AbortSignal | undefined;
   readonly #request: RunRequest;
+  #lastObserved: Pick<World, 'hosts' | 'cluster'> | null = null;
   /** Warnings about operations that have done only a part of their work. */
   readonly notes: string[] = [];
   /** The statements that have changed settings of running nodes since the last observation. */
@@ -199,6 +200,7 @@ export class ClusterMachines implements FleetOperations {
         : {},
     ]);
     const recovery = await this.#recovery?.observe(this.#viewOf(world));
+    this.#lastObserved = world;
     return { ...world, upgrade_overrides_by_fe: switches, ...blacklists, ...(recovery !== undefined && { recovery }) };
   }
 
@@ -214,10 +216,27 @@ export class ClusterMachines implements FleetOperations {
   }
 
   async run(operation: Operation, then: 'more' | 'observe', told?: (progress: string) => void): Promise<void> {
-    if (operation.kind === 'sql') return this.#apply(operation.statement, told);
+    if (operation.kind === 'sql') {
+      await this.#confirmCluster();
+      return this.#apply(operation.statement, told);
+    }
     if (operation.kind === 'tryVolume')
       return this.liveCluster.probes.checkVolume(this.connections.wayTo(operation.host));
     return this.#sessions.run(operation, then, told);
+  }
+
+  /**
+   * A statement looks for the leader anew, at any FE that was reached. If one of those machines has the metadata of another
+   * cluster, this makes sure that the search ends in the cluster for which the plan was made.
+   * @throws DeployError E_FOREIGN_CLUSTER_ID
+   */
+  async #confirmCluster(): Promise<void> {
+    const { hosts = {}, cluster = NOT_READ } = this.#lastObserved ?? {};
+    const ours = cluster.known ? cluster.value.frontends[0]?.cluster_id : undefined;
+    const ids = [...reachedMachines(hosts).values()].flatMap(({ fe }) => fe.cluster_id ?? []);
+    if (ours === undefined || ids.every(id => id === ours)) return;
+    const rows = await this.liveCluster.readRows({ hosts: {}, cluster: NOT_READ });
+    if (rows.known && rows.value.frontends[0]?.cluster_id !== ours) throw otherClusterAnswers(rows.value.answering_fe);
   }
 
   /**
@@ -297,6 +316,14 @@ export class ClusterMachines implements FleetOperations {
     this.connections.close();
   }
 }
+
+const otherClusterAnswers = (host: string): DeployError =>
+  new DeployError({
+    code: 'E_FOREIGN_CLUSTER_ID',
+    host,
+    message: `The FE on ${host} belongs to another cluster, and would have got this statement. It was not sent.`,
+    hint: 'Correct that address in cluster.yaml, or stop that FE. Then run this again.',
+  });
 
 /** Returns a `ClusterMachines` that connects only to these hosts. */
 export function clusterMachinesForHosts(
