@@ -74,7 +74,7 @@ const kind = <Fields = unknown>(one: MachineOperationKind<Fields>) => one;
 /**
  * Defines every operation that a run can do on a machine, and simulates its effect. None deletes a data or metadata
  * folder. `remote/machine/` builds the arguments of each one, and a script there carries it out.
- * machine-refusals.ts says when a machine refuses one.
+ * machine-refusals.ts says when a machine refuses one, and ../premises.md what must be true before it.
  */
 export const machineOperations = {
   /** Upload the host's compiled folder beside the running files. No file moves into place yet. */
