@@ -4,6 +4,7 @@ import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
 import { storyRelease } from '../lab/real-images.ts';
 import { becomes, codesOf, titlesOf } from './cluster.ts';
+import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
 const BACKENDS = ['starrocks-be', 'starrocks-be-1'];
@@ -12,32 +13,25 @@ describeInLab('two BEs on one machine, each with a disk of its own', () => {
   let cluster: LabCluster;
   let host: LabHost;
 
-  const mount = (first: string, second: string) => `mount --bind ${first} /data1 && mount --bind ${second} /data2`;
-  /** As a boot does: the containers stop, the disks are mounted, and Docker starts the containers again. */
-  const bootWith = (first: string, second: string) =>
+  /** As at a boot: the containers stop, the disks change places, and Docker starts the containers again. */
+  const exchangeDisks = () =>
     must(
       host,
-      `docker stop ${BACKENDS.join(' ')} && umount /data1 /data2 && ${mount(first, second)} && docker start ${BACKENDS.join(' ')}`,
+      `docker stop ${BACKENDS.join(' ')} && mv /data1 /data0 && mv /data2 /data1 && mv /data0 /data2 && docker start ${BACKENDS.join(' ')}`,
     );
-  const tablets = () => must(host, 'find /disk1/be/data /disk2/be/data -mindepth 2 -maxdepth 2 | sort');
-  const rowCount = async () => Number((await cluster.sql(host, 'SELECT COUNT(*) AS n FROM shop.orders'))[0]?.['n']);
+  const tablets = () => must(host, "find /data[12]/be/data -mindepth 2 -maxdepth 2 -printf '%f\\n' | sort");
 
   inOwnLab({ machines: 1, version: storyRelease('4.1.8') }, async made => {
     cluster = made;
     host = cluster.host(0);
-    await must(host, `mkdir /disk1 /disk2 /data1 /data2 && ${mount('/disk1', '/disk2')}`);
+    await must(host, 'mkdir /data1 /data2');
     cluster.declare({
       host: () => ({
+        root_disk: true,
         be: { instances: ['/data1/be', '/data2/be'].map(path => ({ storage: [{ path }], mem_limit: '30%' })) },
       }),
     });
     await cluster.deploy();
-    await cluster.sql(host, 'CREATE DATABASE shop');
-    await cluster.sql(
-      host,
-      'CREATE TABLE shop.orders (id BIGINT NOT NULL) DUPLICATE KEY (id) DISTRIBUTED BY HASH (id) BUCKETS 4 PROPERTIES ("replication_num" = "1")',
-    );
-    for (const id of [1, 2, 3, 4]) await cluster.sql(host, `INSERT INTO shop.orders VALUES (${id})`);
   });
 
   it('get their ids from a deploy, without a restart, if an older start script has started them', async () => {
@@ -50,8 +44,8 @@ describeInLab('two BEs on one machine, each with a disk of its own', () => {
   });
 
   it('do not start with each other’s disks, and a deploy gives nothing up', async () => {
+    await exchangeDisks();
     const before = await tablets();
-    await bootWith('/disk2', '/disk1');
     for (const name of BACKENDS)
       await becomes(async () => (await host.run(`docker logs ${name} 2>&1`)).stdout.includes('NOT STARTED'), true);
     const report = await cluster.run('deploy');
@@ -62,9 +56,11 @@ describeInLab('two BEs on one machine, each with a disk of its own', () => {
   });
 
   it('work again once the disks are back', async () => {
-    await bootWith('/disk1', '/disk2');
+    await exchangeDisks();
     await cluster.settles();
-    await becomes(rowCount, 4);
+    await cluster.expectAllRows();
     expect(titlesOf(await cluster.deploy())).toEqual([]);
   });
+
+  epilogue(() => cluster);
 });

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { readRunHistory } from '#deploy/run/audit-records.ts';
 import { codesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
+import { epilogue } from './epilogue.ts';
 
 const cluster = await clusterInSandbox({ hosts: 1, version: '4.1.8' });
 const host = cluster.host(0);
@@ -38,4 +39,6 @@ describe('a run that loses its locks', () => {
     await cluster.deploy();
     expect(await queryTimeout()).toBe('77');
   });
+
+  epilogue(() => cluster);
 });
