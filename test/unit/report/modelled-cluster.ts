@@ -136,6 +136,7 @@ export class ModelledCluster {
     });
     vi.spyOn(machines, 'lockedHosts', 'get').mockReturnValue(fleet.lockedHosts);
     vi.spyOn(machines, 'record').mockResolvedValue([]);
+    vi.spyOn(machines, 'holdCluster').mockReturnValue();
     vi.spyOn(machines, 'open').mockImplementation(async ({ address }) => {
       const lock = async () => ({ locked: true, machine: machineOf(fleet.world, address) });
       return { lock } as unknown as MachineSession;

@@ -55,12 +55,14 @@ const deploy = (doing: (string | null)[] = []): Promise<RunReport> =>
   executeRun(runOptions(changed, { onProgress: event => void doing.push(event.activity) }), checkBackupStatus);
 
 /** Every machine gives its lock, and answers as in this world. */
-const lockable = (world: World) =>
+function lockable(world: World): void {
+  vi.spyOn(ClusterMachines.prototype, 'holdCluster').mockReturnValue();
   vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
     const machine = world.hosts[address];
     if (machine?.known !== true) throw new Error(address);
     return { lock: async () => ({ locked: true, machine: machine.value }) } as unknown as MachineSession;
   });
+}
 
 it('a deploy begins only after StarRocks has repaired the unhealthy tablets that another run left', async () => {
   const world = withUnhealthy(met(both('x', '')), 5);

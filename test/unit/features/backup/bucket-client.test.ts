@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { DeployError } from '#deploy/base/error.ts';
 import { BucketClient } from '#deploy/features/backup/bucket/bucket-client.ts';
 import { uploadByFrontend } from '#deploy/features/backup/starrocks/backup-repository.ts';
 import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
@@ -56,6 +57,17 @@ it.each([
   const settings = { ...settingsOf('a'), properties: { 'aws.s3.region': region } };
   await expect(checkStorage({ ...machine, forward }, settings, { key: 'backup', timeoutMs: 30_000 })).rejects.toThrow();
   expect(asked[0]).toBe(`s3.${region}.${domain}`);
+});
+
+it('a run that has lost its locks still reads the bucket, and neither writes nor deletes there', async () => {
+  const settings = settingsOf('unlocked');
+  await clientOf(settings).write('kept', 'text');
+  const lost = new DeployError({ code: 'E_LOCK_LOST', message: '', hint: '' });
+  const beforeChange = () => Promise.reject(lost);
+  const client = new BucketClient(settings, { machineRoutes: () => [machine], timeoutMs: 30_000, beforeChange });
+  await expect(client.delete(['kept'])).rejects.toBe(lost);
+  await expect(client.write('new', 'text')).rejects.toBe(lost);
+  expect(await namesIn(client)).toEqual(['kept']);
 });
 
 it.each(['prod+dr', 'cluster#1', 'my%20cluster', 'ü=,@'])(

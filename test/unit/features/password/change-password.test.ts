@@ -64,6 +64,7 @@ beforeEach(async () => {
   vi.spyOn(ClusterMachines.prototype, 'observeMachines').mockResolvedValue(deployed(desired).hosts);
   vi.spyOn(LiveCluster.prototype, 'frontends').mockReturnValue(asks);
   vi.spyOn(ClusterMachines.prototype, 'lockedHosts', 'get').mockImplementation(() => new Set(locked));
+  vi.spyOn(ClusterMachines.prototype, 'holdCluster').mockReturnValue();
   vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
     locked.push(address);
     return { lock: async () => ({ locked: true, machine: emptyMachine() }) } as unknown as MachineSession;

@@ -1288,7 +1288,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
       const s = await openMachineSession({ ...connection, open }, m.host, nobodys(m.files));
       vi.advanceTimersByTime(60_000);
       await s.close();
-      expect(sent()).toEqual([...Array.from({ length: 6 }, () => 'ping'), 'release']);
+      expect(sent()).toEqual(['load', ...Array.from({ length: 6 }, () => 'ping'), 'release']);
       expect(commands).toEqual([expect.stringContaining(` ${shellQuote(m.deploy)} '60' `)]);
     } finally {
       vi.useRealTimers();
@@ -1417,7 +1417,7 @@ APT            0   root 4711 apt-get         shutdown:sleep APT changes packages
     expect((await s.runAndObserve(stage))?.staged_digests).toEqual([HOST_DIGEST]);
     await s.record('{"format":1}\n');
     await s.close();
-    expect(sent()).toEqual(['lock', 'stage', 'observe', 'record', 'release']);
+    expect(sent()).toEqual(['load', 'lock', 'stage', 'observe', 'record', 'release']);
     expect(readdirSync(join(m.deploy, 'state/history'))).toHaveLength(1);
   });
 
