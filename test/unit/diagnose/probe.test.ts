@@ -288,6 +288,7 @@ describeOnMachines(['dash', 'bash', 'dash with uutils'], 'the probe that diagnos
       missing_tools: '',
       inodes_free: expect.stringMatching(/^\d+$/),
       folder_entries: './',
+      own_addresses: expect.anything(),
       reverse_lookup: 'hangs',
       known_names: '',
       copied_names: '',

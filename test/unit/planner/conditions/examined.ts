@@ -58,7 +58,7 @@ export const good: Readonly<Record<string, string>> = {
   hosts_template: '',
   passing_lines: '',
   disks_by_device: '',
-  own_addresses: '127.0.0.1 10.0.0.1 10.0.0.2 10.0.0.3 ',
+  own_addresses: Array.from({ length: 120 }, (_, at) => `10.0.0.${at + 1}`).join(' '),
 };
 
 const GB = 1e9;
