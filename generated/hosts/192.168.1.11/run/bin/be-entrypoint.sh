@@ -152,6 +152,7 @@ own_id() {
 misplaced_folder() {
   local path state id own others=''
   own=$(own_id)
+  [[ -n $own ]] || return 0
   for state in "$RUN"/state/be*; do [[ $state == "$STATE" ]] || others+=" $(recorded_owner "$state")"; done
   while read -r path; do
     id=$(owner_of "$path")
