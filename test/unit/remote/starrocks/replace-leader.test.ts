@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Duplex } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
+import { withChangeGuard } from '#deploy/remote/ssh/change-guard.ts';
 import { replaceLeader } from '#deploy/remote/starrocks/replace-leader.ts';
 import { fakeFe } from './fake-fe.ts';
 import { transcript } from './transcript.ts';
@@ -11,7 +12,7 @@ const [REFUSED] = recorded.match(/(?<=^< ).*DEFAULT\n/m) ?? [];
 const OPTIONS = { user: 'root', password: null, query_port: 9030, timeoutMs: 10_000, limitMs: 60_000, pauseMs: 1 };
 
 /** Two FEs, of which `na` leads. After each request, `na` gives these answers, and then stays with the last one. */
-async function pair(reply: string | undefined, later: readonly ('na' | 'nb' | 'down')[]) {
+async function pair(reply: string | undefined, later: readonly ('na' | 'nb' | 'down')[], guard = async () => {}) {
   const [row] = transcript('4.1/show-frontends.tsv');
   const requests: string[] = [];
   let answers = ['na'];
@@ -22,7 +23,8 @@ async function pair(reply: string | undefined, later: readonly ('na' | 'nb' | 'd
       const leader = next();
       return leader === 'down' ? 'cut' : [{ ...row, Name: leader ?? '', Role: 'LEADER' }];
     };
-    const forward = async (_: string, port: number) => (port === OPTIONS.query_port ? sql.connect() : journal());
+    const forward = async (_: string, port: number) =>
+      port === OPTIONS.query_port ? sql.connect() : withChangeGuard(journal(), guard);
     return { row: { name, edit_log_port: 9010 }, route: { address: name, clock_skew_ms: 0, forward } };
   };
   const journal = () =>
@@ -56,4 +58,10 @@ it("gives up after three refusals, and quotes JE's reason", async () => {
     problem: { code: 'E_LEADER', message: expect.stringContaining('is not currently an active member') },
   });
   expect(requests).toHaveLength(3);
+});
+
+it('sends no request once the run has lost its locks', async () => {
+  const { replace, requests } = await pair(ACCEPTED, ['nb'], () => Promise.reject(new Error('the locks are lost')));
+  await expect(replace()).rejects.toThrow('the locks are lost');
+  expect(requests).toEqual([]);
 });

@@ -15,6 +15,7 @@ import { DEPLOY, way } from '#compiler/health/way-out.ts';
 import { DeployError } from '../../base/error.ts';
 import { leaderRow } from '../../planner/world/member-rows.ts';
 import type { FrontendRow } from '../../planner/world/status-rows.ts';
+import { confirmChangeOver } from '../ssh/change-guard.ts';
 import { type FeQueryOptions, type MachineRoute, queryFeOrNull, withStreamsToNodePort } from './cluster-state.ts';
 import { parseFrontendRows } from './rows.ts';
 import { errorMessageWithoutPeriod } from './sql-failure.ts';
@@ -76,6 +77,7 @@ const HEADER = '4|PALO_JOURNAL_GROUP|-2147483648';
 function requestTransfer({ route, row }: Frontend, name: string, options: FeQueryOptions): Promise<string | null> {
   return withStreamsToNodePort(route, row.edit_log_port, options, async connect => {
     const stream = await connect();
+    await confirmChangeOver(stream);
     stream.write(HANDSHAKE);
     if ((await firstByte(stream)) !== 0) return `port ${row.edit_log_port} does not take the request`;
     stream.write(`${HEADER}|TMASTER|${name}|${Math.round(options.timeoutMs / 2)}|false\n`);
