@@ -19,7 +19,7 @@ export type AdvisedVerb =
 export type ManualTask =
   | ('reconnect' | 'mount' | 'free-space' | 'set-clock')
   | ('accept-older-copy' | 'move-data-aside' | 'restore-metadata-copy' | 'restore-snapshot')
-  | ('stop-container' | 'remove-container' | 'move-leader' | 'unblacklist' | 'drop-tables')
+  | ('stop-container' | 'remove-container' | 'unblacklist' | 'drop-tables')
   | 'other';
 
 /** An edit of cluster.yaml. A `key` is a path such as `starrocks.version`, from the top or from a host's entry. */

@@ -91,7 +91,7 @@ export class LabSite implements Site {
     if ('fix' in remedy && remedy.fix === 'drop-tables') return this.#runFromHints(DROP_OF_OWN_TABLE);
     if ('fix' in remedy && remedy.fix === 'other') return this.#runFromHints(DROP_OF_DEAD_BACKEND);
     if ('fix' in remedy) {
-      const work = machines.prepare(remedy.fix, place, this.#sight, () => this.#leaderNow());
+      const work = machines.prepare(remedy.fix, place, this.#sight);
       return work && (() => work().then(() => this.#watch(QUIET_MS.usual)));
     }
     const edit = repository.prepare(remedy, place.host, address => this.#hasMetadata(address));
@@ -117,13 +117,6 @@ export class LabSite implements Site {
       for (const one of statements) await this.#at.witness.sqlAt(leader)(one);
       await this.#watch(QUIET_MS.usual);
     };
-  }
-
-  async #leaderNow(): Promise<string> {
-    const { witness, repository, log } = this.#at;
-    const leader = await witness.leader(repository.declaration);
-    log.push(`    ${leader} leads`);
-    return leader;
   }
 
   async #wait(): Promise<void> {

@@ -10,8 +10,6 @@ import { type Container, containersOn, type Sight } from './witness.ts';
 
 const [FRONTEND, BACKEND] = ['starrocks-fe', 'starrocks-be'];
 const MISSED_ROWS = 6;
-/** After so many, a person gives up on getting another leader. */
-const MOST_ELECTIONS = 5;
 
 /** The place and the circumstances of a fault. */
 export interface Blow {
@@ -81,16 +79,8 @@ export class Machines {
     }
   }
 
-  /**
-   * Returns the manual work; null if it is not needed there, or if no fault of a lab asks for it.
-   * @param leaderNow waits for a leader, and returns its address
-   */
-  prepare(
-    task: ManualTask,
-    { host: address, service }: RemedyPlace,
-    { containers, members }: Sight,
-    leaderNow: () => Promise<string>,
-  ): Work | null {
+  /** Returns the manual work; null if it is not needed there, or if no fault of a lab asks for it. */
+  prepare(task: ManualTask, { host: address, service }: RemedyPlace, { containers }: Sight): Work | null {
     const hosts = this.#hosts.filter(host => (address ?? host.address) === host.address && !this.#gone.has(host));
     const work = hosts.flatMap((host): Work[] => {
       const container = containers.find(one => one.host === host.address && one.service === (service ?? FRONTEND));
@@ -99,7 +89,6 @@ export class Machines {
       if (task === 'mount')
         return (service ? [service] : [FRONTEND, BACKEND]).flatMap(one => this.#unmounted.get(keyOf(host, one)) ?? []);
       if (address === undefined || container === undefined) return [];
-      if (task === 'move-leader') return members?.leader === address ? [] : [() => this.#letLead(host, leaderNow)];
       if (task === 'remove-container') return [() => must(host, `docker rm -f ${container.service}`)];
       return task === 'stop-container' && container.isRunning ? [() => stop(host, container.service)] : [];
     });
@@ -130,15 +119,6 @@ export class Machines {
       this.#forgetData(host, service);
     }
     return key;
-  }
-
-  /** Restarts the leader until this machine's FE wins the election, as the hint says. */
-  async #letLead(host: LabHost, leaderNow: () => Promise<string>): Promise<void> {
-    for (let election = 0; election < MOST_ELECTIONS; election += 1) {
-      const leader = await leaderNow();
-      if (leader === host.address) return;
-      await this.#hosts.find(({ address }) => address === leader)?.run(`docker restart ${FRONTEND}`);
-    }
   }
 
   async #stopAll(): Promise<string> {

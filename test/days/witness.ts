@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, vi } from 'vitest';
 import { failuresIn, type Sql, userTables } from '../e2e/epilogue-tables.ts';
 import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 import { query, type Row } from '../faults/ask.ts';
@@ -77,12 +76,6 @@ export class Witness {
       if (sight.state !== state) changed = performance.now();
     }
     return sight;
-  }
-
-  /** Returns the leader's address as soon as there is one. Throws if none is elected. */
-  leader(declaration: Declaration): Promise<string> {
-    const leaderNow = async () => (await this.look(declaration)).members?.leader ?? expect.unreachable('no FE leads');
-    return vi.waitFor(leaderNow, { timeout: LONGEST_WAIT_MS, interval: PAUSE_MS });
   }
 
   async look(declaration: Declaration): Promise<Sight> {

@@ -1,7 +1,7 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { ManualTask, RemedyPlace } from '#compiler/health/way-out.ts';
 import { blacklistedIds, withBlacklistEntry } from '#deploy/planner/world/blacklists.ts';
-import { EMPTY_FE_DATA, updateFeData, withNewLeader } from '#deploy/planner/world/build-world.ts';
+import { EMPTY_FE_DATA, updateFeData } from '#deploy/planner/world/build-world.ts';
 import type { BeData, FeData } from '#deploy/planner/world/node-data.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { findNodeContainer, nodeKey, reachedMachines } from '#deploy/planner/world/world.ts';
@@ -261,13 +261,6 @@ function workAt(cluster: SimulatedCluster, task: ManualTask, host: string, place
       return when(container !== undefined, remove);
     case 'stop-container':
       return when(container !== undefined && container.state !== 'exited', () => stops(cluster, victim, 0));
-    case 'move-leader':
-      return when(
-        rows?.frontends.some(row => row.host === host && row.alive && row.role === 'FOLLOWER') === true,
-        () => {
-          cluster.world = withNewLeader(cluster.world, host);
-        },
-      );
     case 'unblacklist':
       return (rows?.backends ?? []).flatMap(row =>
         when(keyOfRow(row) === nodeKey(host, victim.service) && blacklistedIds(cluster.world).has(row.id), () => {
