@@ -44,8 +44,6 @@ const DELIBERATE: ReadonlySet<string> = new Set([
   // A row with an old port is another node.
   'E_FE_PORT_MOVED',
   'E_BE_PORT_MOVED',
-  // Only a person can make another FE lead, in most releases.
-  'E_LEADER',
   // An FE runs on a machine that nobody can reach.
   'E_UNREACHABLE',
   // Without a leader the model does not know who had a vote, so its elections prove nothing.
