@@ -270,10 +270,12 @@ it("the commands of `destroy` remove the containers and the data, and spare a st
   const sent = [...screen.matchAll(/^ssh .*'root@(\S+)' (sh -e <<'END'\n[\s\S]*?\nEND\n)/gm)];
   expect(sent.map(([, address]) => address)).toEqual(members().map(({ address }) => address));
   const results = await Promise.all(members().map((host, index) => host.run(sent[index]?.[2] ?? '')));
-  expect(results).toEqual([
-    { code: 0, stdout: `This stays: ${notes}\n`, stderr: '' },
-    { code: 0, stdout: '', stderr: '' },
-    { code: 0, stdout: '', stderr: '' },
+  // The test before has changed fe.conf by hand.
+  const kept = [join(sandbox.host(1).deployDir, 'conf'), notes].map(path => `This stays: ${path}`);
+  expect(results.map(one => ({ ...one, stdout: one.stdout.split('\n').filter(Boolean).sort() }))).toEqual([
+    { code: 0, stdout: kept, stderr: '' },
+    { code: 0, stdout: [], stderr: '' },
+    { code: 0, stdout: [], stderr: '' },
   ]);
   expect(members().flatMap(host => host.engine.containers)).toEqual([]);
   expect(members().map(host => existsSync(host.deployDir))).toEqual([true, false, false]);

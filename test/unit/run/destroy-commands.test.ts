@@ -92,6 +92,7 @@ describe.runIf(process.platform === 'linux')('the commands of `destroy`', () => 
       'data/fe/meta/image/VERSION',
       'data/fe/meta.copy-1/image/VERSION',
       'data/fe/state/member',
+      'data/fe/plugins/audit/a.jar',
       'data/be/storage/cluster_id',
       'data/be/storage/.testfile',
       'log/be/be.out',

@@ -141,6 +141,8 @@ function removeDeployDir(host: CompiledHost): string[] {
   return [
     ...tools.map(({ kind, data }) => remove('true', TOOL_NAMES[kind], shellQuote(data))),
     `cd ${home}`,
+    // The FE installs its plugins there.
+    ...(host.fe === null ? [] : ['[ ! -d data/fe/plugins ] || delete data/fe/plugins']),
     `rmdir ${parents.join(' ')} 2>/dev/null || :`,
     // These come late, because the commands can only run again while they are there. A file that an adopted container
     // or a person has put in their place was never uploaded.
