@@ -8,7 +8,10 @@ it('minifyScript removes indentation, empty lines and comment-only lines', () =>
   expect(minifyScript('f() { # A\n  g() { a && b; }\n}\n')).toBe('f(){\ng(){ a&&b;}\n}\n');
 });
 
-it('the minified session and observe scripts stay under 32,500 bytes, to fit the command limit of small SSH servers', () => {
-  const scripts = [SESSION_SCRIPT, minifyScript(observeScript)].map(shellQuote).join(' ');
-  expect(Buffer.byteLength(scripts)).toBeLessThan(32_500);
+// A session gets the observe script on its standard input, so no command holds both.
+it.each([
+  ['session', SESSION_SCRIPT],
+  ['observe', minifyScript(observeScript)],
+])('the minified %s script stays under 32,500 bytes, to fit the command limit of small SSH servers', (_, script) => {
+  expect(Buffer.byteLength(shellQuote(script))).toBeLessThan(32_500);
 });
