@@ -109,7 +109,7 @@ describe('a first deploy', () => {
     const report = await cluster.run('deploy');
     expect([report.outcome, codesOf(report)]).toEqual(['refused', ['E_FOUNDING_REFUSED']]);
     expect(report.problems[0]?.message).toContain(
-      `No leader answers, and a new cluster cannot be bootstrapped: ${host(1).address} does not answer (it is in maintenance), so it may carry the cluster's metadata.`,
+      `No FE could be asked, and a new cluster cannot be bootstrapped: ${host(1).address} does not answer (it is in maintenance), so it may carry the cluster's metadata.`,
     );
     expect(containers()).toEqual([]);
     expect(cluster.hosts.map((one, index) => one.connections - (before[index] ?? 0))).toEqual([1, 0]);
