@@ -57,7 +57,7 @@ export interface OrdinaryDay {
   readonly resting: number;
 }
 
-/** What the images of a run allow. */
+/** The kinds of day that the images of a run can play. */
 export interface Offer {
   readonly hasNextRelease: boolean;
   readonly hasObjectStorage: boolean;

@@ -17,7 +17,7 @@ interface Edit {
   readonly path: string;
   readonly change: (text: string) => string;
   readonly hasRestarted: boolean;
-  /** What the node shows. */
+  /** The values that the running node reports. */
   readonly values?: Readonly<Record<string, string>>;
 }
 
