@@ -102,8 +102,10 @@ describeWithSshd('a connection to a real sshd', () => {
   it("runs many commands without Node's warning about leaking listeners", async () => {
     const warnings: string[] = [];
     const hear = (warning: Error) => void warnings.push(warning.message);
+    // sshd may still count the closed sessions of one round when the next begins, and by default allows only ten.
+    const roomy = await sshds.start('roomy', 'MaxSessions 18');
     process.on('warning', hear);
-    const connection = await connected();
+    const connection = await connected({ port: roomy.port, host_key: roomy.hostKey });
     for (let round = 0; round < 3; round += 1) {
       await Promise.all(Array.from({ length: 6 }, () => connection.exec('true', limits)));
     }
