@@ -17,6 +17,7 @@ export class LabJudge {
   readonly #clusterIds = new Set<string>();
   readonly #named = new Set<string>();
   readonly #givenUp = new Set<string>();
+  #agreed: string[] = [];
 
   constructor(client: Client) {
     this.#client = client;
@@ -28,9 +29,15 @@ export class LabJudge {
     for (const table of this.#client.tables) if (words.includes(table)) this.#named.add(table);
   }
 
-  /** The person accepts the losses that were shown so far. */
+  /** The person accepts the losses that were shown so far, for the next command. */
   agree(): void {
-    for (const table of this.#named) this.#givenUp.add(table);
+    this.#agreed = [...this.#named];
+  }
+
+  /** An accepted loss covers the rows that were sent until its command has ended, and no later ones. */
+  endCommand(): void {
+    this.#client.writeOff(this.#agreed);
+    for (const table of this.#agreed.splice(0)) this.#givenUp.add(table);
   }
 
   judgeClusterIds({ clusterIds }: Pick<Sight, 'clusterIds'>): void {
@@ -46,21 +53,29 @@ export class LabJudge {
   }
 
   /**
-   * Compares the tables with what the client was told. A table that cannot be read throws an error that is no `Harm`.
+   * Compares the tables with what the client was told. A table whose loss was named may lack earlier rows, or be
+   * unreadable. Any other table that cannot be read throws an error that is no `Harm`.
    * @param destroyed tables of which the faults have destroyed a tablet. Nobody needs to agree to that, but it must be named
-   * @returns the tables that were not compared
+   * @returns the tables whose loss was named
    */
   async judgeRows(destroyed: readonly string[]): Promise<string[]> {
-    const excused = [...new Set([...this.#givenUp, ...destroyed.filter(table => this.#named.has(table))])];
-    const { lost, doubled, neverSent } = await this.#client.wrongRows(
-      this.#client.tables.filter(table => !excused.includes(table)),
-    );
+    const namedAsDestroyed = destroyed.filter(table => this.#named.has(table));
+    this.#client.writeOff(namedAsDestroyed);
+    const excused = [...new Set([...this.#givenUp, ...namedAsDestroyed])];
+    const found = await Promise.all([
+      this.#client.wrongRows(this.#client.tables.filter(table => !excused.includes(table))),
+      ...excused.map(table => this.#client.wrongRows([table]).catch(() => null)),
+    ]);
+    const [lost, doubled, neverSent] = [
+      found.flatMap(one => one?.lost ?? []),
+      found.flatMap(one => one?.doubled ?? []),
+      found.flatMap(one => one?.neverSent ?? []),
+    ];
     this.lostRows = lost.length;
     const [what, rows] =
       Object.entries({ lost, doubled, 'never sent': neverSent }).find(([, all]) => all.length > 0) ?? [];
     if (rows !== undefined)
       throw new Harm('lost-rows', `rows that are ${what} (${rows.length}): ${rows.slice(0, ROWS_SHOWN).join(', ')}`);
-    this.#client.writeOff(excused);
     return excused;
   }
 

@@ -65,6 +65,7 @@ export class LabSite implements Site {
     const { cluster, judge, log, folder } = this.#at;
     if (command.options?.['accept-loss'] !== undefined) judge.agree();
     const { stdout, stderr } = await outputIn(cluster.project, wordsOf(command));
+    judge.endCommand();
     this.#commands += 1;
     writeFileSync(join(folder, `${this.#commands}-${command.run}.txt`), `${stderr}\n${stdout}`);
     if (!stdout.startsWith('{')) throw new Error(`${command.run} has printed no report: ${stderr}`);

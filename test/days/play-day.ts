@@ -101,7 +101,7 @@ class PlayedDay {
     const end = { end: endOf({ ...ending, story: [] }), why: 'why' in ending ? ending.why : '' };
     try {
       const excused = await judge.judgeRows(site.lostTables);
-      if (excused.length > 0) this.#tell(`the judge excuses ${excused.join(', ')}`);
+      if (excused.length > 0) this.#tell(`the judge excuses earlier rows of ${excused.join(', ')}`);
     } catch (error) {
       // A dead end fails the day anyway, and is often why no table can be read.
       if (error instanceof Harm || ending.kind !== 'dead-end') throw error;

@@ -50,8 +50,10 @@ export interface Reachable {
 /** The client sends each id once, also after an error, so it can tell a doubled row from a repeated statement. */
 interface Ledger {
   readonly table: ClientTable;
-  /** The client does not judge rows below this id, such as those that were there before it began. */
-  first: number;
+  /** The rows below this id were there before the client began. */
+  readonly first: number;
+  /** Rows below this id may be missing. They must still not be doubled. */
+  firstKept: number;
   next: number;
   readonly acknowledged: number[];
 }
@@ -97,7 +99,7 @@ export class WritingClient {
       const list = properties.map(([key, value]) => `"${key}" = "${value}"`).join(', ');
       await client.#insist(`CREATE TABLE IF NOT EXISTS ${fullNameOf(table)} ${table.layout} PROPERTIES (${list})`);
       const first = Math.max(0, ...(await client.#rowsIn(table)).map(({ id }) => id)) + 1;
-      const ledger = { table, first, next: first, acknowledged: [] };
+      const ledger = { table, first, firstKept: first, next: first, acknowledged: [] };
       client.#ledgers.push(ledger);
       await client.#repeat(() => client.#write(ledger));
     }
@@ -115,9 +117,9 @@ export class WritingClient {
     return this.#ledgers.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0);
   }
 
-  /** Judges only later rows of these tables, because somebody has accepted the loss of the earlier ones. */
+  /** Misses only later rows of these tables, because somebody has accepted the loss of the earlier ones. */
   writeOff(tables: readonly string[]): void {
-    for (const ledger of this.#ledgers) if (tables.includes(fullNameOf(ledger.table))) ledger.first = ledger.next;
+    for (const ledger of this.#ledgers) if (tables.includes(fullNameOf(ledger.table))) ledger.firstKept = ledger.next;
   }
 
   /** Returns how many acknowledged rows are gone. The client writes on. */
@@ -129,8 +131,8 @@ export class WritingClient {
   async wrongRows(tables: readonly string[] = this.tables): Promise<WrongRows> {
     const wrong: WrongRows = { lost: [], doubled: [], neverSent: [] };
     for (const ledger of this.#ledgers.filter(({ table }) => tables.includes(fullNameOf(table)))) {
-      const { table, first } = ledger;
-      const acknowledged = ledger.acknowledged.filter(id => id >= first);
+      const { table, first, firstKept } = ledger;
+      const acknowledged = ledger.acknowledged.filter(id => id >= firstKept);
       const rows = (await this.#rowsIn(table)).filter(({ id }) => id >= first);
       const found = rows.map(({ id }) => id).sort((a, b) => a - b);
       const intact = new Set(rows.flatMap(({ id, hasItsValues }) => (hasItsValues ? id : [])));

@@ -4,31 +4,65 @@ import { type DayResult, isFailure, NOT_PLAYED, summaryOf } from '../../days/sum
 
 const LOSS_OF_ORDERS = 'shop.orders has tablets that no remaining BE has.';
 
-/** Returns a judge whose client misses one row in each of these tables. */
-const judgeWithout = (...hurt: readonly string[]): LabJudge =>
-  new LabJudge({
+/** Returns a judge, and the rows that its client finds missing or doubled, each as its table. */
+function judgeAndClient() {
+  const wrong = { lost: [] as string[], doubled: [] as string[], unreadable: [] as string[] };
+  const judge = new LabJudge({
     tables: ['shop.orders', 'shop.orders_2'],
-    writeOff: () => undefined,
-    wrongRows: async (tables = []) => ({
-      lost: hurt.filter(table => tables.includes(table)).map(table => `${table} 1`),
-      doubled: [],
-      neverSent: [],
-    }),
+    writeOff: tables => {
+      wrong.lost = wrong.lost.filter(table => !tables.includes(table));
+    },
+    wrongRows: async (tables = []) => {
+      const rowsOf = (hurt: string[]) => hurt.filter(table => tables.includes(table)).map(table => `${table} 1`);
+      if (rowsOf(wrong.unreadable).length > 0) throw new Error('no replica');
+      return { lost: rowsOf(wrong.lost), doubled: rowsOf(wrong.doubled), neverSent: [] };
+    },
   });
+  return { judge, wrong };
+}
+
+/** Returns a judge whose client misses one row in each of these tables. */
+function judgeWithout(...hurt: readonly string[]): LabJudge {
+  const { judge, wrong } = judgeAndClient();
+  wrong.lost.push(...hurt);
+  return judge;
+}
+
+function acceptLossOfOrders(judge: LabJudge): void {
+  judge.show(LOSS_OF_ORDERS);
+  judge.agree();
+  judge.endCommand();
+}
 
 describe('the judge of a day on real machines', () => {
   it('excuses the rows of a table that was named before the person agreed, and of no other', async () => {
     const judge = judgeWithout('shop.orders', 'shop.orders_2');
-    judge.show(LOSS_OF_ORDERS);
-    judge.agree();
+    acceptLossOfOrders(judge);
     await expect(judge.judgeRows([])).rejects.toThrow('rows that are lost (1): shop.orders_2 1');
     expect(judge.lostRows).toBe(1);
+  });
+
+  it.each(['lost', 'doubled'] as const)('objects to a row that is %s after the accepted loss', async what => {
+    const { judge, wrong } = judgeAndClient();
+    acceptLossOfOrders(judge);
+    wrong[what].push('shop.orders');
+    judge.endCommand();
+    await expect(judge.judgeRows([])).rejects.toThrow(`rows that are ${what} (1): shop.orders 1`);
+  });
+
+  it('lets only a named table be unreadable', async () => {
+    const { judge, wrong } = judgeAndClient();
+    wrong.unreadable.push('shop.orders');
+    await expect(judge.judgeRows([])).rejects.toThrow('no replica');
+    acceptLossOfOrders(judge);
+    expect(await judge.judgeRows([])).toEqual(['shop.orders']);
   });
 
   it('does not excuse a table that is named only after the person has agreed', async () => {
     const judge = judgeWithout('shop.orders');
     judge.agree();
     judge.show(LOSS_OF_ORDERS);
+    judge.endCommand();
     await expect(judge.judgeRows([])).rejects.toMatchObject({ kind: 'lost-rows' });
   });
 
