@@ -47,6 +47,30 @@ describe('the excerpt of a log', () => {
     expect(lines.at(-1)).toBe(error('StarRocksFE start failed'));
   });
 
+  describe('of an FE that a recovery keeps from taking writes', () => {
+    const held = '2026-12-01T08:00:00Z fe-entrypoint: a recovery is under way: this FE takes no writes';
+    const refusal = 'Failed to begin transaction: disable_load_job is set to true, all load jobs are rejected';
+    const refresh = [
+      '2026-12-01 08:01:00.000Z WARN (starrocks-taskrun-pool-0|165) [TaskRunExecutor.lambda$executeTaskRun$1():69] failed to execute TaskRun.',
+      `com.starrocks.sql.common.DmlException: Refresh mv mv failed after 1 times, try lock failed: 0, error-msg : com.starrocks.common.ErrorReportException: ${refusal}`,
+      ...frames(30),
+      `Caused by: com.starrocks.common.ErrorReportException: ${refusal}`,
+      ...frames(20),
+      '\t... 8 more',
+    ];
+
+    it('quotes neither the refused loads nor the hold as the cause', () => {
+      const log = [held, ...refresh, ...refresh].join('\n');
+      expect([logExcerpt(log), firstLogError(log)]).toEqual([[held], null]);
+    });
+
+    it('keeps the errors between and right after them', () => {
+      const outOfMemory = 'Exception in thread "replayer" java.lang.OutOfMemoryError: Java heap space';
+      const log = [UP, ...refresh, error('replay failed'), ...refresh, outOfMemory].join('\n');
+      expect(logExcerpt(log)).toEqual([error('replay failed'), outOfMemory]);
+    });
+  });
+
   it('has no line of the log4j configuration, which comes first at every start', () => {
     expect(logExcerpt(AGAIN).join('\n')).not.toMatch(/<|RollingFile/);
     expect(logExcerpt(AGAIN)).not.toEqual([]);

@@ -9,13 +9,28 @@ const colours = /\u001b\[[0-9;?]*[ -/]*[@-~]/g;
  */
 const XML = /^\s*<.*>\s*$|^=+$/;
 
-/** Returns the lines of a log without colours, blank lines and XML, oldest first. */
+/** Returns the lines of a log without colours, blank lines, XML and refused loads, oldest first. */
 export const cleanLogLines = (text: string): string[] =>
-  text
-    .replace(colours, '')
-    .split('\n')
-    .map(line => line.trimEnd())
-    .filter(line => line !== '' && !XML.test(line));
+  withoutRefusedLoads(
+    text
+      .replace(colours, '')
+      .split('\n')
+      .map(line => line.trimEnd())
+      .filter(line => line !== '' && !XML.test(line)),
+  );
+
+/** `recover` makes an FE refuse all loads, also StarRocks' own. Each logs stack traces, which explain no trouble. */
+const REFUSED_LOAD = /disable_load_job is set to true/;
+
+/** An entry of an FE's log ends with its last stack frame. What follows without a log level is the JVM's own output. */
+function withoutRefusedLoads(lines: readonly string[]): string[] {
+  const starts = lines.flatMap((line, at) => (at === 0 || LEVELLED.test(line) || BEGINS.test(line) ? [at] : []));
+  return starts.flatMap((from, index) => {
+    const entry = lines.slice(from, starts[index + 1]);
+    if (!entry.some(line => REFUSED_LOAD.test(line))) return entry;
+    return entry.slice(entry.findLastIndex(line => FRAME.test(line) || REFUSED_LOAD.test(line)) + 1);
+  });
+}
 
 /**
  * Matches the log lines with which an FE or a BE reports that it has started. They come from StarRocksFE, from
@@ -69,7 +84,7 @@ const HARMLESS = /\] (?:BE|CN) exit step \d+: |: ulimit: (?:open files|max user 
  * Matches the log lines of our entrypoint scripts. All but the usual ones (`AS_USUAL`) say why a node did not start.
  */
 const ENTRYPOINT = /-entrypoint: /;
-const AS_USUAL = /-entrypoint: (?:waiting|founding|joining|starting) /;
+const AS_USUAL = /-entrypoint: (?:waiting|founding|joining|starting|a recovery is under way:|making this FE) /;
 /**
  * Matches words that mark an error in a line without a log level, such as output of a shell, the JVM or the C library.
  */
