@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Duplex } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
+import { DeployError } from '#deploy/base/error.ts';
 import { withChangeGuard } from '#deploy/remote/ssh/change-guard.ts';
 import { replaceLeader } from '#deploy/remote/starrocks/replace-leader.ts';
 import { fakeFe } from './fake-fe.ts';
@@ -61,7 +62,8 @@ it("gives up after three refusals, and quotes JE's reason", async () => {
 });
 
 it('sends no request once the run has lost its locks', async () => {
-  const { replace, requests } = await pair(ACCEPTED, ['nb'], () => Promise.reject(new Error('the locks are lost')));
-  await expect(replace()).rejects.toThrow('the locks are lost');
+  const lost = new DeployError({ code: 'E_LOCK_LOST', message: 'The locks are lost.', hint: 'Deploy again.' });
+  const { replace, requests } = await pair(ACCEPTED, ['nb'], () => Promise.reject(lost));
+  await expect(replace()).rejects.toBe(lost);
   expect(requests).toEqual([]);
 });

@@ -39,7 +39,7 @@ const MOST_REQUESTS = 3;
 
 /**
  * Makes `successor` the leader, and waits until both FEs work again.
- * @throws DeployError E_LEADER if they do not agree on the new leader in time
+ * @throws DeployError E_LEADER if they do not agree on the new leader in time; E_LOCK_LOST
  */
 export async function replaceLeader(leader: Frontend, successor: Frontend, options: Options): Promise<void> {
   const { limitMs, signal, pauseMs = 1000 } = options;
@@ -53,7 +53,7 @@ export async function replaceLeader(leader: Frontend, successor: Frontend, optio
     if (agreements === 0 && shown.every(name => name === leader.row.name)) {
       if (requests === MOST_REQUESTS) break;
       requests += 1;
-      refusal = await requestTransfer(leader, successor.row.name, options).catch(errorMessageWithoutPeriod);
+      refusal = await requestTransfer(leader, successor.row.name, options).catch(asRefusal);
     }
     await sleep(pauseMs);
   }
@@ -63,6 +63,11 @@ export async function replaceLeader(leader: Frontend, successor: Frontend, optio
     message: `${successor.route.address} did not take the leader role over from ${leader.route.address}: ${why}.`,
     ...way`Both FEs are still members. When both run, ${DEPLOY} again.`,
   });
+}
+
+function asRefusal(error: unknown): string {
+  if (error instanceof DeployError && error.problem.code === 'E_LOCK_LOST') throw error;
+  return errorMessageWithoutPeriod(error);
 }
 
 const leaderShownBy = ({ route }: Frontend, options: FeQueryOptions): Promise<string | null | undefined> =>
