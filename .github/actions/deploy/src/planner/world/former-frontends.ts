@@ -10,7 +10,7 @@ import { type FormerMetadata, findReachedMachine, type World } from './world.ts'
  * cluster exists.
  */
 
-/** A deploy that removes an FE moves its metadata aside, and ends its membership. */
+/** A removed FE keeps its record of membership, so its metadata counts as `missing`, like that on a lost disk. */
 export function formerMetadataOf(machine: ObservedMachine, desired: ClusterJson): FormerMetadata {
   if (deployMarkerOfOtherCluster(machine, desired) !== null) return 'none';
   if (machine.fe.metadata === 'whole') return 'whole';
