@@ -19,6 +19,11 @@ describe('the review of a move', () => {
     expect(leftOver(yaml(three), onNewMachines([...only('fe', fresh), ...only('be', three)]))).toEqual([]);
   });
 
+  it.each(['query_port', 'http_port', 'edit_log_port'])('refuses another %s, also if all FEs move', port => {
+    const moved = onNewMachines([...only('fe', fresh), ...only('be', three)]);
+    expect(leftOver(yaml(three), `${moved}defaults: { ports: { ${port}: 19999 } }\n`)).toEqual(['E_FE_PORT_MOVED']);
+  });
+
   it("lets the only FE's machine be replaced once the pause is allowed", () => {
     const backends = only('be', ['192.168.1.31', '192.168.1.32', '192.168.1.33']);
     const base = yaml([...only('fe', ['192.168.1.10']), ...backends]);

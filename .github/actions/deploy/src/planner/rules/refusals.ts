@@ -12,6 +12,7 @@ import {
 } from '../conditions/condition.ts';
 import { DOCKER_WORKS } from '../conditions/docker.ts';
 import {
+  allFrontends,
   type ClusterNode,
   type ClusterView,
   isContainerUpToDate,
@@ -35,7 +36,12 @@ import type { ObservedMachine } from '../world/observed-machine.ts';
 import { howToPutPortBack, oldPort } from '../world/old-port.ts';
 import { hasNoNodes, isProxyOrMonitoringService, nodeServicesOf } from '../world/placement.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
-import { didForeignStarRocksAnswer, machineAddressOfMember, undeclaredMembers } from '../world/unmatched-members.ts';
+import {
+  didForeignStarRocksAnswer,
+  machineAddressOfMember,
+  otherEditLogPort,
+  undeclaredMembers,
+} from '../world/unmatched-members.ts';
 import type { World } from '../world/world.ts';
 import {
   backendsStoppedWithoutStorage,
@@ -250,14 +256,20 @@ const movedBackendPorts: Guard = (v, chosen) =>
 
 /** Refuses a change of the FE ports: all FEs share them, and the leader asks every FE at the leader's http_port. */
 const movedFrontendPorts: Guard = v => {
-  const elsewhere = frontendsAtOtherQueryPort(v.frontends);
-  return v.frontends.flatMap(node => {
-    const { http_port, query_port } = node.service.ports;
+  const { http_port, query_port, edit_log_port } = v.desired.fe_ports;
+  const elsewhere = frontendsAtOtherQueryPort(allFrontends(v), v.desired.fe_ports);
+  return allFrontends(v).flatMap(node => {
+    // A leaving FE has the ports of an earlier commit.
+    const hasDeclaredPort = isContainerUpToDate(node) && node.service.ports.query_port === query_port;
     const advice = (name: 'query_port' | 'http_port', port: number | null) =>
       way`All FEs must use the same ports, so the ports cannot change one FE at a time. ${revertKey('ports', howToPutPortBack(name, port))}.`;
-    if (elsewhere.includes(node) && node.isSelectedForRun && !isContainerUpToDate(node)) {
+    if (elsewhere.includes(node) && node.isSelectedForRun && !hasDeclaredPort) {
       const message = `The FE of ${node.host.address} is healthy but does not answer on query_port ${query_port}.`;
       return [planProblem('E_FE_PORT_MOVED', node.host.address, message, advice('query_port', null))];
+    }
+    if (node.row !== null && node.row.edit_log_port !== edit_log_port) {
+      const { message, ...putBack } = otherEditLogPort(v, node.row);
+      return [planProblem('E_FE_PORT_MOVED', node.host.address, message, putBack)];
     }
     const asked = Number(node.row?.raw_columns['HttpPort'] ?? 0);
     if (asked <= 0 || asked === http_port) return [];

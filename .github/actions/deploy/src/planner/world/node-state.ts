@@ -148,13 +148,16 @@ export const isStuck = (node: JudgedNode): boolean =>
 export const awaitsFirstHeartbeat = ({ row }: ObservedNode): boolean => row?.last_heartbeat === null;
 
 /**
- * Returns the FEs that work by Docker's account, but not at their declared query port. Returns [] if any running FE may
+ * Returns the FEs that work by Docker's account, but not at the declared query port. Returns [] if any running FE may
  * answer there, because a single silent FE may have exited before Docker noticed.
  */
-export function frontendsAtOtherQueryPort<N extends ObservedNode & { service: FeService }>(all: readonly N[]): N[] {
+export function frontendsAtOtherQueryPort<N extends ObservedNode & { service: FeService }>(
+  all: readonly N[],
+  ports: Pick<FeService['ports'], 'http_port' | 'query_port'>,
+): N[] {
   const running = all.filter(isContainerRunning);
   if (running.some(node => node.answersRequests !== false)) return [];
-  return running.filter(({ machine, container, service: { name, ports } }) => {
+  return running.filter(({ machine, container, service: { name } }) => {
     const listensOn = (port: number) => machine?.listeners.some(one => one.port === port && one.service === name);
     // Without Docker's health check, the HTTP port is the witness: an FE opens it together with the query port.
     const works = container?.health === 'healthy' || (container?.health === 'none' && listensOn(ports.http_port));

@@ -270,17 +270,14 @@ function dropIfGone(row: FrontendRow | BackendRow): Advice | null {
   return way`If its machine is gone for good, let StarRocks copy its ${plural(row.tablet_num, 'tablet')} from other BEs with ${drain}. Once none is left, ${dropCommand(row)} removes its row.`;
 }
 
+export const otherEditLogPort = (v: ClusterView, row: FrontendRow): Advice & { readonly message: string } => ({
+  message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${v.desired.fe_ports.edit_log_port}.`,
+  ...way`An FE's edit_log_port is part of its identity, and all FEs share it: ${oldPort('edit_log_port', row.edit_log_port)}. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.`,
+});
+
 function strangeFrontend(v: ClusterView, row: FrontendRow): UndeclaredMember {
   const node = v.frontends.find(one => one.host.address === row.host);
-  if (node !== undefined) {
-    return {
-      code: 'E_FE_PORT_MOVED',
-      row,
-      candidateNodes: [node],
-      message: `The FE of ${row.host} is registered with edit_log_port ${row.edit_log_port}, and cluster.yaml says ${v.desired.fe_ports.edit_log_port}.`,
-      ...way`An FE's edit_log_port is part of its identity, and all FEs share it: ${oldPort('edit_log_port', row.edit_log_port)}. Another port needs a new cluster: deploy it to other machines (or to another deploy_dir), and move the data with BACKUP and RESTORE.`,
-    };
-  }
+  if (node !== undefined) return { code: 'E_FE_PORT_MOVED', row, candidateNodes: [node], ...otherEditLogPort(v, row) };
   return {
     code: 'E_UNKNOWN_MEMBER',
     row,
