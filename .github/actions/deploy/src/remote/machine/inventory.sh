@@ -27,7 +27,7 @@ if command -v docker >/dev/null 2>&1; then
   fi
 fi
 
-variables() { tr '\0' '\n' <"/proc/$1/environ" 2>/dev/null; }
+variables() { tr '\0' '\n' 2>/dev/null <"/proc/$1/environ"; }
 
 # below PID: prints `PID HOME` for it and all its descendants that know where StarRocks is installed
 below() {
@@ -49,13 +49,13 @@ node() { # PID HOME CONTAINER
   for one in fe be; do [ ! -e "$root$2/conf/$one.conf" ] || kind=$one; done
   [ -n "$kind" ] || return 0
   folder=$kind
-  if tr '\0' '\n' <"/proc/$1/cmdline" 2>/dev/null | grep -qx -e --cn; then kind=cn; fi
+  if tr '\0' '\n' 2>/dev/null <"/proc/$1/cmdline" | grep -qx -e --cn; then kind=cn; fi
   # Our containers copy the conf file when they start. Only the mounted one has the settings that a deploy changed live.
   conf=$root${2%/*}/run/conf/$folder/$kind.conf
   [ -r "$conf" ] || conf=$root$2/conf/$kind.conf
   {
     printf 'kind %s\nhome %s\ncontainer %s\n' "$kind" "$2" "$3"
-    printf 'cgroups %s\n' "$(tr '\n' ' ' <"/proc/$1/cgroup" 2>/dev/null)"
+    printf 'cgroups %s\n' "$(tr '\n' ' ' 2>/dev/null <"/proc/$1/cgroup")"
     printf 'unit %s\n' "$(sed -n 's|.*/\([^/]*\.service\).*|\1|p' "/proc/$1/cgroup" 2>/dev/null | tail -n 1)"
     awk '/^Uid:/ { uid = $2 } /^Gid:/ { print "user", uid ":" $2 }
       /^Cpus_allowed_list:/ { print "cpus", $2 } /^Mems_allowed_list:/ { print "mems", $2 }' "/proc/$1/status" 2>/dev/null
@@ -71,7 +71,7 @@ node() { # PID HOME CONTAINER
       printf 'meta %s\nmeta_space %s\n' "$meta" "$(space "$root$meta")"
     fi
   } | put node
-  put conf <"$conf" 2>/dev/null
+  put conf 2>/dev/null <"$conf"
   variables "$1" | put environ
 }
 
