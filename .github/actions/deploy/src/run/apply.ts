@@ -114,7 +114,7 @@ function oldDataNotes(desired: ClusterJson, records: readonly StepRecord[]): str
   );
 }
 
-/** Returns the paths, or patterns for the shell, under which move-data.sh leaves data that nobody uses any more. */
+/** Returns the paths, or patterns for the shell, under which an operation leaves data that nobody uses any more. */
 function foldersLeftBehind({ hosts }: ClusterJson, { action }: Step, operation: MachineOperation): readonly string[] {
   if (operation.kind === 'leaveData') return operation.copies.map(({ old_folder_renamed_to }) => old_folder_renamed_to);
   if (operation.kind === 'asideStorage') return operation.folders.map(folder => `${folder}/starrocks-ha-moved.aside-*`);

@@ -117,7 +117,7 @@ const remove = (proof: Proof, patterns: string, ...folders: readonly string[]): 
   `remove ${proof} ${shellQuote(patterns)} ${folders.join(' \\\n  ')}`;
 
 /**
- * Returns the commands for one folder, and for the copies that move-data.sh makes of it. Data must have the cluster's id.
+ * Returns the commands for one folder, and for the copies that operations make of it. Data must have the cluster's id.
  * Logs, spilled rows and caches have none, so a container must mount their folder, unless that is in `deploy_dir`.
  */
 function removeFolder(host: CompiledHost, { use, host: path, service }: WrittenFolder): string[] {

@@ -1,31 +1,41 @@
 # Operations of a session on containers that a person has made. Each request brings them along: see session.sh.
 
-# adopt SERVICE CONTAINER DIGEST HOST_DIGEST MARKER PATH...: takes over a container without a restart
+# adopt SERVICE SEEN_ID DIGEST UPLOAD MARKER PATH...: takes over a container without a restart
 do_adopt() {
-  service=$1 wanted=$2 digest=$3 host=$4 marker=$5
+  service=$1 seen_id=$2 digest=$3 upload=$4 marker=$5
   shift 5
-  there=$(docker inspect --format '{{.Id}}' "$service" 2>"$tmp/said") || die "$(cat "$tmp/said")"
-  [ "$there" = "$wanted" ] || die "E_SWAP it is the container $there, and $wanted was seen"
-  adopting=$service
-  keep_definitions "$host" "$service"
-  move "$host" "$@"
-  mark "$marker"
-  record adopted "$service" "$there" "$digest" || die "$dir/state/adopted cannot be written"
+  id=$(inspect "$service" '{{.Id}}') || die "$id"
+  [ "$id" = "$seen_id" ] || die "E_SWAP it is the container $id, and $seen_id was seen"
+  adopted=$(adopted_mounts "$service") || die "$adopted"
+  install_with_definitions "$upload" "$service" "$adopted" "$@" || exit 1
+  mark_deploy "$marker"
+  set_record adopted "$service" "$id" "$digest" || die "$dir/state/adopted cannot be written"
 }
 
-# restoreFile SERVICE EXPECTED PATH PATH_IN_CONTAINER HASH UMASK SUBSTITUTE: takes our file with this hash away from under
-# an adopted container. One that has run since that file came, and mounts the file alone, still sees its own.
+# restoreFile SERVICE SEEN_DIGEST PATH PATH_IN_CONTAINER CHECKSUM UMASK SUBSTITUTE: takes our file with this checksum away
+# from under an adopted container
 do_restoreFile() {
-  is_seen "$1" "$2"
-  [ "$(sha256sum <"$dir/$3")" = "$5  -" ] || exit 0
-  if ! docker exec "$1" cat "$4" >"$tmp/own" || [ ! -s "$tmp/own" ] || same "$tmp/own" "$dir/$3"; then
-    [ -n "$7" ] || die "$1 no longer has its own $3: stop that container, so that the next deploy replaces it"
-    printf %s "$7" >"$tmp/own" || die "$tmp/own cannot be written"
+  service=$1 seen_digest=$2 path=$3 inside=$4 checksum=$5 mask=$6 substitute=$7
+  check_seen "$service" "$seen_digest"
+  [ "$(sha256sum <"$dir/$path")" = "$checksum  -" ] || exit 0
+  if ! read_own_file "$service" "$inside" "$path" "$tmp/own"; then
+    [ -n "$substitute" ] || die "$service no longer has its own $path: stop that container, so that the next deploy replaces it"
+    printf %s "$substitute" >"$tmp/own" || die "$tmp/own cannot be written"
   fi
-  held=$dir/.held/$3
-  { folder_of "$held" && cp -p "$dir/$3" "$held"; } || die "$held cannot be written"
-  next=$dir/$3.starrocks-ha-new
-  rm -f "$next"
-  { (umask "$6" && cat "$tmp/own" >"$next") && { [ ! -x "$held" ] || chmod +x "$next"; } && mv -fT "$next" "$dir/$3"; } ||
-    die "$dir/$3 cannot be written"
+  hold_file "$path"
+  replace_held_file "$path" "$tmp/own" "$mask" || die "$dir/$path cannot be written"
 }
+
+# read_own_file SERVICE PATH_IN_CONTAINER PATH FILE: a container still sees its own file if it mounts it alone, and has run
+# since ours came
+read_own_file() { docker exec "$1" cat "$2" >"$4" && [ -s "$4" ] && ! same_text "$4" "$dir/$3"; }
+
+# hold_file PATH
+hold_file() { { make_parent "$dir/.held/$1" && cp -p "$dir/$1" "$dir/.held/$1"; } || die "$dir/.held/$1 cannot be written"; }
+
+# replace_held_file PATH FILE UMASK: a script stays executable
+replace_held_file() (
+  next=$dir/$1.starrocks-ha-new
+  rm -f "$next"
+  (umask "$3" && cat "$2" >"$next") && { [ ! -x "$dir/.held/$1" ] || chmod +x "$next"; } && mv -fT "$next" "$dir/$1"
+)

@@ -1,341 +1,388 @@
-# Operations of a session that change containers and reboot the machine. session.sh has the rest of the script.
+# Operations of a session that change containers. session.sh has the rest of the script, and its conventions.
+# A STATE is what state_of prints. MOUNTS are lines `<path in the container> <path on the machine>`.
 
-# state_of SERVICE: prints running, there or none. Fails if docker does not answer: silence never means "none".
-state_of() {
-  if said=$(docker inspect --format '{{.State.Running}}' "$1" 2>&1); then
-    case $said in
-      *true) echo running ;;
-      *) echo there ;;
-    esac
-    return 0
-  fi
-  case $said in
-    # An image of that name answers too, but has no state. A missing socket is "no such file" since Docker 29.
-    *[Nn]'o such object'* | *[Nn]'o such container'* | *'no entry for key'*) echo none ;;
-    *) die "$said" ;;
-  esac
+# activate SERVICE SEEN_DIGEST NEW_DIGEST UPLOAD MARKER DATA_MOUNTS EXIT_SECONDS MEMORY_NODES PATH... < secrets
+# Replaces the container that the plan saw, and no other. All checks come before the first change.
+do_activate() {
+  service=$1 seen_digest=$2 new_digest=$3 upload=$4 marker=$5 mounts=$6 exit_seconds=$7 memory_nodes=$8
+  shift 8
+  state=$(state_of "$service") || die "$state"
+  old_digest=$(replaceable_digest "$service" "$state" "$seen_digest" "$new_digest") || die "$old_digest"
+  dropped_storage=$(check_data_folders "$service" "$state" "$mounts") || die "$dropped_storage"
+  [ "$old_digest" != "$new_digest" ] || exit_if_active "$service" "$state"
+  check_mounted_files "$upload"
+
+  note_foreign_files "$mounts"
+  keep_secrets "$service"
+  keep_java_functions "$service" "$state"
+  retire_storage_and_install "$service" "$state" "$dropped_storage" "$marker" "$upload" "$@" || exit 1
+  mark_deploy "$marker"
+
+  stop_old_container "$service" "$state" "$exit_seconds"
+  release_held_files "$@" || exit 1
+  start_new_container "$service" "$old_digest" "$new_digest" "$memory_nodes" ||
+    go_on_with_old_container $? "$service" "$state" "$exit_seconds"
 }
 
-# label_of SERVICE: sets `id` and `label` to those of its container; '' without a label
-label_of() {
-  docker inspect --format '{{.Id}} {{index .Config.Labels "starrocks-ha.digest"}}' "$1" >"$tmp/carries" || return 1
-  read -r id label <"$tmp/carries"
-  # docker prints `<no value>` if there is no label at all.
-  [ "$label" != '<no value>' ] || label=''
+# stop SERVICE SEEN_DIGEST EXIT_SECONDS
+do_stop() {
+  state=$(state_of "$1") || die "$state"
+  [ "$state" = running ] || exit 0
+  check_seen "$1" "$2"
+  end_past_reboot 2>/dev/null
+  stop_container "$1" "$3"
 }
 
-# recorded FILE SERVICE KEY: prints the digest that state/FILE has for it
-recorded() { [ ! -r "$dir/state/$1" ] || sed -n "s/^$2 $3 \([0-9a-f]\{64\}\)\$/\1/p" "$dir/state/$1"; }
-
-# record FILE SERVICE [KEY DIGEST]: replaces what state/FILE has for the service
-record() {
-  {
-    grep -v "^$2 " "$dir/state/$1" 2>/dev/null
-    [ $# -eq 2 ] || printf '%s %s %s\n' "$2" "$3" "$4"
-  } | put "$dir/state/$1"
-}
-
-# digest_of SERVICE: prints the digest of what it has: that of its label, unless it has taken over settings since, or the
-# one recorded when it was adopted
-digest_of() {
-  label_of "$1" || return 1
-  if [ -z "$label" ]; then
-    recorded adopted "$1" "$id"
+# restart SERVICE SEEN_DIGEST EXIT_SECONDS < secrets
+do_restart() {
+  state=$(state_of "$1") || die "$state"
+  [ "$state" != none ] || die "E_SWAP the container $1 is gone"
+  check_seen "$1" "$2"
+  keep_secrets "$1"
+  if exits_by_itself "$state" "$3"; then
+    stop_container "$1" "$3" && docker start "$1"
   else
-    since=$(recorded live "$1" "$label")
-    printf '%s\n' "${since:-$label}"
+    docker restart "$1"
   fi
-}
-
-# is_seen SERVICE EXPECTED: fails if this is not the container that the plan saw
-is_seen() {
-  there=$(digest_of "$1" 2>"$tmp/said") || die "$(cat "$tmp/said")"
-  [ "$there" = "$2" ] || die "E_SWAP it carries the digest ${there:-none}, and ${2:-none} was seen"
-}
-
-# halt SERVICE SECONDS: stops its container. A running FE may use so many seconds to end by itself after its queries. That
-# signal must reach the FE alone: the shell that started it would end first.
-halt() {
-  if [ "${2:-0}" = 0 ]; then
-    docker stop "$1"
-    return
-  fi
-  # shellcheck disable=SC2016 # the container's shell expands it
-  set -- "$@" 'fe=$(cat /opt/starrocks/fe/bin/fe.pid) && kill -USR1 "$fe" && while kill -0 "$fe"; do sleep 0.1; done'
-  timeout "$2" docker exec "$1" sh -c "$3" >/dev/null 2>&1
-  # Docker starts a container again that ends by itself. A new entrypoint ignores TERM until it has set its trap, and
-  # `docker stop` sends that signal only once, then waits for a minute. So send it again.
-  while sleep 2; do docker kill --signal TERM "$1"; done >/dev/null 2>&1 9>&- &
-  asking=$!
-  docker stop "$1"
-  set -- $?
-  kill "$asking"
-  return "$1"
 }
 
 # pull IMAGE SECONDS < settings of docker with a login, or nothing
 do_pull() {
   docker image inspect "$1" >/dev/null 2>&1 && exit 0
   # Only this user may read $tmp.
-  login=''
-  if [ -s "$payload" ]; then mkdir "$tmp/login" && cp "$payload" "$tmp/login/config.json" && login=yes; fi
-  timeout "$2" docker ${login:+--config "$tmp/login"} pull --quiet "$1"
+  has_login=''
+  if [ -s "$payload" ]; then mkdir "$tmp/login" && cp "$payload" "$tmp/login/config.json" && has_login=yes; fi
+  timeout "$2" docker ${has_login:+--config "$tmp/login"} pull --quiet "$1"
   code=$?
   rm -rf "$tmp/login"
   [ "$code" != 124 ] || echo "E_PULL_SLOW $1 did not arrive within $2 s"
   exit "$code"
 }
 
-# activate SERVICE EXPECTED DIGEST HOST_DIGEST MARKER MOUNTS EXIT_SECONDS MEMORY_NODES PATH... < secrets
-do_activate() {
-  service=$1 expected=$2 digest=$3 host=$4 marker=$5 mounts=$6 seconds=$7 nodes=$8
-  shift 8
-  state=$(state_of "$service") || die "$state"
-  there=''
-  if [ "$state" != none ]; then
-    there=$(digest_of "$service" 2>"$tmp/said") || die "$(cat "$tmp/said")"
-    [ -n "$there" ] || die "E_NAME_TAKEN the container $service was not made by this tool"
+# logs SERVICE LINES
+do_logs() { docker logs --tail "$2" "$1"; }
+
+do_endReboot() { write "$dir/state/reboot" "done $(date +%s)" || die "$dir/state/reboot cannot be written"; }
+
+# --- the steps of activate
+
+# replaceable_digest SERVICE STATE SEEN_DIGEST NEW_DIGEST: prints the digest of its container, which must be the one that the
+# plan saw, or the new one from a killed run
+replaceable_digest() (
+  digest=''
+  if [ "$2" != none ]; then
+    digest=$(digest_of "$1") || die "$digest"
+    [ -n "$digest" ] || die "E_NAME_TAKEN the container $1 was not made by this tool"
   fi
-  # Compare and swap: replace only the container that the plan saw.
-  if [ "$there" != "$expected" ] && [ "$there" != "$digest" ]; then
-    die "E_SWAP it carries the digest ${there:-none}, and ${expected:-none} was seen"
-  fi
-  [ "$state" = none ] || same_data "$service" "$mounts"
-  no_half_copy "$mounts" || exit 1
-  if [ "$there" = "$digest" ] && [ "$state" = running ] && ! is_adopted "$service"; then
-    # Docker says that a paused container runs.
-    docker unpause "$service" >/dev/null 2>&1
-    exit 0
-  fi
-  all_there "$host"
-  note_foreign
-  keep_secrets "$service"
-  [ "$state" = none ] || keep_functions "$service"
-  keep_definitions "$host" "$service"
-  if [ "$state" = none ] || [ -z "$left" ]; then
-    move "$host" "$@"
-  else
-    (leave_behind "$service" "$state" "$marker" && move "$host" "$@") || {
-      [ "$state" != running ] || docker start "$service"
-      exit 1
-    }
-  fi
-  mark "$marker"
-  cd "$dir" || die "$dir is gone"
-  # A container that has taken over settings may have the label of the new one already.
-  case $there in '' | "$digest") again='' ;; *) again=--force-recreate ;; esac
-  ended=''
-  if [ "$state" = running ] && [ "$seconds" != 0 ]; then
-    halt "$service" "$seconds"
-    ended=yes
-  fi
-  [ "$state" = none ] || remove_adopted "$service"
-  # The new container needs the files that had to wait.
-  anyway=yes
-  [ ! -d "$dir/.held" ] || move "$host" "$@"
-  forget_variables "$dir/.env"
-  # Compose has no key for the memory of NUMA nodes. Docker keeps them for later starts.
-  [ -z "$nodes" ] || { up --no-start && again='' && docker update --cpuset-mems "$nodes" "$service"; } && up -d
-  code=$?
-  # The new container has started with all settings. If this fails, it is restarted once more at worst.
-  if [ "$code" = 0 ] && [ -s "$dir/state/live" ]; then record live "$service"; fi
-  # If Compose cannot make the new container, the old one goes on.
-  if [ "$code" = 0 ]; then rm -f "$tmp/halted"; else resume; fi
-  [ "$code" = 0 ] || [ -z "$ended" ] || docker start "$service" >/dev/null 2>&1
-  exit "$code"
-}
-
-# up FLAG: makes the container of $service, and with -d also starts it
-up() {
-  # shellcheck disable=SC2086 # a word or none
-  docker compose --project-directory "$dir" up "$1" --no-deps --pull never $again "$service"
-}
-
-# all_there HOST_DIGEST: fails if a file is missing that containers mount from the machine (fe_files, be_files). Compose
-# would say so too, but only when the old container may be gone.
-all_there() {
-  sed -n 's/^ *source: \(\/.*\)$/\1/p' "$dir/.staged/$1/docker-compose.yml" 2>/dev/null | while read -r one; do
-    [ -e "$one" ] || die "$one is missing there: put it there, or correct fe_files and be_files in cluster.yaml"
-  done || exit 1
-}
-
-# note_foreign: lists what lies in the storage folders of $mounts that no node has used yet. `destroy` spares these files,
-# even if a BE has such names too.
-note_foreign() {
-  echo "$mounts" | while read -r at one; do
-    case $at in */be/storage*) [ -e "$one/cluster_id" ] || [ -e "$one/datacache" ] || find "$one/" -mindepth 1 -maxdepth 1 ;; esac
-  done >"$tmp/foreign" 2>/dev/null
-  [ ! -s "$tmp/foreign" ] || { folder_of "$dir/state/foreign" && cat "$tmp/foreign" >>"$dir/state/foreign"; }
-}
-
-# keep_secrets SERVICE: writes the payload, if there is one, where with-secrets.sh reads it. Only this user may read it.
-keep_secrets() {
-  [ -s "$payload" ] || return 0
-  secrets=$dir/state/${1#starrocks-}/secrets
-  { folder_of "$secrets" && (umask 077 && put "$secrets" <"$payload"); } || die "$secrets cannot be written"
-}
-
-# keep_functions SERVICE: copies the jars of Java functions out of a container whose entrypoint did not keep them on the
-# machine yet. If that fails, StarRocks downloads them again.
-keep_functions() {
-  case $1 in
-    starrocks-fe) return ;;
-    starrocks-cn) kept=$dir/state/be-cn/udf ;;
-    *) kept=$dir/state/${1#starrocks-}/udf ;;
-  esac
-  [ ! -e "$kept" ] || return 0
-  rm -rf "$kept.new"
-  if folder_of "$kept" && docker cp "$1:/opt/starrocks/be/lib/udf" "$kept.new"; then mv -T "$kept.new" "$kept"; fi
-} >/dev/null 2>&1
-
-# forget_variables ENV_FILE: Compose prefers variables of the machine to those in .env, and COMPOSE_FILE would make it read
-# another file.
-forget_variables() {
-  names=$(
-    sed -n 's/^\([A-Z][A-Z0-9_]*\)=.*/\1/p' "$1"
-    export -p | sed -n 's/^export \(COMPOSE_[A-Z0-9_]*\)=.*/\1/p'
-  )
-  # shellcheck disable=SC2086 # names
-  [ -z "$names" ] || unset $names
-}
-
-is_adopted() { # SERVICE
-  [ -s "$dir/state/adopted" ] || return 1
-  label_of "$1" || die "$1 cannot be read"
-  grep -q "^$1 $id " "$dir/state/adopted"
-}
-
-# remove_adopted SERVICE: removes an adopted container, because Compose replaces only its own. same_data has
-# checked that the new one mounts the same data.
-remove_adopted() {
-  is_adopted "$1" || return 0
-  { docker stop "$1" && docker rm "$1"; } || die "$1, which was made by hand, could not be replaced"
-  record adopted "$1"
-}
-
-# mounts_of SERVICE: writes a line `<path in the container> <path on the machine>` for each mount to $tmp/mounts
-mounts_of() {
-  docker inspect --format '{{range .Mounts}}{{.Destination}} {{.Source}}{{"\n"}}{{end}}' "$1" >"$tmp/mounts" ||
-    die "the mounts of $1 cannot be read"
-}
-
-# list_adopted_mounts: writes the mounts of all adopted containers, and of $adopting, to $tmp/adopted, each after its service
-list_adopted_mounts() (
-  : >"$tmp/adopted"
-  [ -n "${adopting-}" ] || [ -s "$dir/state/adopted" ] || exit 0
-  for name in ${adopting-} $(sed 's/ .*//' "$dir/state/adopted" 2>/dev/null); do
-    said=$(state_of "$name") || die "$said"
-    [ "$said" != none ] || continue
-    [ "$name" = "${adopting-}" ] || is_adopted "$name" || continue
-    mounts_of "$name"
-    sed "s/^/$name /" "$tmp/mounts" >>"$tmp/adopted" || exit 1
-  done
+  [ "$digest" = "$3" ] || [ "$digest" = "$4" ] || refuse_other_container "$digest" "$3"
+  printf %s "$digest"
 )
 
-# same_data SERVICE MOUNTS: fails if a data folder would change and the new one is no whole copy, because the service would
-# start without its data. Sets `left` to the empty storage folders that would no longer be mounted. A compute node has
-# only a cache.
-same_data() {
-  left=''
-  [ "$1" != starrocks-cn ] || return 0
-  mounts_of "$1"
-  while read -r at old; do
-    case $line_end$2$line_end in
-      *"$line_end$at $old$line_end"*) ;;
-      *"$line_end$at "*)
-        wanted=${2#*"$at "} wanted=${wanted%%"$line_end"*}
-        is_copy "$1" "$old" "$wanted" || was_brought "$old" "$wanted" ||
-          die "E_DATA_MOVED its data lies in $old, and $wanted would be mounted"
-        # StarRocks would find each tablet twice.
-        case "$2$line_end" in
-          *" $old$line_end"*) die "E_DATA_MOVED $old and its copy in $wanted would both be mounted" ;;
-        esac
-        ;;
-      *) case $at in */be/storage | */be/storage-[0-9]*) vacant "$old" && left=$left$old$line_end ;; esac ;;
-    esac
-  done <"$tmp/mounts"
+# check_data_folders SERVICE STATE NEW_MOUNTS: no service starts without its data. Prints the empty storage folders that it
+# will no longer mount. A compute node has only a cache.
+check_data_folders() (
+  dropped=''
+  if [ "$2" != none ] && [ "$1" != starrocks-cn ]; then
+    old_mounts=$(mounts_of "$1") || die "$old_mounts"
+    dropped=$(printf '%s\n' "$old_mounts" | while read -r inside folder; do check_old_mount "$1" "$inside" "$folder" "$3"; done) ||
+      die "${dropped##*"$line_end"}"
+  fi
+  check_no_partial_copy "$3"
+  printf %s "$dropped"
+)
+
+# check_old_mount SERVICE PATH_IN_CONTAINER FOLDER NEW_MOUNTS: its data must stay, or be whole in the new folder. Prints a
+# storage folder that nothing replaces.
+check_old_mount() {
+  case $line_end$4$line_end in
+    *"$line_end$2 $3$line_end"*) ;;
+    *"$line_end$2 "*)
+      new_folder=${4#*"$2 "} new_folder=${new_folder%%"$line_end"*}
+      is_whole_copy "$1" "$3" "$new_folder" || was_moved_by_hand "$3" "$new_folder" ||
+        die "E_DATA_MOVED its data lies in $3, and $new_folder would be mounted"
+      # StarRocks would find each tablet twice.
+      case $4$line_end in *" $3$line_end"*) die "E_DATA_MOVED $3 and its copy in $new_folder would both be mounted" ;; esac
+      ;;
+    *) case $2 in */be/storage | */be/storage-[0-9]*) check_no_tablets "$3" && printf '%s\n' "$3" ;; esac ;;
+  esac
 }
 
-# --- data that moves to another folder: move-data.sh makes the copies
-note=.starrocks-ha-copy
-
-# noted FOLDER WORD: prints what the note there says after this word
-noted() { sed -n "s/^$2 //p" "$1/$note" 2>/dev/null; }
-
-# resume: starts the service that was stopped for the last copy, as it was
-resume() {
-  [ -e "$tmp/halted" ] || return 0
-  read -r halted <"$tmp/halted"
-  rm -f "$tmp/halted"
-  docker start "$halted" >/dev/null 2>&1
-}
-
-# started SERVICE: prints when its container was last started. Anything newer than a copy would be missing there.
-started() { docker inspect --format '{{.State.StartedAt}}' "$1" 2>/dev/null || echo never; }
-
-# is_copy SERVICE OLD NEW: succeeds if the new folder has all data of the old one, and the service did not run since
-is_copy() {
-  [ "$(noted "$3" from)" = "$2" ] && [ "$(noted "$3" whole)" = "$(started "$1")" ] && [ "$(state_of "$1")" = there ]
-}
-
-# was_brought OLD NEW: succeeds if a person has moved the data: the new folder has it, and nothing is left in the old one
-was_brought() {
-  [ -s "$2/cluster_id" ] || [ -s "$2/image/VERSION" ] || return 1
-  [ ! -e "$1" ] || [ -z "$(find "$1/" -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit 2>&1)" ]
-}
-
-# no_half_copy MOUNTS: fails if one of these folders holds a copy that is not whole
-no_half_copy() {
-  printf '%s\n' "$1" | while read -r _ folder; do
-    [ ! -e "$folder/$note" ] || [ -n "$(noted "$folder" whole)" ] ||
-      die "E_DATA_MOVED $folder holds only a part of the data of $(noted "$folder" from)"
-  done
-}
-
-# vacant FOLDER: fails unless a BE created it and it holds no tablet (`data/<shard>/<tablet>`, tablet_manager.cpp). An
+# check_no_tablets FOLDER: a BE must have created it, and it holds no `data/<shard>/<tablet>` (tablet_manager.cpp). An
 # unmounted disk lacks the files of a BE, so it never counts as empty.
-vacant() {
+check_no_tablets() {
   { [ -e "$1/cluster_id" ] && [ -d "$1/data" ] && [ -z "$(find "$1/data" -mindepth 2 -maxdepth 2 -print -quit 2>&1)" ]; } ||
     die "E_DATA_MOVED tablets lie in $1, or nobody can tell, and it would not be mounted any more"
 }
 
-# leave_behind SERVICE STATE MARKER: stops the service, then retires the folders in $left if they still hold no tablet
-leave_behind() {
-  if [ "$2" = running ]; then docker stop "$1" || die "$1 cannot be stopped"; fi
-  printf %s "$left" | while read -r folder; do
-    (vacant "$folder") && printf '%s\n' "$3" | put "$folder.retired" || exit 1
+# exit_if_active SERVICE STATE: for a container with the new digest. An adopted one is replaced all the same.
+exit_if_active() {
+  [ "$2" = running ] && ! is_adopted "$1" || return 0
+  # Docker says that a paused container runs.
+  docker unpause "$1" >/dev/null 2>&1
+  exit 0
+}
+
+# check_mounted_files UPLOAD: those of fe_files and be_files must be there. Compose would say so too, but only when the old
+# container may be gone.
+check_mounted_files() {
+  sed -n 's/^ *source: \(\/.*\)$/\1/p' "$dir/.staged/$1/docker-compose.yml" 2>/dev/null | while read -r mounted_file; do
+    [ -e "$mounted_file" ] || die "$mounted_file is missing there: put it there, or correct fe_files and be_files in cluster.yaml"
+  done || exit 1
+}
+
+# note_foreign_files MOUNTS: lists what lies in storage folders that no node has used yet. `destroy` spares these files, even
+# if a BE has such names too.
+note_foreign_files() (
+  printf '%s\n' "$1" | while read -r inside folder; do
+    case $inside in */be/storage*) [ -e "$folder/cluster_id" ] || [ -e "$folder/datacache" ] || find "$folder/" -mindepth 1 -maxdepth 1 ;; esac
+  done >"$tmp/foreign" 2>/dev/null
+  [ ! -s "$tmp/foreign" ] || { make_parent "$dir/state/foreign" && cat "$tmp/foreign" >>"$dir/state/foreign"; }
+)
+
+# keep_secrets SERVICE: writes the payload, if there is one, where with-secrets.sh reads it. Only this user may read it.
+keep_secrets() {
+  [ -s "$payload" ] || return 0
+  secrets_file=$dir/state/${1#starrocks-}/secrets
+  { make_parent "$secrets_file" && (umask 077 && put "$secrets_file" <"$payload"); } || die "$secrets_file cannot be written"
+}
+
+# keep_java_functions SERVICE STATE: copies their jars out of a container whose entrypoint did not keep them on the machine
+# yet. If that fails, StarRocks downloads them again.
+keep_java_functions() (
+  case $1 in
+    starrocks-fe) exit 0 ;;
+    starrocks-cn) jars=$dir/state/be-cn/udf ;;
+    *) jars=$dir/state/${1#starrocks-}/udf ;;
+  esac
+  [ "$2" != none ] && [ ! -e "$jars" ] || exit 0
+  rm -rf "$jars.new"
+  make_parent "$jars" && docker cp "$1:/opt/starrocks/be/lib/udf" "$jars.new" && mv -T "$jars.new" "$jars"
+) >/dev/null 2>&1
+
+# retire_storage_and_install SERVICE STATE DROPPED_STORAGE MARKER UPLOAD PATH...: a running BE may still get a tablet in a
+# folder that it drops, so it stops for the last look at them. If anything fails, it runs on with its old files.
+retire_storage_and_install() (
+  service=$1 state=$2 dropped=$3 marker=$4 upload=$5
+  shift 5
+  adopted=$(adopted_mounts) || die "$adopted"
+  { [ -z "$dropped" ] || retire_storage "$service" "$state" "$dropped" "$marker"; } &&
+    install_with_definitions "$upload" "$service" "$adopted" "$@" && exit 0
+  [ -z "$dropped" ] || [ "$state" != running ] || docker start "$service"
+  exit 1
+)
+
+# retire_storage SERVICE STATE FOLDERS MARKER
+retire_storage() (
+  [ "$2" != running ] || docker stop "$1" || die "$1 cannot be stopped"
+  printf '%s\n' "$3" | while read -r folder; do
+    check_no_tablets "$folder"
+    printf '%s\n' "$4" | put "$folder.retired" || exit 1
   done
+)
+
+# stop_old_container SERVICE STATE EXIT_SECONDS: does what Compose cannot. It lets no FE end its queries, and replaces only
+# its own containers.
+stop_old_container() {
+  if exits_by_itself "$2" "$3"; then stop_container "$1" "$3"; fi
+  [ "$2" != none ] && is_adopted "$1" || return 0
+  { docker stop "$1" && docker rm "$1"; } || die "$1, which was made by hand, could not be replaced"
+  set_record adopted "$1"
 }
 
-# stop SERVICE EXPECTED EXIT_SECONDS
-do_stop() {
-  state=$(state_of "$1") || die "$state"
-  [ "$state" = running ] || exit 0
-  is_seen "$@"
-  # A reboot that is over explains no later stop.
-  if read -r due <"$dir/state/reboot" && booted; then
-    case $due in "due $boot") ;; due*) do_endReboot ;; esac
-  fi 2>/dev/null
-  halt "$1" "$3"
-}
-
-# restart SERVICE EXPECTED EXIT_SECONDS < secrets
-do_restart() {
-  state=$(state_of "$1") || die "$state"
-  [ "$state" != none ] || die "E_SWAP the container $1 is gone"
-  is_seen "$@"
-  keep_secrets "$1"
-  if [ "$state" = running ] && [ "${3:-0}" != 0 ]; then
-    halt "$1" "$3" && docker start "$1"
-  else
-    docker restart "$1"
+# start_new_container SERVICE OLD_DIGEST NEW_DIGEST MEMORY_NODES
+start_new_container() (
+  service=$1 memory_nodes=$4
+  cd "$dir" || die "$dir is gone"
+  forget_variables "$(our_file .env)"
+  # A container that has taken over settings may have the label of the new one already.
+  case $2 in '' | "$3") set -- ;; *) set -- --force-recreate ;; esac
+  if [ -n "$memory_nodes" ]; then
+    # Compose has no key for the memory of NUMA nodes. Docker keeps them for later starts.
+    compose up --no-start --no-deps --pull never "$@" "$service" && docker update --cpuset-mems "$memory_nodes" "$service" || exit
+    set --
   fi
+  compose up -d --no-deps --pull never "$@" "$service" || exit
+  # It has started with all settings. If this fails, it is restarted once more at worst.
+  [ ! -s "$dir/state/live" ] || set_record live "$service"
+  rm -f "$tmp/stopped-for-copy"
+  exit 0
+)
+
+# go_on_with_old_container EXIT_CODE SERVICE STATE EXIT_SECONDS: Compose could not make the new one
+go_on_with_old_container() {
+  start_after_failed_move
+  if exits_by_itself "$3" "$4"; then docker start "$2" >/dev/null 2>&1; fi
+  exit "$1"
 }
 
-# logs SERVICE LINES
-do_logs() { docker logs --tail "$2" "$1"; }
+# compose ARGUMENT...: reads our files, also while they wait for an adopted container
+compose() {
+  [ ! -e "$dir/.held/.env" ] || set -- --env-file "$dir/.held/.env" "$@"
+  [ ! -e "$dir/.held/docker-compose.yml" ] || set -- -f "$dir/.held/docker-compose.yml" "$@"
+  docker compose --project-directory "$dir" "$@"
+}
 
-# booted: sets `boot` to the id that the kernel gives to each boot. Tests name another file.
-booted() { read -r boot <"${BOOT_ID_FILE:-/proc/sys/kernel/random/boot_id}" || die 'the boot id of the kernel cannot be read'; }
+# --- stopping
 
-do_endReboot() { write "$dir/state/reboot" "done $(date +%s)" || die "$dir/state/reboot cannot be written"; }
+# exits_by_itself STATE EXIT_SECONDS: succeeds for a running FE that gets time to end its queries
+exits_by_itself() { [ "$1" = running ] && [ "${2:-0}" != 0 ]; }
+
+# stop_container SERVICE EXIT_SECONDS: an FE may use so many seconds to end by itself after its queries. That signal must
+# reach the FE alone: the shell that started it would end first.
+stop_container() (
+  [ "${2:-0}" != 0 ] || exec docker stop "$1"
+  # shellcheck disable=SC2016 # the container's shell expands it
+  ask_to_exit='fe=$(cat /opt/starrocks/fe/bin/fe.pid) && kill -USR1 "$fe" && while kill -0 "$fe"; do sleep 0.1; done'
+  timeout "$2" docker exec "$1" sh -c "$ask_to_exit" >/dev/null 2>&1
+  # Docker starts a container again that ends by itself. A new entrypoint ignores TERM until it has set its trap, and
+  # `docker stop` sends that signal only once, then waits for a minute. So send it again.
+  while sleep 2; do docker kill --signal TERM "$1"; done >/dev/null 2>&1 9>&- &
+  repeater=$!
+  docker stop "$1"
+  code=$?
+  kill "$repeater"
+  exit "$code"
+)
+
+# A reboot that is over explains no later stop.
+end_past_reboot() {
+  read -r reboot_note <"$dir/state/reboot" || return 0
+  boot=$(boot_id) || die "$boot"
+  case $reboot_note in "due $boot") ;; due*) do_endReboot ;; esac
+}
+
+# Prints the id that the kernel gives to each boot. Tests name another file.
+boot_id() (
+  read -r id <"${BOOT_ID_FILE:-/proc/sys/kernel/random/boot_id}" || die 'the boot id of the kernel cannot be read'
+  printf %s "$id"
+)
+
+# --- what a container is
+
+# state_of SERVICE: prints running, there or none. Fails if docker does not answer: silence never means "none".
+state_of() (
+  if said=$(docker inspect --format '{{.State.Running}}' "$1" 2>&1); then
+    case $said in *true) echo running ;; *) echo there ;; esac
+    exit 0
+  fi
+  case $said in
+    # An image of that name answers too, but has no state. A missing socket is "no such file" since Docker 29.
+    *[Nn]'o such object'* | *[Nn]'o such container'* | *'no entry for key'*) echo none ;;
+    *) die "$said" ;;
+  esac
+)
+
+# inspect SERVICE FORMAT
+inspect() (
+  said=$(docker inspect --format "$2" "$1" 2>"$tmp/complaint") || die "$(cat "$tmp/complaint")"
+  printf '%s\n' "$said"
+)
+
+# identity_of SERVICE: prints the id of its container, a blank, and the digest in its label, if it has one
+identity_of() (
+  said=$(inspect "$1" '{{.Id}} {{index .Config.Labels "starrocks-ha.digest"}}') || die "$said"
+  printf '%s\n' "${said%<no value>}"
+)
+
+# digest_of SERVICE: prints the digest of what it has: that of its label, unless it has taken over settings since, or the
+# one recorded when it was adopted
+digest_of() (
+  identity=$(identity_of "$1") || die "$identity"
+  id=${identity%% *} label=${identity#* }
+  if [ -z "$label" ]; then
+    recorded_digest adopted "$1" "$id"
+  else
+    with_live_settings=$(recorded_digest live "$1" "$label")
+    printf '%s\n' "${with_live_settings:-$label}"
+  fi
+)
+
+# check_seen SERVICE SEEN_DIGEST: an operation touches only the container that the plan saw
+check_seen() {
+  found_digest=$(digest_of "$1") || die "$found_digest"
+  [ "$found_digest" = "$2" ] || refuse_other_container "$found_digest" "$2"
+}
+
+# refuse_other_container FOUND_DIGEST SEEN_DIGEST
+refuse_other_container() { die "E_SWAP it carries the digest ${1:-none}, and ${2:-none} was seen"; }
+
+# is_adopted SERVICE
+is_adopted() {
+  [ -s "$dir/state/adopted" ] || return 1
+  candidate=$(identity_of "$1") || die "$1 cannot be read: $candidate"
+  grep -q "^$1 ${candidate%% *} " "$dir/state/adopted"
+}
+
+# mounts_of SERVICE
+mounts_of() (
+  mounts=$(inspect "$1" '{{range .Mounts}}{{.Destination}} {{.Source}}{{"\n"}}{{end}}') || die "the mounts of $1 cannot be read: $mounts"
+  printf '%s\n' "$mounts"
+)
+
+# adopted_mounts [SERVICE]: prints the mounts of all adopted containers, and of this one, each after its service
+adopted_mounts() (
+  [ $# -gt 0 ] || [ -s "$dir/state/adopted" ] || exit 0
+  all=''
+  for service in "$@" $(sed 's/ .*//' "$dir/state/adopted" 2>/dev/null); do
+    state=$(state_of "$service") || die "$state"
+    [ "$state" != none ] || continue
+    [ "$service" = "${1-}" ] || is_adopted "$service" || continue
+    mounts=$(mounts_of "$service") || die "$mounts"
+    all=$all$(printf '%s\n' "$mounts" | sed "s/^/$service /")$line_end
+  done
+  printf %s "$all"
+)
+
+# recorded_digest FILE SERVICE KEY: prints what state/FILE has for it
+recorded_digest() { [ ! -r "$dir/state/$1" ] || sed -n "s/^$2 $3 \([0-9a-f]\{64\}\)\$/\1/p" "$dir/state/$1"; }
+
+# set_record FILE SERVICE [KEY VALUE]: replaces what state/FILE has for the service
+set_record() {
+  {
+    grep -v "^$2 " "$dir/state/$1" 2>/dev/null
+    [ $# -eq 2 ] || printf '%s %s %s\n' "$2" "$3" "$4"
+  } | put "$dir/state/$1"
+}
+
+# --- data that moves to another folder: move-data.sh makes the copies, each with a note in this file
+copy_note=.starrocks-ha-copy
+
+# noted FOLDER WORD: prints what the note there says after this word
+noted() { sed -n "s/^$2 //p" "$1/$copy_note" 2>/dev/null; }
+
+# last_start_of SERVICE: a copy lacks whatever was written after this time
+last_start_of() { docker inspect --format '{{.State.StartedAt}}' "$1" 2>/dev/null || echo never; }
+
+# is_whole_copy SERVICE OLD NEW: succeeds if the new folder has all data of the old one, and the service did not run since
+is_whole_copy() {
+  [ "$(noted "$3" from)" = "$2" ] && [ "$(noted "$3" whole)" = "$(last_start_of "$1")" ] && [ "$(state_of "$1")" = there ]
+}
+
+# was_moved_by_hand OLD NEW: succeeds if the new folder has data, and nothing is left in the old one
+was_moved_by_hand() { { [ -s "$2/cluster_id" ] || [ -s "$2/image/VERSION" ]; } && is_empty "$1"; }
+
+# is_empty FOLDER: a missing one is, and one that cannot be read is not
+is_empty() { [ ! -e "$1" ] || [ -z "$(find "$1/" -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit 2>&1)" ]; }
+
+# find_node_files FOLDER ACTION...: runs that action of find for each thing that a node has put into the folder
+find_node_files() (
+  folder=$1
+  shift
+  find "$folder/" -mindepth 1 -maxdepth 1 ! -name 'starrocks-ha-moved*' ! -name lost+found "$@"
+)
+
+# check_no_partial_copy MOUNTS
+check_no_partial_copy() {
+  printf '%s\n' "$1" | while read -r _ mounted_folder; do
+    [ ! -e "$mounted_folder/$copy_note" ] || [ -n "$(noted "$mounted_folder" whole)" ] ||
+      die "E_DATA_MOVED $mounted_folder holds only a part of the data of $(noted "$mounted_folder" from)"
+  done || exit 1
+}
+
+# Starts the service that was stopped for the last copy, as it was.
+start_after_failed_move() {
+  [ -e "$tmp/stopped-for-copy" ] || return 0
+  read -r stopped_service <"$tmp/stopped-for-copy"
+  rm -f "$tmp/stopped-for-copy"
+  docker start "$stopped_service" >/dev/null 2>&1
+}

@@ -1,125 +1,27 @@
-# Operations of a session that change files and folders. session.sh has the rest of the script.
+# Operations of a session that change files. session.sh has the rest of the script, and its conventions.
+# An UPLOAD is the digest of a host's files, which names their folder in .staged/.
 
-# write FILE TEXT: like put, but without a program; if that fails, put prints the reason
-write() {
-  { folder_of "$1" && printf '%s\n' "$2" >"$1.starrocks-ha-new"; } 2>/dev/null && mv -fT "$1.starrocks-ha-new" "$1" && return
-  printf '%s\n' "$2" | put "$1"
-}
-
-# folder_of FILE: creates its folder if missing
-folder_of() { [ -d "${1%/*}" ] || mkdir -p "${1%/*}"; }
-
-# put FILE < text: writes all or nothing. Uses cat, because the printf of the shell calls a full disk an I/O error.
-put() {
-  folder_of "$1" || return 1
-  { cat >"$1.starrocks-ha-new" && mv -fT "$1.starrocks-ha-new" "$1"; } || {
-    rm -f "$1.starrocks-ha-new"
-    return 1
-  }
-}
-
-same_mode() { if [ -x "$1" ]; then [ -x "$2" ]; else [ ! -x "$2" ]; fi; }
-
-# keep_copy PATH: copies the file there to replaced/, unless it came with an upload. Its content is part of the copy's
-# name, so no copy replaces another.
-keep_copy() {
-  [ -f "$dir/$1" ] || return 0
-  sum=$(sha256sum <"$dir/$1") || return 1
-  sum=${sum%% *}
-  { sha256sum "$dir"/.staged/*/"$1"; cat "$dir/state/uploaded" "$dir/state/definitions" "$tmp/was-defined"; } 2>/dev/null | grep -q "$sum" && return
-  copy=$dir/replaced/$1.$(printf %.8s "$sum")
-  # It may hold passwords.
-  (umask 077 && folder_of "$copy") && cp -p "$dir/$1" "$copy.new" && mv -fT "$copy.new" "$copy"
-}
-
-# is_needed PATH: succeeds if an adopted container starts with the file there. Of a folder that it mounts, it reads only the
-# files of its own service.
-is_needed() {
-  [ -z "${anyway-}" ] && [ -e "$dir/$1" ] || return 1
-  while read -r name _ source; do
-    [ ! "$source" -ef "$dir/$1" ] || return 0
-    own=${name#starrocks-}
-    case $1 in "conf/$own/"* | "$name.env" | "run/bin/${own%%-*}-"*) ;; *) continue ;; esac
-    case $dir/$1 in "$source"/*) return 0 ;; esac
-    [ ! "$source" -ef "$dir/${1%/*}" ] || return 0
-  done <"$tmp/adopted"
-  return 1
-}
-
-# move HOST_DIGEST PATH...: puts staged files into place, except unchanged ones and $kept. Copies all before it renames the
-# first. An adopted container lacks what our files need, so it keeps its own: ours wait in .held/ until it is replaced.
-move() {
-  from=$dir/.staged/$1 sums=$tmp/sums.$1
-  shift
-  for path in "$@"; do
-    case /$path/ in */../*) die "$path leads out of $dir" ;; esac
-    [ -f "$from/$path" ] || die "the upload is not whole, $from/$path is missing: delete that folder and deploy again"
-  done
-  [ -e "$sums" ] || (cd "$from" && sha256sum "$@" >"$sums") || die "$from cannot be read"
-  same=$line_end$(cd "$dir" && sha256sum -c "$sums" 2>/dev/null)$line_end
-  list_adopted_mounts || exit 1
-  for path in "$@"; do
-    shift
-    [ "$path" != "${kept-}" ] || continue
-    case $same in *"$line_end$path: OK$line_end"*) same_mode "$from/$path" "$dir/$path" && release "$path" && continue ;; esac
-    if is_needed "$path"; then to=.held/$path; else to=$path; fi
-    set -- "$@" "$to"
-    { { [ "$to" != "$path" ] || keep_copy "$path"; } && folder_of "$dir/$to" && cp -p "$from/$path" "$dir/$to.starrocks-ha-new"; } || {
-      for copied in "$@"; do rm -f "$dir/$copied.starrocks-ha-new"; done
-      die "$dir/$to cannot be written; no file was changed"
-    }
-  done
-  for path in "$@"; do
-    { mv -fT "$dir/$path.starrocks-ha-new" "$dir/$path" && release "$path"; } || die "$dir/$path cannot be written"
-  done
-}
-
-# release PATH: our file is in place, and no longer waits
-release() { [ ! -e "$dir/.held/$1" ] || rm "$dir/.held/$1"; }
-
-mark() { # MARKER
-  write "$dir/state/deployed.json" "$1" || die "$dir/state/deployed.json cannot be written"
-}
-
-# stage HOST_DIGEST CHECKSUMS < tar
+# stage UPLOAD CHECKSUMS < tar: an upload gets its name only when it is whole
 do_stage() {
-  to=$dir/.staged/$1
-  sums=$tmp/sums.$1
-  printf '%s\n' "$2" >"$sums" || die "$sums cannot be written"
-  [ -d "$to" ] && (cd "$to" && sha256sum --status --strict -c "$sums" 2>/dev/null) && exit 0
+  upload=$1 checksums=$tmp/sums.$1
+  printf '%s\n' "$2" >"$checksums" || die "$checksums cannot be written"
+  (cd "$dir/.staged/$upload" && sha256sum --status --strict -c "$checksums") 2>/dev/null && exit 0
   remove_partial_uploads
-  # Nobody else creates this folder: the machine is locked.
-  new=$dir/.staged/.new.$$
-  mkdir -p "$new" || die "$dir/.staged cannot be written"
-  tar -x -C "$new" -f "$payload" || die 'the upload cannot be unpacked'
-  (cd "$new" && sha256sum --quiet --strict -c "$sums") || die 'the upload arrived damaged'
-  if [ -e "$to" ]; then mv -T "$to" "$new.old" || die "$to cannot be replaced"; fi
-  mv -T "$new" "$to" || die "$to cannot be written"
-  # Delete old uploads now and then, but not those that another service of this host may still need. Rename them first:
-  # a half-deleted folder would pass for an upload. keep_copy still needs their checksums.
-  set -- "$1" "$dir"/.staged/*
-  if [ $# -ge 8 ]; then
-    sums=$dir/state/uploaded
-    folder_of "$sums"
-    find "$dir/.staged" -mindepth 2 -type f -exec sha256sum {} + | sed 's/ .*//' >>"$sums" && sort -uo "$sums" "$sums"
-    find "$dir/.staged" -mindepth 1 -maxdepth 1 -type d -name '[0-9a-f]*' ! -name "$1" -mtime +7 \
-      -exec sh -c 'for old; do mv -T "$old" "${old%/*}/.new.${old##*/}"; done' sh {} +
-  fi
+  unpack_upload "$dir/.staged/$upload" "$checksums"
+  give_up_old_uploads "$upload"
   remove_partial_uploads
 }
 
-# Removes uploads that were cut off or are no longer needed.
-remove_partial_uploads() {
-  for half in "$dir"/.staged/.new.*; do [ ! -e "$half" ] || rm -rf "$half"; done
-}
-
-# refresh HOST_DIGEST MARKER PATH...
+# refresh UPLOAD MARKER PATH...
 do_refresh() {
-  host=$1 marker=$2
+  upload=$1 marker=$2
   shift 2
-  case " $* " in *' docker-compose.yml '*) keep_definitions "$host" ;; esac
-  move "$host" "$@"
-  mark "$marker"
+  adopted=$(adopted_mounts) || die "$adopted"
+  case " $* " in
+    *' docker-compose.yml '*) install_with_definitions "$upload" '' "$adopted" "$@" ;;
+    *) install_files "$upload" "$adopted" "$@" ;;
+  esac || exit 1
+  mark_deploy "$marker"
 }
 
 # writeRestores < the record of restores
@@ -142,3 +44,141 @@ do_record() {
     shift
   done
 }
+
+# --- single files
+
+# make_parent FILE
+make_parent() { [ -d "${1%/*}" ] || mkdir -p "${1%/*}"; }
+
+# put FILE < text: writes all or nothing. Uses cat, because the printf of the shell calls a full disk an I/O error.
+put() {
+  make_parent "$1" || return 1
+  { cat >"$1.starrocks-ha-new" && mv -fT "$1.starrocks-ha-new" "$1"; } || {
+    rm -f "$1.starrocks-ha-new"
+    return 1
+  }
+}
+
+# write FILE TEXT: like put, but without a program; if that fails, put prints the reason
+write() {
+  { make_parent "$1" && printf '%s\n' "$2" >"$1.starrocks-ha-new"; } 2>/dev/null && mv -fT "$1.starrocks-ha-new" "$1" && return
+  printf '%s\n' "$2" | put "$1"
+}
+
+# mark_deploy MARKER
+mark_deploy() { write "$dir/state/deployed.json" "$1" || die "$dir/state/deployed.json cannot be written"; }
+
+# keep_copy PATH: a file that came with no upload is a person's, and gets a copy in replaced/ before it is overwritten. Its
+# checksum is part of the copy's name, so no copy replaces another.
+keep_copy() (
+  [ -f "$dir/$1" ] || exit 0
+  sum=$(sha256sum <"$dir/$1") || exit 1
+  sum=${sum%% *}
+  { sha256sum "$dir"/.staged/*/"$1"; cat "$dir/state/uploaded" "$dir/state/definitions" "$tmp/was-defined"; } 2>/dev/null | grep -q "$sum" && exit 0
+  copy=$dir/replaced/$1.$(printf %.8s "$sum")
+  # It may hold passwords.
+  (umask 077 && make_parent "$copy") && cp -p "$dir/$1" "$copy.new" && mv -fT "$copy.new" "$copy"
+)
+
+# --- uploads
+
+# unpack_upload FOLDER CHECKSUM_FILE
+unpack_upload() {
+  # Nobody else creates this folder: the machine is locked.
+  unpacked=$dir/.staged/.new.$$
+  mkdir -p "$unpacked" || die "$dir/.staged cannot be written"
+  tar -x -C "$unpacked" -f "$payload" || die 'the upload cannot be unpacked'
+  (cd "$unpacked" && sha256sum --quiet --strict -c "$2") || die 'the upload arrived damaged'
+  if [ -e "$1" ]; then mv -T "$1" "$unpacked.old" || die "$1 cannot be replaced"; fi
+  mv -T "$unpacked" "$1" || die "$1 cannot be written"
+}
+
+# give_up_old_uploads UPLOAD: spares those of the last week, which another service may still need. Only renames the others,
+# because a half-deleted folder would pass for an upload. keep_copy still needs their checksums.
+give_up_old_uploads() (
+  newest=$1 known_sums=$dir/state/uploaded
+  set -- "$dir"/.staged/*
+  [ $# -ge 7 ] || exit 0
+  make_parent "$known_sums"
+  find "$dir/.staged" -mindepth 2 -type f -exec sha256sum {} + | sed 's/ .*//' >>"$known_sums" && sort -uo "$known_sums" "$known_sums"
+  find "$dir/.staged" -mindepth 1 -maxdepth 1 -type d -name '[0-9a-f]*' ! -name "$newest" -mtime +7 \
+    -exec sh -c 'for old; do mv -T "$old" "${old%/*}/.new.${old##*/}"; done' sh {} +
+)
+
+# Removes uploads that were cut off or given up.
+remove_partial_uploads() {
+  for partial in "$dir"/.staged/.new.*; do [ ! -e "$partial" ] || rm -rf "$partial"; done
+}
+
+# install_files UPLOAD ADOPTED_MOUNTS PATH...: changes all files that differ, or none: it copies all before it renames the first
+install_files() (
+  staged=$dir/.staged/$1 checksums=$tmp/sums.$1 adopted=$2
+  shift 2
+  for path; do check_staged "$staged" "$path"; done
+  [ -e "$checksums" ] || (cd "$staged" && sha256sum "$@" >"$checksums") || die "$staged cannot be read"
+  verdicts=$(cd "$dir" && sha256sum -c "$checksums" 2>/dev/null)
+  # The targets of the changed files take the place of the arguments.
+  for path; do
+    shift
+    is_installed "$staged" "$path" "$verdicts" && forget_held "$path" && continue
+    if must_wait "$path" "$adopted"; then target=.held/$path; else target=$path; fi
+    set -- "$@" "$target"
+    copy_beside_target "$staged" "$path" "$target" && continue
+    for copied; do rm -f "$dir/$copied.starrocks-ha-new"; done
+    die "$dir/$target cannot be written; no file was changed"
+  done
+  for target; do
+    { mv -fT "$dir/$target.starrocks-ha-new" "$dir/$target" && forget_held "$target"; } || die "$dir/$target cannot be written"
+  done
+)
+
+# check_staged FOLDER PATH
+check_staged() {
+  case /$2/ in */../*) die "$2 leads out of $dir" ;; esac
+  [ -f "$1/$2" ] || die "the upload is not whole, $1/$2 is missing: delete that folder and deploy again"
+}
+
+# is_installed FOLDER PATH VERDICTS_OF_SHA256SUM: the same text, and executable only if the staged file is
+is_installed() {
+  case $line_end$3$line_end in *"$line_end$2: OK$line_end"*) ;; *) return 1 ;; esac
+  if [ -x "$1/$2" ]; then [ -x "$dir/$2" ]; else [ ! -x "$dir/$2" ]; fi
+}
+
+# copy_beside_target FOLDER PATH TARGET
+copy_beside_target() {
+  { [ "$3" != "$2" ] || keep_copy "$2"; } && make_parent "$dir/$3" && cp -p "$1/$2" "$dir/$3.starrocks-ha-new"
+}
+
+# --- An adopted container lacks what our files need, so it keeps its own. Ours wait in .held/ until it is replaced.
+
+# must_wait PATH ADOPTED_MOUNTS: succeeds if an adopted container may start with the file there. It mounts this very file, or
+# the file belongs to its service, and may then lie in a folder that it mounts.
+must_wait() {
+  [ -n "$2" ] && [ -e "$dir/$1" ] || return 1
+  printf '%s\n' "$2" | (
+    while read -r owner _ source; do
+      [ ! "$source" -ef "$dir/$1" ] || exit 0
+      kind=${owner#starrocks-}
+      case $1 in "conf/$kind/"* | "$owner.env" | "run/bin/${kind%%-*}-"*) exit 0 ;; esac
+    done
+    exit 1
+  )
+}
+
+# release_held_files PATH...: gives a new container its files. It mounts none of the machine's common ones, so those go on
+# waiting for other adopted containers.
+release_held_files() (
+  [ -d "$dir/.held" ] || exit 0
+  adopted=$(adopted_mounts) || die "$adopted"
+  for path; do
+    [ -e "$dir/.held/$path" ] || continue
+    case $path in .env | app.env | docker-compose.yml) must_wait "$path" "$adopted" && continue ;; esac
+    { keep_copy "$path" && make_parent "$dir/$path" && mv -fT "$dir/.held/$path" "$dir/$path"; } || die "$dir/$path cannot be written"
+  done
+)
+
+# forget_held PATH: our file is in place, and no longer waits
+forget_held() { [ ! -e "$dir/.held/$1" ] || rm "$dir/.held/$1"; }
+
+# our_file PATH: prints where it is, be it in place or waiting
+our_file() { if [ -e "$dir/.held/$1" ]; then printf %s "$dir/.held/$1"; else printf %s "$dir/$1"; fi; }

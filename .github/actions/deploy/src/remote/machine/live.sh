@@ -1,68 +1,74 @@
 # Operations of a session that change a running container. Each request brings them along: see session.sh.
 
-# announce SERVICE EXPECTED STARTED SETTINGS: records which settings of its process change next
+# announce SERVICE SEEN_DIGEST SEEN_START SETTINGS: records which settings of its process change next
 do_announce() {
-  is_seen "$1" "$2"
-  has_run_since "$1" "$3"
-  record changing "$1" "$3" "$4" || die "$dir/state/changing cannot be written"
+  service=$1 seen_digest=$2 seen_start=$3 settings=$4
+  check_seen "$service" "$seen_digest"
+  check_same_process "$service" "$seen_start"
+  set_record changing "$service" "$seen_start" "$settings" || die "$dir/state/changing cannot be written"
 }
 
-# settle SERVICE EXPECTED STARTED DIGEST HOST_DIGEST MARKER PATH: moves the conf file into place whose settings the process
-# has taken over, and records the digest that the container counts for from now on. A process that has started since it was
-# observed may lack them: then everything stays as it is.
+# settle SERVICE SEEN_DIGEST SEEN_START NEW_DIGEST UPLOAD MARKER CONF: installs the conf file whose settings the process has
+# taken over. A process that has started since it was observed may lack them: then everything stays as it is.
 do_settle() {
-  is_seen "$1" "$2"
-  has_run_since "$1" "$3"
-  cat "$(ours "$7")" >"$tmp/before" || die "$dir/$7 cannot be read"
+  service=$1 seen_digest=$2 seen_start=$3 new_digest=$4 upload=$5 marker=$6 conf=$7
+  check_seen "$service" "$seen_digest"
+  check_same_process "$service" "$seen_start"
+  cat "$(our_file "$conf")" >"$tmp/old-conf" || die "$dir/$conf cannot be read"
   # It already counts for this digest if it only had settings to get back.
-  [ "$2" = "$4" ] || move "$5" "$7"
-  (has_run_since "$1" "$3" && counts_for "$1" "$4") || {
-    put "$(ours "$7")" <"$tmp/before"
+  if [ "$seen_digest" != "$new_digest" ]; then
+    adopted=$(adopted_mounts) || die "$adopted"
+    install_files "$upload" "$adopted" "$conf" || exit 1
+  fi
+  (check_same_process "$service" "$seen_start" && count_for_digest "$service" "$new_digest") || {
+    put "$(our_file "$conf")" <"$tmp/old-conf"
     exit 1
   }
-  record changing "$1" || die "$dir/state/changing cannot be written"
-  mark "$6"
+  set_record changing "$service" || die "$dir/state/changing cannot be written"
+  mark_deploy "$marker"
 }
 
-# ours PATH: prints where our file of this path is: see `move`
-ours() { if [ -e "$dir/.held/$1" ]; then printf %s "$dir/.held/$1"; else printf %s "$dir/$1"; fi; }
-
-# decline SERVICE EXPECTED DIGEST: records that its container needs a restart for this digest
+# decline SERVICE SEEN_DIGEST NEW_DIGEST: records that its container needs a restart for this digest
 do_decline() {
-  is_seen "$1" "$2"
-  label_of "$1" || die "$1 is gone"
-  record declined "$1" "${label:-$2}" "$3" || die "$dir/state/declined cannot be written"
+  check_seen "$1" "$2"
+  identity=$(identity_of "$1") || die "$1 is gone"
+  label=${identity#* }
+  set_record declined "$1" "${label:-$2}" "$3" || die "$dir/state/declined cannot be written"
 }
 
-# limitMemory SERVICE EXPECTED DIGEST BYTES MARKER: changes the limit of the running container. Twice as much with swap is
-# what Docker gives to a new one.
+# limitMemory SERVICE SEEN_DIGEST NEW_DIGEST BYTES MARKER: changes the limit of the running container. Twice as much with
+# swap is what Docker gives to a new one.
 do_limitMemory() {
-  is_seen "$1" "$2"
-  if fits "$1" "$4" && docker update --memory "$4" --memory-swap $(($4 * 2)) "$1"; then
-    counts_for "$1" "$3"
-    mark "$5"
+  service=$1 seen_digest=$2 new_digest=$3 bytes=$4 marker=$5
+  check_seen "$service" "$seen_digest"
+  if fits_into "$service" "$bytes" && docker update --memory "$bytes" --memory-swap $((bytes * 2)) "$service"; then
+    count_for_digest "$service" "$new_digest" || exit 1
+    mark_deploy "$marker"
   else
-    do_decline "$1" "$2" "$3"
+    do_decline "$service" "$seen_digest" "$new_digest"
   fi
 }
 
-# fits SERVICE BYTES: succeeds if its processes leave a tenth of that free. Linux kills them if the limit falls below them.
-fits() {
+# fits_into SERVICE BYTES: succeeds if its processes leave a tenth of that free. Linux kills them if the limit falls below them.
+fits_into() {
   docker top "$1" -o pid,rss | awk -v limit="$2" 'NR > 1 { used += $2 * 1024 } END { exit !(used > 0 && used < limit * 0.9) }'
 }
 
-has_run_since() { # SERVICE TIME
-  started=$(docker inspect --format '{{.State.StartedAt}}' "$1" 2>"$tmp/said") || die "$(cat "$tmp/said")"
-  [ "$started" = "$2" ] || die "E_SWAP $1 has started at $started, after its settings were changed"
+# check_same_process SERVICE SEEN_START
+check_same_process() {
+  last_start=$(inspect "$1" '{{.State.StartedAt}}') || die "$last_start"
+  [ "$last_start" = "$2" ] || die "E_SWAP $1 has started at $last_start, after its settings were changed"
 }
 
-counts_for() { # SERVICE DIGEST
-  label_of "$1" || die "$1 is gone"
+# count_for_digest SERVICE DIGEST: from now on, digest_of prints this
+count_for_digest() (
+  identity=$(identity_of "$1") || die "$1 is gone"
+  id=${identity%% *} label=${identity#* }
   if [ -z "$label" ]; then
-    record adopted "$1" "$id" "$2"
+    set_record adopted "$1" "$id" "$2"
   elif [ "$label" = "$2" ]; then
-    record live "$1"
+    set_record live "$1"
   else
-    record live "$1" "$label" "$2"
+    set_record live "$1" "$label" "$2"
   fi || die "$dir/state cannot be written"
-}
+)

@@ -1,103 +1,193 @@
-# Operations of a session that copy the data of a node, or leave it behind with its container. They are long and seldom, so this
-# text comes with their requests, and only then. containers.sh has what the start of a service needs of it.
+# Operations of a session that copy the data of a node to another folder. Each request brings them along: see session.sh.
+# containers.sh has what the start of a service needs of it.
 #
-# Data that moves: the copy grows in the new folder itself, which may be the place where a disk is mounted. A hidden note
-# there says whose data it is. Until the copy is whole, it lacks the one file by which a node knows its data (`key`), so
-# that no node ever starts on half a copy. The old folder is only read, and gets another name when the node works without
-# it. `prune` deletes files in such a copy alone, never in a folder that a node uses.
+# The copy grows in the new folder itself, which may be the place where a disk is mounted. A hidden note there says whose
+# data it is. Until the copy is whole, it lacks the one file by which a node knows its data (its KEY), so that no node ever
+# starts on half a copy. The old folder is only read, and gets another name when the node works without it.
+#
+# A PASS copies what is missing: `early` ones while the service runs, and the `last` one while it is stopped. It keeps its
+# lists in a folder WORK. After some seconds, a request prints `more PERCENT GIGABYTES` and ends, and the next one goes on
+# from there. So a machine is soon free again if its run dies.
 
-# notes FOLDER WORD TEXT: replaces that line of the note; without a text, removes it
-notes() {
-  { sed "/^$2 /d" "$1/$note" && { [ -z "$3" ] || printf '%s %s\n' "$2" "$3"; }; } >"$work/note" || stay "$tmp is full"
-  put "$1/$note" <"$work/note" || stay "$1 cannot be written"
+# copyData SERVICE SECONDS TABLETS [FROM TO]...: copies the data while the service runs, until little is missing
+do_copyData() {
+  service=$1 deadline=$(($(date +%s) + $2)) tablets=$3 work=$tmp/copy.$1
+  shift 3
+  [ -d "$work" ] || plan_pass "$work" "$service" early "$@" || give_up_move "$work"
+  copy_lists "$work" "$service" early "$deadline" '' || give_up_move "$work"
+  exit_if_lists_remain "$work"
+  end_early_pass "$work" "$tablets" || give_up_move "$work"
+  rm -r "$work"
 }
 
-# stay TEXT: gives up. The service goes on with its old folder.
-stay() {
-  rm -rf "$work"
-  resume
-  die "E_DATA_MOVED $*"
+# moveData SERVICE SECONDS SEEN_DIGEST EXIT_SECONDS DOWN_SECONDS [FROM TO]...: stops the service, copies the rest, and
+# compares all
+do_moveData() {
+  service=$1 seconds=$2 seen_digest=$3 exit_seconds=$4 down_seconds=$5 work=$tmp/copy.$1
+  shift 5
+  state=$(state_of "$service") || die "$state"
+  if [ "$state" = running ]; then
+    check_seen "$service" "$seen_digest"
+    stop_for_last_pass "$service" "$exit_seconds" "$@" || give_up_move "$work"
+    rm -rf "$work"
+  fi
+  deadline=$(($(date +%s) + seconds))
+  [ -d "$work" ] || plan_pass "$work" "$service" last "$@" || give_up_move "$work"
+  copy_lists "$work" "$service" last "$deadline" "$down_seconds" || give_up_move "$work"
+  exit_if_lists_remain "$work"
+  compare_copies "$work" "$service" "$down_seconds" "$@" || give_up_move "$work"
+  complete_copies "$work" "$service" "$@" || give_up_move "$work"
+  rm -r "$work"
 }
 
-is_mounted() { grep -qF " $1 " /proc/mounts; }
-
-# real FOLDER: prints its path without symbolic links; it may be missing
-real() (
-  rest=''
-  set -- "${1%/}"
-  while [ -n "$1" ] && [ ! -d "$1" ]; do
-    rest=/${1##*/}$rest
-    set -- "${1%/*}"
+# leaveData SERVICE [COPY]...: gives the old folders another name, now that the service works with these copies
+do_leaveData() {
+  mounts=$(mounts_of "$1") || die "$mounts"
+  shift
+  for copy; do
+    [ -e "$copy/$copy_note" ] || continue
+    from=$(noted "$copy" from) aside=$(noted "$copy" aside)
+    if printf '%s\n' "$mounts" | sed 's/^[^ ]* //' | grep -qxF "$from"; then die "$from is still in use"; fi
+    [ ! -e "$from" ] || rename_old_folder "$from" "$aside" || die "$from cannot get the name $aside"
+    rm "$copy/$copy_note" || die "$copy/$copy_note cannot be removed"
   done
-  cd "$1/" && here=$(pwd -P) && printf '%s\n' "${here%/}$rest"
+}
+
+# copyMetadata META RELEASE SEEN_DIGEST EXIT_SECONDS: stops the FE and copies its metadata, once for each state of it. The FE
+# runs on if there is no room or the copy fails. Copies are never deleted.
+do_copyMetadata() {
+  meta=$1 release=$2 seen_digest=$3 exit_seconds=$4
+  [ -d "$meta" ] || die "$meta is not there"
+  state=$(state_of starrocks-fe) || die "$state"
+  check_room_for_metadata "$meta"
+  if [ "$state" = running ]; then
+    check_seen starrocks-fe "$seen_digest"
+    stop_container starrocks-fe "$exit_seconds" || die 'the FE cannot be stopped'
+  fi
+  has_current_copy "$meta" || copy_metadata "$meta" "$meta.copy-$(date -u +%Y%m%dT%H%M%SZ)-$release" || {
+    [ "$state" != running ] || docker start starrocks-fe
+    die "$meta cannot be copied"
+  }
+}
+
+# --- the steps of a pass
+
+# refuse_move TEXT
+refuse_move() { die "E_DATA_MOVED $1"; }
+
+# give_up_move WORK: the service goes on with its old folders
+give_up_move() {
+  rm -rf "$1"
+  start_after_failed_move
+  exit 1
+}
+
+# stop_for_last_pass SERVICE EXIT_SECONDS [FROM TO]...: stops it only if all new folders are fit
+stop_for_last_pass() (
+  service=$1 exit_seconds=$2
+  shift 2
+  while [ $# -gt 0 ]; do
+    claim_folder "$service" last "$1" "$2"
+    shift 2
+  done
+  echo "$service" >"$tmp/stopped-for-copy"
+  date +%s >"$tmp/down-since"
+  stop_container "$service" "$exit_seconds" || refuse_move "$service cannot be stopped"
 )
 
-# claim FROM TO: makes the new folder ready for a copy, and refuses one that holds anything else
-claim() {
-  [ -s "$1/$key" ] || stay "$1 has no file $key, so it does not hold the data of $service"
-  case $(real "$2")/ in "$(real "$1")"/*) stay "$2 is inside of $1" ;; esac
-  if [ ! -e "$2/$note" ]; then
-    [ ! -e "$2" ] || [ -z "$(find "$2/" -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit 2>&1)" ] ||
-      stay "$2 is not empty"
+# plan_pass WORK SERVICE PASS [FROM TO]...: writes the lists of files to copy, if the disks have room for them
+plan_pass() (
+  work=$1 service=$2 pass=$3 key=$(key_of "$2") number=0 all_kib=0 disk_kib=0 previous_disk=''
+  shift 3
+  mkdir "$work" || die "$tmp cannot be written"
+  date +%s >"$work/begun"
+  while [ $# -gt 0 ]; do
+    number=$((number + 1))
+    printf '%s\n' "$1" "$2" >"$work/pair.$number"
+    claim_folder "$service" "$pass" "$1" "$2"
+    reopen_copy "$2" "$key"
+    list_both "$work" "$pass" "$key" "$1" "$2"
+    [ "$pass" = early ] || delete_vanished_files "$work" "$2"
+    kib=$(list_missing_files "$work" "$pass" "$2" | split_into_lists "$work" "$1" "$number")
+    df -Pk "$2" >"$work/df"
+    disk=$(awk 'NR == 2 { print $NF }' "$work/df")
+    [ "$disk" = "$previous_disk" ] || disk_kib=0
+    disk_kib=$((disk_kib + kib)) all_kib=$((all_kib + kib)) previous_disk=$disk
+    check_room "$work/df" "$disk" "$disk_kib"
+    shift 2
+  done
+  set -- "$work"/list.*
+  echo "$# $((all_kib / 1048576 + 1))" >"$work/totals"
+)
+
+# claim_folder SERVICE PASS FROM TO: a copy goes only into an empty folder, or into its own beginning
+claim_folder() {
+  [ -s "$3/$(key_of "$1")" ] || refuse_move "$3 has no file $(key_of "$1"), so it does not hold the data of $1"
+  case $(real_path "$4")/ in "$(real_path "$3")"/*) refuse_move "$4 is inside of $3" ;; esac
+  if [ ! -e "$4/$copy_note" ]; then
+    is_empty "$4" || refuse_move "$4 is not empty"
     # To copy everything now would keep the BE down for long.
-    [ -z "$last" ] || [ "$service" = starrocks-fe ] || stay "the copy in $2 is gone: is its disk mounted?"
-    mkdir -p "$2" || stay "$2 cannot be written"
-    { chmod --reference="$1" "$2" && chown --reference="$1" "$2"; } || stay "$2 cannot get the owner of $1"
-    # A folder on which a disk is mounted cannot be renamed: its content moves into a folder there.
-    aside=$(real "$1")
-    if is_mounted "$aside"; then aside=$aside/starrocks-ha-moved; else aside=$aside.moved; fi
-    while [ -e "$aside" ]; do aside=$aside-older; done
-    printf 'from %s\naside %s\n' "$1" "$aside" | put "$2/$note" || stay "$2 cannot be written"
+    [ "$2" = early ] || [ "$1" = starrocks-fe ] || refuse_move "the copy in $4 is gone: is its disk mounted?"
+    mkdir -p "$4" || refuse_move "$4 cannot be written"
+    { chmod --reference="$3" "$4" && chown --reference="$3" "$4"; } || refuse_move "$4 cannot get the owner of $3"
+    printf 'from %s\naside %s\n' "$3" "$(name_for_old_folder "$3")" | put "$4/$copy_note" || refuse_move "$4 cannot be written"
   fi
-  [ "$(noted "$2" from)" = "$1" ] || stay "$2 holds a copy of $(noted "$2" from), not of $1"
+  [ "$(noted "$4" from)" = "$3" ] || refuse_move "$4 holds a copy of $(noted "$4" from), not of $3"
 }
 
-# listed FOLDER FILE: writes a line about each file and folder there: time, kind, mode, owner, group, size, path. Folders
-# have no time, because copying changes it. Leaves out what StarRocks fills again by itself. Fails if something could not be
-# read.
-listed() {
-  (cd "$1" && find . -mindepth 1 \( -path "./$note" -o -path "./$key" \) -prune -o \
+# reopen_copy TO KEY: from now on, this is no data of a node
+reopen_copy() {
+  rm -f "$1/$2"
+  set_note "$1" whole ''
+}
+
+# list_both WORK PASS KEY FROM TO: writes WORK/old and WORK/new. While the service runs, its files may vanish.
+list_both() {
+  list_files "$4" "$3" "$1/old" || [ "$2" = early ] || refuse_move "$4 cannot be read: $(tail -n 1 "$1/old.errors")"
+  list_files "$5" "$3" "$1/new" || refuse_move "$5 cannot be read: $(tail -n 1 "$1/new.errors")"
+}
+
+# list_files FOLDER KEY FILE: writes a line about each file and folder there: time, kind, mode, owner, group, size, path.
+# Folders have no time, because copying changes it. Leaves out what StarRocks fills again by itself. Fails if something could
+# not be read.
+list_files() {
+  (cd "$1" && find . -mindepth 1 \( -path "./$copy_note" -o -path "./$2" \) -prune -o \
     \( -path ./lost+found -o -path './starrocks-ha-moved*' -o -path ./datacache -o -path ./spill \) -prune -o \
     -type d -printf '0 d %m %U %G 0\t%P\n' -o -type l -printf '0 l 0 %U %G 0\t%P\t%l\n' -o \
-    -type f -printf '%T@ f %m %U %G %s\t%P\n') >"$work/raw" 2>"$work/unread"
-  set -- "$2" $?
+    -type f -printf '%T@ f %m %U %G %s\t%P\n') >"$3.unsorted" 2>"$3.errors"
+  find_code=$?
   # File systems differ in how exactly they keep a time.
-  sed 's/^\([0-9]*\)\.[0-9]*/\1/' "$work/raw" | sort -T "$work" >"$1" || stay "$tmp is full"
-  return "$2"
+  sed 's/^\([0-9]*\)\.[0-9]*/\1/' "$3.unsorted" | sort -T "$tmp" >"$3" || refuse_move "$tmp is full"
+  rm -f "$3.unsorted"
+  return "$find_code"
 }
 
-# names FILE: the kinds and paths of such a list
-names() { sed 's/^[^ ]* \([^ ]*\)[^	]*/\1/' "$1" | sort -T "$work"; }
+# delete_vanished_files WORK TO: removes what StarRocks has deleted since it was copied, and only in a folder with the note
+delete_vanished_files() (
+  kinds_and_paths "$1/old" >"$1/paths"
+  kinds_and_paths "$1/new" | comm -13 "$1/paths" - >"$1/gone"
+  cd "$2" && [ -e "$copy_note" ] || exit
+  sed -n 's/^[^d]	\([^	]*\).*/\1/p' "$1/gone" | tr '\n' '\0' | xargs -0 rm -f --
+  sed -n 's/^d	//p' "$1/gone" | sort -r | tr '\n' '\0' | xargs -0 rmdir -- 2>/dev/null
+)
 
-# prune FROM TO: removes from the copy what StarRocks has deleted since it was copied
-prune() {
-  names "$work/old" >"$work/names"
-  names "$work/new" | comm -13 "$work/names" - >"$work/gone"
-  (
-    cd "$2" && [ -e "$note" ] || exit
-    sed -n 's/^[^d]	\([^	]*\).*/\1/p' "$work/gone" | tr '\n' '\0' | xargs -0 rm -f --
-    sed -n 's/^d	//p' "$work/gone" | sort -r | tr '\n' '\0' | xargs -0 rmdir -- 2>/dev/null
-  )
-}
+# kinds_and_paths FILE: shortens the lines of list_files
+kinds_and_paths() { sed 's/^[^ ]* \([^ ]*\)[^	]*/\1/' "$1" | sort -T "$tmp"; }
 
-# begin FROM TO NUMBER: writes lists of what the copy lacks, of at most 1 GiB each. All names of a file are in one list,
-# because tar keeps hard links only among the files that it gets together.
-begin() {
-  claim "$1" "$2"
-  # From now on, this is no data of a node.
-  rm -f "$2/$key"
-  notes "$2" whole ''
-  since=$(noted "$2" pass)
-  printf '%s\n' "$1" "$2" >"$work/pair.$3"
-  listed "$1" "$work/old" || [ -z "$last" ] || stay "$1 cannot be read: $(tail -n 1 "$work/unread")"
-  listed "$2" "$work/new" || stay "$2 cannot be read: $(tail -n 1 "$work/unread")"
-  [ -z "$last" ] || prune "$1" "$2"
-  (cd "$1" && find . -mindepth 1 -type f -links +1 -printf '%i\t%P\n') >"$work/links" 2>/dev/null
+# list_missing_files WORK PASS TO: a file that changed while it was copied may look the same, so the last pass takes it again
+list_missing_files() (
+  previous_pass=$(noted "$3" pass)
   {
-    comm -23 "$work/old" "$work/new"
-    # A file that changed while it was copied may look the same.
-    [ -z "$last" ] || awk -v since="${since:-0}" '$2 == "f" && since && $1 >= since - 2' "$work/old"
-  } | sort -u -T "$work" | awk -F '\t' -v links="$work/links" -v lists="$work/list.$3." '
+    comm -23 "$1/old" "$1/new"
+    [ "$2" = early ] || awk -v since="${previous_pass:-0}" '$2 == "f" && since && $1 >= since - 2' "$1/old"
+  } | sort -u -T "$tmp"
+)
+
+# split_into_lists WORK FROM NUMBER < lines of list_files: writes lists of at most 1 GiB, and prints the KiB of all. All names
+# of a file are in one list, because tar keeps hard links only among the files that it gets together.
+split_into_lists() {
+  (cd "$2" && find . -mindepth 1 -type f -links +1 -printf '%i\t%P\n') >"$1/links" 2>/dev/null
+  awk -F '\t' -v links="$1/links" -v lists="$1/list.$3." '
     BEGIN {
       while ((getline line < links) > 0) {
         split(line, part, "\t")
@@ -123,282 +213,182 @@ begin() {
       count++
     }
     END { printf "%.0f\n", all / 1024 }
-  ' >"$work/needs"
-  read -r more <"$work/needs"
-  df -Pk "$2" >"$work/df"
-  on=$(awk 'NR == 2 { print $NF }' "$work/df")
-  if [ "$on" = "$disk" ]; then needs=$((needs + more)); else needs=$more disk=$on; fi
-  all=$((all + more))
-  # A BE takes no more data when its disk is nearly full.
-  awk -v needs="$needs" 'NR == 2 { exit !($(NF - 2) - needs > $(NF - 4) / 20) }' "$work/df" ||
-    stay "$disk has too little room: $((needs / 1048576 + 1)) GiB have to go there, and 5 % must stay free"
+  '
 }
 
-# carry FROM TO LIST: copies these files with their owners, modes, times, attributes, holes and hard links
-# shellcheck disable=SC2086 # $gently and $kept are words
-carry() {
-  # Below a disk that is not mounted any more lies the root disk.
-  [ -e "$2/$note" ] || stay "the copy in $2 is gone: is its disk mounted?"
-  {
-    tr '\n' '\0' <"$3" | $gently tar $kept -S -C "$1" --no-recursion --null -c -f - -T - 2>"$work/unread"
-    echo $? >"$work/code"
-  } | $gently tar $kept -C "$2" -p -x -f - >"$work/unwritten" 2>&1 ||
-    stay "$2 cannot be written: $(tail -n 1 "$work/unwritten")"
-  read -r code <"$work/code"
-  # While the service runs, files vanish and change: the next pass gets them.
-  [ "$code" = 0 ] || [ -z "$last" ] || stay "$1 cannot be read: $(tail -n 1 "$work/unread")"
+# check_room FILE_FROM_DF DISK KIB: a BE takes no more data when its disk is nearly full
+check_room() {
+  awk -v needs="$3" 'NR == 2 { exit !($(NF - 2) - needs > $(NF - 4) / 20) }' "$1" ||
+    refuse_move "$2 has too little room: $(($3 / 1048576 + 1)) GiB have to go there, and 5 % must stay free"
 }
 
-# each_pair COMMAND [FROM TO]...
-each_pair() {
-  command=$1
-  shift
-  while [ $# -gt 0 ]; do
-    "$command" "$1" "$2"
-    shift 2
-  done
-}
-
-# pass SECONDS [FROM TO]...: copies what is missing. After so many seconds, prints `more PERCENT GIGABYTES` and ends, and
-# the next request goes on from there. So a machine is soon free again if its run dies.
-pass() {
-  end=$(($(date +%s) + $1))
-  shift
-  if [ ! -d "$work" ]; then
-    mkdir "$work" || die "$tmp cannot be written"
-    date +%s >"$work/begun"
-    number=0 needs=0 all=0 disk=''
-    while [ $# -gt 0 ]; do
-      number=$((number + 1))
-      begin "$1" "$2" "$number"
-      shift 2
-    done
-    set -- "$work"/list.*
-    echo "$# $((all / 1048576 + 1))" >"$work/all"
-  fi
-  read -r lists gigabytes <"$work/all"
+# copy_lists WORK SERVICE PASS DEADLINE DOWN_SECONDS: copies at least one list, and more until the deadline
+copy_lists() (
+  work=$1 service=$2 pass=$3 deadline=$4 down_seconds=$5
   for list in "$work"/list.*; do
     [ -e "$list" ] || break
-    pair=${list#"$work/list."}
-    { read -r from && read -r to; } <"$work/pair.${pair%%.*}"
-    [ -z "$last" ] || in_time
-    carry "$from" "$to" "$list"
+    numbers=${list#"$work/list."}
+    { read -r from && read -r to; } <"$work/pair.${numbers%%.*}"
+    [ "$pass" = early ] || check_downtime "$service" "$down_seconds" "$from"
+    copy_list "$work" "$pass" "$from" "$to" "$list"
     rm "$list"
-    set -- "$work"/list.*
-    if [ -e "$1" ] && [ "$(date +%s)" -ge "$end" ]; then
-      echo "more $((100 - 100 * $# / lists)) $gigabytes"
-      exit 0
-    fi
+    [ "$(date +%s)" -lt "$deadline" ] || break
   done
+)
+
+# copy_list WORK PASS FROM TO LIST
+copy_list() {
+  # Below a disk that is not mounted any more lies the root disk.
+  [ -e "$4/$copy_note" ] || refuse_move "the copy in $4 is gone: is its disk mounted?"
+  {
+    tr '\n' '\0' <"$5" | exact_tar "$2" -S -C "$3" --no-recursion --null -c -f - -T - 2>"$1/unread"
+    echo $? >"$1/code"
+  } | exact_tar "$2" -C "$4" -p -x -f - >"$1/unwritten" 2>&1 || refuse_move "$4 cannot be written: $(tail -n 1 "$1/unwritten")"
+  read -r reading_code <"$1/code"
+  # While the service runs, files vanish and change: the next pass gets them.
+  [ "$reading_code" = 0 ] || [ "$2" = early ] || refuse_move "$3 cannot be read: $(tail -n 1 "$1/unread")"
 }
 
-# copying SERVICE: sets what the functions above need
-copying() {
-  service=$1 work=$tmp/copy.$1 kept='--xattrs --acls --selinux --numeric-owner'
-  case $1 in starrocks-fe) key=image/VERSION ;; *) key=cluster_id ;; esac
+# exact_tar PASS ARGUMENT...: keeps owners and attributes. An early pass gives way to the service.
+exact_tar() (
+  pass=$1
+  shift
+  set -- tar --xattrs --acls --selinux --numeric-owner "$@"
+  if [ "$pass" = early ]; then
+    # Not the lowest class, in which a busy disk would never get to the copy.
+    if command -v ionice >/dev/null 2>&1; then set -- ionice -c 2 -n 7 "$@"; fi
+    set -- nice -n 19 "$@"
+  fi
+  exec "$@"
+)
+
+# exit_if_lists_remain WORK
+exit_if_lists_remain() {
+  read -r list_count all_gigabytes <"$1/totals"
+  set -- "$1"/list.*
+  [ -e "$1" ] || return 0
+  echo "more $((100 - 100 * $# / list_count)) $all_gigabytes"
+  exit 0
 }
 
-# all_note WORD TEXT: writes that into the notes of all copies of this service
-all_note() {
-  for pair in "$work"/pair.*; do
-    { read -r from && read -r to; } <"$pair"
-    notes "$to" "$1" "$2"
-  done
-}
-
-# copyData SERVICE SECONDS TABLETS [FROM TO]...: copies the data while the service runs, until little is missing
-do_copyData() {
-  copying "$1"
-  seconds=$2 tablets=$3 last='' gently='nice -n 19'
-  shift 3
-  # Not the lowest class, in which a busy disk would never get to the copy.
-  if command -v ionice >/dev/null 2>&1; then gently="$gently ionice -c 2 -n 7"; fi
-  pass "$seconds" "$@"
-  read -r begun <"$work/begun"
-  all_note pass "$begun"
-  all_note tablets "$tablets"
+# end_early_pass WORK TABLETS: many files change during a long pass, and copying them later would keep the service down for
+# long. So a long one asks for another, up to five in all.
+end_early_pass() (
+  read -r begun <"$1/begun"
+  read -r _ gigabytes <"$1/totals"
+  set_note_of_all "$1" pass "$begun"
+  set_note_of_all "$1" tablets "$2"
   now=$(date +%s)
   echo "$now" >>"$tmp/passes"
-  # Many files change during a long pass, and copying them later would keep the service down for long.
   if [ $((now - begun)) -gt 120 ] && [ "$(wc -l <"$tmp/passes")" -lt 5 ]; then
     echo "more 99 $gigabytes"
   else
-    all_note near "$now"
+    set_note_of_all "$1" near "$now"
     rm "$tmp/passes"
   fi
-  rm -r "$work"
+)
+
+# check_downtime SERVICE DOWN_SECONDS FROM: a BE must be back before StarRocks copies its tablets to others
+check_downtime() {
+  [ "$1" != starrocks-fe ] && [ -e "$tmp/down-since" ] || return 0
+  read -r down_since <"$tmp/down-since"
+  [ $(($(date +%s) - down_since)) -lt "$2" ] ||
+    refuse_move "the last copy of $3 keeps the BE down for more than $2 s: load less meanwhile, or raise tablet_sched_be_down_tolerate_time_s in fe_conf first"
 }
 
-# in_time: gives up if this BE has been down for so long that StarRocks would soon copy its tablets to others
-in_time() {
-  [ "$service" != starrocks-fe ] && [ -e "$tmp/since" ] || return 0
-  read -r since <"$tmp/since"
-  [ $(($(date +%s) - since)) -lt "$most" ] ||
-    stay "the last copy of $from keeps the BE down for more than $most s: load less meanwhile, or raise tablet_sched_be_down_tolerate_time_s in fe_conf first"
-}
-
-# moveData SERVICE SECONDS EXPECTED EXIT_SECONDS DOWN_SECONDS [FROM TO]...: stops the service, copies the rest, and
-# compares all
-do_moveData() {
-  copying "$1"
-  seconds=$2 last=yes gently=''
-  state=$(state_of "$1") || die "$state"
-  expected=$3 exit=$4 most=$5
-  shift 5
-  if [ "$state" = running ]; then
-    is_seen "$service" "$expected"
-    each_pair claim "$@"
-    echo "$service" >"$tmp/halted"
-    date +%s >"$tmp/since"
-    halt "$service" "$exit" || stay "$service cannot be stopped"
-    rm -rf "$work"
-  fi
-  pass "$seconds" "$@"
-  for pair in "$work"/pair.*; do
-    { read -r from && read -r to; } <"$pair"
-    in_time
-    { listed "$from" "$work/old" && listed "$to" "$work/new"; } || stay "$(tail -n 1 "$work/unread")"
-    differs=$(comm -3 "$work/old" "$work/new" | head -n 1)
-    [ -z "$differs" ] || stay "$to is not the same as $from after the copy: $differs"
-  done
-  # The copy must be on the disk before anybody believes in it.
-  sync
-  for pair in "$work"/pair.*; do
-    { read -r from && read -r to; } <"$pair"
-    cp -a "$from/$key" "$to/$key" || stay "$to cannot be written"
-  done
-  all_note whole "$(started "$service")"
-  rm -r "$work"
-}
-
-# leaveData SERVICE [COPY]...: gives the old folders another name, now that the service works with these copies
-do_leaveData() {
-  mounts_of "$1"
-  shift
-  for to; do
-    [ -e "$to/$note" ] || continue
-    from=$(noted "$to" from) aside=$(noted "$to" aside)
-    if sed 's/^[^ ]* //' "$tmp/mounts" | grep -qxF "$from"; then die "$from is still in use"; fi
-    if [ ! -e "$from" ]; then
-      :
-    elif is_mounted "$(real "$from")"; then
-      mkdir -p "$aside" && own_files "$from" -exec mv -n -t "$aside" {} +
-    else
-      mv -nT "$(real "$from")" "$aside" && [ ! -e "$from" ]
-    fi || die "$from cannot get the name $aside"
-    rm "$to/$note" || die "$to/$note cannot be removed"
-  done
-}
-
-# copyMetadata META RELEASE EXPECTED EXIT_SECONDS: stops the FE and copies its metadata, once for each state of it. The FE
-# runs on if there is no room or the copy fails. Copies are never deleted.
-do_copyMetadata() {
-  [ -d "$1" ] || die "$1 is not there"
-  state=$(state_of starrocks-fe) || die "$state"
-  needs=$(du -sk "$1" | sed 's/[^0-9].*//')
-  free=$(df -Pk "$1" | sed -n 's/.* \([0-9][0-9]*\)  *[0-9]*% .*/\1/p')
-  # An FE stops working with less than 5 GiB free.
-  [ "${free:-0}" -gt $((${needs:-0} + 5242880)) ] ||
-    die "E_DISK_SHORT a copy of $1 needs $((${needs:-0} / 1024 + 1)) MiB, an FE wants 5120 MiB besides, and $((${free:-0} / 1024)) MiB are free"
-  if [ "$state" = running ]; then
-    is_seen starrocks-fe "$3"
-    halt starrocks-fe "$4" || die 'the FE cannot be stopped'
-  fi
-  for copy in "$1".copy-*; do
-    # Nothing is newer than this copy: a killed run has made it.
-    if [ -d "$copy" ] && [ -z "$(find "$1" -newer "$copy" -print -quit)" ]; then exit 0; fi
-  done
-  # Left by a copy that was cut off.
-  rm -rf "$1.copying"
-  copy=$1.copy-$(date -u +%Y%m%dT%H%M%SZ)-$2
-  if cp -a --reflink=auto "$1" "$1.copying" && touch "$1.copying" && mv -nT "$1.copying" "$copy"; then
-    printf '%s\n' "$copy"
-    exit 0
-  fi
-  [ "$state" != running ] || docker start starrocks-fe
-  die "$1 cannot be copied"
-}
-
-# --- data that a node leaves behind
-
-# asideMetadata META COPY REASON: renames the folder, never deletes it
-do_asideMetadata() {
-  state=$(state_of starrocks-fe) || die "$state"
-  [ "$state" != running ] || die 'the FE runs: its metadata is not touched'
-  [ -e "$1" ] || exit 0
-  aside=$1.aside-$(date -u +%Y%m%dT%H%M%SZ)-$3
-  { mv -nT "$1" "$aside" && [ ! -e "$1" ] && mkdir -p "$1"; } || die "$1 cannot be moved aside"
-  for one in joining founding refused; do rm -f "$dir/state/fe/$one" "$2/$one"; done
-  printf '%s\n' "$aside"
-}
-
-# asideStorage SERVICE STATE COPY FOLDER...: moves what each folder holds into a dated folder inside it, because a disk may
-# be mounted there. Then forgets the membership. A later call finishes one that was cut off.
-do_asideStorage() {
-  service=$1 own=$2 copy=$3
+# compare_copies WORK SERVICE DOWN_SECONDS [FROM TO]...
+compare_copies() (
+  work=$1 service=$2 down_seconds=$3
   shift 3
-  state=$(state_of "$service") || die "$state"
-  [ "$state" != running ] || die "$service runs: its data is not touched"
-  for folder; do
-    aside=$folder/starrocks-ha-moved.aside
-    [ -n "$(own_files "$folder" -print -quit 2>/dev/null)" ] || [ -e "$aside" ] || continue
-    mkdir -p "$aside" || die "$aside cannot be written"
-    # cluster_id goes first. Without it, the BE does not start on the rest, where it would delete files as garbage.
-    [ ! -e "$folder/cluster_id" ] || mv -n "$folder/cluster_id" "$aside/"
-    own_files "$folder" -exec mv -n -t "$aside" {} +
-    { [ -z "$(own_files "$folder" -print 2>&1)" ] && mv -nT "$aside" "$aside-$(date -u +%Y%m%dT%H%M%SZ)"; } ||
-      die "the data in $folder cannot be moved aside"
-  done
-  rm -f "$copy/member" "$own/member" || die "$own/member cannot be removed"
-}
-
-# own_files FOLDER ACTION...: runs that action of find for each thing that a node has put into the folder
-own_files() {
-  within=$1
-  shift
-  find "$within/" -mindepth 1 -maxdepth 1 ! -name 'starrocks-ha-moved*' ! -name lost+found "$@"
-}
-
-# removeContainer SERVICE EXPECTED: removes a stopped container, never its folders
-do_removeContainer() {
-  state=$(state_of "$1") || die "$state"
-  [ "$state" != none ] || exit 0
-  [ "$state" != running ] || die "$1 runs: it is not removed"
-  is_seen "$@"
-  docker rm "$1"
-}
-
-# retire MARKER STATE COPY FOLDER...: writes beside each folder who left it and when. Forgets the membership, so that a
-# new BE may start here with empty storage.
-do_retire() {
-  marker=$1 state=$2 copy=$3
-  shift 3
-  rm -f "$state/member" "$copy/member" "$state/draining" || die "$state/member cannot be removed"
-  for folder in "$@"; do
-    [ -e "$folder" ] || continue
-    printf '%s\n' "$marker" | put "$folder.retired" || die "$folder.retired cannot be written"
-  done
-}
-
-# forgetDisks SERVICE STATE COPY [NAME FOLDER]...: takes these storage folders out of both copies of the membership. NAME
-# is that of the folder in the container. Without any folder left, the membership itself is forgotten.
-do_forgetDisks() {
-  service=$1 own=$2 copy=$3
-  shift 3
-  state=$(state_of "$service") || die "$state"
-  [ "$state" != running ] || die "$service runs: its disks are not forgotten"
-  names=' '
   while [ $# -gt 0 ]; do
-    [ ! -s "$2/cluster_id" ] || die "$2 has data again: deploy once more"
-    names="$names$1 "
+    check_downtime "$service" "$down_seconds" "$1"
+    list_both "$work" last "$(key_of "$service")" "$1" "$2"
+    difference=$(comm -3 "$work/old" "$work/new" | head -n 1)
+    [ -z "$difference" ] || refuse_move "$2 is not the same as $1 after the copy: $difference"
     shift 2
   done
-  # The copy goes first, because everybody believes the other one.
-  for member in "$copy/member" "$own/member"; do
-    [ -e "$member" ] || continue
-    awk -v names="$names" '{ n = split($0, part, "/") } n < 2 || !index(names, " " part[n] " ")' "$member" >"$tmp/member" ||
-      die "$member cannot be read"
-    if grep -q / "$tmp/member"; then put "$member" <"$tmp/member"; else rm -f "$member"; fi ||
-      die "$member cannot be written"
+)
+
+# complete_copies WORK SERVICE [FROM TO]...: a copy must be on the disk before anybody believes in it
+complete_copies() (
+  work=$1 service=$2 key=$(key_of "$2")
+  shift 2
+  sync
+  while [ $# -gt 0 ]; do
+    cp -a "$1/$key" "$2/$key" || refuse_move "$2 cannot be written"
+    shift 2
   done
+  set_note_of_all "$work" whole "$(last_start_of "$service")"
+)
+
+# key_of SERVICE
+key_of() { case $1 in starrocks-fe) echo image/VERSION ;; *) echo cluster_id ;; esac; }
+
+# set_note FOLDER WORD TEXT: replaces that line of the note; without a text, removes it
+set_note() {
+  { sed "/^$2 /d" "$1/$copy_note" && { [ -z "$3" ] || printf '%s %s\n' "$2" "$3"; }; } >"$tmp/note" || refuse_move "$tmp is full"
+  put "$1/$copy_note" <"$tmp/note" || refuse_move "$1 cannot be written"
+}
+
+# set_note_of_all WORK WORD TEXT
+set_note_of_all() {
+  for pair_file in "$1"/pair.*; do
+    { read -r _ && read -r noted_copy; } <"$pair_file"
+    set_note "$noted_copy" "$2" "$3"
+  done
+}
+
+# --- the old folder
+
+# name_for_old_folder FOLDER: one on which a disk is mounted cannot be renamed, so its content moves into a folder there
+name_for_old_folder() (
+  name=$(real_path "$1")
+  if is_mount_point "$name"; then name=$name/starrocks-ha-moved; else name=$name.moved; fi
+  while [ -e "$name" ]; do name=$name-older; done
+  printf %s "$name"
+)
+
+# rename_old_folder FOLDER NAME
+rename_old_folder() {
+  if is_mount_point "$(real_path "$1")"; then
+    mkdir -p "$2" && find_node_files "$1" -exec mv -n -t "$2" {} +
+  else
+    mv -nT "$(real_path "$1")" "$2" && [ ! -e "$1" ]
+  fi
+}
+
+# is_mount_point FOLDER
+is_mount_point() { grep -qF " $1 " /proc/mounts; }
+
+# real_path FOLDER: prints it without symbolic links; it may be missing
+real_path() (
+  existing=${1%/} missing=''
+  while [ -n "$existing" ] && [ ! -d "$existing" ]; do
+    missing=/${existing##*/}$missing existing=${existing%/*}
+  done
+  cd "$existing/" && real=$(pwd -P) && printf '%s\n' "${real%/}$missing"
+)
+
+# --- copies of metadata
+
+# check_room_for_metadata META: an FE stops working with less than 5 GiB free
+check_room_for_metadata() {
+  needed_kib=$(du -sk "$1" | sed 's/[^0-9].*//')
+  free_kib=$(df -Pk "$1" | sed -n 's/.* \([0-9][0-9]*\)  *[0-9]*% .*/\1/p')
+  [ "${free_kib:-0}" -gt $((${needed_kib:-0} + 5242880)) ] ||
+    die "E_DISK_SHORT a copy of $1 needs $((${needed_kib:-0} / 1024 + 1)) MiB, an FE wants 5120 MiB besides, and $((${free_kib:-0} / 1024)) MiB are free"
+}
+
+# has_current_copy META: succeeds if nothing is newer than one of its copies, which a killed run has then made
+has_current_copy() (
+  for copy in "$1".copy-*; do
+    if [ -d "$copy" ] && [ -z "$(find "$1" -newer "$copy" -print -quit)" ]; then exit 0; fi
+  done
+  exit 1
+)
+
+# copy_metadata META COPY: it gets its name only when it is whole
+copy_metadata() {
+  rm -rf "$1.copying"
+  cp -a --reflink=auto "$1" "$1.copying" && touch "$1.copying" && mv -nT "$1.copying" "$2" && printf '%s\n' "$2"
 }

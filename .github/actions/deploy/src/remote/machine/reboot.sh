@@ -2,7 +2,7 @@
 
 do_planReboot() {
   command -v systemctl || command -v reboot || die 'neither systemctl nor reboot is there'
-  booted
+  boot=$(boot_id) || die "$boot"
   write "$dir/state/reboot" "due $boot" || die "$dir/state/reboot cannot be written"
 }
 
@@ -18,11 +18,11 @@ inhibitors() {
 }
 
 do_awaitInhibitors() {
-  left=${INHIBITOR_SECONDS:-600}
+  seconds_left=${INHIBITOR_SECONDS:-600}
   while found=$(inhibitors) && [ -n "$found" ]; do
-    [ "$left" -gt 0 ] || die "E_INHIBITED $found"
+    [ "$seconds_left" -gt 0 ] || die "E_INHIBITED $found"
     sleep 2
-    left=$((left - 2))
+    seconds_left=$((seconds_left - 2))
   done
 }
 
@@ -30,7 +30,7 @@ do_awaitInhibitors() {
 do_runCommand() {
   # A person's command may name files in the login's folder.
   # shellcheck disable=SC2154
-  cd "$began_in" 2>/dev/null || :
+  cd "$login_folder" 2>/dev/null || :
   timeout "$1" sh -c "$2" >"$tmp/printed" 2>&1 9>&-
   code=$?
   tail -n 100 "$tmp/printed"
@@ -40,9 +40,9 @@ do_runCommand() {
 
 # reboot SERVICE...: answers only if the machine does not go down. Then the services, which were stopped for this, start again.
 do_reboot() {
-  booted
-  read -r due <"$dir/state/reboot" || due=''
-  [ "$due" = "due $boot" ] || die 'E_SWAP it has rebooted already'
+  boot=$(boot_id) || die "$boot"
+  read -r reboot_note <"$dir/state/reboot" || reboot_note=''
+  [ "$reboot_note" = "due $boot" ] || die 'E_SWAP it has rebooted already'
   if command -v systemctl >/dev/null; then systemctl reboot; else reboot; fi &&
     # If the shutdown ends this wait, it ends this shell too.
     { sleep "${REBOOT_SECONDS:-300}" || sleep 60; }

@@ -14,6 +14,7 @@ import { stopsService } from '../../planner/world/operation.ts';
 import { nodeServicesOf, serviceStateFolder } from '../../planner/world/placement.ts';
 import { UPGRADE_SETTING_NAMES } from '../../planner/world/upgrade-overrides.ts';
 import adoptScript from './adopt.sh';
+import leaveDataScript from './leave-data.sh';
 import liveScript from './live.sh';
 import moveDataScript from './move-data.sh';
 import notesScript from './notes.sh';
@@ -204,7 +205,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
  * Shell scripts for rare operations. They are not loaded when a machine's shell starts, but sent with each request that
  * needs them.
  */
-export const ON_DEMAND_SCRIPTS = [adoptScript, liveScript, moveDataScript, notesScript, rebootScript];
+export const ON_DEMAND_SCRIPTS = [adoptScript, leaveDataScript, liveScript, moveDataScript, notesScript, rebootScript];
 
 /**
  * Turns an operation into a request for the shell on a machine (session.sh): its name, arguments and standard input.

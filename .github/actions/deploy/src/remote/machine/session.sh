@@ -12,26 +12,32 @@
 # session.ts puts files.sh, definitions.sh and containers.sh in front of this text. They hold a function `do_OP` for each
 # operation. Those of the other scripts come with their requests (requests.ts), because some SSH servers accept no command
 # above 35000 bytes.
+#
+# In those scripts, a function reads only its arguments, its own variables and the constants `dir`, `tmp`, `payload`,
+# `line_end`, `login_folder` and `copy_note`. POSIX has no `local`, so a variable either has a name that no caller uses, or
+# belongs to a function whose body is in ( ). There, `die` ends only that function, and its caller passes the failure on:
+# with `|| exit`, or with `|| die "$value"` if the function prints a value. A test holds the scripts to this.
 LC_ALL=C
 export LC_ALL
 PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-began_in=$PWD
+login_folder=$PWD
 # GNU find fails in a folder that it cannot open again, as root cannot open a home folder on NFS.
 cd / || exit 1
 umask 022
 line_end='
 '
 
-nonce=$1 dir=$2 silence=$3 observe=''
+nonce=$1 dir=$2 silence=$3 observe_script=''
 shift 3
 # A lost connection must not stop an operation that has begun.
 trap '' HUP PIPE
 
 # The output goes to $tmp/out, behind room for the header, which is written last: so one program sends both.
-prepare() { printf '%64s' '' >"$tmp/out"; }
+clear_answer() { printf '%64s' '' >"$tmp/out"; }
 
-answer() { # OP CODE
-  if read -r said <"$tmp/out" || [ -n "$said" ]; then
+# answer OP EXIT_CODE
+answer() {
+  if read -r first_line <"$tmp/out" || [ -n "$first_line" ]; then
     printf '%-63s\n' "$nonce $1 $2" 1<>"$tmp/out"
     # A peer that stops reading must not hold the lock. If it is gone, the requests that arrived still run.
     timeout "$silence" base64 -w 999999999 "$tmp/out" || [ $? != 124 ] || exit 1
@@ -46,7 +52,7 @@ die() {
   exit 1
 }
 
-{ tmp=$(mktemp -d 2>&1) && prepare; } || {
+{ tmp=$(mktemp -d 2>&1) && clear_answer; } || {
   printf '%-63s\nE_TMP %s\n' "$nonce ready 70" "${tmp:-nothing can be written}" | base64 -w 999999999
   exit 70
 }
@@ -86,13 +92,14 @@ decode() {
   esac
 }
 
-operate() { # OP < nothing
+# operate OP < nothing: calls its function with the arguments of the request
+operate() {
   op=$1
   set --
   while read -r coded; do
     decode "$coded"
     set -- "$@" "$word"
-  done <"$tmp/words"
+  done <"$tmp/arguments"
   [ -n "$locked" ] || [ "$op" = logs ] || die 'this session does not hold the lock of the machine'
   # shellcheck disable=SC1090 # An operation that is not here brings its script.
   command -v "do_$op" >/dev/null || . "$payload"
@@ -100,19 +107,19 @@ operate() { # OP < nothing
   "do_$op" "$@"
 }
 
-# received COUNT FILE SECONDS: fails if the connection was cut midway, because half a request must not run
-received() {
+# receive BYTES FILE SECONDS: fails if the connection was cut midway, because half a request must not run
+receive() {
   if [ "$1" = 0 ]; then : >"$2" && return; fi
   timeout "$3" dd bs="$1" count=1 iflag=fullblock 2>"$tmp/dd" >"$2" || return 1
   read -r blocks _ <"$tmp/dd"
   [ "$blocks" = 1+0 ]
 }
 
-# look ARGUMENT...: runs observe.sh
-look() {
+# observe_machine ARGUMENT...: runs observe.sh
+observe_machine() {
   (
     set -- inside "$tmp" "$@"
-    eval "$observe"
+    eval "$observe_script"
   ) >>"$tmp/out" 2>&1 </dev/null
 }
 
@@ -121,28 +128,28 @@ answer ready 0
 while :; do
   header=$(timeout "$silence" dd bs=2048 count=1 iflag=fullblock 2>/dev/null) || break
   [ ${#header} -eq 2048 ] || break
-  first=${header%%"$line_end"*} header=${header#*"$line_end"}
-  op=${first%% *} words=${first#* } bytes=${first##* }
-  words=${words%% *}
+  sizes=${header%%"$line_end"*} header=${header#*"$line_end"}
+  op=${sizes%% *} sizes=${sizes#* }
+  argument_bytes=${sizes%% *} payload_bytes=${sizes##* }
   [ "$op" = ping ] && continue
   [ "$op" = release ] && break
-  if [ "$words" -lt ${#header} ]; then
-    printf "%.${words}s" "$header" >"$tmp/words" || break
+  if [ "$argument_bytes" -lt ${#header} ]; then
+    printf "%.${argument_bytes}s" "$header" >"$tmp/arguments" || break
   else
-    received "$words" "$tmp/words" "$silence" || break
+    receive "$argument_bytes" "$tmp/arguments" "$silence" || break
   fi
-  received "$bytes" "$payload" 600 || break
-  if [ "$op" = load ]; then observe=$(cat "$payload") && continue; fi
-  prepare || break
+  receive "$payload_bytes" "$payload" 600 || break
+  if [ "$op" = load ]; then observe_script=$(cat "$payload") && continue; fi
+  clear_answer || break
   case $op in
-    observe) look "$@" ;;
+    observe) observe_machine "$@" ;;
     lock)
-      read -r coded <"$tmp/words"
+      read -r coded <"$tmp/arguments"
       decode "$coded"
       lock "$word" >>"$tmp/out" 2>&1
       code=$?
       # Saves one exchange: another run may have changed the machine meanwhile.
-      if [ "$code" -eq 0 ]; then look "$@"; fi
+      if [ "$code" -eq 0 ]; then observe_machine "$@"; fi
       answer "$op" "$code"
       continue
       ;;
@@ -152,4 +159,4 @@ while :; do
   answer "$op" "$code"
 done
 # The run has ended between the last copy and the start with it.
-resume
+start_after_failed_move
