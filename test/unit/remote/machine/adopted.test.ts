@@ -155,6 +155,18 @@ describeOnMachines(shells, 'on a machine with', shell => {
     expect(machine.read(CONF)).toBe(OWN);
   });
 
+  it('the start of another node leaves a file of an adopted container alone, and Compose reads ours', async () => {
+    const { machine, session } = await madeByHand({ '/env': '.env' });
+    write(machine, '.env', 'MINE=1\n');
+    await session.run(adopt);
+    await session.run({ ...replace, service: 'starrocks-be', expected_digest: null, digest: sha256('be') });
+    expect([machine.read('.env'), machine.read('.held/.env')]).toEqual(['MINE=1\n', 'FE_IMAGE=x\n']);
+    expect(machine.changes.at(-1)).toContain(`|--env-file|${machine.deploy}/.held/.env|up|`);
+
+    await session.run(replace);
+    expect([machine.read('.env'), machine.read('.held/.env')]).toEqual(['FE_IMAGE=x\n', null]);
+  });
+
   /** Leaves the machine as version 0.6.0 did. */
   async function overwritten(mounts: Readonly<Record<string, string>>, config: object = {}, conf = COMPILED) {
     const made = await madeByHand(mounts, config);

@@ -43,6 +43,11 @@ it.each(onHosts)('the host script %s uses no here-document, which older bash rea
   expect(readFileSync(file, 'utf8')).not.toContain('<<');
 });
 
+it.each(onHosts)('the host script %s silences a file that it cannot open before it tries to', file => {
+  // The shell opens files from left to right, and complains at once.
+  expect(readFileSync(file, 'utf8').match(/ <"[^"]*" 2>\/dev\/null/g)).toBeNull();
+});
+
 it.each(Object.keys(usual))('the manual says that a machine needs %s', name => {
   const page = readFileSync('.github/actions/deploy/docs/requirements.md', 'utf8').replace(/\s+/g, ' ');
   expect(/## Software .*? ## /.exec(page)?.[0]).toMatch(new RegExp(`\\b${name}\\b`));
