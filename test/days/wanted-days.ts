@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+
 /** What `npm run test:real -- days` tells the test that plays the days. */
 export interface WantedDays {
   readonly seed: number;
@@ -12,3 +14,11 @@ export const DAYS_VARIABLE = 'LAB_DAYS';
 export const DAYS_FILE = 'test/days/days.lab.test.ts';
 export const ORDINARY_DAYS_FILE = 'test/days/ordinary-days.lab.test.ts';
 export const SUMMARY_FILE = 'summary.txt';
+
+/** Returns the JSON of each bad day that has once shown a fault of the program, by its name. */
+export function namedDays(): ReadonlyMap<string, string> {
+  const lines = readFileSync('test/days/named-days.jsonl', 'utf8').trimEnd().split('\n');
+  return new Map(
+    lines.map(line => JSON.parse(line) as [string, unknown]).map(([name, day]) => [name, JSON.stringify(day)]),
+  );
+}

@@ -13,7 +13,14 @@ import { parseArgs } from 'node:util';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { RECOMMENDED_RELEASE, seriesOf } from '#compiler/releases/release-table.ts';
 import { RECORDED_RELEASE } from '../contract/record.ts';
-import { DAYS_FILE, DAYS_VARIABLE, ORDINARY_DAYS_FILE, SUMMARY_FILE, type WantedDays } from '../days/wanted-days.ts';
+import {
+  DAYS_FILE,
+  DAYS_VARIABLE,
+  namedDays,
+  ORDINARY_DAYS_FILE,
+  SUMMARY_FILE,
+  type WantedDays,
+} from '../days/wanted-days.ts';
 import { labAvailable, labRoot } from '../lab/available.ts';
 import { REAL_RUN_VARIABLE, type RealRun } from '../lab/real-images.ts';
 import { KINDS } from '../lab/starrocks-images.ts';
@@ -103,12 +110,18 @@ async function wantedDays(): Promise<WantedDays> {
   const [seed, runs] = [Number(values.seed ?? Date.now() % 2 ** 31), Number(values.runs ?? 1)];
   if (!Number.isSafeInteger(seed) || !Number.isSafeInteger(runs) || runs < 1)
     refuse('--seed and --runs take whole numbers.');
+  const day = values.day === undefined ? null : dayFrom(values.day);
   const folder = report ?? (await mkdtemp(join(tmpdir(), 'starrocks-ha-days-')));
   await mkdir(folder, { recursive: true });
   await writeFile(join(folder, SUMMARY_FILE), 'No day was played.\n');
   const what = values.day === undefined ? `${plural(runs, 'day')} from seed ${seed}` : 'This day';
   process.stdout.write(`${what}. Stories and logs go to ${folder}.\n`);
-  return { seed, runs, day: values.day ?? null, folder };
+  return { seed, runs, day, folder };
+}
+
+function dayFrom(nameOrJson: string): string {
+  const day = nameOrJson.startsWith('{') ? nameOrJson : namedDays().get(nameOrJson);
+  return day ?? refuse(`No day is called ${nameOrJson}. There are: ${[...namedDays().keys()].join(', ')}.`);
 }
 
 const days = playsDays ? await wantedDays() : null;
