@@ -16,6 +16,12 @@ import {
   storageContainerPath,
 } from './service-folders.ts';
 
+const FE_HEALTH_CHECK = { startSeconds: 30, intervalSeconds: 10, retries: 30 } as const;
+
+/** Docker calls an FE unhealthy that has not come up after this time. */
+export const LONGEST_FE_START_SECONDS: number =
+  FE_HEALTH_CHECK.startSeconds + FE_HEALTH_CHECK.intervalSeconds * FE_HEALTH_CHECK.retries;
+
 /** A service definition for docker-compose.yml. Compose fills in each `${NAME}` in it from .env. */
 export type ComposeService = Readonly<Record<string, unknown>>;
 
@@ -180,10 +186,10 @@ function feService(host: Host, fe: Fe): ComposeService {
       // Pass `--noproxy`, because Docker copies its client's HTTP proxy settings into every container, and curl would
       // send the request for localhost to that proxy.
       test: ['CMD', 'curl', '--noproxy', '*', '-f', 'http://localhost:${HTTP_PORT}/api/bootstrap'],
-      interval: '10s',
+      interval: `${FE_HEALTH_CHECK.intervalSeconds}s`,
       timeout: '5s',
-      retries: 30,
-      start_period: '30s',
+      retries: FE_HEALTH_CHECK.retries,
+      start_period: `${FE_HEALTH_CHECK.startSeconds}s`,
     },
   };
 }

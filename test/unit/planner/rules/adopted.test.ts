@@ -6,6 +6,7 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import { type RunRequest, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { isElectionStuck } from '#deploy/planner/world/lost-majority.ts';
 import type { Container, OverwrittenFile } from '#deploy/planner/world/observed-machine.ts';
 import { servicePlacementsOf } from '#deploy/planner/world/placement.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -154,6 +155,45 @@ describe.each(['converge', 'start'] as const)('a run with the intent %s', intent
   it('leaves an adopted FE alone that is silent while the leader hears it', () => {
     const world = silent(withContainer(adopted(three), host, service, { restarts: 9 }), `${host}/${service}`);
     expect(plannedSteps(three, world, as(intent))).toEqual([]);
+  });
+});
+
+describe('`restart`', () => {
+  it('replaces each adopted container once, in the order and with the checks of any restart', () => {
+    const usual = changes(three, deployed(three), as('restart'));
+    expect(changes(three, adopted(three), as('restart'))).toEqual(usual.map(one => one.replace('restart', 'activate')));
+    const gates = (world: World) => plannedSteps(three, world, as('restart')).map(step => step.gates);
+    expect(gates(adopted(three))).toEqual(gates(deployed(three)));
+  });
+
+  it('applies no change of cluster.yaml to an adopted container', () => {
+    const world = withContainer(adopted(three), '10.0.0.2', 'starrocks-be', { digest: 'older' });
+    expect(changes(three, world, as('restart'))).toContain('restart 10.0.0.2/starrocks-be');
+  });
+});
+
+describe('adopted followers without a health check, which elect nobody', () => {
+  const leaderless = (change: Partial<Container>, port?: number): World =>
+    three.hosts.reduce<World>(
+      (world, { address }) =>
+        withMachine(silent(world, `${address}/starrocks-fe`), address, machine => ({
+          ...machine,
+          listeners: port === undefined ? [] : [{ port, owner_process: 'java', service: 'starrocks-fe' }],
+        })),
+      { ...adopted(three, change), cluster: unknownWithReason('no FE answers') },
+    );
+
+  it.each([
+    ['are stuck after the time of a start', leaderless({ has_outlasted_start: true }), true],
+    ['may still be starting before it', leaderless({}), false],
+    [
+      'may have lost their leader just now if they have come up',
+      leaderless({ has_outlasted_start: true }, 9030),
+      false,
+    ],
+    ['may have been asked at the wrong port', leaderless({ has_outlasted_start: true }, 8030), false],
+  ])('%s', (_, world, isStuck) => {
+    expect(isElectionStuck(readOnlyView(three, world))).toBe(isStuck);
   });
 });
 

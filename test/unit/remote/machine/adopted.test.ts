@@ -167,6 +167,19 @@ describeOnMachines(shells, 'on a machine with', shell => {
     expect([machine.read('.env'), machine.read('.held/.env')]).toEqual(['FE_IMAGE=x\n', null]);
   });
 
+  it('an adopted container shows whether it has run for longer than a start takes', async () => {
+    const { machine, session, inspected } = await madeByHand({});
+    await session.run(adopt);
+    const startedAt = async (StartedAt: string) => {
+      machine.set('inspect', JSON.stringify([{ ...inspected, State: { ...inspected.State, StartedAt } }]));
+      return (await session.observe()).containers[0]?.has_outlasted_start;
+    };
+    expect([await startedAt('2020-01-01T00:00:00.123456789Z'), await startedAt('2999-01-01T00:00:00Z')]).toEqual([
+      true,
+      undefined,
+    ]);
+  });
+
   /** Leaves the machine as version 0.6.0 did. */
   async function overwritten(mounts: Readonly<Record<string, string>>, config: object = {}, conf = COMPILED) {
     const made = await madeByHand(mounts, config);

@@ -2,8 +2,13 @@ import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, byHand, manualWay, way, worded } from '#compiler/health/way-out.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { type ClusterNode, type ClusterView, isSelectedAndReachable } from '../world/cluster-view.ts';
-import { isAnswering, isContainerRunning, isCrashLooping, isDown } from '../world/node-state.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  isAdoptedContainerGoing,
+  isSelectedAndReachable,
+} from '../world/cluster-view.ts';
+import { isAnswering } from '../world/node-state.ts';
 import {
   containerStatePhrase,
   foreignContainerPrefix,
@@ -159,7 +164,7 @@ export function refuseAdoptingMismatchedContainersRule(v: ClusterView): PlannerD
 }
 
 /**
- * Takes over containers that a person started, without a restart. The next change replaces them, keeping their data.
+ * Takes over containers that a person started, without a restart. The next restart replaces them, keeping their data.
  */
 export const adoptContainersRule = (v: ClusterView): PlannerDecision | null =>
   runStepsDecisionOrNull(
@@ -183,11 +188,9 @@ export const adoptContainersRule = (v: ClusterView): PlannerDecision | null =>
  */
 export function restoreOverwrittenFilesRule(v: ClusterView): PlannerDecision | null {
   const restorable = [...v.frontends, ...v.backends].filter(isSelectedAndReachable).flatMap(node => {
-    const { container, service } = node;
-    if (container?.overwritten_files === undefined) return [];
+    const { container } = node;
+    if (container?.overwritten_files === undefined || isAdoptedContainerGoing(v, node)) return [];
     // A container that keeps exiting runs for moments, so only an answer shows that it still has its own files.
-    const hasExited = isCrashLooping(node) || (isDown(node) && !isContainerRunning(node));
-    if (hasExited && container.digest === service.digest) return [];
     const hasOwnFiles = isAnswering(node);
     return container.overwritten_files
       .filter(({ is_shared, substitute }) => is_shared !== true && (hasOwnFiles || substitute !== undefined))

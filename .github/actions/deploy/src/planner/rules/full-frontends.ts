@@ -13,7 +13,7 @@ import { namedRoleOf, quorumOf } from '../world/quorum.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { isAtConnectionLimit } from '../world/world.ts';
 import { ALLOW_OUTAGE, OUTAGE_WITHOUT_MAJORITY } from './outage.ts';
-import { restartExistingContainer, restartStep, restartWithNewContainerDefinition } from './restart-strategies.ts';
+import { restartStep, restartWithNewContainerDefinition, restartWithSameDefinition } from './restart-strategies.ts';
 import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { whyNodeCouldNotStartAgain } from './start-again.ts';
 
@@ -49,7 +49,7 @@ export function restartOneFullFrontendRule(v: ClusterView): PlannerDecision | nu
         way`Or, with an outage, run ${command('stop')}, and then ${DEPLOY}.`,
       ),
     );
-  const roll = v.request.intent === 'restart' ? restartExistingContainer : restartWithNewContainerDefinition(v);
+  const roll = v.request.intent === 'restart' ? restartWithSameDefinition(v) : restartWithNewContainerDefinition(v);
   const step = restartStep(node, roll, gates, outage);
   // Without SQL, a leader cannot hand over before it stops.
   const operations = namedRoleOf(v, node) === 'LEADER' ? step.operations : withGracefulExit(v, node, step.operations);

@@ -18,7 +18,9 @@ import {
   type ClusterView,
   type FeNode,
   holdsNoTablets,
+  isAdoptedContainerGoing,
   isComputeNode,
+  isReplacedAtStart,
   isSelectedAndReachable,
   requestIncludesHost,
   requestIncludesService,
@@ -49,19 +51,10 @@ import { gateToStopBackends, widestBackendWave } from './backend-waves.ts';
 import { inOrder, postponeIfLeaderCannotStop, runningLeader } from './leader-first.ts';
 import { stopFrontendIfQuorumHolds } from './leave.ts';
 import { describeOutageOfRestart } from './outage.ts';
-import { frontendStopOrder } from './restart-strategies.ts';
+import { frontendStopOrder, startAgainOperations } from './restart-strategies.ts';
 import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { whyNodeCouldNotStartAgain } from './start-again.ts';
-import {
-  addBackendOperation,
-  composeUpOperation,
-  machineStep,
-  nodeStep,
-  pullImageOperation,
-  restartOperation,
-  stopOperation,
-  uploadFilesOperation,
-} from './step-builders.ts';
+import { addBackendOperation, machineStep, nodeStep, stopOperation } from './step-builders.ts';
 import { awaitReplicasBeforeStop, waitOrPostpone } from './wait-or-postpone.ts';
 import { hasWrongData } from './wrong-data.ts';
 
@@ -90,15 +83,6 @@ export function registerBackendsRule(v: ClusterView): PlannerDecision | null {
   );
 }
 
-/**
- * An adopted container is replaced instead, unless that would apply a change of cluster.yaml: only a deploy may. A node
- * that leaves has no compiled files for a new container.
- */
-const isReplacedAtStart = (v: ClusterView, node: ClusterNode): boolean =>
-  node.container?.is_adopted === true &&
-  node.container.digest === node.service.digest &&
-  v.leavingBackends.every(leaving => leaving !== node);
-
 export const startContainerStep = (v: ClusterView, node: ClusterNode): Step =>
   nodeStep(
     node,
@@ -106,9 +90,7 @@ export const startContainerStep = (v: ClusterView, node: ClusterNode): Step =>
     isReplacedAtStart(v, node)
       ? (whyAdoptedContainerMustGo(node) ?? describeContainer(node, 'adopted container'))
       : describeContainer(node),
-    isReplacedAtStart(v, node)
-      ? [uploadFilesOperation(node.host), pullImageOperation(node.host, node.service.image), composeUpOperation(node)]
-      : [restartOperation(node)],
+    startAgainOperations(v, node),
   );
 
 /** A container that crashes is started once. */
@@ -118,7 +100,7 @@ const needsStart =
     !(isContainerRestarting(node) && node.key in v.progress.started_nodes) &&
     isSelectedAndReachable(node) &&
     node.container !== null &&
-    (!isContainerRunning(node) || (isReplacedAtStart(v, node) && whyAdoptedContainerMustGo(node) !== null)) &&
+    (!isContainerRunning(node) || isAdoptedContainerGoing(v, node)) &&
     isDown(node);
 
 /** Starts all FEs together, because they open their ports only when a majority runs. */

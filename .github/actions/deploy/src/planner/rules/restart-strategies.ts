@@ -1,5 +1,5 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import type { ClusterNode, ClusterView, FeNode } from '../world/cluster-view.ts';
+import { type ClusterNode, type ClusterView, type FeNode, isReplacedAtStart } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import type { SafetyGate } from '../world/gates/gates.ts';
 import { staleFilesOf } from '../world/hand-edits.ts';
@@ -8,7 +8,15 @@ import type { Operation } from '../world/operation.ts';
 import { handEditsOfNode } from '../world/setting-drift.ts';
 import { REQUESTED_REASON, type Step } from '../world/step.ts';
 import { describeDataMoves, describeNodeChange } from './restart-reasons.ts';
-import { moveDataAndComposeUpOperations, nodeStep, restartOperation, stopOperation } from './step-builders.ts';
+import {
+  composeUpOperation,
+  moveDataAndComposeUpOperations,
+  nodeStep,
+  pullImageOperation,
+  restartOperation,
+  stopOperation,
+  uploadFilesOperation,
+} from './step-builders.ts';
 
 /** Returns the action, reason and operations with which a rolling restart restarts one node. */
 export type RestartStrategy = (node: ClusterNode) => Pick<Step, 'action' | 'reason' | 'operations'>;
@@ -24,11 +32,19 @@ export const restartWithNewContainerDefinition =
     return { ...about, operations: moveDataAndComposeUpOperations(node) };
   };
 
-export const restartExistingContainer: RestartStrategy = node => ({
-  action: 'restart',
-  reason: REQUESTED_REASON,
-  operations: [restartOperation(node)],
-});
+/** Starts the node anew with the definition that it has. That ends the life of an adopted container. */
+export const startAgainOperations = (v: ClusterView, node: ClusterNode): Operation[] =>
+  isReplacedAtStart(v, node)
+    ? [uploadFilesOperation(node.host), pullImageOperation(node.host, node.service.image), composeUpOperation(node)]
+    : [restartOperation(node)];
+
+export const restartWithSameDefinition =
+  (v: ClusterView): RestartStrategy =>
+  node => ({
+    action: 'restart',
+    reason: isReplacedAtStart(v, node) ? 'to replace its adopted container' : REQUESTED_REASON,
+    operations: startAgainOperations(v, node),
+  });
 
 /** The node stops before its files are put back, so that a killed run leaves no edit in force without its file. */
 export const restartWithoutHandEdits =

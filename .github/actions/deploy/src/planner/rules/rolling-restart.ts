@@ -29,9 +29,9 @@ import { describeOutageOfRestart, nodesWhoseRestartCausesOutage, postponeRestart
 import { isReleaseChangePostponed, pendingVersionChange, turnOf } from './release-turns.ts';
 import {
   type RestartStrategy,
-  restartExistingContainer,
   restartStep,
   restartWithoutHandEdits,
+  restartWithSameDefinition,
 } from './restart-strategies.ts';
 import { firstDecisionOfRules, type Rule, runStepsDecisionOrNull } from './rule.ts';
 import { postponeIfCouldNotStartAgain, whyNodeCouldNotStartAgain } from './start-again.ts';
@@ -109,16 +109,17 @@ function restartEditedNodesRule(v: ClusterView): PlannerDecision | null {
   );
 }
 
-/** Restarts each selected node once. The containers do not change, so only `v.progress` shows which nodes are done. */
+/** Restarts each selected node once. The definitions do not change, so only `v.progress` shows which nodes are done. */
 export function restartSelectedNodesRule(v: ClusterView): PlannerDecision | null {
   const due = (node: ClusterNode) =>
     isSelectedAndReachable(node) &&
     node.container !== null &&
     v.progress.started_nodes[node.key] === undefined &&
+    v.progress.redefined_nodes?.includes(node.key) !== true &&
     node.row !== null;
   return (
-    restartNextBackends(v, v.backends.filter(due), restartExistingContainer) ??
-    rollFrontends(v, v.frontends.filter(due), restartExistingContainer)
+    restartNextBackends(v, v.backends.filter(due), restartWithSameDefinition(v)) ??
+    rollFrontends(v, v.frontends.filter(due), restartWithSameDefinition(v))
   );
 }
 

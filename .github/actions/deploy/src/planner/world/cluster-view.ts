@@ -9,7 +9,14 @@ import { backendsWithEmptiedFolder, hasRecentHeartbeat, mayLackReplicasForAWhile
 import { memoize } from './memoize.ts';
 import type { FeData } from './node-data.ts';
 import type { NodeState, ObservedNode } from './node-state.ts';
-import { clusterIdOf, isContainerRestarting, isCrashLooping, isDown, nodeStateOf } from './node-state.ts';
+import {
+  clusterIdOf,
+  isContainerRestarting,
+  isContainerRunning,
+  isCrashLooping,
+  isDown,
+  nodeStateOf,
+} from './node-state.ts';
 import { handMadeContainerOf, type ObservedMachine } from './observed-machine.ts';
 import { backendPlacementOf, isComputeService, type ServicePlacement, servicePlacementsOf } from './placement.ts';
 import { countUnhealthyTablets } from './replica-map.ts';
@@ -329,6 +336,19 @@ export function whyAdoptedContainerMustGo(node: ClusterNode): string | null {
   const shared = container.overwritten_files?.find(({ is_shared }) => is_shared);
   return shared === undefined ? null : `its adopted container could not start with ${shared.path}`;
 }
+
+/**
+ * Whether a start or restart gives this adopted node a new container. It does not if that would apply a change of
+ * cluster.yaml, which only a deploy may. A node that leaves has no compiled files for a new container.
+ */
+export const isReplacedAtStart = (v: ClusterView, node: ClusterNode): boolean =>
+  node.container?.is_adopted === true &&
+  node.container.digest === node.service.digest &&
+  v.leavingBackends.every(leaving => leaving !== node);
+
+/** Whether the node is down, and its adopted container goes at once. One that keeps exiting runs for moments. */
+export const isAdoptedContainerGoing = (v: ClusterView, node: ClusterNode): boolean =>
+  isReplacedAtStart(v, node) && isDown(node) && (!isContainerRunning(node) || whyAdoptedContainerMustGo(node) !== null);
 
 /** Whether the node's container has an outdated definition, and this run may restart it. */
 export const needsNewContainerDefinition = (node: ClusterNode): boolean =>

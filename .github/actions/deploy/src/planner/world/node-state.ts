@@ -142,7 +142,16 @@ export const isCrashLooping = ({ state }: Judged): boolean => state.process === 
 
 /** Whether the node has run for longer than a start takes, and still does not work. */
 export const isStuck = (node: JudgedNode): boolean =>
-  isDown(node) && isContainerRunning(node) && node.container?.health === 'unhealthy';
+  isContainerRunning(node) && ((isDown(node) && node.container?.health === 'unhealthy') || hasNeverComeUp(node));
+
+/** For a container without a health check. An FE that has come up keeps both ports open, also without a leader. */
+const hasNeverComeUp = ({ container, machine, service, answersRequests }: ObservedNode): boolean =>
+  answersRequests === false &&
+  container?.health === 'none' &&
+  container.has_outlasted_start === true &&
+  service.kind === 'fe' &&
+  machine?.listeners.every(({ port }) => port !== service.ports.query_port && port !== service.ports.http_port) ===
+    true;
 
 /** Whether the node is registered, and the leader has never heard from it. */
 export const awaitsFirstHeartbeat = ({ row }: ObservedNode): boolean => row?.last_heartbeat === null;

@@ -136,6 +136,8 @@ export interface Container {
   readonly mount_sources_by_target: Readonly<Record<string, string>>;
   /** A person made it, so it starts with its own files and variables, and not with the compiled ones. */
   readonly is_adopted?: true;
+  /** This adopted container has run for longer than the start of an FE takes. */
+  readonly has_outlasted_start?: true;
   /** Compiled files that this adopted container mounts, and cannot start with; absent if there are none. */
   readonly overwritten_files?: readonly OverwrittenFile[];
 }

@@ -1,4 +1,5 @@
 import type { BeService, CompiledHost, FeService } from '#compiler/contract/cluster-json.ts';
+import { LONGEST_FE_START_SECONDS } from '#compiler/emit/compose.ts';
 import { GENERATED_NOTICE } from '#compiler/emit/mounted-file.ts';
 import { parseCompiledConf, parseHandWrittenConf } from '../../planner/world/conf-values.ts';
 import { confPath } from '../../planner/world/live-changes.ts';
@@ -21,6 +22,12 @@ export function withHeldFiles(byPath: ByPath, containers: readonly InspectedCont
     ...all.flatMap(([path, value]) => (isWaiting && path.startsWith(HELD) ? [[path.slice(HELD.length), value]] : [])),
   ]);
 }
+
+/** An adopted container may lack the health check with which Docker tells a slow start from a failed one. */
+export const withAgeOfAdopted = (container: Container, nowMs: number): Container =>
+  container.is_adopted === true && nowMs - Date.parse(container.started_at) > LONGEST_FE_START_SECONDS * 1000
+    ? { ...container, has_outlasted_start: true }
+    : container;
 
 /** The files that containers find below deploy_dir at their next start. */
 interface FilesInPlace {

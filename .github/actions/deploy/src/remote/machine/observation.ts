@@ -9,7 +9,7 @@ import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/
 import type { DeployMarker, LockOwner, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { allServicesOf, hasNoNodes, openedPorts, serviceStateFolder } from '../../planner/world/placement.ts';
 import { examinedFoldersOf, writtenFoldersOf } from '../../planner/world/written-folders.ts';
-import { withHeldFiles, withOverwrittenFiles } from './adopted-files.ts';
+import { withAgeOfAdopted, withHeldFiles, withOverwrittenFiles } from './adopted-files.ts';
 import { parseImageEnv, parseJsonOrNull, splitIntoLineGroups } from './command-output.ts';
 import {
   addConfFileToContainer,
@@ -155,7 +155,7 @@ export function parseObservedMachine(
   const [memory, clock = ''] = text('machine').split('\n');
   if (!/^\d{9,11}$/.test(clock)) throw unreadableClockError(host, clock);
   const nowMs = Number(clock) * 1000;
-  const own = withOverwrittenFiles(host, containers, placed);
+  const own = withOverwrittenFiles(host, containers, placed).map(one => withAgeOfAdopted(one, nowMs));
   return {
     clock_skew_ms: skew(nowMs, asked, Date.now()),
     docker: parseDockerStatus(found('docker'), found('docker-error'), before.docker, unfit),
