@@ -144,6 +144,8 @@ function machineAt(cluster: SimulatedCluster, address: string): ObservedMachine 
   const shown = (one: Container): Container => ({
     ...one,
     ...(one.is_adopted === true && { health: 'none' }),
+    // In the model, only time makes a container unhealthy.
+    ...(one.is_adopted === true && one.health === 'unhealthy' && { has_outlasted_start: true }),
     ...(one.service === FRONTEND && wasRestarted && { restarts: one.restarts + 1 }),
   });
   const frontend = machine.containers.find(one => one.service === FRONTEND);
