@@ -1,6 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { enclosingClusterFolder, repositoryRootOf } from '#compiler/command/find-clusters.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
@@ -167,8 +168,10 @@ function machineChecks({ machines, errorsByAddress }: MachineCheckResults): Doct
 
 /** Prints the checks of the settings on GitHub, and the commands that make these settings. */
 async function printGitHubChecks(options: DoctorOptions): Promise<number> {
-  if (options.fix === true) fixWorkflows(options, await readClusterWithWorkflows(options));
-  const [settings, checkout] = [await gitHubChecks(options), await readClusterWithWorkflows(options)];
+  const cluster = await readDeclaredCluster(options.cluster, options.generated);
+  if (options.fix === true && cluster !== null) fixWorkflows(options, cluster);
+  const checkout = withWorkflows(options, cluster);
+  const settings = await gitHubChecks(options, checkout);
   const isUnread = settings.every(({ level }) => level === 'unknown');
   const inCheckout = isUnread
     ? [...checkPassedSecrets(checkout), ...checkOperatorsInCheckout(repositoryRootOf(options.cluster))]
@@ -180,27 +183,24 @@ async function printGitHubChecks(options: DoctorOptions): Promise<number> {
   return exitCode(found);
 }
 
-function fixWorkflows(options: DoctorOptions, { cluster }: ClusterWithWorkflows): void {
-  if (cluster === null) return;
+function fixWorkflows(options: DoctorOptions, cluster: ClusterJson): void {
   const paths = passSecretsInWorkflows(repositoryRootOf(options.cluster), cluster);
   if (paths.length > 0)
     printNotice(`Added the secrets of ${cluster.cluster} to ${paths.join(', ')}. Commit these files.`);
 }
 
-const readClusterWithWorkflows = async ({ cluster, generated }: DoctorOptions): Promise<ClusterWithWorkflows> => ({
-  cluster: await readDeclaredCluster(cluster, generated),
-  workflows: readOurWorkflows(repositoryRootOf(cluster)),
+const withWorkflows = (options: DoctorOptions, cluster: ClusterJson | null): ClusterWithWorkflows => ({
+  cluster,
+  workflows: readOurWorkflows(repositoryRootOf(options.cluster)),
 });
 
-const gitHubChecks = async (options: DoctorOptions): Promise<MachineCheck[]> =>
-  checkGitHubSettings(
-    { ...(await origin(options)), ...(await readClusterWithWorkflows(options)), environment: environmentOf(options) },
-    process.env,
-  );
+const gitHubChecks = async (options: DoctorOptions, checkout: ClusterWithWorkflows): Promise<MachineCheck[]> =>
+  checkGitHubSettings({ ...(await origin(options)), ...checkout, environment: environmentOf(options) }, process.env);
 
 /** Checks the GitHub settings, and sums them up in at most one line, because not every user deploys from GitHub. */
 async function gitHubSummary(options: DoctorOptions) {
-  const found = await gitHubChecks(options);
+  const cluster = await readDeclaredCluster(options.cluster, options.generated);
+  const found = await gitHubChecks(options, withWorkflows(options, cluster));
   const missing = found.filter(({ level }) => level === 'fail').length;
   const isThere = (await origin(options)).repository !== null;
   const more = spellCommand('doctor --github');
