@@ -221,6 +221,11 @@ describe('the check of the GitHub settings that the workflows need', () => {
     expect(await look()).toEqual([]);
   });
 
+  it('needs the protection rule, which only administrators may read, only if the rulesets lack something', async () => {
+    expect(await look({ 'branches/main/protection': 403 })).toEqual([]);
+    expect(await look({ 'rules/branches/main': [] })).toEqual(like(/^unknown branch main/));
+  });
+
   it('warns of a protection rule that lets administrators skip the gate', async () => {
     const [review] = api.settings.answers.get('rules/branches/main') as object[];
     const protection = (enabled: boolean) => ({

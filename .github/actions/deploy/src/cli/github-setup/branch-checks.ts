@@ -1,5 +1,6 @@
 /** Whether main is the default branch, and which rules a merge into it must pass. */
 
+import { nullOnDeployError } from '../../base/error.ts';
 import type { MachineCheck } from '../../diagnose/machine-checks.ts';
 import { fetchBranchTip } from '../../remote/github/branch.ts';
 import {
@@ -41,14 +42,16 @@ export function checkRulesOfMain(github: GitHub, features: RepositoryFeatures): 
   const requireReview = requireReviewCommand(features);
   return checkSetting('branch main', `${requireReview} && ${REQUIRE_GATE_LINE}`, async () => {
     const rules = await fetchRulesOfMain(github);
-    const isEnough = reviewFlaw(rules, {}) === null && (await gateFlaw(github, rules, {})) === null;
-    if (isEnough) return PROTECTED;
-    const protection = await fetchProtectionOfMain(github);
+    // Only an administrator may read the protection rule. It cannot weaken the rulesets, so they may be enough.
+    const reading = fetchProtectionOfMain(github);
+    const protection = (await nullOnDeployError(reading)) ?? {};
     const flaws = [
       { clause: reviewFlaw(rules, protection), fix: requireReview },
       { clause: await gateFlaw(github, rules, protection), fix: REQUIRE_GATE_LINE },
     ].filter(({ clause }) => clause !== null);
     if (flaws.length === 0) return PROTECTED;
+    // An unread protection rule may have what the rulesets lack, so its error makes the result unknown.
+    await reading;
     return ['warn', flaws.map(({ clause }) => clause).join('. It '), flaws.map(({ fix }) => fix).join(' && ')];
   });
 }
