@@ -483,8 +483,8 @@ repository:
       means: "`generated/cluster.json` cannot be used."
       do: "Restore it from git, and run `npm run compile`."
     E_GIT:
-      means: "A git command failed in a workflow."
-      do: "Give the job a checkout with `fetch-depth: 0`. For a push, it needs `contents: write`."
+      means: "A git command failed."
+      do: "In a terminal, run `git status`. In a workflow, give the job a checkout with `fetch-depth: 0`. For a push, it needs `contents: write`."
     E_GITHUB:
       means: "GitHub answered a request with an error."
       do: "Read its answer, and run the job again."
@@ -515,6 +515,9 @@ repository:
     E_NOT_IMPORTED:
       means: "The cluster runs in a way that `cluster.yaml` cannot describe."
       do: "Change the cluster as the hint says, or finish the draft by hand."
+    E_NOT_INSTALLED:
+      means: "The command needs a program on your own computer, usually git, and cannot find it."
+      do: "Install it, and open a new terminal. On a Mac, `xcode-select --install` brings git."
     E_NOT_WRITTEN:
       means: "`trust` or `ports` could not write its result into the file."
       do: "Follow the hint, or write the lines yourself."

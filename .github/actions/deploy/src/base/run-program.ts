@@ -1,5 +1,6 @@
 import { isAbsolute } from 'node:path';
 import { getExecOutput } from '@actions/exec';
+import { DeployError } from './error.ts';
 
 export interface ProgramResult {
   readonly exitCode: number;
@@ -11,19 +12,36 @@ export interface ProgramResult {
 const NOT_FOUND = 127;
 
 /**
- * Runs a program of this machine and keeps all of its output.
- * @throws if it cannot be started
+ * Runs a program of this machine, and keeps all of its output. It needs no shell: Windows has no bash.
+ * @throws DeployError E_NOT_INSTALLED; another error if the program cannot be started for another reason
  */
 export async function runProgram(
   program: string,
   args: readonly string[],
   options: { readonly cwd?: string; readonly env?: Readonly<Record<string, string>> } = {},
 ): Promise<ProgramResult> {
+  // @actions/exec finds git.exe only with this variable, and `update` starts the new program without it.
+  if (process.platform === 'win32') process.env['PATHEXT'] ||= '.EXE';
   // Let /usr/bin/env search PATH. If @actions/exec searched it, it would print a line for each unreadable folder.
   const isDirect = isAbsolute(program) || process.platform === 'win32';
   const [tool, words] = isDirect ? [program, args] : ['/usr/bin/env', [program, ...args]];
   const quiet = { ...options, silent: true, ignoreReturnCode: true };
-  const ended = await getExecOutput(`"${tool}"`, [...words], quiet);
-  if (ended.exitCode === NOT_FOUND && /^\S*env: /.test(ended.stderr)) throw new Error(`${program} cannot be started`);
+  const ended = await getExecOutput(`"${tool}"`, [...words], quiet).catch((error: Error) => {
+    // @actions/exec gives its errors no code.
+    throw error.message.startsWith('Unable to locate executable file') ? notOnPath(program) : error;
+  });
+  if (ended.exitCode === NOT_FOUND && /^\S*env: /.test(ended.stderr)) throw notOnPath(program);
+  // Every Mac has /usr/bin/git, but that file only starts the git of Apple's developer tools.
+  if (ended.exitCode !== 0 && /^(xcrun|xcode-select): /.test(ended.stderr))
+    throw notInstalled(
+      `${program} needs Apple's developer tools, which this Mac lacks.`,
+      'Install them with `xcode-select --install`.',
+    );
   return ended;
 }
+
+const notOnPath = (program: string): DeployError =>
+  notInstalled(`${program} is not installed here, or not on the PATH.`, `Install ${program}, and open a new terminal.`);
+
+const notInstalled = (message: string, hint: string): DeployError =>
+  new DeployError({ code: 'E_NOT_INSTALLED', message, hint });

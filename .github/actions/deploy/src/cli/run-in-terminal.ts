@@ -15,6 +15,7 @@ import { askLine, askYesNo, canPromptUser, setProgressHiderForPrompts } from './
 import { askNewPassword, askStarRocksPassword } from './ask-password.ts';
 import { parseHostsOption } from './cluster-access.ts';
 import type { CommandDefinition } from './command.ts';
+import { warnIfGitIsMissing } from './missing-git.ts';
 import { hideOptions, SHARED_OPTIONS, timeoutsOption, withReportOptions } from './options.ts';
 import { confirmSharedPassword, nameSharedSecrets } from './shared-secrets.ts';
 import { loadUserSshKeys } from './user-keys.ts';
@@ -40,6 +41,7 @@ export const runClusterCommandInTerminal = async (
 export async function confirmAndRun(mode: Verb, given: TerminalOptions, hooks: RunHooks = {}): Promise<RunReport> {
   const options = await withReason(mode, given);
   nameSharedSecrets(mode, options);
+  if (VERB_DESCRIPTIONS[mode].kind !== 'observe') await warnIfGitIsMissing();
   for (;;) {
     const { shownPlan, isGiven } = await consent(mode, options, hooks);
     if (!isGiven) {

@@ -1,6 +1,6 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { $ } from 'zx/core';
 import { compileWithBriefOutput } from '#compiler/command/compile-command.ts';
 import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { mysqlCommand } from '#compiler/emit/mysql-command.ts';
@@ -13,6 +13,8 @@ import { proxyEndpointOf } from '../../planner/world/virtual-ip.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
+import { countUncommittedFiles } from '../../remote/repository/working-tree.ts';
+import { problemText } from '../../report/note-renderers.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import { isPlanRefused } from '../../report/verdict.ts';
 import { MachineExaminer } from '../../run/machine-examiner.ts';
@@ -145,12 +147,15 @@ async function preparePlanned(options: TerminalOptions, plan: RunReport): Promis
  */
 async function offerCommit(options: TerminalOptions, subject: string): Promise<PendingCommit | null> {
   const folder = dirname(resolve(options.cluster));
-  const git = $({ cwd: folder, nothrow: true, quiet: true, env: { ...process.env, LC_ALL: 'C' } });
   const files = [options.cluster, options.generated, options.knownHosts].map(file => resolve(file)).filter(existsSync);
-  const status = await git`git status --porcelain -- ${files}`;
-  if (status.exitCode === 0 && status.stdout.trim() === '') return null;
-  const isNew = /not a git repository/.test(status.stderr);
-  if (status.exitCode !== 0 && !isNew) return null;
+  const uncommitted = await countUncommittedFiles(folder, files).catch((error: unknown) => {
+    if (!(error instanceof DeployError)) throw error;
+    // The run has already warned of a missing git.
+    if (error.problem.code === 'E_GIT') printNotice(`warning: ${problemText(error.problem)}`);
+    return 0;
+  });
+  if (uncommitted === 0) return null;
+  const isNew = uncommitted === null;
   const question = isNew
     ? 'This folder is not in git yet. Put it there, with a first commit?'
     : 'This change is uncommitted. Commit it?';
@@ -159,30 +164,25 @@ async function offerCommit(options: TerminalOptions, subject: string): Promise<P
     return null;
   }
   return async () => {
-    const error = await commit(folder, files, subject, isNew);
+    const error = commit(folder, files, subject, isNew);
     if (error !== null) printNotice(`${error}This change stays uncommitted.`);
   };
 }
 
 /** Commits the files, after `git init` if `isNew`. Returns null on success, or git's error message. */
-async function commit(
-  folder: string,
-  files: readonly string[],
-  subject: string,
-  isNew: boolean,
-): Promise<string | null> {
+function commit(folder: string, files: readonly string[], subject: string, isNew: boolean): string | null {
   const top = isNew ? (enclosingClusterFolder(folder)?.repositoryRoot ?? folder) : folder;
   // Let git inherit standard input, because a signing key or a commit hook may prompt the user.
-  const git = $({ cwd: top, nothrow: true, quiet: true, stdio: ['inherit', 'pipe', 'pipe'] });
+  const git = (...words: string[]) =>
+    spawnSync('git', words, { cwd: top, encoding: 'utf8', stdio: ['inherit', 'ignore', 'pipe'] });
   const own = isNew
     ? ['.github', ...userOwnedStarterFiles('').keys()].map(path => join(top, path)).filter(existsSync)
     : [];
   const all = [...new Set([...files, ...own])];
   // Name the first branch main, because the workflows deploy that branch. Old git versions lack `--initial-branch`.
-  if (isNew) await git`git init -q && git symbolic-ref HEAD refs/heads/main`;
-  const added = await git`git add -- ${all}`;
-  const done = added.exitCode === 0 ? await git`git commit -q -m ${subject} -- ${all}` : added;
-  return done.exitCode === 0
-    ? null
-    : `git: ${escapeControlCharacters(done.stderr.trim().split('\n').slice(0, 4).join(' '))}\n`;
+  if (isNew && git('init', '-q').status === 0) git('symbolic-ref', 'HEAD', 'refs/heads/main');
+  const added = git('add', '--', ...all);
+  const { status, stderr, error } = added.status === 0 ? git('commit', '-q', '-m', subject, '--', ...all) : added;
+  if (status === 0) return null;
+  return `git: ${escapeControlCharacters((error?.message ?? stderr).trim().split('\n').slice(0, 4).join(' '))}\n`;
 }

@@ -1,11 +1,11 @@
 import { dirname, resolve } from 'node:path';
-import { $ } from 'zx/core';
 import { enclosingClusterFolder, repositoryRootOf } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
-import { DeployError } from '../../base/error.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { runProgram } from '../../base/run-program.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import { type MachineCheck, toMachineCheck } from '../../diagnose/machine-checks.ts';
 import { outdatedWorkflows } from '../../features/install/outdated-workflows.ts';
@@ -19,6 +19,7 @@ import { assertGeneratedIsFresh, readDeclaredCluster } from '../../remote/reposi
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
 import { secretWithoutTrailingNewline, variableInUse } from '../../remote/repository/secrets.ts';
+import { countUncommittedFiles } from '../../remote/repository/working-tree.ts';
 import { describeKeys } from '../../remote/ssh/credentials.ts';
 import {
   checksSummary,
@@ -217,8 +218,8 @@ function environmentOf({ cluster }: TerminalOptions): string {
 }
 
 async function origin({ cluster }: TerminalOptions) {
-  const run = $({ cwd: dirname(resolve(cluster)), nothrow: true, quiet: true });
-  const url = (await run`git remote get-url origin`).stdout;
+  const words = ['-C', dirname(resolve(cluster)), 'remote', 'get-url', 'origin'];
+  const url = (await nullOnDeployError(runProgram('git', words)))?.stdout ?? '';
   return { repository: gitUrlRepository(url), host: await withoutAlias(url) };
 }
 
@@ -227,7 +228,7 @@ async function withoutAlias(url: string): Promise<string | null> {
   const host = gitUrlHost(url);
   if (host === null || /^https?:/i.test(url)) return host;
   // `ssh -G` only prints the settings, and connects to nothing.
-  const settings = (await $({ nothrow: true, quiet: true })`ssh -G -- ${host}`).stdout;
+  const settings = (await nullOnDeployError(runProgram('ssh', ['-G', '--', host])))?.stdout ?? '';
   const real = gitUrlHost(`ssh://${/^hostname (\S+)$/m.exec(settings)?.[1] ?? host}/`);
   return real === 'github.com' || !host.includes('.') ? real : host;
 }
@@ -318,14 +319,13 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
 /** Checks for uncommitted files, which a deploy of main would not see. */
 async function checkCommitted({ cluster, generated, knownHosts }: TerminalOptions): Promise<MachineCheck> {
   const files = [cluster, generated, knownHosts].map(file => resolve(file));
-  const git = $({ cwd: dirname(resolve(cluster)), nothrow: true, quiet: true });
-  const status = await git`git status --porcelain -- ${files}`;
-  if (status.exitCode !== 0)
+  const open = await countUncommittedFiles(dirname(resolve(cluster)), files).catch((error: unknown) => {
+    if (error instanceof DeployError) return error;
+    throw error;
+  });
+  if (open instanceof DeployError) return localCheck('git', 'warn', open.problem.message, open.problem.hint);
+  if (open === null)
     return localCheck('git', 'warn', 'this is not a git repository', 'git init -b main && git add . && git commit');
-  const open = status.stdout
-    .trim()
-    .split('\n')
-    .filter(line => line !== '').length;
   return localCheck(
     'all is committed',
     open === 0 ? 'ok' : 'warn',

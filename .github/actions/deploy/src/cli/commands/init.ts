@@ -1,6 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { $ } from 'zx/core';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import {
   type ClusterLocation,
@@ -15,7 +14,8 @@ import { quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.t
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { decodeText } from '#compiler/source/decode.ts';
-import { DeployError } from '../../base/error.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { runProgram } from '../../base/run-program.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { shellWord } from '../../base/shell-text.ts';
 import {
@@ -200,8 +200,8 @@ function nameOf(text: string): string {
 }
 
 async function warnBelowTop(folder: string): Promise<void> {
-  const git = await $({ nothrow: true, quiet: true })`git -C ${folder} rev-parse --show-prefix`;
-  if (git.exitCode === 0 && git.stdout.trim() !== '')
+  const git = await nullOnDeployError(runProgram('git', ['-C', folder, 'rev-parse', '--show-prefix']));
+  if (git?.exitCode === 0 && git.stdout.trim() !== '')
     printNotice(
       'warning: this folder is inside a git repository. GitHub finds workflows only in the top folder of a repository.',
     );

@@ -1,5 +1,6 @@
-import { copyFileSync, existsSync, lstatSync, readFileSync, rmSync } from 'node:fs';
-import { $ } from 'zx/core';
+import { copyFileSync, existsSync, lstatSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { $, quote } from 'zx/core';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { readCompiledConf } from '#compiler/command/compiled-folder.ts';
 import { findClusters } from '#compiler/command/find-clusters.ts';
@@ -8,6 +9,7 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError } from '../../base/error.ts';
+import { runProgram } from '../../base/run-program.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { planTemplateMigration, type TemplateMigrationPlan } from '../../features/install/migration.ts';
 import { userOwnedStarterFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
@@ -32,6 +34,7 @@ import {
   runningProgramPath,
 } from '../../features/install/running-program.ts';
 import { createTemplateFileMatcher, type InitialTemplateCommit } from '../../features/install/template.ts';
+import { countUncommittedFiles } from '../../remote/repository/working-tree.ts';
 import { confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { printLine } from '../output.ts';
@@ -51,8 +54,7 @@ interface MigrateOptions {
   readonly yes?: boolean;
 }
 
-const quiet = (pieces: TemplateStringsArray, ...words: unknown[]) =>
-  $({ quiet: true, nothrow: true })(pieces, ...words);
+const git = async (...words: string[]): Promise<string> => (await runProgram('git', words)).stdout;
 const textOf = (path: string): string | null => readBytesIfExists(path)?.toString() ?? null;
 const lines = (text: string): string[] => text.split('\0').filter(line => line !== '');
 
@@ -96,8 +98,7 @@ async function checkRepository(): Promise<void> {
       message: 'This folder is not a repository that was made from the template.',
       hint: 'Go to its top folder. For a new repository, use `init` instead.',
     });
-  const status = await quiet`git status --porcelain`;
-  if (status.exitCode !== 0 || status.stdout.trim() !== '')
+  if ((await countUncommittedFiles('.', [])) !== 0)
     throw new DeployError({
       code: 'E_NOT_COMMITTED',
       message: 'There are changes that are not committed, and this command removes files.',
@@ -136,7 +137,7 @@ function checkClusters(): string {
 }
 
 async function trackedFiles(): Promise<TextsByPath> {
-  const paths = lines((await quiet`git ls-files -z`).stdout);
+  const paths = lines(await git('ls-files', '-z'));
   return new Map(
     paths.flatMap(path =>
       lstatSync(path, { throwIfNoEntry: false })?.isFile() === true
@@ -149,7 +150,7 @@ async function trackedFiles(): Promise<TextsByPath> {
 /** Returns those of the given paths that appear in the git history. */
 async function deletedOf(paths: readonly string[]): Promise<Set<string>> {
   const found = await Promise.all(
-    paths.map(async path => ((await quiet`git rev-list -1 HEAD -- ${path}`).stdout === '' ? [] : [path])),
+    paths.map(async path => ((await git('rev-list', '-1', 'HEAD', '--', path)) === '' ? [] : [path])),
   );
   return new Set(found.flat());
 }
@@ -159,17 +160,17 @@ async function deletedOf(paths: readonly string[]): Promise<Set<string>> {
  * exactly the template's files, even if the template was between two releases then.
  */
 async function copiedByGitHub(): Promise<InitialTemplateCommit | null> {
-  const { stdout } = await quiet`git log --max-parents=0 --format=${'%H %ce %s'} HEAD`;
-  const commit = /^(\w+) noreply@\S+ Initial commit$/m.exec(stdout)?.[1];
+  const roots = await git('log', '--max-parents=0', '--format=%H %ce %s', 'HEAD');
+  const commit = /^(\w+) noreply@\S+ Initial commit$/m.exec(roots)?.[1];
   if (commit === undefined) return null;
-  const allPaths = new Set(lines((await quiet`git ls-tree -r -z --name-only ${commit}`).stdout));
+  const allPaths = new Set(lines(await git('ls-tree', '-r', '-z', '--name-only', commit)));
   if (!allPaths.has('compiler/compile.ts')) return null;
-  const changed = new Set(lines((await quiet`git diff -z --name-only --no-renames ${commit} HEAD`).stdout));
+  const changed = new Set(lines(await git('diff', '-z', '--name-only', '--no-renames', commit, 'HEAD')));
   return {
     allPaths,
     unchangedPaths: new Set([...allPaths].filter(path => !changed.has(path))),
-    readme: (await quiet`git show ${commit}:README.md`).stdout,
-    packageJson: JSON.parse((await quiet`git show ${commit}:package.json`).stdout),
+    readme: await git('show', `${commit}:README.md`),
+    packageJson: JSON.parse(await git('show', `${commit}:package.json`)),
   };
 }
 
@@ -212,7 +213,7 @@ async function apply({ filesToRemove, filesToWrite, filesToKeepAsOrig }: Templat
   const program = readFileSync(runningProgramPath(), 'utf8');
   for (const path of filesToKeepAsOrig) copyFileSync(path, `${path}.orig`);
   for (const path of filesToRemove) rmSync(path);
-  await quiet`find compiler test .ci .github -type d -empty -delete`;
+  for (const folder of ['compiler', 'test', '.ci', '.github']) removeEmptyFolders(folder);
   for (const [path, text] of filesToWrite) writeFileAtomically(path, text);
   writeFileAtomically(PROGRAM_PATH, program);
   const origin = await detectInstallSource();
@@ -221,6 +222,12 @@ async function apply({ filesToRemove, filesToWrite, filesToKeepAsOrig }: Templat
   for (const path of [...findClusters('.').map(({ clusterYamlPath }) => clusterYamlPath), '.vscode/settings.json'])
     moveSchema(path);
   await lockPackages();
+}
+
+function removeEmptyFolders(folder: string): void {
+  if (lstatSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return;
+  for (const name of readdirSync(folder)) removeEmptyFolders(join(folder, name));
+  if (readdirSync(folder).length === 0) rmdirSync(folder);
 }
 
 /** Replaces the old path of the JSON schema in a file. That path appears only in comments and in editor settings. */
@@ -235,7 +242,8 @@ async function lockPackages(): Promise<void> {
   if (!existsSync('package.json')) return;
   // Drop the npm_* variables of the `npm run` that started this program: they describe another folder and command.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('npm_')));
-  const npm = $({ quiet: true, nothrow: true, env });
+  // On Windows, npm is a script that needs a shell. Take the system's own, sh or cmd, in place of zx's bash.
+  const npm = $({ shell: true, prefix: '', postfix: '', quote, quiet: true, nothrow: true, env });
   const locked =
     await npm`npm install --package-lock-only --prefer-offline --ignore-scripts --fetch-retries=0 --fetch-timeout=20000 --no-audit --no-fund`;
   if (locked.exitCode === 0) return;

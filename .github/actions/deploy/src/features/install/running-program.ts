@@ -1,7 +1,8 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { $ } from 'zx/core';
-import { DeployError } from '../../base/error.ts';
+import { withSlashes } from '#compiler/command/compiled-folder.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { runProgram } from '../../base/run-program.ts';
 import { gitUrlHost } from '../../remote/github/server.ts';
 import { withMovedPageRedirects } from './manual.ts';
 import { addMissingNpmScripts, PACKAGE_JSON } from './owner-files.ts';
@@ -44,7 +45,7 @@ const NAME = 'starrocks-ha';
  */
 export async function detectInstallSource(): Promise<string | null> {
   const program = runningProgramPath();
-  if (!program.endsWith(PROGRAM_PATH)) return null;
+  if (!withSlashes(program).endsWith(PROGRAM_PATH)) return null;
   const top = program.slice(0, -PROGRAM_PATH.length);
   const copied = json(join(top, UPDATE_SOURCE_FILE_PATH))['source'];
   if (typeof copied === 'string') return copied;
@@ -75,7 +76,8 @@ const json = (file: string): Readonly<Record<string, unknown>> =>
  */
 async function cloned(top: string): Promise<string | null> {
   if (!existsSync(join(top, '.git'))) return null;
-  const url = (await $({ nothrow: true, quiet: true })`git -C ${top} remote get-url origin`).stdout.trim();
+  const answer = await nullOnDeployError(runProgram('git', ['-C', top, 'remote', 'get-url', 'origin']));
+  const url = answer?.stdout.trim() ?? '';
   return new RegExp(`/${NAME}(\\.git)?/?$`).test(url) ? url : null;
 }
 
