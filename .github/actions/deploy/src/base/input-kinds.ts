@@ -86,6 +86,8 @@ const KINDS = {
   text: { ...FREE_TEXT, mayBeEmpty: true },
   file: { ...FREE_TEXT, mayBeEmpty: true },
   folder: FREE_TEXT,
+  /** A path on the machines. `file` and `folder` are where the program runs. */
+  path: FREE_TEXT,
   command: FREE_TEXT,
   pattern: FREE_TEXT,
   /** The name of something that is looked up, such as a service or a user. An unknown one is refused there. */

@@ -2,6 +2,7 @@ import { type Command, Option, type OptionValues } from 'commander';
 import { DeployError, type Problem } from '../base/error.ts';
 import { type InputKindName, isInputKind, readInputValue } from '../base/input-kinds.ts';
 import { problemText } from '../report/note-renderers.ts';
+import { expandHome } from './home-path.ts';
 import { printNotice } from './output.ts';
 
 /** The headings in `--help`. */
@@ -58,12 +59,20 @@ export interface CommandDefinition {
   readonly run: (...parsed: never[]) => number | Promise<number>;
 }
 
+/** The kinds of options, and the names of arguments, whose values are paths on the person's own computer. */
+const LOCAL_PATHS: ReadonlySet<InputKindName> = new Set(['file', 'folder']);
+const PATH_ARGUMENTS: ReadonlySet<string> = new Set(['files', 'folder', 'release']);
+
 export function addCommand(program: Command, { name, summary, group, declareOptions, run }: CommandDefinition): void {
   const command = program.command(name, { hidden: group === 'hidden' }).description(summary);
   if (group !== 'hidden') command.helpGroup(GROUP_HEADINGS[group]);
   declareOptions?.(command);
   // A script need not know which commands ask. Only those show the option in their help.
   if (!command.options.some(({ long }) => long === '--yes')) command.addOption(new Option('--yes').hideHelp());
+  for (const argument of command.registeredArguments.filter(one => PATH_ARGUMENTS.has(one.name())))
+    argument.argParser<string | string[]>((text, before) =>
+      argument.variadic ? [...(before ?? []), expandHome(text)] : expandHome(text),
+    );
   command.action((...parsed) => runAndSetExitCode(() => run(...(parsed as never[]))));
 }
 
@@ -78,7 +87,7 @@ export function readOptionsByKind(command: Command): void {
       // `--reason --dry-run` must not start a real run whose reason is "--dry-run".
       if (command.options.some(({ long }) => long === text)) throw missingValueError(option, text);
       const earlier = command.getOptionValueSource(name) === 'cli' ? String(before) : undefined;
-      const clean = readInputValue(kind, text, option.long ?? name, earlier);
+      const clean = readInputValue(kind, LOCAL_PATHS.has(kind) ? expandHome(text) : text, option.long ?? name, earlier);
       return kind === 'port' ? Number(clean) : clean;
     });
   }

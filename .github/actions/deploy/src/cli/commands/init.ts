@@ -66,7 +66,7 @@ export const INIT_COMMAND: CommandDefinition = {
       .option('--version <release>', 'the StarRocks release to deploy')
       .option('--ssh-user <name>', 'SSH user of the machines; a user other than root gets `sudo: true`')
       .option('--ssh-port <port>', 'SSH port of the machines')
-      .option('--data <folder>', 'folder on the machines for StarRocks and its data')
+      .option('--data <path>', 'folder on the machines for StarRocks and its data')
       .option('--dry-run', 'show what would be written')
       .option('--yes', 'do not ask before writing'),
   run: (folder: string, options: InitOptions) =>
