@@ -170,3 +170,10 @@ it('a deploy from another branch is named with its author until main has its fil
   git('reset', '-q', '--soft', commits.second);
   expect(await describeUnmergedDeploy(clone, ours(commit('Squashed')), fix)).toBeNull();
 });
+
+it('a run from Windows has the names of its user and computer', async () => {
+  expect(await readProvenance(tmpdir(), { USERNAME: 'Ann Lee', COMPUTERNAME: 'LAPTOP-7' })).toMatchObject({
+    actor: 'Ann Lee',
+    run: 'Ann Lee@LAPTOP-7',
+  });
+});

@@ -15,6 +15,7 @@ import {
   publicKeyOf,
   readPrivateKey,
 } from '../remote/ssh/login-key.ts';
+import { defaultAgentSocket } from './agent-socket.ts';
 import { canPromptUser, promptForSecret } from './ask.ts';
 
 /** The default file names of ssh-keygen. */
@@ -46,7 +47,7 @@ async function findKeys(
   const given = process.env[variables.key];
   if (identity === undefined && given)
     return new Keyring([await unlockKey(given, variables.key, variables.passphrase)]);
-  const socket = process.env['SSH_AUTH_SOCK'];
+  const socket = defaultAgentSocket();
   const agent: Agent = { socketPath: socket ?? '', publicKeys: socket ? await listAgentKeys(socket) : [] };
   return identity === undefined ? loadDefaultKeys(agent) : loadIdentity(identity, agent);
 }

@@ -48,7 +48,9 @@ export async function readProvenance(
       actor: actorOfAttempt(env),
     };
   }
-  const user = env['USER'] ?? env['LOGNAME'] ?? 'somebody';
+  // Windows has USERNAME and COMPUTERNAME.
+  const user = env['USER'] ?? env['LOGNAME'] ?? env['USERNAME'] ?? 'somebody';
+  const computer = env['HOSTNAME'] ?? env['COMPUTERNAME'] ?? 'terminal';
   const [commit, origin, open] = await Promise.all([
     head,
     git(folder, 'remote', 'get-url', 'origin'),
@@ -56,7 +58,7 @@ export async function readProvenance(
   ]);
   const name = gitUrlRepository(origin ?? '') ?? '';
   const uncommitted = commit !== '' && open !== null && open !== '';
-  return { repository: name, commit, run: `${user}@${env['HOSTNAME'] ?? 'terminal'}`, actor: user, uncommitted };
+  return { repository: name, commit, run: `${user}@${computer}`, actor: user, uncommitted };
 }
 
 /** Returns the newest commit of main in the remote repository; null if it cannot be read. */
