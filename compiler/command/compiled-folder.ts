@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { abbreviateList, replaceControlCharacters } from '../diagnostics/message-text.ts';
+import { isFileBrowserFile } from '../emit/git-files.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { isConfFile } from '../emit/service-folders.ts';
 import { filesOfLastCompile, type GeneratedFileOnDisk } from '../stale/difference.ts';
@@ -148,7 +149,7 @@ export function recoverCompiledFolder(out: string): void {
 function discardOldTree(out: string, previous: string, rubbish: string): void {
   const written = filesOfLastCompile(readTextIfExists(join(previous, 'cluster.json')));
   const lost = [...readCompiledFolder(previous, new Map()).keys()].filter(
-    path => !written.has(path) && !existsSync(join(out, path)),
+    path => !written.has(path) && !isFileBrowserFile(path) && !existsSync(join(out, path)),
   );
   if (lost.length > 0)
     throw new CompilerUserError(

@@ -1,3 +1,9 @@
+/** The Finder of macOS and the Explorer of Windows leave these files in the folders that they show. */
+const FILE_BROWSER_FILES: readonly string[] = ['.DS_Store', 'Thumbs.db', 'desktop.ini'];
+
+/** @param path a name, or a path with slashes */
+export const isFileBrowserFile = (path: string): boolean => FILE_BROWSER_FILES.includes(path.replace(/.*\//s, ''));
+
 /** The settings of git for generated/. They are in that folder, because the files at the top belong to the user. */
 export const GIT_FILES: ReadonlyMap<string, string> = new Map([
   [
@@ -17,6 +23,8 @@ export const GIT_FILES: ReadonlyMap<string, string> = new Map([
     `# Compiled from cluster.yaml. Many global ignore files list .env or bin/, but a deploy needs them.
 !*/
 !*.env
+# The Finder and the Explorer leave these.
+${FILE_BROWSER_FILES.join('\n')}
 `,
   ],
 ]);

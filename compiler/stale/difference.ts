@@ -3,7 +3,7 @@ import { generatedHostFolderPath } from '../contract/address.ts';
 import { jsonArrayField, jsonField, parseJson } from '../contract/read-cluster-json.ts';
 import { quoteCommand } from '../diagnostics/command-text.ts';
 import { plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
-import { GIT_FILES } from '../emit/git-files.ts';
+import { GIT_FILES, isFileBrowserFile } from '../emit/git-files.ts';
 import type { EmittedFile } from '../emit/host-folder.ts';
 import { DIGESTS_FILE } from '../emit/kept-digests.ts';
 import { sha256 } from '../emit/sha256.ts';
@@ -52,7 +52,7 @@ export function compareWithCompiled(
     if (kind !== null) all.push({ path, kind });
   }
   for (const path of found.keys()) {
-    if (compiled.has(path)) continue;
+    if (compiled.has(path) || isFileBrowserFile(path)) continue;
     const obstructs = folders.has(path) || foldersOf(path).some(folder => compiled.has(folder));
     all.push({ path, kind: obstructs ? 'in the way' : written.has(path) ? 'dropped' : 'foreign' });
   }

@@ -13,6 +13,7 @@ import { compile } from '#compiler/compile.ts';
 import { quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
+import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
 import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
@@ -117,7 +118,7 @@ async function writeRepository(
   options: InitOptions,
 ): Promise<number> {
   const own = readBytesIfExists(join(folder, CLUSTER));
-  const isEmpty = !existsSync(folder) || readdirSync(folder).length === 0;
+  const isEmpty = !existsSync(folder) || readdirSync(folder).every(isFileBrowserFile);
   const text =
     described === null
       ? decodeText(own ?? Buffer.of())

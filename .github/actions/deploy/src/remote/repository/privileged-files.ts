@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isClusterFile } from '#compiler/command/find-clusters.ts';
+import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 
@@ -55,7 +56,7 @@ export async function changedPrivilegedFiles(base: string, head: string | null):
   const diff = ['diff', '--name-only', '--no-renames', '--no-relative', '-z', base];
   if (head !== null) return list(...diff, head);
   const added = await list('ls-files', '--others', '--exclude-standard', '--full-name', '-z');
-  return [...(await list(...diff)), ...added].sort();
+  return [...(await list(...diff)), ...added.filter(path => !isFileBrowserFile(path))].sort();
 }
 
 /**
