@@ -24,8 +24,7 @@ const ALLOWED_IN_NPM_CONFIG = new Set(['dry-run', 'hosts', 'service']);
  * Returns this process's arguments, plus the flags that `npm run` swallowed because no `--` came before them. Exits
  * with an error if the meaning of such a flag is unclear.
  */
-export function processArgsWithSwallowedNpmFlags(program: Command): string[] {
-  const words = process.argv.slice(2);
+export function processArgsWithSwallowedNpmFlags(program: Command, words = process.argv.slice(2)): string[] {
   if (process.env['npm_lifecycle_event'] === undefined) return words;
   return restoreFlagsSwallowedByNpm(program, words, process.env, () => askNpm(namesOf(program)));
 }

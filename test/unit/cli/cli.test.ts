@@ -127,3 +127,8 @@ hosts:
     expect([code, said]).toEqual([exit, expect.stringContaining('[127.0.0.241]:1 cannot be reached over SSH')]);
   });
 });
+
+it('`repair VERB`, as the alerts spell it for npm, is that verb', () => {
+  const direct = command('diagnose');
+  expect([direct.said, command('repair', 'diagnose')]).toEqual([expect.stringContaining('E_NO_KEY'), direct]);
+});

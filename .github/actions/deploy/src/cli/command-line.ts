@@ -34,7 +34,9 @@ export async function runCommandLine(): Promise<void> {
     versionCheck ??= definition && checkVersionForCommand(command, definition);
     return versionCheck;
   });
-  await runAndSetExitCode(() => runForClusters(program, COMMANDS, processArgsWithSwallowedNpmFlags(program)));
+  // Alerts and the manual say `npm run repair -- VERB`, so people also type `starrocks-ha repair VERB`.
+  const words = process.argv.slice(process.argv[2] === 'repair' ? 3 : 2);
+  await runAndSetExitCode(() => runForClusters(program, COMMANDS, processArgsWithSwallowedNpmFlags(program, words)));
 }
 
 /** Returns the parser of the command line. @throws if an option has no kind of value */
