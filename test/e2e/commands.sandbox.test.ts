@@ -343,6 +343,32 @@ describe('an operator', () => {
     expect(failed.stderr).toMatch(/^The command failed on 1 of 2 machines:\n127\.0\.0\.182: exit code 7\n$/m);
   });
 
+  /** Runs `exec` behind a shell command that writes its input. */
+  const piped = (writer: string, ...args: readonly string[]): Promise<Ran> =>
+    begin('sh', ['-c', `${writer} | "$@"`, 'sh', process.execPath, ...program(), 'exec', ...reach(), ...args], person())
+      .over;
+
+  it.each([[[]], [['--service', 'starrocks-be']]])(
+    'pipes a key into `exec` %j, and every machine gets it',
+    async to => {
+      const { code, stdout } = await piped("echo 'ssh-ed25519 AAAA new'", ...to, 'cat');
+      expect([code, stdout.trim().split('\n').toSorted()]).toEqual([
+        0,
+        addresses().map(address => `${address}  ssh-ed25519 AAAA new`),
+      ]);
+    },
+  );
+
+  it('gets a long input to the other machines if the command on one machine does not read it', async () => {
+    const text = 'test "$(basename "$HOME")" = 127.0.0.182 || wc -c';
+    const { code, stdout } = await piped('head -c 5000000 /dev/zero', text);
+    expect([code, stdout.trim().split('\n').toSorted()]).toEqual([0, ['127.0.0.181  5000000', '127.0.0.183  5000000']]);
+  });
+
+  it('gets an end of `exec` although its input has none', async () => {
+    expect((await piped('yes', 'head -n 1')).stderr).toBe('The command succeeded on all 3 machines.\n');
+  });
+
   it('runs `exec` in the containers of a service, and gets an error if no machine has that service', async () => {
     const inside = await command('exec', [...reach(), '--service', 'starrocks-be', 'test -e /opt/starrocks/be']);
     expect(inside.stderr).toBe('The command succeeded on all 3 machines.\n');
@@ -531,7 +557,10 @@ describe('a BE that somebody stops', () => {
 
   it('comes back with `start`, and the cluster is healthy again', async () => {
     const { code, stdout } = await command('start', [...files(), '--reason', 'the disk is in']);
-    expect([code, stdout]).toEqual([0, expect.stringContaining('sandbox: start finished on 1 host.')]);
+    expect([code, stdout]).toEqual([
+      0,
+      expect.stringContaining('sandbox: start finished on 1 host. All 3 FEs and 3 BEs run.'),
+    ]);
     expect(await command('diagnose')).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('sandbox is healthy.'),

@@ -85,7 +85,10 @@ export class Container {
   }
 
   /** Runs a program beside the container's process, whose end ends it too. */
-  exec(words: readonly string[]): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
+  exec(
+    words: readonly string[],
+    input = '',
+  ): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
     const { root, env } = this.#around;
     const main = this.#process;
     const [program = '', ...args] = words.map(word => this.#inside(word));
@@ -94,6 +97,7 @@ export class Container {
         main?.off('exit', end);
         resolve({ code: error === null ? 0 : Number(error.code ?? 137), stdout, stderr });
       });
+      child.stdin?.on('error', () => undefined).end(input);
       const end = () => child.kill('SIGKILL');
       main?.once('exit', end);
     });

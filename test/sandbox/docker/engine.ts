@@ -138,7 +138,7 @@ export class Engine {
       case 'start':
         return this.#each(rest, container => container.start());
       case 'exec':
-        return this.#exec(rest);
+        return rest[0] === '-i' ? this.#exec(rest.slice(2), rest[1]) : this.#exec(rest);
       case 'cp':
         return this.#copy(rest);
       case 'logs':
@@ -236,9 +236,9 @@ export class Engine {
     return ok(`${image}\n`);
   }
 
-  async #exec([name = '', ...words]: readonly string[]): Promise<Answer> {
+  async #exec([name = '', ...words]: readonly string[], input = ''): Promise<Answer> {
     const container = this.#named(name);
-    if (container.status === 'running') return container.exec(words);
+    if (container.status === 'running') return container.exec(words, input);
     throw new DockerError(`Error response from daemon: container ${container.id} is not running`);
   }
 

@@ -1,34 +1,58 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
+import { runStreamedCommand } from '#deploy/remote/machine/attached.ts';
 
-const script = readFileSync('.github/actions/deploy/src/remote/machine/attached.sh', 'utf8');
+/** Runs commands on this machine, as an SSH server does. @param login what its login script does first */
+const connection = (login: string): Parameters<typeof runStreamedCommand>[0] => ({
+  attach: async (command, to) => {
+    const child = spawn('sh', ['-c', `${login}\n${command}`], { env: { ...process.env, SHELL: '/bin/sh' } });
+    child.stdin.on('error', () => undefined);
+    child.stdout.pipe(to.stdout, { end: false });
+    child.stderr.pipe(to.stderr, { end: false });
+    return { input: child.stdin, exitCode: once(child, 'close').then(([code]) => code) };
+  },
+  exec: async command => {
+    const { status, stdout, stderr } = spawnSync('sh', ['-c', command], { encoding: 'utf8' });
+    return { code: status, stdout, stderr };
+  },
+});
 
-interface Begun {
-  readonly child: ChildProcess;
-  readonly over: Promise<{ readonly code: number | null; readonly said: string }>;
-}
-
-function run(life: 'tied' | 'free', command: string): Begun {
-  const child = spawn('sh', ['-c', script, 'sh', life, command], { env: { ...process.env, SHELL: '/bin/sh' } });
+async function run(lifetime: 'tied' | 'free', command: string, login = '') {
+  const output = new PassThrough();
   let said = '';
-  child.stdout.on('data', chunk => (said += chunk));
-  child.stderr.on('data', chunk => (said += chunk));
-  return { child, over: new Promise(done => child.once('close', code => done({ code, said }))) };
+  output.on('data', chunk => (said += chunk));
+  const firstOutput = once(output, 'data').then(String);
+  const to = { stdout: output, stderr: output };
+  const begun = await runStreamedCommand(connection(login), { command, sudo: false, lifetime }, to);
+  return { ...begun, firstOutput, over: begun.exitCode.then(code => ({ code, said })) };
 }
-
-const saysSomething = ({ child }: Begun): Promise<unknown> => new Promise(done => child.stdout?.once('data', done));
 
 describe('a command that a person runs on a machine', () => {
-  it('returns its exit code and output, and gets an empty stdin', async () => {
-    const begun = run('free', 'cat; echo out; echo err >&2; exit 7');
-    expect(await begun.over).toEqual({ code: 7, said: expect.stringMatching(/out\n/) });
+  it('gets its input, and returns its exit code and output', async () => {
+    const begun = await run('free', 'cat; exit 7');
+    begun.input.end('stop\nno line end');
+    expect(await begun.over).toEqual({ code: 7, said: 'stop\nno line end' });
+  });
+
+  it('gets an empty input if it only follows a log', async () => {
+    expect(await (await run('tied', 'cat; echo err >&2; exit 7')).over).toEqual({ code: 7, said: 'err\n' });
+  });
+
+  it.each([
+    ['printf "grüß dich, "', { code: 0, said: 'grüß dich, out\n' }],
+    ['echo no login; exit 1', { code: 1, said: 'no login\n' }],
+  ])('keeps the output of the login script `%s`', async (login, expected) => {
+    expect(await (await run('free', 'echo out', login)).over).toEqual(expected);
   });
 
   it.each(['tied', 'free'] as const)('is killed with all its child processes on a stop request (%s)', async life => {
-    const begun = run(life, 'sleep 300 & echo $!; wait');
-    const sleeper = Number(String(await saysSomething(begun)));
-    begun.child.stdin?.write('stop\n');
+    const begun = await run(life, 'sleep 300 & echo $!; wait');
+    const sleeper = Number(await begun.firstOutput);
+    // More than a pipe holds, and the command reads none of it.
+    begun.input.write(Buffer.alloc(300_000, 'y\n'));
+    await begun.stop();
     expect(await begun.over).toEqual({ code: 143, said: `${sleeper}\n` });
     // Nobody may have asked yet how it ended.
     await expect
@@ -37,16 +61,16 @@ describe('a command that a person runs on a machine', () => {
   });
 
   it('keeps running when the connection is lost, because it may be a package upgrade', async () => {
-    const begun = run('free', 'echo begun; sleep 1; echo done');
-    await saysSomething(begun);
-    begun.child.stdin?.end();
+    const begun = await run('free', 'echo begun; sleep 1; echo done');
+    await begun.firstOutput;
+    begun.input.end();
     expect(await begun.over).toEqual({ code: 0, said: 'begun\ndone\n' });
   });
 
   it('is killed when the connection is lost if it only follows a log', async () => {
-    const begun = run('tied', 'echo begun; sleep 300');
-    await saysSomething(begun);
-    begun.child.stdin?.end();
+    const begun = await run('tied', 'echo begun; sleep 300');
+    await begun.firstOutput;
+    begun.input.end();
     expect((await begun.over).code).toBe(143);
   });
 });

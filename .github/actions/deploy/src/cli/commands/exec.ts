@@ -1,14 +1,14 @@
+import { PassThrough, type Readable } from 'node:stream';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { escapeOutputLine } from '../../base/safe-text/visible.ts';
 import { shellQuote } from '../../base/shell-text.ts';
 import { allServicesOf } from '../../planner/world/placement.ts';
-import { runStreamedCommand, stopStreamedCommand } from '../../remote/machine/attached.ts';
-import type { StreamedCommand } from '../../remote/ssh/connection.ts';
+import { runStreamedCommand, type StoppableCommand } from '../../remote/machine/attached.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { addressRangeText } from '../../report/addresses.ts';
 import { mergeNotes, problemNote } from '../../report/note.ts';
-import { renderNoteForLog } from '../../report/note-renderers.ts';
+import { problemText, renderNoteForLog } from '../../report/note-renderers.ts';
 import {
   type ClusterAccessOptions,
   findTargetMachines,
@@ -17,7 +17,7 @@ import {
 } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
 import { ADDRESS_OPTION_HELP, addLoginOptionsForAddressFlag, SHARED_OPTIONS } from '../options.ts';
-import { LineSplitter, writeWithBackpressure } from '../output.ts';
+import { LineSplitter, printNotice, writeWithBackpressure } from '../output.ts';
 
 export const EXEC_COMMAND: CommandDefinition = {
   name: 'exec',
@@ -27,7 +27,7 @@ export const EXEC_COMMAND: CommandDefinition = {
     {
       args: 'COMMAND',
       description:
-        'runs a command on all machines at once; `-- --hosts A,B COMMAND` runs it on some, and `--service starrocks-fe` in their containers',
+        'runs a command on all machines at once, and gives each what you pipe in; `-- --hosts A,B COMMAND` runs it on some, and `--service starrocks-fe` in their containers',
     },
   ],
   declareOptions: command =>
@@ -64,13 +64,18 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
   const machines = options.service === undefined ? all : all.filter(machine => carries(machine, options.service ?? ''));
   if (machines.length === 0) throw nowhere(options.service);
   const connections = await openSshPoolWithUserKeys(options, desired?.cluster);
-  const runningCommands = new Set<StreamedCommand>();
+  const runningCommands = new Set<StoppableCommand>();
   const stop = () => {
     // A second Ctrl-C ends this program.
     process.stderr.write('Stopping the command. Press Ctrl-C again to leave it alone.\n');
-    for (const one of runningCommands) stopStreamedCommand(one);
+    for (const one of runningCommands)
+      one.stop().catch(({ problem }: DeployError) => printNotice(problemText(problem)));
   };
   process.once('SIGINT', stop);
+  process.stdin.once('error', ({ code }: NodeJS.ErrnoException) => {
+    // `nohup` gives a program an input that is not open for reading, and means none.
+    if (code !== 'EBADF') printNotice(`warning: The input cannot be read to its end: ${code}.`);
+  });
   const columns = Math.max(...machines.map(({ sshTarget }) => sshTarget.address.length));
   try {
     const outcomes = await Promise.all(
@@ -78,7 +83,7 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
         const text =
           options.service === undefined
             ? command
-            : `docker exec ${shellQuote(options.service)} sh -c ${shellQuote(command)}`;
+            : `docker exec -i ${shellQuote(options.service)} sh -c ${shellQuote(command)}`;
         const name = machine.sshTarget.address.padEnd(columns);
         return [
           machine.sshTarget.address,
@@ -91,7 +96,21 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
   } finally {
     process.removeListener('SIGINT', stop);
     connections.close();
+    // A pipe that stays open would keep this program alive.
+    process.stdin.destroy();
   }
+}
+
+/**
+ * Returns standard input for one machine. Make all copies at once: the input then waits for the slowest machine, until
+ * that machine's copy is destroyed. A terminal gives no input, because one keyboard cannot answer many machines.
+ */
+function copyOfStandardInput(): Readable {
+  const copy = new PassThrough();
+  const { stdin } = process;
+  if (stdin.isTTY) return copy.end();
+  stdin.setMaxListeners(0).once('error', () => copy.end());
+  return stdin.pipe(copy);
 }
 
 const carries = ({ host }: TargetMachine, service: string): boolean =>
@@ -99,7 +118,7 @@ const carries = ({ host }: TargetMachine, service: string): boolean =>
 
 interface ExecTask {
   readonly connections: ConnectionPool;
-  readonly runningCommands: Set<StreamedCommand>;
+  readonly runningCommands: Set<StoppableCommand>;
   readonly linePrefix: string;
   readonly command: string;
 }
@@ -108,6 +127,7 @@ async function outcomeOn(
   { sshTarget }: TargetMachine,
   { connections, runningCommands, linePrefix, command }: ExecTask,
 ): Promise<Outcome> {
+  const input = copyOfStandardInput();
   const out = new LineSplitter(line =>
     writeWithBackpressure(process.stdout, `${linePrefix}  ${escapeOutputLine(line)}\n`),
   );
@@ -122,11 +142,13 @@ async function outcomeOn(
       { stdout: out, stderr: err },
     );
     runningCommands.add(begun);
+    input.pipe(begun.input);
     return await begun.exitCode.finally(() => runningCommands.delete(begun));
   } catch (error) {
     if (error instanceof DeployError) return error.problem;
     throw error;
   } finally {
+    input.destroy();
     await Promise.all([out, err].map(lines => new Promise<void>(done => lines.end(done))));
   }
 }

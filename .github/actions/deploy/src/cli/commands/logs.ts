@@ -8,7 +8,7 @@ import { createRedactor } from '../../base/safe-text/redact.ts';
 import { escapeControlCharacters, escapeOutputLine } from '../../base/safe-text/visible.ts';
 import { minifyScript, shellQuote } from '../../base/shell-text.ts';
 import { allServicesOf } from '../../planner/world/placement.ts';
-import { runStreamedCommand, stopStreamedCommand } from '../../remote/machine/attached.ts';
+import { runStreamedCommand } from '../../remote/machine/attached.ts';
 import followScript from '../../remote/machine/follow.sh';
 import { inventoryMachines } from '../../remote/machine/inventory.ts';
 import { secretValuesToMask } from '../../remote/repository/secrets.ts';
@@ -186,7 +186,7 @@ async function follow(
       if (isLost) say('connected again');
       isLost = false;
       hasRead = true;
-      const stop = () => stopStreamedCommand(running);
+      const stop = () => void running.stop();
       signal.addEventListener('abort', stop);
       await Promise.race([running.exitCode, aborted(signal)]).finally(() => signal.removeEventListener('abort', stop));
     } catch (error) {

@@ -1,4 +1,6 @@
-import type { Writable } from 'node:stream';
+import { randomUUID } from 'node:crypto';
+import { Transform, type Writable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { minifyScript, shellQuote } from '../../base/shell-text.ts';
 import type { StreamedCommand, StreamingConnection } from '../ssh/connection.ts';
 import attachedScript from './attached.sh';
@@ -7,20 +9,73 @@ interface AttachedCommand {
   /** The command line, which the login shell of the SSH user runs (that of root with `sudo`). */
   readonly command: string;
   readonly sudo: boolean;
-  /** If the SSH connection is lost, a `tied` command ends, and a `free` one keeps running. */
+  /**
+   * If the SSH connection is lost, a `tied` command ends, and a `free` one keeps running. Only a free command reads
+   * `input`.
+   */
   readonly lifetime: 'tied' | 'free';
 }
 
+export interface StoppableCommand extends StreamedCommand {
+  /** Ends the command with its child processes. The SSH connection stays open. @throws DeployError */
+  stop(): Promise<void>;
+}
+
+const STOP_LIMITS = { timeoutMs: 30_000, maxBytes: 64_000 };
+
 /** Runs a command on a machine and streams its output. */
-export const runStreamedCommand = (
-  connection: StreamingConnection,
+export async function runStreamedCommand(
+  connection: Pick<StreamingConnection, 'attach' | 'exec'>,
   { command, sudo, lifetime }: AttachedCommand,
   to: { readonly stdout: Writable; readonly stderr: Writable },
-): Promise<StreamedCommand> =>
-  connection.attach(
-    `${sudo ? 'sudo -n ' : ''}sh -c ${shellQuote(minifyScript(attachedScript))} sh ${lifetime} ${shellQuote(command)}`,
-    to,
-  );
+): Promise<StoppableCommand> {
+  const shell = (script: string): string => `${sudo ? 'sudo -n ' : ''}sh -c ${shellQuote(script)}`;
+  const line = `${shell(minifyScript(attachedScript))} sh ${lifetime} ${shellQuote(command)}`;
+  if (lifetime === 'tied') {
+    const running = await connection.attach(line, to);
+    return { ...running, stop: async () => void running.input.end() };
+  }
+  const mark = `${randomUUID()}:`;
+  const { output, group } = withoutMarkedLine(mark);
+  output.pipe(to.stdout, { end: false });
+  const { input, exitCode } = await connection.attach(`${line} ${mark}`, { ...to, stdout: output });
+  return {
+    input,
+    exitCode: exitCode.finally(() => finished(output.end())),
+    // The request takes a channel of its own. In the command's channel, it would wait behind input that nobody reads.
+    stop: async () => {
+      const id = await group;
+      if (id !== null) await connection.exec(shell(`kill -- -${id} || kill ${id}`), STOP_LIMITS);
+    },
+  };
+}
 
-/** Stops a command that `runStreamedCommand` started. The SSH connection stays open. */
-export const stopStreamedCommand = ({ input }: StreamedCommand): void => void input.write('stop\n');
+/**
+ * Returns a stream that takes the line with the command's process group out of the output. A login script may print
+ * something before that line. `group` is null if the command never started.
+ */
+function withoutMarkedLine(mark: string): { readonly output: Transform; readonly group: Promise<number | null> } {
+  let tell: (id: number | null) => void = () => undefined;
+  const group = new Promise<number | null>(resolve => {
+    tell = resolve;
+  });
+  // Latin-1 keeps every byte. Null once the line has passed.
+  let held: string | null = '';
+  const output = new Transform({
+    transform(chunk: Buffer, _encoding, done) {
+      if (held === null) return done(null, chunk);
+      held += chunk.toString('latin1');
+      const [line, id] = new RegExp(`${mark}(\\d+)\n`).exec(held) ?? [];
+      if (line === undefined) return done();
+      const rest = held.replace(line, '');
+      held = null;
+      tell(Number(id));
+      done(null, Buffer.from(rest, 'latin1'));
+    },
+    flush(done) {
+      tell(null);
+      done(null, Buffer.from(held ?? '', 'latin1'));
+    },
+  });
+  return { output, group };
+}
