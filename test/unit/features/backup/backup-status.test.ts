@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Verb } from '#deploy/base/verbs.ts';
 import { checkBackupStatus } from '#deploy/features/backup/backup-status.ts';
+import { reportJson } from '#deploy/report/run-report.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState } from '#deploy/run/run-state.ts';
@@ -26,6 +27,17 @@ it('status reads the age of the last backup from the bucket', async () => {
     advice: [expect.stringMatching(/^The last backup is \d+ s old, and the last tested one \d+ s old\.$/)],
     findings: [],
   });
+});
+
+it('the report has the last backup as values, and tells no backup from no answer', async () => {
+  expect((await look('status')).report.backups).toEqual({ known: true, last: null, last_tested: null });
+  await run();
+  const { backups } = JSON.parse(reportJson((await look('status')).report));
+  const name = backups.last.started.replaceAll(/[-:]|\.000/g, '');
+  const last = { name, started: expect.stringMatching(/^20.*Z$/), age_seconds: expect.any(Number) };
+  expect(backups).toEqual({ known: true, last, last_tested: last });
+  const { report } = await look('status', { service_secrets: {} });
+  expect(report.backups).toEqual({ known: false, reason: expect.stringContaining('keys of the bucket') });
 });
 
 it('without the bucket keys, status says that the backup age is unknown, and the drift check reports a finding', async () => {

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
-import { describeBackupAge, lateBackupDeviations, type ObservedBackup } from '#deploy/planner/verify/backups.ts';
+import { describeBackupAge, lateBackupDeviations, newestBackups, type ObservedBackup } from '#deploy/planner/verify/backups.ts';
 
 const now = new Date('2026-12-24T12:00:00Z');
 const backup = (hours: number, passedTestRestore = false): ObservedBackup => ({
+  name: `${hours} h ago`,
   startedAt: new Date(now.getTime() - hours * 3_600_000),
   passedTestRestore,
 });
@@ -11,9 +12,19 @@ const declared = { location: '', properties: {}, secrets: {}, every: '1d', prove
 const late = (...all: ObservedBackup[]) =>
   lateBackupDeviations(declared, all, now).map(({ expected, found }) => `${expected}: ${found}`);
 
+const describe = (...all: ObservedBackup[]): string => describeBackupAge(newestBackups(all, now));
+
+test('the values of the last backup and of the last tested one are each their own', () => {
+  expect(newestBackups([backup(5), backup(72, true), backup(96, true)], now)).toEqual({
+    known: true,
+    last: { name: '5 h ago', started: '2026-12-24T07:00:00.000Z', age_seconds: 18_000 },
+    last_tested: { name: '72 h ago', started: '2026-12-21T12:00:00.000Z', age_seconds: 259_200 },
+  });
+});
+
 test('the status text gives the age of the last backup, and of the last one that passed a test restore', () => {
-  expect([describeBackupAge([], now), describeBackupAge([backup(5)], now)]).toMatchSnapshot();
-  const text = describeBackupAge([backup(5), backup(72, true), backup(96, true)], now);
+  expect([describe(), describe(backup(5))]).toMatchSnapshot();
+  const text = describe(backup(5), backup(72, true), backup(96, true));
   expect(text).toBe('The last backup is 5 h old, and the last tested one 3 days old.');
 });
 

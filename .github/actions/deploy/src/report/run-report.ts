@@ -4,6 +4,7 @@ import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Approval } from '../planner/plan/approval.ts';
 import type { WaveAvailabilityImpact } from '../planner/plan/impact.ts';
 import type { TimelineBar } from '../planner/plan/timeline.ts';
+import type { NewestBackups } from '../planner/verify/backups.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
 import type { ExpectedMemberChanges } from '../planner/world/member-rows.ts';
@@ -149,6 +150,8 @@ export interface RunReport {
   readonly dangers: readonly string[];
   /** One sentence each about things that are not urgent, such as a newer patch of the release. */
   readonly advice: readonly string[];
+  /** Absent unless cluster.yaml has `backup`, and the run checks the cluster as `status` does. */
+  readonly backups?: NewestBackups;
   /** Rows of SHOW FRONTENDS and SHOW BACKENDS with StarRocks' own columns; [] if no FE answered. */
   readonly frontends: readonly Readonly<Record<string, string>>[];
   readonly backends: readonly Readonly<Record<string, string>>[];

@@ -111,6 +111,7 @@ export function buildRunReport(
         ? newerPatchOrEndOfLifeNotice(cluster.version)
         : []),
     ],
+    ...(state.backups !== undefined && { backups: state.backups }),
     frontends: rows?.frontends.map(row => row.raw_columns) ?? [],
     backends:
       rows?.backends.filter(({ is_compute_node }) => is_compute_node !== true).map(row => row.raw_columns) ?? [],

@@ -4,6 +4,7 @@ import type { Verb } from '../base/verbs.ts';
 import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import type { Approval } from '../planner/plan/approval.ts';
 import type { Plan } from '../planner/plan/plan.ts';
+import type { NewestBackups } from '../planner/verify/backups.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
@@ -69,6 +70,8 @@ export interface RunState {
   removedWhileUnreachable?: readonly string[];
   /** Advice for the report that is not urgent, one sentence each. */
   advice: readonly string[];
+  /** Absent unless the run has looked for backups. */
+  backups?: NewestBackups;
   /** The outcome, if the command sets it directly; null if it is to be derived from the run's problems and steps. */
   explicitOutcome: RunOutcome | null;
   /** The machines' answers for the diagnosis, if they were probed before the end of the run. */

@@ -54,7 +54,7 @@ import {
 } from './unreached-problems.ts';
 
 /** Checks whether the cluster's backups are recent and intact. Only commands that change nothing call it. */
-type CheckBackups = (options: RunOptions, machines: ClusterMachines) => Promise<Pick<RunState, 'advice' | 'findings'>>;
+type CheckBackups = (options: RunOptions, machines: ClusterMachines) => Promise<Pick<RunState, 'advice' | 'findings' | 'backups'>>;
 
 interface Run {
   readonly options: RunOptions;
@@ -282,8 +282,8 @@ const isLocked = (world: World): boolean =>
 /** @param undeployed the steps that a deploy would take; the differences that they would remove are only warnings */
 async function verifyClusterAndBackups(run: Run, undeployed: readonly Step[]): Promise<void> {
   const found = deviationsOf(run, undeployed);
-  const { advice, findings } = await run.checkBackups(run.options, run.machines);
-  updateRunState(run.state, { advice, findings: [...found, ...findings] });
+  const { findings, ...news } = await run.checkBackups(run.options, run.machines);
+  updateRunState(run.state, { ...news, findings: [...found, ...findings] });
 }
 
 /** Fails only for the services that `--hosts` and `--service` have selected. */

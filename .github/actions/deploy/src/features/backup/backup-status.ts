@@ -7,6 +7,7 @@ import {
   describeBackupAge,
   incompleteBackupWarning,
   lateBackupDeviations,
+  newestBackups,
   unreadableBucketDeviation,
 } from '../../planner/verify/backups.ts';
 import type { Deviation } from '../../planner/verify/deviation.ts';
@@ -43,7 +44,7 @@ export function openBackupBucket(
 export async function checkBackupStatus(
   { desired: { cluster }, mode, service_secrets = {} }: RunOptions,
   machines: ClusterMachines,
-): Promise<Pick<RunState, 'advice' | 'findings'>> {
+): Promise<Pick<RunState, 'advice' | 'findings' | 'backups'>> {
   const { backup } = cluster;
   if (backup === undefined) return { advice: [], findings: [] };
   try {
@@ -51,7 +52,7 @@ export async function checkBackupStatus(
     if (settings.secrets === null) throw withoutKeys(Object.values(backup.secrets));
     const found = await openBackupBucket(machines, cluster, settings).backups();
     const { goodBackups, flawedNewest } = backupHealth(await owned(found, machines), backup.databases);
-    const all = goodBackups.map(one => ({ startedAt: backupStartTime(one), passedTestRestore: one.proven }));
+    const all = goodBackups.map(one => ({ name: one.name, startedAt: backupStartTime(one), passedTestRestore: one.proven }));
     const now = new Date();
     // Do not report a missing test restore for a shared-data cluster. StarRocks restores such a cluster only as a
     // whole, so no sample can be tested.
@@ -60,15 +61,17 @@ export async function checkBackupStatus(
       ...(flawedNewest === null ? [] : [flawWarning(flawedNewest, goodBackups)]),
       ...lateBackupDeviations(backup, all, now).filter(isDue),
     ];
-    return { advice: [describeBackupAge(all, now)], findings };
+    const backups = newestBackups(all, now);
+    return { backups, advice: [describeBackupAge(backups)], findings };
   } catch (error) {
     if (!(error instanceof DeployError)) throw error;
     const { message, hint } = error.problem;
+    const backups = { known: false, reason: message } as const;
     // An unreadable bucket is a finding in an unattended drift check, where silence would look like health. Otherwise
     // it is only advice, because a person at a terminal may lack the bucket's keys.
     return VERB_DESCRIPTIONS[mode].watchesDrift
-      ? { advice: [], findings: [unreadableBucketDeviation(backup, message, hint)] }
-      : { advice: [`The age of the last backup is not known. ${message}`], findings: [] };
+      ? { backups, advice: [], findings: [unreadableBucketDeviation(backup, message, hint)] }
+      : { backups, advice: [describeBackupAge(backups)], findings: [] };
   }
 }
 

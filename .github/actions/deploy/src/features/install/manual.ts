@@ -27,6 +27,7 @@ import figures from '../../../docs/figures.md';
 import github from '../../../docs/github.md';
 import healthChecks from '../../../docs/health-checks.md';
 import importPage from '../../../docs/import.md';
+import json from '../../../docs/json.md';
 import keys from '../../../docs/keys.md';
 import keysContainers from '../../../docs/keys-containers.md';
 import keysFeatures from '../../../docs/keys-features.md';
@@ -87,6 +88,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'github.md': github,
   'health-checks.md': healthChecks,
   'import.md': importPage,
+  'json.md': json,
   'keys-containers.md': keysContainers,
   'keys-features.md': keysFeatures,
   'keys-hosts.md': keysHosts,

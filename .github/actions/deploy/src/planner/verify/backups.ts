@@ -5,21 +5,44 @@ import { roughDuration } from './time-span.ts';
 
 /** When a backup began, and whether a test restore brought a part of it back with all its rows. */
 export interface ObservedBackup {
+  readonly name: string;
   readonly startedAt: Date;
   readonly passedTestRestore: boolean;
 }
 
-/**
- * Describes the age of the last backup, and of the last one that passed a test restore.
- * @param all the newest first
- */
-export function describeBackupAge(all: readonly ObservedBackup[], now: Date): string {
-  const [last] = all;
-  if (last === undefined) return 'There is no complete backup of this cluster.';
-  const proven = all.find(one => one.passedTestRestore);
-  const ago = ({ startedAt }: ObservedBackup) =>
-    `${roughDuration(Math.max(0, now.getTime() - startedAt.getTime()) / 1000)} old`;
-  return `The last backup is ${ago(last)}, ${proven === undefined ? 'and none has passed a test restore' : `and the last tested one ${ago(proven)}`}.`;
+/** A complete backup, as the JSON report has it. */
+interface ReportedBackup {
+  readonly name: string;
+  /** ISO 8601. */
+  readonly started: string;
+  readonly age_seconds: number;
+}
+
+/** The newest complete backup, and the newest that has passed a test restore. Null says that the bucket has none. */
+export type NewestBackups =
+  | { readonly known: true; readonly last: ReportedBackup | null; readonly last_tested: ReportedBackup | null }
+  | { readonly known: false; readonly reason: string };
+
+/** @param all the newest first */
+export function newestBackups(all: readonly ObservedBackup[], now: Date): NewestBackups {
+  const reported = (one: ObservedBackup | undefined): ReportedBackup | null =>
+    one === undefined
+      ? null
+      : {
+          name: one.name,
+          started: one.startedAt.toISOString(),
+          age_seconds: Math.floor(Math.max(0, now.getTime() - one.startedAt.getTime()) / 1000),
+        };
+  return { known: true, last: reported(all[0]), last_tested: reported(all.find(one => one.passedTestRestore)) };
+}
+
+/** Describes the age of the last backup, and of the last one that passed a test restore. */
+export function describeBackupAge(backups: NewestBackups): string {
+  if (!backups.known) return `The age of the last backup is not known. ${backups.reason}`;
+  const { last, last_tested: tested } = backups;
+  if (last === null) return 'There is no complete backup of this cluster.';
+  const ago = ({ age_seconds }: ReportedBackup) => `${roughDuration(age_seconds)} old`;
+  return `The last backup is ${ago(last)}, ${tested === null ? 'and none has passed a test restore' : `and the last tested one ${ago(tested)}`}.`;
 }
 
 /**
