@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { describeBackupAge, lateBackupDeviations, newestBackups, type ObservedBackup } from '#deploy/planner/verify/backups.ts';
+import {
+  describeBackupAge,
+  lateBackupDeviations,
+  newestBackups,
+  type ObservedBackup,
+} from '#deploy/planner/verify/backups.ts';
 
 const now = new Date('2026-12-24T12:00:00Z');
 const backup = (hours: number, passedTestRestore = false): ObservedBackup => ({

@@ -15,7 +15,7 @@ const connection = (login: string): Parameters<typeof runStreamedCommand>[0] => 
   },
   exec: async command => {
     const { status, stdout, stderr } = spawnSync('sh', ['-c', command], { encoding: 'utf8' });
-    return { code: status, stdout, stderr };
+    return { exitCode: status, stdout, stderr };
   },
 });
 

@@ -54,7 +54,10 @@ import {
 } from './unreached-problems.ts';
 
 /** Checks whether the cluster's backups are recent and intact. Only commands that change nothing call it. */
-type CheckBackups = (options: RunOptions, machines: ClusterMachines) => Promise<Pick<RunState, 'advice' | 'findings' | 'backups'>>;
+type CheckBackups = (
+  options: RunOptions,
+  machines: ClusterMachines,
+) => Promise<Pick<RunState, 'advice' | 'findings' | 'backups'>>;
 
 interface Run {
   readonly options: RunOptions;

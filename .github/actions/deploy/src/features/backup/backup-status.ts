@@ -52,7 +52,11 @@ export async function checkBackupStatus(
     if (settings.secrets === null) throw withoutKeys(Object.values(backup.secrets));
     const found = await openBackupBucket(machines, cluster, settings).backups();
     const { goodBackups, flawedNewest } = backupHealth(await owned(found, machines), backup.databases);
-    const all = goodBackups.map(one => ({ name: one.name, startedAt: backupStartTime(one), passedTestRestore: one.proven }));
+    const all = goodBackups.map(one => ({
+      name: one.name,
+      startedAt: backupStartTime(one),
+      passedTestRestore: one.proven,
+    }));
     const now = new Date();
     // Do not report a missing test restore for a shared-data cluster. StarRocks restores such a cluster only as a
     // whole, so no sample can be tested.
