@@ -166,10 +166,10 @@ describe('drift', () => {
     const all = driftRows(report);
     expect(report.outcome).toBe('differs');
     expect(told(all, `${address(3)}:9050`)).toEqual([
-      expect.stringMatching(/^stranger: expected not in cluster\.yaml, found a registered BE, Alive false\. Add it/),
+      expect.stringMatching(/^stranger: This BE is in the cluster \(not alive\), but not in cluster\.yaml\. Add it/),
     ]);
     expect(told(all, `${address(3)}:9010`)).toEqual([
-      expect.stringMatching(/^stranger: expected not in cluster\.yaml, found a registered FE, Alive false\. Add its/),
+      expect.stringMatching(/^stranger: This FE is in the cluster \(not alive\), but not in cluster\.yaml\. Add its/),
     ]);
     expect(told(all, `${address(0)}/starrocks-be`)).toEqual([
       'wrong-location: expected rack:r1, found rack:elsewhere. Deploy again: it sets the label.',

@@ -59,7 +59,7 @@ export function noteFromDeviation(deviation: Deviation, cluster: string): Note {
   const { severity, node, kind, expected, found, hint, health } = deviation;
   if (deviation.in_maintenance === true)
     return node === null ? noticeNote(`During the maintenance, ${found}`) : maintenanceNote(splitNodeKey(node).host);
-  const message = health === undefined ? `expected ${expected}, found ${found}.` : found;
+  const message = deviation.message ?? (health === undefined ? `expected ${expected}, found ${found}.` : found);
   return newNote({ severity, places: [node ?? cluster], kind, message, hint });
 }
 

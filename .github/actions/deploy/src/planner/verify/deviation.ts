@@ -43,6 +43,8 @@ export interface Deviation {
   readonly node: string | null;
   readonly expected: string;
   readonly found: string;
+  /** One sentence that people read in place of `expected` and `found`. */
+  readonly message?: string;
   /** One sentence about the next action. */
   readonly hint: string;
   /** The hint as values. Absent where a plan or a diagnosis has the way out. */

@@ -371,7 +371,9 @@ function undeclared(v: ClusterView): Deviation[] {
     const { row, key } = node;
     if (row === null) return [];
     if (!isFrontend(node) && node.row?.system_decommissioned === true) return [drainDeviation(v, node, node.row)];
-    return [extra(row, `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`)];
+    const hint = `Deploy: that takes ${key} out of the cluster, because cluster.yaml no longer names it.`;
+    const message = `This ${nodeKindOfMember(row)} is still in the cluster: no deploy has removed it yet.`;
+    return [{ ...extra(row, hint), message }];
   });
   const others = didForeignStarRocksAnswer(v) ? [] : undeclaredMembers(v);
   return [
@@ -390,11 +392,13 @@ function mismatchedRowDeviation({ row, candidateNodes, hint }: UndeclaredMember)
   return finding(kind, node.key, `the row ${declaredEndpoint(node)}`, memberEndpoint(row), hint);
 }
 
-const extra = (row: FrontendRow | BackendRow, hint: string): Deviation =>
-  finding(
+const extra = (row: FrontendRow | BackendRow, hint: string): Deviation => ({
+  ...finding(
     'stranger',
     memberEndpoint(row),
     'not in cluster.yaml',
     `a registered ${nodeKindOfMember(row)}, Alive ${row.alive}`,
     hint,
-  );
+  ),
+  message: `This ${nodeKindOfMember(row)} is in the cluster (${row.alive ? 'alive' : 'not alive'}), but not in cluster.yaml.`,
+});
