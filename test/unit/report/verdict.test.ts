@@ -3,6 +3,7 @@ import { publishDriftIssue } from '#deploy/action/action.ts';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { driftRows } from '#deploy/report/drift-issue.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
+import type { MachineState } from '#deploy/report/machine-table.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { durationText, hasChanges, runResultSentence } from '#deploy/report/verdict.ts';
 import { runAnnotations } from '#deploy/report/workflow-log.ts';
@@ -87,6 +88,25 @@ test('the result of `stop` warns that the next deploy starts the stopped nodes a
   expect(runResultSentence(report({ mode: 'stop' }))).toBe(
     'analytics: stop finished on 1 host. The next deploy starts these nodes again, unless their host has `maintenance: true` in cluster.yaml.',
   );
+});
+
+test('the result of `start` counts the nodes as they answer, also while the leader still shows a stopped one alive', () => {
+  const machine = (address: string, alive: number): MachineState => ({
+    address,
+    fe: 'follower',
+    nodes: { kind: 'BE', count: 1, alive },
+    releases: [],
+    disk_percent: null,
+    if_it_fails: { severity: 'none', why: '' },
+  });
+  const after = (alive: number) =>
+    runResultSentence(
+      report({ mode: 'start', machines_after: [machine('10.88.0.11', 1), machine('10.88.0.12', alive)] }),
+    );
+  expect([after(1), after(0)]).toEqual([
+    'analytics: start finished on 1 host. All 2 FEs and 2 BEs run.',
+    'analytics: start finished on 1 host. 2 of 2 FEs and 1 of 2 BEs run.',
+  ]);
 });
 
 test('a deploy that postpones changes reports them with the reason, and whether it changed anything', () => {

@@ -125,6 +125,8 @@ export interface RunReport {
   readonly from_version?: string;
   /** The machines with their nodes, and what stops if one fails; absent unless the run only observes. */
   readonly machines?: readonly MachineState[];
+  /** The same at the end of a repair that has started nodes, such as `start`, because no verification follows it. */
+  readonly machines_after?: readonly MachineState[];
   /** The waves of the plan, whether or not they ran; [] if nothing was planned. */
   readonly waves: readonly WaveReport[];
   /** How this plan changes SHOW FRONTENDS and SHOW BACKENDS; null if there is nothing to do. */

@@ -250,19 +250,8 @@ const MAX_NAMED_HOSTS = 5;
  * Returns the one-sentence result of a single-task command, such as `logs` or `unlock`, which does not check the rest
  * of the cluster. Returns null for other commands, and for a failed run.
  */
-function handVerdict({
-  cluster,
-  mode,
-  outcome,
-  hosts,
-  diagnoses,
-  findings,
-  logs,
-  dangers,
-  steps,
-  todo,
-  headline,
-}: RunReport): string | null {
+function handVerdict(report: RunReport): string | null {
+  const { cluster, mode, outcome, hosts, diagnoses, findings, logs, dangers, steps, todo, headline } = report;
   if (isFailedOutcome(outcome)) return null;
   if (mode === 'diagnose') {
     const sick = new Set(diagnoses.map(one => one.node)).size;
@@ -282,8 +271,16 @@ function handVerdict({
     return `${cluster}: nothing to ${mode}. ${VERB_DESCRIPTIONS[mode].sentenceIfIdle ?? ''}`.trimEnd();
   if (outcome === 'differs') return `${cluster}: ${headline ?? `${mode} needs ${plural(steps.length, 'step')}`}.`;
   const where = hosts.filter(host => host.outcome === 'applied').length;
-  const { sentenceAfterChange = '' } = VERB_DESCRIPTIONS[mode];
+  const { sentenceAfterChange = nodesAfterStart(report) } = VERB_DESCRIPTIONS[mode];
   return `${cluster}: ${mode} finished on ${plural(where, 'host')}. ${sentenceAfterChange}`.trimEnd();
+}
+
+/** Says which nodes run after a repair that has started some; '' after any other. */
+function nodesAfterStart(report: RunReport): string {
+  const { machines_after: machines = [] } = report;
+  if (machines.length === 0) return '';
+  const after = { ...report, machines };
+  return [noLeaderText(after), nodesOf(after).text].map(capitalize).join('');
 }
 
 const drainingText = ({ findings: found }: RunReport): string =>

@@ -84,6 +84,7 @@ export function buildRunReport(
     ...(plan !== null && { headline: plan.headline }),
     ...(plan?.fromVersion !== undefined && { from_version: plan.fromVersion }),
     ...(onlyObserves && state.world !== null && { machines: statesOfConfiguredMachines(cluster, state.world) }),
+    ...machinesAfterStart(options, state),
     waves: waves(options, state),
     rows: steps.length === 0 ? null : contract(cluster, state),
     timeline: state.plan === null || state.records.length > 0 ? [] : planTimeline(state.plan.waves),
@@ -122,6 +123,12 @@ export function buildRunReport(
     ...(state.interruption === undefined ? {} : { interruption: state.interruption }),
     counters: options.counters?.() ?? {},
   };
+}
+
+function machinesAfterStart({ mode, desired }: ReportOptions, state: RunState): Pick<RunReport, 'machines_after'> {
+  const { startsServices, skipsClusterVerification } = VERB_DESCRIPTIONS[mode];
+  if (!startsServices || !skipsClusterVerification || state.records.length === 0 || state.world === null) return {};
+  return { machines_after: statesOfConfiguredMachines(desired.cluster, state.world) };
 }
 
 /** A `stop` that is refused before its first step has no plan. Its report shows the stops that were asked for. */
