@@ -209,6 +209,8 @@ const MUTATIONS: readonly (readonly [rule: string, file: string, from: string, t
   ['a release only after all tests, also on real StarRocks', 'release.yml', 'needs: [tests, stories]', 'needs: tests'],
   ['a release only after all tests, also on real StarRocks', 'release.yml', 'release.mjs judge', 'release.mjs pack'],
   ['real StarRocks of each series that gets fixes, and the change to the next', 'nightly.yml', '3.5.21', '3.5.20'],
+  ["the project's own jobs only where `scope` allows them", 'nightly.yml', ' && !inputs.part', ''],
+  ["the project's own jobs only where `scope` allows them", 'nightly.yml', "== 'public'", "!= 'public'"],
   [
     "the project's own jobs only where `scope` allows them",
     'ci.yml',

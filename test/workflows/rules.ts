@@ -41,6 +41,7 @@ const JOBS: Readonly<Record<string, Allowed>> = {
   'nightly.yml/all': { permissions: read },
   'nightly.yml/days': { permissions: read },
   'nightly.yml/images': { permissions: read },
+  'nightly.yml/laptops': { permissions: read },
   'nightly.yml/scope': { permissions: read },
   'nightly.yml/starrocks': { permissions: read },
   'nightly.yml/table': { permissions: withRuns },
@@ -80,6 +81,9 @@ const ACTION = './.github/actions/deploy';
 const DEPLOY_CLUSTER = './.github/workflows/deploy-cluster.yml';
 const NIGHTLY = './.github/workflows/nightly.yml';
 const AFTER_GREEN_TESTS = "${{ !cancelled() && needs.tests.result == 'success' }}";
+/** Never in a release, and in a private repository only with its own variable. */
+const LAPTOPS_ONLY_IF_WANTED =
+  "needs.scope.outputs.all == 'true' && !inputs.part && (github.event.repository.visibility == 'public' || vars.STARROCKS_NIGHTLY_LAPTOPS == 'true')";
 const SECRETS: Yaml = {
   'ssh-key': '${{ secrets.SSH_PRIVATE_KEY }}',
   'ssh-passphrase': '${{ secrets.SSH_PASSPHRASE }}',
@@ -124,6 +128,7 @@ const PROJECT: ReadonlySet<string> = new Set(['ci.yml', 'nightly.yml', 'release.
 function runnerOf({ name, workflow }: Named): string {
   // It runs in every copy of this project, also on Enterprise Server.
   if (name.endsWith('/scope')) return PULL_REQUEST_RUNNER;
+  if (name === 'nightly.yml/laptops') return '${{ matrix.system }}';
   if (PROJECT.has(workflow.file)) return 'ubuntu-24.04';
   return isPullRequest(workflow) || ['compile.yml', 'update.yml'].includes(workflow.file)
     ? PULL_REQUEST_RUNNER
@@ -375,6 +380,7 @@ export const RULES: Readonly<Record<string, (context: Context) => string[]>> = {
         const otherPart = /\/(starrocks|table)$/.test(name) ? 'others' : 'stories';
         const part = name.startsWith('nightly.yml') ? ` && inputs.part != '${otherPart}'` : '';
         const wanted = `${always}needs.scope.outputs.${name === 'ci.yml/test' ? 'quick' : 'all'} == 'true'${part}`;
+        if (name === 'nightly.yml/laptops') return job.if !== LAPTOPS_ONLY_IF_WANTED;
         // A release is skipped with the job that it needs.
         return job.if !== (name === 'release.yml/release' ? AFTER_GREEN_TESTS : wanted);
       })
