@@ -15,7 +15,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'run/forwarding',
   // They start this program, npm or git many times.
   'action/{action,compile-branch,privileged-changes}',
-  'cli/{choose-clusters,cli,npm-flags}',
+  'cli/{choose-clusters,cli,laptop,npm-flags}',
   'compiler/back/{format-command,known-ports,main,merges}',
   'remote/repository/base-digests',
   'run/{bad-input,review}',

@@ -139,6 +139,32 @@ jobs:
       - if: always()
         run: node .ci/story-table.mjs reports >>"$GITHUB_STEP_SUMMARY"
 
+  # A release names a part, and so leaves this job out. A minute on these runners costs a private repository more than
+  # one on Linux, so the job has a variable of its own there.
+  laptops:
+    needs: scope
+    if: >-
+      needs.scope.outputs.all == 'true' && !inputs.part &&
+      (github.event.repository.visibility == 'public' || vars.STARROCKS_NIGHTLY_LAPTOPS == 'true')
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 10
+    permissions:
+      contents: read
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos-15, windows-2025]
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: '20'
+          package-manager-cache: false
+      - run: npm ci
+      - run: npm run test:laptop
+
   images:
     needs: scope
     if: needs.scope.outputs.all == 'true' && inputs.part != 'stories'
