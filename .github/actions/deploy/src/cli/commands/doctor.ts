@@ -1,10 +1,11 @@
 import { dirname, resolve } from 'node:path';
-import { $ } from 'zx/core';
 import { enclosingClusterFolder, repositoryRootOf } from '#compiler/command/find-clusters.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
-import { DeployError } from '../../base/error.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { runProgram } from '../../base/run-program.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import { type MachineCheck, toMachineCheck } from '../../diagnose/machine-checks.ts';
 import { outdatedWorkflows } from '../../features/install/outdated-workflows.ts';
@@ -18,6 +19,7 @@ import { assertGeneratedIsFresh, readDeclaredCluster } from '../../remote/reposi
 import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
 import { secretWithoutTrailingNewline, variableInUse } from '../../remote/repository/secrets.ts';
+import { countUncommittedFiles } from '../../remote/repository/working-tree.ts';
 import { describeKeys } from '../../remote/ssh/credentials.ts';
 import {
   checksSummary,
@@ -167,8 +169,10 @@ function machineChecks({ machines, errorsByAddress }: MachineCheckResults): Doct
 
 /** Prints the checks of the settings on GitHub, and the commands that make these settings. */
 async function printGitHubChecks(options: DoctorOptions): Promise<number> {
-  if (options.fix === true) fixWorkflows(options, await readClusterWithWorkflows(options));
-  const [settings, checkout] = [await gitHubChecks(options), await readClusterWithWorkflows(options)];
+  const cluster = await readDeclaredCluster(options.cluster, options.generated);
+  if (options.fix === true && cluster !== null) fixWorkflows(options, cluster);
+  const checkout = withWorkflows(options, cluster);
+  const settings = await gitHubChecks(options, checkout);
   const isUnread = settings.every(({ level }) => level === 'unknown');
   const inCheckout = isUnread
     ? [...checkPassedSecrets(checkout), ...checkOperatorsInCheckout(repositoryRootOf(options.cluster))]
@@ -180,27 +184,24 @@ async function printGitHubChecks(options: DoctorOptions): Promise<number> {
   return exitCode(found);
 }
 
-function fixWorkflows(options: DoctorOptions, { cluster }: ClusterWithWorkflows): void {
-  if (cluster === null) return;
+function fixWorkflows(options: DoctorOptions, cluster: ClusterJson): void {
   const paths = passSecretsInWorkflows(repositoryRootOf(options.cluster), cluster);
   if (paths.length > 0)
     printNotice(`Added the secrets of ${cluster.cluster} to ${paths.join(', ')}. Commit these files.`);
 }
 
-const readClusterWithWorkflows = async ({ cluster, generated }: DoctorOptions): Promise<ClusterWithWorkflows> => ({
-  cluster: await readDeclaredCluster(cluster, generated),
-  workflows: readOurWorkflows(repositoryRootOf(cluster)),
+const withWorkflows = (options: DoctorOptions, cluster: ClusterJson | null): ClusterWithWorkflows => ({
+  cluster,
+  workflows: readOurWorkflows(repositoryRootOf(options.cluster)),
 });
 
-const gitHubChecks = async (options: DoctorOptions): Promise<MachineCheck[]> =>
-  checkGitHubSettings(
-    { ...(await origin(options)), ...(await readClusterWithWorkflows(options)), environment: environmentOf(options) },
-    process.env,
-  );
+const gitHubChecks = async (options: DoctorOptions, checkout: ClusterWithWorkflows): Promise<MachineCheck[]> =>
+  checkGitHubSettings({ ...(await origin(options)), ...checkout, environment: environmentOf(options) }, process.env);
 
 /** Checks the GitHub settings, and sums them up in at most one line, because not every user deploys from GitHub. */
 async function gitHubSummary(options: DoctorOptions) {
-  const found = await gitHubChecks(options);
+  const cluster = await readDeclaredCluster(options.cluster, options.generated);
+  const found = await gitHubChecks(options, withWorkflows(options, cluster));
   const missing = found.filter(({ level }) => level === 'fail').length;
   const isThere = (await origin(options)).repository !== null;
   const more = spellCommand('doctor --github');
@@ -217,8 +218,8 @@ function environmentOf({ cluster }: TerminalOptions): string {
 }
 
 async function origin({ cluster }: TerminalOptions) {
-  const run = $({ cwd: dirname(resolve(cluster)), nothrow: true, quiet: true });
-  const url = (await run`git remote get-url origin`).stdout;
+  const words = ['-C', dirname(resolve(cluster)), 'remote', 'get-url', 'origin'];
+  const url = (await nullOnDeployError(runProgram('git', words)))?.stdout ?? '';
   return { repository: gitUrlRepository(url), host: await withoutAlias(url) };
 }
 
@@ -227,7 +228,7 @@ async function withoutAlias(url: string): Promise<string | null> {
   const host = gitUrlHost(url);
   if (host === null || /^https?:/i.test(url)) return host;
   // `ssh -G` only prints the settings, and connects to nothing.
-  const settings = (await $({ nothrow: true, quiet: true })`ssh -G -- ${host}`).stdout;
+  const settings = (await nullOnDeployError(runProgram('ssh', ['-G', '--', host])))?.stdout ?? '';
   const real = gitUrlHost(`ssh://${/^hostname (\S+)$/m.exec(settings)?.[1] ?? host}/`);
   return real === 'github.com' || !host.includes('.') ? real : host;
 }
@@ -318,14 +319,13 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
 /** Checks for uncommitted files, which a deploy of main would not see. */
 async function checkCommitted({ cluster, generated, knownHosts }: TerminalOptions): Promise<MachineCheck> {
   const files = [cluster, generated, knownHosts].map(file => resolve(file));
-  const git = $({ cwd: dirname(resolve(cluster)), nothrow: true, quiet: true });
-  const status = await git`git status --porcelain -- ${files}`;
-  if (status.exitCode !== 0)
+  const open = await countUncommittedFiles(dirname(resolve(cluster)), files).catch((error: unknown) => {
+    if (error instanceof DeployError) return error;
+    throw error;
+  });
+  if (open instanceof DeployError) return localCheck('git', 'warn', open.problem.message, open.problem.hint);
+  if (open === null)
     return localCheck('git', 'warn', 'this is not a git repository', 'git init -b main && git add . && git commit');
-  const open = status.stdout
-    .trim()
-    .split('\n')
-    .filter(line => line !== '').length;
   return localCheck(
     'all is committed',
     open === 0 ? 'ok' : 'warn',

@@ -1,6 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { $ } from 'zx/core';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import {
   type ClusterLocation,
@@ -14,8 +13,10 @@ import { compile } from '#compiler/compile.ts';
 import { quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
+import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
 import { decodeText } from '#compiler/source/decode.ts';
-import { DeployError } from '../../base/error.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
+import { runProgram } from '../../base/run-program.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { shellWord } from '../../base/shell-text.ts';
 import {
@@ -66,7 +67,7 @@ export const INIT_COMMAND: CommandDefinition = {
       .option('--version <release>', 'the StarRocks release to deploy')
       .option('--ssh-user <name>', 'SSH user of the machines; a user other than root gets `sudo: true`')
       .option('--ssh-port <port>', 'SSH port of the machines')
-      .option('--data <folder>', 'folder on the machines for StarRocks and its data')
+      .option('--data <path>', 'folder on the machines for StarRocks and its data')
       .option('--dry-run', 'show what would be written')
       .option('--yes', 'do not ask before writing'),
   run: (folder: string, options: InitOptions) =>
@@ -117,7 +118,7 @@ async function writeRepository(
   options: InitOptions,
 ): Promise<number> {
   const own = readBytesIfExists(join(folder, CLUSTER));
-  const isEmpty = !existsSync(folder) || readdirSync(folder).length === 0;
+  const isEmpty = !existsSync(folder) || readdirSync(folder).every(isFileBrowserFile);
   const text =
     described === null
       ? decodeText(own ?? Buffer.of())
@@ -200,8 +201,8 @@ function nameOf(text: string): string {
 }
 
 async function warnBelowTop(folder: string): Promise<void> {
-  const git = await $({ nothrow: true, quiet: true })`git -C ${folder} rev-parse --show-prefix`;
-  if (git.exitCode === 0 && git.stdout.trim() !== '')
+  const git = await nullOnDeployError(runProgram('git', ['-C', folder, 'rev-parse', '--show-prefix']));
+  if (git?.exitCode === 0 && git.stdout.trim() !== '')
     printNotice(
       'warning: this folder is inside a git repository. GitHub finds workflows only in the top folder of a repository.',
     );
