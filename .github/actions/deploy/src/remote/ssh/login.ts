@@ -34,16 +34,20 @@ export interface SshLoginOptions {
 /** Opens a stream to the machine's SSH port through its bastion; null where the machine is reached directly. */
 export type BastionTunnel = (() => Promise<Duplex>) | null;
 
+const KEY_EXCHANGES = [
+  // Post-quantum. ssh2 has it from Node 24.7 on: it skips a pattern that it lacks, but would throw on a name.
+  /^mlkem768x25519-sha256$/,
+  'curve25519-sha256',
+  'curve25519-sha256@libssh.org',
+  'ecdh-sha2-nistp256',
+  'ecdh-sha2-nistp384',
+  'ecdh-sha2-nistp521',
+  'diffie-hellman-group16-sha512',
+  'diffie-hellman-group14-sha256',
+];
+
 const ALGORITHMS = {
-  kex: [
-    'curve25519-sha256',
-    'curve25519-sha256@libssh.org',
-    'ecdh-sha2-nistp256',
-    'ecdh-sha2-nistp384',
-    'ecdh-sha2-nistp521',
-    'diffie-hellman-group16-sha512',
-    'diffie-hellman-group14-sha256',
-  ],
+  kex: { remove: [/./], append: KEY_EXCHANGES, prepend: [] },
   cipher: ['aes128-gcm@openssh.com', 'aes256-gcm@openssh.com', 'aes128-ctr', 'aes256-ctr'],
   hmac: ['hmac-sha2-256-etm@openssh.com', 'hmac-sha2-512-etm@openssh.com', 'hmac-sha2-256', 'hmac-sha2-512'],
 };
