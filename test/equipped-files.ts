@@ -11,8 +11,8 @@ export const EQUIPPED_FILES: readonly string[] = [
   'cli/{github-commands,trust,user-keys}',
   'compiler/back/{backup-rules,compose-config,promtool,proxy,tools}',
   'compiler/front/java-options',
-  'remote/ssh/{connection,login-key,pool}',
-  'run/forwarding',
+  'remote/ssh/{connection,login-key,pool,routes}',
+  'run/{failed-logins,forwarding}',
   // They start this program, npm or git many times.
   'action/{action,compile-branch,privileged-changes}',
   'cli/{choose-clusters,cli,laptop,npm-flags}',

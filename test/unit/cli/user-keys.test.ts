@@ -172,7 +172,7 @@ describe('finding SSH keys in ssh-agent and ~/.ssh', () => {
         code: 'E_NO_KEY',
         message:
           'No SSH key was found: SSH_PRIVATE_KEY is empty, ssh-agent offers no key, and ~/.ssh has no id_ed25519, id_ecdsa or id_rsa.',
-        hint: 'Load a key with `ssh-add FILE`, or choose one with `--identity FILE`. ~/.ssh/config is not read: write what it says about your machines into cluster.yaml (`ssh`).',
+        hint: 'Load a key with `ssh-add FILE`, or choose one with `--identity FILE`.',
       },
     });
   });

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import crypto from 'node:crypto';
 import { once } from 'node:events';
 import { appendFileSync, readFileSync } from 'node:fs';
 import { connect as tcp } from 'node:net';
@@ -90,6 +91,46 @@ describeWithSshd('a connection to a real sshd', () => {
     expect((await connection.exec('kill -KILL $$', limits)).exitCode).toBeNull();
   });
 
+  it('offers the post-quantum key exchange first if Node has it, and only strong ones after it', async () => {
+    await connected(
+      await sshds.start('talkative', 'LogLevel DEBUG2').then(({ port, hostKey }) => ({ port, host_key: hostKey })),
+    );
+    const offered = () =>
+      sshds
+        .log('talkative', /KEX algorithms: .*ext-info-c/)[0]
+        ?.match(/: (\S+),ext-info-c/)?.[1]
+        ?.split(',');
+    await expect
+      .poll(offered)
+      .toEqual([
+        ...('encapsulate' in crypto ? ['mlkem768x25519-sha256'] : []),
+        'curve25519-sha256',
+        'curve25519-sha256@libssh.org',
+        'ecdh-sha2-nistp256',
+        'ecdh-sha2-nistp384',
+        'ecdh-sha2-nistp521',
+        'diffie-hellman-group16-sha512',
+        'diffie-hellman-group14-sha256',
+      ]);
+  });
+
+  it.each(['rsa', 'ecdsa'])('logs in with the %s key of a workflow', async type => {
+    const credentials = { privateKey: sshds.key(`secret-${type}`, type).private, passphrase: null };
+    const { port, hostKey } = await sshds.start(
+      `takes-${type}`,
+      `AuthorizedKeysFile ${sshds.folder}/secret-${type}.pub`,
+    );
+    const connection = await connected({ port, host_key: hostKey }, { credentials });
+    expect((await connection.exec('echo in', limits)).stdout).toBe('in\n');
+  });
+
+  it('logs in to a server that wants two keys', async () => {
+    const keys = `AuthorizedKeysFile ${sshds.folder}/client.pub ${sshds.folder}/stranger.pub`;
+    const { port, hostKey } = await sshds.start('two-keys', keys, 'AuthenticationMethods publickey,publickey');
+    const connection = await connected({ port, host_key: hostKey }, { credentials: withAgent('client', 'stranger') });
+    expect((await connection.exec('echo in', limits)).stdout).toBe('in\n');
+  });
+
   it('counts connections, commands and forwards', async () => {
     const counters = newSshCounters();
     const connection = await connected({}, { counters });
@@ -126,8 +167,7 @@ describeWithSshd('a connection to a real sshd', () => {
 
   describe('whose server refuses the login', () => {
     const place = 'into ~/.ssh/authorized_keys of that user on that machine, or correct `ssh.user`.';
-    const inTerminal =
-      '`--identity FILE` chooses another key. ~/.ssh/config is not read: write what it says about your machines into cluster.yaml (`ssh`).';
+    const inTerminal = '`--identity FILE` chooses another key.';
     const refused = async (credentials: SshCredentials): Promise<Problem> => {
       const { message, ...rest } = await problemOf(connected({}, { credentials }));
       const start = `[127.0.0.1]:${there.port} does not let ${sshds.user} in with `;

@@ -26,6 +26,7 @@ export const describeWithSshd = (name: string, tests: () => void): void =>
 export class Sshds {
   readonly user = userInfo().username;
   readonly folder = mkdtempSync(join(tmpdir(), 'sshd-'));
+  readonly #logs = new Map<string, string>();
   readonly #running: ChildProcess[] = [];
 
   constructor() {
@@ -54,13 +55,15 @@ export class Sshds {
         `Port ${port}`,
         'ListenAddress 127.0.0.1',
         `HostKey ${join(this.folder, `host-${name}`)}`,
-        `AuthorizedKeysFile ${authorized}`,
+        'PermitUserRC no',
         'StrictModes no',
         'UsePAM no',
         'PidFile none',
+        ...settings,
+        // The first value of a setting counts.
+        `AuthorizedKeysFile ${authorized}`,
         'PasswordAuthentication no',
         'PermitRootLogin prohibit-password',
-        ...settings,
         '',
       ].join('\n'),
     );
@@ -70,11 +73,40 @@ export class Sshds {
       let said = '';
       child.stderr?.on('data', chunk => {
         said += chunk;
+        this.#logs.set(name, said);
         if (said.includes('Server listening')) resolve();
       });
       child.once('exit', () => reject(new Error(`sshd ended: ${said}`)));
     });
     return { port, hostKey };
+  }
+
+  /** Returns the lines that a server has logged so far. */
+  log(name: string, pattern: RegExp): string[] {
+    return (this.#logs.get(name) ?? '').split('\n').filter(line => pattern.test(line));
+  }
+
+  /** Signs a key for this user. @returns the settings of a server that takes only such certificates */
+  certify(name: string): string[] {
+    for (const one of [name, 'authority']) this.key(one);
+    execFileSync('ssh-keygen', ['-q', '-s', 'authority', '-I', name, '-n', this.user, `${name}.pub`], {
+      cwd: this.folder,
+    });
+    return ['AuthorizedKeysFile none', `TrustedUserCAKeys ${join(this.folder, 'authority.pub')}`];
+  }
+
+  /** Starts a server, and returns its entry for ~/.ssh/config, with which `ssh` needs no file of the real user. */
+  async startJumpHost(name: string, key: string, ...settings: string[]): Promise<string> {
+    const { port, hostKey } = await this.start(name, ...settings);
+    const known = join(this.folder, `${name}.known`);
+    writeFileSync(known, `[127.0.0.1]:${port} ${hostKey}\n`);
+    return `Host ${name}
+      HostName 127.0.0.1
+      Port ${port}
+      IdentityFile ${join(this.folder, key)}
+      IdentityAgent none
+      UserKnownHostsFile ${known}
+      StrictHostKeyChecking yes\n`;
   }
 
   stop(): void {

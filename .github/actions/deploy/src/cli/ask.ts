@@ -21,6 +21,12 @@ export function setProgressHiderForPrompts(of: Hide): void {
   hide = of;
 }
 
+/** Keeps the progress display away while `work` uses the terminal. */
+export function withProgressHidden<T>(work: () => Promise<T>): Promise<T> {
+  const show = hide();
+  return work().finally(show);
+}
+
 /**
  * Asks for one line.
  * @param option the command-line option to suggest if nobody answers

@@ -2,7 +2,6 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { userInfo } from 'node:os';
 import { basename, resolve } from 'node:path';
-import { $ } from 'zx/core';
 import { looksLikeMistypedAddress, MISTYPED_ADDRESS_HINT, shortIpv6 } from '#compiler/contract/address.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
@@ -21,12 +20,13 @@ import {
 import { execOnce } from '../remote/ssh/connection-pool.ts';
 import { newSshCounters } from '../remote/ssh/counters.ts';
 import type { SshCredentials } from '../remote/ssh/credentials.ts';
-import { fetchHostKey } from '../remote/ssh/host-key.ts';
 import type { HostKey } from '../remote/ssh/known-hosts.ts';
+import { readSshSettings } from '../remote/ssh/ssh-config.ts';
 import { askLine, canPromptUser } from './ask.ts';
 import { type ScannedHostKey, scanAndConfirmHostKeys } from './host-keys.ts';
 import { printNotice } from './output.ts';
 import { loadUserSshKeys } from './user-keys.ts';
+import { fetchHostKeyAsUser } from './user-routes.ts';
 
 export interface NewClusterOptions {
   readonly name?: string;
@@ -61,7 +61,14 @@ export async function askForNewCluster(
   const name =
     options.name ?? (nameFrom(folder) || (await askRequired('Name of the cluster, such as analytics: ', '--name')));
   const { typedHosts, addresses } = await askAddresses(options.hosts);
-  const common = { name, hosts: addresses, version: options.version ?? RECOMMENDED_RELEASE };
+  const sshAliases = await aliasesWithOwnProxy(typedHosts, addresses);
+  const servers = addresses.map(address => sshAliases[address] ?? address);
+  const common = {
+    name,
+    hosts: addresses,
+    ...(Object.keys(sshAliases).length > 0 && { sshAliases }),
+    version: options.version ?? RECOMMENDED_RELEASE,
+  };
   const { sshUser, sshPort, data } = options;
   if (!canPromptUser() || (sshUser !== undefined && data !== undefined))
     return {
@@ -72,15 +79,15 @@ export async function askForNewCluster(
       },
       hostKeys: [],
     };
-  const ssh = await resolveSshConfig(typedHosts[0] ?? '');
+  const ssh = await readSshSettings({ host: typedHosts[0] ?? '' });
   // If ~/.ssh/config names no user for the machine, `ssh -G` prints the local user name.
   const likely = ssh.user === userInfo().username ? 'root' : ssh.user;
   const port = sshPort ?? (ssh.port === 22 ? usualPort : ssh.port);
-  const hostKeys = await keysOf(addresses, port);
+  const hostKeys = await keysOf(servers, port, sshUser ?? likely);
   let seen = await probeNewMachines(hostKeys, sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser]);
   const user = sshUser ?? (await askWithDefault('SSH user', '--ssh-user', seen.user ?? likely));
   if (user !== seen.user) seen = await probeNewMachines(hostKeys, [user]);
-  if (hostKeys.length > 0) printAccessProblems(user, addresses, seen);
+  if (hostKeys.length > 0) printAccessProblems(user, servers, seen);
   return {
     cluster: { ...common, ...sshSettings(user, port), ...folderOf(data ?? (await dataFolder(seen))) },
     hostKeys,
@@ -150,10 +157,31 @@ async function askAddresses(
 
 async function addressOf(name: string): Promise<string | null> {
   if (isIP(name) !== 0) return shortIpv6(name) ?? name;
-  const { hostname } = await resolveSshConfig(name);
-  const address = isIP(hostname) === 0 ? await lookUp(hostname) : (shortIpv6(hostname) ?? hostname);
+  const { hostName } = await readSshSettings({ host: name });
+  const address = isIP(hostName) === 0 ? await lookUp(hostName) : (shortIpv6(hostName) ?? hostName);
   if (address !== null) printNotice(`${name} is ${address}.`);
   return address;
+}
+
+/**
+ * Returns, by address, the typed names for which ~/.ssh/config has another proxy than for the address. Other aliases
+ * stay out of cluster.yaml, because colleagues and workflows do not have them.
+ */
+async function aliasesWithOwnProxy(
+  typed: readonly string[],
+  addresses: readonly string[],
+): Promise<Record<string, string>> {
+  const aliases: Record<string, string> = {};
+  for (const [at, address] of addresses.entries()) {
+    const alias = typed[at] ?? address;
+    if (alias === address) continue;
+    const [named, bare] = await Promise.all([readSshSettings({ host: alias }), readSshSettings({ host: address })]);
+    const proxy = named.proxyJump ?? named.proxyCommand;
+    if (proxy !== null && proxy !== (bare.proxyJump ?? bare.proxyCommand)) aliases[address] = alias;
+    else if (named.identityAgent !== bare.identityAgent || named.identityFiles.join() !== bare.identityFiles.join())
+      printNotice(`To use the key of ${alias}, add ${address} to its Host line in ~/.ssh/config.`);
+  }
+  return aliases;
 }
 
 async function lookUp(name: string): Promise<string | null> {
@@ -162,12 +190,12 @@ async function lookUp(name: string): Promise<string | null> {
 }
 
 /** Fetches the machines' host keys and asks the user to confirm them. Returns [] unless the user says yes. */
-async function keysOf(hosts: readonly string[], port: number): Promise<readonly ScannedHostKey[]> {
+async function keysOf(hosts: readonly string[], port: number, user: string): Promise<readonly ScannedHostKey[]> {
   printNotice(`Asking ${plural(hosts.length, 'machine')} …`);
-  const places = hosts.map(host => ({ host, port }));
+  const places = hosts.map(host => ({ host, port, user }));
   const { keys, confirmation, hasAllKeys } = await scanAndConfirmHostKeys(
     places,
-    place => fetchHostKey(place, NEW_MACHINE_SSH_TIMEOUT_S),
+    place => fetchHostKeyAsUser(place, NEW_MACHINE_SSH_TIMEOUT_S),
     {},
   );
   if (!hasAllKeys) printNotice(`If SSH does not listen on port ${port}, start again with \`--ssh-port PORT\`.`);
@@ -276,31 +304,11 @@ export function suggestDataFolder(disks: readonly Disk[]): string {
 /** The timeout for first contacting a new machine. It is short, so that a machine that is off does not delay `init`. */
 export const NEW_MACHINE_SSH_TIMEOUT_S = 8;
 
-interface SshConfig {
-  readonly hostname: string;
-  readonly user: string;
-  readonly port: number;
-}
-
 interface NewMachinesProbe {
   /** A user who can log in to every machine that answered; null if none was found. */
   readonly user: string | null;
   /** The machines that let this user in, by address. */
   readonly factsByAddress: ReadonlyMap<string, NewMachineFacts>;
-}
-
-/**
- * Returns the host name, user and port that the user's own `ssh` would use for a host, according to ~/.ssh/config.
- * @param host the name as the user typed it, because ~/.ssh/config matches aliases and not resolved addresses
- */
-async function resolveSshConfig(host: string): Promise<SshConfig> {
-  // `ssh -G` only prints the settings, and connects to nothing.
-  const settings = (await $({ nothrow: true, quiet: true })`ssh -G -- ${host}`).stdout;
-  return {
-    hostname: /^hostname (\S+)$/m.exec(settings)?.[1] ?? host,
-    user: /^user (\S+)$/m.exec(settings)?.[1] ?? userInfo().username,
-    port: Number(/^port (\d+)$/m.exec(settings)?.[1] ?? 22),
-  };
 }
 
 /**

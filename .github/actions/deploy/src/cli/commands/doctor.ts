@@ -21,6 +21,7 @@ import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
 import { secretWithoutTrailingNewline, variableInUse } from '../../remote/repository/secrets.ts';
 import { countUncommittedFiles } from '../../remote/repository/working-tree.ts';
 import { describeKeys } from '../../remote/ssh/credentials.ts';
+import { readSshSettings } from '../../remote/ssh/ssh-config.ts';
 import {
   checksSummary,
   type DoctorCheck,
@@ -227,9 +228,7 @@ async function origin({ cluster }: TerminalOptions) {
 async function withoutAlias(url: string): Promise<string | null> {
   const host = gitUrlHost(url);
   if (host === null || /^https?:/i.test(url)) return host;
-  // `ssh -G` only prints the settings, and connects to nothing.
-  const settings = (await nullOnDeployError(runProgram('ssh', ['-G', '--', host])))?.stdout ?? '';
-  const real = gitUrlHost(`ssh://${/^hostname (\S+)$/m.exec(settings)?.[1] ?? host}/`);
+  const real = gitUrlHost(`ssh://${(await readSshSettings({ host })).hostName}/`);
   return real === 'github.com' || !host.includes('.') ? real : host;
 }
 
@@ -271,7 +270,9 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
   if (found[0]?.level !== 'ok') return found;
   const { cluster } = await readDesiredState(options.generated);
   await trial(KEY, async () => {
-    const keys = describeKeys(await loadUserSshKeys(options.identity, cluster.cluster));
+    const usual = await loadUserSshKeys(options.identity, cluster.cluster);
+    const [first] = cluster.hosts;
+    const keys = describeKeys((first && (await usual.sshConfig?.keysFor(first.ssh))) ?? usual);
     return `${keys} can be used`;
   });
   if (cluster.password_env !== null) {

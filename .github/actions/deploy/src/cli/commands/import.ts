@@ -11,7 +11,6 @@ import { compile } from '#compiler/compile.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { DeployError } from '../../base/error.ts';
 import { importRunningCluster } from '../../features/look/cluster-yaml.ts';
-import { fetchHostKey } from '../../remote/ssh/host-key.ts';
 import { type KnownHosts, knownKeysOf } from '../../remote/ssh/known-hosts.ts';
 import { canPromptUser } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
@@ -19,6 +18,7 @@ import { addHostKeys, readProjectAndUserKnownHosts, scanAndConfirmHostKeys } fro
 import { NEW_MACHINE_SSH_TIMEOUT_S } from '../new-cluster.ts';
 import { addSqlAndSshLoginOptions } from '../options.ts';
 import { terminalColour } from '../run-in-terminal.ts';
+import { fetchHostKeyAsUser } from '../user-routes.ts';
 import { inspectCluster, type LookOptions } from './look.ts';
 
 export const IMPORT_COMMAND: CommandDefinition = {
@@ -86,7 +86,7 @@ async function confirmUnknownHostKeys(addresses: readonly string[], options: Imp
   const places = unknown.map(host => ({ host, port }));
   const { keys, confirmation } = await scanAndConfirmHostKeys(
     places,
-    place => fetchHostKey(place, NEW_MACHINE_SSH_TIMEOUT_S),
+    place => fetchHostKeyAsUser({ ...place, user: options.sshUser }, NEW_MACHINE_SSH_TIMEOUT_S),
     {},
   );
   if (confirmation !== 'yes' || keys.length === 0) return known;

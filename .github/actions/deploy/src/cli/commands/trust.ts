@@ -8,12 +8,12 @@ import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { KNOWN_HOSTS_FILE, readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
 import { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { newSshCounters } from '../../remote/ssh/counters.ts';
-import { fetchHostKey } from '../../remote/ssh/host-key.ts';
 import type { HostKey, KnownHosts } from '../../remote/ssh/known-hosts.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys, scanAndConfirmHostKeys } from '../host-keys.ts';
 import { SHARED_OPTIONS } from '../options.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
+import { fetchHostKeyAsUser } from '../user-routes.ts';
 
 export const TRUST_COMMAND: CommandDefinition = {
   name: 'trust',
@@ -56,7 +56,7 @@ export async function trustHostKeys(options: TrustOptions): Promise<number> {
   const direct = serversWithUnknownHostKey(cluster, await readKnownHosts(options.knownHosts)).filter(
     ({ hostBehindBastion }) => hostBehindBastion === null,
   );
-  const first = await learn(direct, options, place => fetchHostKey(place, cluster.timeouts.ssh));
+  const first = await learn(direct, options, place => fetchHostKeyAsUser(place, cluster.timeouts.ssh));
   // Machines behind a bastion can be asked only after the bastion's own key is known.
   const known = await readKnownHosts(options.knownHosts);
   const behind = serversWithUnknownHostKey(cluster, known).filter(place => place.hostBehindBastion !== null);
@@ -100,7 +100,7 @@ async function learnBehind(
   try {
     return await learn(behind, options, async place => {
       const { address, ssh } = place.hostBehindBastion as CompiledHost;
-      return fetchHostKey(place, timeouts.ssh, await pool.tunnelTo({ ...ssh, address }));
+      return fetchHostKeyAsUser(place, timeouts.ssh, host => pool.tunnelTo({ ...ssh, address, host }));
     });
   } finally {
     pool.close();

@@ -13,6 +13,8 @@ export interface NewClusterSettings {
   readonly name: string;
   /** At least one address; the first machine founds the cluster. */
   readonly hosts: readonly string[];
+  /** By address, the alias of ~/.ssh/config without which SSH does not reach a machine. */
+  readonly sshAliases?: Readonly<Record<string, string>>;
   readonly version: string;
   /** The first deploy gives root a password. */
   readonly password?: true;
@@ -26,7 +28,15 @@ export interface NewClusterSettings {
 export const yamlSchemaComment = (schema: string): string =>
   `# yaml-language-server: $schema=./${schema}\n# $schema: ./${schema}\n`;
 
-export function newClusterYaml({ name, hosts, version, password, ssh, deploy_dir }: NewClusterSettings): string {
+export function newClusterYaml({
+  name,
+  hosts,
+  sshAliases = {},
+  version,
+  password,
+  ssh,
+  deploy_dir,
+}: NewClusterSettings): string {
   const [first] = hosts;
   const policy = hosts.length < 3 ? { default_replication_num: hosts.length } : {};
   const defaults = { ...(ssh && { ssh }), ...(deploy_dir && { deploy_dir }) };
@@ -36,7 +46,9 @@ export function newClusterYaml({ name, hosts, version, password, ssh, deploy_dir
     master_host: first,
     ...policy,
     ...(Object.keys(defaults).length > 0 && { defaults }),
-    hosts,
+    hosts: hosts.map(address =>
+      Object.hasOwn(sshAliases, address) ? { address, ssh: { ssh_host: sshAliases[address] } } : address,
+    ),
   });
   return `${yamlSchemaComment(SCHEMA_PATH)}\n${text}`;
 }

@@ -9,8 +9,11 @@ type Docker =
 
 export type DockerFault = 'not-installed' | 'podman' | 'no-compose' | 'forbidden';
 
-/** Why a machine was not observed: the code of the error, unless its bastion or its SSH server's settings are at fault. */
-export type UnobservedCause = `E_${string}` | 'bastion' | 'no-forwarding';
+/**
+ * Why a machine was not observed: the code of the error, unless its bastion or its SSH server's settings are at fault.
+ * `stalled` is a timeout after the machine has answered.
+ */
+export type UnobservedCause = `E_${string}` | 'bastion' | 'no-forwarding' | 'stalled';
 
 /** The start of a container's entry in `foreign_starrocks`. */
 export const foreignContainerPrefix = (name: string): string => `the container ${name} `;

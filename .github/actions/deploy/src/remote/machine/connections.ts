@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isIpv6 } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, knownValue, unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
@@ -8,9 +9,10 @@ import { sshForwardingDisabledError } from '../../planner/conditions/network.ts'
 import type { ObservedMachine, UnobservedCause } from '../../planner/world/observed-machine.ts';
 import { IN_MAINTENANCE, type World } from '../../planner/world/world.ts';
 import { type ChangeGuard, withChangeGuard } from '../ssh/change-guard.ts';
-import { BastionError, type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';
+import { type ExecResult, isForwardingForbidden, type StreamingConnection } from '../ssh/connection.ts';
 import { ConnectionPool } from '../ssh/connection-pool.ts';
 import type { SshLoginOptions } from '../ssh/login.ts';
+import { BastionError, StalledLoginError } from '../ssh/route-failure.ts';
 import type { MachineRoute } from '../starrocks/cluster-state.ts';
 import {
   type CachedMachineFacts,
@@ -90,6 +92,8 @@ export class MachineConnections {
 
   #causeOf(address: string, error: DeployError): UnobservedCause {
     if (error instanceof BastionError) return 'bastion';
+    const hasAnswered = error instanceof StalledLoginError || this.#pool.get(address) !== undefined;
+    if (hasAnswered && error.problem.code === 'E_SSH_TIMEOUT') return 'stalled';
     return this.#hostsWithoutForwarding.has(address) ? 'no-forwarding' : error.problem.code;
   }
 
@@ -173,6 +177,23 @@ export class MachineConnections {
   async exec(host: CompiledHost, command: string, timeoutMs = this.#limits.timeoutMs): Promise<ExecResult> {
     const sudo = host.ssh.sudo && !command.startsWith('sudo ') ? 'sudo -n ' : '';
     return this.reached(host.address).exec(`${sudo}${command}`, { ...this.#limits, timeoutMs });
+  }
+
+  /**
+   * Whether the connections to all machines have ended, and there were several. After a sign of that, it asks the
+   * others: a dead connection counts as open until its keepalives run out.
+   */
+  async haveAllEnded(): Promise<boolean> {
+    const all = this.addresses.map(address => this.reached(address));
+    const hasEnded = ({ closedSignal }: StreamingConnection) => closedSignal.aborted;
+    const hasTimedOut = ({ address }: StreamingConnection) =>
+      this.errorsByAddress.get(address)?.problem.code === 'E_SSH_TIMEOUT';
+    if (all.length < 2 || !all.some(one => hasEnded(one) || hasTimedOut(one))) return false;
+    const limits = { ...this.#limits, timeoutMs: 3 * this.#options.cluster.timeouts.ssh * 1000 };
+    await Promise.any(all.map(one => one.exec('true', limits))).catch(() => undefined);
+    // A connection signals its end one turn after its commands fail.
+    await nextTurn();
+    return all.every(hasEnded);
   }
 
   /** Ends a connection, so that the next observation opens a new one. */

@@ -6,7 +6,8 @@ import { DeployError } from '../../base/error.ts';
 import { ALLOW_FORWARDING_HINT } from '../../planner/conditions/network.ts';
 import { sshHostName } from './known-hosts.ts';
 import { logInOverSsh, type SshLoginOptions } from './login.ts';
-import { type SshTarget, sshCancelledError, sshUnreachableError } from './login-failure.ts';
+import type { SshTarget } from './login-failure.ts';
+import { BastionError, sshCancelledError, sshUnreachableError } from './route-failure.ts';
 
 export interface SshConnectOptions extends SshLoginOptions {
   /** Connections to bastions, shared by the hosts behind them. */
@@ -66,7 +67,11 @@ export interface StreamingConnection extends SshConnection {
 /** Opens one connection. @throws DeployError as `logInOverSsh` does */
 export async function openSshConnection(access: SshTarget, options: SshConnectOptions): Promise<StreamingConnection> {
   const bastion = access.bastion === null ? null : await connectToBastion(access, options);
-  const client = await logInOverSsh(access, options, bastion && (() => forwardToSshPort(bastion, access)));
+  const client = await logInOverSsh(
+    access,
+    options,
+    bastion && (host => forwardToSshPort(bastion, { ...access, host })),
+  );
   return wrapClient(client, access, options, () => undefined);
 }
 
@@ -96,9 +101,6 @@ async function connectToBastion(access: SshTarget, options: SshConnectOptions): 
   }
 }
 
-/** The login to a machine's bastion has failed, so the machine itself was not tried. */
-export class BastionError extends DeployError {}
-
 /**
  * Opens a stream to the SSH port of a machine behind its bastion.
  * @throws DeployError as `openSshConnection` does
@@ -122,7 +124,7 @@ async function forwardToSshPort(way: SshConnection, { address, host, port }: Ssh
       `the bastion ${way.address} says: ${why}`,
     );
     const hint = `Let the bastion forward ports. ${ALLOW_FORWARDING_HINT}.`;
-    throw new DeployError(isForwardingForbidden(error) ? { ...problem, hint } : problem);
+    throw isForwardingForbidden(error) ? new BastionError({ ...problem, hint }) : new DeployError(problem);
   }
 }
 

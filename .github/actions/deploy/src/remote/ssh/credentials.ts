@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AnyAuthMethod } from 'ssh2';
 import { keyFingerprint } from './known-hosts.ts';
-import { type LoginKey, readPrivateKey } from './login-key.ts';
+import { type LoginKey, loginWithPrivateKey, readPrivateKey } from './login-key.ts';
+import type { SshRoutes } from './routes.ts';
+import type { SshDestination } from './ssh-config.ts';
 
 /**
  * How many keys can be offered without risk. Hardened SSH servers end a login after three or four wrong keys, others
@@ -12,17 +14,27 @@ const MAX_SAFE_KEYS = 3;
 /** How long parallel SSH logins wait for the first login, which finds out which of the user's keys is accepted. */
 const FIRST_LOGIN_WAIT_MS = 3000;
 
+/** The routes and keys that a person's ~/.ssh/config adds. */
+export interface UserSshConfig {
+  readonly routes: SshRoutes;
+  /** Returns all keys to offer to this server. @throws DeployError E_NO_KEY, E_KEY_FORMAT */
+  keysFor(server: SshDestination): Promise<Keyring>;
+}
+
 /** The SSH keys to log in with. It remembers which keys machines have accepted, and offers those first. */
 export class Keyring {
   /** In the order in which OpenSSH offers them. */
   readonly keys: readonly LoginKey[];
   /** Keys that were found but cannot be used, as phrases such as `a certificate in ssh-agent`. */
   readonly unusableKeyDescriptions: readonly string[];
+  /** null where no ~/.ssh/config counts, as in a workflow. */
+  readonly sshConfig: UserSshConfig | null;
   /** The keys that some machine has accepted, most recent first. */
   #acceptedKeys: readonly LoginKey[] = [];
   #firstLogin: Promise<unknown> | null = null;
 
-  constructor(keys: readonly LoginKey[], unusable: readonly string[] = []) {
+  constructor(keys: readonly LoginKey[], unusable: readonly string[] = [], sshConfig: UserSshConfig | null = null) {
+    this.sshConfig = sshConfig;
     this.keys = keys;
     this.unusableKeyDescriptions = unusable;
   }
@@ -58,6 +70,9 @@ export class SshKeyNegotiator {
   readonly #untriedKeys: LoginKey[];
   readonly #offeredKeys: LoginKey[] = [];
   #lockedKey: LoginKey | null = null;
+  #hasProvenKey = false;
+  #methodsInsteadOfKeys: readonly string[] | null = null;
+  #lastRequest: 'offer' | 'signature' | 'question' | null = null;
 
   constructor(username: string, keys: readonly LoginKey[]) {
     this.#username = username;
@@ -82,17 +97,48 @@ export class SshKeyNegotiator {
     return this.#lockedKey;
   }
 
-  /** Returns ssh2's authentication method for the next key; false ends the login. */
-  next(): AnyAuthMethod | false {
+  /** Whether the machine has known a key, and has got its signature. */
+  get hasProvenKey(): boolean {
+    return this.#hasProvenKey;
+  }
+
+  /** The methods that the server wants, such as `password`; null while it takes keys. */
+  get methodsInsteadOfKeys(): readonly string[] | null {
+    return this.#methodsInsteadOfKeys;
+  }
+
+  /**
+   * Returns ssh2's next authentication method; false ends the login.
+   * @param methodsLeft ssh2 does not update them after an agent's key. So the method `none` asks for them, after a
+   * signature that was not enough and after the last key.
+   */
+  next(methodsLeft: readonly string[] | null): AnyAuthMethod | false {
+    const last = this.#lastRequest;
+    if (last === 'question' && methodsLeft?.includes('publickey') === false) {
+      this.#methodsInsteadOfKeys = methodsLeft;
+      return false;
+    }
+    const offer = last !== 'signature' && this.#nextOffer();
+    if (offer !== false || last === 'question' || this.#lockedKey !== null) return offer;
+    this.#lastRequest = 'question';
+    return { type: 'none', username: this.#username };
+  }
+
+  #nextOffer(): AnyAuthMethod | false {
     const key = this.#lockedKey === null ? this.#untriedKeys.shift() : undefined;
     if (key === undefined) return false;
     if (key.publicKey === null) {
       // Without its public half, a key cannot be offered.
       if (key.state === 'locked') this.#lockedKey = key;
-      return this.next();
+      return this.#nextOffer();
     }
     this.#offeredKeys.push(key);
-    return key.login(this.#username, () => {
+    this.#lastRequest = 'offer';
+    return key.login(this.#username, outcome => {
+      if (outcome === 'signed') {
+        this.#hasProvenKey = true;
+        this.#lastRequest = 'signature';
+      }
       if (key.state === 'locked') this.#lockedKey = key;
     });
   }
@@ -105,9 +151,6 @@ interface PrivateKey {
   readonly privateKey: string;
   readonly passphrase: string | null;
 }
-
-export const SSH_CONFIG_NOT_READ_HINT =
-  '~/.ssh/config is not read: write what it says about your machines into cluster.yaml (`ssh`).';
 
 /**
  * Returns the credentials as a `Keyring`, wrapping a single private key if necessary.
@@ -122,7 +165,7 @@ export function keyringOf(credentials: SshCredentials): Keyring {
     publicKey: key.getPublicSSH(),
     state: 'open',
     secrets: [privateKey, ...(passphrase ? [passphrase] : [])],
-    login: username => ({ type: 'publickey', username, key }),
+    login: loginWithPrivateKey(key),
     unlock: async () => undefined,
   };
   return new Keyring([only]);
@@ -151,5 +194,5 @@ export function rejectedKeysHint(credentials: SshCredentials): string {
   const its = keys.length > 1 ? 'the public key of one of them' : 'its public key';
   const there = `Put ${its} into ~/.ssh/authorized_keys of that user on that machine, or correct \`ssh.user\`.`;
   if (!(credentials instanceof Keyring)) return there;
-  return `${there}${unsupportedSshKeysSentence(unusableKeyDescriptions)} \`--identity FILE\` chooses another key. ${SSH_CONFIG_NOT_READ_HINT}`;
+  return `${there}${unsupportedSshKeysSentence(unusableKeyDescriptions)} \`--identity FILE\` chooses another key.`;
 }

@@ -124,7 +124,7 @@ const revokedKeyError = (name: string, shown: Buffer): DeployError =>
 
 /**
  * Asks a machine for its host key and disconnects before any login.
- * @param sock a stream to the machine through its bastion, or null
+ * @param sock a stream to the machine; null to connect directly
  * @throws DeployError E_UNREACHABLE
  */
 export function fetchHostKey(
@@ -146,7 +146,7 @@ export function fetchHostKey(
           message: `${sshHostName(host, port)} shows no host key: ${words() === '' ? why : `it says "${words()}"`}.`,
           hint:
             words() === ''
-              ? 'Check that the machine is up, and that its SSH server can be reached from here.'
+              ? 'Check that the machine is up, and that its SSH server can be reached from here. A jump host needs a ProxyJump in ~/.ssh/config, or `ssh.bastion`.'
               : TEMPORARY_REFUSAL_HINT,
         }),
       );

@@ -9,7 +9,9 @@ import {
   type SshKeyNegotiator,
 } from './credentials.ts';
 import { sshHostName } from './known-hosts.ts';
+import { lastWordsOf } from './last-words.ts';
 import type { LoginKey } from './login-key.ts';
+import { StalledLoginError, sshUnreachableError } from './route-failure.ts';
 
 /** A machine's address with its SSH settings. */
 export type SshTarget = SshAccess & { readonly address: string };
@@ -36,11 +38,16 @@ export interface SshError extends Error {
   readonly code?: unknown;
 }
 
-interface KeyRefusal {
+/** All that one attempt to log in has shown. */
+export interface LoginEvidence {
   readonly credentials: SshCredentials;
   readonly negotiator: SshKeyNegotiator;
   /** The error of ssh-agent or of a locked key if the machine accepted a key that then could not sign; otherwise ''. */
   readonly signingError: string;
+  /** The server's last message for the person, such as PAM's reason for a refusal; or ''. */
+  readonly banner: string;
+  /** The line that the server sent instead of its SSH greeting, or ''. */
+  readonly refusalLine: string;
 }
 
 /**
@@ -49,20 +56,24 @@ interface KeyRefusal {
 export function keysRefusedError(
   { level, message }: SshError,
   { address, host, port, user }: SshTarget,
-  { credentials, negotiator, signingError }: KeyRefusal,
+  evidence: LoginEvidence,
 ): DeployError | null {
+  const { credentials, negotiator, banner } = evidence;
   // sshd hangs up with these words when it was offered more keys than MaxAuthTries.
   const tooMany = /^too many auth/i.test(message);
   if (level !== 'client-authentication' && !tooMany) return null;
   const stopped = tooMany && negotiator.left.length > 0;
   const tried = keyringOf(credentials).keys.length - negotiator.left.length;
-  const why = stopped ? `its server stopped after ${tried} of them` : signingError;
+  const { why, hint } =
+    stopped && !negotiator.hasProvenKey
+      ? { why: `its server stopped after ${tried} of them`, hint: CHOOSE_KEY_HINT }
+      : refusalReason(evidence);
   const problem: Problem = {
     code: 'E_AUTH',
     host: address,
     step: null,
-    message: `${sshHostName(host, port)} does not let ${user} in with ${describeKeys(credentials)}${why && `: ${why}`}.`,
-    hint: stopped ? CHOOSE_KEY_HINT : signingError === '' ? rejectedKeysHint(credentials) : UNLOCK_KEY_HINT,
+    message: `${sshHostName(host, port)} does not let ${user} in with ${describeKeys(credentials)}${why && `: ${why}`}.${quoteBanner(banner)}`,
+    hint,
   };
   if (negotiator.locked !== null) return new RetryableLoginError(problem, { action: 'unlock', key: negotiator.locked });
   return stopped
@@ -70,13 +81,33 @@ export function keysRefusedError(
     : new DeployError(problem);
 }
 
+function refusalReason({ credentials, negotiator, signingError }: LoginEvidence): { why: string; hint: string } {
+  const { hasProvenKey, methodsInsteadOfKeys } = negotiator;
+  const wanted = methodsInsteadOfKeys?.join(' or ') || 'another method';
+  if (hasProvenKey)
+    return methodsInsteadOfKeys === null
+      ? { why: 'it knows the key, and still refuses the login', hint: REFUSED_ACCOUNT_HINT }
+      : { why: `it accepts the key, and then wants a second factor (${wanted})`, hint: KEY_ALONE_HINT };
+  if (methodsInsteadOfKeys !== null) return { why: `it asks for ${wanted}, not for a key`, hint: KEY_ALONE_HINT };
+  return { why: signingError, hint: signingError === '' ? rejectedKeysHint(credentials) : UNLOCK_KEY_HINT };
+}
+
+const quoteBanner = (banner: string): string => lastWordsOf(banner) && ` It says "${lastWordsOf(banner)}".`;
+
+const KEY_ALONE_HINT =
+  'This program logs in to machines with a key alone. Set `AuthenticationMethods publickey` and `PubkeyAuthentication yes` for that user, in a `Match User` block of sshd_config. A jump host of ~/.ssh/config may ask for more.';
+
+const REFUSED_ACCOUNT_HINT =
+  'The log of its SSH server has the reason. Check that the account has not expired, and PermitRootLogin and AuthenticationMethods in sshd_config. Or set another `ssh.user`.';
+
 const CHOOSE_KEY_HINT =
   'Choose the right key with `--identity FILE`. For a key in ssh-agent, FILE may be its public half, such as ~/.ssh/id_ed25519.pub.';
 
 const UNLOCK_KEY_HINT =
   'The machine knows this key. Load it with `ssh-add FILE`, or give its passphrase in SSH_PASSPHRASE where nobody can type it.';
 
-export function loginError(error: SshError, { address, host, port }: SshTarget, words: string): DeployError {
+export function loginError(error: SshError, target: SshTarget, evidence: LoginEvidence): DeployError {
+  const { address, host, port } = target;
   const { level, code, message } = error;
   const name = sshHostName(host, port);
   if (level === 'handshake' && /no matching/i.test(message)) {
@@ -87,24 +118,26 @@ export function loginError(error: SshError, { address, host, port }: SshTarget, 
       hint: 'Allow curve25519-sha256 and a host key type that is pinned in its sshd_config.',
     });
   }
-  if (words !== '' || /before handshake|before .*complete/i.test(message) || code === 'ECONNRESET')
-    return closedBeforeLoginError(address, name, message, words);
+  // Only an error of the socket can mean that nothing has answered. All others are about what a server has sent.
+  if (level !== 'client-socket' || evidence.refusalLine !== '' || code === 'ECONNRESET' || code === 'EPIPE')
+    return closedBeforeLoginError(target, message, evidence);
   return sshUnreachableError(address, name, typeof code === 'string' ? code : message);
 }
 
-/**
- * Returns the error for an SSH server that closed the connection before the login was complete.
- * @param words the line that the server sent instead of its SSH greeting, or ''
- */
-export function closedBeforeLoginError(address: string, name: string, why: string, words: string): DeployError {
+/** Returns the error for an SSH server that closed the connection before the login was complete. */
+export function closedBeforeLoginError(
+  { address, host, port }: SshTarget,
+  why: string,
+  { refusalLine, banner, negotiator }: LoginEvidence,
+): DeployError {
   const problem: Problem = {
     code: 'E_CONNECTION_REFUSED_EARLY',
     host: address,
     step: null,
-    message: `${name} closed the connection before the login was done: ${words === '' ? why : `it says "${words}"`}.`,
-    hint: TEMPORARY_REFUSAL_HINT,
+    message: `${sshHostName(host, port)} closed the connection before the login was done: ${refusalLine === '' ? why : `it says "${refusalLine}"`}.${quoteBanner(banner)}`,
+    hint: negotiator.hasProvenKey ? REFUSED_ACCOUNT_HINT : TEMPORARY_REFUSAL_HINT,
   };
-  return words === '' ? new DeployError(problem) : new RetryableLoginError(problem, { action: 'wait' });
+  return refusalLine === '' ? new DeployError(problem) : new RetryableLoginError(problem, { action: 'wait' });
 }
 
 export const handshakeTimeoutError = (address: string, name: string, limitSeconds: number): DeployError =>
@@ -115,22 +148,12 @@ export const handshakeTimeoutError = (address: string, name: string, limitSecond
     hint: 'Check whether the machine is overloaded, and whether an SSH server listens on that port. `timeouts.ssh` sets the limit.',
   });
 
-export const sshCancelledError = (address: string): DeployError =>
-  new DeployError({
-    code: 'E_CANCELLED',
+export const stalledLoginError = (address: string, name: string, limitSeconds: number): DeployError =>
+  new StalledLoginError({
+    code: 'E_SSH_TIMEOUT',
     host: address,
-    message: `The run was cancelled while it talked to ${address}.`,
-    hint: 'Nothing was changed by that. Run it again.',
-  });
-
-export const sshUnreachableError = (address: string, name: string, why: string): DeployError =>
-  new DeployError({
-    code: 'E_UNREACHABLE',
-    host: address,
-    message: `${name} cannot be reached over SSH: ${why}.`,
-    hint: why.includes('ECONNREFUSED')
-      ? 'The machine is up, but nothing listens there: start its SSH server at its console, or correct `ssh.port`.'
-      : 'Check that the machine is up, that its SSH server runs, and that this runner can reach it. `ssh.ssh_host` and `ssh.port` set the address.',
+    message: `${name} answered, but did not finish the SSH handshake within ${limitSeconds} s.`,
+    hint: 'Check whether the machine is overloaded or waits for DNS or LDAP, and whether your ssh-agent waits for a confirmation. `timeouts.ssh` sets the limit.',
   });
 
 /** How many bytes of a server's first message are kept. No refusal line that a server sends is longer. */

@@ -22,11 +22,14 @@ export interface LoginKey {
   readonly state: 'open' | 'locked' | 'closed';
   /** The private key's text and its passphrase, which must be masked in all output. */
   readonly secrets: readonly string[];
-  /** Offers the key to a machine. Calls `accepted` if the machine knows the key but its passphrase is still missing. */
-  login(username: string, accepted: () => void): AnyAuthMethod;
+  /** Offers the key to a machine. Calls `accepted` if the machine knows the key. */
+  login(username: string, accepted: KeyAccepted): AnyAuthMethod;
   /** Gets the passphrase, once for all machines. */
   unlock(): Promise<void>;
 }
+
+/** A key cannot sign while its passphrase is missing, or if ssh-agent refuses. */
+type KeyAccepted = (outcome: 'signed' | 'not signed') => void;
 
 type Sign = (data: Buffer, options: SigningRequestOptions, done: SignCallback) => void;
 
@@ -34,10 +37,10 @@ type Sign = (data: Buffer, options: SigningRequestOptions, done: SignCallback) =
  * Returns an ssh2 agent with only one key. ssh2 offers all keys of an agent without saying which one the machine
  * accepted, so each key gets its own agent.
  */
-function singleKeyAgent(publicKey: Buffer, sign: Sign): BaseAgent {
+function singleKeyAgent(publicKey: Buffer | ParsedKey, sign: Sign, accepted: KeyAccepted): BaseAgent {
   // Declared here, because at the top level the class would load ssh2 for every command.
   class SingleKeyAgent extends ssh2.BaseAgent {
-    override getIdentities(done: (error: undefined, keys: Buffer[]) => void): void {
+    override getIdentities(done: (error: undefined, keys: (Buffer | ParsedKey)[]) => void): void {
       done(undefined, [publicKey]);
     }
 
@@ -47,12 +50,29 @@ function singleKeyAgent(publicKey: Buffer, sign: Sign): BaseAgent {
       options: SigningRequestOptions | SignCallback,
       done?: SignCallback,
     ): void {
-      if (typeof options === 'function') sign(data, {}, options);
-      else if (done !== undefined) sign(data, options, done);
+      const [request, answer] = typeof options === 'function' ? [{}, options] : [options, done];
+      sign(data, request, (error, signature) => {
+        accepted(error ? 'not signed' : 'signed');
+        answer?.(error, signature);
+      });
     }
   }
   return new SingleKeyAgent();
 }
+
+const signWith =
+  (key: ParsedKey): Sign =>
+  (data, { hash }, done) => {
+    // ssh2 returns its error, although its types do not say so.
+    const signature: Buffer | Error = key.sign(data, hash);
+    if (signature instanceof Error) done(signature);
+    else done(undefined, signature);
+  };
+
+/** Offers a private key through an agent, because only the request to sign shows that a machine knows the key. */
+export const loginWithPrivateKey =
+  (key: ParsedKey): LoginKey['login'] =>
+  (username, accepted) => ({ type: 'agent', username, agent: singleKeyAgent(key, signWith(key), accepted) });
 
 /** Whether ssh2 can log in with a key of this kind: it cannot with certificates and security keys. */
 export const isSupportedKey = (publicKey: Buffer): boolean => !(ssh2.utils.parseKey(publicKey) instanceof Error);
@@ -66,7 +86,7 @@ export function loginKeyFromSshAgent(socket: string, publicKey: Buffer): LoginKe
     publicKey,
     state: 'open',
     secrets: [],
-    login: username => ({ type: 'agent', username, agent: singleKeyAgent(publicKey, sign) }),
+    login: (username, accepted) => ({ type: 'agent', username, agent: singleKeyAgent(publicKey, sign, accepted) }),
     unlock: async () => undefined,
   };
 }
@@ -107,15 +127,14 @@ export class PrivateKeyFile implements LoginKey {
     return this.#isPassphraseRefused ? 'closed' : 'locked';
   }
 
-  login(username: string, accepted: () => void): AnyAuthMethod {
-    if (this.#key !== null) return { type: 'publickey', username, key: this.#key };
-    const sign: Sign = (data, { hash }, done) => {
+  login(username: string, accepted: KeyAccepted): AnyAuthMethod {
+    if (this.#key !== null) return loginWithPrivateKey(this.#key)(username, accepted);
+    const sign: Sign = (data, options, done) => {
       // Another machine may have needed the passphrase in the meantime.
-      if (this.#key !== null) return done(undefined, this.#key.sign(data, hash));
-      accepted();
+      if (this.#key !== null) return signWith(this.#key)(data, options, done);
       done(new Error(`the passphrase of ${this.file} is missing`));
     };
-    return { type: 'agent', username, agent: singleKeyAgent(this.#publicKey ?? Buffer.alloc(0), sign) };
+    return { type: 'agent', username, agent: singleKeyAgent(this.#publicKey ?? Buffer.alloc(0), sign, accepted) };
   }
 
   unlock(): Promise<void> {

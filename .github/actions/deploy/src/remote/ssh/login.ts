@@ -1,4 +1,3 @@
-import { connect as openSocket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import ssh2, { type Client, type ConnectConfig } from 'ssh2';
@@ -13,13 +12,16 @@ import {
   closedBeforeLoginError,
   handshakeTimeoutError,
   keysRefusedError,
+  type LoginEvidence,
   loginError,
   RetryableLoginError,
   type SshError,
   type SshTarget,
-  sshCancelledError,
+  stalledLoginError,
 } from './login-failure.ts';
 import type { LoginKey } from './login-key.ts';
+import { sshCancelledError, withProblem } from './route-failure.ts';
+import { declaredDialer, type SshDialer, type SshRouteRequest } from './routes.ts';
 
 export interface SshLoginOptions {
   readonly credentials: SshCredentials;
@@ -30,9 +32,6 @@ export interface SshLoginOptions {
   /** Limit in seconds for TCP, handshake and authentication together. */
   readonly limitSeconds: number;
 }
-
-/** Opens a stream to the machine's SSH port through its bastion; null where the machine is reached directly. */
-export type BastionTunnel = (() => Promise<Duplex>) | null;
 
 const KEY_EXCHANGES = [
   // Post-quantum. ssh2 has it from Node 24.7 on: it skips a pattern that it lacks, but would throw on a name.
@@ -75,11 +74,25 @@ const MAX_KEY_ROUNDS = 3;
 export async function logInOverSsh(
   access: SshTarget,
   options: SshLoginOptions,
-  tunnel: BastionTunnel,
+  tunnel: SshRouteRequest['tunnel'],
 ): Promise<Client> {
-  const keyring = withHostInErrors(access, () => keyringOf(options.credentials));
-  return keyring.runLogin(async () => {
-    const login = { target: access, options, tunnel, keyring, refusedKeys: new Set<LoginKey>() };
+  const request = { server: access, tunnel, limitSeconds: options.limitSeconds, signal: options.signal };
+  try {
+    const usual = keyringOf(options.credentials);
+    const { sshConfig } = usual;
+    if (sshConfig === null)
+      return await logInWithRetries({ target: access, options, keyring: usual, dial: declaredDialer(request) });
+    const keyring = await sshConfig.keysFor(access);
+    const login = { target: access, options: { ...options, credentials: keyring }, keyring };
+    return await sshConfig.routes.reach(request, dial => logInWithRetries({ ...login, dial }));
+  } catch (error) {
+    throw error instanceof DeployError ? withProblem(error, { host: access.address, step: 'connect' }) : error;
+  }
+}
+
+function logInWithRetries(given: Omit<LoginContext, 'refusedKeys'>): Promise<Client> {
+  return given.keyring.runLogin(async () => {
+    const login = { ...given, refusedKeys: new Set<LoginKey>() };
     const tries = { attempts: 0, roundsWithWrongKeys: 0, refusingLoginsSinceMs: null };
     for (;;) {
       try {
@@ -129,7 +142,7 @@ const isTransientLoginError = (error: unknown): boolean =>
 interface LoginContext {
   readonly target: SshTarget;
   readonly options: SshLoginOptions;
-  readonly tunnel: BastionTunnel;
+  readonly dial: SshDialer;
   readonly keyring: Keyring;
   /** Keys that the machine has refused. */
   readonly refusedKeys: Set<LoginKey>;
@@ -167,22 +180,28 @@ async function raceTwoLogins(login: LoginContext): Promise<Client> {
 }
 
 async function attemptLogin(login: LoginContext): Promise<Client> {
-  const { target, options, tunnel } = login;
+  const { target, options, dial } = login;
   const { address, host, port } = target;
   const { limitSeconds, signal } = options;
   const client = new ssh2.Client();
   let stream: Duplex | null = null;
   let over = false;
+  let hasAnswered = false;
   const work = async () => {
-    stream = tunnel === null ? openSocket({ host, port }) : await tunnel();
+    stream = await dial();
     stream.on('error', () => undefined);
     if (over) return void stream.destroy();
-    await handshake(client, stream, login);
+    const done = handshake(client, stream, login);
+    stream.once('data', () => {
+      hasAnswered = true;
+    });
+    await done;
   };
   try {
     await withDeadline(work(), {
       limitMs: limitSeconds * 1000,
-      timeoutError: () => handshakeTimeoutError(address, sshHostName(host, port), limitSeconds),
+      timeoutError: () =>
+        (hasAnswered ? stalledLoginError : handshakeTimeoutError)(address, sshHostName(host, port), limitSeconds),
       abortSignals: [[signal, () => sshCancelledError(address)]],
     });
     return client;
@@ -190,29 +209,13 @@ async function attemptLogin(login: LoginContext): Promise<Client> {
     over = true;
     client.destroy();
     (stream as Duplex | null)?.destroy();
-    throw error instanceof DeployError ? withHost(target, error) : error;
-  }
-}
-
-function withHost({ address }: SshTarget, error: DeployError): DeployError {
-  const problem = { ...error.problem, host: address, step: 'connect' };
-  return error instanceof RetryableLoginError
-    ? new RetryableLoginError(problem, error.remedy)
-    : new DeployError(problem);
-}
-
-function withHostInErrors<T>(access: SshTarget, work: () => T): T {
-  try {
-    return work();
-  } catch (error) {
-    throw error instanceof DeployError ? withHost(access, error) : error;
+    throw error;
   }
 }
 
 async function handshake(client: Client, stream: Duplex, login: LoginContext): Promise<void> {
   const { target, options, keyring, refusedKeys } = login;
-  const { host, port, user, address } = target;
-  const name = sshHostName(host, port);
+  const { host, port, user } = target;
   const pin = hostKeyCheckFor(host, port, target.host_key, options.knownHosts);
   // Offer keys from the start. The usual first attempt with the method `none` would cost a round trip, and one of
   // sshd's MaxAuthTries.
@@ -222,12 +225,20 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
   );
   let refusal: DeployError | null = null;
   let signingError = '';
+  let banner = '';
   let words = () => '';
+  const evidence = (): LoginEvidence => ({
+    credentials: options.credentials,
+    negotiator,
+    signingError,
+    banner,
+    refusalLine: words(),
+  });
   const config: ConnectConfig = {
     host,
     port,
     username: user,
-    authHandler: () => negotiator.next(),
+    authHandler: methodsLeft => negotiator.next(methodsLeft),
     readyTimeout: 0,
     // Send keepalives, so that the connection counts as lost once the machine has been silent for twice `limitSeconds`.
     keepaliveInterval: options.limitSeconds * 500,
@@ -251,18 +262,16 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
       if (right !== undefined) keyring.accept(right);
       resolve();
     });
+    client.on('banner', text => {
+      banner = text;
+    });
     client.on('error', (error: SshError) => {
       // After an agent's error, ssh2 tries the next key, and in the end reports only that no key was left.
       if (error.level === 'agent') signingError = error.message;
-      else
-        reject(
-          refusal ??
-            keysRefusedError(error, target, { credentials: options.credentials, negotiator, signingError }) ??
-            loginError(error, target, words()),
-        );
+      else reject(refusal ?? keysRefusedError(error, target, evidence()) ?? loginError(error, target, evidence()));
     });
     // Listen for 'end' too: a channel of a bastion may end without ever closing.
-    const hungUp = () => reject(refusal ?? closedBeforeLoginError(address, name, 'it hung up', words()));
+    const hungUp = () => reject(refusal ?? closedBeforeLoginError(target, 'it hung up', evidence()));
     client.once('end', hungUp).once('close', hungUp);
     // Turn off Nagle's algorithm, or each request would wait up to 40 ms for the acknowledgement of the last packet.
     client.once('connect', () => client.setNoDelay());

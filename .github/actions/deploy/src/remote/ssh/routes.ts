@@ -1,0 +1,112 @@
+import { connect } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { DeployError } from '../../base/error.ts';
+import { ALLOW_FORWARDING_HINT } from '../../planner/conditions/network.ts';
+import { OnwardFailure } from './jump-host.ts';
+import { sshHostName } from './known-hosts.ts';
+import { type AttendProxy, proxyNameOf, SshProxies } from './proxies.ts';
+import { ProxyFailure, type ProxyWait } from './proxy-process.ts';
+import { BastionError, sshCancelledError, sshUnreachableError, withProblem } from './route-failure.ts';
+import { readSshSettings, type SshDestination, type SshSettings } from './ssh-config.ts';
+
+/** Opens a stream to one SSH server. */
+export type SshDialer = () => Promise<Duplex>;
+
+export interface SshRouteRequest extends ProxyWait {
+  readonly server: SshDestination & { readonly address?: string };
+  /** Opens a stream from the bastion of cluster.yaml to the SSH port of this host; null without a bastion. */
+  readonly tunnel: ((host: string) => Promise<Duplex>) | null;
+}
+
+/** The route that cluster.yaml alone describes, or the same to another name of the machine. */
+export const declaredDialer =
+  ({ server, tunnel }: SshRouteRequest, host = server.host): SshDialer =>
+  async () =>
+    tunnel === null ? connect({ host, port: server.port }) : tunnel(host);
+
+/** Whether another route would change nothing, as when the right machine has refused the login. */
+const isFinal = (error: DeployError): boolean =>
+  /^E_(AUTH|CANCELLED|HOST_KEY_(UNKNOWN|FORMAT))$/.test(error.problem.code);
+
+/** The routes to machines that a person's ~/.ssh/config describes. */
+export class SshRoutes {
+  readonly #proxies: SshProxies;
+  readonly #warn: (sentence: string) => void;
+  readonly #settings = new Map<string, Promise<SshSettings>>();
+  /** The settings of the machines that were reached only without them. */
+  readonly #bypassed = new Set<SshSettings>();
+
+  constructor(attend: AttendProxy, warn: (sentence: string) => void) {
+    this.#proxies = new SshProxies(attend);
+    this.#warn = warn;
+  }
+
+  settingsOf(server: SshDestination): Promise<SshSettings> {
+    const key = JSON.stringify([server.host, server.port, server.user]);
+    const settings = this.#settings.get(key) ?? readSshSettings(server);
+    this.#settings.set(key, settings);
+    return settings;
+  }
+
+  /**
+   * Runs `work` over the route of ~/.ssh/config. If that does not lead to the machine, runs it over the declared route.
+   * @throws DeployError of the first route, unless only the second has reached the machine
+   */
+  async reach<T>(request: SshRouteRequest, work: (dial: SshDialer) => Promise<T>): Promise<T> {
+    const settings = await this.settingsOf(request.server);
+    const hasProxy = request.tunnel === null && proxyNameOf(settings) !== null;
+    const isRenamed = settings.hostName.toLowerCase() !== settings.alias.toLowerCase();
+    if (!(hasProxy || isRenamed) || this.#bypassed.has(settings)) return work(declaredDialer(request));
+    try {
+      return await (hasProxy
+        ? this.#throughProxy(request, settings, work)
+        : work(declaredDialer(request, settings.hostName)));
+    } catch (error) {
+      if (!(error instanceof DeployError) || isFinal(error)) throw error;
+      const failure = hasProxy ? error : withHostName(error, settings);
+      const result = await work(declaredDialer(request)).catch((second: unknown) => {
+        throw second instanceof DeployError && !/^E_(AUTH|CANCELLED)$/.test(second.problem.code) ? failure : second;
+      });
+      if (this.#bypassed.size === 0) this.#warn(`${failure.message} The machine answers without that setting.`);
+      this.#bypassed.add(settings);
+      return result;
+    }
+  }
+
+  async #throughProxy<T>(
+    request: SshRouteRequest,
+    settings: SshSettings,
+    work: (dial: SshDialer) => Promise<T>,
+  ): Promise<T> {
+    const dial = () =>
+      this.#proxies.streamTo(settings, request).catch((error: unknown) => {
+        throw error instanceof ProxyFailure ? proxyError(error, request, settings) : error;
+      });
+    // Open the first stream before the time limit of `work` begins, because the proxy may wait for a person.
+    const unused = [await dial()];
+    try {
+      return await work(async () => unused.pop() ?? dial());
+    } finally {
+      unused.pop()?.destroy();
+    }
+  }
+}
+
+const withHostName = (error: DeployError, { hostName }: SshSettings): DeployError =>
+  withProblem(error, { message: `${error.message} ~/.ssh/config sets its HostName to ${hostName}.` });
+
+function proxyError(failure: ProxyFailure, { server, signal }: SshRouteRequest, settings: SshSettings): DeployError {
+  const { host, port, address = host } = server;
+  if (signal.aborted) return sshCancelledError(address);
+  const [name, proxy] = [sshHostName(host, port), `${proxyNameOf(settings)} of ~/.ssh/config`];
+  if (failure instanceof OnwardFailure) return sshUnreachableError(address, name, `${proxy} says: ${failure.message}`);
+  return new BastionError({
+    code: 'E_UNREACHABLE',
+    host: address,
+    step: 'connect',
+    message: `Cannot reach ${name} through ${proxy}: ${failure.message}.`,
+    hint: failure.message.includes('administratively prohibited')
+      ? `Let the jump host forward ports. ${ALLOW_FORWARDING_HINT}.`
+      : 'Try `ssh` to that machine: it takes the same route. Renew your login to the proxy, or correct ~/.ssh/config.',
+  });
+}
