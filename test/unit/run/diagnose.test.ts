@@ -21,7 +21,7 @@ function machinesThatLog(line: string): ClusterMachines {
     return lines.map(([name, text = '']) => `${name} ${Buffer.from(text).toString('base64')}`).join('\n');
   };
   const exec = async ({ address }: { address: string }) => ({ stdout: answer(address) });
-  return { connections: { exec } } as unknown as ClusterMachines;
+  return { connections: { exec, haveAllEnded: async () => false } } as unknown as ClusterMachines;
 }
 
 it('diagnose redacts a secret in a log line before it truncates the line, so no part of the secret leaks', async () => {

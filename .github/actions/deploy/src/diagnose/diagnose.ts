@@ -44,6 +44,7 @@ import { USE_SUDO } from '../planner/world/node-advice.ts';
 import type { ObservedMachine, UnobservedCause } from '../planner/world/observed-machine.ts';
 import { quorumByMachines } from '../planner/world/quorum.ts';
 import type { Refusal } from '../planner/world/refusal.ts';
+import { isMachineSilent, REFUSED_SSH_PORT } from '../planner/world/silent-machine.ts';
 import type { CalledLost } from '../planner/world/surviving-metadata.ts';
 import { type UndeclaredMember, undeclaredMembers } from '../planner/world/unmatched-members.ts';
 import type { World } from '../planner/world/world.ts';
@@ -300,7 +301,7 @@ const UNREACHED: readonly UnreachedCause[] = [
   {
     sign: 'bastion',
     code: 'D_BASTION',
-    cause: 'The bastion in front of the machine cannot be used, so nobody asked the machine itself.',
+    cause: 'The bastion or proxy does not lead to the machine, so nothing is known of the machine itself.',
     advice: anyOf(
       manualWay('Fix the route to the bastion,', 'reconnect'),
       way`or correct ${yamlKey('ssh.bastion')} in cluster.yaml.`,
@@ -327,20 +328,17 @@ const UNREACHED: readonly UnreachedCause[] = [
   {
     sign: 'E_AUTH',
     code: 'D_LOGIN',
-    cause: 'The SSH server of the machine refuses the key of this run.',
+    cause: 'The SSH server of the machine refuses the login.',
     advice: anyOf(
       manualWay('Put the public key into ~/.ssh/authorized_keys of that user there,', 'reconnect'),
       way`or correct ${yamlKey('ssh.user')}.`,
     ),
   },
   {
-    sign: /ECONNREFUSED|connection refused/i,
+    sign: REFUSED_SSH_PORT.sign,
     code: 'D_SSH_REFUSED',
-    cause: 'The machine is up, but nothing listens on its SSH port.',
-    advice: anyOf(
-      manualWay('Start the SSH server at the machine’s console (`systemctl start ssh` or `sshd`),', 'reconnect'),
-      way`or correct ${yamlKey('ssh.port')}.`,
-    ),
+    cause: REFUSED_SSH_PORT.cause,
+    advice: anyOf(manualWay(REFUSED_SSH_PORT.todo, 'reconnect'), way`or correct ${yamlKey('ssh.port')}.`),
   },
   {
     sign: 'no-forwarding',
@@ -351,7 +349,7 @@ const UNREACHED: readonly UnreachedCause[] = [
   {
     sign: 'E_SUDO',
     code: 'D_SUDO',
-    cause: 'The SSH user may not run commands as root without a password.',
+    cause: 'sudo does not run the commands of the SSH user.',
     advice: anyOf(
       manualWay('Add a file with NOPASSWD to /etc/sudoers.d there,', 'reconnect'),
       singleWay({ edit: 'set', key: 'ssh.sudo', value: false }, 'or remove `sudo: true` from cluster.yaml.'),
@@ -363,11 +361,25 @@ const UNREACHED: readonly UnreachedCause[] = [
     cause: 'The SSH user may not read the data folders, so their content is unknown.',
     advice: anyOf(way`Set ${USE_SUDO} in cluster.yaml,`, manualWay('or let that user read them.', 'reconnect')),
   },
+  {
+    sign: 'E_CONNECTION_LOST',
+    code: 'D_UNREACHABLE',
+    cause: 'The machine had answered, and then its connection ended.',
+    advice: manualWay('Check whether SSH reaches the machine now, and run this again.', 'reconnect'),
+  },
 ];
+
+const UNUSABLE_LOGIN: Omit<UnreachedCause, 'sign'> = {
+  code: 'D_LOGIN',
+  cause: 'This run could not log in to the machine and run its commands.',
+  advice: manualWay('Log in there with `ssh` as the same user, and fix what it reports.', 'reconnect'),
+};
 
 const silentMachine = (host: CompiledHost, v: ClusterView): Omit<UnreachedCause, 'sign'> => ({
   code: 'D_UNREACHABLE',
-  cause: 'The machine does not answer over SSH: it is down, or its network is.',
+  cause: Object.values(v.world.hosts).every(isMachineSilent)
+    ? 'No machine answers over SSH: this computer lacks its network, VPN or jump host, or all machines are down.'
+    : 'The machine does not answer over SSH: it is down, or its network is.',
   advice: anyOf(
     manualWay('Look at the machine’s console.', 'reconnect'),
     adviceForGoneMachine(v, host),
@@ -394,10 +406,13 @@ function diagnoseMachine(
   const { address: node } = host;
   if (answer?.known !== true) {
     const seen = answer?.reason ?? 'it was not asked';
+    // A machine that has let the run in may print any words, such as those of its LDAP client.
+    const isOfNetwork = (answer?.cause ?? 'E_UNREACHABLE') === 'E_UNREACHABLE';
     const { code, cause, advice } =
-      UNREACHED.find(({ sign }) => (sign instanceof RegExp ? sign.test(seen) : sign === answer?.cause)) ??
-      silentMachine(host, fleet);
-    return { node, code, seen: seen.slice(0, 300), cause, ...asTodo(advice) };
+      UNREACHED.find(({ sign }) =>
+        sign instanceof RegExp ? isOfNetwork && sign.test(seen) : sign === answer?.cause,
+      ) ?? (isMachineSilent(answer) ? silentMachine(host, fleet) : UNUSABLE_LOGIN);
+    return { node, code, seen: seen.slice(0, 600), cause, ...asTodo(advice) };
   }
   const examined = { host, machine: answer.value, fleet };
   for (const [code, condition] of HIDING) {

@@ -16,6 +16,7 @@ import { type ProbeAnswer, type ProbeQuestion, parseProbeAnswer, probeCommand } 
 import type { FetchedLog } from '../report/run-report.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
+import { stateAfterLostNetwork } from './lost-network.ts';
 import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
 
 /**
@@ -23,6 +24,12 @@ import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
  * nothing has found errors.
  */
 export async function diagnoseRun(options: RunOptions, machines: ClusterMachines, state: RunState): Promise<void> {
+  const hasTrouble =
+    options.mode === 'diagnose' ||
+    state.problems.length > 0 ||
+    state.findings.some(({ severity }) => severity === 'error');
+  if (hasTrouble && (await machines.connections.haveAllEnded()))
+    return void Object.assign(state, stateAfterLostNetwork(state));
   const hasFailed = state.problems.some(({ code }) => state.records.length > 0 || code === 'E_NOT_READY');
   const isSick =
     state.findings.some(({ severity }) => severity === 'error') && VERB_DESCRIPTIONS[options.mode].kind !== 'change';
@@ -32,7 +39,9 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   if (world === null) return;
   const answers =
     state.earlyProbeAnswers ?? (await probeMachines(options, machines, probesForDiagnosis(cluster, world)));
-  const found = diagnoseCluster(cluster, world, answers, restartReasons(state));
+  const found = diagnoseCluster(cluster, world, answers, restartReasons(state)).map(one =>
+    withHintOfLogin(one, machines),
+  );
   // The reports of other modes have their own lists of undeployed changes and of failed health checks.
   const isToldElsewhere = ({ code, check }: Diagnosis): boolean =>
     code === 'D_NOT_DEPLOYED' || state.findings.some(({ kind }) => kind === check);
@@ -48,6 +57,12 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   );
   const lastLines = await probeMachines(options, machines, probesForExits(exited));
   updateRunState(state, { notes: exited.map(node => describeExit(v, node, lastLines)) });
+}
+
+/** These codes stand for several causes each. The error of the login has seen which one it is. */
+function withHintOfLogin(found: Diagnosis, machines: ClusterMachines): Diagnosis {
+  if (!['D_LOGIN', 'D_SUDO', 'D_BASTION'].includes(found.code)) return found;
+  return { ...found, todo: machines.unreached.get(found.node)?.problem.hint ?? found.todo };
 }
 
 /**

@@ -3,6 +3,7 @@ import { type Advice, anyOf, manualWay } from '#compiler/health/way-out.ts';
 import type { DeployError, Problem } from '../base/error.ts';
 import type { ClusterView } from '../planner/world/cluster-view.ts';
 import { adviceForGoneMachine } from '../planner/world/lost-majority.ts';
+import { isMachineSilent } from '../planner/world/silent-machine.ts';
 
 /**
  * Returns why machines could not be observed, with several unknown host keys as one problem.
@@ -46,6 +47,12 @@ export function withAdviceForGoneMachine(problem: Problem, v: ClusterView): Prob
   const host = v.desired.hosts.find(({ address }) => address === problem.host);
   const isDeployed = [...v.machines.values()].some(({ containers }) => containers.length > 0);
   return host !== undefined && ['E_UNREACHABLE', 'E_SSH_TIMEOUT'].includes(problem.code)
-    ? { ...problem, ...anyOf(manualWay(problem.hint, 'reconnect'), isDeployed ? adviceForGoneMachine(v, host) : null) }
+    ? {
+        ...problem,
+        ...anyOf(
+          manualWay(problem.hint, 'reconnect'),
+          isDeployed && isMachineSilent(v.world.hosts[host.address]) ? adviceForGoneMachine(v, host) : null,
+        ),
+      }
     : problem;
 }

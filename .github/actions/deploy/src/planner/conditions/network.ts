@@ -18,9 +18,9 @@ import { FIREWALL_LETS_MACHINES_IN } from './firewall.ts';
 import { addToEtcHosts, CLOUD_INIT_HOSTS_TEMPLATE_PROBE } from './next-boot.ts';
 import { type Route, type RouteSource, routesFrom } from './routes.ts';
 
-/** Advice for an SSH server that forwards no ports: a sentence without its full stop. */
+/** Advice for an SSH server that forwards no ports: text without its last full stop. */
 export const ALLOW_FORWARDING_HINT =
-  'Set `AllowTcpForwarding local` in its sshd_config, or in a `Match` block there, remove any PermitOpen that forbids it, and reload sshd';
+  'Set `AllowTcpForwarding local` and `DisableForwarding no` in its sshd_config, also in `Match` blocks, remove any PermitOpen that forbids it, and reload sshd. If the key has `restrict` or `no-port-forwarding` in authorized_keys, add `port-forwarding` after that';
 
 /** The far end of a connection. */
 export type RouteTarget = Pick<Route, 'toAddress' | 'port'>;
@@ -160,7 +160,7 @@ const forwardsNothing = (address: string): string => `The SSH server of ${addres
 export const SSH_FORWARDING_FIX = {
   todo: ALLOW_FORWARDING_HINT,
   command:
-    "echo 'AllowTcpForwarding local' | sudo tee /etc/ssh/sshd_config.d/00-starrocks-ha.conf && sudo systemctl reload ssh || sudo systemctl reload sshd",
+    "printf '%s\\n' 'AllowTcpForwarding local' 'DisableForwarding no' | sudo tee /etc/ssh/sshd_config.d/00-starrocks-ha.conf && sudo systemctl reload ssh || sudo systemctl reload sshd",
 };
 
 export const SSH_FORWARDS_PORTS: MachineCondition = {

@@ -29,7 +29,7 @@ export function leaderThatNeeds(v: ClusterView, node: FeNode): FeNode | null {
 }
 
 /** Postpones the stop of `node`, which takes the majority from this leader, if the run cannot stop the leader first. */
-export const postponeIfLeaderCannotStop = (leader: FeNode, node = leader): PlannerDecision | null =>
+export const postponeIfLeaderCannotStop = (v: ClusterView, leader: FeNode, node = leader): PlannerDecision | null =>
   leader.container !== null
     ? null
     : postponeChanges([
@@ -38,7 +38,7 @@ export const postponeIfLeaderCannotStop = (leader: FeNode, node = leader): Plann
           'E_GATE',
           `The leader on ${leader.host.address} would lose its quorum, which can cost an acknowledged write, and this run cannot stop it first.`,
           anyOf(
-            leader.machine === null ? adviceForAbsentMachine(leader.host) : way`Run ${command('adopt')} first.`,
+            leader.machine === null ? adviceForAbsentMachine(leader.host, v) : way`Run ${command('adopt')} first.`,
             singleWay({ fix: 'stop-container', ...placeOfNode(leader) }, 'Or stop that FE by hand.'),
           ),
         ),

@@ -94,7 +94,7 @@ function stopFrontend(v: ClusterView, node: FeNode): PlannerDecision | null {
         `${node.key} must stop before it leaves the cluster, but its machine cannot be reached.`,
         anyOf(
           node.host.maintenance
-            ? adviceForAbsentMachine(node.host)
+            ? adviceForAbsentMachine(node.host, v)
             : manualWay('Make the machine reachable.', 'reconnect'),
           manualWay(
             'Or stop that FE by hand: a dropped FE that still runs answers from old metadata.',

@@ -225,7 +225,7 @@ export function rebootNextMachineRule(v: ClusterView): PlannerDecision | null {
   const unregistered = v.frontends.filter(node => node.host.address === address && node.row === null);
   const held =
     postponeIfCouldNotStartAgain(v, [...nodes, ...unregistered, ...(leader === null ? [] : [leader])]) ??
-    (leader === null ? null : postponeIfLeaderCannotStop(leader));
+    (leader === null ? null : postponeIfLeaderCannotStop(v, leader));
   if (held !== null) return held;
   const outage = outages.length > 0 ? outages.join(' and of ') : null;
   const { commandBeforeReboot = '' } = v.request;

@@ -105,7 +105,7 @@ function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Refusal[] {
   if (!isFrontend(node) && isComputeNode(node))
     return unfit('a compute node has only a cache', way`Restart it: ${command('restart', placeOfNode(node))}.`);
   if (isUnderWay(v, node)) return [];
-  if (node.machine === null) return unfit('its machine does not answer', adviceForAbsentMachine(node.host));
+  if (node.machine === null) return unfit('its machine does not answer', adviceForAbsentMachine(node.host, v));
   if (v.rows === null) {
     const isStartEnough =
       canElectLeaderWithout(

@@ -80,7 +80,7 @@ export function versionProblems(v: ClusterView): Refusal[] {
         'E_VERSION_AWAY',
         host.address,
         `The change from ${change.fromRelease} to ${version} needs every machine, but ${host.address} cannot be checked: ${whyUnseen(v, host.address)}.`,
-        anyOf(adviceForAbsentMachine(host), adviceForNodesLeftStopped(v)),
+        anyOf(adviceForAbsentMachine(host, v), adviceForNodesLeftStopped(v)),
       ),
     );
   return [

@@ -172,7 +172,7 @@ function stopAll(v: ClusterView, backends: readonly BeNode[], frontends: readonl
   const spare = frontends.filter(node => node !== leader && !needed.includes(node));
   const last = [...frontends.filter(node => node === leader), ...needed].map(node => stopStep(v, node, reason));
   return (
-    (needed.length > 0 ? postponeIfLeaderCannotStop(leader) : null) ??
+    (needed.length > 0 ? postponeIfLeaderCannotStop(v, leader) : null) ??
     stop('stop the BEs', backends) ??
     stop('stop the FEs that the leader can spare', spare) ??
     runStepsDecisionOrNull('stop the leader, and then its quorum', inOrder(last))

@@ -248,12 +248,12 @@ function restartNeededFollower(
   const leader = leaderThatNeeds(v, node);
   const [step] = alone?.kind === 'wave' ? alone.steps : [];
   if (leader === null) return alone;
-  if (step === undefined) return postponeIfLeaderCannotStop(leader, node) ?? alone;
+  if (step === undefined) return postponeIfLeaderCannotStop(v, leader, node) ?? alone;
   const elsewhere: SafetyGate = { kind: 'leader-elsewhere', address: node.host.address };
   const last = due.length === 2 && due.includes(leader) ? restartStep(leader, roll, [], step.outage) : undefined;
   const steps = withLeaderStopped(leader, { ...step, gates: [...step.gates, elsewhere] }, { finalStep: last });
   return (
-    postponeIfLeaderCannotStop(leader, node) ??
+    postponeIfLeaderCannotStop(v, leader, node) ??
     postponeIfCouldNotStartAgain(v, [leader], last === undefined ? 'same' : undefined) ??
     runStepsDecisionOrNull('restart with an outage', steps)
   );

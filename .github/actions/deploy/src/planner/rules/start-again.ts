@@ -46,7 +46,7 @@ function uncomparedClock(v: ClusterView, node: FeNode): ReturnType<typeof whyNod
   return {
     message: 'Too few machines of followers answer, so it is unknown whether their clocks agree.',
     advice: anyOf(
-      adviceForAbsentMachine(silent.host),
+      adviceForAbsentMachine(silent.host, v),
       way`To go on without these machines, set ${yamlLine('maintenance', true, { host: silent.host.address })} for them.`,
     ),
   };

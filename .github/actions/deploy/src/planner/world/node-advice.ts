@@ -36,6 +36,7 @@ import {
 } from './node-state.ts';
 import { serviceStateFolder } from './placement.ts';
 import { canRejoin, placeOfNode, rejoinCommand } from './refusal.ts';
+import { isMachineSilent } from './silent-machine.ts';
 
 /** Advice about machines and nodes that are away, which refusals, timeouts and diagnoses share. */
 
@@ -83,8 +84,11 @@ export const adviceToRestoreCluster = ({ desired }: Pick<ClusterView, 'desired'>
 export const replaceGoneMachine = (host: string): Advice =>
   way`If it is gone for good, ${worded({ edit: 'replace-host', host }, 'replace its address in cluster.yaml with that of a new machine')}, and ${DEPLOY}.`;
 
-/** Returns the ways out for a declared machine that is unreachable or in maintenance. */
-export function adviceForAbsentMachine({ address: host, maintenance }: CompiledHost): Advice {
+/**
+ * Returns the ways out for a declared machine that is unreachable or in maintenance.
+ * @param v shows whether the machine has answered; not needed for one in maintenance
+ */
+export function adviceForAbsentMachine({ address: host, maintenance }: CompiledHost, v?: ClusterView): Advice {
   const bringBack = byHand('reconnect', `bring ${host} back`, { host });
   const endMaintenance = worded(
     { edit: 'set', key: 'maintenance', value: false, host },
@@ -92,7 +96,7 @@ export function adviceForAbsentMachine({ address: host, maintenance }: CompiledH
   );
   return anyOf(
     maintenance ? way`${bringBack}, ${endMaintenance}, and ${DEPLOY}.` : way`${bringBack}, and ${RUN_AGAIN}.`,
-    replaceGoneMachine(host),
+    maintenance || isMachineSilent(v?.world.hosts[host]) ? replaceGoneMachine(host) : null,
   );
 }
 
@@ -122,7 +126,7 @@ function adviceForMember(v: ClusterView, node: FeNode | BeNode): Advice | null {
   const { address: host } = node.host;
   const stays = [...v.frontends, ...v.backends].includes(node);
   if (!isServing(node)) {
-    if (stays) return node.machine === null ? adviceForAbsentMachine(node.host) : DIAGNOSE;
+    if (stays) return node.machine === null ? adviceForAbsentMachine(node.host, v) : DIAGNOSE;
     if (!isFrontend(node) && node.row?.system_decommissioned === true) return adviceForDrain(node);
     return anyOf(
       reviveLeavingNode(node),

@@ -6,6 +6,7 @@ import { execOnce } from '../ssh/connection-pool.ts';
 import { newSshCounters } from '../ssh/counters.ts';
 import type { SshCredentials } from '../ssh/credentials.ts';
 import type { KnownHosts } from '../ssh/known-hosts.ts';
+import { BastionError, StalledLoginError } from '../ssh/route-failure.ts';
 import { parseImageEnv, parseJsonOrNull } from './command-output.ts';
 import inventoryScript from './inventory.sh';
 import type { InventoryByAddress, InventoryContainer, MachineInventory, RunningNode } from './inventory-types.ts';
@@ -67,7 +68,9 @@ async function inventoryOf(
  * Returns why an SSH login failed. Common reasons do not name the machine, so that the report can group machines with
  * the same reason in one line.
  */
-function sshFailureReason({ problem }: DeployError, user: string): string {
+function sshFailureReason(error: DeployError, user: string): string {
+  const { problem } = error;
+  const said = problem.message.replace(/\.$/, '');
   switch (problem.code) {
     case 'E_HOST_KEY_UNKNOWN':
       return `host key not in known_hosts: compare its fingerprint in a first \`ssh ${user}@ADDRESS\``;
@@ -75,10 +78,9 @@ function sshFailureReason({ problem }: DeployError, user: string): string {
       return `SSH does not let ${user} in with this key: --ssh-user and --identity choose others`;
     case 'E_UNREACHABLE':
     case 'E_SSH_TIMEOUT':
-    case 'E_CONNECTION_REFUSED_EARLY':
-      return 'SSH does not answer';
+      return error instanceof BastionError || error instanceof StalledLoginError ? said : 'SSH does not answer';
     default:
-      return problem.message.replace(/\.$/, '');
+      return said;
   }
 }
 

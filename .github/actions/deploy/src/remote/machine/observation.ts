@@ -9,6 +9,7 @@ import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/
 import type { DeployMarker, LockOwner, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { allServicesOf, hasNoNodes, openedPorts, serviceStateFolder } from '../../planner/world/placement.ts';
 import { examinedFoldersOf, writtenFoldersOf } from '../../planner/world/written-folders.ts';
+import { lastWordsOf } from '../ssh/last-words.ts';
 import { withAgeOfAdopted, withHeldFiles, withOverwrittenFiles } from './adopted-files.ts';
 import { parseImageEnv, parseJsonOrNull, splitIntoLineGroups } from './command-output.ts';
 import {
@@ -345,15 +346,44 @@ const unreadableClockError = ({ address }: CompiledHost, said: string): DeployEr
 const CSH =
   /endif not found|Unmatched ['"]|Missing }|Badly placed|Event not found|Undefined variable|Illegal variable/i;
 
-function incompleteObservationError(host: CompiledHost, { stderr, exitCode }: ObserveOutput): DeployError {
-  const said = stderr.trim().split('\n').at(-1)?.slice(0, 300) ?? '';
-  if (/^sudo:|\bsudo: (command )?not found/m.test(stderr)) {
+/** sudo translates its messages, with the colon of the language. A warning about the host name stops nothing. */
+const SUDO_REFUSES =
+  /^sudo(-rs)?\s?[:：](?! unable to resolve host)|\bsudo: (command )?not found|\bsudoers\b|is not allowed to (execute|run sudo)/m;
+
+const HAS_EXPIRED = /(password|account) (has |is )?expired|change your password/i;
+
+const expiredAccountHint = (user: string): string =>
+  `The password or account of ${user} has expired, which also stops logins with a key. Renew it on that machine: \`chage -l\` shows the dates.`;
+
+function sudoHint(stderr: string, user: string): string {
+  if (HAS_EXPIRED.test(stderr)) return expiredAccountHint(user);
+  if (/\btty\b/.test(stderr) && !/askpass/.test(stderr))
+    return 'sudo wants a terminal. Add a file to /etc/sudoers.d with `Defaults !requiretty`.';
+  const fix = /sudo: (command )?not found/.test(stderr)
+    ? 'Install sudo'
+    : `Add a file to /etc/sudoers.d with \`${sudoersLine(user)}\``;
+  return `${fix}, or take \`sudo: true\` out of cluster.yaml.`;
+}
+
+function refusedCommandHint(printed: string, { ssh }: CompiledHost, exitCode: number | null): string {
+  if (HAS_EXPIRED.test(printed)) return expiredAccountHint(ssh.user);
+  // A shell ends with 127 if it does not find a program.
+  return exitCode === 127 || /not found/.test(printed)
+    ? 'Check that sh, coreutils, awk and util-linux are installed there.'
+    : `Log in there as ${ssh.user}, and check that it may run commands: see its login shell, ForceCommand in sshd_config, and \`command=\` in authorized_keys. Or set another \`ssh.user\`.`;
+}
+
+function incompleteObservationError(host: CompiledHost, { stdout, stderr, exitCode }: ObserveOutput): DeployError {
+  // nologin and forced commands refuse on standard output. The script's own answer is no text for people.
+  const beforeAnswer = typeof stdout === 'string' ? stdout.replace(/^seen .*/ms, '') : '';
+  const said = lastWordsOf(`${beforeAnswer}\n${stderr.trim().split('\n').at(-1)}`);
+  if (SUDO_REFUSES.test(stderr)) {
     return new DeployError({
       code: 'E_SUDO',
       host: host.address,
       step: 'observe',
-      message: `sudo on ${host.address} does not let ${host.ssh.user} run commands without a password: ${said}.`,
-      hint: `Add a file to /etc/sudoers.d with \`${sudoersLine(host.ssh.user)}\`, or take \`sudo: true\` out of cluster.yaml.`,
+      message: `sudo on ${host.address} does not let ${host.ssh.user} run commands: ${said}.`,
+      hint: sudoHint(stderr, host.ssh.user),
     });
   }
   if (CSH.test(stderr)) {
@@ -370,7 +400,7 @@ function incompleteObservationError(host: CompiledHost, { stderr, exitCode }: Ob
     host: host.address,
     step: 'observe',
     message: `${host.address} did not answer as expected (exit ${exitCode ?? 'none'}${said === '' ? '' : `: ${said}`}).`,
-    hint: 'Log in there with the same user. Check that the shell starts, and that sh, coreutils, awk and util-linux are installed.',
+    hint: refusedCommandHint(`${beforeAnswer}\n${stderr}`, host, exitCode),
   });
 }
 
