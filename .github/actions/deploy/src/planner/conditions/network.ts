@@ -20,7 +20,7 @@ import { type Route, type RouteSource, routesFrom } from './routes.ts';
 
 /** Advice for an SSH server that forwards no ports: text without its last full stop. */
 export const ALLOW_FORWARDING_HINT =
-  'Set `AllowTcpForwarding local` and `DisableForwarding no` in its sshd_config, also in `Match` blocks, remove any PermitOpen that forbids it, and reload sshd. If the key has `restrict` or `no-port-forwarding` in authorized_keys, add `port-forwarding` after that';
+  'If the key has `restrict` or `no-port-forwarding` in authorized_keys, add `port-forwarding` after that. In sshd_config and its `Match` blocks, remove any PermitOpen that forbids it, set `AllowTcpForwarding local` and `DisableForwarding no`, and reload sshd';
 
 /** The far end of a connection. */
 export type RouteTarget = Pick<Route, 'toAddress' | 'port'>;
