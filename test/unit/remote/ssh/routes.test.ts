@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished,
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import type { SshTarget } from '#deploy/remote/ssh/login-failure.ts';
 import { SshAgent } from '../../../sandbox/ssh-agent.ts';
-import { describeWithSshd, freePort, Sshds } from './sshd.ts';
+import { describeWithSshd, freePort, Sshds, tcpServer } from './sshd.ts';
 
 /** The servers listen only on 127.0.0.1, so only a route of ~/.ssh/config leads anywhere from this address. */
 const HIDDEN = '127.0.95.1';
@@ -153,6 +153,15 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
 
   it('runs a ProxyCommand outside the repository', async () => {
     expect((await logIn('ProxyCommand pwd')).message).toContain(`: ${home}.`);
+  });
+
+  it('does not give a silent jump host the time that a person gets', async () => {
+    const { port, stop } = await tcpServer(() => undefined);
+    onTestFinished(stop);
+    await commandWith('');
+    const { JumpHostLogin } = await import('#deploy/remote/ssh/jump-host.ts');
+    const wait = { limitSeconds: 3600, signal: new AbortController().signal };
+    await expect(JumpHostLogin.open(`gate:${port}`, 1, wait)).rejects.toThrow('timed out');
   });
 
   it('gives up on a proxy that hangs', async () => {

@@ -66,7 +66,10 @@ export class JumpHostLogin {
       throw new ProxyFailure(message);
     });
     const socket = join(folder, 'socket');
+    const hasEarlierHop = /^proxy(jump|command) /m.test((await askOpenSsh(['-G', ...login])) ?? '');
     const options = [
+      // This limit would also run while an earlier hop asks the person.
+      ...(hasEarlierHop ? [] : [`ConnectTimeout=${Math.ceil(silenceSeconds)}`]),
       'ControlMaster=yes',
       'ControlPersist=no',
       'ClearAllForwardings=yes',
