@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { makeProblem } from '#deploy/base/error.ts';
+import { causeText } from '#deploy/diagnose/diagnosis.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { adviceForAbsentMachine } from '#deploy/planner/world/node-advice.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
@@ -45,7 +46,7 @@ describeWithSshd('a run whose SSH fails', () => {
     const ofRefusals = desired.hosts.map(host => adviceForAbsentMachine(host, readOnlyView(desired, state.world)));
     const own = state.diagnoses.filter(({ node }) => node === '127.0.96.1');
     expect(JSON.stringify([state.diagnoses, ofRefusals])).not.toMatch(/\bdown\b|replace|gone for good|coreutils/);
-    return own.map(({ code, seen, cause, todo }) => [code, seen, cause, todo].join(' ')).join();
+    return own.map(one => [one.code, causeText(one), one.todo].join(' ')).join();
   }
 
   const refusesWith = (words: string) => [`ForceCommand echo '${words}' >&2; exit 1`];
@@ -72,8 +73,8 @@ describeWithSshd('a run whose SSH fails', () => {
       /^D_LOGIN .*exit 1: This account is closed.*login shell/,
     ],
     [
-      'has an expired password',
-      refusesWith('WARNING: Your password has expired.'),
+      'has an expired password, for which sshd also ends forwarding',
+      [...refusesWith('WARNING: Your password has expired.'), 'DisableForwarding yes'],
       /^D_LOGIN .*Your password has expired.*chage/,
     ],
     ['cannot reach its own LDAP', refusesWith('ldap: Connection refused'), /^D_LOGIN .*ldap: Connection refused/],

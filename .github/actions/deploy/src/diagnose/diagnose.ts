@@ -412,7 +412,7 @@ function diagnoseMachine(
       UNREACHED.find(({ sign }) =>
         sign instanceof RegExp ? isOfNetwork && sign.test(seen) : sign === answer?.cause,
       ) ?? (isMachineSilent(answer) ? silentMachine(host, fleet) : UNUSABLE_LOGIN);
-    return { node, code, seen: seen.slice(0, 600), cause, ...asTodo(advice) };
+    return { node, code, seen: seen.slice(0, 300), cause, ...asTodo(advice) };
   }
   const examined = { host, machine: answer.value, fleet };
   for (const [code, condition] of HIDING) {

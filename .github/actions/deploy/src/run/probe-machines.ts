@@ -62,7 +62,8 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
 /** These codes stand for several causes each. The error of the login has seen which one it is. */
 function withHintOfLogin(found: Diagnosis, machines: ClusterMachines): Diagnosis {
   if (!['D_LOGIN', 'D_SUDO', 'D_BASTION'].includes(found.code)) return found;
-  return { ...found, todo: machines.unreached.get(found.node)?.problem.hint ?? found.todo };
+  const problem = machines.unreached.get(found.node)?.problem;
+  return problem === undefined ? found : { ...found, seen: problem.message, todo: problem.hint };
 }
 
 /**

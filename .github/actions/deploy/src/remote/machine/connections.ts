@@ -159,9 +159,10 @@ export class MachineConnections {
    * would wait in vain for the nodes that it starts there.
    */
   withNonForwardingAsUnknown(hosts: World['hosts']): World['hosts'] {
-    const deaf = [...this.#hostsWithoutForwarding].map(
-      address => [address, this.failed(address, sshForwardingDisabledError(address))] as const,
-    );
+    // Keep an earlier reason: sshd also forwards nothing for a user whose password has expired.
+    const deaf = [...this.#hostsWithoutForwarding]
+      .filter(address => hosts[address]?.known !== false)
+      .map(address => [address, this.failed(address, sshForwardingDisabledError(address))] as const);
     return { ...hosts, ...Object.fromEntries(deaf) };
   }
 

@@ -15,6 +15,9 @@ exec 3<&0
 (trap '' HUP TERM; read -r _ <&3; kill $$; rm -f "$0/socket"; rmdir "$0") >/dev/null 2>&1 &
 exec "$@" </dev/null 3<&-`;
 
+/** OpenSSH's words for reason 2 of a refused channel. */
+const OPENSSH_CONNECT_FAILED = /^connect failed/;
+
 const POLL_MS = 20;
 
 /** The path of a socket has room for about 100 bytes, and `ssh` reads some characters in it as tokens. */
@@ -114,7 +117,7 @@ export class JumpHostLogin {
       // while this request is still unanswered.
       if (reason === undefined || !/open refused by peer/.test(String(error))) throw error;
       if (reasons.size > 1) throw new ProxyFailure([...reasons].map(lastWordsOf).join(', or '));
-      throw reason.startsWith('connect failed') ? new OnwardFailure(reason) : new ProxyFailure(reason);
+      throw OPENSSH_CONNECT_FAILED.test(reason) ? new OnwardFailure(reason) : new ProxyFailure(reason);
     } finally {
       this.#master?.stderr.off('data', keep);
     }
