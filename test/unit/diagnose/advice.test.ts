@@ -36,7 +36,7 @@ function declared(keys: object = {}): ClusterJson {
 /** Returns the world as a run with this cluster.yaml sees it. */
 function observed({ reached }: Trouble, desired: ClusterJson, world: World): World {
   if (reached === undefined || desired.hosts.some(host => host.address === SICK && reached[0](host))) return world;
-  return { ...world, hosts: { ...world.hosts, [SICK]: unknownWithCause(reached[1], reached[1]) } };
+  return { ...world, hosts: { ...world.hosts, [SICK]: unknownWithCause(reached[1], reached[2] ?? reached[1]) } };
 }
 
 function afterManualWork(task: ManualTask, { node }: Trouble, world: World): World {

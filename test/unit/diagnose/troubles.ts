@@ -30,7 +30,7 @@ export interface Trouble {
   readonly sickness?: Sickness;
   readonly world?: (world: World) => World;
   /** The machine answers only if this is true of its entry. Until then, the run gets this error. */
-  readonly reached?: readonly [(host: CompiledHost) => boolean, string];
+  readonly reached?: readonly [when: (host: CompiledHost) => boolean, cause: string, words?: string];
   /** Keys of the sick host before the trouble. */
   readonly had?: Yaml;
   /** A deploy ends with a failure that names the next deed. */
@@ -419,7 +419,12 @@ export const TROUBLES: readonly Trouble[] = [
     { bastion: { host: '10.0.0.9' } },
   ),
   bySsh('D_LOGIN', [({ ssh }) => ssh.user === 'root', 'E_AUTH'], { user: 'admin' }, { user: 'root' }),
-  bySsh('D_SSH_REFUSED', [({ ssh }) => ssh.port === 2222, 'ECONNREFUSED'], { port: 22 }, { port: 2222 }),
+  bySsh(
+    'D_SSH_REFUSED',
+    [({ ssh }) => ssh.port === 2222, 'E_UNREACHABLE', 'ECONNREFUSED'],
+    { port: 22 },
+    { port: 2222 },
+  ),
   bySsh('D_SUDO', [({ ssh }) => !ssh.sudo, 'E_SUDO'], { user: 'root', sudo: true }, { user: 'root' }),
   bySsh('D_PERMISSION', [({ ssh }) => ssh.sudo, 'E_PERMISSION'], { user: 'admin' }, { user: 'admin', sudo: true }, 0),
   bySsh('D_HOST_KEY', [({ ssh }) => ssh.host_key === null, 'E_HOST_KEY_CHANGED'], { host_key: OLD_HOST_KEY }, {}, 0),
@@ -427,7 +432,7 @@ export const TROUBLES: readonly Trouble[] = [
     code: 'D_UNREACHABLE',
     what: 'a machine that is away',
     node: SICK,
-    reached: [() => false, 'connect ETIMEDOUT'],
+    reached: [() => false, 'E_UNREACHABLE', 'connect ETIMEDOUT'],
     way: 2,
     steps: [],
   },
