@@ -9,8 +9,8 @@ import { Sandbox } from '../sandbox/sandbox.ts';
 import { median, rounds } from './median.ts';
 import { bundleOfCommit } from './older-bundle.ts';
 
-/** The last release before `status` read the settings and the health of nodes. */
-const OLDER = { release: '0.3.0', commit: '3eeeb7ce', rounds: 15 };
+/** The last release before `status` asked `ssh -G` about each machine. */
+const OLDER = { release: '0.7.0', commit: 'd1710af5', rounds: 15 };
 /** The last release in which a machine tried its connections to only five others. */
 const BEFORE_ALL_PAIRS = { release: '0.6.0', commit: 'dd31bc2a', rounds: 3 };
 
