@@ -164,7 +164,11 @@ function missingKey(place: ErrorPlace, key: string): ClusterYamlFinding {
   const [first] = schemaKeyAt(childKeyPath(place.keyPath, key))?.examples ?? [];
   const value = first === undefined ? '…' : flow(first);
   const dash = place.keyPath === 'hosts[]' ? ', or delete the dash if this belongs to the entry above' : '';
-  const hint = `Add \`${key}: ${value}\`${dash}.`;
+  // The example's address is not one of this file's hosts, so the next compile would refuse it.
+  const hint =
+    key === 'master_host'
+      ? 'Add `master_host`, with the address of a follower in `hosts`. That FE bootstraps the cluster.'
+      : `Add \`${key}: ${value}\`${dash}.`;
   return finding('E_MISSING_KEY', place, `${capitalize(place.displayName)} lacks \`${key}\`.`, hint);
 }
 
