@@ -7,7 +7,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'compiler/back/since-release',
   'features/install/{migrate,update,update-plan}',
   // They need programs that `.ci/run` installs, such as fish, OpenSSH, Java or Prometheus.
-  'base/quote',
+  'base/{pasted-commands,quote}',
   'cli/{github-commands,trust,user-keys}',
   'compiler/back/{backup-rules,compose-config,promtool,proxy,tools}',
   'compiler/front/java-options',

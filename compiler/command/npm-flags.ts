@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Command, Option } from 'commander';
-import { npmScriptCall } from '../diagnostics/command-text.ts';
+import { localCommand, npmScriptCall } from '../diagnostics/command-text.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 
 /**
@@ -134,10 +134,15 @@ function unclearFlags(
   const [only] = unclear;
   const certain = unclear.length === 1 && stray.length > 0 && command.registeredArguments.length === 0;
   const flags = certain
-    ? [only?.long ?? '', quoted(stray.join(only?.long === '--hosts' ? ',' : ' '))]
+    ? [only?.long ?? '', localCommand(stray.join(only?.long === '--hosts' ? ',' : ' '))]
     : unclear.map(option => option.flags);
   const files = command.registeredArguments.map(argument => `<${argument.name()}>`);
-  const line = commandIn(command, env, [...files, ...kept.map(quoted), ...flags, ...behind.map(quoted)]);
+  const line = commandIn(command, env, [
+    ...files,
+    ...kept.map(word => localCommand(word)),
+    ...flags,
+    ...behind.map(word => localCommand(word)),
+  ]);
   const names = unclear.map(option => option.long).join(' and ');
   return `error: npm ${env['npm_config_npm_version'] ?? ''} kept ${names} for itself. Nothing was done. Write two dashes first:\n\n  ${line}`;
 }
@@ -152,8 +157,6 @@ function commandIn(command: Command, env: Env, words: readonly string[]): string
   const verb = script === command.name() || command.parent === null ? [] : [command.name()];
   return npmScriptCall(script, [...verb, ...words].join(' '));
 }
-
-const quoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
 
 /**
  * Asks npm for its configuration. If npm does not answer, all `npm_config_` variables count as configuration, and none

@@ -108,9 +108,9 @@ export function command(
   options?: Readonly<Record<string, string>>,
 ): RemedyPhrase {
   const flags = Object.entries({ hosts: place.host, service: place.service, ...options }).flatMap(([name, value]) =>
-    value === undefined ? [] : name === '' ? value : `--${name} ${value}`.trimEnd(),
+    value === undefined ? [] : [name && `--${name}`, value].filter(Boolean),
   );
-  return worded({ run, ...place, ...(options && { options }) }, quoteCommand([run, ...flags].join(' ')));
+  return worded({ run, ...place, ...(options && { options }) }, quoteCommand(run, ...flags));
 }
 
 /** A line of cluster.yaml, such as `allow_outage: true`. */

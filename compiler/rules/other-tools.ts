@@ -1,4 +1,4 @@
-import { quoteCommand } from '../diagnostics/command-text.ts';
+import { localCommand, quoteCommand } from '../diagnostics/command-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { childNode, type YamlNode } from '../source/node.ts';
 
@@ -15,10 +15,10 @@ interface OtherTool {
  * the other tool still has a copy.
  */
 const importFromClusterHint = (file: string): string =>
-  `If that cluster runs, ${quoteCommand(`import --from ADDRESS --out ${file} --force`)} with the address of an FE describes it.`;
+  `If that cluster runs, ${quoteCommand('import --from ADDRESS --out', file, '--force')} with the address of an FE describes it.`;
 
 const importFromFileHint = (file: string): string =>
-  `Run \`mv ${file} old.yaml\`, then ${quoteCommand(`import old.yaml --out ${file}`)}. If that cluster runs, \`--from ADDRESS\` of an FE in place of old.yaml finds more.`;
+  `Run \`${localCommand('mv', file, 'old.yaml')}\`, then ${quoteCommand('import old.yaml --out', file)}. If that cluster runs, \`--from ADDRESS\` of an FE in place of old.yaml finds more.`;
 
 const has = (node: YamlNode | undefined, ...keys: readonly string[]): boolean =>
   keys.some(key => childNode(node, key) !== undefined);
@@ -35,7 +35,7 @@ const tools: readonly OtherTool[] = [
       has(root, 'apiVersion') || has(root, 'starRocksFeSpec', 'starRocksBeSpec', 'starrocksFESpec'),
     name: 'a Kubernetes manifest',
     hint: file =>
-      `This program runs StarRocks on machines, without Kubernetes. To begin with the settings of that cluster, run ${quoteCommand(`import --from ADDRESS --no-ssh --out ${file} --force`)} with the address of an FE.`,
+      `This program runs StarRocks on machines, without Kubernetes. To begin with the settings of that cluster, run ${quoteCommand('import --from ADDRESS --no-ssh --out', file, '--force')} with the address of an FE.`,
   },
   {
     recognisesFile: root => has(root, 'services') && !has(root, 'cluster', 'hosts'),

@@ -70,8 +70,8 @@ backup:
       repository('own', installed),
       repository('npm', { ...installed, npm_lifecycle_event: 'repair' }),
     ];
-    expect(own.said).toContain('\n  starrocks-ha deploy ');
-    expect(npm.said).toContain('\n  npm run deploy ');
+    expect(own.said).toContain('\n  starrocks-ha deploy\n');
+    expect(npm.said).toContain('\n  npm run deploy\n');
     expect(own.files.get('/generated/monitoring/alerts.yml')).toContain('`npm run repair -- diagnose`');
     expect([...own.files.keys()]).toEqual(expect.arrayContaining([...npm.files.keys(), '/.github/CODEOWNERS']));
     expect([...own.files].filter(([path, text]) => npm.files.get(path) !== text).map(([path]) => path)).toEqual([]);

@@ -8,6 +8,7 @@ import { deployKeyCommand, RUNNER_ADVICE, SET_RUNNER_LINE, secretCommand } from 
 import { judgeHostedRunners } from '../cli/github-setup/runner-checks.ts';
 import { checkPassedSecrets } from '../cli/github-setup/secret-checks.ts';
 import { untrustedHostNames } from '../diagnose/host-keys.ts';
+import { fixOfMend, type MachineCheck } from '../diagnose/machine-checks.ts';
 import type { TextsByPath } from '../features/install/release.ts';
 import { gitHubSecretsOf, PASSWORD_SECRET } from '../features/install/workflow-secrets.ts';
 import { type GitHub, GitHubError } from '../remote/github/client.ts';
@@ -70,6 +71,7 @@ export interface SetupFacts {
 
 export interface SetupStep {
   readonly instruction: string;
+  /** '' if no command does it. */
   readonly command: string;
 }
 
@@ -97,27 +99,31 @@ export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Prom
   };
   const machines = {
     instruction: 'Write your machines into cluster.yaml, trust their host keys, and commit the result.',
-    command: `${spellCommand('compile')} && ${spellCommand(`trust${facts.clusterFolder && ` --cluster-name ${facts.clusterFolder}`}`)}`,
+    command: `${spellCommand('compile')} && ${facts.clusterFolder === '' ? spellCommand('trust') : spellCommand('trust --cluster-name', facts.clusterFolder)}`,
   };
   return [
     ...(isTrusted ? [] : [machines]),
-    ...settings.map(({ check, level, seen, mend }) => ({
-      instruction:
-        level === 'unknown'
-          ? `Set up the ${check}, unless you have: this job cannot read its settings.`
-          : `The ${check} ${seen}.`,
-      command: mend,
-    })),
+    ...settings.map(stepOfSetting),
     ...(facts.isSelfHosted || reach === 'ok' ? [] : [runner]),
     ...secrets.map(name => ({
       instruction: `The cluster needs the secret ${name}.`,
       command: secretCommand(name, secretsIn),
     })),
     {
-      instruction: 'Create an SSH key for deploys alone, authorize it on the machines, and store it.',
+      instruction:
+        'Create an SSH key for deploys alone, authorize it on each machine and bastion, and store it. Then delete your copy.',
       command: deployKeyCommand(secretsIn, isTrusted ? cluster : null),
     },
   ];
+}
+
+function stepOfSetting({ check, level, seen, mend }: MachineCheck): SetupStep {
+  const { todo, command } = fixOfMend(mend);
+  const state =
+    level === 'unknown'
+      ? `Set up the ${check}, unless you have: this job cannot read its settings.`
+      : `The ${check} ${seen}.`;
+  return { instruction: `${state} ${todo}`.trimEnd(), command };
 }
 
 /** @param file the cluster file */
@@ -135,6 +141,6 @@ export const notSetUpSummary = (file: string, steps: readonly SetupStep[]): stri
 /** A code block belongs to its item only if it is indented as far as the item's text, which is further from "10." on. */
 const listItemOf = ({ instruction, command }: SetupStep, marker: string): string[] => [
   `${marker}${escapeMarkdown(instruction)}`,
-  ...codeFence([command], 'sh').map(line => line && `${' '.repeat(marker.length)}${line}`),
+  ...(command === '' ? [] : codeFence([command], 'sh')).map(line => line && `${' '.repeat(marker.length)}${line}`),
   '',
 ];

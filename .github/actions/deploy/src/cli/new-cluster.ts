@@ -4,12 +4,11 @@ import { userInfo } from 'node:os';
 import { basename, resolve } from 'node:path';
 import { $ } from 'zx/core';
 import { looksLikeMistypedAddress, MISTYPED_ADDRESS_HINT, shortIpv6 } from '#compiler/contract/address.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { localCommand, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../base/error.ts';
 import { splitMachineList } from '../base/input-kinds.ts';
-import { shellWord } from '../base/shell-text.ts';
 import { splitList } from '../base/split-list.ts';
 import type { NewClusterSettings } from '../features/install/owner-files.ts';
 import {
@@ -97,7 +96,7 @@ export const optionsForAnswers = ({ name, hosts, version, ssh, deploy_dir }: New
     'ssh-port': ssh?.port,
     data: deploy_dir ?? DEFAULT_DATA_FOLDER,
   })
-    .flatMap(([option, value]) => (value === undefined ? [] : `--${option} ${shellWord(String(value))}`))
+    .flatMap(([option, value]) => (value === undefined ? [] : localCommand(`--${option}`, String(value))))
     .join(' ');
 
 /**

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { basename, delimiter, dirname, resolve } from 'node:path';
-import { shellWord } from '../base/shell-text.ts';
+import { type ShellFamily, shellLine } from '#compiler/diagnostics/shell-words.ts';
 
 /** How this process was started. */
 export interface ProgramCall {
@@ -19,17 +19,23 @@ export const callOfThisProcess = (): ProgramCall => ({
   isInRepository: ['.', '../..'].some(top => existsSync(`${top}/.github/actions/deploy/action.yml`)),
 });
 
+/** Windows sets `OS`. Its Git Bash and Cygwin also set `SHELL`, which PowerShell and cmd do not. */
+export const shellOfCall = ({ env }: Pick<ProgramCall, 'env'>): ShellFamily =>
+  env['OS'] === 'Windows_NT' && env['SHELL'] === undefined ? 'windows' : 'unix';
+
 /** Returns the shell words with which this person starts the program again; null if these are the npm scripts. */
 export function wordsThatStartProgram({ file, command, env, isInRepository }: ProgramCall): string | null {
   const script = env['npm_lifecycle_event'] || undefined;
   if (env['GITHUB_ACTIONS'] === 'true' || (script !== undefined && script !== 'npx')) return null;
   const name = basename(file);
+  const shell = shellOfCall({ env });
   // The npm scripts start these two files. So does the wrapper that pnpm, or npm on Windows, installs in place of a link.
   if (name === 'index.cjs' || name === 'main.ts')
     return script === undefined && /node_modules.starrocks-ha\b/.test(file) ? 'starrocks-ha' : null;
   // npx leaves no command on the PATH, and `npx starrocks-ha` would download a stranger's package of that name.
-  if (script === 'npx') return isInRepository || command === 'init' || command === 'migrate' ? null : shellWord(file);
-  if (name.endsWith('.cjs')) return `node ${shellWord(file)}`;
+  if (script === 'npx')
+    return isInRepository || command === 'init' || command === 'migrate' ? null : shellLine([file], shell);
+  if (name.endsWith('.cjs')) return shellLine(['node', file], shell);
   const isOnPath = env['PATH']?.split(delimiter).some(folder => resolve(folder) === dirname(file));
-  return shellWord(isOnPath === true ? name : file);
+  return shellLine([isOnPath === true ? name : file], shell);
 }

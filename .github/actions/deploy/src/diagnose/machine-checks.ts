@@ -31,7 +31,7 @@ export interface MachineCheck {
   readonly check: string;
   readonly level: CheckLevel;
   readonly seen: string;
-  /** A shell command that fixes the problem, followed by advice as a `#` comment; '' if there is nothing to fix. */
+  /** As `--json` has it: a command that fixes the problem, then advice as a `#` comment; '' if there is nothing to fix. */
   readonly mend: string;
 }
 
@@ -58,8 +58,14 @@ export const probesForMachineChecks = (host: CompiledHost, fleet: Fleet): ProbeQ
   ...routeQuestions([...routesFrom(fleet, host, 'nodes'), ...targetsOfProxiesAndMonitoring(fleet, host)]),
 ];
 
-const shellText = ({ todo, command }: ConditionFix): string =>
+export const mendOfFix = ({ todo, command }: ConditionFix): string =>
   [command, todo && `# ${todo}`].filter(Boolean).join('   ');
+
+/** A screen shows the two parts on lines of their own, because zsh and cmd take a pasted comment for arguments. */
+export function fixOfMend(mend: string): ConditionFix {
+  const [command = '', ...advice] = mend.split(/^# | {3}# /);
+  return { command, todo: advice.join(' ') };
+}
 
 /** Checks one machine against every requirement in `MACHINE_CONDITIONS`, in a fixed order. */
 export function evaluateAllMachineConditions(examined: MachineCheckInput): ConditionResult[] {
@@ -77,7 +83,7 @@ export const toMachineCheck = (host: string, one: ConditionResult): MachineCheck
   check: one.name,
   level: one.level,
   seen: one.says || one.level,
-  mend: shellText(one),
+  mend: mendOfFix(one),
 });
 
 /** Runs all checks for one machine. */

@@ -1,7 +1,7 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
-import type { MachineCheck } from '../diagnose/machine-checks.ts';
+import { fixOfMend, type MachineCheck } from '../diagnose/machine-checks.ts';
 import {
   type CheckLevel,
   type ConditionResult,
@@ -72,8 +72,7 @@ export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
     const head = checkLine(one.level, hosts, resultSentence);
     const { changes = [], mend } = one;
     if (mend === '') return [head];
-    if (changes.some(({ kind }) => kind !== 'setting') || changes.length === 0)
-      return [head, `          ${escapeControlCharacters(mend)}`];
+    if (changes.some(({ kind }) => kind !== 'setting') || changes.length === 0) return [head, ...fixLines(mend)];
     settings.set(hosts.join(', '), [...(settings.get(hosts.join(', ')) ?? []), ...changes]);
     return [head];
   });
@@ -82,6 +81,11 @@ export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
     ...shellCommandOfChanges(changes).split('\n').map(escapeControlCharacters),
   ]);
   return [...found, ...blocks];
+}
+
+function fixLines(mend: string): string[] {
+  const { todo, command } = fixOfMend(mend);
+  return [todo, command].filter(Boolean).map(line => `          ${escapeControlCharacters(line)}`);
 }
 
 /** Replaces the address by "the machine", so that one sentence fits several machines. */
@@ -133,13 +137,16 @@ export function renderDoctorSummary(all: readonly DoctorCheck[], next: readonly 
 }
 
 /** Turns a check into a note. Includes the repair command only for a failed check that `--fix` cannot repair. */
-const checkNote = ({ firstCheck: one, hosts, resultSentence }: CheckGroup): Note =>
-  newNote({
+function checkNote({ firstCheck: one, hosts, resultSentence }: CheckGroup): Note {
+  const { todo, command } = fixOfMend(one.level === 'fail' && one.changes === undefined ? one.mend : '');
+  return newNote({
     severity: one.level === 'fail' ? 'error' : 'warning',
     places: one.host === HERE ? [] : hosts,
     message: resultSentence,
-    command: one.level === 'fail' && one.changes === undefined ? one.mend : '',
+    hint: todo,
+    command,
   });
+}
 
 /** A condition that a machine does not meet, and that `doctor --fix` can fix. */
 export interface AutoFixableCheck {

@@ -1,5 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import type { Plan } from '../planner/plan/plan.ts';
 import { overdueLoadNotes } from '../planner/verify/transaction-advice.ts';
 import { buildView, type ClusterView, initialRunProgress, type RunRequest } from '../planner/world/cluster-view.ts';
@@ -115,10 +116,13 @@ function oldDataNotes(desired: ClusterJson, records: readonly StepRecord[]): str
 }
 
 /** Returns the paths, or patterns for the shell, under which an operation leaves data that nobody uses any more. */
+/** Returns shell patterns. */
 function foldersLeftBehind({ hosts }: ClusterJson, { action }: Step, operation: MachineOperation): readonly string[] {
-  if (operation.kind === 'leaveData') return operation.copies.map(({ old_folder_renamed_to }) => old_folder_renamed_to);
-  if (operation.kind === 'asideStorage') return operation.folders.map(folder => `${folder}/starrocks-ha-moved.aside-*`);
+  if (operation.kind === 'leaveData')
+    return operation.copies.map(({ old_folder_renamed_to }) => shellLine([old_folder_renamed_to]));
+  if (operation.kind === 'asideStorage')
+    return operation.folders.map(folder => `${shellLine([folder])}/starrocks-ha-moved.aside-*`);
   if (operation.kind !== 'asideMetadata' || action !== 'rejoin') return [];
   const here = hosts.filter(({ address }) => address === operation.host);
-  return here.map(host => `${feFolderOnHost(host, 'meta')}.aside-*-${operation.reason}`);
+  return here.map(host => `${shellLine([feFolderOnHost(host, 'meta')])}.aside-*-${operation.reason}`);
 }

@@ -1,13 +1,13 @@
 import { dirname, resolve } from 'node:path';
 import { enclosingClusterFolder, repositoryRootOf } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { localCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
-import { type MachineCheck, toMachineCheck } from '../../diagnose/machine-checks.ts';
+import { type MachineCheck, mendOfFix, toMachineCheck } from '../../diagnose/machine-checks.ts';
 import { outdatedWorkflows } from '../../features/install/outdated-workflows.ts';
 import { gitHubSecretsOf, readOurWorkflows } from '../../features/install/workflow-secrets.ts';
 import type { CheckLevel } from '../../planner/conditions/condition.ts';
@@ -132,7 +132,7 @@ function fixable(seen: MachineCheckResults): string[] {
   if (lacking.length === 0) return [];
   const count = new Set(lacking.map(({ result }) => result.name)).size;
   const where = plural(hostsToPrepare(lacking).length, 'machine');
-  return [`${spellCommand('doctor --fix')}   # prepares ${where}: ${plural(count, 'change')}, after one question`];
+  return [`To prepare ${where} (${plural(count, 'change')}, asks first): ${spellCommand('doctor --fix')}`];
 }
 
 /** Examines the machines, and with `--fix` prepares them. */
@@ -206,9 +206,9 @@ async function gitHubSummary(options: DoctorOptions) {
   const isThere = (await origin(options)).repository !== null;
   const more = spellCommand('doctor --github');
   if (missing > 0)
-    return { found, line: [`${more}   # ${plural(missing, 'setting is', 'settings are')} missing on GitHub`] };
+    return { found, line: [`${plural(missing, 'setting is', 'settings are')} missing on GitHub: ${more}`] };
   const isUnknown = found.some(({ level }) => level === 'unknown');
-  return { found, line: isThere && isUnknown ? [`${more}   # the settings that the workflows need`] : [] };
+  return { found, line: isThere && isUnknown ? [`For the settings that the workflows need: ${more}`] : [] };
 }
 
 /** Returns the name of the GitHub environment that the workflows use for this cluster. */
@@ -282,7 +282,7 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
         `password of ${cluster.user ?? ROOT_USER}`,
         there ? 'ok' : 'fail',
         `${variable} is ${there ? '' : 'not '}set`,
-        `export ${variable}=…   # in the workflow: the secret STARROCKS_PASSWORD`,
+        mendOfFix({ todo: 'A workflow reads the secret STARROCKS_PASSWORD.', command: `export ${variable}=…` }),
       ),
     );
   } else
@@ -330,6 +330,6 @@ async function checkCommitted({ cluster, generated, knownHosts }: TerminalOption
     'all is committed',
     open === 0 ? 'ok' : 'warn',
     open === 0 ? 'yes' : `${open} files are not`,
-    `git add ${cluster} ${generated} ${knownHosts} && git commit`,
+    `${localCommand('git', 'add', cluster, generated, knownHosts)} && git commit`,
   );
 }

@@ -10,7 +10,7 @@ import {
 } from '#compiler/command/find-clusters.ts';
 import { writeMessage } from '#compiler/command/fold-lines.ts';
 import { compile } from '#compiler/compile.ts';
-import { quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { localCommand, quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
@@ -18,7 +18,6 @@ import { decodeText } from '#compiler/source/decode.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
-import { shellWord } from '../../base/shell-text.ts';
 import {
   type NewClusterSettings,
   newClusterYaml,
@@ -210,12 +209,12 @@ async function warnBelowTop(folder: string): Promise<void> {
 
 const nextSteps = (folder: string): string =>
   `
-Next:
-${resolve(folder) === process.cwd() ? '' : `  cd ${shellWord(folder)}\n`}  ${spellCommand('deploy')}   # asks before each change`;
+Next (the deploy asks before each change):
+${resolve(folder) === process.cwd() ? '' : `  ${localCommand('cd', folder)}\n`}  ${spellCommand('deploy')}`;
 
-const ADOPT_INSTEAD = `Or, if the cluster already runs:
+const ADOPT_INSTEAD = `Or, if the cluster already runs, take over its containers without a restart:
   ${spellCommand('compile')} && ${spellCommand('trust')}
-  ${spellCommand('adopt')}   # takes over its containers without a restart`;
+  ${spellCommand('adopt')}`;
 
 interface InitOptions extends NewClusterOptions {
   /** Name of a cluster to add to an existing repository. */
@@ -255,8 +254,8 @@ async function writeClusterFile(
   if (!(await confirmFileWrites(options, 'Write this file?', 'yes'))) return 1;
   writeFileAtomically(place.clusterYamlPath, text);
   if (hostKeys.length > 0) await addHostKeys(join(top, KNOWN_HOSTS_FILE), hostKeys);
-  process.stdout.write(`Next:
-  ${spellCommand(`deploy --cluster ${place.name}`)}   # asks before each change
+  process.stdout.write(`Next (the deploy asks before each change):
+  ${spellCommand('deploy --cluster', place.name)}
 `);
   return 0;
 }

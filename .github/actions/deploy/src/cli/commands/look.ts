@@ -2,6 +2,7 @@ import { Option } from 'commander';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { capitalize, plural } from '#compiler/diagnostics/message-text.ts';
+import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
 import { assessCluster, type ClusterAssessment, renderClusterAssessment } from '../../features/look/assessment.ts';
 import { inventoryMachines } from '../../remote/machine/inventory.ts';
@@ -124,11 +125,11 @@ export function noFeOnHostMessage(
   const first = nodes
     .flatMap(({ env }) => [env['MASTER_FE_HOST'], env['FE_HOST']])
     .find(one => one !== undefined && one !== host);
-  const names = nodes.flatMap(({ container }) => container?.name ?? []).join(' ');
+  const names = shellLine(nodes.flatMap(({ container }) => container?.name ?? []));
   const stop = names === '' ? 'stop them there' : `run \`docker rm -f ${names}\` there`;
   return {
     message: `${capitalize(kinds)} ${nodes.length === 1 ? 'runs' : 'run'} on ${host}, but no FE answers there.`,
-    hint: `Look at the cluster from another FE: ${quoteCommand(`look ${first ?? 'ADDRESS'}`)}. If ${host} is not on that page, it has left the cluster: ${stop}.`,
+    hint: `Look at the cluster from another FE: ${quoteCommand('look', first ?? 'ADDRESS')}. If ${host} is not on that page, it has left the cluster: ${stop}.`,
   };
 }
 

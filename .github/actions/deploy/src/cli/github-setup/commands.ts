@@ -1,9 +1,11 @@
 /** The commands that set up GitHub. Arguments are quoted, so that no shell expands brackets or braces. */
+
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { shellQuote } from '../../base/shell-text.ts';
+import { mendOfFix } from '../../diagnose/machine-checks.ts';
 import { approvalEnvironmentOf } from '../../remote/github/environments.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
 import { OPERATORS_FILE } from '../../remote/repository/operators.ts';
@@ -18,7 +20,12 @@ export const environmentCommand = (environment: string): string =>
 export const reviewersCommand = (environment: string): string =>
   `${ghApiCommand('PUT', `environments/${approvalEnvironmentOf(environment)}`)} -F 'reviewers[][type]=User' -F "reviewers[][id]=$(gh api user --jq .id)"`;
 
-export const ADD_OPERATOR_LINE = `gh api user --jq .login >> ${OPERATORS_FILE} && ${spellCommand('compile')}   # commit it to main, with CODEOWNERS`;
+const ADD_OPERATOR_LINE = `gh api user --jq .login >> ${OPERATORS_FILE} && ${spellCommand('compile')}`;
+
+export const ADD_OPERATOR_MEND = mendOfFix({
+  todo: 'Run this, and commit the list and CODEOWNERS to main.',
+  command: ADD_OPERATOR_LINE,
+});
 
 /** https://docs.github.com/en/rest/branches/branches#rename-a-branch */
 export const renameToMainCommand = (branch: string): string =>
@@ -79,8 +86,12 @@ export const RUNNERS_PAGE = '.github/actions/deploy/docs/runners.md';
 
 export const RUNNER_ADVICE = `Run two runners as services, with the recipe in ${RUNNERS_PAGE}. It starts a fresh container for each job, and needs a token that administers the repository. Permanent runners need no such token, but any branch can leave something on them that reads the SSH key`;
 
-export const SET_PULL_REQUEST_RUNNER_LINE =
-  'gh variable set STARROCKS_PULL_REQUEST_RUNNER --body LABEL   # of a runner that cannot reach the machines';
+const SET_PULL_REQUEST_RUNNER_LINE = 'gh variable set STARROCKS_PULL_REQUEST_RUNNER --body LABEL';
+
+export const SET_PULL_REQUEST_RUNNER_MEND = mendOfFix({
+  todo: 'Name a runner that cannot reach the machines.',
+  command: SET_PULL_REQUEST_RUNNER_LINE,
+});
 
 /** @param environment null if the plan has none */
 export const secretCommand = (name: string, environment: string | null): string =>
@@ -96,9 +107,9 @@ export function deployKeyCommand(environment: string | null, cluster: ClusterJso
   const key = `~/.ssh/${name}`;
   const copy = `ssh-copy-id -f -i ${key}.pub`;
   return [
-    `{ test -f ${key} || ssh-keygen -q -t ed25519 -N '' -C ${name} -f ${key}; }`,
+    `test -f ${key} || ssh-keygen -q -t ed25519 -N '' -C ${name} -f ${key}`,
     ...(cluster === null ? [`${copy} USER@MACHINE`] : copyCommands(copy, cluster)),
-    `${secretCommand('SSH_PRIVATE_KEY', environment)} < ${key}${cluster === null ? '   # ssh-copy-id: for each machine and bastion' : ''}`,
+    `${secretCommand('SSH_PRIVATE_KEY', environment)} < ${key}`,
   ].join(' && ');
 }
 
@@ -126,6 +137,7 @@ function copyCommands(copy: string, { hosts }: ClusterJson): string[] {
  */
 export const gitHubSetupSteps = (environment: string, secrets: readonly string[]): string[] => [
   'On GitHub, once, in this order (with gh, in a clone):',
+  'List yourself as an operator, and commit the result to main:',
   `  ${ADD_OPERATOR_LINE}`,
   'Except in a private repository on Free:',
   `  ${environmentCommand(environment)}`,
@@ -138,9 +150,10 @@ export const gitHubSetupSteps = (environment: string, secrets: readonly string[]
   'For private addresses without a bastion, and on Enterprise Server:',
   ...wrapText(`${RUNNER_ADVICE}.`, 0),
   `  ${SET_RUNNER_LINE}`,
-  'On Enterprise Server:',
+  'On Enterprise Server, with a runner that cannot reach the machines:',
   `  ${SET_PULL_REQUEST_RUNNER_LINE}`,
   'The secrets. In a private repository on Free, leave out --env and its value:',
   ...secrets.map(name => `  ${secretCommand(name, environment)}`),
+  'The key. Repeat ssh-copy-id for each machine and bastion, then delete your copy:',
   `  ${deployKeyCommand(environment, null)}`,
 ];

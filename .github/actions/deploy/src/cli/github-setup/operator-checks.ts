@@ -1,8 +1,10 @@
 /** Who the operators are, and whether the privileged files need their review. */
+
 import { posix } from 'node:path';
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { nullOnDeployError } from '../../base/error.ts';
 import type { MachineCheck } from '../../diagnose/machine-checks.ts';
+import { mendOfFix } from '../../diagnose/machine-checks.ts';
 import type { GitHub } from '../../remote/github/client.ts';
 import { isAdministrator } from '../../remote/github/repository-features.ts';
 import {
@@ -22,7 +24,7 @@ import {
 } from '../../remote/repository/operators.ts';
 import { CODE_OWNERS_FILES } from '../../remote/repository/privileged-files.ts';
 import { HERE } from '../../report/doctor-report.ts';
-import { ADD_OPERATOR_LINE } from './commands.ts';
+import { ADD_OPERATOR_MEND } from './commands.ts';
 import { checkSetting, type SettingVerdict } from './setting-check.ts';
 
 const LIST = `file ${OPERATORS_FILE}`;
@@ -45,7 +47,7 @@ async function fetchOperators(github: GitHub): Promise<Operators | null> {
 
 /** @param ifMissing `fail` if nothing else limits who can change the cluster */
 export const checkOperatorsOnMain = (github: GitHub, ifMissing: 'warn' | 'fail'): Promise<MachineCheck> =>
-  checkSetting(LIST, ADD_OPERATOR_LINE, async () => {
+  checkSetting(LIST, ADD_OPERATOR_MEND, async () => {
     const operators = await fetchOperators(github);
     if (operators !== null) return judgeList(operators);
     const danger = ifMissing === 'fail' ? 'everybody with write access can change the cluster, and ' : '';
@@ -77,9 +79,14 @@ export async function checkCodeOwnersOnMain(github: GitHub): Promise<MachineChec
 
 async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<SettingVerdict> {
   const [first, ...others] = humanOperators(operators);
-  if (first === undefined) return ['warn', 'can name nobody, because all operators are bots', ADD_OPERATOR_LINE];
+  if (first === undefined) return ['warn', 'can name nobody, because all operators are bots', ADD_OPERATOR_MEND];
   const gap = codeOwnersGap(operators, await fetchCodeOwners(github));
-  if (gap !== null) return ['warn', codeOwnersGapClause(gap), `${codeOwnersFixCommand(gap)}   # commit it to main`];
+  if (gap !== null)
+    return [
+      'warn',
+      codeOwnersGapClause(gap),
+      mendOfFix({ todo: 'Run this, and commit the result to main.', command: codeOwnersFixCommand(gap) }),
+    ];
   const { errors = [] } = (await github.find<CodeOwnersErrors>('codeowners/errors?ref=main')) ?? {};
   const [error] = errors;
   if (error !== undefined)
@@ -114,7 +121,7 @@ export function checkOperatorsInCheckout(top: string): MachineCheck[] {
   const [operators, gap] = [readOperators(top), readCodeOwnersGap(top)];
   const found: MachineCheck[] = [];
   if (operators !== null) {
-    const [level, seen, mend = ADD_OPERATOR_LINE] = judgeList(operators);
+    const [level, seen, mend = ADD_OPERATOR_MEND] = judgeList(operators);
     // A deploy from a terminal does not need the list, so nothing here fails.
     if (level !== 'ok') found.push({ host: HERE, check: LIST, level: 'warn', seen, mend });
   }

@@ -5,7 +5,7 @@ import { nullOnDeployError } from '../../base/error.ts';
 import type { MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { GitHub } from '../../remote/github/client.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
-import { RUNNER_ADVICE, RUNNERS_PAGE, SET_PULL_REQUEST_RUNNER_LINE, SET_RUNNER_LINE } from './commands.ts';
+import { RUNNER_ADVICE, RUNNERS_PAGE, SET_PULL_REQUEST_RUNNER_MEND, SET_RUNNER_LINE } from './commands.ts';
 import { checkSetting, type SettingVerdict } from './setting-check.ts';
 
 const PRIVATE_NETWORKS = ['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', 'fc00::/7'];
@@ -39,7 +39,7 @@ export async function checkGitHubRunners(
       const [level, seen] = features.hasHostedRunners ? judgeHostedRunners(cluster) : noneHosted;
       return [level, level === 'ok' ? seen : `${seen}. ${RUNNER_ADVICE}`];
     }),
-    checkSetting('variable STARROCKS_PULL_REQUEST_RUNNER', SET_PULL_REQUEST_RUNNER_LINE, async () => {
+    checkSetting('variable STARROCKS_PULL_REQUEST_RUNNER', SET_PULL_REQUEST_RUNNER_MEND, async () => {
       const own = await fetchVariable(github, features, 'STARROCKS_PULL_REQUEST_RUNNER');
       if (own === null) return features.hasHostedRunners ? ['ok', 'is not needed'] : noneHosted;
       const isShared = label !== null && (own === label || [own, label].includes('self-hosted'));

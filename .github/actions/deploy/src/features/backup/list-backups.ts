@@ -1,4 +1,4 @@
-import { quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { localCommand, quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
@@ -63,10 +63,14 @@ export function backupContentsText(backups: readonly Backup[], from: string): st
       ? [`  and ${plural(databases.length - MAX_LISTED_DATABASES, 'more database')}`]
       : []),
     '',
-    escapeControlCharacters(`To restore a table:     ${spellCommand(`restore ${database}.${tables[0] ?? 'orders'}`)}`),
-    escapeControlCharacters(`A database:             ${spellCommand(`restore ${database}`)}`),
+    escapeControlCharacters(
+      `To restore a table:     ${spellCommand('restore', `${database}.${tables[0] ?? 'orders'}`)}`,
+    ),
+    escapeControlCharacters(`A database:             ${spellCommand('restore', database)}`),
     `Everything, on an empty cluster:  ${spellCommand('restore all')}`,
-    ...(from === '' ? [] : [escapeControlCharacters(`Each with:  --from ${from.includes('/') ? from : chosen.name}`)]),
+    ...(from === ''
+      ? []
+      : [escapeControlCharacters(`Each with:  ${localCommand('--from', from.includes('/') ? from : chosen.name)}`)]),
   ].join('\n');
 }
 

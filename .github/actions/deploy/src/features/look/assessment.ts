@@ -1,6 +1,7 @@
 import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
+import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import { compareReleases, RELEASE_SERIES, seriesOf, UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import { leaderRow } from '../../planner/world/member-rows.ts';
@@ -179,19 +180,19 @@ function containerMigrationSteps({ answering_fe, frontends }: ClusterSurvey, mac
   const leader = leaderRow(frontends)?.host;
   const last = plain.toSorted((a, b) => Number(a.address === leader) - Number(b.address === leader));
   return [
-    `Write its cluster.yaml with ${quoteCommand(`import --from ${answering_fe}`)}, then run ${quoteCommand('compile')} and ${quoteCommand('trust')}.`,
+    `Write its cluster.yaml with ${quoteCommand('import --from', answering_fe)}, then run ${quoteCommand('compile')} and ${quoteCommand('trust')}.`,
     `Install Docker Engine on the machines: ${quoteCommand('doctor')} says what else is missing.`,
     `Go on with one machine after the other, the leader's last: ${last.map(({ address }) => address).join(', ')}.`,
     `Stop StarRocks there for good: ${[...new Set(plain.flatMap(({ nodes }) => nodes.map(stopCommand)))].join('; ')}.`,
     `Run ${quoteCommand('deploy --hosts ADDRESS')}. It starts containers on the same data.`,
-    `Look again before you go on to the next machine: ${quoteCommand(`look ${answering_fe}`)} must say that all run.`,
+    `Look again before you go on to the next machine: ${quoteCommand('look', answering_fe)} must say that all run.`,
   ];
 }
 
 /** Returns the command that stops a node gracefully. Without `-g`, `stop_be.sh` kills a BE at once. */
 function stopCommand({ systemdUnit, starRocksHome, kind }: RunningNode): string {
-  if (systemdUnit !== '') return `\`sudo systemctl disable --now ${systemdUnit}\``;
-  return `\`${starRocksHome}/bin/stop_${kind}.sh${kind === 'fe' ? '' : ' -g'}\``;
+  if (systemdUnit !== '') return `\`sudo systemctl disable --now ${shellLine([systemdUnit])}\``;
+  return `\`${shellLine([`${starRocksHome}/bin/stop_${kind}.sh`])}${kind === 'fe' ? '' : ' -g'}\``;
 }
 
 /** Renders the result of `look` for a terminal of 80 columns. */

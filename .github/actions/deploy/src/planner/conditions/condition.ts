@@ -1,5 +1,6 @@
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { type Advice, type ManualTask, manualWay } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
@@ -201,19 +202,17 @@ export function shellCommandOfChanges(changes: readonly MachineChange[]): string
   const others = changes.flatMap(one => {
     if (one.kind === 'setting') return [];
     if ('lines' in one) return [(one.kind === 'add' ? added : replaced)(one.lines, one.path), ' && '];
-    return [`sudo ${one.commandWords.map(word).join(' ')}`, one.kind === 'try' ? '; ' : ' && '];
+    return [shellLine(['sudo', ...one.commandWords]), one.kind === 'try' ? '; ' : ' && '];
   });
   return [...written, ...others].slice(0, -1).join('');
 }
 
 const replaced = (lines: readonly string[], path: string): string =>
-  `echo ${shellQuote(lines.join('\n'))} | sudo tee ${word(path)}`;
+  `echo ${shellQuote(lines.join('\n'))} | sudo tee ${shellLine([path])}`;
 
 /** Returns a command that appends the lines. It writes a line break first, in case the file's last line has none. */
 const added = (lines: readonly string[], path: string): string =>
-  `printf '%s\\n' ${['', ...lines].map(shellQuote).join(' ')} | sudo tee -a ${word(path)}`;
-
-const word = (text: string): string => (/^[\w@%+=:,./-]+$/.test(text) ? text : shellQuote(text));
+  `printf '%s\\n' ${['', ...lines].map(shellQuote).join(' ')} | sudo tee -a ${shellLine([path])}`;
 
 export const formatFixAdvice = ({ todo, command }: ConditionFix): string =>
   command === '' ? `${todo}.` : `${todo}: \`${command}\`.`;

@@ -147,7 +147,7 @@ function silentTools(desired: ClusterJson, after: World): Deviation[] {
     const found = troubleOf(tool, after);
     if (found === null) return [];
     const { host, service, key } = tool;
-    const logs = spellCommand(`logs --hosts ${host.address} --service ${service.name}`);
+    const logs = spellCommand('logs --hosts', host.address, '--service', service.name);
     const hint = `Deploy: it starts what does not run. If that does not help, read the log: \`${logs}\`.`;
     // A change that is not deployed yet is no reason for an alarm.
     const severity = found === OUTDATED ? 'warning' : 'error';

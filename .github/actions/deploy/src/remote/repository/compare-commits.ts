@@ -9,7 +9,7 @@ import { withSlashes } from '#compiler/command/compiled-folder.ts';
 import { declaredClusterName, isClusterFile } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { localCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { describeHostKeyChanges } from '../../planner/review/config-changes.ts';
@@ -116,7 +116,7 @@ const forgeryProblem = (base: string, generated: string): Problem => ({
   host: null,
   step: null,
   message: `${generated}/ has digests or ports that do not follow from the base commit, so a deploy could leave out a restart.`,
-  hint: `Run \`git restore --source=${base.slice(0, 12)} ${generated} && ${spellCommand('compile')}\`, and commit the result.`,
+  hint: `Run \`${localCommand('git', 'restore', `--source=${base.slice(0, 12)}`, generated)} && ${spellCommand('compile')}\`, and commit the result.`,
 });
 
 interface CommittedState {

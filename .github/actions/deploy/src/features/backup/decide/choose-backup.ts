@@ -2,7 +2,6 @@ import { quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.t
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { backupNamePrefix } from '../../../base/backup-reference.ts';
 import { DeployError } from '../../../base/error.ts';
-import { shellWord } from '../../../base/shell-text.ts';
 import type { ExternalBackupSource } from '../../../remote/repository/external-backups.ts';
 import {
   type Backup,
@@ -235,7 +234,7 @@ export function restoreCommand(
 ): string {
   const folder = externalSource === undefined ? '' : `${externalSource.location}/${externalSource.cluster}/`;
   const all = [...words, ...(from === undefined ? [] : ['--from', `${folder}${from.name}`])];
-  return spellCommand(['restore', ...all.map(shellWord)].join(' '));
+  return spellCommand('restore', ...all);
 }
 
 function noSuchBackupError({ externalSource, backups }: BackupCatalog, name: string): DeployError {

@@ -1,0 +1,78 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { localCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { shellLine } from '#compiler/diagnostics/shell-words.ts';
+import { command } from '#compiler/health/way-out.ts';
+import { shellOfCall } from '#deploy/cli/program-call.ts';
+import { mendOfFix } from '#deploy/diagnose/machine-checks.ts';
+import { restoreCommand } from '#deploy/features/backup/decide/choose-backup.ts';
+import { backupContentsText } from '#deploy/features/backup/list-backups.ts';
+import { runCommandChange, shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
+import { detailedCheckLines, renderDoctorSummary } from '#deploy/report/doctor-report.ts';
+import { paste, SHELLS } from './paste.ts';
+
+const NAMES = [
+  ...['orders', 'prices_$old', 'sales 2026', 'p&l', "it's", 'a"b', '$(id)', '`id`', 'a;b', 'a|b', 'a>b', '#1', '!!'],
+  ...['*', '[ab]', '{a,b}', '~', '=ls', '%self', '^a', 'a\\\\b\\', '订单', 'a=b,c@d+e'],
+];
+
+/** Returns the arguments that each line passes to npm, git or sudo. */
+function argumentsOf(shell: (typeof SHELLS)[number], lines: readonly string[]): string[][] {
+  const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-paste-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const name of ['npm', 'git', 'sudo'])
+    writeFileSync(join(folder, name), `#!/bin/sh\n{ printf '%s\\0' "$@"; echo; } >>calls\n`, { mode: 0o755 });
+  expect(paste(shell, lines, folder)).toBe('');
+  const calls = readFileSync(join(folder, 'calls'), 'utf8').split('\0\n').slice(0, -1);
+  return calls.map(call => call.split('\0'));
+}
+
+function listedRestore(table: string): string {
+  const backup = { name: '20260101T000000Z', started: '2026-01-01T00:00:00Z', missing: [], not_copied: [] };
+  const screen = backupContentsText([{ ...backup, databases: { shop: { tables: [table] } } } as never], '');
+  return /a table: +(.*)/.exec(screen)?.[1] ?? '';
+}
+
+const failedCheck = (name: string) => {
+  const mend = mendOfFix({ todo: 'Create it', command: shellCommandOfChanges([runCommandChange('mkdir', name)]) });
+  return { host: '10.0.0.1', check: 'folder', level: 'fail', seen: 'is missing', mend } as const;
+};
+
+const sudoLine = (screen: string): string => /^ *sudo .*/m.exec(screen)?.[0] ?? '';
+
+describe.each(SHELLS)('pasted into %s', shell => {
+  it.each<[string, (name: string) => string, string]>([
+    ['the restore below a list of backups', listedRestore, 'run restore -- shop.NAME'],
+    ['a swap', name => restoreCommand({}, [name, '--swap']), 'run restore -- NAME --swap'],
+    ['a way out', reason => command('stop', {}, { reason }).text.slice(1, -1), 'run repair -- stop --reason NAME'],
+    ['a command with a file', name => spellCommand('import --out', name), 'run import -- --out NAME'],
+    ['a command of git', name => localCommand('git', 'add', name), 'add NAME'],
+    ['a fix of `doctor`', name => sudoLine(renderDoctorSummary([failedCheck(name)], [], 'never')), 'mkdir NAME'],
+    ['a fix of `doctor --details`', name => sudoLine(detailedCheckLines([failedCheck(name)]).join('\n')), 'mkdir NAME'],
+  ])('%s passes each name as it is', (_what, print, words) => {
+    expect(argumentsOf(shell, NAMES.map(print))).toEqual(
+      NAMES.map(name => words.split(' ').map(word => word.replace('NAME', () => name))),
+    );
+  });
+});
+
+it('the zsh of this test takes a remark for arguments, as that of a Mac does', () => {
+  expect(argumentsOf('zsh', ['npm test # all'])).toEqual([['test', '#', 'all']]);
+});
+
+it.each([
+  ['C:\\Users\\ann\\shop', 'C:\\Users\\ann\\shop'],
+  ['a test', '"a test"'],
+  ['10.0.0.1,10.0.0.2', '"10.0.0.1,10.0.0.2"'],
+  ['prices_$old', '"prices_`$old"'],
+  ['a"&b', '"a""&b"'],
+])('on Windows, %s is spelled %s', (word, spelled) => {
+  expect(shellLine([word], 'windows')).toBe(spelled);
+});
+
+it('Git Bash on Windows gets the quotes of Unix', () => {
+  const environments = [{ OS: 'Windows_NT' }, { OS: 'Windows_NT', SHELL: '/usr/bin/bash' }, {}];
+  expect(environments.map(env => shellOfCall({ env }))).toEqual(['windows', 'unix', 'unix']);
+});
