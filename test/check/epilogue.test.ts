@@ -27,6 +27,7 @@ const WITHOUT_EPILOGUE: Readonly<Record<string, string>> = {
   'left-for-later.sandbox': 'it ends with a cluster.yaml that asks for more memory than a machine has',
   'life.sandbox': 'it ends with a machine that is off',
   'machine-refusals.sandbox': 'it sends operations that no plan would send',
+  'manual-commands.sandbox': 'it ends with two of three machines lost',
   'manual.sandbox': 'it ends by deleting its cluster',
   'missing-disks.lab': DISKS_IN_MEMORY,
   'monitoring.sandbox': 'it ends without a quorum',

@@ -44,3 +44,17 @@ export function callsIn(shell: string): string[][] {
     return fixed === undefined ? [] : [[...(fixed.match(WORD) ?? []), ...args]];
   });
 }
+
+/** Returns a page of the manual by its file name, or the README. */
+export const manualPage = (name: string): string =>
+  readFileSync(name === 'README.md' ? name : `${MANUAL_FOLDER}/${name}`, 'utf8');
+
+/**
+ * Returns the `sh` block of a page that contains `part`, for a test to run. pasted-blocks.test.ts counts these calls.
+ * @throws unless exactly one block contains it
+ */
+export function shBlock(page: string, part: string): string {
+  const [block, ...others] = new Set(codeOf(manualPage(page), 'sh').filter(one => one.includes(part)));
+  if (block === undefined || others.length > 0) throw new Error(`${page} must have one sh block with "${part}"`);
+  return block;
+}

@@ -11,7 +11,7 @@ export const sourcesWithoutComments = (): ReadonlyMap<string, string> =>
     ),
   );
 
-function withoutComments(path: string): string {
+export function withoutComments(path: string): string {
   const text = readFileSync(path, 'utf8');
   if (path.endsWith('.sh')) return text.replace(/^\s*#.*$/gm, '');
   return transformSync(text, { loader: 'ts', minifyWhitespace: true }).code;

@@ -4,32 +4,18 @@ import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { shellQuote } from '#deploy/base/shell-text.ts';
-import { MANUAL_FOLDER } from '#deploy/features/install/manual.ts';
-import { codeOf, sidesOf } from '../check/examples.ts';
+import { codeOf, manualPage, shBlock, sidesOf } from '../check/examples.ts';
 import { query } from '../faults/ask.ts';
-import { program } from '../program.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
-import { dialogue } from './dialogue.ts';
 import { QUICK_TABLET_REPAIR } from './lab-cluster.ts';
+import { BUCKET_KEYS, PASSWORD, typeInTerminal } from './manual-terminal.ts';
 
 /* A person copies the YAML and the commands of the manual's tasks, one after the other, and sees the output that it prints. */
 
 const [IN_MANUAL, IN_SANDBOX] = ['192.168.1.', '127.0.142.'];
-const PASSWORD = 'sesame';
-const KEYS = { access_key: 'of-a-test', secret_key: 'of-the-bucket' };
 
 const SMALL = { memory: '2G', fe_heap: '512M' };
-
-const ANSWERS = {
-  'own fingerprints': 'yes',
-  'Choose a password': 'n',
-  'password of root': PASSWORD,
-  'Type it again': PASSWORD,
-  'Make these changes': 'n',
-  '[Y/n]': 'y',
-  '[y/N]': 'y',
-};
 
 let sandbox: Sandbox;
 let s3: S3Server;
@@ -42,7 +28,7 @@ const members = () => sandbox.hosts.slice(1, 4);
 beforeAll(async () => {
   const place = { network: IN_SANDBOX.slice(0, -1), first: 10, hosts: 5 };
   sandbox = await Sandbox.start({ ...place, version: '4.1.7', env: { STANDIN_TABLES: 'none' } });
-  s3 = await startS3({ address: `${IN_SANDBOX}20`, bucket: 'backups', keys: KEYS });
+  s3 = await startS3({ address: `${IN_SANDBOX}20`, bucket: 'backups', keys: BUCKET_KEYS });
   writeFileSync(join(sandbox.folder, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
 });
 
@@ -51,8 +37,10 @@ afterAll(async () => {
   await sandbox?.stop();
 });
 
+const inSandbox = (text: string): string => text.replaceAll(IN_MANUAL, IN_SANDBOX);
+
 function sectionOf(page: string, heading: string): string {
-  const sections = readFileSync(`${MANUAL_FOLDER}/${page}`, 'utf8').replaceAll(IN_MANUAL, IN_SANDBOX).split(/^## /m);
+  const sections = inSandbox(manualPage(page)).split(/^## /m);
   return sections.find(one => one.startsWith(heading)) ?? expect.unreachable(`${page} has no section ${heading}`);
 }
 
@@ -79,21 +67,14 @@ function edit(lines: unknown, deletedKeys: readonly string[] = []): void {
 }
 
 /** Types commands into a terminal, and returns what it shows. */
-async function type(commands: string, { cwd = repository(), exitCode = 0 } = {}): Promise<string> {
-  const local = commands.replace(
-    /npx \S+ \S+starrocks-ha/g,
-    [process.execPath, ...program()].map(shellQuote).join(' '),
-  );
+function type(commands: string, { cwd = repository(), exitCode = 0 } = {}): Promise<string> {
   const env = {
     HOME: sandbox.folder,
     SSH_PRIVATE_KEY: sandbox.privateKey,
-    BACKUP_ACCESS_KEY: KEYS.access_key,
-    BACKUP_SECRET_KEY: KEYS.secret_key,
-    npm_config_update_notifier: 'false',
+    BACKUP_ACCESS_KEY: BUCKET_KEYS.access_key,
+    BACKUP_SECRET_KEY: BUCKET_KEYS.secret_key,
   };
-  const { code, text } = await dialogue(['sh', '-c', local], ANSWERS, { cwd, env });
-  expect(code, text).toBe(exitCode);
-  return text;
+  return typeInTerminal(commands, { cwd, env, exitCode });
 }
 
 /** Leaves out what differs between runs: colours, line breaks, fingerprints, dates and durations. */
@@ -178,8 +159,8 @@ describe('a cluster on one machine', () => {
 });
 
 it('after `init --yes`, a deploy and `doctor` say that root has no password', async () => {
-  const init = codeOf(sectionOf('ssh.md', 'Connect through a bastion'), 'sh').at(-1)?.replace('ubuntu', 'root');
-  await type(`${init?.trim()} --ssh-port ${bastion().sshPort} --version 4.1.7 --yes`, { cwd: sandbox.folder });
+  const init = inSandbox(shBlock('ssh.md', '--ssh-user ubuntu')).replace('ubuntu', 'root');
+  await type(`${init.trim()} --ssh-port ${bastion().sshPort} --version 4.1.7 --yes`, { cwd: sandbox.folder });
   edit({ defaults: { resources: SMALL } });
   expect(await type('npm run deploy')).toContain('root has no password');
   expect(await type('npm run doctor | cat')).toMatch(/warn.*password of root/i);
@@ -188,7 +169,7 @@ it('after `init --yes`, a deploy and `doctor` say that root has no password', as
 it('an import into an empty folder gives a repository that compiles', async () => {
   const cwd = join(sandbox.folder, 'empty');
   mkdirSync(cwd);
-  const [commands = ''] = codeOf(sectionOf('import.md', 'From a running cluster'), 'sh');
+  const commands = inSandbox(shBlock('import.md', 'mkdir analytics'));
   const seen = await type(`${commands.replace('--ssh-user', `--ssh-port ${bastion().sshPort} $&`)}npm run compile`, {
     cwd,
   });
@@ -213,10 +194,10 @@ it('a setting changes', async () => {
 });
 
 it.each([
-  ['Rolling upgrade', '4.1.8'],
-  ['Roll back', '4.1.7'],
-])('"%s" ends with all FEs on %s', async (heading, release) => {
-  await follow('upgrade.md', heading);
+  ['an upgrade', '4.1.8', () => follow('upgrade.md', 'Rolling upgrade')],
+  ['a rollback', '4.1.7', () => follow('upgrade.md', 'Roll back')],
+])('%s ends with all FEs on %s', async (_what, release, change) => {
+  await change();
   expect(await column('SHOW FRONTENDS', 'Version')).toEqual(Array(3).fill(expect.stringContaining(release)));
 });
 
@@ -249,7 +230,7 @@ it('`diagnose` finds a BE that somebody has stopped', async () => {
 it('without this program, a setting changes by hand, and the cluster returns from a power loss with its rows', async () => {
   await follow('leave.md', 'Stop using this program');
   const host = sandbox.host(1);
-  const commands = blockOf(sectionOf('leave.md', 'Stop using this program'), 'sh', -1);
+  const commands = shBlock('leave.md', 'docker restart');
   const changed = await host.run(`set -e\n${commands.replace('/opt/starrocks-ha', host.deployDir)}`);
   expect(changed.code, changed.stderr).toBe(0);
   const setting = () => column("ADMIN SHOW FRONTEND CONFIG LIKE 'qe_slow_log_ms'", 'Value');

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { shBlock } from '../check/examples.ts';
 
 /** Copies this project into a git repository at `path`. @returns the URL at which npm finds it */
 export function publish(path: string): string {
@@ -24,7 +25,6 @@ export const npxCommand = (source: string): readonly string[] => ['npx', '--yes'
 
 /** Returns the lines with which the README installs the command, writes a repository, and deploys it. */
 export function readmeCommands(): { readonly install: string; readonly init: string; readonly deploy: string } {
-  const [, install = '', init = '', deploy = ''] =
-    /^(npm install .*)\n(.*)\n(.*)\n```/m.exec(readFileSync('README.md', 'utf8')) ?? [];
+  const [install = '', init = '', deploy = ''] = shBlock('README.md', 'npm install').split('\n');
   return { install, init, deploy };
 }

@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { shellQuote } from '#deploy/base/shell-text.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
+import { shBlock } from '../check/examples.ts';
 import { query } from '../faults/ask.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
@@ -17,11 +17,12 @@ const FRESH = `${CLIENT_DATABASE}.fresh`;
 const PASSWORD = "it's a \\ & b";
 
 /** The blocks of commands in the manual's section on root's password. */
-function passwordSteps(): string[] {
-  const page = readFileSync('.github/actions/deploy/docs/disaster-recovery.md', 'utf8');
-  const section = page.slice(page.indexOf('## Reset a lost root password'));
-  return [...section.matchAll(/```sh\n(.*?)```/gs)].map(([, commands = '']) => commands);
-}
+const passwordSteps = (): string[] => [
+  shBlock('disaster-recovery.md', 'add table'),
+  shBlock('disaster-recovery.md', 'enable_auth_check'),
+  shBlock('disaster-recovery.md', 'ALTER USER root'),
+  shBlock('disaster-recovery.md', 'nft delete'),
+];
 
 describeInLab('the worst days of one cluster', () => {
   let cluster: LabCluster;

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { deployKeyCommand, gitHubSetupSteps } from '#deploy/cli/github-setup/commands.ts';
-import { codeOf } from '../../check/examples.ts';
+import { shBlock } from '../../check/examples.ts';
+import { paste, SHELLS } from '../base/paste.ts';
 import { side, three, yaml } from '../planner/review/sides.ts';
 
 const behindBastion = side(
@@ -18,6 +19,7 @@ describe('the `gh` commands that are printed for the first setup', () => {
     const used = new Set(
       texts.flatMap(text => [...text.matchAll(/\b(?:secrets|vars)\.(\w+)/g)].map(match => match[1])),
     );
+    const nightly = ['STARROCKS_NIGHTLY', 'STARROCKS_NIGHTLY_LAPTOPS'];
     const ofAnotherCluster = ['RESTORE_ACCESS_KEY', 'RESTORE_ENDPOINT', 'RESTORE_REGION', 'RESTORE_SECRET_KEY'];
     expect([...used].sort()).toEqual([
       'BACKUP_ACCESS_KEY',
@@ -25,7 +27,7 @@ describe('the `gh` commands that are printed for the first setup', () => {
       ...ofAnotherCluster,
       'SSH_PASSPHRASE',
       'SSH_PRIVATE_KEY',
-      'STARROCKS_NIGHTLY',
+      ...nightly,
       'STARROCKS_PASSWORD',
       'STARROCKS_PASSWORD_NEW',
       'STARROCKS_PULL_REQUEST_RUNNER',
@@ -33,28 +35,21 @@ describe('the `gh` commands that are printed for the first setup', () => {
     ]);
     // One is there only while root's password changes, a key of its own has no passphrase, and no cluster
     // needs this project's nightly tests.
-    for (const name of ['STARROCKS_PASSWORD_NEW', 'SSH_PASSPHRASE', 'STARROCKS_NIGHTLY', ...ofAnotherCluster])
-      used.delete(name);
+    for (const name of ['STARROCKS_PASSWORD_NEW', 'SSH_PASSPHRASE', ...nightly, ...ofAnotherCluster]) used.delete(name);
     for (const name of used) expect(steps.join('\n')).toContain(` set ${name} `);
   });
 
-  it('pass through a shell unchanged, including brackets and braces', () => {
+  it.each(SHELLS)('pass through %s unchanged, including brackets and braces', shell => {
     const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-gh-'));
     try {
       mkdirSync(join(folder, '.ssh'));
       mkdirSync(join(folder, '.github'));
       const script =
-        '#!/bin/sh\n[ "$2" != user ] || { echo 42; exit; }\nprintf "<%s>" "$@" >>"$SAID"; echo >>"$SAID"\n';
+        '#!/bin/sh\n[ "$2" != user ] || { echo 42; exit; }\nprintf "<%s>" "$@" >>said; echo >>said\n[ "$5" != --input ] || cat >/dev/null\n';
       for (const name of ['gh', 'npm', 'ssh-copy-id']) writeFileSync(join(folder, name), script, { mode: 0o755 });
       const said = join(folder, 'said');
       const lines = [...steps.filter(line => line.startsWith('  ')), deployKeyCommand(null, behindBastion)];
-      // Where a pattern that matches nothing is an error, as in zsh.
-      const ran = spawnSync('bash', ['-c', `shopt -s failglob\n${lines.join('\n')}`], {
-        env: { PATH: `${folder}:${process.env['PATH']}`, HOME: folder, SAID: said },
-        cwd: folder,
-        encoding: 'utf8',
-      });
-      expect([ran.status, ran.stderr]).toEqual([0, '']);
+      expect(paste(shell, lines, folder)).toBe('');
       expect(readFileSync(said, 'utf8').replaceAll(folder, '~').trim().split('\n')).toEqual([
         '<run><compile>',
         '<api><-X><PUT><repos/{owner}/{repo}/environments/starrocks><-F><deployment_branch_policy[protected_branches]=false><-F><deployment_branch_policy[custom_branch_policies]=true>',
@@ -87,9 +82,8 @@ describe('the `gh` commands that are printed for the first setup', () => {
 it("the manual's runner script registers a new runner each time, and keeps the token out of the container", () => {
   const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-runner-'));
   try {
-    const page = readFileSync('.github/actions/deploy/docs/runners.md', 'utf8');
     const tools = {
-      runner: codeOf(page, 'sh').find(code => code.startsWith('#!')) ?? '',
+      runner: shBlock('runners.md', '#!/bin/sh'),
       gh: '#!/bin/sh\n[ "$GH_TOKEN" = valid ] && echo "gh $*" >>said && echo "config-of-$4"',
       docker: '#!/bin/sh\n[ "$1" = pull ] || echo "docker $* with $ACTIONS_RUNNER_INPUT_JITCONFIG" >>said',
     };

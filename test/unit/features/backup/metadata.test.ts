@@ -1,10 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { downloadDecrypted, uploadEncrypted } from '#deploy/features/backup/bucket/encrypted-archive.ts';
 import { writeMetadataImage } from '#deploy/remote/machine/metadata-image.ts';
+import { shBlock } from '../../../check/examples.ts';
 import {
   bucketFor,
   clusterWithBucket,
@@ -47,10 +49,12 @@ describe('the FE metadata in a backup', () => {
 
   it("can be decrypted with OpenSSL and the bucket's secret key, and with no other key", async () => {
     const { bucket, parts } = await backUp();
-    const input = Buffer.concat(await Promise.all(parts.map(one => bucket.readBytes(one))));
-    const command = 'openssl enc -d -aes-256-cbc -pbkdf2 -iter 100000 -pass env:KEY | tar -xzOf - image/v2/image.101';
+    const cwd = mkdtempSync(join(tmpdir(), 'starrocks-ha-image-'));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
+    for (const part of parts) writeFileSync(join(cwd, basename(part)), await bucket.readBytes(part));
+    const command = `${shBlock('restore.md', 'openssl enc').trim()} && cat image/v2/image.101`;
     const opened = (KEY: string) =>
-      execFileSync('sh', ['-c', command], { input, env: { ...process.env, KEY }, encoding: 'utf8', stdio: 'pipe' });
+      execFileSync('sh', ['-c', command], { cwd, env: { ...process.env, KEY }, encoding: 'utf8', stdio: 'pipe' });
     expect(opened(secrets.BACKUP_KEY)).toBe('the key of a catalog');
     expect(() => opened('the key of a colleague')).toThrow();
   });

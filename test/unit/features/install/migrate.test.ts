@@ -5,6 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { MANUAL_PAGES } from '#deploy/features/install/manual.ts';
 import released from '#deploy/features/install/released-files.json' with { type: 'json' };
+import { callsIn, shBlock } from '../../../check/examples.ts';
 import { hasRelease, type OldRelease, unpackRelease } from '../../../old-release.ts';
 
 let folder: string;
@@ -88,7 +89,7 @@ describe.each(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'] as
       repository.write('compiler/read.ts', repository.read('compiler/read.ts').replaceAll('\n', '\r\n'));
       repository.commit('Ours');
 
-      const { status, stdout, stderr } = repository.program('migrate');
+      const { status, stdout, stderr } = repository.program(...callsIn(shBlock('update.md', 'migrate')).flat());
       expect(status, stdout + stderr).toBe(0);
       repository.git('add', '-A');
 
