@@ -37,11 +37,14 @@ export const READMES = [
 /** The pages that test/README.md is the index of. */
 export const testPages = (): string[] => readdirSync('test/docs').map(name => `test/docs/${name}`);
 
-const MECHANISMS = '.github/actions/deploy/src/run/mechanisms.md';
+const SOURCE_DOCS = '.github/actions/deploy/src/docs';
+const sourcePages = (): string[] => readdirSync(SOURCE_DOCS).map(name => `${SOURCE_DOCS}/${name}`);
 
 /** Returns all documentation pages by their paths. */
 export const pageTexts = (): ReadonlyMap<string, string> =>
-  new Map([...READMES, ...manualPages(), ...testPages(), MECHANISMS].map(path => [path, readFileSync(path, 'utf8')]));
+  new Map(
+    [...READMES, ...manualPages(), ...testPages(), ...sourcePages()].map(path => [path, readFileSync(path, 'utf8')]),
+  );
 
 /** Returns the pages that are written whole, by their paths. */
 export const generatedPages = (): ReadonlyMap<string, string> =>
