@@ -1,4 +1,5 @@
 import { type KnownOrUnknown, knownValue, mapKnown } from '#compiler/contract/known-or-unknown.ts';
+import { sqlName } from '../../base/sql-name.ts';
 import { memoize } from './memoize.ts';
 
 /** Tablets whose replicas lie on the same BEs, in the same state. */
@@ -104,4 +105,4 @@ export const tablesWithAtMostReplicas = (tables: readonly TableReplication[], re
 
 /** Returns the name for a statement that a person copies. It is always quoted, because it may be a reserved word. */
 export const tableNameForSql = ({ database, table }: Pick<TableReplication, 'database' | 'table'>): string =>
-  [database, table].map(name => `\`${name.replaceAll('`', '``')}\``).join('.');
+  sqlName(database, table);

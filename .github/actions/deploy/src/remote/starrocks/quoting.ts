@@ -1,9 +1,6 @@
-import { escapeId, escape as escapeValue } from 'mysql2';
+import { escape as escapeValue } from 'mysql2';
 
-/**
- * Quotes an identifier for SQL, whatever characters it has. Several parts are joined with dots, as in `database.table`.
- */
-export const sqlName = (...parts: readonly string[]): string => parts.map(part => escapeId(part, true)).join('.');
+export { sqlName } from '../../base/sql-name.ts';
 
 /** Quotes a text as a SQL string literal, whatever characters it has. */
 export const sqlLiteral = (text: string): string => escapeValue(text);
