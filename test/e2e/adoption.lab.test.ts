@@ -6,6 +6,8 @@ import { titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import type { LabCluster } from './lab-cluster.ts';
 
+const ADVISED_RESTART = '`npm run repair -- restart --reason adopted`';
+
 describeInLab('a machine whose hand-made containers mount files at the paths that a deploy uses', () => {
   let cluster: LabCluster;
   let clusterYaml: string;
@@ -19,6 +21,7 @@ describeInLab('a machine whose hand-made containers mount files at the paths tha
     before = await now();
     const report = await cluster.run('adopt', { reason: 'from hand to git' });
     expect([report.problems, report.outcome]).toEqual([[], 'changed']);
+    expect(report.advice.join()).toContain(ADVISED_RESTART);
     expect((await cluster.run('plan')).outcome).toBe('converged');
     expect(await now()).toEqual(before);
   });
@@ -36,4 +39,14 @@ describeInLab('a machine whose hand-made containers mount files at the paths tha
   });
 
   epilogue(() => cluster);
+
+  it('gets containers of ours from the restart that `status` advises', async () => {
+    expect((await cluster.run('status')).advice.join()).toContain(ADVISED_RESTART);
+    const report = await cluster.run('restart', { reason: 'adopted' });
+    expect([report.problems, report.outcome]).toEqual([[], 'changed']);
+    const ours = await cluster.host(0).run('docker ps --filter label=starrocks-ha.cluster --format {{.Names}}');
+    expect(ours.stdout.trim().split('\n').sort()).toEqual(['starrocks-be', 'starrocks-fe']);
+    const { outcome, advice } = await cluster.run('status');
+    expect([outcome, advice.filter(one => one.includes('adopted'))]).toEqual(['converged', []]);
+  });
 });

@@ -1,5 +1,7 @@
 import { posix } from 'node:path';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { plural } from '#compiler/diagnostics/message-text.ts';
 import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import type { Problem } from '../base/error.ts';
@@ -108,6 +110,7 @@ export function buildRunReport(
     advice: [
       ...openRootAdvice(options, state),
       ...state.advice,
+      ...adoptedContainerAdvice(options, state.world),
       ...(VERB_DESCRIPTIONS[options.mode].mentionsNewerPatches === true
         ? newerPatchOrEndOfLifeNotice(cluster.version)
         : []),
@@ -337,6 +340,17 @@ function endsOfStops(): (step: Step) => boolean {
     for (const key of keys) takenOut.add(key);
     return false;
   };
+}
+
+/** `adopt` and `status` mention adopted containers until a run has replaced them. */
+function adoptedContainerAdvice({ mode, desired }: RunOptions, world: World | null): string[] {
+  if (world === null || (mode !== 'adopt' && mode !== 'status')) return [];
+  const { frontends, backends } = readOnlyView(desired.cluster, world);
+  const count = [...frontends, ...backends].filter(({ container }) => container?.is_adopted === true).length;
+  if (count === 0) return [];
+  return [
+    `${plural(count, 'adopted container lacks', 'adopted containers lack')} this program's start script and health check. A rolling restart adds both: ${quoteCommand('restart --reason adopted')}.`,
+  ];
 }
 
 /**
