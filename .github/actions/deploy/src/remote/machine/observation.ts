@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError } from '../../base/error.ts';
-import { shellQuote } from '../../base/shell-text.ts';
+import { minifyScript, shellQuote } from '../../base/shell-text.ts';
 import { sudoersLine } from '../../base/user-name-text.ts';
 import { becomeRootHint } from '../../planner/conditions/access.ts';
 import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';
@@ -20,7 +20,6 @@ import {
   parseRuntimeConfigChangeRecords,
   unmanagedStarRocksContainers,
 } from './docker-inspect.ts';
-import exitsScript from './exits.sh';
 import { parseRecentExits } from './exits.ts';
 import { parseMisplacedFolders } from './folder-owners.ts';
 import observeScript from './observe.sh';
@@ -89,7 +88,7 @@ export const readMachineStateCommand = (host: CompiledHost): string =>
     ...(host.ssh.sudo ? ['sudo', '-n'] : []),
     'sh',
     '-c',
-    shellQuote(`${exitsScript}${observeScript}`),
+    shellQuote(minifyScript(observeScript)),
     'sh',
     ...observeScriptArguments(host, NO_CACHED_FACTS).map(shellQuote),
   ].join(' ');

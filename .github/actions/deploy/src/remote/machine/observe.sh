@@ -8,6 +8,8 @@
 # Starting programs is slow, so the shell does what it can itself, and `again` skips what does not change within a run
 # (the releases of docker and Compose, which cost as much as all the rest). `inside` is for a session, which encodes its
 # answers, knows the owner of the lock, and keeps the folder MEMORY until it ends.
+#
+# The list of steps is at the end. `$( )` starts a process too, so a function returns text in a variable that its comment names.
 LC_ALL=C
 export LC_ALL
 PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -19,128 +21,159 @@ line_end='
 facts=''
 # fact NAME TEXT
 fact() { facts="$facts$1 ${#2}$line_end$2$line_end"; }
-# first FILE: sets `line` to its first line
-first() {
+# read_first_line FILE: sets `line` to its first line
+read_first_line() {
   line=''
   [ ! -r "$1" ] || read -r line <"$1" || :
 }
-# content FILE: sets `text` to the text of a small file
-content() {
+# read_text FILE: sets `text` to the text of a small file
+read_text() {
   text=''
   while IFS= read -r line || [ -n "$line" ]; do text=$text$line$line_end; done <"$1"
 }
 
-inside='' again='' engine='' compose='' inspected='' files='' staged='' mounted='' sought=''
-[ "$1" != inside ] || { inside=$2; shift 2; }
-dir=$1
-shift
-[ "${1-}" != again ] || { again=yes; shift; }
-
 # Without one of these, existing data could look missing.
-for tool in awk find flock grep sed sha256sum tar timeout; do
-  command -v "$tool" >/dev/null 2>&1 || fact lacking "$tool"
-done
+report_missing_tools() {
+  for tool in awk find flock grep sed sha256sum tar timeout; do
+    command -v "$tool" >/dev/null 2>&1 || fact lacking "$tool"
+  done
+}
+
 # Other finds lack -printf, and busybox lacks the other options too.
-ask_find() { find / -maxdepth 0 -printf '' -quit 2>/dev/null || fact lacking 'find of GNU findutils'; }
+check_find() { find / -maxdepth 0 -printf '' -quit 2>/dev/null || fact lacking 'find of GNU findutils'; }
 
 # --- docker: missing, forbidden and stopped need three different fixes
-# try ARGUMENT...: sets `said` to the answer or error of docker; one that hangs must not block the rest
-try() { said=$(timeout 8 docker "$@" 2>&1); }
-# ask ARGUMENT...: prints the answer without warnings
-ask() { timeout 8 docker "$@" 2>/dev/null; }
+# try_docker ARGUMENT...: sets `docker_answer` to the answer or error of docker; one that hangs must not block the rest
+try_docker() { docker_answer=$(timeout 8 docker "$@" 2>&1); }
+# ask_docker ARGUMENT...: prints the answer without warnings
+ask_docker() { timeout 8 docker "$@" 2>/dev/null; }
 # inspect: our containers by label, and hand-made ones of the same names, which can be adopted. If one disappears
 # meanwhile, docker fails but prints the others. A timeout must fail: the machine would seem to have none.
 inspect() {
-  ids=$(printf '%s\n' "$all" |
+  ids=$(printf '%s\n' "$container_list" |
     sed -nE '/starrocks-ha\.cluster=|"Names":"starrocks-(fe|cn|be(-[0-9]+)?)"/s/.*"ID":"([0-9a-f]*)".*/\1/p') || return 1
   # shellcheck disable=SC2086 # ids are hexadecimal words
-  [ -z "$ids" ] || inspected=$(ask inspect $ids) || [ $? != 124 ]
+  [ -z "$ids" ] || inspected=$(ask_docker inspect $ids) || [ $? != 124 ]
 }
 is_podman() {
-  try --version
-  case $said in *podman*) ;; *) return 1 ;; esac
+  try_docker --version
+  case $docker_answer in *podman*) ;; *) return 1 ;; esac
 }
-usable=''
-if ! command -v docker >/dev/null 2>&1; then
-  fact docker-error not-installed
-elif [ -z "$again" ] && is_podman; then
-  fact docker-error podman
-elif [ -z "$again" ] && ! { try version --format '{{.Server.Version}}' && engine=${said##*"$line_end"}; }; then
-  fact docker-error "$(printf %.1000s "$said")"
-elif [ -z "$again" ] && ! { try compose version --short && compose=${said##*"$line_end"}; }; then
-  fact docker-error no-compose
-elif ! try ps -a --no-trunc --format '{{json .}}'; then
-  fact docker-error "$(printf %.1000s "$said")"
-elif all=$said && ! inspect; then
-  fact docker-error ''
-else
-  usable=yes
-  fact docker "$engine$line_end$compose"
+# find_containers: sets `container_list`, `inspected` and `has_docker`, or reports why Docker does not answer
+find_containers() {
+  engine='' compose=''
+  if ! command -v docker >/dev/null 2>&1; then
+    fact docker-error not-installed
+  elif [ -z "$is_repeat" ] && is_podman; then
+    fact docker-error podman
+  elif [ -z "$is_repeat" ] && ! { try_docker version --format '{{.Server.Version}}' && engine=${docker_answer##*"$line_end"}; }; then
+    fact docker-error "$(printf %.1000s "$docker_answer")"
+  elif [ -z "$is_repeat" ] && ! { try_docker compose version --short && compose=${docker_answer##*"$line_end"}; }; then
+    fact docker-error no-compose
+  elif ! try_docker ps -a --no-trunc --format '{{json .}}'; then
+    fact docker-error "$(printf %.1000s "$docker_answer")"
+  elif container_list=$docker_answer && ! inspect; then
+    fact docker-error ''
+  else
+    has_docker=yes
+  fi
+}
+
+# report_unproven_docker INSPECTED
+report_unproven_docker() {
   # A Docker that has run a container of ours is fit for it, unless it is that of another machine.
-  case ${again:-${DOCKER_HOST:-${DOCKER_CONTEXT:-$inspected}}} in
+  case ${is_repeat:-${DOCKER_HOST:-${DOCKER_CONTEXT:-$1}}} in
     yes | *'"StartedAt": "'[1-9]* | *'"StartedAt":"'[1-9]*) ;;
     *)
-      first /proc/sys/kernel/hostname
+      read_first_line /proc/sys/kernel/hostname
       fact hostname "$line"
-      fact docker-host "$(ask context inspect --format '{{.Endpoints.docker.Host}}')"
-      fact docker-info "$(ask info --format '{{.DockerRootDir}}{{"\n"}}name {{.Name}}{{"\n"}}system {{.OperatingSystem}}{{"\n"}}{{json .SecurityOptions}}')"
+      fact docker-host "$(ask_docker context inspect --format '{{.Endpoints.docker.Host}}')"
+      fact docker-info "$(ask_docker info --format '{{.DockerRootDir}}{{"\n"}}name {{.Name}}{{"\n"}}system {{.OperatingSystem}}{{"\n"}}{{json .SecurityOptions}}')"
       ;;
   esac
-  fact containers "$all"
-  [ -z "$ids" ] || fact inspected "$inspected"
-  [ -n "$inside" ] || look_at_exits
-  by_hand=$(printf '%s\n' "$all" | sed -nE '/starrocks-ha\.cluster=/!s/.*"Names":"(starrocks-(fe|cn|be(-[0-9]+)?))".*/\1/p')
+}
+
+# report_exits INSPECTED: if Docker has restarted a container, reports the machine's uptime, the start of its first process,
+# and the last kills of the kernel
+report_exits() {
+  case $1 in *'"RestartCount": '[1-9]* | *'"RestartCount":'[1-9]*) ;; *) return ;; esac
+  fact uptime "$(cat /proc/uptime /proc/1/stat 2>/dev/null)"
+  fact kills "$(timeout 3 dmesg 2>/dev/null | grep -i 'out of memory: killed process' | tail -n 20)"
+}
+
+# report_hand_made LIST INSPECTED: `adopt` compares their conf files and variables with ours
+report_hand_made() {
+  by_hand=$(printf '%s\n' "$1" | sed -nE '/starrocks-ha\.cluster=/!s/.*"Names":"(starrocks-(fe|cn|be(-[0-9]+)?))".*/\1/p')
   for name in $by_hand; do
     kind=${name#starrocks-} kind=${kind%%-*}
-    text=$(ask exec "$name" cat "/opt/starrocks/$kind/conf/$kind.conf" | head -c 100000)
+    text=$(ask_docker exec "$name" cat "/opt/starrocks/$kind/conf/$kind.conf" | head -c 100000)
     fact conf "$name$line_end$text$line_end"
   done
   if [ -n "$by_hand" ]; then
-    images=$(printf '%s\n' "$inspected" | awk -F '"' '$2 == "Image" && $4 ~ /^sha256:/ { print $4 }')
+    image_ids=$(printf '%s\n' "$2" | awk -F '"' '$2 == "Image" && $4 ~ /^sha256:/ { print $4 }')
     # shellcheck disable=SC2086 # ids are words
-    fact image-env "$(ask image inspect --format '{{.Id}} {{json .Config.Env}}' $images)"
+    fact image-env "$(ask_docker image inspect --format '{{.Id}} {{json .Config.Env}}' $image_ids)"
   fi
-fi
-
-# existing PATH: sets `there` to it, or to its nearest parent that exists
-existing() {
-  there=/${1#/}
-  while [ ! -e "$there" ]; do there=${there%/*} there=${there:-/}; done
 }
 
-# visible PATH...: reports what this user may not read. If that counted as empty, a machine with data would pass for a
+report_docker() {
+  find_containers
+  [ -n "$has_docker" ] || return 0
+  fact docker "$engine$line_end$compose"
+  report_unproven_docker "$inspected"
+  fact containers "$container_list"
+  [ -z "$ids" ] || fact inspected "$inspected"
+  [ -n "$session_memory" ] || report_exits "$inspected"
+  report_hand_made "$container_list" "$inspected"
+}
+
+# find_existing PATH: sets `existing_path` to it, or to its nearest parent that exists
+find_existing() {
+  existing_path=/${1#/}
+  while [ ! -e "$existing_path" ]; do existing_path=${existing_path%/*} existing_path=${existing_path:-/}; done
+}
+
+# report_unreadable PATH...: reports what this user may not read. If that counted as empty, a machine with data would pass for a
 # new one.
-visible() {
+report_unreadable() {
   for one in "$@"; do
-    existing "$one"
-    if [ -d "$there" ]; then [ -x "$there" ] || fact unseen "$there"; fi
-    if [ "$there" = "$one" ]; then [ -r "$there" ] || fact unseen "$there"; fi
+    find_existing "$one"
+    if [ -d "$existing_path" ]; then [ -x "$existing_path" ] || fact unseen "$existing_path"; fi
+    if [ "$existing_path" = "$one" ]; then [ -r "$existing_path" ] || fact unseen "$existing_path"; fi
   done
 }
 
 # --- files of this tool
-visible "$dir" "$dir/state/deployed.json" "$dir/state/adopted" "$dir/.lock" "$dir/.staged"
-if cd "$dir" 2>/dev/null; then
-  files=$(find . -printf '' \( -path ./data -o -path ./log -o -path ./state -o -path ./.staged -o -path ./replaced \) -prune -o -type f \
-    ! -name '.lock*' ! -name '*.starrocks-ha-new' -exec sha256sum {} + 2>/dev/null) || ask_find
-  fact files "$files"
+
+# report_files: also sets `file_hashes`
+report_files() {
+  staged=''
+  file_hashes=$(find . -printf '' \( -path ./data -o -path ./log -o -path ./state -o -path ./.staged -o -path ./replaced \) -prune -o -type f \
+    ! -name '.lock*' ! -name '*.starrocks-ha-new' -exec sha256sum {} + 2>/dev/null) || check_find
+  fact files "$file_hashes"
   for one in .staged/*; do [ ! -d "$one" ] || staged=$staged${one#.staged/}$line_end; done
   fact staged "$staged"
-  if [ -r state/deployed.json ]; then content state/deployed.json && fact marker "$text"; fi
+}
+
+report_state_notes() {
+  if [ -r state/deployed.json ]; then read_text state/deployed.json && fact marker "$text"; fi
   if [ -s state/adopted ]; then
-    content state/adopted && fact adopted "$text"
+    read_text state/adopted && fact adopted "$text"
     for one in conf/*/*.conf starrocks-*.env; do
       [ ! -r "$one" ] || fact in-place "$one$line_end$(head -c 100000 "$one")$line_end"
     done
     fact entrypoints "$(grep -ls 'STARROCKS_ROOT:-/opt/starrocks' run/bin/*-entrypoint.sh)"
   fi
-  if [ -s state/declined ]; then content state/declined && fact declined "$text"; fi
-  if [ -s state/changing ]; then content state/changing && fact changing "$text"; fi
-  if [ -s state/live ]; then content state/live && fact live "$text"; fi
-  if [ -r state/definitions ]; then content state/definitions && fact definitions "$text"; fi
+  if [ -s state/declined ]; then read_text state/declined && fact declined "$text"; fi
+  if [ -s state/changing ]; then read_text state/changing && fact changing "$text"; fi
+  if [ -s state/live ]; then read_text state/live && fact live "$text"; fi
+  if [ -r state/definitions ]; then read_text state/definitions && fact definitions "$text"; fi
+}
+
+report_virtual_ip() {
   # keepalived.sh writes it. The kernel lists each IPv4 address of the machine as a route to itself, and each IPv6 address
   # as 32 digits.
-  first data/keepalived/state
+  read_first_line data/keepalived/state
   [ -z "$line" ] || fact keepalived "$line $(awk -v wanted="${line%% *}" '
     function digits(text,   group, n, i, all) {
       n = split(text, group, ":")
@@ -156,26 +189,39 @@ if cd "$dir" 2>/dev/null; then
     }
     $1 == "|--" { at = $2 }
     (at == wanted && $3 == "LOCAL") || (front != "" && $1 == front back) { print "holds"; exit }' /proc/net/fib_trie)"
-  # Notes of earlier runs, which planner-facts.ts reads once, before a session begins.
-  if [ -z "$inside" ]; then
-    # Records of 0.5.0 and earlier have a fixed sentence instead of the field.
-    text=$(grep -hoE '"removed_while_unreachable":[^]]*|[^" ]+ leaves the cluster unseen' state/history/*.json 2>/dev/null) && fact left "$text"
-  fi
+}
+
+# planner-facts.ts reads these notes of earlier runs once, before a session begins.
+report_unreached_removals() {
+  # Records of 0.5.0 and earlier have a fixed sentence instead of the field.
+  text=$(grep -hoE '"removed_while_unreachable":[^]]*|[^" ]+ leaves the cluster unseen' state/history/*.json 2>/dev/null) && fact left "$text"
+}
+
+report_lock() {
   # This shared lock lasts a moment and fails only while a run holds the machine.
-  if [ -z "$inside" ] && [ -r .lock ] && ! flock -n -s 9 9<.lock; then
+  if [ -r .lock ] && ! flock -n -s 9 9<.lock; then
     text='{}'
-    [ ! -r .lock.owner ] || content .lock.owner
+    [ ! -r .lock.owner ] || read_text .lock.owner
     fact lock "$text"
   fi
+}
+
+# Its steps run in deploy_dir.
+report_deploy_dir() {
+  report_unreadable "$dir" "$dir/state/deployed.json" "$dir/state/adopted" "$dir/.lock" "$dir/.staged"
+  cd "$dir" 2>/dev/null || { check_find; return; }
+  report_files
+  report_state_notes
+  report_virtual_ip
+  [ -n "$session_memory" ] || report_unreached_removals
+  [ -n "$session_memory" ] || report_lock
   cd / || exit 1
-else
-  ask_find
-fi
+}
 
 # remembers STATE COPY NAME: succeeds if either copy exists, and sets `line` to its text
 remembers() {
   for copy in "$1/$3" "$2/$3"; do
-    if [ -e "$copy" ]; then first "$copy" && return; fi
+    if [ -e "$copy" ]; then read_first_line "$copy" && return; fi
   done
   return 1
 }
@@ -193,62 +239,62 @@ journalled() {
   return 1
 }
 
-# each FILE WORD: adds its lines to `told`, each after that word
-each() {
+# add_lines FILE WORD: adds its lines to `fact_text`, each after that word
+add_lines() {
   [ -r "$1" ] || return 0
-  while read -r line || [ -n "$line" ]; do told="$told$2 $line$line_end"; done <"$1"
+  while read -r line || [ -n "$line" ]; do fact_text="$fact_text$2 $line$line_end"; done <"$1"
 }
 
-# newest WORD FILE...: adds the highest number of these images to `told`, after that word
-newest() {
+# add_newest_image WORD FILE...: adds the highest number of these images to `fact_text`, after that word
+add_newest_image() {
   word=$1 highest=-1
   shift
   for one; do
     one=${one##*/image.}
     case $one in *[!0-9]*) ;; *) [ "$highest" -ge "$one" ] || highest=$one ;; esac
   done
-  [ "$highest" = -1 ] || told="$told$word $highest$line_end"
+  [ "$highest" = -1 ] || fact_text="$fact_text$word $highest$line_end"
 }
 
-# age FOLDER STATE: adds the stamps of both to `told` (see the entrypoints), and the times at which a node wrote near the
+# add_stamps FOLDER STATE: adds the stamps of both to `fact_text` (see the entrypoints), and the times at which a node wrote near the
 # folder if the machine has no record of that node
-age() {
+add_stamps() {
   # A running node raises that of state/ last, so it is read first.
-  first "$2/starrocks-ha.stamp"
+  read_first_line "$2/starrocks-ha.stamp"
   stamp=$line
   [ -e "$2/member" ] || stamp=,$(find "${1%/image}/" -maxdepth 2 -printf '%Ts\n' 2>/dev/null | sort -n | tail -n 1)
-  first "$1/starrocks-ha.stamp"
-  told="${told}age $1$line_end$line,$stamp$line_end"
+  read_first_line "$1/starrocks-ha.stamp"
+  fact_text="${fact_text}age $1$line_end$line,$stamp$line_end"
 }
 
-look_fe() { # META STATE COPY
-  told="meta empty$line_end"
+describe_fe() { # META STATE COPY
+  fact_text="meta empty$line_end"
   if [ -s "$1/image/ROLE" ] && [ -s "$1/image/VERSION" ] && journalled "$1/bdb"; then
-    told="meta whole$line_end"
-    age "$1/image" "$2"
+    fact_text="meta whole$line_end"
+    add_stamps "$1/image" "$2"
   elif filled "$1"; then
-    told="meta partial$line_end"
+    fact_text="meta partial$line_end"
   fi
-  if [ ! -s "$1/image/VERSION" ] && [ -e "$2/member" ]; then sought="${sought}image/VERSION $1$line_end"; fi
+  if [ ! -s "$1/image/VERSION" ] && [ -e "$2/member" ]; then missing_data="${missing_data}image/VERSION $1$line_end"; fi
   # Since 3.5 the image is only in image/v2 (GlobalStateMgr.saveImage).
-  newest image "$1"/image/image.[0-9]* "$1"/image/v2/image.[0-9]*
+  add_newest_image image "$1"/image/image.[0-9]* "$1"/image/v2/image.[0-9]*
   [ "$highest" = -1 ] ||
-    told=$told$(find "$1/image/image.$highest" "$1/image/v2/image.$highest" -printf 'last-image %s %Ts\n' 2>/dev/null)$line_end
-  newest storage-image "$1"/image/starmgr/image.[0-9]*
-  each "$1/image/ROLE" role
-  each "$1/image/VERSION" version
-  each "$1/image/starrocks-ha.recovery" recovery
+    fact_text=$fact_text$(find "$1/image/image.$highest" "$1/image/v2/image.$highest" -printf 'last-image %s %Ts\n' 2>/dev/null)$line_end
+  add_newest_image storage-image "$1"/image/starmgr/image.[0-9]*
+  add_lines "$1/image/ROLE" role
+  add_lines "$1/image/VERSION" version
+  add_lines "$1/image/starrocks-ha.recovery" recovery
   for one in member joining founding refused changed-settings; do
-    if remembers "$2" "$3" "$one"; then told="$told$one $line$line_end"; fi
+    if remembers "$2" "$3" "$one"; then fact_text="$fact_text$one $line$line_end"; fi
   done
-  each "$2/switches" switch
-  each "$2/uncompared" uncompared
-  each "$2/peers" peer
-  each "$3/peers" peer
+  add_lines "$2/switches" switch
+  add_lines "$2/uncompared" uncompared
+  add_lines "$2/peers" peer
+  add_lines "$3/peers" peer
 }
 
-# unmounted FOLDER: succeeds if fstab names a disk for it, and nothing is mounted there
-unmounted() {
+# is_unmounted FOLDER: succeeds if fstab names a disk for it, and nothing is mounted there
+is_unmounted() {
   table=${LIBMOUNT_FSTAB:-/etc/fstab}
   [ -r "$table" ] || return 1
   while read -r device at _; do
@@ -259,205 +305,195 @@ unmounted() {
   return 1
 }
 
-look_be() { # NAME STATE COPY COUNT FOLDER...
-  told="name $1$line_end"
+describe_be() { # NAME STATE COPY COUNT FOLDER...
+  fact_text="name $1$line_end"
   if remembers "$2" "$3" member; then
-    told="${told}member $line$line_end"
+    fact_text="${fact_text}member $line$line_end"
     # Below the cluster id, the file names the folders that had data, by their paths in the container.
-    each "$copy" carried
+    add_lines "$copy" carried
   fi
-  if [ -e "$2/member" ]; then first "$2/starrocks-ha.owner" && told="${told}owner $line$line_end"; fi
-  first "$2/draining"
-  [ -z "$line" ] || told="${told}drain $line $(date +%s)$line_end"
-  first "$2/blacklisted"
-  [ -z "$line" ] || told="${told}blacklisted $line$line_end"
-  service=$1 state=$2 name=storage left=$4
+  if [ -e "$2/member" ]; then read_first_line "$2/starrocks-ha.owner" && fact_text="${fact_text}owner $line$line_end"; fi
+  read_first_line "$2/draining"
+  [ -z "$line" ] || fact_text="${fact_text}drain $line $(date +%s)$line_end"
+  read_first_line "$2/blacklisted"
+  [ -z "$line" ] || fact_text="${fact_text}blacklisted $line$line_end"
+  service=$1 state=$2 name=storage folders_left=$4
   shift 4
-  while [ "$left" -gt 0 ]; do
-    lies "$service" "$name" "$1"
-    visible "$lies" "$lies/cluster_id"
+  while [ "$folders_left" -gt 0 ]; do
+    declared_storage=$declared_storage$1$line_end
+    locate_data "$service" "$name" "$1"
+    report_unreadable "$data_folder" "$data_folder/cluster_id"
     # `<cluster id>-<release>` (cluster_id_mgr.cpp); the file is empty until the first heartbeat.
-    first "$lies/cluster_id"
+    read_first_line "$data_folder/cluster_id"
     id=${line%%[!0-9]*}
-    told="${told}folder ${id:--}$line_end"
-    first "$lies/starrocks-ha.owner"
-    told="${told}owned ${line:--} $lies$line_end"
-    if [ -n "$id" ]; then age "$lies" "$state"; elif [ -e "$state/member" ]; then sought="${sought}cluster_id $lies$line_end"; fi
-    if [ -z "$id" ] && unmounted "$lies"; then told="${told}unmounted $1$line_end"; fi
+    fact_text="${fact_text}folder ${id:--}$line_end"
+    read_first_line "$data_folder/starrocks-ha.owner"
+    fact_text="${fact_text}owned ${line:--} $data_folder$line_end"
+    if [ -n "$id" ]; then add_stamps "$data_folder" "$state"; elif [ -e "$state/member" ]; then missing_data="${missing_data}cluster_id $data_folder$line_end"; fi
+    if [ -z "$id" ] && is_unmounted "$data_folder"; then fact_text="${fact_text}unmounted $1$line_end"; fi
     number=${name#storage} number=${number#-} name=storage-$((${number:-0} + 1))
-    left=$((left - 1))
+    folders_left=$((folders_left - 1))
     shift
   done
 }
 
-# vacant FOLDER: succeeds if a BE created it and it holds no tablet (`data/<shard>/<tablet>`, tablet_manager.cpp). An
+# is_vacant FOLDER: succeeds if a BE created it and it holds no tablet (`data/<shard>/<tablet>`, tablet_manager.cpp). An
 # unmounted disk lacks the files of a BE, so it never counts as empty.
-vacant() {
+is_vacant() {
   [ -e "$1/cluster_id" ] && [ -d "$1/data" ] && [ -z "$(find "$1/data" -mindepth 2 -maxdepth 2 -print -quit 2>&1)" ]
 }
 
-# read_only PATH: succeeds if its file system is mounted read-only, which no permission changes
-read_only() {
+# is_read_only PATH: succeeds if its file system is mounted read-only, which no permission changes
+is_read_only() {
   at=$(df -aP "$1" 2>/dev/null | awk 'NR == 2 { print $6 }')
   options=$(awk -v at="$at" '$2 == at { found = $4 } END { print found }' /proc/mounts)
   case ",$options," in *,ro,*) return 0 ;; *) return 1 ;; esac
 }
 
 # --- where the data is: a container may mount other folders than those of cluster.yaml, until a deploy has moved it
-[ -z "$inspected" ] || mounted=$line_end$(printf '%s\n' "$inspected" | awk -F '"' '
-  BEGIN { name = "-" }
-  $2 == "Name" && $4 ~ /^\/starrocks-/ { name = substr($4, 2) }
-  $2 == "Source" { source = $4 }
-  $2 == "Destination" && $4 ~ /\/(fe\/meta|be\/storage(-[0-9]+)?)$/ { sub(/.*\//, "", $4); print name, $4, source }
-')$line_end
+
+# find_data_mounts INSPECTED: sets `data_mounts`
+find_data_mounts() {
+  [ -z "$1" ] || data_mounts=$line_end$(printf '%s\n' "$1" | awk -F '"' '
+    BEGIN { name = "-" }
+    $2 == "Name" && $4 ~ /^\/starrocks-/ { name = substr($4, 2) }
+    $2 == "Source" { source = $4 }
+    $2 == "Destination" && $4 ~ /\/(fe\/meta|be\/storage(-[0-9]+)?)$/ { sub(/.*\//, "", $4); print name, $4, source }
+  ')$line_end
+}
 
 is_bare() { [ -z "$(find "$1" -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit 2>/dev/null)" ]; }
 
 # was_brought OLD NEW: succeeds if a person has moved the data into a folder that no container mounts
 was_brought() {
-  case $mounted in *" $2$line_end"*) return 1 ;; esac
+  case $data_mounts in *" $2$line_end"*) return 1 ;; esac
   { [ -s "$2/cluster_id" ] || [ -s "$2/image/VERSION" ]; } && is_bare "$1"
 }
 
-# lies SERVICE NAME FOLDER: sets `lies` to where this data is: in the folder that the container mounts, or else in the one
+# locate_data SERVICE NAME FOLDER: sets `data_folder` to where this data is: in the folder that the container mounts, or else in the one
 # from which FOLDER gets a copy, as long as that is not whole
-copies='' taken='' brought='' former=''
-lies() {
-  lies=$3 whole=yes
+locate_data() {
+  data_folder=$3 whole=yes
   if [ -r "$3/.starrocks-ha-copy" ]; then
-    content "$3/.starrocks-ha-copy"
-    copies="${copies}copy $3$line_end$text"
+    read_text "$3/.starrocks-ha-copy"
+    copy_notes="${copy_notes}copy $3$line_end$text"
     case $line_end$text in *"${line_end}whole "*) ;; *) whole='' ;; esac
   fi
-  case $mounted in
+  case $data_mounts in
     *"$line_end$1 $2 "*)
-      lies=${mounted#*"$line_end$1 $2 "} lies=${lies%%"$line_end"*}
-      [ "$lies" = "$3" ] || former=$former$lies$line_end
-      if [ "$lies" = "$3" ] || [ -r "$3/.starrocks-ha-copy" ] || is_bare "$3"; then return; fi
-      if was_brought "$lies" "$3"; then lies=$3 brought=$brought$3$line_end; else taken=$taken$3$line_end; fi
+      data_folder=${data_mounts#*"$line_end$1 $2 "} data_folder=${data_folder%%"$line_end"*}
+      [ "$data_folder" = "$3" ] || former_folders=$former_folders$data_folder$line_end
+      if [ "$data_folder" = "$3" ] || [ -r "$3/.starrocks-ha-copy" ] || is_bare "$3"; then return; fi
+      if was_brought "$data_folder" "$3"; then data_folder=$3 moved_by_hand=$moved_by_hand$3$line_end; else occupied_folders=$occupied_folders$3$line_end; fi
       ;;
-    *) [ -n "$whole" ] || { lies=${text#*from } lies=${lies%%"$line_end"*}; } ;;
+    *) [ -n "$whole" ] || { data_folder=${text#*from } data_folder=${data_folder%%"$line_end"*}; } ;;
   esac
 }
 
-ports=' '
-images=''
-storage=$line_end
-while [ $# -gt 0 ]; do
-  case $1 in
-    fe)
-      lies starrocks-fe meta "$2"
-      visible "$lies" "$lies/image" "$lies/image/VERSION" "$lies/bdb" "$3" "$3/member" "$3/peers" "$4" "$4/member" "$4/peers"
-      look_fe "$lies" "$3" "$4"
-      fact fe "$told"
-      shift 4
-      ;;
-    be)
-      shift
-      visible "$3" "$3/member" "$2" "$2/member"
-      look_be "$@"
-      fact be "$told"
-      left=$4
-      shift 4
-      while [ "$left" -gt 0 ]; do
-        storage=$storage$1$line_end
-        left=$((left - 1))
-        shift
-      done
-      ;;
-    conf)
-      case $files in
-        *"$3  ./$2"*) ;;
-        *) [ ! -r "$dir/$2" ] || fact text "$2$line_end$(head -c 100000 "$dir/$2")$line_end" ;;
-      esac
-      [ ! -r "$dir/.held/$2" ] || fact text ".held/$2$line_end$(head -c 100000 "$dir/.held/$2")$line_end"
-      shift 3
-      ;;
-    port)
-      ports="$ports$2 "
-      shift 2
-      ;;
-    image)
-      images="$images $2"
-      shift 2
-      ;;
-    disk)
-      shift
-      break
-      ;;
-    *) exit 64 ;;
+# report_fe META STATE COPY
+report_fe() {
+  locate_data starrocks-fe meta "$1"
+  report_unreadable "$data_folder" "$data_folder/image" "$data_folder/image/VERSION" "$data_folder/bdb" "$2" "$2/member" "$2/peers" "$3" "$3/member" "$3/peers"
+  describe_fe "$data_folder" "$2" "$3"
+  fact fe "$fact_text"
+}
+
+# report_be NAME STATE COPY COUNT FOLDER...
+report_be() {
+  report_unreadable "$3" "$3/member" "$2" "$2/member"
+  describe_be "$@"
+  fact be "$fact_text"
+}
+
+# report_other_conf PATH SHA256 FILE_HASHES: reports the text of a conf file that is not the compiled one, or is held back
+report_other_conf() {
+  case $3 in
+    *"$2  ./$1"*) ;;
+    *) [ ! -r "$dir/$1" ] || fact text "$1$line_end$(head -c 100000 "$dir/$1")$line_end" ;;
   esac
-done
+  [ ! -r "$dir/.held/$1" ] || fact text ".held/$1$line_end$(head -c 100000 "$dir/.held/$1")$line_end"
+}
 
-# --- storage that the container of a BE mounts but nobody declares any more: it may be left behind if it is empty
-told=$(printf '%s' "$mounted" | while read -r _ at one; do
-  case $at in storage*) ;; *) continue ;; esac
-  case $storage in *"$line_end$one$line_end"*) continue ;; esac
-  if [ -n "$one" ] && vacant "$one"; then printf '%s\n' "$one"; fi
-done)
-[ -z "$told" ] || fact vacant "$told"
-[ -z "$copies" ] || fact copies "$copies"
-[ -z "$taken" ] || fact taken "$taken"
-[ -z "$brought" ] || fact brought "$brought"
+# report_vacant_storage MOUNTS DECLARED: a BE may leave a folder behind that nobody declares any more, if that is empty
+report_vacant_storage() {
+  fact_text=$(printf '%s' "$1" | while read -r _ at one; do
+    case $at in storage*) ;; *) continue ;; esac
+    case $2 in *"$line_end$one$line_end"*) continue ;; esac
+    if [ -n "$one" ] && is_vacant "$one"; then printf '%s\n' "$one"; fi
+  done)
+  [ -z "$fact_text" ] || fact vacant "$fact_text"
+}
 
-# --- images: docker prints them in the order of the question and skips missing ones
-told='' ids=''
-# shellcheck disable=SC2086 # a reference is a word
-[ -z "$usable" ] || [ -z "$images" ] || ids=$(ask image inspect --format '{{.Id}}' $images) || ids=''
-for one in $images; do
-  id=${ids%%"$line_end"*} ids=${ids#*"$line_end"}
-  if [ -n "$usable" ] && [ -z "$id" ]; then id=$(ask image inspect --format '{{.Id}}' "$one"); fi
-  told="$told$one $id$line_end"
-done
-fact images "$told"
+report_data_moves() {
+  [ -z "$copy_notes" ] || fact copies "$copy_notes"
+  [ -z "$occupied_folders" ] || fact taken "$occupied_folders"
+  [ -z "$moved_by_hand" ] || fact brought "$moved_by_hand"
+}
 
-# --- disks: path, nearest folder that exists, access; then the table of df, with a line for each
-told='' absent=''
-for path; do
-  existing "$path"
-  # The disk is mounted if its folder holds files of a node or of this tool.
-  if [ ! -e "$path/cluster_id" ] && [ ! -e "$path/image" ] && [ ! -e "$path/state" ] && unmounted "$path"; then
-    absent=$absent$path$line_end
+# report_images REFERENCES: docker prints them in the order of the question and skips missing ones
+report_images() {
+  fact_text='' ids=''
+  # shellcheck disable=SC2086 # a reference is a word
+  [ -z "$has_docker" ] || [ -z "$1" ] || ids=$(ask_docker image inspect --format '{{.Id}}' $1) || ids=''
+  for one in $1; do
+    id=${ids%%"$line_end"*} ids=${ids#*"$line_end"}
+    if [ -n "$has_docker" ] && [ -z "$id" ]; then id=$(ask_docker image inspect --format '{{.Id}}' "$one"); fi
+    fact_text="$fact_text$one $id$line_end"
+  done
+  fact images "$fact_text"
+}
+
+# report_disks PATH...: reports the access to each, or to its nearest folder that exists. Sets `disk_table` to the lines of df.
+report_disks() {
+  fact_text='' absent=''
+  for path; do
+    find_existing "$path"
+    # The disk is mounted if its folder holds files of a node or of this tool.
+    if [ ! -e "$path/cluster_id" ] && [ ! -e "$path/image" ] && [ ! -e "$path/state" ] && is_unmounted "$path"; then
+      absent=$absent$path$line_end
+    fi
+    if [ -w "$existing_path" ]; then may=writable; elif is_read_only "$existing_path"; then may=read-only; else may=forbidden; fi
+    fact_text=$fact_text$path$line_end$may$line_end
+    shift
+    set -- "$@" "$existing_path"
+  done
+  # df skips a path that it cannot read, which would shift the lines of the others. Without -a, uutils also skips file systems
+  # that report no size.
+  disk_table=$(df -aPk "$@" 2>/dev/null) || disk_table=$(echo head; for path; do df -aPk "$path" 2>/dev/null | tail -n 1 | grep . || echo -; done)
+  fact disks "$fact_text"
+  fact df "$disk_table"
+  if [ -n "$former_folders" ]; then
+    fact former "$former_folders"
+    fact former-df "$(printf '%s' "$former_folders" | while IFS= read -r path; do df -aPk "$path" 2>/dev/null | tail -n 1 | grep . || echo -; done)"
   fi
-  if [ -w "$there" ]; then may=writable; elif read_only "$there"; then may=read-only; else may=forbidden; fi
-  told=$told$path$line_end$may$line_end
-  shift
-  set -- "$@" "$there"
-done
-# df skips a path that it cannot read, which would shift the lines of the others. Without -a, uutils also skips file systems
-# that report no size.
-table=$(df -aPk "$@" 2>/dev/null) || table=$(echo head; for path; do df -aPk "$path" 2>/dev/null | tail -n 1 | grep . || echo -; done)
-fact disks "$told"
-fact df "$table"
-if [ -n "$former" ]; then
-  fact former "$former"
-  fact former-df "$(printf '%s' "$former" | while IFS= read -r path; do df -aPk "$path" 2>/dev/null | tail -n 1 | grep . || echo -; done)"
-fi
-[ -z "$absent" ] || fact unmounted "$absent"
+  [ -z "$absent" ] || fact unmounted "$absent"
+}
 
-# seek FILE FOLDER MOUNT_POINT: prints FOLDER, each place on that disk that ends as FOLDER does and has FILE, and its owner
-seek() {
+# seek_on_disk FILE FOLDER MOUNT_POINT: prints FOLDER, each place on that disk that ends as FOLDER does and has FILE, and its owner
+seek_on_disk() {
   rest=$2/
   while [ -n "$rest" ]; do
-    rest=${rest#*/} there=${3%/}/$rest there=${there%/}
-    if [ -s "$there/$1" ] && [ ! -e "$there/.starrocks-ha-copy" ] && ! { [ -e "$there.retired" ] && vacant "$there"; }; then
-      first "$there/starrocks-ha.owner"
-      printf '%s\n' "$2" "$there" "${line:--}"
+    rest=${rest#*/} existing_path=${3%/}/$rest existing_path=${existing_path%/}
+    if [ -s "$existing_path/$1" ] && [ ! -e "$existing_path/.starrocks-ha-copy" ] && ! { [ -e "$existing_path.retired" ] && is_vacant "$existing_path"; }; then
+      read_first_line "$existing_path/starrocks-ha.owner"
+      printf '%s\n' "$2" "$existing_path" "${line:--}"
     fi
   done
 }
 
-# --- data that a member's folder lacks: it is on another disk if disks have changed places
-told=''
-[ -z "$sought" ] || told=$(printf '%s\n' "$table" | sed -n 's|.*% *\(/.*\)|\1|p' | sort -u | while read -r at; do
-  printf %s "$sought" | while read -r name path; do seek "$name" "$path" "$at"; done
-done)
-[ -z "$told" ] || fact elsewhere "$told$line_end"
+# report_misplaced_data MISSING DISK_TABLE: data that a member's folder lacks is on another disk if disks have changed places
+report_misplaced_data() {
+  fact_text=''
+  [ -z "$1" ] || fact_text=$(printf '%s\n' "$2" | sed -n 's|.*% *\(/.*\)|\1|p' | sort -u | while read -r at; do
+    printf %s "$1" | while read -r name path; do seek_on_disk "$name" "$path" "$at"; done
+  done)
+  [ -z "$fact_text" ] || fact elsewhere "$fact_text$line_end"
+}
 
 # --- listeners on the wanted ports: address, port, inode, then the processes that hold the sockets. The kernel names them
 # before all other sockets, of which a busy machine has thousands.
-listeners() {
-  awk -v wanted="$ports" '
+listeners() { # PORTS
+  awk -v wanted="$1" '
     function number(hex,   i, n) { n = 0; for (i = 1; i <= length(hex); i++) n = n * 16 + index("0123456789ABCDEF", substr(hex, i, 1)) - 1; return n }
     function scan(path,   line, part, at, port) {
       if ((getline line < path) <= 0) return
@@ -508,14 +544,14 @@ holders_of() {
 # found_before: sets `text` to the holders of these sockets if this session has found them before. A socket keeps its holder,
 # and finding that costs as much as all the rest.
 found_before() {
-  [ -r "$inside/sockets" ] || return 1
-  content "$inside/sockets"
-  [ "$text" = "$listening$line_end" ] && content "$inside/holders"
+  [ -r "$session_memory/sockets" ] || return 1
+  read_text "$session_memory/sockets"
+  [ "$text" = "$listening$line_end" ] && read_text "$session_memory/holders"
 }
 
-# find_holders: sets `text` to the holders of the sockets in `listening`, and `lost` if one of them has none
+# find_holders: sets `text` to the holders of the sockets in `listening`, and `unheld_socket` if one of them has none
 find_holders() {
-  inodes='' field=0 lost=''
+  inodes='' field=0 unheld_socket=''
   for one in $listening; do
     field=$((field % 3 + 1))
     [ "$field" != 3 ] || inodes="$inodes $one"
@@ -523,51 +559,103 @@ find_holders() {
   # shellcheck disable=SC2086 # inodes are numbers
   text=$(holders_of $inodes)$line_end
   for one in $inodes; do
-    case $line_end$text in *"$line_end$one$line_end"*) ;; *) lost=$one ;; esac
+    case $line_end$text in *"$line_end$one$line_end"*) ;; *) unheld_socket=$one ;; esac
   done
 }
 
+# report_listeners PORTS
+report_listeners() {
+  listening=$(listeners "$1")
+  if [ -n "$listening" ] && ! found_before; then
+    find_holders
+    # The holder may have ended meanwhile. A large process even keeps its sockets for seconds after /proc shows none of them.
+    # Only root waits for that, because other users never see most holders.
+    for pause in 0 1 2; do
+      [ -n "$unheld_socket" ] || break
+      [ "$pause" = 0 ] || [ "$uid" = 0 ] || break
+      sleep "$pause"
+      listening=$(listeners "$1")
+      find_holders
+    done
+    if [ -n "$session_memory" ] && [ -z "$unheld_socket" ]; then
+      { printf '' >"$session_memory/sockets" && printf %s "$text" >"$session_memory/holders" && printf '%s\n' "$listening" >"$session_memory/sockets"; } 2>/dev/null
+    fi
+  fi
+  fact listening "$listening"
+  [ -z "$listening" ] || fact holders "$text"
+}
+
+# StarRocks may also run outside of this tool's containers.
+report_starrocks_processes() {
+  found=$(grep -lE 'com\.starrocks\.StarRocksF[E]|/be/lib/starrocks_b[e]' /proc/[0-9]*/cmdline 2>/dev/null)
+  [ -z "$found" ] || fact starrocks "$(printf '%s\n' "$found" | awk -F / "$chain"'{ printf "%s", chain($3) }')$line_end"
+}
+
+# The kernel gives each boot an id, which tells whether a planned reboot has happened.
+report_boot() {
+  read_first_line "$dir/state/reboot"
+  reboot=$line
+  read_first_line "${BOOT_ID_FILE:-/proc/sys/kernel/random/boot_id}"
+  fact boot "$line"
+  [ -z "$reboot" ] || fact reboot "$reboot $line"
+}
+
+report_machine() {
+  fact uid "$uid"
+  read -r _ memory _ </proc/meminfo
+  # Whole seconds: the date of uutils prints more digits for %3N than are asked for.
+  fact machine "$memory$line_end$(date +%s)"
+}
+
+print_facts() {
+  fact end ''
+  if [ -n "$session_memory" ]; then
+    printf '\nseen\n%s' "$facts"
+  else
+    printf '\nseen '
+    printf %s "$facts" | base64 -w 0
+    echo
+  fi
+}
+
+# --- the observation
+
+session_memory='' is_repeat=''
+[ "$1" != inside ] || { session_memory=$2; shift 2; }
+dir=$1
+shift
+[ "${1-}" != again ] || { is_repeat=yes; shift; }
 while read -r key uid _; do [ "$key" != Uid: ] || break; done </proc/self/status
 
-listening=$(listeners)
-if [ -n "$listening" ] && ! found_before; then
-  find_holders
-  # The holder may have ended meanwhile. A large process even keeps its sockets for seconds after /proc shows none of them.
-  # Only root waits for that, because other users never see most holders.
-  for pause in 0 1 2; do
-    [ -n "$lost" ] || break
-    [ "$pause" = 0 ] || [ "$uid" = 0 ] || break
-    sleep "$pause"
-    listening=$(listeners)
-    find_holders
-  done
-  if [ -n "$inside" ] && [ -z "$lost" ]; then
-    { printf '' >"$inside/sockets" && printf %s "$text" >"$inside/holders" && printf '%s\n' "$listening" >"$inside/sockets"; } 2>/dev/null
-  fi
-fi
-fact listening "$listening"
-[ -z "$listening" ] || fact holders "$text"
+# Steps leave these for later steps.
+has_docker='' inspected='' file_hashes='' ports=' ' images='' declared_storage=$line_end
+# Lines `SERVICE NAME FOLDER` of what the containers mount, and lines `FILE FOLDER` of what a member lacks.
+data_mounts='' missing_data=''
+# locate_data sorts the folders of nodes whose data is on the move into these.
+copy_notes='' occupied_folders='' moved_by_hand='' former_folders=''
 
-# --- StarRocks that runs outside of this tool's containers
-found=$(grep -lE 'com\.starrocks\.StarRocksF[E]|/be/lib/starrocks_b[e]' /proc/[0-9]*/cmdline 2>/dev/null)
-[ -z "$found" ] || fact starrocks "$(printf '%s\n' "$found" | awk -F / "$chain"'{ printf "%s", chain($3) }')$line_end"
-
-# --- the id that the kernel gives to each boot, and the reboot that a run has planned
-first "$dir/state/reboot"
-reboot=$line
-first "${BOOT_ID_FILE:-/proc/sys/kernel/random/boot_id}"
-fact boot "$line"
-[ -z "$reboot" ] || fact reboot "$reboot $line"
-
-fact uid "$uid"
-read -r _ memory _ </proc/meminfo
-# Whole seconds: the date of uutils prints more digits for %3N than are asked for.
-fact machine "$memory$line_end$(date +%s)"
-fact end ''
-if [ -n "$inside" ]; then
-  printf '\nseen\n%s' "$facts"
-else
-  printf '\nseen '
-  printf %s "$facts" | base64 -w 0
-  echo
-fi
+report_missing_tools
+report_docker
+report_deploy_dir
+find_data_mounts "$inspected"
+while [ $# -gt 0 ]; do
+  case $1 in
+    fe) report_fe "$2" "$3" "$4"; shift 4 ;;
+    be) shift; report_be "$@"; shift $((4 + $4)) ;;
+    conf) report_other_conf "$2" "$3" "$file_hashes"; shift 3 ;;
+    port) ports="$ports$2 "; shift 2 ;;
+    image) images="$images $2"; shift 2 ;;
+    disk) shift; break ;;
+    *) exit 64 ;;
+  esac
+done
+report_vacant_storage "$data_mounts" "$declared_storage"
+report_data_moves
+report_images "$images"
+report_disks "$@"
+report_misplaced_data "$missing_data" "$disk_table"
+report_listeners "$ports"
+report_starrocks_processes
+report_boot
+report_machine
+print_facts
