@@ -4,8 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { MANUAL_FOLDER } from '#deploy/features/install/manual.ts';
-import { codeOf } from '../check/examples.ts';
+import { codeOf, manualPage, shBlock } from '../check/examples.ts';
 import { program } from '../program.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { describeWithSshd, Sshds } from '../unit/remote/ssh/sshd.ts';
@@ -32,11 +31,6 @@ const ANSWERS = {
   '[y/N]': 'y',
 };
 
-function blocksOf(heading: string, language: string): string[] {
-  const page = readFileSync(`${MANUAL_FOLDER}/ssh.md`, 'utf8').replaceAll('192.168.1', NETWORK);
-  return codeOf(page.split(/^## /m).find(one => one.startsWith(heading)) ?? expect.unreachable(heading), language);
-}
-
 describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   let sandbox: Sandbox;
   let sshds: Sshds;
@@ -46,7 +40,7 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   const inHome = (...path: string[]) => join(sshds.folder, ...path);
   const keysFile = ({ folder }: SandboxHost) => join(folder, '.ssh/authorized_keys');
   const logins = () => ['gate', 'inner'].map(name => sshds.log(name, /^Accepted/).length);
-  const byJumpHosts = () => blocksOf('Use your', 'sshconfig').join('');
+  const byJumpHosts = () => codeOf(manualPage('ssh.md'), 'sshconfig').join('').replace('192.168.1', NETWORK);
   const byCommand = () => byJumpHosts().replace(/ProxyJump.*/, 'ProxyCommand ssh -F ~/.ssh/config -W %h:%p gate');
   const configure = (entry: string) => writeFileSync(inHome('.ssh/config'), `${entry}HostName 127.0.0.1\n${jumpHosts}`);
 
@@ -127,17 +121,17 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
     expect(logins()).toEqual([1, 1]);
   });
 
-  it('`trust` and `deploy` each log in once to two jump hosts, of which one takes only certificates', async () => {
+  it('`trust`, `deploy` and `status` each log in once to two jump hosts, of which one takes only certificates', async () => {
     configure(byJumpHosts());
     declare('512M');
     await type(
       'rm -rf generated .git; git init -qb main; npm run compile; git add -A; git commit -qm "Declare three machines"',
     );
-    const { text, questions } = await type(blocksOf('Use your', 'sh').join(''));
+    const { text, questions } = await type(shBlock('ssh.md', 'npm run status'));
     expect(text).toContain('All 3 FEs and 3 BEs run.');
-    expect(questions.filter(one => one === PASSPHRASE)).toHaveLength(2);
-    expect(logins()).toEqual([3, 3]);
-    expect(sshds.log('inner', /^Accepted.*-CERT/)).toHaveLength(3);
+    expect(questions.filter(one => one === PASSPHRASE)).toHaveLength(3);
+    expect(logins()).toEqual([4, 4]);
+    expect(sshds.log('inner', /^Accepted.*-CERT/)).toHaveLength(4);
   });
 
   it('a change is deployed through a ProxyCommand', async () => {
@@ -146,7 +140,7 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
     expect((await type('npm run deploy')).text).toContain('All 3 FEs and 3 BEs run.');
     for (const { deployDir } of sandbox.hosts)
       expect(readFileSync(join(deployDir, 'starrocks-fe.env'), 'utf8')).toContain('FE_HEAP_MIB=640');
-    expect(logins()[0]).toBeGreaterThanOrEqual(6);
+    expect(logins()[0]).toBeGreaterThanOrEqual(7);
   });
 
   /** Sends a signal while `exec` runs on all machines, and returns the screen. */
@@ -196,14 +190,16 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   it('`--identity` chooses a key that the file does not name', async () => {
     configure(byGate().replace(/IdentityFile.*/, ''));
     await type('npm run deploy', 1);
-    await type(blocksOf('Choose a key', 'sh').join(''));
+    await type(shBlock('ssh.md', 'deploy -- --identity'));
     configure(byGate());
   });
 
   it("after a colleague has left, only the new key and the person's own open the machines", async () => {
     const opens = (key: string, exitCode: number) => type(`npm run exec -- --identity ~/${key} true`, exitCode);
     await opens('bob', 0);
-    await type(blocksOf('Replace the SSH key', 'sh').join('').replaceAll('~ubuntu', '$UBUNTU_HOME'));
+    await type(
+      (shBlock('ssh.md', 'ssh-keygen -q') + shBlock('ssh.md', 'gh secret set')).replaceAll('~ubuntu', '$UBUNTU_HOME'),
+    );
     for (const key of ['bob', 'old']) expect((await opens(key, 1)).text).toContain('failed on 3 of 3');
     for (const key of ['client', 'SSH_PRIVATE_KEY']) await opens(key, 0);
   });
