@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import type { SshTarget } from '#deploy/remote/ssh/login-failure.ts';
+import { readSshSettings } from '#deploy/remote/ssh/ssh-config.ts';
+import { SshSettingsCache } from '#deploy/remote/ssh/ssh-settings-cache.ts';
 import { SshAgent } from '../../../sandbox/ssh-agent.ts';
 import { describeWithSshd, freePort, Sshds, tcpServer } from './sshd.ts';
 
@@ -73,6 +75,29 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
   it('reaches a machine by its HostName, and not without it', async () => {
     expect(await logIn(RENAMED)).toBe('in');
     expect(await logIn('')).toMatchObject({ code: 'E_UNREACHABLE' });
+  });
+
+  it.each([
+    ['Host github.com\nUser git\nHost *\nIdentityFile ~/%h\nMatch final all', 1],
+    ['Host other 127.0.95.2\nProxyJump gate', 2],
+    ['  hOST="*.9?.2"\nProxyJump gate', 2],
+    ['Host * !127.0.95.2\nIdentityFile ~/key', 2],
+    ['Include HOME/more', 2],
+    ['Host 127.0.95.1\nIdentityFile ~/key', 3],
+    ['Match host 127.0.95.2\nProxyJump gate', 3],
+    ['HostName %h.example', 3],
+    ['IdentityAgent /agents/%h', 3],
+    ['ProxyCommand tunnel %h', 3],
+  ])('has the settings of `ssh -G` for three machines with %j, after %i calls', async (config, calls) => {
+    writeFileSync(join(home, '.ssh/config'), config.replace('HOME', home));
+    writeFileSync(join(home, 'more'), 'Host 127.0.95.2\nProxyJump gate');
+    const servers = thirty.slice(0, 3).map(one => ({ ...one, port: 22 }));
+    const expected = await Promise.all(servers.map(readSshSettings));
+    writeFileSync(join(home, 'ssh'), `#!/bin/sh\necho >>calls\nPATH=\${PATH#*:}\nexec ssh "$@"\n`, { mode: 0o755 });
+    vi.stubEnv('PATH', `${home}:${process.env['PATH']}`);
+    const cache = new SshSettingsCache();
+    expect(await Promise.all(servers.map(one => cache.get(one)))).toEqual(expected);
+    expect(readFileSync(join(home, 'calls'))).toHaveLength(calls);
   });
 
   it('logs in to a jump host once for thirty machines', async () => {
@@ -187,7 +212,6 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
     // OpenSSH refuses such names itself only since 9.6, or with a vendor's patch.
     writeFileSync(join(home, 'ssh'), '#!/bin/sh\necho proxyjump asked\n', { mode: 0o755 });
     vi.stubEnv('PATH', home);
-    const { readSshSettings } = await import('#deploy/remote/ssh/ssh-config.ts');
     const all = await Promise.all(['db-1', 'a;b', '$(a)', '-oa'].map(host => readSshSettings({ host })));
     expect(all.map(one => one.proxyJump)).toEqual(['asked', null, null, null]);
   });

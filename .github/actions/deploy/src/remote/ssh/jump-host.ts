@@ -69,7 +69,7 @@ export class JumpHostLogin {
       throw new ProxyFailure(message);
     });
     const socket = join(folder, 'socket');
-    const hasEarlierHop = /^proxy(jump|command) /m.test((await askOpenSsh(['-G', ...login])) ?? '');
+    const hasEarlierHop = /^proxy(jump|command) /m.test((await askOpenSsh(['-G', ...login]))?.stdout ?? '');
     const options = [
       // This limit would also run while an earlier hop asks the person.
       ...(hasEarlierHop ? [] : [`ConnectTimeout=${Math.ceil(silenceSeconds)}`]),

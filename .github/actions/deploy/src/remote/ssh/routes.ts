@@ -7,7 +7,8 @@ import { sshHostName } from './known-hosts.ts';
 import { type AttendProxy, proxyNameOf, SshProxies } from './proxies.ts';
 import { ProxyFailure, type ProxyWait } from './proxy-process.ts';
 import { BastionError, sshCancelledError, sshUnreachableError, withProblem } from './route-failure.ts';
-import { readSshSettings, type SshDestination, type SshSettings } from './ssh-config.ts';
+import type { SshDestination, SshSettings } from './ssh-config.ts';
+import { SshSettingsCache } from './ssh-settings-cache.ts';
 
 /** Opens a stream to one SSH server. */
 export type SshDialer = () => Promise<Duplex>;
@@ -32,7 +33,7 @@ const isFinal = (error: DeployError): boolean =>
 export class SshRoutes {
   readonly #proxies: SshProxies;
   readonly #warn: (sentence: string) => void;
-  readonly #settings = new Map<string, Promise<SshSettings>>();
+  readonly #settings = new SshSettingsCache();
   /** The settings of the machines that were reached only without them. */
   readonly #bypassed = new Set<SshSettings>();
 
@@ -42,10 +43,7 @@ export class SshRoutes {
   }
 
   settingsOf(server: SshDestination): Promise<SshSettings> {
-    const key = JSON.stringify([server.host, server.port, server.user]);
-    const settings = this.#settings.get(key) ?? readSshSettings(server);
-    this.#settings.set(key, settings);
-    return settings;
+    return this.#settings.get(server);
   }
 
   /**

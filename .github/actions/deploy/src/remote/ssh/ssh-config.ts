@@ -22,6 +22,8 @@ export interface SshSettings {
   readonly proxyCommand: string | null;
   readonly identityFiles: readonly string[];
   readonly identityAgent: string | null;
+  /** The files that `ssh` has read. */
+  readonly files: readonly string[];
 }
 
 /** `Match exec` may run a program that never ends. */
@@ -48,11 +50,15 @@ export const sshConfigOptions = (): string[] =>
 /** Programs never start in the repository: a relative path would find its files, and on Windows even `ssh` would. */
 export const outsideRepository = (): { readonly cwd: string } => ({ cwd: homedir() });
 
+type Printed = Readonly<Record<'stdout' | 'stderr', string>>;
+
 /** Runs an `ssh` that connects to nothing. Returns its output; null if it is missing or fails. */
-export const askOpenSsh = (args: readonly string[]): Promise<string | null> =>
-  new Promise<string | null>(resolve => {
+export const askOpenSsh = (args: readonly string[]): Promise<Printed | null> =>
+  new Promise<Printed | null>(resolve => {
     const options = { ...outsideRepository(), timeout: ASK_LIMIT_MS };
-    execFile('ssh', [...sshConfigOptions(), ...args], options, (error, stdout) => resolve(error ? null : stdout));
+    execFile('ssh', [...sshConfigOptions(), ...args], options, (error, stdout, stderr) =>
+      resolve(error ? null : { stdout, stderr }),
+    );
   }).catch(() => null);
 
 /** Asks `ssh -G`. Without an answer, the settings are those of an empty file. */
@@ -65,8 +71,8 @@ export async function readSshSettings({
     ...(port === undefined ? [] : ['-p', String(port)]),
     ...(user !== undefined && isPlainWord(user) ? ['-l', user] : []),
   ];
-  const printed = isPlainWord(host) ? await askOpenSsh(['-G', ...given, '--', host]) : null;
-  const lines = printed?.split(/\r?\n/) ?? [];
+  const printed = isPlainWord(host) ? await askOpenSsh(['-vG', ...given, '--', host]) : null;
+  const lines = printed?.stdout.split(/\r?\n/) ?? [];
   const all = (key: string) => lines.flatMap(line => (line.startsWith(`${key} `) ? line.slice(key.length + 1) : []));
   const first = (key: string) => all(key).find(value => value !== 'none') ?? null;
   return {
@@ -79,6 +85,7 @@ export async function readSshSettings({
     proxyCommand: first('proxycommand'),
     identityFiles: all('identityfile'),
     identityAgent: first('identityagent'),
+    files: printed?.stderr.match(/(?<=^debug1: Reading configuration data ).*/gm) ?? [],
   };
 }
 
