@@ -37,7 +37,7 @@ export const READMES = [
 /** The pages that test/README.md is the index of. */
 export const testPages = (): string[] => readdirSync('test/docs').map(name => `test/docs/${name}`);
 
-const SOURCE_DOCS = '.github/actions/deploy/src/docs';
+const SOURCE_DOCS = '.github/actions/deploy/internals';
 const sourcePages = (): string[] => readdirSync(SOURCE_DOCS).map(name => `${SOURCE_DOCS}/${name}`);
 
 /** Returns all documentation pages by their paths. */
