@@ -59,7 +59,7 @@ it('there is no .github/README.md, which GitHub would show instead of the main R
 
 it('README.md has the commands to try and to test it on its first screen', () => {
   const lines = texts.get('README.md')?.split('\n') ?? [];
-  expect(lines.slice(0, 24).join('\n')).toMatch(/^npm ci && npm start .*\nnpm ci && npm test /m);
+  expect(lines.slice(0, 24).join('\n')).toMatch(/^npm ci && npm start\nnpm ci && npm test$/m);
 });
 
 it('the picture in README.md shows what the program writes today: draw it anew with `npm run docs`', () => {

@@ -1,4 +1,4 @@
-import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -10,14 +10,16 @@ import { BUCKET_KEYS, PASSWORD, typeInTerminal } from './manual-terminal.ts';
 
 /* A person pastes those blocks of the manual that the story `manual` leaves out, because no output follows them. */
 
+const EMPTY_STARROCKS = { version: '4.1.8', env: { STANDIN_TABLES: 'none' } };
 const NETWORK = '127.0.143';
+const COUNT_ORDERS = 'SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99';
 
 let sandbox: Sandbox;
 let s3: S3Server;
 const inRepository = (...names: string[]): string => join(sandbox.folder, 'analytics', ...names);
 
 beforeAll(async () => {
-  sandbox = await Sandbox.start({ network: NETWORK, first: 10, hosts: 3, env: { STANDIN_TABLES: 'none' } });
+  sandbox = await Sandbox.start({ network: NETWORK, first: 10, hosts: 3, ...EMPTY_STARROCKS });
   s3 = await startS3({ address: `${NETWORK}.20`, bucket: 'backups', keys: BUCKET_KEYS });
   writeFileSync(join(sandbox.folder, '.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
   mkdirSync(inRepository());
@@ -84,8 +86,8 @@ it('further deploys, and an adoption of its own containers, restart nothing', as
 it('a statement and a script reach the cluster', async () => {
   const script = 'CREATE DATABASE sales; CREATE TABLE sales.orders (id BIGINT); INSERT INTO sales.orders VALUES (7);';
   writeFileSync(inRepository('script.sql'), script);
-  expect(await paste(shBlock('commands.md', 'script.sql'))).toContain('HeartbeatPort');
-  expect(await sql('SHOW TABLES FROM sales')).toHaveLength(1);
+  expect(await paste(shBlock('commands.md', 'script.sql'))).toContain('LastHeartbeat');
+  expect(await sql(COUNT_ORDERS)).toEqual([{ found: '1' }]);
 });
 
 it('the state and the logs are shown, until Ctrl-C', async () => {
@@ -111,6 +113,7 @@ it('so does the installed command', async () => {
 it('two machines reboot, and an FE rejoins', async () => {
   // The machines of a sandbox share the packages of this computer.
   expect(await restartedBy(shBlock('repair.md', 'reboot').replace('apt-get', 'echo'))).toEqual(ALL_NODES.slice(2));
+  await sandbox.host(2).run('docker stop starrocks-fe');
   expect(await restartedBy(shBlock('repair.md', 'rejoin'))).toEqual(['fe2']);
 });
 
@@ -124,7 +127,7 @@ it('a machine goes down for maintenance', async () => {
   expect(await restartedBy(commands)).toEqual(['fe2', 'be2']);
 });
 
-it('a backup is listed, and an empty cluster restores it by its location', async () => {
+it('a backup is listed', async () => {
   const properties = { 'aws.s3.endpoint': s3.endpoint };
   const secrets = { 'aws.s3.access_key': 'BACKUP_ACCESS_KEY', 'aws.s3.secret_key': 'BACKUP_SECRET_KEY' };
   const backup = { location: 's3://backups/starrocks', properties, secrets };
@@ -132,9 +135,6 @@ it('a backup is listed, and an empty cluster restores it by its location', async
   const commands = [shBlock('backup.md', 'export'), shBlock('backup.md', 'git commit'), shBlock('json.md', '--list')];
   expect(await paste(commands.join(''))).toContain('"orders"');
   await paste('git revert --no-edit HEAD');
-  await sql('DROP DATABASE sales FORCE');
-  await paste(shBlock('restore.md', 'RESTORE_ACCESS_KEY'));
-  expect(await sql('SELECT COUNT(DISTINCT id) AS found FROM sales.orders WHERE id <= 99')).toEqual([{ found: '1' }]);
 });
 
 it('a password is exported without appearing on the screen', async () => {
@@ -184,13 +184,16 @@ it('the last FE recovers the cluster', async () => {
   expect(await sql('SHOW FRONTENDS')).toMatchObject([{ IP: sandbox.host(2).address, Role: 'LEADER' }]);
 });
 
-it('a second cluster gets a folder, and is deployed by its name', async () => {
-  const staging = await Sandbox.start({ network: NETWORK, first: 40, hosts: 1 });
+it('a second cluster is deployed by its name, and restores the backup of the first', async () => {
+  const staging = await Sandbox.start({ network: NETWORK, first: 40, hosts: 1, ...EMPTY_STARROCKS });
   onTestFinished(() => staging.stop());
   const host = staging.host(0);
   const answers = `--hosts ${host.address} --ssh-user root --ssh-port ${host.sshPort} --data ${host.deployDir} --yes`;
   await paste(`${shBlock('several-clusters.md', 'init').trim()} ${answers}`, { key: staging.privateKey });
   await paste(shBlock('several-clusters.md', 'read -rs'), { key: staging.privateKey });
-  expect(existsSync(inRepository('clusters/staging/generated/cluster.json'))).toBe(true);
-  expect(await query(host.address, 'SHOW BACKENDS')).toHaveLength(1);
+  await paste(shBlock('restore.md', 'RESTORE_ACCESS_KEY'), {
+    cwd: inRepository('clusters/staging'),
+    key: staging.privateKey,
+  });
+  expect(await query(host.address, COUNT_ORDERS, { limitMs: 30_000 })).toEqual([{ found: '1' }]);
 });
