@@ -263,11 +263,11 @@ connections:
   about: "The program cannot reach a machine or StarRocks, or cannot log in."
   codes:
     E_AUTH:
-      means: "The SSH server does not accept the key for this user."
-      do: "Put the public key into `authorized_keys`, or correct `ssh.user`."
+      means: "The SSH server refuses the key or the account, or wants a second factor."
+      do: "Follow the hint. For a refused key, put it into `authorized_keys`, or correct `ssh.user`."
     E_CONNECTION_LOST:
       means: "An SSH connection broke. The machine finishes the step that it began."
-      do: "Deploy again."
+      do: "If all connections broke, check your own network. Deploy again."
     E_CONNECTION_REFUSED_EARLY:
       means: "The SSH server closed the connection before the login was done."
       do: "Read that server's log. It may limit connections, or block this address for a while."
@@ -354,7 +354,7 @@ connections:
       do: "Allow `curve25519-sha256` and the type of the known host key in `sshd_config`."
     E_SSH_CHANNEL:
       means: "The SSH server accepts the login, but runs no command or forwards no port."
-      do: "Check `AllowTcpForwarding`, `MaxSessions` and `ForceCommand` in `sshd_config`."
+      do: "Check `AllowTcpForwarding`, `DisableForwarding`, `MaxSessions` and `ForceCommand` in `sshd_config`."
     E_SSH_OUTPUT:
       means: "A machine sent more output than a run accepts."
       do: "Check what the SSH user's login shell prints."
@@ -362,8 +362,8 @@ connections:
       means: "A machine stopped answering."
       do: "Check whether it is overloaded, or its disk or Docker hangs."
     E_SUDO:
-      means: "sudo asks the SSH user for a password."
-      do: "Allow `NOPASSWD` in `/etc/sudoers.d`, or log in as root without `sudo: true`."
+      means: "sudo refuses the SSH user, or wants a password or a terminal."
+      do: "Set `NOPASSWD` and `!requiretty` in `/etc/sudoers.d`, or log in as root without `sudo: true`."
     E_UNREACHABLE:
       means: "A machine cannot be reached. An FE there cannot leave the cluster until it has stopped."
       do: "Check it and its SSH server, or stop that FE by hand. If it stays away, write `maintenance: true`."
@@ -816,8 +816,8 @@ diagnoses:
       means: "The node uses another address than the registered one."
       do: "Compare `ip address` there with `cluster.yaml`."
     D_BASTION:
-      means: "The bastion cannot be used."
-      do: "Fix the route to it, or correct `ssh.bastion`."
+      means: "The bastion or proxy cannot be used."
+      do: "Fix the route to it, or correct `ssh.bastion` or `~/.ssh/config`."
     D_BLOCKED:
       means: "A firewall or a missing route is between the nodes."
       do: "Open the ports that `generated/README.md` lists."
@@ -876,8 +876,8 @@ diagnoses:
       means: "The FE that it wants to join is not up."
       do: "Start that FE."
     D_LOGIN:
-      means: "The SSH server refuses the key."
-      do: "Put the public key into `authorized_keys`, or correct `ssh.user`."
+      means: "The machine refuses the login, or runs no command after it."
+      do: "Fix what the diagnosis quotes, or correct `ssh.user`."
     D_LOST_LEADERSHIP:
       means: "The FE lost the leadership, so it exits and restarts."
       do: "Wait a minute. If it repeats, look for a slow metadata disk, JVM pauses or a bad network."
@@ -916,7 +916,7 @@ diagnoses:
       do: "Use the processor type \"host\", or another machine."
     D_NO_FORWARDING:
       means: "The SSH server forwards no ports."
-      do: "Set `AllowTcpForwarding yes` in `sshd_config`."
+      do: "Set `AllowTcpForwarding local` and `DisableForwarding no` in `sshd_config`. Check the key for `restrict`."
     D_NO_ROUTE:
       means: "The node answers, but the leader cannot reach it."
       do: "Run `npm run doctor`."
@@ -969,8 +969,8 @@ diagnoses:
       means: "The node did not answer in time."
       do: "Look again in a minute. Then read its logs, and restart it."
     D_SSH_REFUSED:
-      means: "Nothing listens on the SSH port."
-      do: "Start the SSH server, or correct `ssh.port`."
+      means: "Nothing listens on the SSH port, or a firewall such as fail2ban rejects you."
+      do: "Try from another address, start the SSH server, or correct `ssh.port`."
     D_STARTING:
       means: "The node has just started."
       do: "Look again in a minute."
@@ -987,8 +987,8 @@ diagnoses:
       means: "A disk for data or metadata is full, read-only or broken."
       do: "Look at `df -h` and `dmesg` there."
     D_SUDO:
-      means: "sudo asks for a password."
-      do: "Allow `NOPASSWD` in `/etc/sudoers.d`."
+      means: "sudo refuses, or wants a password or a terminal."
+      do: "Set `NOPASSWD` and `!requiretty` in `/etc/sudoers.d`."
     D_TABLETS_DAMAGED:
       means: "The BE's tablet headers are damaged."
       do: "Run [`repair rejoin`](repair.md)."
@@ -1005,7 +1005,7 @@ diagnoses:
       means: "No known cause matches."
       do: "Read `npm run logs` from the end."
     D_UNREACHABLE:
-      means: "The machine or its network is down."
+      means: "The machine is silent, or its connection has ended."
       do: "Look at its console. Write `maintenance: true` while it is away, or replace it."
     D_WAITS_TO_BE_ADDED:
       means: "The node runs, but is not registered."
