@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { shellQuote } from '#deploy/base/shell-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 
 interface Said {
   readonly code: number | null;

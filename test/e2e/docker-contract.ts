@@ -1,5 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import { shellQuote } from '#deploy/base/shell-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import type { Machine } from './cluster.ts';
 
 /** An image that the machine has. */

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { shellQuote } from '#deploy/base/shell-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { program } from '../program.ts';
 import { dialogue } from './dialogue.ts';
 

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { minifyScript, shellQuote } from '#deploy/base/shell-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { minifyScript } from '#deploy/base/shell-text.ts';
 import observeScript from '#deploy/remote/machine/observe.sh';
 import { SESSION_SCRIPT } from '#deploy/remote/machine/session.ts';
 

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { shellQuote } from '#deploy/base/shell-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import {
   evaluateAllMachineConditions,
   evaluatePreflight,

@@ -1,5 +1,3 @@
-export { shellQuote } from '#compiler/diagnostics/shell-words.ts';
-
 /**
  * Removes comments, empty lines, indentation and the blanks around `&&`, `||` and keywords from a shell script, because some SSH
  * servers refuse a command above 35000 bytes. They are removed inside strings

@@ -1,6 +1,6 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { AuxiliaryServiceKind, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '../base/shell-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
 import {
   isInDeployDir,

@@ -1,8 +1,8 @@
 import { PassThrough, type Readable } from 'node:stream';
 import { plural } from '#compiler/diagnostics/message-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { escapeOutputLine } from '../../base/safe-text/visible.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import { allServicesOf } from '../../planner/world/placement.ts';
 import { runStreamedCommand, type StoppableCommand } from '../../remote/machine/attached.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';

@@ -3,8 +3,8 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import { mendOfFix } from '../../diagnose/machine-checks.ts';
 import { approvalEnvironmentOf } from '../../remote/github/environments.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';

@@ -1,6 +1,6 @@
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
-import { sqlName } from '../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../base/sql-name.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { RunReport } from '../../report/run-report.ts';
 import { awaitWithCancellationDeadline } from '../../run/cancellation.ts';

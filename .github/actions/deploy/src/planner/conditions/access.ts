@@ -1,7 +1,7 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import type { Problem } from '../../base/error.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import { sudoersLine, userAsYaml } from '../../base/user-name-text.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { hasNoNodes } from '../world/placement.ts';

@@ -1,10 +1,9 @@
 import { isHostNameRatherThanIp } from '#compiler/contract/address.ts';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
-import { shellLine } from '#compiler/diagnostics/shell-words.ts';
+import { shellLine, shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { type Advice, type ManualTask, manualWay } from '#compiler/health/way-out.ts';
 import type { Problem } from '../../base/error.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import type { Fleet } from '../world/cluster-view.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import { hasNoNodes } from '../world/placement.ts';

@@ -1,8 +1,8 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { META_DISK } from '#compiler/health/frontend-checks.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
 import { unreadNodeFacts } from '#compiler/health/health-checks.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import { dataDisksOf } from '../world/health/health-facts.ts';
 import type { Disk } from '../world/observed-machine.ts';

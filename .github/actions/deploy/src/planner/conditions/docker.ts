@@ -1,5 +1,5 @@
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { formatGigabytes } from '#compiler/health/health-check.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import { allServicesOf, nodeServicesOf } from '../world/placement.ts';
 import {
   automaticFix,

@@ -1,9 +1,9 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { BE_STOP_SECONDS } from '#compiler/emit/conf.ts';
 import { type Advice, anyOf, byHand, waiting, way } from '#compiler/health/way-out.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import type { OpenTransaction } from '../world/drain-facts.ts';
 import { ROOT_USER } from '../world/placement.ts';
 import type { World } from '../world/world.ts';

@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import { type ClusterNode, readOnlyView } from '../../planner/world/cluster-view.ts';
 import type { ConfTexts } from '../../planner/world/conf-sources.ts';
 import { filesWithOtherLines } from '../../planner/world/hand-edits.ts';

@@ -1,6 +1,6 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import type { MachineConnections } from './connections.ts';
 import historyScript from './history.sh';
 

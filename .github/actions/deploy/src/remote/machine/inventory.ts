@@ -1,7 +1,7 @@
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import { execOnce } from '../ssh/connection-pool.ts';
 import { newSshCounters } from '../ssh/counters.ts';
 import type { SshCredentials } from '../ssh/credentials.ts';

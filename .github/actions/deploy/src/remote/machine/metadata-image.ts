@@ -1,7 +1,8 @@
 import { PassThrough, Readable, Writable } from 'node:stream';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
-import { minifyScript, shellQuote } from '../../base/shell-text.ts';
+import { minifyScript } from '../../base/shell-text.ts';
 import type { StreamingConnection } from '../ssh/connection.ts';
 import script from './metadata-image.sh';
 import { feFolderOnHost } from './requests.ts';

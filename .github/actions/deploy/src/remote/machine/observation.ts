@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
-import { minifyScript, shellQuote } from '../../base/shell-text.ts';
+import { minifyScript } from '../../base/shell-text.ts';
 import { sudoersLine } from '../../base/user-name-text.ts';
 import { becomeRootHint } from '../../planner/conditions/access.ts';
 import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';

@@ -1,7 +1,7 @@
 import { hostPort } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import { MACHINE_CONDITIONS } from '../../planner/conditions/all-conditions.ts';
 import {
   CONNECT_RESULTS,

@@ -1,5 +1,5 @@
 import { type KnownOrUnknown, knownValue, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { shellQuote } from '../../base/shell-text.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import type { BeNode, ClusterNode, FeNode } from '../../planner/world/cluster-view.ts';
 import { dataFoldersOf } from '../../planner/world/placement.ts';
 import type { ExecResult } from '../ssh/connection.ts';

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { Semaphore } from '../../base/async-limits.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
-import { shellQuote } from '../../base/shell-text.ts';
 import type { SshConnection } from '../ssh/connection.ts';
 
 interface Target {

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import type { CompiledHost, ServiceName } from '#compiler/contract/cluster-json.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
-import { minifyScript, shellQuote } from '../../base/shell-text.ts';
+import { minifyScript } from '../../base/shell-text.ts';
 import type { LockOwner, ObservedMachine } from '../../planner/world/observed-machine.ts';
 import { operationText } from '../../planner/world/operation.ts';
 import type { SshConnection } from '../ssh/connection.ts';

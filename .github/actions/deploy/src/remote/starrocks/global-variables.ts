@@ -1,10 +1,11 @@
 import { nearestMatch } from '#compiler/diagnostics/nearest.ts';
 import { TEXTS_FOR_EMPTY_DEFAULTS, VARIABLES_SET_BY_NEW_CLUSTER } from '#compiler/releases/known-settings.ts';
 import { DeployError } from '../../base/error.ts';
+import { sqlName } from '../../base/sql-name.ts';
 import { type SetVariablesStatement, variableHasValue } from '../../planner/world/by-sql/reconcilers.ts';
 import type { GlobalVariable } from '../../planner/world/status-rows.ts';
 import type { SqlConnection } from './client.ts';
-import { sqlLiteral, sqlName } from './quoting.ts';
+import { sqlLiteral } from './quoting.ts';
 import type { SqlRow } from './rows.ts';
 import { bareStarRocksErrorText, isTransientFault, SqlFailure } from './sql-failure.ts';
 

@@ -1,7 +1,7 @@
+import { sqlName } from '../../base/sql-name.ts';
 import type { HaltedJob } from '../../planner/world/recovery-types.ts';
 import type { SqlConnection } from './client.ts';
 import { listUserDatabases } from './databases.ts';
-import { sqlName } from './quoting.ts';
 import type { SqlRow } from './rows.ts';
 import { SqlFailure } from './sql-failure.ts';
 

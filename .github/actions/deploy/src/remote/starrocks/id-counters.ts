@@ -1,7 +1,7 @@
+import { sqlName } from '../../base/sql-name.ts';
 import type { IdCounter, MetadataGap, UnreadCounter } from '../../planner/world/recovery-types.ts';
 import { qualifiedTableName } from '../../planner/world/replica-map.ts';
 import type { SqlConnection } from './client.ts';
-import { sqlName } from './quoting.ts';
 import type { ListedDataTable } from './replicas.ts';
 import { SqlRowReader } from './rows.ts';
 import { isTransientFault, SqlFailure } from './sql-failure.ts';

@@ -1,7 +1,5 @@
 import { escape as escapeValue } from 'mysql2';
 
-export { sqlName } from '../../base/sql-name.ts';
-
 /** Quotes a text as a SQL string literal, whatever characters it has. */
 export const sqlLiteral = (text: string): string => escapeValue(text);
 

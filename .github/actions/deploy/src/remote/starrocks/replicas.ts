@@ -1,4 +1,4 @@
-import { sqlName } from './quoting.ts';
+import { sqlName } from '../../base/sql-name.ts';
 import { type SqlRow, SqlRowReader } from './rows.ts';
 
 /** A table, or a materialized view, whose data lies on BEs. */

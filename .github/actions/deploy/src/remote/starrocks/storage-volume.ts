@@ -1,9 +1,10 @@
 import { createHash, randomBytes, scryptSync } from 'node:crypto';
 import type { BucketSettings } from '#compiler/contract/cluster-json.ts';
 import { resolveS3Endpoint, withPathStyle } from '#compiler/contract/s3-endpoint.ts';
+import { sqlName } from '../../base/sql-name.ts';
 import type { StorageVolume } from '../../planner/world/status-rows.ts';
 import type { SqlConnection } from './client.ts';
-import { propertyList, sqlLiteral, sqlName } from './quoting.ts';
+import { propertyList, sqlLiteral } from './quoting.ts';
 import { SqlFailure } from './sql-failure.ts';
 import { describeVolumeStatement, parseStorageVolume } from './survey-statements.ts';
 

@@ -1,5 +1,5 @@
 import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
-import { sqlName } from './quoting.ts';
+import { sqlName } from '../../base/sql-name.ts';
 import type { SqlRow } from './rows.ts';
 import type { SettingValues, StorageDisk, StorageVolumeDescription } from './survey-types.ts';
 

@@ -1,5 +1,5 @@
 import type { DeployError } from '../../../base/error.ts';
-import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import { restoreCommand } from './choose-backup.ts';
 import { type LiveTable, tableDigest } from './compare-table.ts';
 import { parseRestoreScope, RESTORED_SUFFIX, restoreError } from './restore-plan.ts';

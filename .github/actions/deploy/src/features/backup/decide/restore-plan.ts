@@ -1,6 +1,6 @@
 import { DeployError } from '../../../base/error.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import type { ExistingTables } from '../../../remote/starrocks/databases.ts';
-import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import { type BackupManifest, type CopiedDatabase, copiedUserDatabases } from './manifest.ts';
 
 /** A table's name in the backup, and the name that it is restored under. */

@@ -1,4 +1,5 @@
-import { sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../../base/sql-name.ts';
+import { sqlLiteral } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 
 export interface UserName {

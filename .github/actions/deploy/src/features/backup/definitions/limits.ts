@@ -1,4 +1,5 @@
-import { sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../../base/sql-name.ts';
+import { sqlLiteral } from '../../../remote/starrocks/quoting.ts';
 import { SHOW_PROC_DBS } from '../../../remote/starrocks/replicas.ts';
 import type { Queryable, SqlChange } from './sql-changes.ts';
 

@@ -1,4 +1,4 @@
-import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { type Attempt, isSqlRefusal, type NamedDefinition, type Queryable } from './sql-changes.ts';
 

@@ -1,4 +1,5 @@
-import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../../base/sql-name.ts';
+import { propertyList, sqlLiteral } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import type { Queryable, SqlChange } from './sql-changes.ts';
 

@@ -1,4 +1,5 @@
-import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../../base/sql-name.ts';
+import { propertyList } from '../../../remote/starrocks/quoting.ts';
 import { sqlTokens } from '../../../remote/starrocks/split-statements.ts';
 import type { Attempt, Queryable } from './sql-changes.ts';
 import type { TableName } from './tables-and-views.ts';

@@ -1,4 +1,5 @@
-import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../../base/sql-name.ts';
+import { propertyList } from '../../../remote/starrocks/quoting.ts';
 import { type DataTable, showPartitionsStatement, wantedReplicaCounts } from '../../../remote/starrocks/replicas.ts';
 import type { Queryable, SqlChange } from './sql-changes.ts';
 

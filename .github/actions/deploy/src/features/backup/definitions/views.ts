@@ -1,4 +1,5 @@
-import { sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../../base/sql-name.ts';
+import { sqlLiteral } from '../../../remote/starrocks/quoting.ts';
 import { isSingleStatement, sqlTokens } from '../../../remote/starrocks/split-statements.ts';
 import type { SqlChange } from './sql-changes.ts';
 import type { TableName } from './tables-and-views.ts';

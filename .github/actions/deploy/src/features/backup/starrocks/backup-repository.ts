@@ -6,9 +6,10 @@ import {
   seriesOf,
 } from '#compiler/releases/release-table.ts';
 import { DeployError } from '../../../base/error.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import type { ClusterSql } from '../../../remote/starrocks/cluster-sql.ts';
 import { usesMachineCredentials } from '../../../remote/starrocks/object-storage.ts';
-import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { propertyList, sqlLiteral } from '../../../remote/starrocks/quoting.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { FrontendUpload } from '../../../remote/starrocks/storage-check.ts';
 import type { VolumeSettings } from '../../../remote/starrocks/storage-volume.ts';

@@ -1,5 +1,6 @@
 import { DeployError } from '../../../base/error.ts';
-import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../../base/sql-name.ts';
+import { propertyList, sqlLiteral } from '../../../remote/starrocks/quoting.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import { type VolumeSettings, volumeLocation } from '../../../remote/starrocks/storage-volume.ts';
 import { repositoryProperties, sameFolder } from './backup-repository.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError, type Problem } from '../../../base/error.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import { roughDuration } from '../../../planner/verify/time-span.ts';
-import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';

@@ -1,7 +1,8 @@
 import { groupBy } from '../../../base/group-by.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import { parseStarRocksByteSize } from '../../../planner/world/byte-sizes.ts';
 import { listDatabases, readDataTables } from '../../../remote/starrocks/databases.ts';
-import { sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlLiteral } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { emptyRowsOnNotFoundError } from '../../../remote/starrocks/sql-failure.ts';
 import { type LiveTable, type PartitionVersion, shortDigest } from '../decide/compare-table.ts';

@@ -1,7 +1,8 @@
 import { DeployError } from '../../../base/error.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import { roughDuration } from '../../../planner/verify/time-span.ts';
 import { readExistingTables } from '../../../remote/starrocks/databases.ts';
-import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { propertyList } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';

@@ -1,4 +1,4 @@
-import { sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import {
   EMPTY_PARTITION_VERSION,

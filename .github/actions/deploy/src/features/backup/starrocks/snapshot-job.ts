@@ -1,7 +1,8 @@
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../../base/error.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import { type Database, readDataTables } from '../../../remote/starrocks/databases.ts';
-import { propertyList, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { propertyList } from '../../../remote/starrocks/quoting.ts';
 import type { SqlRow } from '../../../remote/starrocks/rows.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import { BACKUP_JOB_TIMEOUT_SECONDS, type StartedSnapshot } from '../decide/decide-backup.ts';

@@ -1,8 +1,8 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DeployError } from '../../../base/error.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import { isTestRestoreDatabase, readExistingTables } from '../../../remote/starrocks/databases.ts';
-import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { BackupBucket } from '../bucket/backup-bucket.ts';

@@ -1,9 +1,9 @@
 import { groupBy } from '../../../base/group-by.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import type { LaggingPartition, MetadataGap, UnknownTablets } from '../../../planner/world/recovery-types.ts';
 import { qualifiedTableName } from '../../../planner/world/replica-map.ts';
 import type { SqlConnection } from '../client.ts';
 import { readIdCounters } from '../id-counters.ts';
-import { sqlName } from '../quoting.ts';
 import { type ListedDataTable, parseTablePartitions, sanitizeNumericId } from '../replicas.ts';
 import { type SqlRow, SqlRowReader } from '../rows.ts';
 import { emptyRowsOnNotFoundError } from '../sql-failure.ts';

@@ -1,8 +1,8 @@
 import { groupBy } from '../../../base/group-by.ts';
+import { sqlName } from '../../../base/sql-name.ts';
 import type { BackendRow } from '../../../planner/world/status-rows.ts';
 import type { SqlConnection } from '../client.ts';
 import type { Database } from '../databases.ts';
-import { sqlName } from '../quoting.ts';
 import {
   type DataTable,
   type ListedDataTable,
