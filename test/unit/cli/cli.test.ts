@@ -76,9 +76,7 @@ describe('without an SSH key', () => {
     const { code, said } = command('deploy');
     expect([code, said.replaceAll(home, '~')]).toEqual([
       1,
-      expect.stringMatching(
-        /^E_NO_KEY No SSH key was found: .+\n.+--identity FILE.+ ~\/\.ssh\/config is not read: .+\n$/,
-      ),
+      expect.stringMatching(/^E_NO_KEY No SSH key was found: .+\n.+--identity FILE`\.\n$/),
     ]);
     expect(said).not.toMatch(/^ {4}at /m);
   });
