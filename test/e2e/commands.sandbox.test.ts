@@ -228,7 +228,7 @@ describe('the command line, before anything is deployed', () => {
     const { code, stdout } = await command('doctor', files(), without('STARROCKS_PASSWORD'));
     expect([code, stdout]).toEqual([
       2,
-      expect.stringMatching(/^FAIL {4}here {2}password of root: .+is not set\n +export/m),
+      expect.stringMatching(/^FAIL {4}here {2}password of root: .+is not set\n.+\n +export STARROCKS_PASSWORD=…$/m),
     ]);
     expect(stdout).toContain('and 3 machines');
   });

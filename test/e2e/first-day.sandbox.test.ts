@@ -56,7 +56,7 @@ it('`init` asks for addresses, user and folder, and proposes what it has seen on
     ],
   ]);
   expect(text).toMatch(/a deploy copies all of it\. Free on every machine: .*\/ \d+ GB/);
-  expect(text).toContain('  starrocks-ha deploy ');
+  expect(text).toContain('  starrocks-ha deploy\r\n');
   const file = join(repository(), 'cluster.yaml');
   const document = parseDocument(readFileSync(file, 'utf8'));
   expect(document.toJS()).toMatchObject({

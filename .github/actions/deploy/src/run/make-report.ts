@@ -343,7 +343,7 @@ function endsOfStops(): (step: Step) => boolean {
 }
 
 /** `adopt` and `status` mention adopted containers until a run has replaced them. */
-function adoptedContainerAdvice({ mode, desired }: RunOptions, world: World | null): string[] {
+function adoptedContainerAdvice({ mode, desired }: ReportOptions, world: World | null): string[] {
   if (world === null || (mode !== 'adopt' && mode !== 'status')) return [];
   const { frontends, backends } = readOnlyView(desired.cluster, world);
   const count = [...frontends, ...backends].filter(({ container }) => container?.is_adopted === true).length;
