@@ -19,7 +19,6 @@ import { selectHostsByAddress } from './chosen-hosts.ts';
  */
 export function destroyCommands(cluster: ClusterJson, hosts: readonly string[]): string {
   const { shared_data, backup } = cluster;
-  // zsh reads a pasted comment as a command that it does not find, so these lines have no quotes.
   return [
     `# These commands delete the data and logs of ${cluster.cluster} on its machines for good.`,
     '# They run only if you run them. First check that a backup can be restored.',
@@ -28,9 +27,9 @@ export function destroyCommands(cluster: ClusterJson, hosts: readonly string[]):
     '# These stay:',
     ...(shared_data === undefined ? [] : [`# - all tables, in ${shared_data.location}`]),
     ...(backup === undefined ? [] : [`# - the backups, in ${backup.location}`]),
-    '# - other files in the folders of the cluster, and all in an unused folder: the commands list them',
+    "# - other files in the cluster's folders, and all in a folder that it has not used: the commands list them",
     '# - folders that cluster.yaml no longer names, such as FOLDER.moved after a move',
-    '# - the Docker images',
+    "# - Docker's images",
     ...selectHostsByAddress(cluster, hosts).flatMap(host => commandsOf(cluster, host)),
     '',
   ].join('\n');
