@@ -272,3 +272,10 @@ describe('the bucket login', () => {
     expect(await tokensOf(settingsOf('own', { ...role, 'aws.s3.use_instance_profile': 'true' }))).toEqual([undefined]);
   });
 });
+
+it('uploads an object as bytes, and not as a form', async () => {
+  const types: unknown[] = [];
+  s3.fault = (method, _url, headers) => void (method === 'PUT' && types.push(headers['content-type']));
+  await clientOf(settingsOf('typed')).write('one', 'a=b');
+  expect(types).toEqual(['application/octet-stream']);
+});

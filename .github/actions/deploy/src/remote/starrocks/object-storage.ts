@@ -157,7 +157,9 @@ function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageRe
   // S3 demands the digest for the deletion of many objects, and for every upload into a bucket with Object Lock.
   const hasDigest = service === 's3' && ['PUT', 'POST'].includes(method) && request.withoutChecksum === undefined;
   const digest = hasDigest && { 'Content-MD5': createHash('md5').update(body).digest('base64') };
-  const unsigned = { service, method, host, path, body, headers: { ...digest } };
+  // aws4 would call the body a form, and a server that parses forms then stores an empty object.
+  const type = method === 'PUT' && { 'Content-Type': 'application/octet-stream' };
+  const unsigned = { service, method, host, path, body, headers: { ...digest, ...type } };
   const { headers } = keys === null ? unsigned : aws4.sign({ ...unsigned, region: keys.region }, keys);
   const secure = () =>
     connectTls({ socket: stream, host: hostname, ...(isIP(hostname) === 0 && { servername: hostname }) });
