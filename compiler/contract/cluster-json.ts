@@ -165,6 +165,7 @@ export interface BackupSettings extends BucketSettings, Pick<BackupValues, 'ever
   readonly databases?: readonly string[];
   /** Patterns such as `dw.tmp_*`; absent if there are none. */
   readonly scratch_tables?: readonly string[];
+  readonly pause_loads?: true;
 }
 
 /** The registry login that is used for each pull. */

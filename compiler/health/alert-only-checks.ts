@@ -135,24 +135,6 @@ sum by (cluster) (increase(${metricSelector('starrocks_fe_txn_failed')}[15m]))
     }),
   },
   {
-    name: 'routine-load-paused',
-    subject: 'cluster',
-    healthyStateText: 'routine loads that run',
-    warnsWhen: 'when a routine load has been paused for 15 minutes',
-    whyItMatters: 'It loads nothing until somebody resumes it.',
-    advice: manualWay(
-      'Run `SHOW ROUTINE LOAD` in each database: ReasonOfStateChanged has the reason. Then run `RESUME ROUTINE LOAD`, or `STOP ROUTINE LOAD` for a job that nobody needs.',
-    ),
-    alert: ({ metricSelector }) => ({
-      name: 'StarRocksRoutineLoadPaused',
-      severity: 'warning',
-      expr: `max by (cluster) (${metricSelector('starrocks_fe_routine_load_jobs', { state: 'PAUSED' })}) > 0`,
-      for: '15m',
-      summary:
-        '{{ $value }} routine loads of {{ $labels.cluster }} are paused, and load nothing until somebody resumes them.',
-    }),
-  },
-  {
     name: 'drain-stuck',
     subject: 'cluster',
     healthyStateText: 'a drain that goes on',

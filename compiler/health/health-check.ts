@@ -118,11 +118,21 @@ export interface ClusterFacts {
   readonly tablesBelowDefault: KnownOrUnknown<readonly string[]>;
 }
 
+/** A routine load that loads nothing, although nobody has stopped it for good. */
+export interface StoppedLoad {
+  /** `database.job` */
+  readonly name: string;
+  readonly state: 'paused' | 'cancelled' | 'stalled';
+  /** A clause, mostly in StarRocks' words; '' if StarRocks has forgotten the reason. */
+  readonly reason: string;
+}
+
 export interface FactsBySubject {
   readonly fe: FrontendFacts;
   readonly be: NodeFacts;
   readonly machine: MachineFacts;
   readonly cluster: ClusterFacts;
+  readonly load: KnownOrUnknown<StoppedLoad>;
 }
 
 export type HealthSubject = keyof FactsBySubject;
@@ -197,6 +207,8 @@ export interface AlertContext {
   ) => string;
   /** Returns the lowest value that cluster.yaml gives a node for one of the check's settings. */
   readonly lowestSettingValue: (name: string) => number;
+  /** `accept_warnings` of cluster.yaml. */
+  readonly acceptedWarnings: readonly string[];
 }
 
 interface HealthCheckDefinition<Subject extends HealthSubject> {

@@ -1,10 +1,19 @@
-import { NOT_READ } from '../contract/known-or-unknown.ts';
+import { type KnownOrUnknown, knownValue, NOT_READ } from '../contract/known-or-unknown.ts';
 import { NODE_DOWN_CHECKS, STALLED_WORK_CHECKS } from './alert-only-checks.ts';
 import { BACKEND_CHECKS } from './backend-checks.ts';
 import { CLUSTER_CHECKS } from './cluster-checks.ts';
 import { CRASH_CHECKS } from './crash-checks.ts';
 import { FRONTEND_CHECKS } from './frontend-checks.ts';
-import type { FactsBySubject, FrontendFacts, HealthCheck, HealthSubject, NodeFacts, Trouble } from './health-check.ts';
+import type {
+  FactsBySubject,
+  FrontendFacts,
+  HealthCheck,
+  HealthSubject,
+  NodeFacts,
+  StoppedLoad,
+  Trouble,
+} from './health-check.ts';
+import { acceptedLoadNames, STOPPED_LOAD } from './load-check.ts';
 import { RECOVERY_CHECKS } from './recovery-checks.ts';
 
 /** Every trouble of a running cluster that this program knows, in the order of the manual. */
@@ -14,12 +23,13 @@ export const HEALTH_CHECKS: readonly HealthCheck[] = [
   ...BACKEND_CHECKS,
   ...CRASH_CHECKS,
   ...CLUSTER_CHECKS,
+  STOPPED_LOAD,
   ...NODE_DOWN_CHECKS,
   ...STALLED_WORK_CHECKS,
 ];
 
 export const alertNameOf = ({ alert }: HealthCheck): string | undefined =>
-  alert?.({ metricSelector: () => '', lowestSettingValue: () => 0 }).name;
+  alert?.({ metricSelector: () => '', lowestSettingValue: () => 0, acceptedWarnings: [] }).name;
 
 const checksOf = (subject: HealthSubject): readonly HealthCheck[] =>
   HEALTH_CHECKS.filter(check => check.subject === subject);
@@ -36,6 +46,16 @@ export const judgeHealth = <S extends HealthSubject>(subject: S, facts: FactsByS
     const trouble = judge?.(facts) ?? null;
     return trouble === null ? [] : [{ ...trouble, check }];
   });
+
+/** Returns a finding for each stopped load, except those that `accept_warnings` names. */
+export function judgeLoads(
+  loads: KnownOrUnknown<readonly StoppedLoad[]>,
+  acceptedWarnings: readonly string[],
+): JudgedCheck[] {
+  if (!loads.known) return judgeHealth('load', loads);
+  const accepted = acceptedLoadNames(acceptedWarnings);
+  return loads.value.flatMap(load => (accepted.includes(load.name) ? [] : judgeHealth('load', knownValue(load))));
+}
 
 /** Returns the names of the metrics that the checks read of this kind of node. */
 export const healthMetricNames = (kind: 'fe' | 'be'): string[] => [

@@ -89,6 +89,7 @@ export function healthAlertRules({ name: cluster, hosts, accept_warnings }: Aler
     const own = check.subject === 'fe' || check.subject === 'be' ? confs[check.subject] : [];
     const rule = check.alert({
       metricSelector: (metric, labels = {}, matchers = []) => seriesSelector(metric, { cluster, ...labels }, matchers),
+      acceptedWarnings: accept_warnings,
       lowestSettingValue: name => {
         const all = LEADER_SETTING_NAMES.has(name) ? confs.fe : own;
         return Math.min(

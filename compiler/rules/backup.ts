@@ -15,7 +15,13 @@ import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 export function backupSettingsOf({ backup }: UnvalidatedCluster): BackupSettings | null {
   if (backup === undefined) return null;
-  const { location, databases, scratch_tables: listed, ...others } = applyDefaults(topLevelSchemas.backup, backup);
+  const {
+    location,
+    databases,
+    scratch_tables: listed,
+    pause_loads,
+    ...others
+  } = applyDefaults(topLevelSchemas.backup, backup);
   const names = [...new Set(databases.filter(name => name !== null))];
   const scratch_tables = listed.filter(pattern => pattern !== null);
   return {
@@ -23,6 +29,7 @@ export function backupSettingsOf({ backup }: UnvalidatedCluster): BackupSettings
     ...others,
     ...(!names.every(meansAllDatabases) && { databases: names }),
     ...(scratch_tables.length > 0 && { scratch_tables }),
+    ...(pause_loads && { pause_loads }),
   };
 }
 

@@ -113,6 +113,17 @@ groups:
           summary: "{{ $labels.service }} on {{ $labels.host }} has gone down {{ $value }} times in 30 minutes."
           description: "Run `npm run repair -- diagnose` for the last lines before the exit. When the cause is fixed, `npm run repair -- restart` resets the count."
 
+      # The metric counts jobs by state. It names none, and a job that cannot reach its source counts as running.
+      - alert: StarRocksRoutineLoadPaused
+        expr: |-
+          max by (cluster) (starrocks_fe_routine_load_jobs{cluster="analytics", state="PAUSED"}) > 0
+            or max by (cluster) (starrocks_fe_routine_load_jobs{cluster="analytics", state="CANCELLED"}) > max by (cluster) (starrocks_fe_routine_load_jobs{cluster="analytics", state="CANCELLED"} offset 1h)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} routine loads of {{ $labels.cluster }} are paused or cancelled, and load nothing."
+          description: "Fix the reason that `information_schema.routine_load_jobs` shows. Then run `RESUME ROUTINE LOAD`, or create a cancelled job again."
+
       - alert: StarRocksNoLeader
         expr: |-
           count by (cluster) (up{cluster="analytics", service="starrocks-fe"})
@@ -182,15 +193,6 @@ groups:
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} transactions of {{ $labels.cluster }} failed in 15 minutes, more than a tenth of all: loads, or the writes of StarRocks into its own statistics."
           description: "Run `SHOW PROC '/transactions'` for the databases, then `SHOW PROC '/transactions/DbId/finished'`: Reason says why each was aborted. Those in `_statistics_` are StarRocks' own, and may fail while a BE is down."
-
-      - alert: StarRocksRoutineLoadPaused
-        expr: |-
-          max by (cluster) (starrocks_fe_routine_load_jobs{cluster="analytics", state="PAUSED"}) > 0
-        for: 15m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $value }} routine loads of {{ $labels.cluster }} are paused, and load nothing until somebody resumes them."
-          description: "Run `SHOW ROUTINE LOAD` in each database: ReasonOfStateChanged has the reason. Then run `RESUME ROUTINE LOAD`, or `STOP ROUTINE LOAD` for a job that nobody needs."
 
       # A BE that leaves is no longer in targets.yml, so it has no `up`.
       - alert: StarRocksDrainStuck

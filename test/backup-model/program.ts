@@ -86,6 +86,8 @@ export class Program {
         wire.pass('write the record', 'changes');
         this.#record = text;
       },
+      withLoadsPaused: notPlayed,
+      resumePausedLoads: async () => undefined,
       writePrometheusRules: notPlayed,
       close: async () => undefined,
     };
@@ -93,7 +95,7 @@ export class Program {
 }
 
 function notPlayed(): never {
-  throw new Error('The model has no Prometheus, and no folder for metadata.');
+  throw new Error('The model has no Prometheus, no folder for metadata, and no record of loads.');
 }
 
 async function saveImage(bucket: BackupBucket, backup: string, wire: Wire) {

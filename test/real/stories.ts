@@ -10,6 +10,7 @@ const WITHOUT_STARROCKS: ReadonlySet<string> = new Set(['as-user', 'docker', 'la
 export const CHANGE_THE_RELEASE: ReadonlySet<string> = new Set([
   'by-name',
   'death-in-upgrade',
+  'kafka',
   'release',
   'there-and-back',
 ]);

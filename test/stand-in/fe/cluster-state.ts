@@ -4,6 +4,7 @@ import type { PreparedTransaction } from './held-drains.ts';
 import type { Repository } from './repositories.ts';
 import type { ResourceGroup } from './resource-groups.ts';
 import type { Restore } from './restores.ts';
+import type { RoutineLoad } from './routine-loads.ts';
 import type { RunMode } from './run-mode.ts';
 import type { StorageVolume } from './storage-volumes.ts';
 import type { View } from './views.ts';
@@ -27,6 +28,7 @@ export interface ClusterState {
   readonly quotas?: Readonly<Record<string, { readonly DATA?: string; readonly REPLICA?: string }>>;
   readonly sql_blacklist?: readonly string[];
   readonly views?: readonly View[];
+  readonly routine_loads?: readonly RoutineLoad[];
   readonly next_frontend_id: number;
   readonly next_id: number;
   /** Journal entry that the next image must include (ALTER SYSTEM CREATE IMAGE); 0 before the first. */

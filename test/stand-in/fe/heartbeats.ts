@@ -11,6 +11,7 @@ import { javaText } from './forward.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { tabletOrdersFor } from './recovery.ts';
 import { download, runRestores } from './restores.ts';
+import { fetchTopics, refuseRoutineLoads, runRoutineLoads } from './routine-loads.ts';
 import { moveTablets } from './tablets.ts';
 
 const periodMs = scaled(5000, 100);
@@ -29,7 +30,7 @@ interface Failure {
 
 const isSilence = (error: unknown): boolean => ['ETIMEDOUT', 'ESOCKETTIMEDOUT', 'EHOSTUNREACH'].includes(codeOf(error));
 
-/** The leader asks every FE and BE once per period and writes the result. It also moves tablets and runs backups. */
+/** The leader asks every FE and BE once per period and writes the result. It also moves tablets and runs jobs. */
 export async function keepHeartbeats(fe: FrontendProcess): Promise<void> {
   const beatsPerCheck = Math.ceil(Number(fe.config.get('tablet_sched_checker_interval_seconds')) / 5);
   let checked: readonly number[] = [];
@@ -54,9 +55,13 @@ async function beat(fe: FrontendProcess, repaired: readonly number[]): Promise<v
   ]);
   const seen = new Map<string | number, Seen | Failure>([...frontends, ...backends]);
   const [uploads, downloads] = [await upload(fe, state, processOf(fe)), await download(fe, state)];
+  const topics = await fetchTopics(state, fe.me.host);
   await fe.replication.change(now => {
     const moved = moveTablets(record(now, seen), fe.config, repaired);
-    return runRestores(runBackups(moved, processOf(fe), uploads), downloads);
+    const loaded = fe.config.isOn('disable_load_job')
+      ? refuseRoutineLoads(moved, processOf(fe))
+      : runRoutineLoads(moved, processOf(fe), topics);
+    return runRestores(runBackups(loaded, processOf(fe), uploads), downloads);
   });
 }
 

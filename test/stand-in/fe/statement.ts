@@ -10,6 +10,7 @@ import type { Backend } from './cluster-state.ts';
 import { LIMIT_RULES } from './limits.ts';
 import { RECOVERY_RULES } from './recovery.ts';
 import { GROUP_RULES } from './resource-groups.ts';
+import { ROUTINE_LOAD_RULES } from './routine-loads.ts';
 import { TABLE_RULES } from './table-statements.ts';
 import { VARIABLE_RULES } from './variables.ts';
 import { VIEW_RULES } from './views.ts';
@@ -306,6 +307,7 @@ const catalog = [
   ...GROUP_RULES,
   ...LIMIT_RULES,
   ...RECOVERY_RULES,
+  ...ROUTINE_LOAD_RULES,
   ...TABLE_RULES,
   ...VARIABLE_RULES,
   ...VIEW_RULES,

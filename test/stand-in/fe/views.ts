@@ -87,14 +87,14 @@ export const VIEW_RULES: readonly CatalogRule[] = [
       }),
   ],
   [
-    `SHOW MATERIALIZED VIEWS FROM (${NAME})`,
-    ([database]) =>
+    'SELECT MATERIALIZED_VIEW_ID, TABLE_SCHEMA, TABLE_NAME, IS_ACTIVE, INACTIVE_REASON FROM information_schema\\.materialized_views WHERE .*',
+    () =>
       asks(onSystem(), ({ views = [] }) =>
         table(
-          'name is_active inactive_reason',
-          views
-            .filter(view => view.database === plain(database) && view.type === 'MATERIALIZED_VIEW')
-            .map(view => [view.table, 'true', '']),
+          'MATERIALIZED_VIEW_ID TABLE_SCHEMA TABLE_NAME IS_ACTIVE INACTIVE_REASON',
+          views.flatMap((view, at) =>
+            view.type === 'VIEW' ? [] : [[String(at), view.database, view.table, 'true', '']],
+          ),
         ),
       ),
   ],
@@ -112,9 +112,10 @@ export const VIEW_RULES: readonly CatalogRule[] = [
     `SHOW (?:GLOBAL FUNCTIONS|FUNCTIONS FROM ${NAME})`,
     () => asks(onSystem(), () => ({ columns: ['Function Name'], rows: [] })),
   ],
-  [`SHOW ROUTINE LOAD FROM ${NAME}`, none('Id Name DbName TableName State Progress')],
-  [`SHOW PIPES FROM ${NAME}`, none('DATABASE_NAME PIPE_ID PIPE_NAME STATE')],
-  [`SHOW CREATE ROUTINE LOAD ${TABLE}`, () => asks(onSystem(), () => ({ columns: ['Job', 'Create Job'], rows: [] }))],
+  [
+    'SELECT PIPE_ID, DATABASE_NAME, PIPE_NAME, STATE FROM information_schema\\.pipes',
+    none('PIPE_ID DATABASE_NAME PIPE_NAME STATE'),
+  ],
   ['SELECT TASK_NAME, SCHEDULE, `DATABASE` FROM information_schema\\.tasks', none('TASK_NAME SCHEDULE DATABASE')],
   ['SELECT DATABASE_NAME, PIPE_NAME FROM information_schema\\.pipes', none('DATABASE_NAME PIPE_NAME')],
   ['SHOW RESOURCES', none('Name ResourceType Key Value')],

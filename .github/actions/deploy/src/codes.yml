@@ -387,6 +387,9 @@ runs:
     E_JOBS_RUNNING:
       means: "StarRocks jobs still ran after `timeouts.jobs`, and `interrupt_jobs` is `false`."
       do: "Deploy again when they have finished."
+    E_LOADS:
+      means: "A routine load, pipe or materialized view ran before a run, and is halted now or could not be checked."
+      do: "Fix the cause, and run the printed statements."
     E_LOCKED:
       means: "Another run holds the lock, or has taken over a backup."
       do: "Wait for that run, or cancel it. `npm run repair -- unlock` shows the holder."

@@ -42,6 +42,7 @@ function ofFe(host: string): Input {
     // A busy heap is nearly full before each collection.
     [`jvm_heap_size_bytes{${own}, type="used"}`]: '950 950 950 300 '.repeat(31).trim(),
     [`starrocks_fe_routine_load_jobs{${own}, state="PAUSED"}`]: '0x120',
+    [`starrocks_fe_routine_load_jobs{${own}, state="CANCELLED"}`]: '1x120',
     [`starrocks_fe_scheduled_pending_tablet_num{${own}, type="REPAIR"}`]: '0x120',
     [`starrocks_fe_scheduled_running_tablet_num{${own}, type="REPAIR"}`]: '0x120',
   };
@@ -212,6 +213,12 @@ const cases: readonly Case[] = [
     input: paused,
     alert: 'StarRocksRoutineLoadPaused',
     minutes: [14, 15],
+  },
+  {
+    when: 'a further routine load is cancelled',
+    input: but(['CANCELLED'], '1x69 2x50'),
+    alert: 'StarRocksRoutineLoadPaused',
+    minutes: [84, 85],
   },
   { when: 'a BE drains', input: but(['tablet_num', first, `${third}:9050`], '120-1x120', leaving), alert: null },
   { when: 'a drain is stuck', input: leaving, alert: 'StarRocksDrainStuck', minutes: [34, 35] },

@@ -2,7 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { DOES_NOT_APPLY } from '#compiler/health/health-check.ts';
-import { defaultHealthSetting, HEALTH_CHECKS, judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
+import {
+  defaultHealthSetting,
+  HEALTH_CHECKS,
+  judgeHealth,
+  judgeLoads,
+  unreadNodeFacts,
+} from '#compiler/health/health-checks.ts';
 
 const GIB = 2 ** 30;
 const read = (value: unknown) => ({ known: true, value });
@@ -197,6 +203,9 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
     tablets({ in_error_state: { 'shop.a': 1 } }),
     'warn replica-error-state',
   ],
+  ['load', 'paused', read({ name: 'shop.feed', state: 'paused', reason: '' }), 'warn routine-load-paused'],
+  ['load', 'stalled', read({ name: 'shop.feed', state: 'stalled', reason: 'no broker' }), 'warn routine-load-paused'],
+  ['load', 'that cannot be listed', denied, 'unknown routine-load-paused'],
 ];
 
 const UNREAD = {
@@ -280,9 +289,22 @@ describe('cluster.yaml', () => {
     expect(alerts('accept_warnings: [disk-filling]')).toContain('StarRocksDiskFull');
   });
 
+  it('accepts one paused load, and the check and the alert still see a second one', () => {
+    const entry = 'routine-load-paused/shop.Old_Feed';
+    expect(alerts(`accept_warnings: [${entry}]`)).toContain('state="PAUSED"}) > 1');
+    const { accept_warnings } = JSON.parse(
+      compiled(`accept_warnings: [${entry}]`).files?.get('cluster.json')?.text ?? '',
+    );
+    const value = ['shop.Old_Feed', 'shop.feed'].map(name => ({ name, state: 'paused', reason: '' }) as const);
+    expect(judgeLoads({ known: true, value }, accept_warnings)).toMatchObject([
+      { message: expect.stringContaining('shop.feed') },
+    ]);
+  });
+
   it.each([
     ['disk-full', 'is a failure, which cannot be accepted'],
     ['meta_disk', 'Did you mean `meta-disk`?'],
+    ['heap/shop.feed', 'No health check has the name'],
     ['everything', 'These warn: meta-disk, '],
   ])('is refused if accept_warnings lists %s', (name, said) => {
     const { diagnostics } = compiled(`accept_warnings: [${name}]`);

@@ -12,11 +12,9 @@ import { readDefinitions } from '#deploy/features/backup/definitions/definitions
 import { grantStatement, parseGrantRows } from '#deploy/features/backup/definitions/grants.ts';
 import { quotaChanges, sqlBlacklistChanges } from '#deploy/features/backup/definitions/limits.ts';
 import { listNameOnlyObjects } from '#deploy/features/backup/definitions/name-only-objects.ts';
+import { routineLoadResult } from '#deploy/features/backup/definitions/recreate-load.ts';
 import { readResourceGroups, resourceGroupChanges } from '#deploy/features/backup/definitions/resource-groups.ts';
-import {
-  readRoutineLoads,
-  recreateRoutineLoadInstructions,
-} from '#deploy/features/backup/definitions/routine-loads.ts';
+import { readRoutineLoads } from '#deploy/features/backup/definitions/routine-loads.ts';
 import {
   createSqlErrorCollector,
   executeSqlChangesWithRetry,
@@ -108,7 +106,9 @@ describe('definitions read from a real StarRocks become statements that it accep
 
   it('routine loads, without the digit 0 as their escape character', async () => {
     const statements = (await readRoutineLoads(real(), 'sales', createSqlErrorCollector([]))).map(load =>
-      recreateRoutineLoadInstructions(load).replace(/.*?: (?=CREATE)|;$/g, ''),
+      `${routineLoadResult(load, 'lost').statements?.at(-1)}`
+        .replace('<your clauses>', "COLUMNS TERMINATED BY ',', COLUMNS (id, msg), WHERE id > 5")
+        .slice(0, -1),
     );
     expect([statements.length, untried(statements)]).toEqual([2, []]);
     expect(statements.join()).not.toContain('escape');
@@ -207,7 +207,9 @@ it('a recreated routine load resumes after the last Kafka offset that it loaded'
   const job = { clauses: '', properties: {}, kafka: { kafka_offsets: 'OFFSET_BEGINNING' } };
   const progress = { 0: '9007199254740993', 1: 'OFFSET_ZERO' };
   expect(
-    recreateRoutineLoadInstructions({ database: 'a', table: 'b', name: 'c', state: 'RUNNING', progress, job }),
+    routineLoadResult({ database: 'a', table: 'b', name: 'c', state: 'RUNNING', progress, job }, 'lost').statements?.at(
+      -1,
+    ),
   ).toContain("('kafka_offsets' = '9007199254740994,0', 'kafka_partitions' = '0,1')");
 });
 

@@ -296,7 +296,7 @@ describe('a restore asks for manual follow-up on', () => {
     const load = { Name: 'from_kafka', TableName: 'orders', State: 'PAUSED', Progress: '{"0":"499"}' };
     catalog.instead = sql => (sql === 'SHOW ROUTINE LOAD FROM `sales`' ? [load] : undefined);
     expect(await afterLoss()).toEqual([
-      'left-out: The routine load sales.from_kafka did not come back; it was paused. It wrote into orders, and had reached {"0":"499"}.',
+      'left-out: The routine load sales.from_kafka did not come back; it was paused. The backup began at the offsets 500 (partitions 0), and its rows are newer, so an unknown number of messages will load twice. Create it again on orders, with your own statement. A job with kafka_partitions never reads other partitions: add any new ones.',
     ]);
     expect(sent(/^CREATE ROUTINE/)).toEqual([]);
   });

@@ -159,17 +159,6 @@ describe('a restore', () => {
     expect(dangers).toContainEqual(expect.stringContaining('The backup has no users, grants, views or settings'));
   });
 
-  it('says when the offsets of routine loads were read, and when the rows were copied', async () => {
-    const behind = fe.answer;
-    const load = { Name: 'from_kafka', TableName: 'people', State: 'PAUSED', Progress: '{"0":"499"}' };
-    fe.answer = sql => (/^SHOW (ROUTINE LOAD FROM|CREATE ROUTINE LOAD) `hr`/.test(sql) ? [load] : behind(sql));
-    await backUp();
-    catalog.lose();
-    expect((await restore('hr')).dangers).toContainEqual(
-      expect.stringMatching(/^The offsets of the routine loads of hr are as of .* UTC, and its rows as of .* UTC\.$/),
-    );
-  });
-
   it('warns in its dry run of the tables that the backup lacks', async () => {
     starrocks.refuse = sql =>
       /^BACKUP SNAPSHOT `sales`(?!.*ON \(`orders`\))/.test(sql) ? 'Table: items can not support backup' : undefined;

@@ -1,8 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  readRoutineLoads,
-  recreateRoutineLoadInstructions,
-} from '#deploy/features/backup/definitions/routine-loads.ts';
+import { routineLoadResult } from '#deploy/features/backup/definitions/recreate-load.ts';
+import { readRoutineLoads } from '#deploy/features/backup/definitions/routine-loads.ts';
 import { createSqlErrorCollector } from '#deploy/features/backup/definitions/sql-changes.ts';
 import { createViewSqlChange, viewWithoutSecrets } from '#deploy/features/backup/definitions/views.ts';
 
@@ -111,14 +109,19 @@ describe('a saved routine load', () => {
     'confluent.schema.registry.url': 'https://me:sesame@host',
   };
   const printed = (clauses: string, properties = {}): string =>
-    recreateRoutineLoadInstructions({
-      database: 'd',
-      table: 't',
-      name: 'n',
-      state: 'RUNNING',
-      progress: {},
-      job: { clauses, properties, kafka },
-    });
+    Object.values(
+      routineLoadResult(
+        {
+          database: 'd',
+          table: 't',
+          name: 'n',
+          state: 'RUNNING',
+          progress: {},
+          job: { clauses, properties, kafka },
+        },
+        'lost',
+      ),
+    ).join(' ');
 
   it('keeps only the properties that are known to be harmless, and masks the others', async () => {
     const pairs = Object.entries(kafka).map(([key, value]) => `"${key}"="${value}"`);
@@ -142,7 +145,7 @@ describe('a saved routine load', () => {
   });
 
   it('is printed without the secrets that an older backup has', () => {
-    expect(printed("COLUMNS TERMINATED BY ';'")).toMatch(/asterisks: CREATE ROUTINE LOAD .* BY ';' .* = 'ssl'/);
+    expect(printed("COLUMNS TERMINATED BY ';'")).toMatch(/asterisks\. CREATE ROUTINE LOAD .* BY ';' .* = 'ssl'/);
     expect(printed('')).not.toContain('sesame');
   });
 

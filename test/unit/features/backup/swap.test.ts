@@ -31,7 +31,7 @@ it("a swap's confirmation names the table and both row counts, and nothing chang
     { Name: 'from_kafka', TableName: 'orders' },
     { Name: 'other', TableName: 'items' },
   ];
-  fe.answer = sql => (sql.startsWith('SHOW ROUTINE LOAD') ? loads : behind(sql));
+  fe.answer = sql => (/^SHOW (CREATE )?ROUTINE LOAD/.test(sql) ? loads : behind(sql));
   const report = await swap('sales.orders', true);
   expect([report.outcome, changes(), confirmationQuestion(report)]).toEqual([
     'differs',

@@ -18,6 +18,13 @@ test('a healthy cluster has no findings', () => {
   expect(told(three)).toEqual([]);
 });
 
+test('a stopped routine load is named with its reason', () => {
+  const stopped_loads = knownValue([{ name: 'shop.feed', state: 'cancelled', reason: 'table not exist' } as const]);
+  expect(told({ ...three, stopped_loads })).toEqual([
+    'warning routine-load-paused: The routine load shop.feed was cancelled: table not exist.',
+  ]);
+});
+
 test.each<[string, ClusterSurvey, string[]]>([
   [
     'nodes that are down come first, with the words of BEs and without those of FEs',

@@ -4,10 +4,10 @@ import { diagnoseCluster } from '#deploy/diagnose/diagnose.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
-import { haltedJobNotes, recoveryDangers } from '#deploy/planner/rules/recovery-losses.ts';
+import { recoveryDangers } from '#deploy/planner/rules/recovery-losses.ts';
 import { emptyObservedMachine, updateClusterRows, updateFeData } from '#deploy/planner/world/build-world.ts';
 import { type Operation, operationOutcomes } from '#deploy/planner/world/operation.ts';
-import type { HaltedJob, UnreadCounter } from '#deploy/planner/world/recovery-types.ts';
+import type { UnreadCounter } from '#deploy/planner/world/recovery-types.ts';
 import type { StepAction } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
@@ -312,14 +312,6 @@ describe('recover', () => {
     expect(makePlan({ ...three, user: 'deployer' }, world, recover(A, B)).problems).toMatchSnapshot([
       { code: 'E_RECOVERY_LOSS' },
     ]);
-  });
-
-  it('ends with the jobs that the hold has halted, and says if it cannot tell', () => {
-    const notes = (halted_jobs: KnownOrUnknown<HaltedJob[]>, user?: string) =>
-      haltedJobNotes({ ...dead, recovery: { halted_jobs } }, user);
-    const job: HaltedJob = { kind: 'routine load', resume_statement: 'RESUME ROUTINE LOAD FOR `shop`.`kafka`' };
-    expect(notes(knownValue([]))).toEqual([]);
-    expect([notes(knownValue([job]), 'deployer'), notes(unknownWithReason('no answer'))]).toMatchSnapshot();
   });
 
   it('takes no acceptance in advance', () => {

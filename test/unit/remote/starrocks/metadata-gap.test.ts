@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { parseJournalEnd } from '#deploy/remote/machine/recovery-reads.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/client.ts';
-import { readHaltedJobs } from '#deploy/remote/starrocks/halted-jobs.ts';
 import { raiseCounter } from '#deploy/remote/starrocks/id-counters.ts';
 import type { SqlRow } from '#deploy/remote/starrocks/rows.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/sql-failure.ts';
@@ -144,24 +143,6 @@ it('a counter that is above the highest id rises all the same, so that the BEs f
   };
   await raiseCounter({ query } as unknown as SqlConnection, { database: 'shop', table: 'orders', highest_id: '19' });
   expect(sent).toEqual([20, 200002].map(next => `ALTER TABLE \`shop\`.\`orders\` AUTO_INCREMENT = ${next}`));
-});
-
-it('only the jobs that failed writes have halted are listed, each with the statement that resumes it', async () => {
-  const answers: Answers = {
-    [proc('dbs')]: [{ DbId: '1', DbName: 'shop' }],
-    'SHOW ROUTINE LOAD FROM `shop`': ['PAUSED', 'RUNNING'].map(State => ({ Name: State, State })),
-    'SHOW PIPES FROM `shop`': ['ERROR', 'SUSPEND'].map(STATE => ({ PIPE_NAME: STATE, STATE })),
-    'SHOW MATERIALIZED VIEWS FROM `shop`': [
-      { name: 'daily', inactive_reason: 'mv consecutive failures: daily' },
-      { name: 'old', inactive_reason: 'user use alter materialized view set status to inactive' },
-    ],
-  };
-  const jobs = await readHaltedJobs({ query: async (text: string) => answers[text] } as unknown as SqlConnection);
-  expect(jobs.map(job => job.resume_statement)).toEqual([
-    'RESUME ROUTINE LOAD FOR `shop`.`PAUSED`',
-    'ALTER PIPE `shop`.`ERROR` RETRY ALL',
-    'ALTER MATERIALIZED VIEW `shop`.`daily` ACTIVE',
-  ]);
 });
 
 it('the end of a journal is unknown unless all its files were read', () => {

@@ -119,6 +119,7 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   'two-leaders': story('recover', 'fail two-leaders'),
   'recovery-setting': story('recover', 'fail recovery-setting'),
   'no-authentication': story('recover', 'warn no-authentication'),
+  'routine-load-paused': story('kafka', 'shop.totals is paused'),
   'wrong-clock': story('diagnose', 'D_CLOCK'),
   // The story reads the same stamps, but of nodes that are down.
   'older-copy': story('missing-disks', 'a stale copy of its data'),

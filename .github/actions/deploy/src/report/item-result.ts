@@ -5,6 +5,8 @@ interface Item {
   readonly item: 'table' | 'database' | 'definition' | 'backup';
   /** Such as `sales.orders`, `the view sales.by_day`, or the name of a backup. */
   readonly name: string;
+  /** SQL statements for the person. They are printed apart from the message, where no line break can change them. */
+  readonly statements?: readonly string[];
 }
 
 /** The item is as it should be. */
@@ -19,6 +21,8 @@ interface GoodResult extends Item {
   readonly message?: string;
   /** For a table: the number of rows that were compared. */
   readonly rows?: number;
+  /** For an `uncounted` table: the rows that were read from the partitions without a count. */
+  readonly uncounted_rows?: number;
 }
 
 /** The item needs a person, and the run exits with 2. */

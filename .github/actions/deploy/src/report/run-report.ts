@@ -141,7 +141,7 @@ export interface RunReport {
   /** After a run for some hosts or one service: other hosts that a full deploy would still change. */
   readonly elsewhere?: readonly string[];
   readonly findings: readonly Deviation[];
-  /** The lines of an SQL script that a finding advises, for a person to run; absent if there is none. */
+  /** The lines of an SQL script that the run advises, for a person to run; absent if there is none. */
   readonly statements?: readonly string[];
   readonly problems: readonly Problem[];
   /**

@@ -11,6 +11,7 @@ import { addressRangeText } from '../report/addresses.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { StepRecord } from './converge-types.ts';
+import type { LoadWatch } from './loads/load-keeper.ts';
 import type { RunOptions } from './run-state.ts';
 import { type SimulatedClients, startSimulatedClients } from './simulate-clients.ts';
 import { UnhealthyTabletMonitor, waitForTabletRepairs } from './tablet-waits.ts';
@@ -28,7 +29,7 @@ interface ApplyResult extends ConvergeResult {
 export async function applyPlan(
   options: RunOptions,
   machines: ClusterMachines,
-  clients: SimulatedClients,
+  { clients, loads }: { readonly clients: SimulatedClients; readonly loads: LoadWatch },
   world: World,
   { waves, postponed }: Plan,
 ): Promise<ApplyResult> {
@@ -58,7 +59,9 @@ export async function applyPlan(
     mayInterruptJobs: mayInterrupt,
   });
   const waitBeforeSteps = async (steps: readonly Step[], v: ClusterView) =>
-    (await jobs.waitBeforeSteps(steps, v)) || (await prepareBeforeSteps(steps));
+    (await jobs.waitBeforeSteps(steps, v)) ||
+    (await prepareBeforeSteps(steps)) ||
+    (await loads.beforeSteps(steps, v.world));
   const done = await converge(cluster, fleet, start, request, {
     approved: approval,
     onProgress,

@@ -63,7 +63,7 @@ export function buildRunReport(
   const plan =
     state.worldBefore === null || steps.length === 0 ? null : summarizeLivePlan(cluster, state.worldBefore, steps);
   const onlyObserves = VERB_DESCRIPTIONS[options.mode].kind === 'observe';
-  const statements = advisedStatements(cluster, state);
+  const statements = [...advisedStatements(cluster, state), ...(state.statements ?? [])];
   return {
     format: 1,
     mode: options.mode,

@@ -104,7 +104,7 @@ export async function hasDiscoveredMoreHostsToRemove(
 
 /**
  * Adds what the running nodes tell: the settings that differ from cluster.yaml, and the facts for the health checks. A
- * run that may change the cluster reads only the settings, so that a deploy with nothing to do stays cheap.
+ * run that may change the cluster reads only the settings and the loads, so that a deploy with nothing to do stays cheap.
  */
 export async function addFactsOfRunningNodes(
   { desired, mode, dryRun }: RunOptions,
@@ -114,12 +114,13 @@ export async function addFactsOfRunningNodes(
   const { cluster } = desired;
   const texts = desiredAndDeployedFileReaders(desired, world);
   const onlyLooks = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
-  const [running, measured, tables] = await Promise.all([
+  const [running, measured, tables, stopped_loads] = await Promise.all([
     hasLeader(world)
       ? machines.liveCluster.settings.runningSettings(world, declaredBeSettingNames(cluster, world, texts))
       : null,
     onlyLooks ? machines.liveCluster.vitals.read(world, texts) : null,
     onlyLooks && world.cluster.known ? machines.liveCluster.replicas.health(world, world.cluster.value) : null,
+    machines.liveCluster.loads.stopped(world),
   ]);
   // After the tables, because two sweeps at once would hold the read lock of a database without a gap.
   const rows =
@@ -128,6 +129,7 @@ export async function addFactsOfRunningNodes(
   return {
     ...world,
     ...tables,
+    stopped_loads,
     cluster: rows,
     ...((running ?? world.edited_files_by_node) && {
       setting_drift_by_node: findSettingDrift(cluster, world, texts, running ?? {}),

@@ -39,11 +39,7 @@ export class RecoveryObserver {
   async observe(v: ClusterView): Promise<RecoveryFacts> {
     if (canCompareVersions(v)) return { gap: await this.#gap(v) };
     const survivor = recoveringFrontend(v);
-    if (v.rows !== null && survivor?.machine?.fe.recovery === 'done')
-      return { halted_jobs: await this.#cluster.replicas.haltedJobs(v.rows.leader) };
-    const { halted_jobs } = v.world.recovery ?? {};
-    if (v.rows !== null || (survivor !== undefined && isRunningOrRestarting(survivor)))
-      return halted_jobs === undefined ? {} : { halted_jobs };
+    if (v.rows !== null || (survivor !== undefined && isRunningOrRestarting(survivor))) return {};
     const copies = frontendsWithMetadata(v);
     const choices = survivor === undefined && copies.length > 1 ? copies : [];
     const [roles_by_host, outsiders, ends] = await Promise.all([

@@ -66,6 +66,8 @@ export interface RunState {
   interruption?: ClientInterruption;
   /** Warnings for the report, one sentence each. */
   notes: readonly string[];
+  /** SQL statements for a person to run. */
+  statements?: readonly string[];
   /** Addresses of the machines that leave the cluster while the run cannot reach them. */
   removedWhileUnreachable?: readonly string[];
   /** Advice for the report that is not urgent, one sentence each. */

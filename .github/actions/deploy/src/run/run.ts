@@ -1,9 +1,10 @@
+import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { STOPPED_LOAD } from '#compiler/health/load-check.ts';
 import type { Problem } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
 import type { Plan } from '../planner/plan/plan.ts';
-import { haltedJobNotes } from '../planner/rules/recovery-losses.ts';
 import { type Deviation, demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
 import { healthDeviations } from '../planner/verify/health-deviations.ts';
 import { demoteDeviationsOfServicesLeftOut } from '../planner/verify/left-out.ts';
@@ -23,6 +24,9 @@ import {
 } from './cancellation.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import { ClusterMachines } from './cluster-machines.ts';
+import type { LoadWatch } from './loads/load-keeper.ts';
+import { loadRecordOf } from './loads/load-ledger.ts';
+import { watchLoads } from './loads/watch-loads.ts';
 import { freeLocksOfDeadRuns, lockAndObserve } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
 import {
@@ -177,7 +181,7 @@ async function change(run: Run, observed: World): Promise<void> {
       state.problems = [];
       return carryOut(run);
     }
-  }
+  } else await finishLoadsOfEarlierRun(run, world, plan);
   const hasFailed = (hasWork && state.problems.length > 0) || failuresAmongPostponedChanges(state.postponed).length > 0;
   const wasRefused = state.plan?.problems.length !== 0 || (hasFailed && state.records.length === 0);
   if (!wasRefused && !VERB_DESCRIPTIONS[options.mode].skipsClusterVerification) verifySelectedServices(run);
@@ -261,17 +265,38 @@ async function lockAndApply(run: Run, before: World, first: Plan): Promise<reado
   const danger = plan.digest === first.digest ? null : checkPlanIsSafe(options, world, plan);
   if (danger !== null) return [danger];
   await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
-  const done = await applyPlan(options, machines, clients, world, plan);
+  const loads = watchLoads(options, machines, world);
+  const done = await applyPlan(options, machines, { clients, loads }, world, plan);
   updateRunState(state, done);
-  updateRunState(state, { notes: haltedJobNotes(done.world, options.desired.cluster.user) });
-  if (options.signal.aborted) return [];
+  if (options.signal.aborted) {
+    updateRunState(state, await loads.finish(done.world));
+    return [];
+  }
   const lost = await machines.lostLocksError();
   if (lost !== null) return done.problems.some(({ code }) => code === lost.problem.code) ? [] : [lost.problem];
   if (done.problems.length > 0)
     updateRunState(state, await reenableBalancingAfterFailure(options, machines, done.world));
   else if (options.request.intent === 'converge')
     updateRunState(state, { world: await addFactsOfWorkLeft(options, machines, { before: world, after: done.world }) });
+  await finishLoads(run, loads, state.world ?? done.world);
   return [];
+}
+
+/** Resumes the loads that an earlier run has recorded, if it was killed, or somebody has started the nodes by hand. */
+async function finishLoadsOfEarlierRun(run: Run, before: World, plan: Plan): Promise<void> {
+  const { options, machines } = run;
+  if (loadRecordOf(before).jobs.length === 0 || VERB_DESCRIPTIONS[options.mode].startsServices !== true) return;
+  const world = await lockAndObserve(options, machines, before, plan);
+  await finishLoads(run, watchLoads(options, machines, world), world);
+}
+
+/** Resumes or names the loads that a run has halted. The health check names those that have stopped otherwise. */
+async function finishLoads({ options, machines, state }: Run, loads: LoadWatch, seen: World): Promise<void> {
+  const outcome = await loads.finish(seen);
+  const isNamed = ['stop', 'recover'].includes(options.request.intent) || (outcome.problems ?? []).length > 0;
+  const world = { ...seen, stopped_loads: isNamed ? NOT_READ : await machines.liveCluster.loads.stopped(seen) };
+  const findings = healthOf(options, world).filter(({ kind }) => kind === STOPPED_LOAD.name);
+  updateRunState(state, { ...outcome, world, findings });
 }
 
 const healthOf = ({ desired }: RunOptions, world: World): Deviation[] =>

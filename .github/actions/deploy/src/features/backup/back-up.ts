@@ -3,6 +3,7 @@ import { listUserDatabases } from '../../remote/starrocks/databases.ts';
 import { isJobRunning } from '../../remote/starrocks/running-jobs.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { RunReport } from '../../report/run-report.ts';
+import type { LoadOutcome } from '../../run/loads/load-keeper.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { BackupOrRestoreRun, type BackupRunTestOverrides, type RunConclusion } from './backup-or-restore-run.ts';
 import { findSnapshotInfoFile } from './bucket/snapshot-info.ts';
@@ -75,6 +76,7 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
     return { headline: `a backup would copy ${count} to ${access.settings.location}` };
   }
 
+  await access.resumePausedLoads(outcome => reportLoads(run, outcome));
   const jobs = await run.openRepository();
   await cleanUpKilledTestRestores(run);
   for (const one of decision.backupsToAbandon) await deleteProgressRecord(access.bucket, one);
@@ -165,13 +167,31 @@ async function beginBackup(
   const backups = await run.backups();
   const owed = databases.map(one => ({ ...one, tables: tablesOwedBy(one, definitions, backups) }));
   const earlierCountsByDatabase = await readEarlierCounts(bucket, backups);
+  const loadedDatabases = new Set(definitions.loads.map(({ database }) => database));
+  const aroundSnapshots = (names: readonly string[], work: () => Promise<void>): Promise<void> =>
+    run.options.desired.cluster.backup?.pause_loads === true && names.some(one => loadedDatabases.has(one))
+      ? run.access.withLoadsPaused(names, work, outcome => reportLoads(run, outcome))
+      : work();
   return {
     decision,
     jobContext,
     record,
     saveMetadata,
-    copier: new BackupCopier(owed, record, { ...jobContext, bucket, earlierCountsByDatabase }),
+    copier: new BackupCopier(owed, record, {
+      ...jobContext,
+      bucket,
+      earlierCountsByDatabase,
+      loadedDatabases,
+      aroundSnapshots,
+    }),
   };
+}
+
+function reportLoads(run: BackupOrRestoreRun, { notes = [], problems = [], statements = [] }: LoadOutcome): void {
+  run.notes.push(...notes);
+  run.addResults(
+    problems.map(problem => ({ item: 'definition', name: 'the loads', kind: 'failed', problem, statements })),
+  );
 }
 
 type Copies = ReadonlyMap<string, FinishedDatabaseCopy>;

@@ -12,6 +12,9 @@ import { checkStorage } from '../../remote/starrocks/storage-check.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import { releaseLocksAndDisconnect } from '../../run/cancellation.ts';
 import { ClusterMachines, initialObservedState } from '../../run/cluster-machines.ts';
+import { LoadKeeper, type LoadOutcome } from '../../run/loads/load-keeper.ts';
+import { loadRecordOf } from '../../run/loads/load-ledger.ts';
+import { loadContextOf } from '../../run/loads/watch-loads.ts';
 import { lockHosts } from '../../run/locks.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
@@ -168,6 +171,32 @@ export class BackupConnections {
     } finally {
       await this.machines.releaseAll();
     }
+  }
+
+  /** Pauses the routine loads of these databases during `work`. The run must hold the lock. */
+  async withLoadsPaused(
+    databases: readonly string[],
+    work: () => Promise<void>,
+    report: (outcome: LoadOutcome) => void,
+  ): Promise<void> {
+    const known = initialObservedState(this.hosts, this.#statusRows);
+    const world = await this.machines.observe(known, { machines: [...this.machines.lockedHosts], probedHosts: 'all' });
+    // A cancelled run still resumes them, in the seconds that it has left.
+    const context = { ...loadContextOf(this.#options, this.machines, world), signal: new AbortController().signal };
+    const keeper = new LoadKeeper(context, world);
+    try {
+      report({ notes: await keeper.pause(world, databases) });
+      await work();
+    } finally {
+      report(await keeper.finish(world));
+    }
+  }
+
+  /** Resumes the routine loads that a killed backup has left paused. */
+  async resumePausedLoads(report: (outcome: LoadOutcome) => void): Promise<void> {
+    const { jobs } = loadRecordOf(initialObservedState(this.hosts, this.#statusRows));
+    if (jobs.some(({ paused_at }) => paused_at !== undefined))
+      await this.underLock(() => this.withLoadsPaused([], async () => undefined, report));
   }
 
   /** Returns the record of restores that each FE machine has. Under the lock, only the locked majority is asked. */

@@ -83,7 +83,15 @@ export class BackupOrRestoreRun {
       const open =
         outcome === 'changed' && results.some(isOpenResult) && ({ outcome: 'differs', undone: true } as const);
       const notes = [...messagesOfResults(results), ...this.notes];
-      const report = buildRunReport(options, access, { ...newRunState(), started: startedAt, problems, notes, advice });
+      const statements = [...new Set(results.flatMap(one => one.statements ?? []))];
+      const report = buildRunReport(options, access, {
+        ...newRunState(),
+        started: startedAt,
+        problems,
+        notes,
+        advice,
+        statements,
+      });
       const own = { outcome, ...open, ...conclusion, results, steps: this.#steps.all, hosts: [] };
       return redactData({ ...report, ...own }, options.secrets);
     } finally {

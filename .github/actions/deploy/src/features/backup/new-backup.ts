@@ -55,7 +55,7 @@ export async function finalizeBackup(
   const databases: [string, CopiedDatabase][] = [];
   for (const [
     database,
-    { snapshot, timestamp, as_of, tables, schemas = {}, uncounted: failures, rowCounts },
+    { snapshot, timestamp, as_of, tables, schemas = {}, uncounted: failures, rowCounts, offsets },
   ] of copies) {
     run.doing(`listing the files of ${database}`);
     const doubted = new Set<string>();
@@ -67,7 +67,10 @@ export async function finalizeBackup(
       const message = `The backup may lack rows of ${database}.${table}: ${NO_DATA_FILE}. Back up again.`;
       run.addResults([{ item: 'table', name: `${database}.${table}`, kind: 'not-compared', message }]);
     }
-    databases.push([database, { snapshot, timestamp, as_of, tables, schemas, uncounted, files }]);
+    databases.push([
+      database,
+      { snapshot, timestamp, as_of, tables, schemas, uncounted, files, ...(offsets && { offsets }) },
+    ]);
   }
   run.doing('writing the manifest');
   const counts = Object.fromEntries([...copies].map(([database, { rowCounts: rows }]) => [database, rows]));

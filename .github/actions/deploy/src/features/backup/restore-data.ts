@@ -6,7 +6,6 @@ import { markBackupDamaged } from './check-backups.ts';
 import { type BackupCatalog, lostDataHint } from './decide/choose-backup.ts';
 import type { RestoreEvidence } from './decide/compare-table.ts';
 import type { RestoreStep } from './decide/decide-restore.ts';
-import { backupStartTime, utcMinuteText } from './decide/manifest.ts';
 import { type RestorePlan, restoredPartName, restoresUnderDifferentName } from './decide/restore-plan.ts';
 import {
   jobOfRecordedRestore,
@@ -15,8 +14,11 @@ import {
   type RestoreRecord,
   recordWithRestores,
 } from './decide/restore-record.ts';
+import type { RoutineLoad } from './decide/routine-load.ts';
 import { comparisonSummary, isGoodResult, openResult, resultsOfTables } from './decide/verdict.ts';
+import { describeOffsets } from './definitions/recreate-load.ts';
 import { restoredTableSettings, type SavedDefinitions } from './definitions/restore-definitions.ts';
+import { kafkaWithoutSecrets } from './definitions/routine-loads.ts';
 import { rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
 import { reenablePartitionExpiryHints } from './definitions/tables-and-views.ts';
 import { type CountedBackup, type ExaminedTables, examineRestoredTables } from './examine-tables.ts';
@@ -139,7 +141,13 @@ export class DataRestorer {
     );
     run.addResults([...results, ...this.#sideEffects(plan, examined)]);
     const todo = entry.todo.filter(work => work !== 'rows' || mayCompareLater);
-    const done = { ...entry, ...(digests && { digests }), isVerified: results.every(isGoodResult) };
+    const loads = this.#loadsOfCopy(plan);
+    const done = {
+      ...entry,
+      ...(loads.length > 0 && { loads }),
+      ...(digests && { digests }),
+      isVerified: results.every(isGoodResult),
+    };
     await this.#recordProgress([done]);
     this.#restoredEntries.push({ ...done, todo });
     return comparisonSummary([...comparisonsByTable.values()]);
@@ -147,24 +155,27 @@ export class DataRestorer {
 
   /** Tells how the restored tables differ on purpose: in their expiry, and in the offsets of their routine loads. */
   #sideEffects(plan: RestorePlan, { suspendedExpiriesByTable, rejectedExpiryChanges }: ExaminedTables): ItemResult[] {
-    const [{ notes }, { backup, savedDefinitions }] = [this.#run, this.#source];
+    const [{ notes }, { savedDefinitions }] = [this.#run, this.#source];
     // An earlier run may have switched the expiry off already. Then only the backup has the original values.
     const before = new Map(restoredTableSettings(savedDefinitions, plan).map(({ table, expiry }) => [table, expiry]));
     for (const [table, expiry] of suspendedExpiriesByTable)
       notes.push(
         ...reenablePartitionExpiryHints({ database: plan.targetDatabase, table }, { ...before.get(table), ...expiry }),
       );
-    // These times can be far apart, because a backup that was resumed a day later may have taken a new snapshot.
-    const [read, copied] = [backupStartTime(backup), plan.as_of].map(utcMinuteText);
-    if (
-      !restoresUnderDifferentName(plan) &&
-      savedDefinitions.definitions.loads.some(({ database }) => database === plan.sourceDatabase)
-    )
+    for (const load of this.#loadsOfCopy(plan))
       notes.push(
-        `The offsets of the routine loads of ${plan.sourceDatabase} are as of ${read}, and its rows as of ${copied}.`,
+        `The routine load ${load.database}.${load.name} does not write into the copy. ${describeOffsets(load)}`,
       );
     const name = `the expiry of partitions in ${plan.targetDatabase}`;
     return rejectedExpiryChanges.map(one => openResult('differs', name, rejectedSqlChangeMessage(one)));
+  }
+
+  /** Returns the routine loads of the tables that come back under other names. */
+  #loadsOfCopy(plan: RestorePlan): RoutineLoad[] {
+    const tables = restoresUnderDifferentName(plan) ? plan.tables.map(({ nameInBackup }) => nameInBackup) : [];
+    return this.#source.savedDefinitions.definitions.loads
+      .filter(({ database, table }) => database === plan.sourceDatabase && tables.includes(table))
+      .map(({ job, ...load }) => ({ ...load, job: job && { ...job, kafka: kafkaWithoutSecrets(job.kafka) } }));
   }
 
   async #recordProgress(entries: readonly RecordedRestore[]): Promise<void> {

@@ -27,6 +27,7 @@ import {
   describeRightsToRestore,
   restoreDefinitions,
   type SavedDefinitions,
+  withSnapshotOffsets,
 } from './definitions/restore-definitions.ts';
 import { DataRestorer, readRestoreRecord } from './restore-data.ts';
 import { RESTORE_INTERRUPTED_PROBLEM, readRestoreJob } from './starrocks/restore-job.ts';
@@ -74,7 +75,7 @@ async function restoreFromBackup(run: BackupOrRestoreRun, what: string, backupNa
   const plans = decision.steps.map(({ plan }) => plan);
   const backup = await checkBackupFilesBeforeRestore(run, decision.backup, plans);
   const part = showDecision(run, scope, decision);
-  const savedDefinitions = await access.bucket.definitionsOf(backup);
+  const savedDefinitions = withSnapshotOffsets(await access.bucket.definitionsOf(backup), backup);
   const definitions = definitionsStep(run, scope, decision, savedDefinitions);
   if (options.dryRun) {
     await definitions.show();

@@ -2,11 +2,15 @@ import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { listDatabases, readExistingTables } from '../../remote/starrocks/databases.ts';
 import { sqlName } from '../../remote/starrocks/quoting.ts';
 import { bareStarRocksErrorText, SqlFailure } from '../../remote/starrocks/sql-failure.ts';
+import type { ItemResult } from '../../report/item-result.ts';
 import type { BackupOrRestoreRun, RunConclusion } from './backup-or-restore-run.ts';
 import { decideSwap, notSwappedError, type SwapDecision, swapTableNames } from './decide/decide-swap.ts';
+import type { RoutineLoad } from './decide/routine-load.ts';
 import { openResult } from './decide/verdict.ts';
 import { readAccounts } from './definitions/accounts.ts';
 import { grantStatement, isGrantOnTable } from './definitions/grants.ts';
+import { routineLoadResult } from './definitions/recreate-load.ts';
+import { readRoutineLoads } from './definitions/routine-loads.ts';
 import { executeSqlChanges, rejectedSqlChangeMessage } from './definitions/sql-changes.ts';
 import {
   readTableSettings,
@@ -39,7 +43,10 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
   ];
   run.plan([{ title: `swap ${name} with ${database}.${copy.name}`, reason: `${now} now, ${then} in the copy` }]);
   const losses = await lostColumnWarnings(sql, decision);
-  run.notes.push(...losses, ...(await routineLoadWarnings(sql, database, original.name)));
+  const loads = await readLoadsOfTable(sql, decision);
+  run.notes.push(...losses);
+  for (const { name: job } of run.options.dryRun ? loads : [])
+    run.notes.push(`The routine load ${job} keeps writing into the old table. The swap prints how to replace it.`);
   const question = [
     `${name} has ${now}, and the restored table has ${then}.`,
     ...losses,
@@ -55,6 +62,7 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
         throw error instanceof SqlFailure ? notSwappedError(name, bareStarRocksErrorText(error.message)) : error;
       }),
   );
+  if (isSwapped) run.addResults(routineLoadResults(loads, decision.savedLoads));
   return {
     headline: isSwapped ? `${name} has the data of the backup ${backupName}` : `${name} was not replaced`,
     question,
@@ -130,9 +138,25 @@ async function lostColumnWarnings(sql: BackupSql, { database, original, copy }: 
   ];
 }
 
-/** A routine load refers to its table by id, so it keeps writing into the old table after a swap. */
-async function routineLoadWarnings(sql: BackupSql, database: string, table: string): Promise<string[]> {
-  return (await sql.query(`SHOW ROUTINE LOAD FROM ${sqlName(database)}`))
-    .filter(({ TableName: into }) => into === table)
-    .map(({ Name: job }) => `The routine load ${job} keeps writing into the old table: stop it, and create it again.`);
+/** Reads the routine loads into the table. @throws SqlFailure */
+async function readLoadsOfTable(sql: BackupSql, { database, original }: SwapDecision): Promise<RoutineLoad[]> {
+  const all = await readRoutineLoads(sql, database, (_about, _fallback, read) => read());
+  return all.filter(({ table }) => table === original.name);
+}
+
+/**
+ * A routine load refers to its table by id, so it keeps writing into the old table after a swap. Its successor gets
+ * today's definition, which somebody may have corrected, and the offsets of the backup. Today's would skip messages.
+ */
+function routineLoadResults(live: readonly RoutineLoad[], saved: readonly RoutineLoad[]): ItemResult[] {
+  const topicOf = ({ job }: RoutineLoad) => job?.kafka['kafka_topic'];
+  const isSame = (one: RoutineLoad, other: RoutineLoad) => one.name === other.name && topicOf(one) === topicOf(other);
+  return [
+    ...live.map(load => {
+      const then = saved.find(one => isSame(one, load));
+      const start = then === undefined ? { progress: {}, job: null } : { progress: then.progress, bounds: then.bounds };
+      return routineLoadResult({ ...load, ...start }, 'replaced');
+    }),
+    ...saved.filter(one => !live.some(load => isSame(one, load))).map(load => routineLoadResult(load, 'lost')),
+  ];
 }

@@ -24,6 +24,7 @@ import { beginRestore, waitForRestore } from './starrocks/restore-job.ts';
 import {
   chooseSamplePartitions,
   dropAbandonedTestRestoreDatabases,
+  loadedPartitionCandidates,
   partitionsHaveSameValues,
   type SamplePartition,
   samplePartitionCandidates,
@@ -109,8 +110,10 @@ async function restoreSample(
   const { bucket, sql, cluster } = run.access;
   run.doing('choosing tables to restore');
   const rowCountsByDatabase = (await bucket.rowCountsOf(backup)) ?? new Map<string, RowCounts>();
-  const candidates = await samplePartitionCandidates({ sql, bucket }, backup, rowCountsByDatabase);
-  const samples = chooseSamplePartitions(candidates, backup.name, cluster.freeBytes);
+  const choose = (all: readonly SamplePartition[]) => chooseSamplePartitions(all, backup.name, cluster.freeBytes);
+  const counted = choose(await samplePartitionCandidates({ sql, bucket }, backup, rowCountsByDatabase));
+  const samples =
+    counted.length > 0 ? counted : choose(await loadedPartitionCandidates(bucket, backup, rowCountsByDatabase));
   const sourceDatabase = samples[0]?.database ?? '';
   const copied = backup.databases[sourceDatabase];
   if (copied === undefined) throw notProvenError(backup, NOTHING_TO_COMPARE);
@@ -213,6 +216,8 @@ async function judgeSample(
   }
   await markBackupProven(run, backup, results, [...valuesMatchByTable.keys()]);
   const rows = results.reduce((sum, one) => sum + ('rows' in one ? (one.rows ?? 0) : 0), 0);
+  const read = [...comparisonsByTable.values()].reduce((sum, one) => sum + (one.uncounted?.rows ?? 0), 0);
+  if (read > 0) return `${all} came back at the versions of the backup, with ${plural(rows + read, 'row')}`;
   const how =
     valuesMatchByTable.size === 0
       ? ''
@@ -225,12 +230,12 @@ const OTHER_VALUES = 'has come back with other values than the original, which n
 const UNRELIABLE_HINT = `Do not rely on this backup: make another one, and try it with ${quoteCommand('backup --prove')}. Keep an older one.`;
 
 const NOTHING_TO_COMPARE =
-  'no partition with rows was counted while it was made, or none is small enough for the free space of the BEs.';
+  'it has no partition with rows that could be counted, or none is small enough for the free space of the BEs.';
 
 const notProvenError = ({ name }: Backup, why: string): DeployError =>
   new DeployError({
     code: 'E_BACKUP',
     step: 'prove',
     message: `The backup ${name} has not passed a test restore: ${why}`,
-    hint: `Back up at an hour when fewer tables are written to. ${quoteCommand('restore')} with the name of a table brings that back.`,
+    hint: `Fix that, and back up again. ${quoteCommand('restore')} with the name of a table brings that back.`,
   });

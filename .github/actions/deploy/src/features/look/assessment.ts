@@ -99,6 +99,7 @@ function blindSpots(cluster: ClusterSurvey, machines: InventoryByAddress): Blind
     ['missing replicas', tablets],
     ['tables with few replicas', table_replication],
     ['settings of BEs', be_settings],
+    ...(cluster.stopped_loads === undefined ? [] : [['routine loads', cluster.stopped_loads] as const]),
     ...onHosts(
       'disks of BEs',
       Object.entries(disks).map(([id, answer]) => [hosts.get(id) ?? id, answer]),

@@ -3,7 +3,13 @@ import { knownValue, unknownWithReason } from '#compiler/contract/known-or-unkno
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DISK_BROKEN } from '#compiler/health/backend-checks.ts';
 import type { FolderDisk, NodeFacts } from '#compiler/health/health-check.ts';
-import { healthSettingReader, type JudgedCheck, judgeHealth, unreadNodeFacts } from '#compiler/health/health-checks.ts';
+import {
+  healthSettingReader,
+  type JudgedCheck,
+  judgeHealth,
+  judgeLoads,
+  unreadNodeFacts,
+} from '#compiler/health/health-checks.ts';
 import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
@@ -52,6 +58,7 @@ export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): Assessmen
     ...frontendHealth(seen),
     ...backendHealth(seen),
     ...replicaFindings(seen),
+    ...(seen.stopped_loads?.known === true ? findingsOfHealthChecks(judgeLoads(seen.stopped_loads, [])) : []),
     ...releaseFindings(seen),
     ...settingFindings(seen),
     ...loginFindings(seen),

@@ -2,11 +2,10 @@ import { abbreviateList, capitalize, plural } from '#compiler/diagnostics/messag
 import { RESTORE_TABLES } from '#compiler/health/cluster-checks.ts';
 import { anyOf, byHand, way } from '#compiler/health/way-out.ts';
 import { FIRST_RELEASE_BY_FEATURE } from '#compiler/releases/release-table.ts';
-import { groupBy } from '../../base/group-by.ts';
 import type { ClusterView, FeNode } from '../world/cluster-view.ts';
 import { recoverCommand } from '../world/lost-majority.ts';
 import { runsReleaseAtLeast } from '../world/operation.ts';
-import type { HaltedJob, MetadataGap, UnreadCounter } from '../world/recovery-types.ts';
+import type { MetadataGap, UnreadCounter } from '../world/recovery-types.ts';
 import { planProblem, type Refusal } from '../world/refusal.ts';
 import { qualifiedTableName } from '../world/replica-map.ts';
 import type { Step, StepAction } from '../world/step.ts';
@@ -163,26 +162,5 @@ export function recoveryDangers(world: World, steps: readonly Step[]): string[] 
     ...about('discard', () => [
       'Create no table or partition for 5 minutes afterwards: it could get the id of a tablet that the BEs have yet to drop.',
     ]),
-  ];
-}
-
-const CAUTIONS: Readonly<Record<HaltedJob['kind'], string>> = {
-  'routine load': ' Check the offsets first: a job loads the messages again whose offsets the metadata has missed.',
-  pipe: '',
-  'materialized view': '',
-};
-
-/** Returns the notes with which a recovery ends: the jobs that a person must resume. */
-export function haltedJobNotes({ recovery }: World, user: string | undefined): string[] {
-  const jobs = recovery?.halted_jobs;
-  if (jobs === undefined) return [];
-  const check = 'Routine loads, pipes and materialized views may have stopped while the cluster took no writes';
-  if (!jobs.known) return [`${check}. They could not be listed: ${jobs.reason}.`];
-  return [
-    ...[...groupBy(jobs.value, ({ kind }) => kind)].map(
-      ([kind, own]) =>
-        `${plural(own.length, kind)} stopped.${CAUTIONS[kind]} To resume, run: ${own.map(job => `${job.resume_statement};`).join(' ')}`,
-    ),
-    ...(user === undefined ? [] : [`${check}. Check those that the user ${user} may not see.`]),
   ];
 }

@@ -85,6 +85,8 @@ export interface FeState {
   readonly peers: readonly string[];
   /** `address:port` of the BEs that a recovery has dropped without comparing them; absent if there are none. */
   readonly uncompared_backends?: readonly string[];
+  /** The text of this machine's `LoadRecord`; absent if it has none. */
+  readonly load_record?: string;
   /** The saved tablet balancing settings from before an upgrade or downgrade; null if neither is under way. */
   readonly settings_before_upgrade: SettingsOverriddenForUpgrade | null;
   /** UnhealthyTabletNum from before the release change; absent if it was not saved. */

@@ -14,8 +14,6 @@ export interface RecoveryFacts {
   readonly journal_ends_by_host?: Readonly<Record<string, KnownOrUnknown<number>>>;
   /** Absent until all BEs have reported to the recovered FE. */
   readonly gap?: KnownOrUnknown<MetadataGap>;
-  /** Absent until the recovered FE takes writes. */
-  readonly halted_jobs?: KnownOrUnknown<readonly HaltedJob[]>;
 }
 
 /** Where the machines' records place a node of this cluster. `port` is its HTTP port. */
@@ -64,13 +62,6 @@ export interface UnreadCounter {
   /** Such as `sales.orders`. */
   readonly table: string;
   readonly cause: 'no-privilege' | 'unreadable';
-}
-
-/** A job that writes by itself, and that stays halted until a person resumes it. */
-export interface HaltedJob {
-  readonly kind: 'routine load' | 'pipe' | 'materialized view';
-  /** The SQL statement that resumes it. */
-  readonly resume_statement: string;
 }
 
 /** A partition with versions that the FE would give out again. A BE acknowledges such a write, and ignores it. */

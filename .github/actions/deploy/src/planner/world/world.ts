@@ -1,6 +1,6 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import type { FrontendFacts, MetricSample, TabletTroubles } from '#compiler/health/health-check.ts';
+import type { FrontendFacts, MetricSample, StoppedLoad, TabletTroubles } from '#compiler/health/health-check.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import type { RecoveryFacts } from './recovery-types.ts';
 import type { ReplicaMap, TableReplication, TabletTotals } from './replica-map.ts';
@@ -69,6 +69,8 @@ export interface World {
   readonly former_members?: readonly string[];
   /** Facts for the health checks, by `address/service`. A run that may change the cluster reads only settings. */
   readonly vitals_by_node?: Readonly<Record<string, NodeVitals>>;
+  /** Facts for the health check of routine loads; absent if nobody has asked. */
+  readonly stopped_loads?: KnownOrUnknown<readonly StoppedLoad[]>;
   /** Facts for the health checks of tablets. Absent in a run that may change the cluster, which skips these checks. */
   readonly tablet_health?: {
     readonly totals: KnownOrUnknown<TabletTotals>;

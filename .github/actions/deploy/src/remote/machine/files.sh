@@ -24,6 +24,9 @@ do_refresh() {
   mark_deploy "$marker"
 }
 
+# writeLoads < the record of loads. The machine may be switched off right afterwards.
+do_writeLoads() { { put "$dir/state/fe/loads" <"$payload" && sync "$dir/state/fe/loads" "$dir/state/fe"; } || die "$dir/state/fe/loads cannot be written"; }
+
 # writeRestores < the record of restores
 do_writeRestores() { put "$dir/state/restores.json" <"$payload" || die "$dir/state/restores.json cannot be written"; }
 

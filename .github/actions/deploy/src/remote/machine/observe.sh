@@ -243,6 +243,7 @@ look_fe() { # META STATE COPY
   done
   each "$2/switches" switch
   each "$2/uncompared" uncompared
+  each "$2/loads" loads
   each "$2/peers" peer
   each "$3/peers" peer
 }

@@ -10,7 +10,7 @@ import { splitIntoLineGroups } from './command-output.ts';
 /** @param clock the machine's time, in seconds */
 export function parseFeData(text: string, clock: number): FeData {
   const value = (key: string): string | null => new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
-  const [meta, changed] = [value('meta'), value('changed-settings')];
+  const [meta, changed, loads] = [value('meta'), value('changed-settings'), value('loads')];
   const recovery = RECOVERY_PHASES.find(phase => phase === value('recovery'));
   const uncompared = [...text.matchAll(/^uncompared (\S+)$/gm)].flatMap(match => match[1] ?? []);
   const [, bytes, written] = /^last-image (\d+) (\d+)$/m.exec(text) ?? [];
@@ -33,6 +33,7 @@ export function parseFeData(text: string, clock: number): FeData {
       metadata_refused: value('refused') !== null,
       peers: [...new Set([...text.matchAll(/^peer ([\w.:-]+)$/gm)].flatMap(match => match[1] ?? []))].sort(),
       ...(uncompared.length > 0 && { uncompared_backends: uncompared }),
+      ...(loads !== null && { load_record: loads }),
       settings_before_upgrade: switchesOf(text),
       ...unhealthyOf(text),
       ...(/^switch reads_newer true$/m.test(text) && { reads_newer_journal: true }),

@@ -1,6 +1,7 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import type { MachineRoute } from './cluster-state.ts';
 import { ClusterAccess, type ClusterRoutes } from './live/cluster-access.ts';
+import { LiveLoads } from './live/loads.ts';
 import { LiveMembers } from './live/members.ts';
 import { LiveProbes } from './live/probes.ts';
 import { LiveReplicas } from './live/replicas.ts';
@@ -13,6 +14,7 @@ import type { VolumeSettings } from './storage-volume.ts';
 /** The StarRocks cluster that runs on the machines, with one part for each kind of work. */
 export class LiveCluster {
   readonly #access: ClusterAccess;
+  readonly loads: LiveLoads;
   readonly members: LiveMembers;
   readonly probes: LiveProbes;
   readonly replicas: LiveReplicas;
@@ -24,6 +26,7 @@ export class LiveCluster {
     const { http_port, query_port } = desired.fe_ports;
     const options = { ...account, http_port, query_port, timeoutMs: desired.timeouts.query * 1000, volume };
     this.#access = new ClusterAccess(desired, routes, options);
+    this.loads = new LiveLoads(this.#access);
     this.members = new LiveMembers(this.#access);
     this.probes = new LiveProbes(this.#access);
     this.replicas = new LiveReplicas(this.#access);

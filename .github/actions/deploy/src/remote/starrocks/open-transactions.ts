@@ -9,6 +9,9 @@ import { emptyRowsOnNotFoundError } from './sql-failure.ts';
 /** Nobody has to wait for a committed transaction: its replicas are already chosen, and a majority of them is enough. */
 const UNCOMMITTED = new Set(['PREPARE', 'PREPARED']);
 
+export const showRunningTransactionsStatement = ({ id }: Database): string =>
+  `SHOW PROC '/transactions/${sanitizeNumericId(id)}/running'`;
+
 /**
  * Reads the uncommitted transactions, the oldest first. That takes no lock of a database or table.
  * @param databases null for all
@@ -21,9 +24,7 @@ export async function readOpenTransactions(
   const found: { readonly database: Database; readonly row: SqlRow }[] = [];
   for (const database of databases ?? (await listDatabasesWithTransactions(sql))) {
     // The database may have been dropped in the meantime.
-    const rows = await sql
-      .query(`SHOW PROC '/transactions/${sanitizeNumericId(database.id)}/running'`)
-      .catch(emptyRowsOnNotFoundError);
+    const rows = await sql.query(showRunningTransactionsStatement(database)).catch(emptyRowsOnNotFoundError);
     for (const row of rows) if (UNCOMMITTED.has(row['TransactionStatus'] ?? '')) found.push({ database, row });
   }
   if (found.length === 0) return [];

@@ -10,6 +10,7 @@ import { dialTcp } from '../ssh/tcp.ts';
 import { connectSql, type SqlCredentials } from './client.ts';
 import { parseGlobalVariables, SHOW_GLOBAL_VARIABLES, SHOW_VERBOSE_VARIABLES } from './global-variables.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { LIST_ROUTINE_LOADS, parseStoppedLoads } from './routine-load-rows.ts';
 import { parseMembersInUtc, type SqlRow, sessionHasRole } from './rows.ts';
 import { ANSWERED_BY_LEADER, withOwnVariables } from './session-variables.ts';
 import { bareStarRocksErrorText, SqlFailure } from './sql-failure.ts';
@@ -87,6 +88,9 @@ export async function surveyCluster(
       variables: await changedGlobals(reader),
       fe_setting_aliases: config.known ? parseFeSettingAliases(config.value) : {},
       fe_settings: await settingsOfFes(frontends, own, access, limits, end),
+      ...(has_leader && {
+        stopped_loads: mapKnown(await reader.ask(LIST_ROUTINE_LOADS), rows => parseStoppedLoads(rows, Date.now())),
+      }),
     };
   } finally {
     reader.close();

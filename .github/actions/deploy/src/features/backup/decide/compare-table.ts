@@ -139,6 +139,8 @@ export interface TableComparison {
   /** The number of partitions that have as many rows as in the backup, and the sum of these rows. */
   readonly equalPartitionCount: number;
   readonly rowsInEqualPartitions: number;
+  /** For `uncounted`: the partitions that have the versions of the backup but no count there, and the rows read from them. */
+  readonly uncounted?: { readonly partitions: number; readonly rows: number };
 }
 
 /** Returns the comparison of a table that could not be looked at, or that somebody has changed. */
@@ -163,7 +165,7 @@ export function compareTable(
   const doubts = saved.whyCountsProveNothing === null ? [] : [saved.whyCountsProveNothing];
   if (saved.schema !== undefined && saved.schema[0] !== live.schema[0]) doubts.push("its columns are not the backup's");
   const added = new Map(live.partitions);
-  let [equal, rows, uncounted] = [0, 0, 0];
+  let [equal, rows, uncounted, uncountedRows] = [0, 0, 0, 0];
   for (const [partition, { version }] of saved.partitions) {
     // An unpartitioned table has one partition, named after the table.
     const name = partition === saved.name && live.partitions.has(live.name) ? live.name : partition;
@@ -171,7 +173,7 @@ export function compareTable(
     const [foundVersion, found] = now.get(name) ?? [];
     if (!added.delete(name)) gone.push(`partition ${partition} is missing`);
     else if (live.partitions.get(name)?.version !== version) doubts.push(WRITTEN_SINCE);
-    else if (countedVersion !== version) uncounted++;
+    else if (countedVersion !== version) [uncounted, uncountedRows] = [uncounted + 1, uncountedRows + (found ?? 0)];
     else if (found === undefined || foundVersion !== version) doubts.push(counted.failure ?? WRITTEN_SINCE);
     else if (found === wanted) [equal, rows] = [equal + 1, rows + found];
     else lost.push(`partition ${partition} has ${found} of ${wanted} rows`);
@@ -187,6 +189,7 @@ export function compareTable(
   return {
     kind: 'uncounted',
     why: `${plural(uncounted, 'partition')} changed during the backup`,
+    uncounted: { partitions: uncounted, rows: uncountedRows },
     equalPartitionCount: equal,
     rowsInEqualPartitions: rows,
   };

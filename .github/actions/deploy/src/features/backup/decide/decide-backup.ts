@@ -9,6 +9,7 @@ import {
   backupStartTime,
   copiedUserDatabases,
   goodBackups,
+  type LoadOffsets,
   type OmittedTableOrDatabase,
   type SelectedDatabases,
   selectionIncludesDatabases,
@@ -18,6 +19,14 @@ import { namesAllDatabases } from './restore-plan.ts';
 
 /** The timeout of backup and restore jobs. StarRocks' default of one day is too short for a large database. */
 export const BACKUP_JOB_TIMEOUT_SECONDS = 3 * 86_400;
+
+/** The offsets of a database's routine loads around its snapshot, by job. */
+export interface SnapshotOffsets {
+  readonly before?: Readonly<Record<string, LoadOffsets>>;
+  readonly after?: Readonly<Record<string, LoadOffsets>>;
+  /** The JobId that the backup job had at `after`. A new leader may take the snapshot again, under another id. */
+  readonly job?: string;
+}
 
 /** A snapshot that StarRocks works on, or has finished. */
 export interface StartedSnapshot {
@@ -29,6 +38,8 @@ export interface StartedSnapshot {
   readonly missing: readonly OmittedTableOrDatabase[];
   /** By table. A table is left out if it was altered around the moment of the snapshot. */
   readonly schemas?: Readonly<Record<string, TableSchema>>;
+  /** Absent if the database has no routine load. */
+  readonly offsets?: SnapshotOffsets;
   /** The row counts right after the snapshot was taken; absent until then. */
   readonly rows?: RowCounts;
   /** By table, why some of its partitions could not be counted. */

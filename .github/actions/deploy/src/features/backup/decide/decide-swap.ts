@@ -13,6 +13,7 @@ export interface SwapDecision {
   readonly newNameOfOriginal: string;
   /** The name of the backup that the copy came from. */
   readonly backupName: string;
+  readonly savedLoads: NonNullable<RecordedRestore['loads']>;
 }
 
 /** Returns the tables that a swap looks at: the original, its copy, and the name under which the original stays. */
@@ -49,7 +50,14 @@ export function decideSwap(
   if (copy === undefined)
     throw notSwappedError(what, `there is no ${database}.${restored}`, `${again} brings it back.`);
   if (record?.isVerified === true && isAsRestored(copy))
-    return { database, original, copy, newNameOfOriginal: kept, backupName: record.backup };
+    return {
+      database,
+      original,
+      copy,
+      newNameOfOriginal: kept,
+      backupName: record.backup,
+      savedLoads: record.loads ?? [],
+    };
   const why = record?.isVerified === true ? 'has changed since it came back' : 'was not found equal to a backup';
   const next = record?.todo.includes('rows') === true ? `${again} compares it` : `Drop it, and run ${again} again`;
   const byHand = `ALTER TABLE ${sqlName(database, name)} SWAP WITH ${sqlName(copy.name)};`;

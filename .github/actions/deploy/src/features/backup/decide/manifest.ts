@@ -57,6 +57,15 @@ export interface MissingOrChangedFiles {
  */
 export type TableSchema = readonly [columns: string, version: number];
 
+/** By partition of a topic: the last offset that was loaded, or a word such as `OFFSET_BEGINNING`. */
+export type LoadOffsets = Readonly<Record<string, string>>;
+
+/** A snapshot has all messages of a routine load up to `before`, and none beyond `after`. */
+export interface OffsetBounds {
+  readonly before: LoadOffsets;
+  readonly after: LoadOffsets;
+}
+
 /** The data of one database in a backup. */
 export interface CopiedDatabase {
   /** The snapshot in StarRocks' repository. RESTORE needs both its name and `timestamp`. */
@@ -69,6 +78,8 @@ export interface CopiedDatabase {
   readonly files?: SnapshotFileList;
   /** By table; absent in backups of 0.4.0 and earlier. */
   readonly schemas?: Readonly<Record<string, TableSchema>>;
+  /** By routine load; absent in backups of 0.7.0 and earlier. */
+  readonly offsets?: Readonly<Record<string, OffsetBounds>>;
   /** By table, why the backup could not count its rows. */
   readonly uncounted?: Readonly<Record<string, string>>;
 }

@@ -1,4 +1,5 @@
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
+import type { RoutineLoad } from './routine-load.ts';
 
 /** The record of one restore of a database or a table. It is written before StarRocks begins. */
 export interface RecordedRestore {
@@ -20,6 +21,8 @@ export interface RecordedRestore {
   readonly digests?: Readonly<Record<string, string>>;
   /** Every table was compared with the backup, and is equal. */
   readonly isVerified?: boolean;
+  /** For a copy: the routine loads of its tables in the backup. A swap prints them, and may not reach that bucket. */
+  readonly loads?: readonly RoutineLoad[];
 }
 
 /**

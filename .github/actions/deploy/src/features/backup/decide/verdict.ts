@@ -47,7 +47,7 @@ export const problemsOfResults = (results: readonly ItemResult[]): Problem[] => 
  */
 export function provesBackup(results: readonly ItemResult[]): boolean {
   const data = results.filter(({ item, kind }) => item !== 'definition' && kind !== 'left-out');
-  return data.every(isGoodResult) && data.some(one => 'rows' in one && (one.rows ?? 0) > 0);
+  return data.every(isGoodResult) && data.some(one => 'rows' in one && (one.rows ?? 0) + (one.uncounted_rows ?? 0) > 0);
 }
 
 /**
@@ -67,7 +67,14 @@ export function resultsOfTables(
     const all = abbreviateList(alike.get(reasonOf(one))?.map(([table]) => table) ?? [], 5);
     if (kind === 'uncounted') {
       const message = `The backup has no number of rows for the partitions of ${all} that changed while it ran. Only their versions were compared.`;
-      return { item: 'table', name, kind, rows: rowsInEqualPartitions, message };
+      return {
+        item: 'table',
+        name,
+        kind,
+        rows: rowsInEqualPartitions,
+        uncounted_rows: one.uncounted?.rows ?? 0,
+        message,
+      };
     }
     if (kind === 'not-compared') {
       const message = `${all} may differ from the backup: ${why}. ${hints.notComparedHint}`.trimEnd();
@@ -92,8 +99,10 @@ export function comparisonSummary(compared: readonly TableComparison[]): string 
   const count = (wanted: TableComparison['kind']): number => compared.filter(({ kind }) => kind === wanted).length;
   const broken = count('lost') + count('failed');
   const equal = compared.reduce((sum, one) => sum + one.equalPartitionCount, 0);
+  const uncounted = compared.reduce((sum, one) => sum + (one.uncounted?.partitions ?? 0), 0);
   return [
-    `${plural(equal, 'partition has', 'partitions have')} all rows`,
+    ...(equal === 0 && uncounted > 0 ? [] : [`${plural(equal, 'partition has', 'partitions have')} all rows`]),
+    ...(uncounted === 0 ? [] : [`${plural(uncounted, 'partition has', 'partitions have')} the version of the backup`]),
     ...(broken === 0 ? [] : [`${plural(broken, 'table is', 'tables are')} not whole`]),
     ...(count('not-compared') === 0 ? [] : [`${plural(count('not-compared'), 'table', 'tables')} not compared`]),
   ].join('; ');

@@ -19,8 +19,8 @@ import { type GainedRight, gainSentences } from './gained-rights.ts';
 import { userIdentitySql } from './grants.ts';
 import { quotaChanges, sqlBlacklistChanges } from './limits.ts';
 import { listNameOnlyObjects } from './name-only-objects.ts';
+import { routineLoadResult } from './recreate-load.ts';
 import { readResourceGroups, resourceGroupChanges } from './resource-groups.ts';
-import { recreateRoutineLoadInstructions } from './routine-loads.ts';
 import {
   createSqlErrorCollector,
   executeSqlChangesWithRetry,
@@ -154,7 +154,11 @@ export async function applyDefinitions(
   for (const [kind, compare] of Object.entries(KINDS)) {
     outcomes.push(await applyAndVerify(into.sql, kind, () => compare(wanted, into), doing));
   }
-  return [...withGainsNamed(outcomes.flat(), into), ...fewerReplicas(wanted, into.backendCount)];
+  return [
+    ...withGainsNamed(outcomes.flat(), into),
+    ...wanted.loads.map(load => routineLoadResult(load, 'lost')),
+    ...fewerReplicas(wanted, into.backendCount),
+  ];
 }
 
 async function applyAndVerify(
@@ -210,7 +214,7 @@ function fewerReplicas({ tables }: ClusterDefinitions, backends: number): ItemRe
 
 /** Returns the definitions that a person has to create. */
 async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<SqlChange[]> {
-  const { accounts, habits, databases, loads, notKept, untold } = wanted;
+  const { accounts, habits, databases, notKept, untold } = wanted;
   const unread: UnreadableDefinition[] = [];
   const there = notKept.length === 0 ? [] : await listNameOnlyObjects(sql, databases, createSqlErrorCollector(unread));
   const inactive = accounts.users.filter(user =>
@@ -236,9 +240,6 @@ async function manualSteps(wanted: ClusterDefinitions, sql: Queryable): Promise<
       there.some(one => one.what === what)
         ? { what, statements: [] }
         : leftOut(what, `The backup has only the name of ${what}. Create it again.`),
-    ),
-    ...loads.map(load =>
-      leftOut(`the routine load ${load.database}.${load.name}`, recreateRoutineLoadInstructions(load)),
     ),
   ];
 }

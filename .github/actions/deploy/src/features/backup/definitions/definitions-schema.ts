@@ -37,7 +37,7 @@ const REQUIRED = {
   databases: names,
   tables: list(record({ ...table, replicas: { type: 'integer' }, colocation: textOrNone, expiry: properties })),
   views: list(record({ ...table, type: text, text })),
-  loads: list(record({ ...table, name: text, state: text, progress: properties, job })),
+  loads: list(record({ ...table, name: text, state: text, progress: properties, job }, { rowDelimiter: text })),
   notKept: list(record({ what: text }, { database: text })),
   untold: list(record({ what: text, why: text }, { database: text })),
 };

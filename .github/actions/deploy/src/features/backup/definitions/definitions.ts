@@ -1,12 +1,13 @@
 import { listUserDatabases } from '../../../remote/starrocks/databases.ts';
 import { readGlobalVariables } from '../../../remote/starrocks/global-variables.ts';
 import { parseDataTables, showTablesStatement } from '../../../remote/starrocks/replicas.ts';
+import type { RoutineLoad } from '../decide/routine-load.ts';
 import { type Accounts, type LoginSettings, NO_ACCOUNTS, readAccounts, readLoginSettings } from './accounts.ts';
 import { type Grant, isGrantOnTable, userIdentitySql } from './grants.ts';
 import { type Quota, readQuotas, readSqlBlacklist } from './limits.ts';
 import { listNameOnlyObjects } from './name-only-objects.ts';
 import { filterClassifiersByDatabase, type ResourceGroup, readResourceGroups } from './resource-groups.ts';
-import { type RoutineLoad, readRoutineLoads } from './routine-loads.ts';
+import { readRoutineLoads } from './routine-loads.ts';
 import {
   type Attempt,
   createSqlErrorCollector,
@@ -61,7 +62,6 @@ export async function readDefinitions(sql: Session): Promise<ClusterDefinitions>
   const objects = await readObjects(sql, attempt);
   const quotas = (await readQuotas(sql)).filter(({ database }) => objects.databases.includes(database));
   const notKept = await listNameOnlyObjects(sql, objects.databases, attempt);
-  // Read routine loads last, so that their Kafka offsets are recorded as shortly as possible before the data is copied.
   const loads: RoutineLoad[] = [];
   for (const database of objects.databases) loads.push(...(await readRoutineLoads(sql, database, attempt)));
   return { accounts, habits, groups, variables, ...objects, loads, notKept, untold, quotas, blacklist };

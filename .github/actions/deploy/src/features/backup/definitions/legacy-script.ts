@@ -1,9 +1,9 @@
 import { sqlTokens } from '../../../remote/starrocks/split-statements.ts';
+import type { RoutineLoad } from '../decide/routine-load.ts';
 import { LOCKED_PASSWORD_HASH, type SqlUser } from './accounts.ts';
 import { type ClusterDefinitions, NO_DEFINITIONS } from './definitions.ts';
 import { type Grantee, parseGrantRows, parseUserName, userIdentitySql } from './grants.ts';
 import { propertiesOf, type ResourceGroup } from './resource-groups.ts';
-import type { RoutineLoad } from './routine-loads.ts';
 import type { ViewDefinition } from './views.ts';
 
 /**

@@ -50,6 +50,15 @@ export function parseSavedDefinitions(format: 1 | 2, text: string | null): Saved
   return { definitions: { ...NO_DEFINITIONS, untold: [lost] }, fromLegacyScript: null };
 }
 
+/** Gives each routine load the offsets that the backup has read around the snapshot of its database. */
+export function withSnapshotOffsets(saved: SavedDefinitions, { databases }: BackupManifest): SavedDefinitions {
+  const loads = saved.definitions.loads.map(load => ({
+    ...load,
+    bounds: new Map(Object.entries(databases[load.database]?.offsets ?? {})).get(load.name),
+  }));
+  return { ...saved, definitions: { ...saved.definitions, loads } };
+}
+
 /** Returns the databases that had tables when the backup was made, but whose data is not in the backup. */
 export const databasesWithoutSnapshot = ({ databases }: BackupManifest, { definitions }: SavedDefinitions): string[] =>
   [...new Set(definitions.tables.map(({ database }) => database))].filter(name => !Object.hasOwn(databases, name));

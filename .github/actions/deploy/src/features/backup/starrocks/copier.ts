@@ -9,6 +9,8 @@ import {
   DatabaseCopy,
   type DatabaseCopyContext,
   type FinishedDatabaseCopy,
+  OFFSET_READINGS,
+  waitForNextOffsetReading,
   waitForNextPoll,
 } from './copy-database.ts';
 
@@ -76,16 +78,32 @@ export class BackupCopier {
 
   async #begin(due: readonly DatabaseCopy[]): Promise<void> {
     if (due.length === 0) return;
-    const { runUnderLock, reportActivity, signal } = this.#context;
+    const { runUnderLock, aroundSnapshots } = this.#context;
+    const names = due.map(({ database }) => database.name);
     await runUnderLock(async () => {
       await this.#progressRecord.checkOwner();
-      for (const copy of due) {
-        if (signal.aborted) throw new DeployError(BACKUP_INTERRUPTED_PROBLEM);
-        reportActivity(`beginning with ${copy.database.name}`);
-        await copy.begin();
-        await this.#save();
-      }
+      await aroundSnapshots(names, () => this.#takeSnapshots(due));
     });
+  }
+
+  /** Begins the snapshots, and watches the offsets of routine loads until StarRocks has taken theirs. */
+  async #takeSnapshots(due: readonly DatabaseCopy[]): Promise<void> {
+    const { reportActivity, signal } = this.#context;
+    const readOffsets = async (): Promise<void> => {
+      for (const copy of due) await copy.readOffsets();
+    };
+    for (const copy of due) {
+      if (signal.aborted) throw new DeployError(BACKUP_INTERRUPTED_PROBLEM);
+      reportActivity(`beginning with ${copy.database.name}`);
+      await copy.begin();
+      await this.#save();
+      await readOffsets();
+    }
+    for (let round = 0; round < OFFSET_READINGS && due.some(copy => copy.awaitsOffsets); round++) {
+      await waitForNextOffsetReading(this.#context);
+      await readOffsets();
+    }
+    await this.#save();
   }
 
   #save(): Promise<void> {

@@ -8,7 +8,7 @@ import { bareStarRocksErrorText, SqlFailure } from '../../../remote/starrocks/sq
 import type { BackupBucket } from '../bucket/backup-bucket.ts';
 import { readSnapshotInfo, snapshotPartitionVersions, tablesWithGarbledNames } from '../bucket/snapshot-info.ts';
 import type { RowCounts } from '../decide/compare-table.ts';
-import type { DatabaseWithTables, StartedSnapshot } from '../decide/decide-backup.ts';
+import type { DatabaseWithTables, SnapshotOffsets, StartedSnapshot } from '../decide/decide-backup.ts';
 import type { CopiedDatabase, OmittedTableOrDatabase } from '../decide/manifest.ts';
 import { SnapshotSelection } from '../decide/snapshot-selection.ts';
 import { type EarlierCounts, rowsOfUnchanged } from '../earlier-counts.ts';
@@ -26,6 +26,7 @@ import {
   snapshotStartTime,
   vanishedTableIn,
 } from './snapshot-job.ts';
+import { isBeforeSnapshot, OffsetReader, offsetBoundsByJob } from './snapshot-offsets.ts';
 
 export interface BackupOrRestoreJobContext {
   readonly sql: BackupSql;
@@ -40,6 +41,10 @@ export interface BackupOrRestoreJobContext {
 export interface DatabaseCopyContext extends BackupOrRestoreJobContext {
   readonly bucket: BackupBucket;
   readonly earlierCountsByDatabase: ReadonlyMap<string, EarlierCounts>;
+  /** The databases that have routine loads. */
+  readonly loadedDatabases: ReadonlySet<string>;
+  /** Runs `work`, which takes the snapshots of these databases. Pauses their loads meanwhile, if cluster.yaml says so. */
+  readonly aroundSnapshots: (databases: readonly string[], work: () => Promise<void>) => Promise<void>;
 }
 
 export interface JobPollingSettings {
@@ -92,12 +97,14 @@ export class DatabaseCopy {
   /** The schemas before this run's first try; undefined for as long as it follows the snapshot of an earlier run. */
   #schemas: StartedSnapshot['schemas'];
   #failureCount = 0;
+  readonly #offsetReader: OffsetReader;
 
   /** @param begun the snapshot that an interrupted run began, if any */
   constructor(database: DatabaseWithTables, begun: StartedSnapshot | null, to: DatabaseCopyContext) {
     this.database = database;
     this.startedSnapshot = begun;
     this.#context = to;
+    this.#offsetReader = new OffsetReader(to.sql, database);
     this.#selection = new SnapshotSelection([...database.tables, ...(begun?.tables ?? [])]);
   }
 
@@ -135,10 +142,48 @@ export class DatabaseCopy {
     return this.#alone(async () => {
       this.isReadyForSnapshot = false;
       this.#schemas ??= await readTableSchemas(this.#context.sql, this.database.name, this.database.tables);
+      const offsets = this.#context.loadedDatabases.has(this.database.name) && (await this.#offsetsBeforeSnapshot());
       const begun = await beginSnapshot(this.database, this.#context, this.#selection);
       if (begun === null) this.activity = 'waiting for tables that are being rebuilt';
-      else this.startedSnapshot = { ...begun, schemas: this.#schemas };
+      else this.startedSnapshot = { ...begun, schemas: this.#schemas, ...(offsets && { offsets }) };
     });
+  }
+
+  async #offsetsBeforeSnapshot(): Promise<SnapshotOffsets> {
+    for (let round = 0; round < OFFSET_READINGS; round++) {
+      const before = await this.#offsetReader.published();
+      if (before !== null) return { before };
+      await waitForNextOffsetReading(this.#context);
+    }
+    return {};
+  }
+
+  /** Whether the database has routine loads, and StarRocks has yet to take the snapshot that it was asked for. */
+  get awaitsOffsets(): boolean {
+    const { offsets } = this.startedSnapshot ?? {};
+    return this.result === null && offsets !== undefined && offsets.job === undefined;
+  }
+
+  /** Moves the bounds of the offsets closer to the moment of the snapshot. */
+  readOffsets(): Promise<void> {
+    return this.#alone(async () => {
+      const begun = this.startedSnapshot;
+      if (begun === null || !this.awaitsOffsets) return;
+      const before = await this.#offsetReader.published();
+      const row = await lastBackupJob(this.#context.sql, this.database);
+      if (row?.['SnapshotName'] !== begun.snapshot || !isBeforeSnapshot(row)) await this.#withOffsetsAfter(begun, row);
+      else if (before !== null) this.startedSnapshot = { ...begun, offsets: { before } };
+    });
+  }
+
+  async #withOffsetsAfter(begun: StartedSnapshot, row: SqlRow | undefined): Promise<StartedSnapshot> {
+    const { before, job: earlier } = begun.offsets ?? {};
+    const isOwn = row?.['SnapshotName'] === begun.snapshot;
+    const job = (isOwn && row['JobId']) || '';
+    if (begun.offsets === undefined || (isOwn && row['State'] === 'PENDING') || job === earlier) return begun;
+    const after = await this.#offsetReader.committed();
+    this.startedSnapshot = { ...begun, offsets: { job, ...(before && { before }), ...(after && { after }) } };
+    return this.startedSnapshot;
   }
 
   /** Runs `work`. An error that concerns only this database ends its copy, and leaves the others running. */
@@ -171,8 +216,9 @@ export class DatabaseCopy {
     throw new DatabaseNotCopiedError(this.database, `the backup ${other} is in the way, and ${why}`, hint);
   }
 
-  async #follow(begun: StartedSnapshot, stillMs: number): Promise<void> {
+  async #follow(started: StartedSnapshot, stillMs: number): Promise<void> {
     const row = this.#jobRow;
+    const begun = await this.#withOffsetsAfter(started, row);
     const now =
       row?.['SnapshotName'] === begun.snapshot ? jobProgress(row, stillMs >= this.#context.polling.stallLimitMs) : null;
     // If the job is no longer shown, look for its snapshot in the bucket: StarRocks remembers only a database's last
@@ -268,6 +314,7 @@ export class DatabaseCopy {
       uncounted,
       snapshot,
       timestamp,
+      ...(begun.offsets && { offsets: offsetBoundsByJob(begun.offsets) }),
       as_of: (snapshotStartTime(snapshot) ?? new Date()).toISOString(),
       wasResumed: this.#isResumed,
       tables: begun.tables.filter(table => versions.has(table)),
@@ -292,6 +339,12 @@ export async function waitForNextPoll(
   await sleep(pollMs, undefined, { signal }).catch(() => undefined);
   if (signal.aborted) throw new DeployError(interrupted);
 }
+
+/** Offsets are read 30 times as often as a job is polled, and for as long as ten polls: every 0.1 s for half a minute. */
+export const OFFSET_READINGS = 300;
+
+export const waitForNextOffsetReading = ({ polling, signal }: BackupOrRestoreJobContext): Promise<void> =>
+  waitForNextPoll({ ...polling, pollMs: polling.pollMs / 30 }, signal, BACKUP_INTERRUPTED_PROBLEM);
 
 export const BACKUP_INTERRUPTED_PROBLEM = {
   code: 'E_CANCELLED',

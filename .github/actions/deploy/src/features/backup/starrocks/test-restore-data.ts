@@ -6,12 +6,13 @@ import { sqlName } from '../../../remote/starrocks/quoting.ts';
 import { isJobRunning } from '../../../remote/starrocks/running-jobs.ts';
 import { SqlFailure } from '../../../remote/starrocks/sql-failure.ts';
 import type { BackupBucket } from '../bucket/backup-bucket.ts';
-import { isRowCountStillValid, type RowCounts } from '../decide/compare-table.ts';
+import { readSnapshotInfo, snapshotPartitionVersions } from '../bucket/snapshot-info.ts';
+import { EMPTY_PARTITION_VERSION, isRowCountStillValid, type RowCounts } from '../decide/compare-table.ts';
 import { type BackupManifest, copiedUserDatabases } from '../decide/manifest.ts';
 import { type BackupSql, scan } from './backup-sql.ts';
 import { readColumnTypes, readPartitions } from './partitions.ts';
 
-/** A partition that a test restore can use as a sample, because the backup recorded its row count. */
+/** A partition that a test restore can use as a sample. */
 export interface SamplePartition {
   readonly database: string;
   readonly table: string;
@@ -102,25 +103,49 @@ export async function samplePartitionCandidates(
     for (const [table, partitions] of Object.entries(counts.get(database) ?? {})) {
       for (const [name, counted] of Object.entries(partitions)) {
         const [, rows, ids = ''] = counted;
-        const parts = ids.split(' ').map(id => sizes.get(id));
-        if (rows === 0 || !parts.every(part => part !== undefined)) continue;
-        // An unpartitioned table has one partition, named after the table. The whole table is restored then.
-        const partition = name === table ? null : name;
-        const bytes = parts.reduce(
-          (sum, part) => (partition === null ? part.table.bytes : sum + part.partitionBytes),
-          0,
-        );
-        found.push({
-          database,
-          table,
-          partition,
-          bytes,
-          isUnchangedSinceBackup: isRowCountStillValid(now.get(table)?.get(name), counted),
-        });
+        const place = rows === 0 ? null : placeOf({ database, table, partition: name }, ids, sizes);
+        if (place !== null)
+          found.push({ ...place, isUnchangedSinceBackup: isRowCountStillValid(now.get(table)?.get(name), counted) });
       }
     }
   }
   return found;
+}
+
+/** Returns the partitions that have no count because they were being loaded during the backup. */
+export async function loadedPartitionCandidates(
+  bucket: BackupBucket,
+  backup: BackupManifest,
+  counts: ReadonlyMap<string, RowCounts>,
+): Promise<SamplePartition[]> {
+  const found: SamplePartition[] = [];
+  for (const [database, { snapshot, tables, uncounted }] of copiedUserDatabases(backup)) {
+    const info = await readSnapshotInfo(bucket, snapshot);
+    if (info === null || uncounted === undefined || !counts.has(database)) continue;
+    const [sizes, versions] = [await sizesIn(bucket, snapshot), snapshotPartitionVersions(info)];
+    for (const table of tables.filter(name => !Object.hasOwn(uncounted, name))) {
+      for (const [partition, { version, subPartitionIds }] of versions.get(table) ?? []) {
+        if (version === EMPTY_PARTITION_VERSION || counts.get(database)?.[table]?.[partition] !== undefined) continue;
+        const place = placeOf({ database, table, partition }, subPartitionIds, sizes);
+        if (place !== null) found.push({ ...place, isUnchangedSinceBackup: false });
+      }
+    }
+  }
+  return found;
+}
+
+/** Returns what a test restore of this partition restores; null if the bucket has no files of it. */
+function placeOf(
+  named: Omit<PartitionRef, 'bytes'>,
+  subPartitionIds: string,
+  sizes: ReadonlyMap<string, PartitionSizes>,
+): PartitionRef | null {
+  const parts = subPartitionIds.split(' ').map(id => sizes.get(id));
+  if (!parts.every(part => part !== undefined)) return null;
+  // An unpartitioned table has one partition, named after the table. The whole table is restored then.
+  const partition = named.partition === named.table ? null : named.partition;
+  const bytes = parts.reduce((sum, part) => (partition === null ? part.table.bytes : sum + part.partitionBytes), 0);
+  return { ...named, partition, bytes };
 }
 
 export interface PartitionRef {

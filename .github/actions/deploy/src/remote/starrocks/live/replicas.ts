@@ -1,12 +1,11 @@
 import { type KnownOrUnknown, knownValue, mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import type { TabletTroubles } from '#compiler/health/health-check.ts';
 import { hasTabletsToDrain } from '../../../planner/world/member-rows.ts';
-import type { HaltedJob, MetadataGap } from '../../../planner/world/recovery-types.ts';
+import type { MetadataGap } from '../../../planner/world/recovery-types.ts';
 import { qualifiedTableName, tablesOfGroups } from '../../../planner/world/replica-map.ts';
 import type { ClusterStatusRows } from '../../../planner/world/status-rows.ts';
 import type { World } from '../../../planner/world/world.ts';
 import type { SqlConnection } from '../client.ts';
-import { readHaltedJobs } from '../halted-jobs.ts';
 import type { ListedDataTable } from '../replicas.ts';
 import { readTableReplication, readTabletCloneError, surveyTableReplication } from '../table-replicas.ts';
 import { type LeaderConnections, listDataTables } from '../tablets/each-table.ts';
@@ -53,11 +52,6 @@ export class LiveReplicas {
   /** Compares the metadata of a recovered leader with what the BEs hold. */
   metadataGap(leader: string | null, holdings: BackendHoldings): Promise<KnownOrUnknown<MetadataGap>> {
     return this.#access.sweepLeader(leader, connections => readMetadataGap(connections, holdings));
-  }
-
-  /** Lists the jobs that have stopped writing into tables, as they do while a recovery holds the writes back. */
-  haltedJobs(leader: string | null): Promise<KnownOrUnknown<HaltedJob[]>> {
-    return this.#access.sweepLeader(leader, ({ sql }) => readHaltedJobs(sql));
   }
 
   /** Reads the replicas of every table, as a gate needs them. */

@@ -1,0 +1,145 @@
+/** Tells a person how to create a routine load again, so that it goes on where the restored rows end. */
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { propertyList, sqlLiteral, sqlName } from '../../../remote/starrocks/quoting.ts';
+import { sqlTokens } from '../../../remote/starrocks/split-statements.ts';
+import type { ItemResult } from '../../../report/item-result.ts';
+import type { OffsetBounds } from '../decide/manifest.ts';
+import type { RoutineLoad, RoutineLoadJob } from '../decide/routine-load.ts';
+import { kafkaWithoutSecrets } from './routine-loads.ts';
+
+/** Whether the clauses stay inside their place in a statement. StarRocks does not quote the names of their columns. */
+function areContained(clauses: string): boolean {
+  // Only a quote that is never closed can swallow the last dot.
+  const tokens = sqlTokens(`${clauses}\n.`).map(({ text }) => text);
+  return tokens.at(-1) === '.' && !tokens.some(one => /^(--|\/\*|\$\$|[;#\\]|(PROPERTIES|FROM|SELECT)$)/i.test(one));
+}
+
+const SEPARATOR = /'(?:[ -&(-[\]-~]|\\[\\tnr"])+'/.source;
+const NAMES = /[\p{L}\p{N}_]+(?:, [\p{L}\p{N}_]+)*/u.source;
+const PLAIN_CLAUSES = new RegExp(`^(COLUMNS TERMINATED BY ${SEPARATOR})?(?:,\\n)?(?:COLUMNS \\((${NAMES})\\))?$`, 'u');
+
+/**
+ * Returns the clauses as they were meant; null if they have more than separators and names of columns.
+ *
+ * SHOW CREATE drops the parentheses of expressions and the quotes of names: `(n + 1) * 2` becomes `n + 1 * 2`. No
+ * statement shows the original text, which only the FE's image has, together with the job's secrets.
+ */
+function faithfulClauses({ clauses }: RoutineLoadJob, rowDelimiter = '\n'): string | null {
+  const [found, rows] = [PLAIN_CLAUSES.exec(clauses), sqlLiteral(rowDelimiter)];
+  if (found === null || !new RegExp(`^${SEPARATOR}$`).test(rows)) return null;
+  const [, separator, columns] = found;
+  return [
+    separator ?? [],
+    rowDelimiter === '\n' ? [] : `ROWS TERMINATED BY ${rows}`,
+    columns === undefined
+      ? []
+      : `COLUMNS (${columns
+          .split(', ')
+          .map(name => sqlName(name))
+          .join(', ')})`,
+  ]
+    .flat()
+    .join(', ');
+}
+
+/** StarRocks refuses a statement that still has it. */
+const CLAUSES_PLACEHOLDER = '<your clauses>';
+
+/** Since July 2026, StarRocks escapes `\` and `"` in three properties. A bare `"` marks the text of an older release. */
+function unescaped([key, value]: [string, string]): [string, string] {
+  const isEscaped = /^(jsonpaths|json_root|merge_condition)$/.test(key) && /^([^"\\]|\\["\\])*$/.test(value);
+  return [key, isEscaped ? value.replace(/\\(.)/g, '$1') : value];
+}
+
+/** Returns the Kafka offset that follows the last loaded one, at which a new job continues (KafkaProgress.java). */
+const nextOffset = (last: string): string =>
+  last === 'OFFSET_ZERO' ? '0' : /^\d+$/.test(last) ? String(BigInt(last) + 1n) : last;
+
+/**
+ * CREATE takes offsets only together with a fixed list of partitions. ALTER ROUTINE LOAD takes them without, but it
+ * replaces the job's saved statement with the distorted text, which counts from the next start of an FE on.
+ */
+function startingOffsets({ bounds, progress }: RoutineLoad): Record<string, string> {
+  const last = Object.entries(bounds?.before ?? progress);
+  if (last.length === 0) return {};
+  return {
+    kafka_partitions: last.map(([partition]) => partition).join(','),
+    kafka_offsets: last.map(([, offset]) => nextOffset(offset)).join(','),
+  };
+}
+
+/** Returns NaN if a partition has moved from a place that is no number, or is new. */
+const messagesBetween = ({ before, after }: OffsetBounds): number =>
+  Object.entries(after).reduce(
+    (sum, [partition, last]) =>
+      last === before[partition]
+        ? sum
+        : sum + Math.abs(Number(nextOffset(last)) - Number(nextOffset(before[partition] ?? 'new'))),
+    0,
+  );
+
+/** Returns the sentences that give a job's offsets, and say how well they fit the restored rows. */
+export function describeOffsets(load: RoutineLoad): string {
+  const { kafka_partitions: partitions, kafka_offsets: offsets } = startingOffsets(load);
+  if (offsets === undefined) return 'The backup has no offsets of it.';
+  const place = `the offsets ${offsets} (partitions ${partitions})`;
+  if (load.bounds === undefined)
+    return `The backup began at ${place}, and its rows are newer, so an unknown number of messages will load twice.`;
+  const doubt = messagesBetween(load.bounds);
+  if (doubt === 0) return `The rows end exactly at ${place}.`;
+  const count = Number.isNaN(doubt) ? 'the messages in between' : `up to ${plural(doubt, 'message')}`;
+  return `The rows end between ${place} and ${Object.values(load.bounds.after).map(nextOffset).join(',')}, so ${count} may load twice.`;
+}
+
+function createStatement(load: RoutineLoad, job: RoutineLoadJob, clauses: string): string {
+  const { database, name, table } = load;
+  const properties = Object.fromEntries(Object.entries(job.properties).map(unescaped));
+  const source = { ...kafkaWithoutSecrets(job.kafka), ...startingOffsets(load) };
+  // SHOW CREATE lists the partitions of every job, and offsets only for one that was created with partitions.
+  if (!('kafka_offsets' in source)) delete source['kafka_partitions'];
+  return `CREATE ROUTINE LOAD ${sqlName(database, name)} ON ${sqlName(table)}${clauses && ` ${clauses}`} PROPERTIES (${propertyList(properties)}) FROM KAFKA (${propertyList(source)});`;
+}
+
+const PINNED = 'A job with kafka_partitions never reads other partitions: add any new ones.';
+
+function instructions(load: RoutineLoad): { readonly sentences: string[]; readonly statements: string[] } {
+  const { job, rowDelimiter } = load;
+  const pinned = Object.keys(startingOffsets(load)).length > 0 ? [PINNED] : [];
+  if (job === null || !areContained(job.clauses))
+    return {
+      sentences: [`Create it again${load.table && ` on ${load.table}`}, with your own statement.`, ...pinned],
+      statements: [],
+    };
+  const clauses = faithfulClauses(job, rowDelimiter);
+  const statement = createStatement(load, job, clauses ?? CLAUSES_PLACEHOLDER);
+  const mayLackDelimiter = rowDelimiter === undefined && job.properties['format'] === 'csv';
+  const sentences = [
+    `Run the printed statement${/\*{3}/.test(statement) ? ', with its secrets in place of the asterisks' : ''}.`,
+    ...(clauses === null
+      ? [
+          `Take ${CLAUSES_PLACEHOLDER} from your original statement, because StarRocks drops parentheses and quotes from its copy: ${job.clauses.replaceAll(',\n', ', ')}.`,
+        ]
+      : []),
+    ...(mayLackDelimiter ? ['Add ROWS TERMINATED BY if the job had it: this backup does not know.'] : []),
+  ];
+  // A full screen leaves out notes, but never statements.
+  return { sentences, statements: [...pinned.map(text => `-- ${text}`), statement] };
+}
+
+/**
+ * Returns the result of a routine load that a person must create again.
+ * @param fate `replaced`: the job still exists, and writes into the table that a swap has put aside
+ */
+export function routineLoadResult(load: RoutineLoad, fate: 'lost' | 'replaced'): ItemResult {
+  const { database, name, state } = load;
+  const { sentences, statements } = instructions(load);
+  const trouble = fate === 'lost' ? 'did not come back' : 'keeps writing into the old table until you stop it';
+  const opening = `The routine load ${database}.${name} ${trouble}${state === 'PAUSED' ? '; it was paused' : ''}.`;
+  return {
+    item: 'definition',
+    kind: 'left-out',
+    name: `the routine load ${database}.${name}`,
+    message: [opening, describeOffsets(load), ...sentences].join(' '),
+    statements: [...(fate === 'lost' ? [] : [`STOP ROUTINE LOAD FOR ${sqlName(database, name)};`]), ...statements],
+  };
+}
