@@ -289,6 +289,7 @@ describe_fe() { # META STATE COPY
   done
   add_lines "$2/switches" switch
   add_lines "$2/uncompared" uncompared
+  add_lines "$2/loads" loads
   add_lines "$2/peers" peer
   add_lines "$3/peers" peer
 }
