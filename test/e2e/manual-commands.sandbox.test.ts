@@ -191,9 +191,7 @@ it('a second cluster is deployed by its name, and restores the backup of the fir
   const answers = `--hosts ${host.address} --ssh-user root --ssh-port ${host.sshPort} --data ${host.deployDir} --yes`;
   await paste(`${shBlock('several-clusters.md', 'init').trim()} ${answers}`, { key: staging.privateKey });
   await paste(shBlock('several-clusters.md', 'read -rs'), { key: staging.privateKey });
-  await paste(shBlock('restore.md', 'RESTORE_ACCESS_KEY'), {
-    cwd: inRepository('clusters/staging'),
-    key: staging.privateKey,
-  });
+  const inStaging = { cwd: inRepository('clusters/staging'), key: staging.privateKey, exitCode: 2 };
+  expect(await paste(shBlock('restore.md', 'RESTORE_ACCESS_KEY'), inStaging)).toContain('got fewer replicas');
   expect(await query(host.address, COUNT_ORDERS, { limitMs: 30_000 })).toEqual([{ found: '1' }]);
 });
