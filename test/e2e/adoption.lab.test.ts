@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { describeInLab } from '../lab/describe-in-lab.ts';
@@ -42,6 +44,9 @@ describeInLab('a machine whose hand-made containers mount files at the paths tha
 
   it('gets containers of ours from the restart that `status` advises', async () => {
     expect((await cluster.run('status')).advice.join()).toContain(ADVISED_RESTART);
+    const file = parse(readFileSync(join(cluster.project.folder, 'cluster.yaml'), 'utf8'));
+    cluster.project.compile(stringify({ ...file, allow_outage: true }));
+    cluster.project.commit('the only machine may restart');
     const report = await cluster.run('restart', { reason: 'adopted' });
     expect([report.problems, report.outcome]).toEqual([[], 'changed']);
     const ours = await cluster.host(0).run('docker ps --filter label=starrocks-ha.cluster --format {{.Names}}');
