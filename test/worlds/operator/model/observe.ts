@@ -17,7 +17,11 @@ import { recoveringFrontend } from '#deploy/planner/world/lost-majority.ts';
 import { isRunningOrRestarting } from '#deploy/planner/world/node-state.ts';
 import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { hasNoNodes } from '#deploy/planner/world/placement.ts';
-import { canCompareVersions, possibleQuorumWitnesses } from '#deploy/planner/world/recovery-facts.ts';
+import {
+  canCompareVersions,
+  endpointsOutsideRun,
+  possibleQuorumWitnesses,
+} from '#deploy/planner/world/recovery-facts.ts';
 import type { RecoveryFacts } from '#deploy/planner/world/recovery-types.ts';
 import { frontendsWithMetadata } from '#deploy/planner/world/surviving-metadata.ts';
 import { IN_MAINTENANCE, isNodeResponding, type NodeAnswer, nodeKey, type World } from '#deploy/planner/world/world.ts';
@@ -122,12 +126,17 @@ function recoveryFacts(cluster: SimulatedCluster, v: ClusterView): RecoveryFacts
   if (v.rows !== null || (survivor !== undefined && isRunningOrRestarting(survivor))) return {};
   const copies = frontendsWithMetadata(v);
   const asked = new Set(possibleQuorumWitnesses(v));
-  const answering = cluster.rows?.frontends.filter(
-    ({ host, alive }) => alive && asked.has(host) && host !== cluster.cutOff?.leader,
+  const living = cluster.rows?.frontends.filter(({ host, alive }) => alive && host !== cluster.cutOff?.leader) ?? [];
+  const answering = living.filter(({ host }) => asked.has(host));
+  const outside = endpointsOutsideRun(v).filter(
+    ({ kind, host }) => kind === 'fe' && living.some(row => row.host === host),
   );
   const choices = survivor === undefined && copies.length > 1 ? copies.map(({ host }) => host.address) : [];
   return {
-    roles_by_host: Object.fromEntries(answering?.map(({ host, role }) => [host, role]) ?? []),
+    roles_by_host: Object.fromEntries(answering.map(({ host, role }) => [host, role])),
+    outsiders: copies.flatMap(({ host }) =>
+      outside.map(one => ({ ...one, asked_from: host.address, state: 'alive' as const })),
+    ),
     journal_ends_by_host: Object.fromEntries(choices.map(host => [host, knownValue(cluster.mountedJournalEnd(host))])),
   };
 }
