@@ -11,7 +11,7 @@ import { javaText } from './forward.ts';
 import { type FrontendProcess, processOf } from './frontend-process.ts';
 import { tabletOrdersFor } from './recovery.ts';
 import { download, runRestores } from './restores.ts';
-import { fetchTopics, refuseRoutineLoads, runRoutineLoads } from './routine-loads.ts';
+import { fetchTopics, runRoutineLoads } from './routine-loads.ts';
 import { moveTablets } from './tablets.ts';
 
 const periodMs = scaled(5000, 100);
@@ -58,9 +58,8 @@ async function beat(fe: FrontendProcess, repaired: readonly number[]): Promise<v
   const topics = await fetchTopics(state, fe.me.host);
   await fe.replication.change(now => {
     const moved = moveTablets(record(now, seen), fe.config, repaired);
-    const loaded = fe.config.isOn('disable_load_job')
-      ? refuseRoutineLoads(moved, processOf(fe))
-      : runRoutineLoads(moved, processOf(fe), topics);
+    // A real job pauses only if a task begins meanwhile, which a short recovery does not wait for.
+    const loaded = fe.config.isOn('disable_load_job') ? moved : runRoutineLoads(moved, processOf(fe), topics);
     return runRestores(runBackups(loaded, processOf(fe), uploads), downloads);
   });
 }

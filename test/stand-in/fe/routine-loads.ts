@@ -46,7 +46,6 @@ const BAD_ROWS = reasonText(
   "Current error rows: 1 is more than max error num: 0. Check the 'TrackingSQL' field for detailed information.",
 );
 const BROKER_AWAY = 'failed to check task ready to execute, err: Local: All broker connections are down';
-const NO_TRANSACTION = reasonText(103, 'failed to begin txn for task :disable_load_job is set to true');
 const NO_NEW_DATA = 'there is no new data in kafka, wait for 10 seconds to schedule again';
 
 const isOpen = ({ state }: RoutineLoad): boolean => state !== 'STOPPED' && state !== 'CANCELLED';
@@ -76,12 +75,6 @@ export async function fetchTopics({ routine_loads = [] }: ClusterState, from: st
   }
   return topics;
 }
-
-/** With `disable_load_job`, the first task of each job pauses it. */
-export const refuseRoutineLoads = (state: ClusterState, leader: string): ClusterState =>
-  (state.routine_loads ?? [])
-    .filter(job => isOpen(job) && job.state !== 'PAUSED')
-    .reduce((now, job) => withJob(now, { ...job, known_to: leader, state: 'PAUSED', reason: NO_TRANSACTION }), state);
 
 /** Moves each job by one step. @param leader the process of the leader */
 export const runRoutineLoads = (

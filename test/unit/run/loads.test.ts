@@ -235,10 +235,19 @@ describe('a recovery', () => {
     ['orders', []],
     ['items', [`${RESUME};`]],
   ])('whose earlier run has brought back writes of %s prints %j', async (table, statements) => {
-    await recovery().beforeSteps(raise(table));
     listings = [feed('forgotten')];
+    await recovery().beforeSteps(raise(table), whole);
     expect(await recovery().finish(whole)).toMatchSnapshot({ statements });
     expect(sent).toEqual([]);
+  });
+
+  it('pauses a running job whose offsets are behind its rows, and says so if it runs all the same', async () => {
+    await recovery().beforeSteps(raise('items'), whole);
+    expect(sent).toEqual([]);
+    await recovery().beforeSteps(raise('orders'), whole);
+    expect(sent).toEqual([PAUSE]);
+    listings = [feed('running')];
+    expect((await recovery().finish(whole)).notes).toEqual([expect.stringContaining('could not pause it')]);
   });
 
   it('says what it cannot see, and nothing if all loads run', async () => {
@@ -249,7 +258,7 @@ describe('a recovery', () => {
 
   it('keeps the next deploy from resuming the jobs of an earlier record', async () => {
     await keeper().beforeSteps(drain(), whole);
-    await recovery().beforeSteps([]);
+    await recovery().beforeSteps([], whole);
     listings = [feed('forgotten')];
     await keeper().finish(whole);
     expect(sent).toEqual([]);

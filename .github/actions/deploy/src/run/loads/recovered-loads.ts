@@ -19,14 +19,30 @@ export class RecoveredLoads implements LoadWatch {
   }
 
   /** Forgets the jobs that an earlier run has recorded, so that the next deploy does not resume them either. */
-  async beforeSteps(steps: readonly Step[]): Promise<boolean> {
+  async beforeSteps(steps: readonly Step[], world: World): Promise<boolean> {
     const { ledger } = this.#context;
     const raised = steps
       .flatMap(({ operations }) => operations)
       .flatMap(one => (one.kind === 'sql' && one.statement.kind === 'raiseVersions' ? one.statement.partitions : []))
       .map(qualifiedTableName);
     await ledger.save({ jobs: [], raised_tables: [...new Set([...ledger.record.raised_tables, ...raised])] });
+    if (ledger.record.raised_tables.length > 0) await this.#pauseJobsBehind(world);
     return false;
+  }
+
+  /**
+   * A short recovery ends before a task has failed. The job would then load its messages again as soon as the FE takes
+   * writes, and overwrite the right offsets in Kafka. `finish` names a job that could not be paused.
+   */
+  async #pauseJobsBehind(world: World): Promise<void> {
+    const { loads } = this.#context;
+    const jobs = await loads.list(world, 'routine load');
+    for (const job of jobs.known ? jobs.value : [])
+      if (isLoading(job) && this.#isBehind(job)) await loads.send(world, job.source?.pause_statement ?? '');
+  }
+
+  #isBehind({ source }: LoadJob): boolean {
+    return source !== undefined && this.#context.ledger.record.raised_tables.includes(qualifiedTableName(source));
   }
 
   async finish(world: World): Promise<LoadOutcome> {
@@ -36,9 +52,7 @@ export class RecoveredLoads implements LoadWatch {
     const answers = await Promise.all(LOAD_KINDS.map(kind => loads.list(world, kind)));
     const jobs = answers.flatMap(answer => (answer.known ? answer.value : [])).filter(({ state }) => state !== 'ended');
     const { raised_tables } = ledger.record;
-    const behind = jobs.filter(
-      ({ source }) => source !== undefined && raised_tables.includes(qualifiedTableName(source)),
-    );
+    const behind = jobs.filter(job => this.#isBehind(job));
     const halted = jobs.filter(job => !isLoading(job) && job.state !== 'by-hand' && !behind.includes(job));
     const [unread] = answers.flatMap(answer => (answer.known ? [] : answer.reason));
     await ledger.save({ raised_tables: [] });
@@ -59,11 +73,12 @@ export class RecoveredLoads implements LoadWatch {
 /** After each transaction, the BE commits the next offsets to the job's consumer group (routine_load_task_executor.cpp). */
 function offsetsBehindNote(job: LoadJob): string {
   const { table, group } = job.source ?? {};
-  const harm = isLoading(job) ? 'It runs, and may load rows twice' : 'Do not resume it: it would load rows twice';
+  const opening = `The offsets of the routine load ${job.name} are older than the rows of ${table}.`;
+  if (isLoading(job)) return `${opening} This run could not pause it, so look for rows that it has loaded twice.`;
   const where = group
     ? `the CURRENT-OFFSET that Kafka shows for the group ${group}`
     : "the position of the table's newest rows";
-  return `The offsets of the routine load ${job.name} are older than the rows of ${table}. ${harm}. Stop it, and create it again at ${where}: see .github/actions/deploy/docs/clients.md#kafka.`;
+  return `${opening} Do not resume it: it would load rows twice. Stop it, and create it again at ${where}: see .github/actions/deploy/docs/clients.md#kafka.`;
 }
 
 const haltedNote = (jobs: readonly LoadJob[]): string =>
