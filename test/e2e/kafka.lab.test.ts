@@ -1,16 +1,17 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { waitForOwnTables } from '../bench/waits.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import { type Lab, startLab } from '../lab/lab.ts';
-import { storyReleases } from '../lab/real-images.ts';
+import { isReal, storyReleases } from '../lab/real-images.ts';
 import { importReleases, QUICK } from '../lab/starrocks-images.ts';
 import { independentTests } from '../story-runner.ts';
 import { BackupCommands, PATIENT_PLANNER } from './backup-commands.ts';
 import { becomes, codesOf, column, problemsOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { KafkaShop } from './kafka-shop.ts';
-import { LabCluster } from './lab-cluster.ts';
+import { LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
 import { advisedRecoveryOf, RECOVERY_DEFAULTS, repairIn } from './recovery-commands.ts';
 
 const [version, next] = storyReleases('4.1.8', '4.1.9');
@@ -112,8 +113,13 @@ describeInLab('loads from Kafka into one machine', () => {
     await shop.expectEachMessageOnce();
   });
 
-  it('with `pause_loads`, the jobs of `restore all` double no further row', async () => {
+  it('the next backup resumes the jobs that a killed one has paused for `pause_loads`', async () => {
+    await commands.kill('backup', /beginning with shop/);
+    expect(await shop.states()).toEqual({ events: 'PAUSED', totals: 'PAUSED' });
     await runAndFollow('backup', 0);
+  });
+
+  it('the offsets of that backup are exact, so the jobs of `restore all` double no further row', async () => {
     const [{ name } = expect.unreachable()] = await commands.list();
     await cluster.wipe();
     await bootstrap();
@@ -130,18 +136,20 @@ describeInLab('loads from Kafka into one machine', () => {
 describeInLab('loads from Kafka while a dead machine is replaced', () => {
   withMachinesAndKafka(4);
 
-  /** The tablet scheduler keeps its usual delays. */
   const declare = (...indexes: number[]) =>
     cluster.declare({
       hosts: indexes.map(at => cluster.host(at)),
       host: (_, at) => (at === 0 ? {} : { fe: false }),
-      more: { timeouts: { drain: 1300 } },
+      defaults: { fe_conf: QUICK_TABLET_REPAIR },
+      more: { timeouts: { drain: 600 } },
     });
 
   it('setup: two jobs load into three replicas', async () => {
     declare(0, 1, 2);
     await bootstrap();
     await shop.create(3);
+    // If a BE dies while StarRocks creates one of them, tablets of no table hold the drain for good.
+    if (isReal) await waitForOwnTables(lab);
     await shop.expectEachMessageOnce();
   });
 
