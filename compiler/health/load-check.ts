@@ -12,7 +12,7 @@ export const acceptedLoadNames = (acceptedWarnings: readonly string[]): string[]
 export const STALLED_LOAD_MINUTES = 5;
 
 const TEXTS: Readonly<Record<StoppedLoad['state'], readonly [trouble: string, cure: string]>> = {
-  paused: ['is paused', 'Fix the cause, and run `RESUME ROUTINE LOAD`.'],
+  paused: ['is paused', 'Fix the cause, and run `RESUME ROUTINE LOAD`. After `recover`, that may load rows twice.'],
   cancelled: ['was cancelled', 'Create it again.'],
   stalled: ['does not keep up', 'Check that the BEs reach the source, and read `SHOW ROUTINE LOAD TASK`.'],
 };
