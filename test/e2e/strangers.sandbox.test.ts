@@ -7,6 +7,7 @@ import { assessCluster } from '#deploy/features/look/assessment.ts';
 import { type DriftRow, driftIssue, driftRows } from '#deploy/report/drift-issue.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import type { RunInput } from '#deploy/run/prepare-run.ts';
+import { query } from '../faults/ask.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
 import { epilogue } from './epilogue.ts';
 import { Project } from './project.ts';
@@ -149,10 +150,15 @@ describe('the `look` command', () => {
   });
 });
 
+const ofBackends = async (column: string) =>
+  (await query(address(0), 'SHOW BACKENDS', { password: PASSWORD })).map(row => row[column]);
+
 describe('drift', () => {
   let before: string;
 
   it('finds no difference in a cluster that was just deployed', async () => {
+    // The stand-in has a table from the start, and copies its replicas to the BEs that came up later.
+    await expect.poll(() => ofBackends('TabletNum'), { timeout: 60_000 }).toEqual(['30', '30', '30']);
     const report = await look();
     expect([report.outcome, driftRows(report)]).toEqual(['converged', []]);
   });
@@ -251,6 +257,8 @@ describe('a BE that somebody renamed with MODIFY BACKEND HOST', () => {
       const { outcome, problems } = await run(mode);
       expect([outcome, problems.map(one => [one.code, one.host])]).toEqual(['refused', [['E_RENAMED', address(1)]]]);
     }
+    // Until the leader has missed that BE, the query for the metrics of all BEs fails.
+    await expect.poll(() => ofBackends('Alive'), { timeout: 60_000 }).toContain('false');
     const { findings } = await run('status');
     // The name does not resolve, so after a while the BE's replicas are missing too.
     const causes = findings.filter(({ kind }) => kind !== 'missing-replicas');
