@@ -151,7 +151,7 @@ describe('the `look` command', () => {
 });
 
 const ofBackends = async (column: string) =>
-  (await query(address(0), 'SHOW BACKENDS', { password: PASSWORD })).map(row => row[column]);
+  (await query(address(0), 'SHOW BACKENDS', { password: PASSWORD, limitMs: 10_000 })).map(row => row[column]);
 
 describe('drift', () => {
   let before: string;
