@@ -273,9 +273,11 @@ describe('the bucket login', () => {
   });
 });
 
-it('uploads an object as bytes, and not as a form', async () => {
+it('sends neither an object nor a list to delete as a form', async () => {
   const types: unknown[] = [];
-  s3.fault = (method, _url, headers) => void (method === 'PUT' && types.push(headers['content-type']));
-  await clientOf(settingsOf('typed')).write('one', 'a=b');
-  expect(types).toEqual(['application/octet-stream']);
+  s3.fault = (method, _url, headers) => void (['PUT', 'POST'].includes(method) && types.push(headers['content-type']));
+  const client = clientOf(settingsOf('typed'));
+  await client.write('one', 'a=b');
+  await client.delete(['one']);
+  expect(types).toEqual(['application/octet-stream', 'application/xml']);
 });

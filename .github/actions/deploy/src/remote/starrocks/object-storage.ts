@@ -154,11 +154,12 @@ function sendRequest(stream: Duplex, request: StorageRequest): Promise<StorageRe
   const { method, url, body = '', keys, service = 's3' } = request;
   const { host, hostname } = url;
   const path = `${url.pathname}${url.search}`;
+  const hasS3Body = service === 's3' && ['PUT', 'POST'].includes(method);
   // S3 demands the digest for the deletion of many objects, and for every upload into a bucket with Object Lock.
-  const hasDigest = service === 's3' && ['PUT', 'POST'].includes(method) && request.withoutChecksum === undefined;
+  const hasDigest = hasS3Body && request.withoutChecksum === undefined;
   const digest = hasDigest && { 'Content-MD5': createHash('md5').update(body).digest('base64') };
-  // aws4 would call the body a form, and a server that parses forms then stores an empty object.
-  const type = method === 'PUT' && { 'Content-Type': 'application/octet-stream' };
+  // aws4 would call the body a form, and a server that parses forms then finds it empty.
+  const type = hasS3Body && { 'Content-Type': method === 'PUT' ? 'application/octet-stream' : 'application/xml' };
   const unsigned = { service, method, host, path, body, headers: { ...digest, ...type } };
   const { headers } = keys === null ? unsigned : aws4.sign({ ...unsigned, region: keys.region }, keys);
   const secure = () =>
