@@ -20,7 +20,7 @@ export const CLOCK_CONDITIONS: readonly MachineCondition[] = [
     appliesTo: 'all',
     checkedBefore: 'add',
     refusalCode: null,
-    factCommands: { clock_synchronised: 'synchronised' },
+    factCommands: { clock_synchronised: 'clock_synchronised' },
     findFault: ({ clock_synchronised: seen }, { host }) =>
       seen === 'no' && `No NTP client keeps the clock of ${host.address} right.`,
     whyItMatters: 'FEs refuse each other once their clocks differ by more than 5 s.',

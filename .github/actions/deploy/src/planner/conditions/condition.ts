@@ -55,8 +55,8 @@ export interface MachineCondition {
   readonly refusalCode: Code | ((examined: MachineCheckInput) => Code);
   /**
    * Shell commands that print facts about the machine, by the fact's name; null if a normal observation shows all that
-   * `findFault` needs. They can use the functions of probe.sh, the address as `$1`, `deploy_dir` as `$2`, the host
-   * names of the cluster as `$3` ('' if it uses addresses), and the other folders of `examinedFoldersOf` as `$4`.
+   * `findFault` needs. They can use the functions of probe-facts.sh, `$address`, `$deploy_dir`, the cluster's
+   * `$host_names` ('' if it uses addresses), and the other folders of `examinedFoldersOf` as `$node_folders`.
    */
   readonly factCommands: Readonly<Record<string, string>> | null;
   /** Like `factCommands`, for facts that only the fix reads. The fix must also work without them. */

@@ -200,7 +200,7 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     appliesTo: 'all',
     checkedBefore: null,
     refusalCode: null,
-    factCommands: { mount_options: 'options_of "$2"' },
+    factCommands: { mount_options: 'mount_options_of "$deploy_dir"' },
     findFault: ({ mount_options: options }, { host }) =>
       options.split(',').includes('noexec') &&
       `The file system of ${host.deploy_dir} on ${host.address} is mounted with noexec.`,
@@ -257,7 +257,7 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     appliesTo: 'all',
     checkedBefore: 'start',
     refusalCode: null,
-    factCommands: { inodes_free: 'stat_of -fc %d "$2" $4' },
+    factCommands: { inodes_free: 'stat_of -fc %d "$deploy_dir" $node_folders' },
     findFault: ({ inodes_free: printed }, { host }) => {
       if (!/^\d+( \d+)*$/.test(printed)) return null;
       const low = folderWithFewInodes(host, printed);
@@ -291,7 +291,7 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     appliesTo: 'nodes',
     checkedBefore: null,
     refusalCode: null,
-    factCommands: { file_system: 'stat_of -fc %T "$2" $4' },
+    factCommands: { file_system: 'stat_of -fc %T "$deploy_dir" $node_folders' },
     findFault: ({ file_system: printed }, { host }) => {
       const other = wordsByFolder(host, printed).find(([, type]) => !/^(ext2\/ext3|ext4|xfs|)$/.test(type));
       return other !== undefined && `${other[0]} on ${host.address} is on ${other[1]}.`;
@@ -304,7 +304,7 @@ export const DISK_CONDITIONS: readonly MachineCondition[] = [
     appliesTo: 'all',
     checkedBefore: null,
     refusalCode: null,
-    factCommands: { selinux: 'selinux_of "$2" $4' },
+    factCommands: { selinux: 'selinux_of "$deploy_dir" $node_folders' },
     findFault: ({ selinux: printed }, { host }) =>
       /^enforcing/i.test(printed) &&
       unlabelledFolders(host, printed).length > 0 &&

@@ -83,8 +83,8 @@ export const DOCKER_ALLOWS_ULIMITS = conditionFromShellProbes({
   checkedBefore: 'add',
   refusalCode: null,
   factCommands: {
-    docker_nofile: `awk '/^Max open files/ { print $5 }' "/proc/$(running dockerd)/limits" 2>/dev/null`,
-    docker_caps: `sed -n 's/^CapEff:[[:space:]]*//p' "/proc/$(running dockerd)/status" 2>/dev/null`,
+    docker_nofile: `awk '/^Max open files/ { print $5 }' "/proc/$(pid_of dockerd)/limits" 2>/dev/null`,
+    docker_caps: `sed -n 's/^CapEff:[[:space:]]*//p' "/proc/$(pid_of dockerd)/status" 2>/dev/null`,
   },
   findFault: ({ docker_nofile: given, docker_caps: capabilities }, examined) => {
     if (!/^\d+ [0-9a-f]+$/.test(`${given} ${capabilities}`)) return null;
@@ -179,13 +179,13 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     appliesTo: 'nodes',
     checkedBefore: null,
     refusalCode: null,
-    factCommands: { live_restore: `ask info --format '{{.LiveRestoreEnabled}}'` },
+    factCommands: { live_restore: `ask_docker info --format '{{.LiveRestoreEnabled}}'` },
     findFault: ({ live_restore: seen }, { host }) =>
       seen === '' ? null : seen !== 'true' && `Containers on ${host.address} stop with Docker.`,
     whyItMatters: 'An update of Docker restarts all nodes there, and perhaps on all machines in the same minute.',
     factCommandsOfFix: {
       docker_conf: `if [ -e /etc/docker/daemon.json ]; then echo own; else echo none; fi`,
-      docker_swarm: `ask info --format '{{.Swarm.LocalNodeState}}'`,
+      docker_swarm: `ask_docker info --format '{{.Swarm.LocalNodeState}}'`,
     },
     fix: ({ probeAnswer }) => {
       const { docker_conf: conf, docker_swarm: swarm } = probeAnswer?.machineFacts ?? {};
@@ -222,7 +222,7 @@ export const DOCKER_CONDITIONS: readonly MachineCondition[] = [
     appliesTo: 'all',
     checkedBefore: 'start',
     refusalCode: 'E_TOOLS',
-    factCommands: { missing_tools: 'missing' },
+    factCommands: { missing_tools: 'missing_tools' },
     findFault: ({ missing_tools: missing }, { host }) =>
       missing !== '' && `${host.address} has no ${missing.trim().split(' ').join(', no ')}.`,
     whyItMatters: 'A deploy runs these programs there.',

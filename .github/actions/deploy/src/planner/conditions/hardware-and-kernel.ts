@@ -126,7 +126,7 @@ export const HARDWARE_CONDITIONS: readonly MachineCondition[] = [
     appliesTo: 'all',
     checkedBefore: 'add',
     refusalCode: null,
-    factCommands: { last_oom_kill: 'kills | tail -n 1' },
+    factCommands: { last_oom_kill: 'oom_kills | tail -n 1' },
     findFault: ({ last_oom_kill: last }, { host }) =>
       last !== '' && `The kernel of ${host.address} killed processes to free memory, most recently: ${last}.`,
     whyItMatters: 'It may kill an FE or a BE next.',
@@ -138,7 +138,7 @@ export const sysctlFix = (name: string, value: string | number): ConditionFix =>
   automaticFix(`Set ${name} permanently`, [{ kind: 'setting', name, value: String(value) }]);
 
 /** Returns the probe command that prints the value of a sysctl on a machine. */
-export const readSysctlCommand = (name: string): string => `value /proc/sys/${name.replaceAll('.', '/')}`;
+export const readSysctlCommand = (name: string): string => `first_line_of /proc/sys/${name.replaceAll('.', '/')}`;
 
 export const HUGE_PAGES_FILE = '/sys/kernel/mm/transparent_hugepage/enabled';
 /** The tmpfiles.d file from which systemd sets transparent huge pages at each boot. */
@@ -212,7 +212,7 @@ export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
     appliesTo: 'nodes',
     checkedBefore: 'add',
     refusalCode: null,
-    factCommands: { huge_pages: `value ${HUGE_PAGES_FILE}` },
+    factCommands: { huge_pages: `first_line_of ${HUGE_PAGES_FILE}` },
     findFault: ({ huge_pages: seen }, { host }) =>
       seen.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
     whyItMatters: 'They slow down how nodes get and free memory.',

@@ -20,7 +20,7 @@ export interface NameLookup {
   readonly reverseName: string | null;
 }
 
-/** Reads `db-1.internal=10.0.0.1=db-1.internal db-2.internal=?=?`, as `known_names` in probe.sh prints it. */
+/** Reads `db-1.internal=10.0.0.1=db-1.internal db-2.internal=?=?`, as `known_names` in probe-facts.sh prints it. */
 const parseNameLookups = (said: string): NameLookup[] =>
   said
     .split(' ')
@@ -32,7 +32,7 @@ const parseNameLookups = (said: string): NameLookup[] =>
     .toSorted((a, b) => compareAddresses(a.name, b.name));
 
 /** The probe whose output `parseNameLookups` reads. */
-const NAME_LOOKUPS_FACT = { known_names: 'known_names "$3"' } as const;
+const NAME_LOOKUPS_FACT = { known_names: 'known_names "$host_names"' } as const;
 
 /** Name of a fact that is collected from all machines: the address that each one resolves for its own name. */
 export const SELF_RESOLVED_IPS_PROBE_NAME = 'own_addresses';
@@ -132,7 +132,7 @@ interface OutdatedHostsCopy {
   readonly outdatedNames: readonly { readonly name: string; readonly address: string }[];
 }
 
-/** Reads `CONTAINER PATH NAME=ADDRESS …;`, as `copied_names` in probe.sh prints it. */
+/** Reads `CONTAINER PATH NAME=ADDRESS …;`, as `copied_names` in probe-facts.sh prints it. */
 function oldCopies({ host, probeAnswer, files }: MachineCheckInput): OutdatedHostsCopy[] {
   const { known_names = '', copied_names = '' } = probeAnswer?.machineFacts ?? {};
   const found = new Map(parseNameLookups(known_names).map(({ name, address }) => [name, address]));
@@ -181,7 +181,7 @@ export const CONTAINER_HOSTS_FILE_IS_CURRENT = conditionFromShellProbes({
   // this deploy may be needed to bring a node back.
   refusalCode: examined =>
     oldNames(examined).some(name => examined.fleet.machines.get(name)?.containers.length === 0) ? 'E_NAMES' : null,
-  factCommands: { ...NAME_LOOKUPS_FACT, copied_names: 'copied_names "$3"' },
+  factCommands: { ...NAME_LOOKUPS_FACT, copied_names: 'copied_names "$host_names"' },
   findFault: (_, examined) => {
     const containers = oldCopies(examined).map(({ containerName }) => containerName);
     const names = abbreviateList(oldNames(examined), 5);

@@ -193,7 +193,7 @@ export const REVERSE_DNS_RESPONDS = conditionFromShellProbes({
   appliesTo: 'fe',
   checkedBefore: 'start',
   refusalCode: null,
-  factCommands: { reverse_lookup: 'found "reverse $1 -"; echo "$answer"' },
+  factCommands: { reverse_lookup: 'answer_about "reverse $address" "$network_answers"' },
   findFault: ({ reverse_lookup: seen }, { host }) =>
     // A machine that is declared by host name passes, because its start script writes that name into /etc/hosts.
     seen === 'hangs' &&

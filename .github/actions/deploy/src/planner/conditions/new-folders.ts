@@ -72,7 +72,7 @@ const HOLD_NO_OTHER_FILES = conditionFromShellProbes({
   appliesTo: 'all',
   checkedBefore: 'start',
   refusalCode: null,
-  factCommands: { folder_entries: `entries_of ${MAX_NAMED + 1} "$2" $4` },
+  factCommands: { folder_entries: `entries_of ${MAX_NAMED + 1} "$deploy_dir" $node_folders` },
   findFault: ({ folder_entries: printed }, examined) => {
     const { host } = examined;
     const added = addedFolders(examined).flatMap(({ host: path }) => (isInDeployDir(host, path) ? [] : path));

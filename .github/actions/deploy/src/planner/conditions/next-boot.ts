@@ -17,7 +17,7 @@ interface SettingAtNextBoot {
   readonly file: string;
 }
 
-/** Reads `NAME=VALUE=FILE;`, as `late_settings` in probe.sh prints it. */
+/** Reads `NAME=VALUE=FILE;`, as `late_settings` in probe-facts.sh prints it. */
 const lateSettings = (said: string): SettingAtNextBoot[] =>
   [...said.matchAll(/([^=;]+)=([^=;]*)=([^;]+);/g)].map(([, name = '', value = '', file = '']) => ({
     name,
@@ -78,7 +78,7 @@ const NAMES_STAY = conditionFromShellProbes({
   appliesTo: 'all',
   checkedBefore: 'reboot',
   refusalCode: null,
-  factCommands: { passing_lines: 'passing_lines "$3"' },
+  factCommands: { passing_lines: 'hosts_lines_lost_at_boot "$host_names"' },
   findFault: ({ passing_lines }, { host }) => {
     const names = passingLines(passing_lines).map(line => line.split(' ')[1]);
     const seen = `At the next boot of ${host.address}, cloud-init rewrites /etc/hosts, without ${names.join(', ')}.`;
@@ -98,7 +98,7 @@ const DISKS_STAY = conditionFromShellProbes({
   appliesTo: 'nodes',
   checkedBefore: 'reboot',
   refusalCode: null,
-  factCommands: { disks_by_device: 'disks_by_device "$2" $4' },
+  factCommands: { disks_by_device: 'disks_by_device "$deploy_dir" $node_folders' },
   findFault: ({ disks_by_device }, { host }) => {
     const disks = passingLines(disks_by_device).map(line => line.replace(' ', ' at '));
     return disks.length > 0 && `/etc/fstab on ${host.address} names disks by device: ${disks.join(', ')}.`;

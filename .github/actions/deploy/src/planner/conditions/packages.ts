@@ -75,7 +75,8 @@ function repository(system: string): MachineChange[] {
 
 /** The release of the running kernel if it lacks the module that Docker's first firewall rule needs; otherwise ''. */
 export const KERNEL_WITHOUT_MODULE_PROBE = {
-  kernel_without_addrtype: '[ -d "$top/sys/module/xt_addrtype" ] || modinfo xt_addrtype >/dev/null 2>&1 || uname -r',
+  kernel_without_addrtype:
+    '[ -d "$machine_root/sys/module/xt_addrtype" ] || modinfo xt_addrtype >/dev/null 2>&1 || uname -r',
 };
 
 /**

@@ -47,19 +47,20 @@ check_find() { find / -maxdepth 0 -printf '' -quit 2>/dev/null || fact lacking '
 try_docker() { docker_answer=$(timeout 8 docker "$@" 2>&1); }
 # ask_docker ARGUMENT...: prints the answer without warnings
 ask_docker() { timeout 8 docker "$@" 2>/dev/null; }
-# inspect: our containers by label, and hand-made ones of the same names, which can be adopted. If one disappears
-# meanwhile, docker fails but prints the others. A timeout must fail: the machine would seem to have none.
-inspect() {
-  ids=$(printf '%s\n' "$container_list" |
+# inspect_containers LIST: sets `container_ids` and `inspected` to our containers, and to hand-made ones of the same names,
+# which can be adopted. If one disappears meanwhile, docker fails but prints the others. A timeout must fail: the machine
+# would seem to have none.
+inspect_containers() {
+  container_ids=$(printf '%s\n' "$1" |
     sed -nE '/starrocks-ha\.cluster=|"Names":"starrocks-(fe|cn|be(-[0-9]+)?)"/s/.*"ID":"([0-9a-f]*)".*/\1/p') || return 1
   # shellcheck disable=SC2086 # ids are hexadecimal words
-  [ -z "$ids" ] || inspected=$(ask_docker inspect $ids) || [ $? != 124 ]
+  [ -z "$container_ids" ] || inspected=$(ask_docker inspect $container_ids) || [ $? != 124 ]
 }
 is_podman() {
   try_docker --version
   case $docker_answer in *podman*) ;; *) return 1 ;; esac
 }
-# find_containers: sets `container_list`, `inspected` and `has_docker`, or reports why Docker does not answer
+# find_containers: sets `engine`, `compose`, `container_list` and `has_docker`, or reports why Docker does not answer
 find_containers() {
   engine='' compose=''
   if ! command -v docker >/dev/null 2>&1; then
@@ -72,7 +73,7 @@ find_containers() {
     fact docker-error no-compose
   elif ! try_docker ps -a --no-trunc --format '{{json .}}'; then
     fact docker-error "$(printf %.1000s "$docker_answer")"
-  elif container_list=$docker_answer && ! inspect; then
+  elif container_list=$docker_answer && ! inspect_containers "$container_list"; then
     fact docker-error ''
   else
     has_docker=yes
@@ -122,7 +123,7 @@ report_docker() {
   fact docker "$engine$line_end$compose"
   report_unproven_docker "$inspected"
   fact containers "$container_list"
-  [ -z "$ids" ] || fact inspected "$inspected"
+  [ -z "$container_ids" ] || fact inspected "$inspected"
   [ -n "$session_memory" ] || report_exits "$inspected"
   report_hand_made "$container_list" "$inspected"
 }
@@ -136,10 +137,10 @@ find_existing() {
 # report_unreadable PATH...: reports what this user may not read. If that counted as empty, a machine with data would pass for a
 # new one.
 report_unreadable() {
-  for one in "$@"; do
-    find_existing "$one"
+  for checked_path in "$@"; do
+    find_existing "$checked_path"
     if [ -d "$existing_path" ]; then [ -x "$existing_path" ] || fact unseen "$existing_path"; fi
-    if [ "$existing_path" = "$one" ]; then [ -r "$existing_path" ] || fact unseen "$existing_path"; fi
+    if [ "$existing_path" = "$checked_path" ]; then [ -r "$existing_path" ] || fact unseen "$existing_path"; fi
   done
 }
 
@@ -151,7 +152,7 @@ report_files() {
   file_hashes=$(find . -printf '' \( -path ./data -o -path ./log -o -path ./state -o -path ./.staged -o -path ./replaced \) -prune -o -type f \
     ! -name '.lock*' ! -name '*.starrocks-ha-new' -exec sha256sum {} + 2>/dev/null) || check_find
   fact files "$file_hashes"
-  for one in .staged/*; do [ ! -d "$one" ] || staged=$staged${one#.staged/}$line_end; done
+  for upload in .staged/*; do [ ! -d "$upload" ] || staged=$staged${upload#.staged/}$line_end; done
   fact staged "$staged"
 }
 
@@ -159,8 +160,8 @@ report_state_notes() {
   if [ -r state/deployed.json ]; then read_text state/deployed.json && fact marker "$text"; fi
   if [ -s state/adopted ]; then
     read_text state/adopted && fact adopted "$text"
-    for one in conf/*/*.conf starrocks-*.env; do
-      [ ! -r "$one" ] || fact in-place "$one$line_end$(head -c 100000 "$one")$line_end"
+    for file in conf/*/*.conf starrocks-*.env; do
+      [ ! -r "$file" ] || fact in-place "$file$line_end$(head -c 100000 "$file")$line_end"
     done
     fact entrypoints "$(grep -ls 'STARROCKS_ROOT:-/opt/starrocks' run/bin/*-entrypoint.sh)"
   fi
@@ -218,7 +219,7 @@ report_deploy_dir() {
   cd / || exit 1
 }
 
-# remembers STATE COPY NAME: succeeds if either copy exists, and sets `line` to its text
+# remembers STATE COPY NAME: succeeds if either copy exists, and sets `copy` to its path and `line` to its text
 remembers() {
   for copy in "$1/$3" "$2/$3"; do
     if [ -e "$copy" ]; then read_first_line "$copy" && return; fi
@@ -229,13 +230,13 @@ remembers() {
 # filled FOLDER: succeeds if it holds a file, at any depth
 filled() {
   [ -d "$1" ] || return 1
-  for one in "$1"/*; do [ ! -f "$one" ] || return 0; done
+  for file in "$1"/*; do [ ! -f "$file" ] || return 0; done
   [ -n "$(find "$1" -mindepth 1 -type f -print -quit 2>/dev/null)" ]
 }
 
 # journalled FOLDER: succeeds if it holds the BDB journal. With je.* files alone, StarRocks calls it empty and exits.
 journalled() {
-  for one in "$1"/*.jdb; do [ ! -s "$one" ] || return 0; done
+  for file in "$1"/*.jdb; do [ ! -s "$file" ] || return 0; done
   return 1
 }
 
@@ -245,13 +246,13 @@ add_lines() {
   while read -r line || [ -n "$line" ]; do fact_text="$fact_text$2 $line$line_end"; done <"$1"
 }
 
-# add_newest_image WORD FILE...: adds the highest number of these images to `fact_text`, after that word
+# add_newest_image WORD FILE...: adds the highest number of these images to `fact_text`, after that word. Sets `highest`.
 add_newest_image() {
   word=$1 highest=-1
   shift
-  for one; do
-    one=${one##*/image.}
-    case $one in *[!0-9]*) ;; *) [ "$highest" -ge "$one" ] || highest=$one ;; esac
+  for image_number; do
+    image_number=${image_number##*/image.}
+    case $image_number in *[!0-9]*) ;; *) [ "$highest" -ge "$image_number" ] || highest=$image_number ;; esac
   done
   [ "$highest" = -1 ] || fact_text="$fact_text$word $highest$line_end"
 }
@@ -267,7 +268,8 @@ add_stamps() {
   fact_text="${fact_text}age $1$line_end$line,$stamp$line_end"
 }
 
-describe_fe() { # META STATE COPY
+# describe_fe META STATE COPY: sets `fact_text`. Metadata is whole only with its role, its version and a journal.
+describe_fe() {
   fact_text="meta empty$line_end"
   if [ -s "$1/image/ROLE" ] && [ -s "$1/image/VERSION" ] && journalled "$1/bdb"; then
     fact_text="meta whole$line_end"
@@ -284,8 +286,8 @@ describe_fe() { # META STATE COPY
   add_lines "$1/image/ROLE" role
   add_lines "$1/image/VERSION" version
   add_lines "$1/image/starrocks-ha.recovery" recovery
-  for one in member joining founding refused changed-settings; do
-    if remembers "$2" "$3" "$one"; then fact_text="$fact_text$one $line$line_end"; fi
+  for record in member joining founding refused changed-settings; do
+    if remembers "$2" "$3" "$record"; then fact_text="$fact_text$record $line$line_end"; fi
   done
   add_lines "$2/switches" switch
   add_lines "$2/uncompared" uncompared
@@ -306,7 +308,8 @@ is_unmounted() {
   return 1
 }
 
-describe_be() { # NAME STATE COPY COUNT FOLDER...
+# describe_be NAME STATE COPY COUNT FOLDER...: sets `fact_text` to the records of a BE, and to whose data each folder has
+describe_be() {
   fact_text="name $1$line_end"
   if remembers "$2" "$3" member; then
     fact_text="${fact_text}member $line$line_end"
@@ -365,9 +368,9 @@ find_data_mounts() {
 
 is_bare() { [ -z "$(find "$1" -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit 2>/dev/null)" ]; }
 
-# was_brought OLD NEW: succeeds if a person has moved the data into a folder that no container mounts
-was_brought() {
-  case $data_mounts in *" $2$line_end"*) return 1 ;; esac
+# was_moved_by_hand OLD NEW MOUNTS: succeeds if a person has moved the data into a folder that no container mounts
+was_moved_by_hand() {
+  case $3 in *" $2$line_end"*) return 1 ;; esac
   { [ -s "$2/cluster_id" ] || [ -s "$2/image/VERSION" ]; } && is_bare "$1"
 }
 
@@ -385,7 +388,7 @@ locate_data() {
       data_folder=${data_mounts#*"$line_end$1 $2 "} data_folder=${data_folder%%"$line_end"*}
       [ "$data_folder" = "$3" ] || former_folders=$former_folders$data_folder$line_end
       if [ "$data_folder" = "$3" ] || [ -r "$3/.starrocks-ha-copy" ] || is_bare "$3"; then return; fi
-      if was_brought "$data_folder" "$3"; then data_folder=$3 moved_by_hand=$moved_by_hand$3$line_end; else occupied_folders=$occupied_folders$3$line_end; fi
+      if was_moved_by_hand "$data_folder" "$3" "$data_mounts"; then data_folder=$3 moved_by_hand=$moved_by_hand$3$line_end; else occupied_folders=$occupied_folders$3$line_end; fi
       ;;
     *) [ -n "$whole" ] || { data_folder=${text#*from } data_folder=${data_folder%%"$line_end"*}; } ;;
   esac
@@ -436,25 +439,25 @@ report_images() {
   fact_text='' ids=''
   # shellcheck disable=SC2086 # a reference is a word
   [ -z "$has_docker" ] || [ -z "$1" ] || ids=$(ask_docker image inspect --format '{{.Id}}' $1) || ids=''
-  for one in $1; do
+  for reference in $1; do
     id=${ids%%"$line_end"*} ids=${ids#*"$line_end"}
-    if [ -n "$has_docker" ] && [ -z "$id" ]; then id=$(ask_docker image inspect --format '{{.Id}}' "$one"); fi
-    fact_text="$fact_text$one $id$line_end"
+    if [ -n "$has_docker" ] && [ -z "$id" ]; then id=$(ask_docker image inspect --format '{{.Id}}' "$reference"); fi
+    fact_text="$fact_text$reference $id$line_end"
   done
   fact images "$fact_text"
 }
 
 # report_disks PATH...: reports the access to each, or to its nearest folder that exists. Sets `disk_table` to the lines of df.
 report_disks() {
-  fact_text='' absent=''
+  fact_text='' unmounted_paths=''
   for path; do
     find_existing "$path"
     # The disk is mounted if its folder holds files of a node or of this tool.
     if [ ! -e "$path/cluster_id" ] && [ ! -e "$path/image" ] && [ ! -e "$path/state" ] && is_unmounted "$path"; then
-      absent=$absent$path$line_end
+      unmounted_paths=$unmounted_paths$path$line_end
     fi
-    if [ -w "$existing_path" ]; then may=writable; elif is_read_only "$existing_path"; then may=read-only; else may=forbidden; fi
-    fact_text=$fact_text$path$line_end$may$line_end
+    if [ -w "$existing_path" ]; then access=writable; elif is_read_only "$existing_path"; then access=read-only; else access=forbidden; fi
+    fact_text=$fact_text$path$line_end$access$line_end
     shift
     set -- "$@" "$existing_path"
   done
@@ -467,7 +470,7 @@ report_disks() {
     fact former "$former_folders"
     fact former-df "$(printf '%s' "$former_folders" | while IFS= read -r path; do df -aPk "$path" 2>/dev/null | tail -n 1 | grep . || echo -; done)"
   fi
-  [ -z "$absent" ] || fact unmounted "$absent"
+  [ -z "$unmounted_paths" ] || fact unmounted "$unmounted_paths"
 }
 
 # seek_on_disk FILE FOLDER MOUNT_POINT: prints FOLDER, each place on that disk that ends as FOLDER does and has FILE, and its owner
@@ -512,7 +515,7 @@ listeners() { # PORTS
 # chain(PID) returns three lines: the process and its ancestors, its cgroups, its name; nothing if it has ended. In awk,
 # because a shell reads byte by byte, and would start thousands of programs on a machine with many sockets.
 # shellcheck disable=SC2016 # for awk
-chain='
+awk_chain='
   function parent(pid,   path, line, part, found) {
     path = "/proc/" pid "/status"
     found = 0
@@ -536,39 +539,39 @@ chain='
 # holders_of INODE...: prints these sockets, each with the process that holds it
 holders_of() {
   find /proc/[0-9]*/fd -maxdepth 1 -lname 'socket:*' -printf '%h %l\n' 2>/dev/null |
-    awk -v wanted="$*" "$chain"'
+    awk -v wanted="$*" "$awk_chain"'
       BEGIN { split(wanted, list, " "); for (i in list) inode["socket:[" list[i] "]"] = list[i] }
       $2 in inode && !told[$0]++ { split($1, at, "/"); if ((holder = chain(at[3])) != "") printf "%s\n%s", inode[$2], holder }
     '
 }
 
-# found_before: sets `text` to the holders of these sockets if this session has found them before. A socket keeps its holder,
+# recall_holders LISTENERS: sets `text` to the holders of these sockets if this session has found them before. A socket keeps its holder,
 # and finding that costs as much as all the rest.
-found_before() {
+recall_holders() {
   [ -r "$session_memory/sockets" ] || return 1
   read_text "$session_memory/sockets"
-  [ "$text" = "$listening$line_end" ] && read_text "$session_memory/holders"
+  [ "$text" = "$1$line_end" ] && read_text "$session_memory/holders"
 }
 
-# find_holders: sets `text` to the holders of the sockets in `listening`, and `unheld_socket` if one of them has none
+# find_holders LISTENERS: sets `text` to the holders of these sockets, and `unheld_socket` if one of them has none
 find_holders() {
   inodes='' field=0 unheld_socket=''
-  for one in $listening; do
+  for word in $1; do
     field=$((field % 3 + 1))
-    [ "$field" != 3 ] || inodes="$inodes $one"
+    [ "$field" != 3 ] || inodes="$inodes $word"
   done
   # shellcheck disable=SC2086 # inodes are numbers
   text=$(holders_of $inodes)$line_end
-  for one in $inodes; do
-    case $line_end$text in *"$line_end$one$line_end"*) ;; *) unheld_socket=$one ;; esac
+  for word in $inodes; do
+    case $line_end$text in *"$line_end$word$line_end"*) ;; *) unheld_socket=$word ;; esac
   done
 }
 
 # report_listeners PORTS
 report_listeners() {
   listening=$(listeners "$1")
-  if [ -n "$listening" ] && ! found_before; then
-    find_holders
+  if [ -n "$listening" ] && ! recall_holders "$listening"; then
+    find_holders "$listening"
     # The holder may have ended meanwhile. A large process even keeps its sockets for seconds after /proc shows none of them.
     # Only root waits for that, because other users never see most holders.
     for pause in 0 1 2; do
@@ -576,7 +579,7 @@ report_listeners() {
       [ "$pause" = 0 ] || [ "$uid" = 0 ] || break
       sleep "$pause"
       listening=$(listeners "$1")
-      find_holders
+      find_holders "$listening"
     done
     if [ -n "$session_memory" ] && [ -z "$unheld_socket" ]; then
       { printf '' >"$session_memory/sockets" && printf %s "$text" >"$session_memory/holders" && printf '%s\n' "$listening" >"$session_memory/sockets"; } 2>/dev/null
@@ -589,7 +592,7 @@ report_listeners() {
 # StarRocks may also run outside of this tool's containers.
 report_starrocks_processes() {
   found=$(grep -lE 'com\.starrocks\.StarRocksF[E]|/be/lib/starrocks_b[e]' /proc/[0-9]*/cmdline 2>/dev/null)
-  [ -z "$found" ] || fact starrocks "$(printf '%s\n' "$found" | awk -F / "$chain"'{ printf "%s", chain($3) }')$line_end"
+  [ -z "$found" ] || fact starrocks "$(printf '%s\n' "$found" | awk -F / "$awk_chain"'{ printf "%s", chain($3) }')$line_end"
 }
 
 # The kernel gives each boot an id, which tells whether a planned reboot has happened.

@@ -2,6 +2,7 @@ import { hostPort } from '#compiler/contract/address.ts';
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError } from '../../base/error.ts';
+import { minifyScript } from '../../base/shell-text.ts';
 import { MACHINE_CONDITIONS } from '../../planner/conditions/all-conditions.ts';
 import {
   CONNECT_RESULTS,
@@ -10,6 +11,8 @@ import {
   taskNeedsCondition,
 } from '../../planner/conditions/condition.ts';
 import probeScript from './probe.sh';
+import factsScript from './probe-facts.sh';
+import networkScript from './probe-network.sh';
 
 /** A request to probe.sh for extra information about a machine, such as a log or a connection test. */
 export type ProbeQuestion =
@@ -100,14 +103,23 @@ const commandsOf = (conditions: typeof MACHINE_CONDITIONS): ReadonlyMap<string, 
     ),
   );
 
-/** The script that probes a machine: one shell function `fact_NAME` for each fact that a check needs, then probe.sh. */
-export const PROBE_SCRIPT = [
-  ...[...commandsOf(MACHINE_CONDITIONS)].map(([name, command]) => `fact_${name}() {\n  ${command}\n}\n`),
-  probeScript,
-].join('');
+/** The shell function that prints one fact, by its name. */
+const FACT_OF = `# shellcheck disable=SC2086 # folders are words
+fact_of() {
+  address=$2 deploy_dir=$3 host_names=$4 node_folders=$5 network_answers=$6
+  case $1 in
+${[...commandsOf(MACHINE_CONDITIONS)].map(([name, command]) => `    ${name}) ${command} ;;`).join('\n')}
+  esac
+}
+`;
+
+/** The whole script that probes a machine. */
+export const PROBE_SCRIPT = [networkScript, factsScript, FACT_OF, probeScript].join('');
+
+const QUOTED_SCRIPT = shellQuote(minifyScript(PROBE_SCRIPT));
 
 export const probeCommand = (questions: readonly ProbeQuestion[]): string =>
-  ['sh', '-c', shellQuote(PROBE_SCRIPT), 'sh', ...questions.flatMap(words).map(shellQuote)].join(' ');
+  ['sh', '-c', QUOTED_SCRIPT, 'sh', ...questions.flatMap(words).map(shellQuote)].join(' ');
 
 /**
  * Reads the answer of probe.sh.
