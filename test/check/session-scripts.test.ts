@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import inventoryScript from '#deploy/remote/machine/inventory.sh';
+import { PROBE_SCRIPT } from '#deploy/remote/machine/probe.ts';
 import { SESSION_SCRIPT_WITH_ALL_OPERATIONS } from '#deploy/remote/machine/session.ts';
 
 /* The conventions at the top of session.sh. POSIX sh has no local variables, so nothing else notices a breach. */
@@ -40,7 +42,7 @@ const calls = (caller: ShellFunction, { name }: ShellFunction): boolean =>
   caller.name !== name &&
   new RegExp(`(?:^\\s*|[|&;!({] ?|(?:if|then|else|do) )${name}(?![\\w=])`, 'm').test(caller.body);
 
-function breachesIn(script: string): string[] {
+function breachesIn(script: string, constants = CONSTANTS): string[] {
   const functions = functionsIn(script);
   const sharingVariablesWith = (one: ShellFunction): ShellFunction[] =>
     one.isSubshell
@@ -51,7 +53,7 @@ function breachesIn(script: string): string[] {
   const unheard = functions.filter(one => one.isSubshell && mayDie(one)).map(({ name }) => name);
   return functions.flatMap(one => [
     ...readBy(one)
-      .filter(name => ![...CONSTANTS, ...assignedBy(one)].includes(name))
+      .filter(name => ![...constants, ...assignedBy(one)].includes(name))
       .map(name => `${one.name} reads ${name}`),
     ...sharingVariablesWith(one).flatMap(caller =>
       assignedBy(one)
@@ -88,4 +90,12 @@ it('the operations of a session talk only through arguments, and lose no refusal
   const operations = SESSION_SCRIPT_WITH_ALL_OPERATIONS.replace(loop, '');
   expect(functionsIn(operations)).toHaveLength(all(operations, /^(\w+)\(\) /gm).length);
   expect(breachesIn(operations)).toEqual([]);
+});
+
+it.each([
+  ['a probe', PROBE_SCRIPT, ['machine_root', 'line_end', 'has_docker']],
+  ['an inventory', inventoryScript, []],
+])('the functions of %s talk only through arguments', (_, script, constants) => {
+  expect(functionsIn(script)).toHaveLength(all(script, /^(\w+)\(\) /gm).length);
+  expect(breachesIn(script, constants)).toEqual([]);
 });

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { machineOperations } from '#deploy/planner/world/machine-operations.ts';
+import { PROBE_SCRIPT } from '#deploy/remote/machine/probe.ts';
 import { SESSION_SCRIPT_WITH_ALL_OPERATIONS } from '#deploy/remote/machine/session.ts';
 import { usual } from './usual-commands.ts';
 
@@ -26,10 +27,12 @@ it('the session script has a function for each operation on a machine', () => {
 });
 
 describe.skipIf(!installed)('the scripts of hosts and containers (by shellcheck)', () => {
-  const isPart = (file: string) => SESSION_SCRIPT_WITH_ALL_OPERATIONS.includes(readFileSync(file, 'utf8'));
+  const isPart = (file: string) =>
+    [SESSION_SCRIPT_WITH_ALL_OPERATIONS, PROBE_SCRIPT].some(whole => whole.includes(readFileSync(file, 'utf8')));
   it.each([
     ...onHosts.filter(file => !isPart(file)).map(file => ['dash', file, readFileSync(file)] as const),
     ['dash', 'a whole session', Buffer.from(SESSION_SCRIPT_WITH_ALL_OPERATIONS)] as const,
+    ['dash', 'a whole probe', Buffer.from(PROBE_SCRIPT)] as const,
     ...inContainers.map(file => ['bash', file, readFileSync(file)] as const),
   ])('have no findings as %s: %s', (shell, _, input) => {
     const { stdout, status } = spawnSync(program, [`--shell=${shell}`, '-'], { encoding: 'utf8', input });
