@@ -58,6 +58,18 @@ describe('the warnings of a plan', () => {
     expect(withoutWarningsOfPlan(done, { ...routine, dangers }).dangers).toEqual(['A job was interrupted.']);
   });
 
+  it('are left out after the run, also one that has lost its advice', async () => {
+    const upgraded = new ModelledCluster(
+      analyticsYaml(3, { version: '3.5.6' }),
+      analyticsYaml(3, { version: '4.0.18' }),
+    );
+    const plan = (await upgraded.run('deploy', { dryRun: true })).report;
+    const done = (await upgraded.run('deploy')).report;
+    expect(done.dangers).toEqual([expect.stringContaining('You cannot roll back')]);
+    expect(done.dangers).not.toEqual(plan.dangers);
+    expect(withoutWarningsOfPlan(done, plan).dangers).toEqual([]);
+  });
+
   it('are kept if the plan had no steps, because nobody was shown it', () => {
     const idle = { ...reportOf('deploy', three, deployed(three)), dangers };
     expect(withoutWarningsOfPlan(report({ dangers }), idle).dangers).toEqual(dangers);

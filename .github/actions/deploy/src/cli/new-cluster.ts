@@ -93,17 +93,30 @@ export async function askForNewCluster(
   };
 }
 
+/** Returns the options that have a value, each as a person types it. */
+export const givenFlags = ({
+  name,
+  hosts,
+  version,
+  sshUser,
+  sshPort,
+  data,
+}: NewClusterOptions): [flag: string, value: string][] =>
+  Object.entries({ name, hosts, version, 'ssh-user': sshUser, 'ssh-port': sshPort, data })
+    .filter(([, value]) => value !== undefined)
+    .map(([option, value]) => [`--${option}`, String(value)]);
+
 /** Returns the options of `init` that give these answers again. */
 export const optionsForAnswers = ({ name, hosts, version, ssh, deploy_dir }: NewClusterSettings): string =>
-  Object.entries({
+  givenFlags({
     name,
     hosts: hosts.join(),
     version,
-    'ssh-user': ssh?.user ?? 'root',
-    'ssh-port': ssh?.port,
+    sshUser: ssh?.user ?? 'root',
+    ...(ssh?.port !== undefined && { sshPort: ssh.port }),
     data: deploy_dir ?? DEFAULT_DATA_FOLDER,
   })
-    .flatMap(([option, value]) => (value === undefined ? [] : localCommand(`--${option}`, String(value))))
+    .map(words => localCommand(...words))
     .join(' ');
 
 /**

@@ -89,12 +89,15 @@ const isOpenPlan = (report: RunReport): boolean =>
   !(isFailedOutcome(report.outcome) && isPlanRefused(report));
 
 /**
- * Leaves out the warnings that the person has read in the plan. After the run, some of them lack their advice.
+ * Leaves out the warnings that the person has read in the plan.
  * @param plan the dry run before this one; null if there was none
  */
 export function withoutWarningsOfPlan(report: RunReport, plan: RunReport | null): RunReport {
-  const read = plan !== null && isOpenPlan(plan) ? plan.dangers : [];
-  return { ...report, dangers: report.dangers.filter(danger => !read.some(one => one.startsWith(danger))) };
+  if (plan === null || !isOpenPlan(plan)) return report;
+  // Once the run has begun, this warning comes without the advice that it had in the plan.
+  const noWayBack = downgradeWarning(plan.from_version ?? plan.version, plan.version, 'begun');
+  const read = new Set([...plan.dangers, noWayBack]);
+  return { ...report, dangers: report.dangers.filter(danger => !read.has(danger)) };
 }
 
 /** Renders the result of `review`, a plan that is made without contacting any machine, for an 80 × 24 terminal. */

@@ -47,7 +47,13 @@ import {
 import { askYesNo, canPromptUser, confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { addHostKeys } from '../host-keys.ts';
-import { askForNewCluster, type NewClusterAnswers, type NewClusterOptions, optionsForAnswers } from '../new-cluster.ts';
+import {
+  askForNewCluster,
+  givenFlags,
+  type NewClusterAnswers,
+  type NewClusterOptions,
+  optionsForAnswers,
+} from '../new-cluster.ts';
 import { checkRepositoryVersion } from '../other-version.ts';
 import { printLine, printNotice, printText } from '../output.ts';
 import { terminalColour } from '../run-in-terminal.ts';
@@ -88,9 +94,8 @@ async function init(folder: string, options: InitOptions): Promise<number> {
   return keepingAnswers(answers, () => writeRepository(folder, release, answers, options));
 }
 
-function warnOfUnusedOptions({ name, hosts, version, sshUser, sshPort, data }: NewClusterOptions): void {
-  const given = Object.entries({ name, hosts, version, 'ssh-user': sshUser, 'ssh-port': sshPort, data });
-  const unused = given.flatMap(([option, value]) => (value === undefined ? [] : `--${option}`));
+function warnOfUnusedOptions(options: NewClusterOptions): void {
+  const unused = givenFlags(options).map(([flag]) => flag);
   if (unused.length > 0)
     printNotice(
       `warning: ${CLUSTER} already exists, so this run ignores ${joinWithAnd(unused)}. Edit that file, or add a second cluster with --cluster NAME.`,

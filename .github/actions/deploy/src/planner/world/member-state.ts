@@ -31,14 +31,20 @@ export function mayFrontendRun({ cluster, hosts }: World, frontend: string): boo
   return !cluster.known || cluster.value.frontends.some(row => row.host === frontend && row.alive);
 }
 
+/** An FE without a row is no member, unless a living FE has none of the known addresses: that may be its other name. */
+const hasRowOfOtherName = (rows: readonly FrontendRow[], isKnown: (address: string) => boolean): boolean =>
+  rows.some(({ host, alive }) => alive && !isKnown(host));
+
 /** False only if the leader lists this FE under no name, as after a drop. Such an FE may run on, but takes no writes. */
 export const mayFrontendBeMember = ({ cluster, hosts }: World, frontend: string): boolean =>
-  !cluster.known || cluster.value.frontends.some(({ host, alive }) => host === frontend || (alive && !(host in hosts)));
+  !cluster.known ||
+  cluster.value.frontends.some(({ host }) => host === frontend) ||
+  hasRowOfOtherName(cluster.value.frontends, address => address in hosts);
 
 /** Returns the FEs that the run could not ask, although they may serve clients. */
 export function unaskedLivingFrontends(frontends: readonly JudgedNode[], rows: readonly FrontendRow[]): JudgedNode[] {
-  // An FE without a row is no member, unless the leader knows it by another name.
-  const mayHaveOtherName = () => rows.some(row => row.alive && frontends.every(node => node.host.address !== row.host));
+  const mayHaveOtherName = () =>
+    hasRowOfOtherName(rows, address => frontends.some(({ host }) => host.address === address));
   const seemsAlive = (node: JudgedNode): boolean =>
     rows.find(row => row.host === node.host.address)?.alive ?? (mayHaveOtherName() && !isDown(node));
   return frontends.filter(node => node.answersRequests === null && seemsAlive(node));
