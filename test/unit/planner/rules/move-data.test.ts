@@ -23,6 +23,7 @@ import {
   tableWith,
   withBackends,
   withMachine,
+  withoutFrontend,
   withRows,
   withTables,
   withUnhealthy,
@@ -340,5 +341,32 @@ describe('moving data to another disk while a table has one replica', () => {
 
   it('goes ahead as usual if cluster.yaml allows an outage', () => {
     expect(story({ ...moved, allow_outage: true }, thin)).toEqual(story(moved, before));
+  });
+});
+
+describe('an FE whose metadata gets another folder', () => {
+  const four = cluster([{}, {}, {}, {}]);
+  const outcome = (desired: ClusterJson, world: World) => {
+    const { waves, problems, postponed, worldAfter } = simulateRun(desired, meets(desired, world), everything);
+    const actions = waves.flatMap(({ steps }) => steps.filter(step => step.service !== null).map(step => step.action));
+    return { actions, messages: [...problems, ...postponed].map(({ message }) => message), worldAfter };
+  };
+
+  it('keeps running if its role changes too, and gets both changes from two commits', () => {
+    const both = cluster([{}, {}, {}, { fe: 'observer', meta: '/data1' }]);
+    const held = outcome(both, deployed(four));
+    expect(held.actions).toEqual([]);
+    expect(held.messages).toEqual(['The FE on 10.0.0.4 cannot change its role and move its metadata in one deploy.']);
+    const converted = outcome(cluster([{}, {}, {}, { fe: 'observer' }]), held.worldAfter);
+    expect([converted.actions, converted.messages]).toEqual([['stop', 'convert', 'join'], []]);
+    const { actions, messages } = outcome(both, converted.worldAfter);
+    expect([actions, messages]).toEqual([['move', 'rename'], []]);
+  });
+
+  it('is left alone if somebody has dropped it', () => {
+    const dropped = withoutFrontend(deployed(four), '10.0.0.4');
+    const { actions, messages } = outcome(cluster([{}, {}, {}, { meta: '/data1' }]), dropped);
+    expect(actions).toEqual([]);
+    expect(messages).toEqual(['The FE on 10.0.0.4 cannot join again and move its metadata in one deploy.']);
   });
 });

@@ -23,8 +23,9 @@ import {
 } from '../world/node-state.ts';
 import { type Operation, sqlOperationForNode } from '../world/operation.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
+import { whyMoveKeepsFromRejoining } from './move-data.ts';
 import { nodeNeedsVersionChange, turnOf } from './release-turns.ts';
-import { refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
+import { refuseIfAnyProblems, refuseWithNodeProblem, runStepsDecisionOrNull } from './rule.ts';
 import { whyNodeCouldNotStartAgain } from './start-again.ts';
 import { awaitNodes } from './start-nodes.ts';
 import {
@@ -73,6 +74,8 @@ export function moveAsideDroppedFeMetadataRule(v: ClusterView): PlannerDecision 
     return node.row === null || hasMetadataOfDroppedFe(fe, node.row);
   });
   if (first === undefined) return null;
+  const moving = whyMoveKeepsFromRejoining(first, 'join again');
+  if (moving !== null) return refuseIfAnyProblems([moving]);
   const doubt = whyNodeCouldNotStartAgain(v, first, 'new');
   if (doubt !== null)
     return refuseWithNodeProblem(

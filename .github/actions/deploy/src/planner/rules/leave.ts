@@ -29,6 +29,7 @@ import { qualifiedTableName } from '../world/replica-map.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
 import { runningLeader } from './leader-first.ts';
 import { backendsStoppedWithoutStorage } from './lost-disks.ts';
+import { whyMoveKeepsFromRejoining } from './move-data.ts';
 import { OUTAGE_ADVICE, OUTAGE_WITHOUT_MAJORITY } from './outage.ts';
 import { pendingVersionChange, turnOf } from './release-turns.ts';
 import { frontendStopOrder } from './restart-strategies.ts';
@@ -360,6 +361,8 @@ export function changeFrontendRolesRule(v: ClusterView): PlannerDecision | null 
     .filter(node => isSelectedAndReachable(node) && frontendRoleDiffers(node))
     .toSorted((a, b) => Number(isDown(b)) - Number(isDown(a)) || rank(a) - rank(b));
   if (first === undefined) return null;
+  const moving = whyMoveKeepsFromRejoining(first, 'change its role');
+  if (moving !== null) return postponeChanges([moving]);
   const reason = `it becomes ${first.service.role === 'observer' ? 'an observer' : 'a follower'}`;
   const aside = asideMetadataOperation(first, 'role');
   if (!isDown(first)) {

@@ -5,6 +5,7 @@ import {
   type BeNode,
   type ClusterNode,
   type ClusterView,
+  type FeNode,
   isSelectedAndReachable,
   needsNewContainerDefinition,
   newlyUnhealthyTablets,
@@ -93,6 +94,21 @@ const tooSmall = (node: BeNode) =>
       way`or ${revertKey('folders', 'the old folder again')}.`,
     ),
   );
+
+/**
+ * An FE that joins again leaves its metadata behind, in the folder that cluster.yaml names. So that folder must be the one
+ * that its container mounts. Returns null if it is.
+ */
+export function whyMoveKeepsFromRejoining(node: FeNode, purpose: 'change its role' | 'join again'): Refusal | null {
+  const [move] = pendingDataMoves(node.service, node.machine);
+  if (move === undefined) return null;
+  return stopProblem(
+    node,
+    'E_DATA_MOVED',
+    `The FE on ${node.host.address} cannot ${purpose} and move its metadata in one deploy.`,
+    way`For now, ${revertKey('folders', `put the old folder back: ${move.oldFolder}`)}. Move the metadata with the next commit.`,
+  );
+}
 
 /** Whether the node is up again and, if it is a BE, the leader shows all the tablets that it had before the move. */
 function hasAllTablets(v: ClusterView, node: ClusterNode, copies: readonly DataFolderCopy[]): boolean {
