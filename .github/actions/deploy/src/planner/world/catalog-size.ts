@@ -1,4 +1,4 @@
-/** An FE loads every replica into memory when it starts. The rates here are from "A large catalog" in docs/figures.md. */
+/** An FE loads every replica into memory when it starts. The rates are from "A large catalog" in test/docs/results.md. */
 import { reachedMachines, type World } from './world.ts';
 
 const REPLICAS_LOADED_PER_SECOND = 12_700;
