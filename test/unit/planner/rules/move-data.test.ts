@@ -6,7 +6,7 @@ import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import type { DataFolderCopy } from '#deploy/planner/world/node-data.ts';
+import type { BeData, DataFolderCopy } from '#deploy/planner/world/node-data.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import type { BackendRow } from '#deploy/planner/world/status-rows.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
@@ -368,5 +368,31 @@ describe('an FE whose metadata gets another folder', () => {
     const { actions, messages } = outcome(cluster([{}, {}, {}, { meta: '/data1' }]), dropped);
     expect(actions).toEqual([]);
     expect(messages).toEqual(['The FE on 10.0.0.4 cannot join again and move its metadata in one deploy.']);
+  });
+});
+
+describe('a BE whose data moves while its second folder is empty', () => {
+  const desired = cluster([{ ...disk, disks: 2 }, {}, {}]);
+  const planWith = (data: Partial<BeData>) => {
+    const world = withMachine(meets(desired, deployed(three)), '10.0.0.1', machine => ({
+      ...machine,
+      be: { [be]: { cluster_id: null, joined_cluster_id: null, ...machine.be[be], storage: 'partial', ...data } },
+    }));
+    const { waves, problems, postponed } = makePlan(desired, world, everything);
+    return {
+      moves: waves.some(({ steps }) => steps.some(({ action }) => action === 'move')),
+      codes: [...problems, ...postponed].map(({ code }) => code),
+    };
+  };
+
+  it('moves if that folder is new', () => {
+    expect(planWith({})).toEqual({ moves: true, codes: [] });
+  });
+
+  it.each<[string, Partial<BeData>]>([
+    ['has had data', { lost_folders: [{ path: `${TO}-1`, unmounted: false }] }],
+    ['may have had data', { joined_cluster_id: null }],
+  ])('stays if that folder %s', (_, data) => {
+    expect(planWith(data)).toEqual({ moves: false, codes: expect.arrayContaining(['E_DATA_MOVED']) });
   });
 });

@@ -20,7 +20,7 @@ import {
   pendingDataMoves,
 } from '../world/data-moves.ts';
 import type { DataFolderCopy } from '../world/node-data.ts';
-import { hasWholeFolders, isServing } from '../world/node-state.ts';
+import { hasAllItsData, isServing } from '../world/node-state.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import { nodeServicesOf, undeclaredStorageFolders } from '../world/placement.ts';
@@ -231,7 +231,7 @@ function whyDataCannotMove(
       advice: way`${revertKey('deploy_dir', 'put the old deploy_dir back')}. To move only the data, name its new folder at ${address}: \`${key}\`.`,
     };
   }
-  if (hasWholeFolders({ machine, service })) return null;
+  if (hasAllItsData({ machine, service })) return null;
   return {
     reason: 'a part of it is missing',
     advice: way`For now, ${back}. The data can move when the node works again.`,

@@ -208,6 +208,14 @@ const contentOf = ({ machine, service }: NodeOnMachine): BeData['storage'] | und
 
 export const hasWholeFolders = (node: NodeOnMachine): boolean => contentOf(node) === 'whole';
 
+/** Whether each folder that has had data still has it. A BE's record tells a new folder, which is empty, from a lost one. */
+export const hasAllItsData = (node: NodeOnMachine): boolean =>
+  hasWholeFolders(node) ||
+  (node.service.kind === 'be' &&
+    contentOf(node) === 'partial' &&
+    hasMembershipRecord(node) &&
+    node.machine?.be[node.service.name]?.lost_folders === undefined);
+
 export const hasEmptyFolders = (node: NodeOnMachine): boolean => contentOf(node) === 'empty';
 
 /** Whether the FE has whole metadata from a join or a bootstrap that has ended. */
