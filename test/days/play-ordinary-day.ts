@@ -140,10 +140,9 @@ class PlayedDay {
     return this.#client;
   }
 
-  /** The stand-in's own tables have three replicas whatever the default is, and would keep a BE from leaving. */
+  /** The stand-in's own table takes a replica on each BE that joins, up to three, and would keep a BE from leaving. */
   async #lowerReplicasOfSample(was: Draft, now: Draft): Promise<void> {
-    const backendsIn = ({ hosts }: Draft): number => hosts.filter(host => host?.be).length;
-    if (this.#day.features.includes('object storage') || backendsIn(now) >= Math.min(3, backendsIn(was))) return;
+    if (this.#day.features.includes('object storage') || now.hosts.filter(host => host?.be).length >= 3) return;
     const replicas = `("replication_num" = "${replicasOf(this.#day, was)}")`;
     await this.#sql(this.#cluster.host(0), `ALTER TABLE \`shop\`.\`orders\` MODIFY PARTITION (*) SET ${replicas}`);
   }
