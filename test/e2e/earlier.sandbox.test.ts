@@ -27,12 +27,13 @@ const RELEASES = [
 ] as const;
 
 /** Runs in another process, because this one runs the SSH servers of the machines. */
-async function node(cwd: string, ...args: string[]): Promise<void> {
+async function node(cwd: string, ...args: string[]): Promise<string> {
   const child = spawn('node', args, { cwd });
   let said = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', chunk => (said += chunk));
   const code = await new Promise(done => child.once('close', done));
   expect(code, said).toBe(0);
+  return said;
 }
 
 independentTests();
@@ -64,13 +65,15 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that starrocks-h
     rmSync(earlier, { recursive: true, force: true });
   });
 
-  it('keeps every container and every process after an update of starrocks-ha', async () => {
+  it('keeps every container, every process and its history after an update of starrocks-ha', async () => {
     const before = containers();
     for (const name of ['cluster.yaml', 'generated'])
       cpSync(join(earlier, name), join(project.folder, name), { recursive: true });
     await node(project.folder, ...program(), 'compile');
     expect((await project.run('deploy')).problems).toEqual([]);
     expect([before.length, containers(), (await project.run('deploy')).outcome]).toEqual([6, before, 'unchanged']);
+    const history = await node(project.folder, ...program(), 'history', '--json', '--identity', project.keepKey());
+    expect(history).toMatch(/(bootstrap|found) the cluster/);
   });
 
   // 0.2.0 wrote the same files for this cluster as this release.

@@ -18,7 +18,7 @@ import { Project } from './project.ts';
 const version = storyRelease('4.1.8');
 
 /**
- * The program of 0.6.0 deploys the cluster. It writes a backup of format 2, and that of 0.3.0 one of format 1. Each test
+ * The program of 0.6.0 deploys the cluster. It and 0.7.0 write backups of format 2, and 0.3.0 one of format 1. Each test
  * continues from the one before.
  */
 function story(): void {
@@ -69,7 +69,7 @@ function story(): void {
   const lateBackups = async () => (await cluster.run('status')).findings.filter(({ kind }) => kind === 'no-new-backup');
 
   /** Makes a backup with an earlier program, from a clone of its own. */
-  async function backUpWith(release: '0.3.0' | '0.6.0'): Promise<void> {
+  async function backUpWith(release: '0.3.0' | '0.6.0' | '0.7.0'): Promise<void> {
     const [source, clone] = [mkdtempSync(join(tmpdir(), 'starrocks-ha-source-')), new Project(lab.privateKey)];
     const then = (verb: string) =>
       succeeds(clone.folder, [join(source, '.github/actions/deploy/dist/index.cjs'), verb]);
@@ -114,18 +114,21 @@ function story(): void {
     expect([await rowsOf('sales.orders'), await rowsOf('sales.orders_restored')]).toEqual(['2', '1']);
   });
 
-  it('a backup of 0.6.0 is listed, and its rows can be restored', async () => {
-    await sql('CREATE TABLE IF NOT EXISTS sales.returns (id BIGINT) PROPERTIES ("replication_num" = "1")');
-    await sql('INSERT INTO sales.returns VALUES (9)');
-    await backUpWith('0.6.0');
+  it.each([
+    ['0.6.0', 'sales.returns'],
+    ['0.7.0', 'sales.refunds'],
+  ] as const)('a backup of %s is listed, and its rows can be restored', async (release, table) => {
+    await sql(`CREATE TABLE IF NOT EXISTS ${table} (id BIGINT) PROPERTIES ("replication_num" = "1")`);
+    await sql(`INSERT INTO ${table} VALUES (9)`);
+    await backUpWith(release);
     const [newest] = await listed();
-    await today('restore', 'sales.returns', '--from', newest?.name ?? '', '--yes');
-    expect([newest?.format, await rowsOf('sales.returns_restored')]).toEqual([2, '1']);
+    await today('restore', table, '--from', newest?.name ?? '', '--yes');
+    expect([newest?.format, await rowsOf(`${table}_restored`)]).toEqual([2, '1']);
   });
 
   epilogue(() => cluster);
 }
 
-describeInLab('what releases 0.3.0 and 0.6.0 have left', () =>
+describeInLab('what earlier releases have left', () =>
   describe.skipIf(!hasRelease('0.3.0'))('on a real machine', story),
 );
