@@ -293,6 +293,19 @@ describe('a plan review', () => {
     expect(hosts.map(host => host.change)).toEqual(['unchanged', 'unchanged', 'maintenance']);
   });
 
+  it('refuses a change while half of the FE machines are in maintenance, because no deploy could lock the cluster', () => {
+    const hosts = [
+      '192.168.1.10',
+      '{ address: 192.168.1.11, maintenance: true }',
+      '{ address: 192.168.1.12, fe: none }',
+    ];
+    const grown = yaml([...hosts, '{ address: 192.168.1.13, fe: none }']);
+    expect(reviewChange(sides(yaml(hosts), yaml(hosts))).problems).toEqual([]);
+    expect(reviewChange(sides(yaml(hosts), grown)).problems).toMatchObject([
+      { code: 'E_NO_MAJORITY', hint: 'Bring 192.168.1.11 back first, and remove `maintenance: true` there.' },
+    ]);
+  });
+
   it('shows thirty equal diffs once, without digests', () => {
     const many = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);
     const text = (conf: string) =>

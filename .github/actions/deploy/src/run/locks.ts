@@ -5,6 +5,7 @@ import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unk
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError, type Problem } from '../base/error.ts';
 import type { Plan } from '../planner/plan/plan.ts';
+import { whyClusterCannotBeLocked } from '../planner/world/lock-majority.ts';
 import { majority } from '../planner/world/member-rows.ts';
 import type { LockOwner, ObservedMachine } from '../planner/world/observed-machine.ts';
 import type { World } from '../planner/world/world.ts';
@@ -106,17 +107,11 @@ function hostsToLock(
   world: World,
   touched: readonly string[],
 ): { majorityFeHosts: CompiledHost[]; otherHosts: CompiledHost[] } {
+  const problem = whyClusterCannotBeLocked(cluster, world);
+  if (problem !== null) throw new DeployError(problem);
   const frontends = cluster.hosts.filter(host => host.fe !== null).sort(byAddress);
   const reached = frontends.filter(host => world.hosts[host.address]?.known === true);
   const needed = majority(frontends.length);
-  if (reached.length < needed) {
-    throw new DeployError({
-      code: 'E_NO_MAJORITY',
-      step: 'lock',
-      message: `${reached.length} of ${frontends.length} FE hosts can be reached, but a run that changes anything must lock a majority of them.`,
-      hint: 'Start more FE hosts, or check why they do not answer.',
-    });
-  }
   // Prefer FE hosts that can write the lock file. Another run may pick others, but any two majorities share a machine.
   const lockable = reached.filter(host => takesLock(host, world));
   const enough = lockable.length >= needed ? lockable : reached;

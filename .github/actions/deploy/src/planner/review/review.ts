@@ -15,6 +15,7 @@ import { describeContainerDefinitionChanges } from '../world/describe-changes.ts
 import { factsOfFormerMachines } from '../world/former-frontends.ts';
 import { frontendsToAsk, hasFrontend, NO_FE_TO_ASK } from '../world/frontends-to-ask.ts';
 import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
+import { whyClusterCannotBeLocked } from '../world/lock-majority.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/member-rows.ts';
 import { asLeavingHost, nodeServicesOf, servicePlacementsOf } from '../world/placement.ts';
 import type { Step } from '../world/step.ts';
@@ -176,7 +177,9 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
   // a problem. E_OUTAGE does not, because a person may allow the outage.
   const never = plan.postponed.filter(({ code }) => code !== 'E_OUTAGE');
-  const problems = [...plan.problems, ...never];
+  const lockProblem =
+    plan.problems.length === 0 && plan.waves.length > 0 ? whyClusterCannotBeLocked(head, world) : null;
+  const problems = [...(lockProblem === null ? plan.problems : [lockProblem]), ...never];
   const postponed = plan.postponed.filter(one => !never.includes(one));
   const impact = availabilityImpactPerWave(head, plan);
   const waves = plan.waves.map(({ title, steps }, at) => ({ title, steps, impact: impact[at] ?? null }));
