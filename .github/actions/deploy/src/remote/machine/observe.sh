@@ -479,6 +479,8 @@ seek_on_disk() {
   while [ -n "$rest" ]; do
     rest=${rest#*/} existing_path=${3%/}/$rest existing_path=${existing_path%/}
     if [ -s "$existing_path/$1" ] && [ ! -e "$existing_path/.starrocks-ha-copy" ] && ! { [ -e "$existing_path.retired" ] && is_vacant "$existing_path"; }; then
+      # A node that is joining may have written FILE since this script has missed it.
+      [ ! -s "$2/$1" ] || return 0
       read_first_line "$existing_path/starrocks-ha.owner"
       printf '%s\n' "$2" "$existing_path" "${line:--}"
     fi
