@@ -299,6 +299,15 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     expect((await look(m)).misplaced_folders).toEqual([metadata]);
   });
 
+  it('does not call metadata misplaced that a rejoining FE writes during the observation', async () => {
+    const m = machine(shell);
+    write(m, 'state/fe/member', '7\n');
+    write(m, 'data/fe/meta/image/ROLE', 'role=FOLLOWER\n');
+    const writeVersion = `echo clusterId=7 >'${m.deploy}/data/fe/meta/image/VERSION'`;
+    m.fakeCommand('df', `${writeVersion}; exec /usr/bin/df "$@"`);
+    expect((await look(m)).misplaced_folders).toBeUndefined();
+  });
+
   it('reads the name of an FE with an IPv6 address as Java wrote it, and its peers', async () => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/ROLE', 'name=fd00\\:\\:2_9010_1764\nrole=FOLLOWER\n');
