@@ -17,7 +17,7 @@ import { lockedKey } from './locked-key.ts';
  * nothing works without ~/.ssh/config.
  */
 
-const NETWORK = '127.0.143';
+const NETWORK = '127.0.144';
 const PASSPHRASE = 'Enter passphrase for key';
 const ANSWERS = {
   [PASSPHRASE]: 'sesame',
