@@ -214,6 +214,9 @@ function selected({ fe, time_zone, user, variables }: Session, column: string): 
       return serverVersion(fe.release);
     case 'current_version()':
       return buildName(fe.release);
+    case '@@character_set_client':
+      // SET NAMES does not change it.
+      return variables['character_set_client'] ?? 'utf8';
     case '@@time_zone':
       return time_zone;
     case '@@system_time_zone':
