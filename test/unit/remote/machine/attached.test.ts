@@ -1,6 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { runStreamedCommand } from '#deploy/remote/machine/attached.ts';
 
@@ -58,6 +59,32 @@ describe('a command that a person runs on a machine', () => {
     await expect
       .poll(() => spawnSync('ps', ['-o', 'stat=', '-p', String(sleeper)], { encoding: 'utf8' }).stdout)
       .toMatch(/^(Z.*\n)?$/);
+  });
+
+  it('ends only after the answer to its stop request, so that the caller may close the connection', async () => {
+    const { attach, exec } = connection('');
+    const events: string[] = [];
+    let ended: Promise<unknown> = Promise.resolve();
+    const answeringLate: ReturnType<typeof connection> = {
+      attach: async (...args) => {
+        const attached = await attach(...args);
+        ended = attached.exitCode;
+        return attached;
+      },
+      exec: async (...args) => {
+        const answer = await exec(...args);
+        await ended;
+        await setImmediate();
+        events.push('answer');
+        return answer;
+      },
+    };
+    const output = new PassThrough();
+    const command = { command: 'echo begun; sleep 300', sudo: false, lifetime: 'free' } as const;
+    const begun = await runStreamedCommand(answeringLate, command, { stdout: output, stderr: output });
+    await once(output, 'data');
+    await Promise.all([begun.stop(), begun.exitCode.then(() => events.push('end'))]);
+    expect(events).toEqual(['answer', 'end']);
   });
 
   it('keeps running when the connection is lost, because it may be a package upgrade', async () => {

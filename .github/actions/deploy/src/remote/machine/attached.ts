@@ -40,13 +40,19 @@ export async function runStreamedCommand(
   const { output, group } = withoutMarkedLine(mark);
   output.pipe(to.stdout, { end: false });
   const { input, exitCode } = await connection.attach(`${line} ${mark}`, { ...to, stdout: output });
+  // The request takes a channel of its own. In the command's channel, it would wait behind input that nobody reads.
+  const requestStop = async (): Promise<void> => {
+    const id = await group;
+    if (id !== null) await connection.exec(shell(`kill -- -${id} || kill ${id}`), STOP_LIMITS);
+  };
+  let stopRequest: Promise<void> | undefined;
   return {
     input,
-    exitCode: exitCode.finally(() => finished(output.end())),
-    // The request takes a channel of its own. In the command's channel, it would wait behind input that nobody reads.
-    stop: async () => {
-      const id = await group;
-      if (id !== null) await connection.exec(shell(`kill -- -${id} || kill ${id}`), STOP_LIMITS);
+    // The command may end before the request is answered. Closing the connection then would make the request fail.
+    exitCode: exitCode.finally(() => finished(output.end())).finally(() => Promise.allSettled([stopRequest])),
+    stop: () => {
+      stopRequest ??= requestStop();
+      return stopRequest;
     },
   };
 }
