@@ -55,6 +55,7 @@ export async function traced(
         ),
         meanwhile(operation),
       ]);
+      if (failure !== null && 'host' in operation) await waitUntilUnlocked(options, operation.host);
       const { worldIfDone, statesIfCutOff } = operationOutcomes(operation, cluster, world);
       const look = failure === null ? this.observe.bind(this) : () => lookAtAll(options);
       const allowed = failure === null ? [worldIfDone] : [worldIfDone, ...statesIfCutOff];
@@ -89,6 +90,16 @@ async function lookAtAll(options: RunOptions, again = 3): Promise<World> {
     return await machines.follow({ ...seen, old_locations_by_host: old_locations }, leaving);
   } finally {
     await machines.close();
+  }
+}
+
+/** A machine finishes an operation whose connection is cut, and holds its lock until then. Earlier states do not last. */
+async function waitUntilUnlocked(options: RunOptions, host: string): Promise<void> {
+  const end = performance.now() + REST_MS;
+  while (performance.now() < end) {
+    const answer = (await lookAtAll(options)).hosts[host];
+    if (answer?.known === true && answer.value.lock === null) return;
+    await sleep(POLL_MS);
   }
 }
 
