@@ -182,10 +182,18 @@ export class Cluster<Host extends Machine = Machine> {
 
   /** Returns every file of the deploys with its mode, time and content; of what StarRocks writes only the folders. */
   async files(): Promise<string[]> {
+    await becomes(() => this.#unrecordedMembers(), '');
     const own = "! -path './data/*/*' ! -path './log/*/*' ! -name 'starrocks-ha.stamp*'";
     const command = `find . ${own} \\( -type f -printf '%p %m %T@\\n' -o -print \\); find . -type f ${own} -exec sha256sum {} +`;
     const seen = await Promise.all(this.hosts.map(host => host.run(`cd ${host.deployDir} && { ${command}; }`)));
     return seen.map(({ stdout }) => stdout);
+  }
+
+  /** A new node's start script records the membership by itself, and may do so after the deploy that added the node. */
+  async #unrecordedMembers(): Promise<string> {
+    const command = 'for node in state/fe state/be; do [ ! -d $node ] || [ -e $node/member ] || echo $PWD/$node; done';
+    const seen = await Promise.all(this.hosts.map(host => host.run(`cd ${host.deployDir} && ${command}`)));
+    return seen.map(({ stdout }) => stdout).join('');
   }
 
   /** Returns the cluster ids in the metadata on the machines; two ids would mean a second cluster. */

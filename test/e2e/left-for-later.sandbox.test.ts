@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
@@ -44,8 +44,6 @@ describe('a cluster with two replicas of each tablet', () => {
   });
 
   it('is not changed by the next deploy, which lists the same postponed restarts', async () => {
-    // The new BE's start script writes this file by itself, and may do so after the deploy that added the BE.
-    await expect.poll(() => existsSync(join(cluster.host(3).deployDir, 'state/be/member'))).toBe(true);
     const before = await cluster.files();
     const report = await cluster.run('deploy');
     expect([report.outcome, titlesOf(report), laterOf(report)]).toEqual(['differs', [], later(0, 1)]);
