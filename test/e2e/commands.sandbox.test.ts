@@ -390,6 +390,11 @@ describe('an operator', () => {
       stdout: '',
       stderr: expect.stringMatching(/^ERROR 1064 \(HY000\): Getting syntax error/),
     });
+    const script = await command('sql', [...reach(), 'SELECT 1;\n\n-- a typo\nSELEC 2;\nSELECT 3']);
+    expect([script.code, script.stdout]).toEqual([1, '1\n1\n']);
+    expect(script.stderr).toMatch(
+      /^ERROR 1064.*\nStopped at statement 2 of 3, which begins in line 4 of the script\.\n$/s,
+    );
   });
 
   it('uses `sql` and `exec` with --address on a cluster without a cluster.yaml', async () => {

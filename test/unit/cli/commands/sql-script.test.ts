@@ -78,3 +78,8 @@ it.each(["SELECT '；\u00a0' /* ； */", 'SELECT\u3000`a；` AS 金额（元）'
     expect(sent(script)).toEqual([script]);
   },
 );
+
+it.each(['\n', '\r\n'])('each statement of a script knows the line of its first word, with the line end %j', end => {
+  const lines = ['-- roles', '', "SELECT 'a", "b'; SELECT 2;", '# grants', '/* two', 'lines */ ;', 'SELECT', '3'];
+  expect(parseSqlScript(lines.join(end)).map(({ line }) => line)).toEqual([3, 4, 8]);
+});

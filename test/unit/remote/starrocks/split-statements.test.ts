@@ -7,8 +7,8 @@ describe('SQL that a user types', () => {
   it('is split at semicolons and \\G, over as many lines as it takes', () => {
     expect(splitStatements('SHOW\nFRONTENDS;\nSHOW BACKENDS\\G SELECT')).toEqual({
       statements: [
-        { sql: 'SHOW\nFRONTENDS', hasVerticalOutput: false },
-        { sql: 'SHOW BACKENDS', hasVerticalOutput: true },
+        { sql: 'SHOW\nFRONTENDS', hasVerticalOutput: false, line: 1 },
+        { sql: 'SHOW BACKENDS', hasVerticalOutput: true, line: 3 },
       ],
       unfinishedText: ' SELECT',
     });
@@ -22,7 +22,7 @@ describe('SQL that a user types', () => {
     'SELECT /*+ SET_VAR(query_timeout = 1) */ 1',
   ])('stays one statement despite quotes and comments: %s', text => {
     expect(splitStatements(`${text};`)).toEqual({
-      statements: [{ sql: text, hasVerticalOutput: false }],
+      statements: [{ sql: text, hasVerticalOutput: false, line: 1 }],
       unfinishedText: '',
     });
   });

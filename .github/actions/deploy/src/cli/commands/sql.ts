@@ -112,12 +112,16 @@ async function runAll(session: LeaderSession, all: readonly UserSqlStatement[], 
   // Stop when the reader closes the pipe (`| head`).
   const left = new AbortController();
   process.stdout.once('close', () => left.abort());
-  for (const statement of all) {
+  for (const [index, statement] of all.entries()) {
     if (left.signal.aborted) break;
     try {
       await runAndPrintStatement(session, statement, form, left.signal);
     } catch (error) {
       process.stderr.write(sqlErrorText(error));
+      if (all.length > 1 || statement.line > 1)
+        printNotice(
+          `Stopped at statement ${index + 1} of ${all.length}, which begins in line ${statement.line} of the script.`,
+        );
       return 1;
     }
   }

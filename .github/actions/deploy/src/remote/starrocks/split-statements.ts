@@ -2,6 +2,8 @@ export interface UserSqlStatement {
   readonly sql: string;
   /** True if the statement ends with \G instead of a semicolon, which asks for each column on its own line. */
   readonly hasVerticalOutput: boolean;
+  /** The line of the text that has the statement's first word, from 1. Comments before that word do not count. */
+  readonly line: number;
 }
 
 export interface SplitSqlResult {
@@ -46,16 +48,20 @@ export function splitStatements(text: string): SplitSqlResult {
   /** The current statement so far, without its `#` comments, and the offset in `text` at which the rest begins. */
   let kept = { sql: '', until: 0 };
   let isEmpty = true;
+  let firstWord = { index: 0, line: 1 };
   for (const { 0: part, index, groups } of text.matchAll(PART)) {
     const { end, comment, clientComment } = groups ?? {};
     if (end === undefined && clientComment === undefined) {
-      if (comment === undefined && part.trim() !== '') isEmpty = false;
+      if (isEmpty && comment === undefined && part.trim() !== '') {
+        isEmpty = false;
+        firstWord = { index, line: firstWord.line + text.slice(firstWord.index, index).split('\n').length - 1 };
+      }
       continue;
     }
     const sql = kept.sql + text.slice(kept.until, index);
     kept = { sql: end === undefined ? sql : '', until: index + part.length };
     if (end === undefined) continue;
-    if (!isEmpty) statements.push({ sql: sql.trim(), hasVerticalOutput: part !== ';' });
+    if (!isEmpty) statements.push({ sql: sql.trim(), hasVerticalOutput: part !== ';', line: firstWord.line });
     begin = kept.until;
     isEmpty = true;
   }
