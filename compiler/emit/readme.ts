@@ -125,49 +125,60 @@ const nameOf = ({ address, maintenance }: Host): string =>
 
 const fePorts = ({ fe_ports }: Cluster): string => table(Object.keys(fe_ports), [Object.values(fe_ports).map(String)]);
 
-function connections(cluster: Cluster): string {
-  const { hosts, master_host, fe_ports, user, password_env } = cluster;
-  const frontends = hosts.filter(({ fe }) => fe !== null).map(({ address }) => address);
-  const first = frontends[0] ?? master_host;
-  const { query_port, http_port } = fe_ports;
-  const several = frontends.slice(0, 3).map(address => hostPort(address, query_port));
-  const moving = movingProxy(cluster);
-  const { where, jdbc } =
-    moving === null
-      ? {
-          where: `${proxyText(cluster)}Any FE answers. Name several where the client takes several, so that one of them may be away.`,
-          jdbc: `loadbalance://${several.join(',')}`,
-        }
-      : {
-          where: `Applications connect to ${markdownCodeSpan(moving.address)}. One of the machines with HAProxy has this address, and HAProxy knows the FEs that serve.`,
-          jdbc: `//${hostPort(moving.address, moving.port)}`,
-        };
+/** Where clients connect. */
+interface ClientEndpoints {
+  readonly addresses: readonly string[];
+  readonly port: number;
+  readonly http_port: number;
+  /** Markdown. */
+  readonly description: string;
+}
+
+/** Returns the virtual IP if there is one, or else the proxies, or else the FEs. */
+function clientEndpoints(cluster: Cluster): ClientEndpoints {
   const proxy = firstProxy(cluster);
+  if (proxy === undefined)
+    return {
+      addresses: cluster.hosts.filter(({ fe }) => fe !== null).map(({ address }) => address),
+      port: cluster.fe_ports.query_port,
+      http_port: cluster.fe_ports.http_port,
+      description: 'Every FE accepts queries. List several FEs, so that the client can fail over.',
+    };
+  const { address, hosts, port, http_port } = proxy;
+  const withPort = (number: number): string => hosts.map(host => markdownCodeSpan(hostPort(host, number))).join(' or ');
+  return {
+    addresses: address === null ? hosts : [address],
+    port,
+    http_port,
+    description:
+      address === null
+        ? `Applications connect to HAProxy, which knows the FEs that serve: ${withPort(port)} (MySQL), ${withPort(http_port)} (HTTP).`
+        : `Applications connect to ${markdownCodeSpan(address)}. One of the machines with HAProxy has this address, and HAProxy knows the FEs that serve.`,
+  };
+}
+
+function connections(cluster: Cluster): string {
+  const { master_host, user, password_env } = cluster;
+  const { addresses, port, http_port, description } = clientEndpoints(cluster);
+  const [first = master_host] = addresses;
+  const several = addresses.slice(0, 3).map(address => hostPort(address, port));
   const load =
-    proxy === undefined
-      ? {
-          way: 'the FE redirects to a BE, so the client must reach both',
-          curl: 'curl --location-trusted',
-          at: hostPort(first, http_port),
-        }
-      : {
-          way: 'HAProxy passes it on to a BE',
-          curl: 'curl',
-          at: hostPort(proxy.address ?? proxy.hosts[0] ?? first, proxy.http_port),
-        };
-  return `${where}
+    firstProxy(cluster) === undefined
+      ? { way: 'the FE redirects to a BE, so the client must reach both', curl: 'curl --location-trusted' }
+      : { way: 'HAProxy passes it on to a BE', curl: 'curl' };
+  return `${description}
 
 MySQL client:
 
-    ${mysqlCommand(cluster, moving)}
+    ${mysqlCommand(cluster, { address: first, port })}
 
 JDBC:
 
-    jdbc:mysql:${jdbc}/
+    jdbc:mysql:${several.length > 1 ? 'loadbalance:' : ''}//${several.join(',')}/
 
 Stream load (${load.way}):
 
-    ${load.curl} -u root${password_env === null ? ':' : ''} -H "Expect: 100-continue" -T FILE http://${load.at}/api/DATABASE/TABLE/_stream_load
+    ${load.curl} -u root${password_env === null ? ':' : ''} -H "Expect: 100-continue" -T FILE http://${hostPort(first, http_port)}/api/DATABASE/TABLE/_stream_load
 
 ${
   password_env === null
@@ -184,15 +195,6 @@ const firstProxy = ({ hosts }: Cluster): ClientProxy | undefined => hosts.flatMa
 function movingProxy(cluster: Cluster): (ClientProxy & { readonly address: string }) | null {
   const proxy = firstProxy(cluster);
   return proxy === undefined || proxy.address === null ? null : { ...proxy, address: proxy.address };
-}
-
-/** Returns the README's sentence that lists the HAProxy addresses, or '' for a cluster without a proxy. */
-function proxyText(cluster: Cluster): string {
-  const first = firstProxy(cluster);
-  if (first === undefined) return '';
-  return `Applications connect to HAProxy, which knows the FEs that serve: ${first.hosts.map(host => markdownCodeSpan(hostPort(host, first.port))).join(' or ')} (MySQL), ${first.hosts.map(host => markdownCodeSpan(hostPort(host, first.http_port))).join(' or ')} (HTTP).
-
-`;
 }
 
 /** The machines that run one kind of node. */

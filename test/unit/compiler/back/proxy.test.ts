@@ -42,6 +42,14 @@ describe('the HAProxy for clients', () => {
     expect(services['starrocks-haproxy'].cap_drop).toEqual(['ALL']);
   });
 
+  it('is where generated/README.md sends every client, also without a virtual IP', () => {
+    const [, connect] = renderReadme(proxied()).split(/^## (?:Connect|Ports to open)$/m);
+    expect(connect).toContain('mysql -h 192.168.1.10 -P 3306');
+    expect(connect).toContain('jdbc:mysql:loadbalance://192.168.1.10:3306,192.168.1.11:3306/');
+    expect(connect).toContain('http://192.168.1.10:8080/api/');
+    expect(connect).not.toMatch(/9030|8030/);
+  });
+
   it('is described in generated/README.md', () => {
     expect(renderReadme(proxied())).toContain('`192.168.1.10:3306` or `192.168.1.11:3306` (MySQL)');
     expect(renderReadme(proxied())).toContain('["HAProxy"]');
