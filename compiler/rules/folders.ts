@@ -90,7 +90,15 @@ function checkHost(host: UnvalidatedHost, sandbox: boolean): ClusterYamlFinding[
       findings.push(...bad);
       if (bad.length > 0) continue;
       if (overlaps(path.value, deployDir.value) && !isAmongOwnData(path.value, deployDir.value, index))
-        findings.push(inDeployDir(path, deployDir, 'leave `storage` out: data is then stored in `deploy_dir`'));
+        findings.push(
+          inDeployDir(
+            path,
+            deployDir,
+            index === 'cn'
+              ? 'leave `cn.cache` out: the cache is then in `deploy_dir`'
+              : 'leave `storage` out: data is then stored in `deploy_dir`',
+          ),
+        );
       const owner = beDisplayName(index);
       findings.push(...claim(taken, { folder: path.value, ownerLabel: owner, at: path.at }, host));
       // The BE keeps its state in a folder beside its first data folder, on the same disk.

@@ -169,20 +169,22 @@ function checkWithTotal(
 ): ClusterYamlFinding[] {
   const { feHeapBytes, beLimitBytes } = amounts(host, total);
   const sum = feHeapBytes + beLimitBytes.reduce((all, limit) => all + limit, 0);
-  const starved = beLimitBytes.some(limit => limit === 0);
-  if (sum <= total && !starved) return [];
+  const starved = host.be.find((_, position) => beLimitBytes[position] === 0);
+  if (sum <= total && starved === undefined) return [];
   const at =
     host.be.find(({ mem_limit }) => mem_limit !== undefined)?.mem_limit?.at ??
     parseSizeWithSourceSpan(host.resources.fe_heap)?.at ??
     placeOfTotal;
   const parts = [
     ...(feHeapBytes > 0 ? [`${amount(feHeapBytes)} of FE heap`] : []),
-    ...beLimitBytes.map((limit, position) => `${amount(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`),
+    ...beLimitBytes.flatMap((limit, position) =>
+      limit === 0 ? [] : `${amount(limit)} for ${beDisplayName(host.be[position]?.index ?? 0)}`,
+    ),
   ];
   const message =
-    starved && sum <= total
-      ? `${hostMessagePrefix(host)}\`resources.memory\` (${amount(total)}) leaves nothing for a BE: ${parts.join(', ')}.`
-      : `${hostMessagePrefix(host)}${parts.join(' and ')} are more than \`resources.memory\` (${amount(total)}).`;
+    starved !== undefined && sum <= total
+      ? `${hostMessagePrefix(host)}\`resources.memory\` (${amount(total)}) leaves nothing for ${beDisplayName(starved.index)}${parts.length === 0 ? '' : ` after ${parts.join(' and ')}`}.`
+      : `${hostMessagePrefix(host)}\`resources.memory\` (${amount(total)}) is too small for ${parts.join(' and ')}.`;
   return [
     {
       code: 'E_MEMORY',

@@ -113,3 +113,17 @@ describe('resources.memory of a machine', () => {
     expect(memoryOf('resources: { memory: 64G }, be: { mem_limit: 80% }').be).toEqual([['51G', 56 * gib]]);
   });
 });
+
+it('E_MEMORY counts no node that gets nothing', () => {
+  expect(
+    diagnose(
+      withHosts(
+        '192.168.1.10',
+        '192.168.1.11',
+        '{ address: 192.168.1.12, resources: { memory: 8G, fe_heap: 12G }, cn: true }',
+      ),
+    ),
+  ).toContainEqual(
+    expect.stringContaining('E_MEMORY On 192.168.1.12, `resources.memory` (8 GiB) is too small for 12 GiB of FE heap.'),
+  );
+});

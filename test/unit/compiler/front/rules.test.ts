@@ -282,3 +282,9 @@ it.each([...compiled, ['fe_conf', 'big_query_log_dir'] as const])(
     ]);
   },
 );
+
+it('a cache in `deploy_dir` gets a hint that names `cn.cache`', () => {
+  expect(diagnose(withHost('deploy_dir: /data/sr, cn: { cache: [/data/sr/cache] }'))).toContainEqual(
+    expect.stringMatching(/E_STORAGE_SHARED .* leave `cn.cache` out/),
+  );
+});
