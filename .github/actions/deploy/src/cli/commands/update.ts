@@ -1,14 +1,7 @@
 import { existsSync } from 'node:fs';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
-import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH, updateSourceFileText } from '../../features/install/program-files.ts';
-import {
-  beforeYouUpdate,
-  type PreparedUpdate,
-  prepareUpdate,
-  runReviewCommandOfNewRelease,
-  workflowPatch,
-} from '../../features/install/repository-update.ts';
+import { prepareUpdate, runReviewCommandOfNewRelease } from '../../features/install/repository-update.ts';
 import { releaseFilesForUpdate } from '../../features/install/running-program.ts';
 import { confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
@@ -64,12 +57,10 @@ async function update(source: string, options: UpdateOptions): Promise<number> {
     return 0;
   }
   try {
-    if (options.dryRun === true) {
-      printLine(overview(found));
-      return 2;
-    }
-    printLine(overview({ ...found, changelog: beforeYouUpdate(found.changelog) }));
-    if (found.changelog !== '') printLine('\n--dry-run also lists what is fixed and what is new.');
+    // No other command needs the Markdown parser.
+    const { updateOverview } = await import('../update-overview.ts');
+    printLine(updateOverview(found, options.dryRun === true ? 'all changes' : 'warnings'));
+    if (options.dryRun === true) return 2;
     if (!(await confirmFileWrites(options, 'Update?'))) return 1;
     printLine(`\n${(await found.apply()).trimEnd()}\n`);
     const { output, isDeployRefused } = await runReviewCommandOfNewRelease(PROGRAM_PATH);
@@ -86,20 +77,4 @@ function rememberFirstSource(source: string): void {
   if (existsSync(UPDATE_SOURCE_FILE_PATH)) return;
   writeFileAtomically(UPDATE_SOURCE_FILE_PATH, updateSourceFileText(source));
   printLine(`${UPDATE_SOURCE_FILE_PATH} now names this source. Commit it.`);
-}
-
-function overview({ fromVersion, toVersion, checksumSentence, changelog, plan }: PreparedUpdate): string {
-  const files = [...plan.filesToWrite.keys(), ...plan.filesToRemove.map(path => `${path} (removed)`)];
-  return [
-    `starrocks-ha ${escapeControlCharacters(fromVersion)} → ${escapeControlCharacters(toVersion)}${checksumSentence === '' ? '' : ` (${escapeControlCharacters(checksumSentence)})`}`,
-    ...(changelog === '' ? [] : ['', ...changelog.split('\n').map(escapeControlCharacters)]),
-    ...(files.length === 0
-      ? []
-      : ['', 'Files besides the program:', ...files.map(path => `  ${escapeControlCharacters(path)}`)]),
-    ...plan.manualWorkflowChanges.flatMap(one => [
-      '',
-      `warning: ${escapeControlCharacters(one.path)} was changed here, so it stays as it is. The new version changes these lines:`,
-      ...workflowPatch(one).split('\n').map(escapeControlCharacters),
-    ]),
-  ].join('\n');
 }

@@ -242,11 +242,19 @@ export const workflowPatch = ({ path, oldText, newText }: ManualWorkflowChange):
     .join('\n')
     .trimEnd();
 
+const isBeforeYouUpdate = (section: string): boolean => section.startsWith('### Before you update\n');
+
 /** Keeps of each version in a changelog only its heading, and its section "Before you update". */
 export const beforeYouUpdate = (changelog: string): string =>
+  filterSections(changelog, section => section.startsWith('## ') || isBeforeYouUpdate(section));
+
+export const withoutBeforeYouUpdate = (changelog: string): string =>
+  filterSections(changelog, section => !isBeforeYouUpdate(section));
+
+const filterSections = (changelog: string, keeps: (section: string) => boolean): string =>
   changelog
     .split(/^(?=###? )/m)
-    .filter(section => /^(## |### Before you update\n)/.test(section))
+    .filter(keeps)
     .join('')
     .trim();
 
