@@ -24,6 +24,7 @@ const RELEASES = [
   { release: '0.5.0', compiler: BUNDLE, deployer: BUNDLE },
   { release: '0.6.0', compiler: BUNDLE, deployer: BUNDLE },
   { release: '0.7.0', compiler: BUNDLE, deployer: BUNDLE },
+  { release: '0.8.0', compiler: BUNDLE, deployer: BUNDLE },
 ] as const;
 
 /** Runs in another process, because this one runs the SSH servers of the machines. */

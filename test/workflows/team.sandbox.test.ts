@@ -199,7 +199,10 @@ describe.skipIf(!hasTools)('a team on GitHub, under a real runner', () => {
         const { outputs, log } = await expectJobs(deploy(), { deploy: 'success' });
         const isNamed = /older than the program.*deploy(-cluster)?\.yml/.test(log);
         // The workflows of a deploy have not changed since 0.6.0.
-        expect([outputs['deploy.outcome'], isNamed], log).toEqual(['changed', !['0.6.0', '0.7.0'].includes(version)]);
+        expect([outputs['deploy.outcome'], isNamed], log).toEqual([
+          'changed',
+          !['0.6.0', '0.7.0', '0.8.0'].includes(version),
+        ]);
       },
     );
 
