@@ -3,7 +3,7 @@
 #
 # `plan` is always a dry run, and is all that a verb needs that only looks. Only `repair` can change something, and it never
 # starts without `approve`.
-# Last changed in starrocks-ha 0.6.0
+# Last changed in starrocks-ha 0.9.0
 name: repair
 run-name: ${{ inputs.verb }} by @${{ github.actor }}
 on:
@@ -28,7 +28,7 @@ on:
         type: string
         default: ''
       before:
-        description: "`reboot`: a shell command for each machine before it reboots, for example apt-get -y upgrade"
+        description: "`reboot`: a shell command for each machine before it reboots, for example apt-get update && DEBIAN_FRONTEND=noninteractive apt-get -y -o Dpkg::Options::=--force-confold upgrade"
         type: string
         default: ''
       what:

@@ -66,3 +66,11 @@ describe('a cluster repository whose README was written by release 0.2.0 or 0.3.
     expect(update('# Our cluster\n').filesToRemove).toEqual(moved);
   });
 });
+
+it('no command for patches lets dpkg ask a question', () => {
+  const commands = [...manualPages(), '.github/workflows/repair.yml'].flatMap(
+    path => readFileSync(path, 'utf8').match(/.*apt-get .*upgrade/g) ?? [],
+  );
+  expect(commands.length).toBeGreaterThanOrEqual(3);
+  expect(commands.filter(line => !/DEBIAN_FRONTEND=noninteractive .*--force-confold/.test(line))).toEqual([]);
+});

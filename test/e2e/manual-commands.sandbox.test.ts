@@ -112,7 +112,7 @@ it('so does the installed command', async () => {
 
 it('two machines reboot, and an FE rejoins', async () => {
   // The machines of a sandbox share the packages of this computer.
-  expect(await restartedBy(shBlock('repair.md', 'reboot').replace('apt-get', 'echo'))).toEqual(ALL_NODES.slice(2));
+  expect(await restartedBy(shBlock('repair.md', 'reboot').replaceAll('apt-get', 'echo'))).toEqual(ALL_NODES.slice(2));
   await sandbox.host(2).run('docker stop starrocks-fe');
   expect(await restartedBy(shBlock('repair.md', 'rejoin'))).toEqual(['fe2']);
 });
