@@ -6,6 +6,7 @@ const SOURCE = '.github/actions/deploy/src/diagnose';
 
 /** In these, causes are brought about on machines. */
 const TESTS = [
+  'test/e2e/clone.lab.test.ts',
   'test/e2e/diagnose.lab.test.ts',
   'test/e2e/diagnose.sandbox.test.ts',
   'test/e2e/exchanged-disks.lab.test.ts',

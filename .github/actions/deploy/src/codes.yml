@@ -18,6 +18,9 @@ plan:
     E_BE_PORT_MOVED:
       means: "A BE would get another `heartbeat_service_port`, which is part of its identity."
       do: "Put the old port back, or [replace the BE](keys-hosts.md#ports)."
+    E_CLONE:
+      means: "A machine has a copy of the data of another declared machine, as a cloned VM has."
+      do: "Run the printed commands on the copy, to [add it as an empty machine](machines.md#add-a-cloned-vm)."
     E_COMPUTE_NODES:
       means: "The cluster has a compute node that `cluster.yaml` does not name."
       do: "Write `cn: true` at its host."
@@ -833,6 +836,9 @@ diagnoses:
     D_CONF:
       means: "The node does not understand a line of its conf."
       do: "Correct `fe_conf` or `be_conf`. If its container was adopted, deploy: that replaces it."
+    D_CLONE:
+      means: "The machine has a copy of the data of another declared machine."
+      do: "[Add it as an empty machine](machines.md#add-a-cloned-vm)."
     D_CRASHES:
       means: "The process exits again and again."
       do: "Read `npm run logs` from the end."

@@ -277,6 +277,7 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     const { misplaced_folders, be } = await look(m);
     expect(misplaced_folders).toEqual([{ service: 'starrocks-be', path: join(m.deploy, 'data/be/second') }]);
     expect(be['starrocks-be']?.is_unclaimed).toBeUndefined();
+    expect(be['starrocks-be']?.owner_id).toBe('a');
   });
 
   it('finds the data of an empty folder on another disk, unless it is that of another BE', async () => {

@@ -25,7 +25,9 @@ import {
   SSH_FORWARDING_FIX,
   SSH_FORWARDS_PORTS,
 } from '../planner/conditions/network.ts';
+import { cloneProblem } from '../planner/rules/clones.ts';
 import { unfinishedRecoveryProblems } from '../planner/rules/recover-refusals.ts';
+import { findClone } from '../planner/world/cloned-machines.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -427,5 +429,9 @@ function diagnoseMachine(
       ...asTodo(adviceOfFix(found)),
     };
   }
-  return null;
+  const clone = findClone(fleet, host);
+  if (clone === undefined) return null;
+  const problem = cloneProblem(fleet, clone);
+  const seen = `its files have the address ${clone.original.address}`;
+  return { node, code: 'D_CLONE', seen, cause: problem.message, ...asTodo(problem) };
 }

@@ -7,6 +7,7 @@ import {
   backendsStayingAtOldAddress,
   formerAddress,
   movedBackends,
+  movedFrom,
   movedNodes,
   mustKeepTabletsOnReaddress,
   possibleOldBackendRows,
@@ -67,7 +68,7 @@ const withOtherPorts = (v: ClusterView): Refusal[] =>
   v.backends.flatMap(node => {
     const from =
       node.row === null && isSelectedAndReachable(node) && mustKeepTabletsOnReaddress(v, node)
-        ? formerAddress(node)
+        ? movedFrom(v, node)
         : null;
     const isKnown = movedNodes(v).some(one => one.node === node);
     const ports = from === null || isKnown ? [] : backendsStayingAtOldAddress(v, from).map(row => row.heartbeat_port);
@@ -126,7 +127,7 @@ function withoutLeader(v: ClusterView): Refusal[] {
   const unseen = quorum.voters.filter(({ node, vote }) => vote === 'none' && node?.state.data === 'unknown');
   if (quorum.votersWith('possible').length + unseen.length >= quorum.needed) return [];
   const moved = v.frontends.filter(
-    node => quorum.includes(node) && isSelectedAndReachable(node) && formerAddress(node) !== null,
+    node => quorum.includes(node) && isSelectedAndReachable(node) && movedFrom(v, node) !== null,
   );
   return moved.map(node =>
     nodeProblem(

@@ -11,6 +11,7 @@ import {
   type MachineCondition,
 } from '../conditions/condition.ts';
 import { DOCKER_WORKS } from '../conditions/docker.ts';
+import { findClone } from '../world/cloned-machines.ts';
 import {
   allFrontends,
   type ClusterNode,
@@ -43,6 +44,7 @@ import {
   undeclaredMembers,
 } from '../world/unmatched-members.ts';
 import type { World } from '../world/world.ts';
+import { clonedMachineProblems } from './clones.ts';
 import {
   backendsStoppedWithoutStorage,
   dataMissingProblem,
@@ -91,7 +93,8 @@ export const refusalsOfRun = memoize((v: ClusterView): readonly Refusal[] => {
   const others = all.flatMap(one => unmetConditions(v, one, [NOT_IN_OTHER_CLUSTER]));
   // If machines belong to another cluster, report only that: their other problems would be about that cluster.
   if (others.length > 0) return others.map(blockingRun);
-  const chosen = withRoot(all);
+  // The containers of a clone are those of its original, and go when it is emptied.
+  const chosen = withRoot(all).filter(({ host }) => findClone(v, host) === undefined);
   const guards = tasksOfRun(v.request).flatMap(task => GUARDS[task]);
   return movedPortsOnce([...notRoot(v, all), ...guards.flatMap(refuse => refuse(v, chosen))]);
 });
@@ -333,6 +336,7 @@ const emptyByAnotherName: Guard = v =>
  */
 const GUARDS: Readonly<Record<RunTask, readonly Guard[]>> = {
   anything: [
+    clonedMachineProblems,
     // The conditions of a machine depend on the task there.
     ofMachines,
     foreignDataProblems,

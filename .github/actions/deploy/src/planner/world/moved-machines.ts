@@ -1,5 +1,7 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import {
+  allBackends,
+  allFrontends,
   type BeNode,
   type ClusterNode,
   type ClusterView,
@@ -42,6 +44,35 @@ export function formerVariable(
   return new RegExp(`^${name}=(\\S+)$`, 'm').exec(machine?.differing_file_texts?.[path] ?? '')?.[1] ?? null;
 }
 
+/**
+ * Returns the node from whose machine this node's files were copied; null if they are its own. A machine has not moved
+ * while its former address is declared, and has that node's data or cannot be asked.
+ */
+export function findOriginal(v: ClusterView, node: ClusterNode): ClusterNode | null {
+  const from = formerAddress(node);
+  if (from === null || v.desired.hosts.every(({ address }) => address !== from)) return null;
+  const original = [...allFrontends(v), ...allBackends(v)].find(
+    ({ host, service }) => host.address === from && service.name === node.service.name,
+  );
+  return original !== undefined && isOriginalOf(v, original, node) ? original : null;
+}
+
+function isOriginalOf(v: ClusterView, original: ClusterNode, node: ClusterNode): boolean {
+  if (original.machine === null) return v.request.recovery?.lost.has(original.host.address) !== true;
+  if (formerAddress(original) !== null || (hasEmptyFolders(original) && !hasMembershipRecord(original))) return false;
+  // If machines have swapped addresses, and a run has started only one of them, both have files with its address. The
+  // other one is then a member under its own address, or a recovery is about to take it out.
+  const mayHaveSwapped = v.rows === null || node.row !== null || original.machine.fe.recovery !== undefined;
+  return !mayHaveSwapped || (identityOf(node) !== undefined && identityOf(node) === identityOf(original));
+}
+
+const identityOf = ({ machine, service }: ClusterNode): string | undefined =>
+  service.kind === 'fe' ? machine?.fe.node_name : machine?.be[service.name]?.owner_id;
+
+/** Returns the address from which the node has moved; null if it has not moved, or is a copy of the node there. */
+export const movedFrom = (v: ClusterView, node: ClusterNode): string | null =>
+  findOriginal(v, node) === null ? formerAddress(node) : null;
+
 /** Whether the machine that had this address has another one now. */
 export const hasNewAddress = (hosts: readonly CompiledHost[], world: Pick<World, 'hosts'>, from: string): boolean =>
   hosts.some(host => {
@@ -59,7 +90,7 @@ export interface NodeWithNewAddress {
 export const movedNodes = memoize((v: ClusterView): readonly NodeWithNewAddress[] => {
   const { frontends, backends } = v.rows ?? { frontends: [], backends: [] };
   return [...v.frontends, ...v.backends].flatMap((node): NodeWithNewAddress[] => {
-    const from = node.row === null ? formerAddress(node) : null;
+    const from = node.row === null ? movedFrom(v, node) : null;
     const { service } = node;
     const row =
       service.kind === 'fe'

@@ -106,6 +106,8 @@ export interface BeData {
   readonly lost_folders?: readonly LostFolder[];
   /** Absent if the machine knows these as the folders with which the BE last ran. */
   readonly possibly_older_folders?: readonly PossiblyOlderFolder[];
+  /** The random id that state/ has for this member. Only a copy of its machine has the same one. */
+  readonly owner_id?: string;
   /** The BE is a member, and its machine has no id for it yet: it has started with an older start script. */
   readonly is_unclaimed?: true;
   /** Tablets that the BE held when this tool began its drain, and the seconds since then; absent without a drain. */

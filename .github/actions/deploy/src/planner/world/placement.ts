@@ -102,6 +102,15 @@ export const dataFoldersOf = (service: FeService | BeService) =>
 export const dataPathsOf = ({ service }: Pick<ServicePlacement, 'service'>): string[] =>
   dataFoldersOf(service).map(({ host }) => host);
 
+/** Returns where the machine has the metadata and the state copy of an FE, or would have them if it had an FE. */
+export function frontendFoldersOf({ fe, fe_meta, deploy_dir }: CompiledHost): { meta: string; stateCopy: string } {
+  const declared = (use: string) => fe?.folders.find(folder => folder.use === use)?.host;
+  return {
+    meta: declared('meta') ?? fe_meta ?? `${deploy_dir}/data/fe/meta`,
+    stateCopy: declared('state-copy') ?? (fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`),
+  };
+}
+
 /** Folders on the machine that the container still uses as storage, but that the service no longer declares. */
 export const undeclaredStorageFolders = (
   service: FeService | BeService,

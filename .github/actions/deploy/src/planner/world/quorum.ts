@@ -3,7 +3,7 @@ import { allFrontends, wasNodeNeverDeployed } from './cluster-view.ts';
 import { whyNodeDoesNotCount } from './health/cluster-health.ts';
 import { isVoter, majority } from './member-rows.ts';
 import { memoize } from './memoize.ts';
-import { formerAddress } from './moved-machines.ts';
+import { findOriginal, formerAddress, movedFrom } from './moved-machines.ts';
 import { hasMembershipRecord, isDownOrDead, isServing } from './node-state.ts';
 import type { FrontendRow } from './status-rows.ts';
 import {
@@ -132,13 +132,15 @@ export function quorumByMachines(v: ClusterView, calledLost = NOBODY): Quorum {
   const wasMember = (node: FeNode): boolean => {
     if (current.includes(node)) return true;
     if (node.machine === null) return current.length === 0 || listed.has(node.host.address);
+    // A clone has the records of its original.
+    if (findOriginal(v, node) !== null) return listed.has(node.host.address);
     // An observer that has bootstrapped a second cluster is a follower only there.
     if (node.service.role === 'observer' && isOutnumberedByOtherCluster(v, node)) return false;
     // A deploy has removed this FE, and has yet to update the lists.
     if (v.leavingFrontends.includes(node) && node.container === null) return false;
     return hasMembershipRecord(node) || listed.has(node.host.address);
   };
-  const hasMovedAway = ({ host }: FeNode): boolean => all.some(node => formerAddress(node) === host.address);
+  const hasMovedAway = ({ host }: FeNode): boolean => all.some(node => movedFrom(v, node) === host.address);
   const ready = survivorsOf(v, calledLost).filter(node => current.includes(node) && formerAddress(node) === null);
   const members = all.filter(node => votesByMetadata(node) && wasMember(node) && !hasMovedAway(node));
   const undeclared = [...listed].filter(address => all.every(({ host }) => host.address !== address));

@@ -1,7 +1,7 @@
 import type { ClusterView, FeNode } from './cluster-view.ts';
 import { allFrontends } from './cluster-view.ts';
 import { memoize } from './memoize.ts';
-import { formerAddress } from './moved-machines.ts';
+import { findOriginal, movedFrom } from './moved-machines.ts';
 import { clusterIdOf, hasWholeFolders, memberClusterIdOf } from './node-state.ts';
 
 /*
@@ -30,6 +30,7 @@ export const frontendsWithMetadata = memoize((v: ClusterView): readonly FeNode[]
   allFrontends(v).filter(
     node =>
       hasWholeFolders(node) &&
+      findOriginal(v, node) === null &&
       !['half-joined', 'foreign'].includes(node.state.data) &&
       !isOutnumberedByOtherCluster(v, node),
   ),
@@ -47,7 +48,7 @@ export function listedFollowers(v: ClusterView, calledLost: CalledLost): Readonl
   const current = frontendsWithCurrentMetadata(v);
   const kept = current.filter(({ host }) => !calledLost.has(host.address));
   const listed = (kept.length > 0 ? kept : current).flatMap(node => node.machine?.fe.state.peers ?? []);
-  return new Set(listed.map(peer => allFrontends(v).find(node => formerAddress(node) === peer)?.host.address ?? peer));
+  return new Set(listed.map(peer => allFrontends(v).find(node => movedFrom(v, node) === peer)?.host.address ?? peer));
 }
 
 /**

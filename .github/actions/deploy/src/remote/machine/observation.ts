@@ -8,7 +8,13 @@ import { sudoersLine } from '../../base/user-name-text.ts';
 import { becomeRootHint } from '../../planner/conditions/access.ts';
 import { CONTAINER_DEFINITION_FILES, isKeyValueFile } from '../../planner/world/describe-changes.ts';
 import type { DeployMarker, LockOwner, ObservedMachine } from '../../planner/world/observed-machine.ts';
-import { allServicesOf, hasNoNodes, openedPorts, serviceStateFolder } from '../../planner/world/placement.ts';
+import {
+  allServicesOf,
+  frontendFoldersOf,
+  hasNoNodes,
+  openedPorts,
+  serviceStateFolder,
+} from '../../planner/world/placement.ts';
 import { examinedFoldersOf, writtenFoldersOf } from '../../planner/world/written-folders.ts';
 import { lastWordsOf } from '../ssh/last-words.ts';
 import { withAgeOfAdopted, withHeldFiles, withOverwrittenFiles } from './adopted-files.ts';
@@ -32,13 +38,6 @@ import { whyDockerIsUnfit } from './unfit-docker.ts';
 const foldersFor = (folders: readonly { readonly use: string; readonly host: string }[], use: string): string[] =>
   folders.filter(folder => folder.use === use).map(folder => folder.host);
 
-/**
- * Returns where a machine without an FE would have the spare copy of this tool's FE state files. The folder is next to
- * where an FE's metadata would be (`feMountSources` in the compiler).
- */
-const stateCopyWithoutFe = ({ deploy_dir, fe_meta }: CompiledHost): string =>
-  fe_meta === undefined ? `${deploy_dir}/data/fe/state` : `${fe_meta}.state`;
-
 /** Facts that do not change within a run, so that later observations need not ask again. */
 export type CachedMachineFacts = Pick<ObservedMachine, 'docker' | 'image_ids_by_reference'>;
 
@@ -56,9 +55,9 @@ export function observeScriptArguments(host: CompiledHost, before: CachedMachine
     ...(before.docker.known ? ['again'] : []),
     'fe',
     // Look for FE metadata even on a machine without an FE: if an earlier FE left some, no new cluster may be created.
-    host.fe === null ? (host.fe_meta ?? `${host.deploy_dir}/data/fe/meta`) : one(foldersFor(host.fe.folders, 'meta')),
+    frontendFoldersOf(host).meta,
     serviceStateFolder(host, 'starrocks-fe'),
-    host.fe === null ? stateCopyWithoutFe(host) : one(foldersFor(host.fe.folders, 'state-copy')),
+    frontendFoldersOf(host).stateCopy,
     ...host.be.flatMap(({ name, folders }) => {
       const storage = foldersFor(folders, 'storage');
       return [

@@ -119,6 +119,7 @@ export function parseBeData(
   );
   const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
   const drain = { initial_tablet_count: Number(tablets), elapsed_seconds: Math.max(0, Number(now) - Number(since)) };
+  const owner_id = /^owner (.*)$/m.exec(text)?.[1];
   const blacklisted_on_fes = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
   return [
     name,
@@ -128,7 +129,7 @@ export function parseBeData(
       joined_cluster_id: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
       ...(lost.length === 0 ? {} : { lost_folders: lost }),
       ...doubtsOf(text, nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true),
-      ...(/^owner $/m.test(text) && { is_unclaimed: true }),
+      ...(owner_id !== undefined && (owner_id === '' ? { is_unclaimed: true } : { owner_id })),
       ...(tablets === undefined ? {} : { drain }),
       ...(blacklisted_on_fes === undefined ? {} : { blacklisted_on_fes }),
     },
