@@ -31,7 +31,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'features/backup/{metadata,other-clusters,prove,restore,restore-expiry,swap}',
   // They try thousands of inputs or steps.
   'compiler/back/short-hosts',
-  'days/ordinary-days',
+  'days/{lives,ordinary-days}',
   'compiler/front/{as-saved,edit-class,forms,grammars,rewrite}',
   'features/backup/random-sequences',
   'planner/plan/rollout',

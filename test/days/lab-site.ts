@@ -186,7 +186,7 @@ export class LabSite implements Site {
   }
 }
 
-function wordsOf(command: Command): string[] {
+export function wordsOf(command: Command): string[] {
   const { run, host, service, options } = command;
   const needsReason = Object.entries(VERB_DESCRIPTIONS).some(([verb, one]) => verb === run && one.needsReason);
   const all = { hosts: host, service, ...(needsReason && { reason: 'advised' }), ...options };

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -6,51 +6,49 @@ import { describeWith } from '../e2e/with-programs.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { isReal, patience, releasesOfRun } from '../lab/real-images.ts';
 import { PROXY_PROGRAMS } from '../lab/tool-images.ts';
-import { drawOrdinaryDays, type OrdinaryDay } from './ordinary-days.ts';
-import { isAsReviewed, type OrdinaryResult, playOrdinaryDay } from './play-ordinary-day.ts';
-import { DAYS_VARIABLE, SUMMARY_FILE, type WantedDays } from './wanted-days.ts';
+import type { Life } from './life.ts';
+import { drawLives } from './lives.ts';
+import { drawOrdinaryDays, lifeOfDay } from './ordinary-days.ts';
+import { PREVIOUS_VERSION, Round } from './round.ts';
+import { DAYS_VARIABLE, type WantedDays } from './wanted-days.ts';
 
-/** Each wait of a day has its own limit. This one is for a command that hangs. */
-const LONGEST_DAY = { timeout: patience(20 * 60_000) };
+/** Each wait has its own limit. This one is for a command that hangs. */
+const LONGEST_COMMIT_MS = patience(20 * 60_000);
 
-/** Without `npm run test:real`, these days are played. */
-const FEW_DAYS = { seed: 1, runs: 3, day: null, folder: null };
+type Wanted = Omit<WantedDays, 'folder'> & { readonly folder: string | null };
+
+/** Without `npm run test:real`, these are played. */
+const FEW: readonly Wanted[] = [
+  { seed: 1, runs: 3, day: null, folder: null },
+  { seed: 1, runs: 1, day: null, folder: null, livesAgainst: [PREVIOUS_VERSION] },
+];
 
 const releases = releasesOfRun('4.1.8', '4.1.9');
-const wanted: WantedDays | typeof FEW_DAYS = JSON.parse(process.env[DAYS_VARIABLE] ?? 'null') ?? FEW_DAYS;
+const offer = { hasNextRelease: releases.length > 1, hasObjectStorage: !isReal };
 
-function summaryOf(results: readonly OrdinaryResult[]): string {
-  const ends = results.map(({ end }) => end).sort();
-  return [...new Set(ends)]
-    .map(end => `${String(ends.filter(one => one === end).length).padStart(7)} ${end}\n`)
-    .join('');
+function livesOf({ seed, runs, day, livesAgainst }: Wanted): Life[] {
+  if (day !== null) return [JSON.parse(day)];
+  return livesAgainst === undefined ? drawOrdinaryDays(seed, runs, offer).map(lifeOfDay) : drawLives(seed, runs, offer);
 }
 
-function playDays({ seed, runs, day, folder }: typeof wanted): void {
-  const offer = { hasNextRelease: releases.length > 1, hasObjectStorage: !isReal };
-  const days: readonly OrdinaryDay[] = day === null ? drawOrdinaryDays(seed, runs, offer) : [JSON.parse(day)];
-  const results: OrdinaryResult[] = [];
-  const lines: string[] = [];
-
-  for (const [index, one] of days.entries()) {
-    const name = day === null ? `Seed ${seed}, day ${index + 1}` : 'This day';
-    it(name, LONGEST_DAY, async () => {
-      const own =
-        folder === null ? mkdtempSync(join(tmpdir(), 'starrocks-ha-days-')) : join(folder, `day-${index + 1}`);
-      const result = await playOrdinaryDay(one, releases, own);
-      const change = [one.edits.map(({ kind }) => kind), one.features].map(names => names.join(', ')).join('; ');
-      results.push(result);
-      lines.push(`${name}: ${result.end} (${change}), ${result.seconds} s`);
-      // After each day, because a job may reach its time limit.
-      if (folder !== null) writeFileSync(join(folder, SUMMARY_FILE), `${lines.join('\n')}\n\n${summaryOf(results)}`);
-      writeFileSync(join(own, 'end.txt'), `${result.end}: ${result.why}\n`);
-      if (!isAsReviewed(result))
-        expect.fail([lines.at(-1), result.why, JSON.stringify(one), `Logs: ${own}`].join('\n'));
+function playRound(wanted: Wanted): void {
+  const { seed, day, folder, livesAgainst } = wanted;
+  const round = folder === null ? null : new Round(folder, releases);
+  for (const [index, life] of livesOf(wanted).entries()) {
+    const name = `${livesAgainst === undefined ? 'day' : 'life'}-${index + 1}`;
+    const timeout = life.commits.length * LONGEST_COMMIT_MS;
+    it(day === null ? `Seed ${seed}, ${name}` : 'The replay', { timeout }, async () => {
+      const own = folder ?? mkdtempSync(join(tmpdir(), 'starrocks-ha-days-'));
+      const faults = await (round ?? new Round(own, releases)).play(name, life, livesAgainst ?? []);
+      if (faults.length > 0) expect.fail([...faults, JSON.stringify(life), `Logs: ${join(own, name)}`].join('\n'));
       if (folder === null) rmSync(own, { recursive: true });
     });
   }
 }
 
-describeInLab('ordinary days on real machines', () =>
-  describeWith([...PROXY_PROGRAMS, 'openssl'], 'a deploy does what its review has said', () => playDays(wanted)),
+describeInLab('ordinary days and lives on real machines', () =>
+  describeWith([...PROXY_PROGRAMS, 'openssl', 'ss'], 'each commit is deployed as its review has said', () => {
+    const given = process.env[DAYS_VARIABLE];
+    for (const wanted of given === undefined ? FEW : [JSON.parse(given)]) playRound(wanted);
+  }),
 );

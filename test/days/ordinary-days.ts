@@ -2,12 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
-import { compile } from '#compiler/compile.ts';
-import { type Draft, drafts, withEdits } from '../worlds/declared.ts';
+import { type Draft, drafts } from '../worlds/declared.ts';
 import { CALM_DAY, THREE_MACHINES } from '../worlds/operator/bad-days.ts';
 import { type Edit, type HostRecipe, recipe } from '../worlds/recipe.ts';
+import { type ClusterFile, type Feature, withChange } from './cluster-file.ts';
 import { recipeOf } from './lab-days.ts';
-import { ordinaryClusterYaml, replicasOf, type Stage } from './ordinary-yaml.ts';
+import type { Life } from './life.ts';
+import { compiles, paperYaml, replicasOf } from './ordinary-yaml.ts';
 
 /** Each feature, with the number of days of which one has it. */
 const RARITY_BY_FEATURE = {
@@ -22,10 +23,9 @@ const RARITY_BY_FEATURE = {
   sudo: 2,
   maintenance: 4,
   'object storage': 4,
-} as const;
+} as const satisfies Partial<Record<Feature, number>>;
 
-export type Feature = keyof typeof RARITY_BY_FEATURE;
-export const FEATURES = Object.keys(RARITY_BY_FEATURE) as Feature[];
+export const FEATURES = Object.keys(RARITY_BY_FEATURE) as (keyof typeof RARITY_BY_FEATURE)[];
 
 /** No deploy may carry out the last four, and the review must say so. */
 export const EDIT_KINDS = [
@@ -39,18 +39,11 @@ type EditKind = (typeof EDIT_KINDS)[number];
 const SOUND_KINDS = EDIT_KINDS.slice(0, -4);
 
 /** Compute nodes have no storage folders, and tables on object storage have no replicas. */
-const NOT_ON_OBJECT_STORAGE: readonly EditKind[] = ['replication', 'data-moved', 'disk-added', 'location'];
+export const NOT_ON_OBJECT_STORAGE: readonly EditKind[] = ['replication', 'data-moved', 'disk-added', 'location'];
 
-export interface OrdinaryDay {
+export interface OrdinaryDay extends Pick<ClusterFile, 'replication' | 'allow_outage' | 'features' | 'live' | 'lines'> {
   readonly hosts: readonly HostRecipe[];
-  readonly replication: number;
-  readonly allow_outage: boolean;
-  readonly features: readonly Feature[];
   readonly edits: readonly Edit[];
-  /** A `conf` edit changes a line that a running node can take. */
-  readonly live: boolean;
-  /** The lines of `hosts` are sorted by these numbers, of which each machine has one. */
-  readonly lines: readonly number[];
   /** Chooses the follower that leads. */
   readonly leader: number;
   /** Chooses the machine in maintenance. */
@@ -72,7 +65,7 @@ const machine: fc.Arbitrary<HostRecipe> = fc.record({
   rack: fc.integer({ min: 1, max: 3 }),
 });
 
-function editOf(kind: EditKind): fc.Arbitrary<Edit> {
+export function editOf(kind: EditKind): fc.Arbitrary<Edit> {
   switch (kind) {
     case 'conf':
       return fc.record({ kind: fc.constant(kind), of: fc.constantFrom('fe', 'be'), at, everywhere: fc.boolean() });
@@ -118,10 +111,15 @@ const dayWith = (first: EditKind, others: readonly EditKind[], features: readonl
       };
     });
 
-/** Returns cluster.yaml in the morning, and after each edit. */
-export function draftsOf({ hosts, replication, edits }: OrdinaryDay): [Draft, ...Draft[]] {
+function morningOf({ hosts, replication, features, allow_outage, live, lines }: OrdinaryDay): ClusterFile {
   const { was } = drafts(recipeOf({ ...CALM_DAY, hosts, replication, release: 0 }));
-  return [was, ...edits.map((_, index) => withEdits(was, edits.slice(0, index + 1)))];
+  return { ...was, features, allow_outage, live, lines };
+}
+
+export function lifeOfDay(day: OrdinaryDay): Life {
+  const resting = restingMachineOf(day);
+  const first = { ...morningOf(day), ...(resting !== null && { resting }) };
+  return { first, leader: day.leader, commits: [{ changes: day.edits }] };
 }
 
 /**
@@ -152,37 +150,26 @@ export function drawOrdinaryDays(seed: number, count: number, offer: Offer): Ord
   });
 }
 
-const PAPER_STAGE: Stage = {
-  machines: Array.from({ length: MOST_MACHINES.ofTheDay + 1 }, (_, index) => ({
-    address: `10.0.0.${index + 1}`,
-    name: `host-${index + 1}`,
-    entry: { ssh: {} },
-  })),
-  releases: ['4.1.8', '4.1.9'],
-  s3Endpoint: 'http://10.0.0.100:9000',
-};
-
 /** Each edit changes the file, each file compiles, and enough BEs stay for the tables. */
 function isValid(day: OrdinaryDay): boolean {
-  const all = draftsOf(day);
-  const [was, now = was] = [all[0], all.at(-1)];
+  const was = morningOf(day);
+  const all = [was, ...day.edits.map((_, index) => day.edits.slice(0, index + 1).reduce(withChange, was))];
+  const now = all.at(-1) ?? was;
   const backends = ({ hosts }: Draft): number[] => hosts.map(host => host?.be ?? 0);
   const staying = backends(now).reduce((sum, count) => sum + count, 0);
   if (now.hosts.length > MOST_MACHINES.ofTheDay || now.release > 1) return false;
-  if (all.some(draft => Math.max(...backends(draft)) !== 1) || staying < replicasOf(day, was)) return false;
-  const texts = all.map(draft => ordinaryClusterYaml(day, draft, PAPER_STAGE));
+  if (all.some(draft => Math.max(...backends(draft)) !== 1) || staying < replicasOf(was)) return false;
+  const texts = all.map(paperYaml);
   if (new Set(texts).size < texts.length) return false;
   // A machine in maintenance takes no change, and leaves enough others to work with.
   const resting = restingMachineOf(day);
   if (day.features.includes('maintenance') && (resting === null || !keepsMachine(day, was, now, resting))) return false;
-  return [texts[0], texts.at(-1)].every(
-    text => compile({ file: 'cluster.yaml', text: text ?? '', previous: null }).files !== null,
-  );
+  return compiles(was) && compiles(now);
 }
 
 const keepsMachine = ({ edits }: OrdinaryDay, was: Draft, now: Draft, index: number): boolean =>
   edits[0]?.kind === 'machines-replaced' || isDeepStrictEqual(was.hosts[index], now.hosts[index]);
 
 /** Returns the index of the machine that is in maintenance all day; null if there is none. It is never the first. */
-export const restingMachineOf = ({ features, hosts, resting }: OrdinaryDay): number | null =>
+const restingMachineOf = ({ features, hosts, resting }: OrdinaryDay): number | null =>
   features.includes('maintenance') && hosts.length > 1 ? 1 + (resting % (hosts.length - 1)) : null;

@@ -1,72 +1,124 @@
-/** Judges whether a deploy has kept the promise of its review. It imports nothing of the program. */
+/** Judges whether a commit has been deployed as its review had promised. It imports nothing of the program. */
+
+/** Something that a command has refused, postponed or failed at. */
+interface Objection {
+  readonly code: string;
+  readonly host: string | null;
+}
 
 /** How a command has ended. */
 export interface Answer {
   readonly exitCode: number | null;
-  /** The codes of all that it has refused, postponed or failed at. */
-  readonly codes: readonly string[];
+  readonly objections: readonly Objection[];
   /** `address service` of each node that has a step. */
   readonly nodes: readonly string[];
 }
 
-/** What Docker and SQL show. */
-export interface Seen {
-  /** When each container has started, by `address service`. */
-  readonly starts: Readonly<Record<string, string>>;
-  readonly clusterIds: readonly string[];
+export interface Shape {
   /** `address follower`, `address observer` or `address backend` of each living member. */
   readonly members: readonly string[];
+  /** The features that a client or Docker can see. */
+  readonly features: readonly string[];
 }
 
-export interface Evidence {
-  readonly review: Answer;
-  readonly deploy: Answer;
-  /** A plan after the deploy. */
-  readonly plan: Answer;
+/** What Docker and SQL show. */
+export interface Seen extends Shape {
+  /** When each running container has started, by `address service`. */
+  readonly starts: Readonly<Record<string, string>>;
+  readonly clusterIds: readonly string[];
+  /** By `address:port`. */
+  readonly backendIds: Readonly<Record<string, string>>;
+}
+
+export interface Breach {
+  readonly kind:
+    | ('lost-rows' | 'second-cluster' | 'other-identity' | 'unnamed-restart')
+    | ('other-answer' | 'dead-end' | 'work-left' | 'other-members' | 'other-features');
+  readonly why: string;
+}
+
+/** One command that may change the cluster. */
+export interface Effect {
   readonly before: Seen;
   readonly after: Seen;
-  /** The members that the changed cluster.yaml declares. */
-  readonly declared: readonly string[];
+  /** The nodes that a review or the person has named; null for an earlier version, which is not reviewed. */
+  readonly named: readonly string[] | null;
+}
+
+/** Objections that no review can foresee, because the cause is on the machines. An absent field matches any. */
+export type BlindSpot = Partial<Objection>;
+
+export interface Evidence {
+  /** Null for an earlier version. */
+  readonly review: Answer | null;
+  /** The first deploy of the commit, or the second if a broken connection has ended the first. */
+  readonly deploy: Answer;
+  readonly blindSpots: readonly BlindSpot[];
+  /** The manual lists this change as refused. The person then reverts it, and `declared` is the former cluster. */
+  readonly isImpossible: boolean;
+  readonly effects: readonly Effect[];
+  /** Set if the printed ways out have not led to a whole deploy of the commit. */
+  readonly deadEnd: string | null;
+  /** A plan after the last command. */
+  readonly plan: Answer;
+  readonly found: Shape;
+  readonly declared: Shape;
+  /** The id that the cluster got at its bootstrap. */
+  readonly clusterId: string;
   /** Acknowledged rows that are gone or doubled, and rows that nobody has sent. */
   readonly wrongRows: readonly string[];
 }
 
-export interface Breach {
-  readonly kind: 'lost-rows' | 'second-cluster' | 'other-answer' | 'unnamed-restart' | 'work-left' | 'other-members';
-  readonly why: string;
+const listed = (names: readonly string[]): string => names.toSorted().join(', ') || 'none';
+const codesIn = (objections: readonly Objection[]): string => listed([...new Set(objections.map(({ code }) => code))]);
+
+/** Returns all breaches, the worst first. */
+export function judgeCommit(evidence: Evidence): Breach[] {
+  const { effects, clusterId, deadEnd } = evidence;
+  const reasons: Partial<Record<Breach['kind'], readonly string[]>> = {
+    'lost-rows': evidence.wrongRows,
+    'second-cluster': effects.flatMap(({ after }) => after.clusterIds).filter(id => id !== clusterId),
+    'other-identity': effects.flatMap(backendsWithOtherIds),
+    'unnamed-restart': effects.flatMap(unnamedRestarts),
+    ...(deadEnd === null ? differencesAtTheEnd(evidence) : { 'dead-end': [deadEnd] }),
+    'other-answer': contradictions(evidence),
+  };
+  return Object.entries(reasons).flatMap(([kind, all]) =>
+    all.length === 0 ? [] : { kind: kind as Breach['kind'], why: listed([...new Set(all)]) },
+  );
 }
 
-const listed = (names: readonly string[]): string => [...new Set(names)].sort().join(', ') || 'none';
+/** A BE that is registered again loses its tablets. */
+const backendsWithOtherIds = ({ before, after }: Effect): string[] =>
+  Object.entries(before.backendIds).flatMap(([node, id]) => ((after.backendIds[node] ?? id) === id ? [] : node));
 
-/** Returns the worst breach; null if the promise was kept. */
-export function judgeOrdinaryDay({
-  review,
-  deploy,
-  plan,
-  before,
-  after,
-  declared,
-  wrongRows,
-}: Evidence): Breach | null {
-  if (wrongRows.length > 0) return { kind: 'lost-rows', why: listed(wrongRows) };
-  if (listed(before.clusterIds) !== listed(after.clusterIds))
-    return { kind: 'second-cluster', why: `${listed(before.clusterIds)} became ${listed(after.clusterIds)}` };
-  const isPromised = review.codes.length === 0;
-  if (listed(review.codes) !== listed(deploy.codes) || isPromised !== (deploy.exitCode === 0)) {
-    const why = `the review has the codes ${listed(review.codes)}; the deploy has ${listed(deploy.codes)}, and ends with ${deploy.exitCode}`;
-    return { kind: 'other-answer', why };
-  }
-  const unnamed = Object.keys(before.starts).filter(
-    node => before.starts[node] !== after.starts[node] && !review.nodes.includes(node),
+const unnamedRestarts = ({ before, after, named }: Effect): string[] =>
+  Object.keys(before.starts).filter(
+    node => before.starts[node] !== after.starts[node] && named?.includes(node) === false,
   );
-  if (unnamed.length > 0) return { kind: 'unnamed-restart', why: listed(unnamed) };
-  if (!isPromised) return null;
-  if (plan.exitCode !== 0 || plan.nodes.length > 0)
-    return {
-      kind: 'work-left',
-      why: `a second plan ends with ${plan.exitCode}: ${listed([...plan.codes, ...plan.nodes])}`,
-    };
-  return listed(after.members) === listed(declared)
-    ? null
-    : { kind: 'other-members', why: `${listed(after.members)} instead of ${listed(declared)}` };
+
+function contradictions({ review, deploy, blindSpots, isImpossible }: Evidence): string[] {
+  const isForeseeable = (one: Objection): boolean =>
+    !blindSpots.some(({ code = one.code, host = one.host }) => code === one.code && host === one.host);
+  const hasNoSurprise = (one: Answer, other: Answer): boolean =>
+    one.objections.filter(isForeseeable).every(({ code }) => other.objections.some(known => known.code === code));
+  const isWhole = deploy.objections.length === 0;
+  const ending = `the deploy has the codes ${codesIn(deploy.objections)}, and ends with ${deploy.exitCode}`;
+  if (isWhole !== (deploy.exitCode === 0)) return [ending];
+  if (isWhole && isImpossible) return [`the manual lists the change as refused; ${ending}`];
+  if (review === null || (hasNoSurprise(review, deploy) && hasNoSurprise(deploy, review))) return [];
+  return [`the review has the codes ${codesIn(review.objections)}; ${ending}`];
+}
+
+function differencesAtTheEnd({ plan, found, declared }: Evidence): Partial<Record<Breach['kind'], string[]>> {
+  const differing = (part: keyof Shape): string[] =>
+    listed(found[part]) === listed(declared[part])
+      ? []
+      : [`${listed(found[part])} instead of ${listed(declared[part])}`];
+  const left = `a second plan ends with ${plan.exitCode}: codes ${codesIn(plan.objections)}, steps ${listed(plan.nodes)}`;
+  return {
+    'work-left': plan.exitCode === 0 && plan.nodes.length === 0 ? [] : [left],
+    'other-members': differing('members'),
+    'other-features': differing('features'),
+  };
 }

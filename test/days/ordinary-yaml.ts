@@ -1,13 +1,14 @@
-/** Writes the cluster.yaml of an ordinary day. */
+/** Writes the cluster.yaml of an ordinary day or a life. */
 
 import { stringify } from 'yaml';
+import { compile } from '#compiler/compile.ts';
 import { LAB_DEFAULTS } from '../e2e/cluster-yaml.ts';
 import { users } from '../lab/disk.ts';
 import { patience } from '../lab/real-images.ts';
-import type { Draft, DraftHost } from '../worlds/declared.ts';
+import type { DraftHost } from '../worlds/declared.ts';
+import { backendPlacesIn, type ClusterFile, type Feature } from './cluster-file.ts';
 import { CHANGE_MARK, USUAL_FOLDERS } from './declaration.ts';
 import { QUICK_REPAIR } from './lab-repository.ts';
-import type { Feature, OrdinaryDay } from './ordinary-days.ts';
 
 type Yaml = Readonly<Record<string, unknown>>;
 
@@ -26,51 +27,63 @@ export interface Stage {
   readonly s3Endpoint: string | null;
 }
 
+export const QUERY_TIMEOUT = 600;
 export const KEYSTORE = '/etc/starrocks/keystore.p12';
 
 /** Returns the machine's address in cluster.yaml. */
-export const addressOf = ({ features }: OrdinaryDay, { address, name }: Machine): string =>
+export const addressOf = ({ features }: ClusterFile, { address, name }: Machine): string =>
   features.includes('host names') ? `${name}.lab.test` : address;
 
-export const hasPassword = ({ features }: OrdinaryDay): boolean =>
+export const hasPassword = ({ features }: ClusterFile): boolean =>
   features.includes('password') || features.includes('deploy user');
 
-export const replicasOf = ({ features }: OrdinaryDay, { hosts, replication }: Draft): number =>
-  features.includes('object storage') ? 1 : Math.min(replication, hosts.filter(host => host?.be).length);
+export const replicasOf = (file: ClusterFile): number =>
+  file.features.includes('object storage') ? 1 : Math.min(file.replication, backendPlacesIn(file).length);
 
-/** @param resting the index of the machine in maintenance */
-export function ordinaryClusterYaml(
-  day: OrdinaryDay,
-  draft: Draft,
-  stage: Stage,
-  resting: number | null = null,
-): string {
-  const has = (feature: Feature): boolean => day.features.includes(feature);
+const PAPER_STAGE: Stage = {
+  machines: Array.from({ length: 11 }, (_, index) => ({
+    address: `10.0.0.${index + 1}`,
+    name: `host-${index + 1}`,
+    entry: { ssh: {} },
+  })),
+  releases: ['4.1.8', '4.1.9'],
+  s3Endpoint: 'http://10.0.0.100:9000',
+};
+
+/** Returns the file for machines that do not exist. Two values with the same text declare the same. */
+export const paperYaml = (file: ClusterFile): string => ordinaryClusterYaml(file, PAPER_STAGE);
+
+export const compiles = (file: ClusterFile): boolean =>
+  compile({ file: 'cluster.yaml', text: paperYaml(file), previous: null }).files !== null;
+
+export function ordinaryClusterYaml(file: ClusterFile, stage: Stage): string {
+  const has = (feature: Feature): boolean => file.features.includes(feature);
   const present = stage.machines.flatMap((machine, index) => {
-    const host = draft.hosts[index];
-    return host == null ? [] : { host, machine, index, address: addressOf(day, machine) };
+    const host = file.hosts[index];
+    return host == null ? [] : { host, machine, index, address: addressOf(file, machine) };
   });
   const entries = present
-    .toSorted((a, b) => (day.lines[a.index] ?? 0) - (day.lines[b.index] ?? 0))
+    .toSorted((a, b) => (file.lines[a.index] ?? 0) - (file.lines[b.index] ?? 0))
     .map(({ host, machine, index, address }) => ({
       address,
       ssh: { ...machine.entry.ssh, ...(has('host names') && { ssh_host: machine.address }) },
-      ...entryOf(day, host),
-      ...(index === resting && { maintenance: true }),
+      ...entryOf(file, host),
+      ...(index === file.resting && { maintenance: true }),
     }));
   const addresses = present.map(({ address }) => address);
   const yaml = {
     cluster: 'lab',
     starrocks: {
-      version: stage.releases[draft.release],
-      ...(hasPassword(day) && { password: true }),
+      version: stage.releases[file.release],
+      ...(hasPassword(file) && { password: true }),
       ...(has('deploy user') && { user: 'deployer' }),
     },
-    master_host: present.find(({ index }) => index === draft.master)?.address,
-    default_replication_num: replicasOf(day, draft),
-    allow_outage: day.allow_outage,
+    master_host: present.find(({ index }) => index === file.master)?.address,
+    default_replication_num: replicasOf(file),
+    allow_outage: file.allow_outage,
     hosts: entries,
-    defaults: defaultsOf(day, draft, stage),
+    defaults: defaultsOf(file, stage),
+    ...(has('variables') && { variables: { query_timeout: QUERY_TIMEOUT } }),
     ...(has('proxy') && { clients: { hosts: addresses.slice(0, 2) } }),
     ...(has('monitoring') && { monitoring: { host: addresses[0] } }),
     ...(has('object storage') && {
@@ -87,7 +100,7 @@ export function ordinaryClusterYaml(
 
 const LIMIT_SECONDS = patience(90_000) / 1000;
 
-function defaultsOf({ features }: OrdinaryDay, { edit_log_port, query_port }: Draft, { machines }: Stage): Yaml {
+function defaultsOf({ features, edit_log_port, query_port }: ClusterFile, { machines }: Stage): Yaml {
   const bastion = machines.at(-1);
   const hasTls = features.includes('TLS');
   return {
@@ -96,6 +109,8 @@ function defaultsOf({ features }: OrdinaryDay, { edit_log_port, query_port }: Dr
       ...(features.includes('sudo') && { user: users.sudo, sudo: true }),
       ...(features.includes('bastion') && { bastion: { host: bastion?.address, ...bastion?.entry.ssh } }),
     },
+    ...(features.includes('run_as') && { run_as: '1000:1000' }),
+    ...(features.includes('secrets') && { be_secrets: { LAKE_TOKEN: 'LAKE_TOKEN' } }),
     ports: { edit_log_port, query_port },
     be_conf: QUICK_REPAIR.be_conf,
     fe_conf: {
@@ -109,18 +124,22 @@ function defaultsOf({ features }: OrdinaryDay, { edit_log_port, query_port }: Dr
   };
 }
 
-function entryOf({ features, live }: OrdinaryDay, host: DraftHost): Yaml {
+/** Only the first BE of a machine moves its data, or gets a further disk. */
+function backendsOf({ be: count, data, disks }: DraftHost): Yaml {
+  const folders = [data === undefined ? USUAL_FOLDERS.be : `${data}/be`, ...(disks === 2 ? ['/data2/be'] : [])];
+  const first = { storage: folders.map(path => ({ path })) };
+  if (folders.join() === USUAL_FOLDERS.be) return count === 1 ? {} : { be: { count } };
+  return { be: count === 1 ? first : { count, instances: [first] } };
+}
+
+function entryOf({ features, live }: ClusterFile, host: DraftHost): Yaml {
   const mark = { [CHANGE_MARK]: 'yes' };
-  const folders = [
-    host.data === undefined ? USUAL_FOLDERS.be : `${host.data}/be`,
-    ...(host.disks === 2 ? ['/data2/be'] : []),
-  ];
-  const backend = folders.join() !== USUAL_FOLDERS.be && { be: { storage: folders.map(path => ({ path })) } };
   const kind = features.includes('object storage') ? 'cn' : 'be';
   const hasFe = host.fe !== null;
   return {
     fe: host.fe ?? 'none',
-    ...(host.be === 0 ? { [kind]: 'none' } : backend),
+    ...(host.be === 0 ? { [kind]: 'none' } : backendsOf(host)),
+    ...(host.cn !== undefined && { cn: true }),
     ...(hasFe && host.fe_conf !== undefined && (live ? { fe_conf: { qe_slow_log_ms: 3000 } } : { fe_env: mark })),
     ...(host.be > 0 &&
       host.be_conf !== undefined &&

@@ -8,6 +8,8 @@ export interface WantedDays {
   readonly day: string | null;
   /** Gets the stories, the summary, and the logs of each day that fails. */
   readonly folder: string;
+  /** Set if lives are played instead of ordinary days: the versions or commits with which each is compared. */
+  readonly livesAgainst?: readonly string[];
 }
 
 export const DAYS_VARIABLE = 'LAB_DAYS';

@@ -28,6 +28,13 @@ interface Schema {
   readonly replicas?: number;
 }
 
+interface Habits {
+  /** Sends a statement once, for a cluster whose login changes. */
+  readonly send?: typeof query;
+  /** The time between an acknowledged row and the next one. */
+  readonly pauseMs?: number;
+}
+
 type Answer = readonly Row[] | Error;
 
 /** The statement that tells version and rows of each replica of a table. */
@@ -72,14 +79,16 @@ const fullNameOf = ({ name }: ClientTable): string => `${CLIENT_DATABASE}.${name
 export class WritingClient {
   readonly #frontends: readonly Reachable[];
   readonly #login: Login;
+  readonly #habits: Required<Habits>;
   readonly #ledgers: Ledger[] = [];
   #turn = 0;
   #isOver = true;
   #writing = Promise.resolve();
 
-  private constructor(frontends: readonly Reachable[], login: Omit<Login, 'limitMs'>) {
+  private constructor(frontends: readonly Reachable[], password: string, habits: Habits) {
     this.#frontends = frontends;
-    this.#login = { ...login, limitMs: patience(4000) };
+    this.#login = { password, limitMs: patience(4000) };
+    this.#habits = { send: query, pauseMs: PAUSE_MS, ...habits };
   }
 
   /** Resolves when each table has a row. @param frontends machines that may have an FE, now or later */
@@ -87,9 +96,9 @@ export class WritingClient {
     frontends: readonly Reachable[],
     password = '',
     schema: Schema = {},
-    transport: Pick<Login, 'tls'> = {},
+    habits: Habits = {},
   ): Promise<WritingClient> {
-    const client = new WritingClient(frontends, { password, ...transport });
+    const client = new WritingClient(frontends, password, habits);
     // A tablet has at most one replica on a machine. On object storage, there are no BEs.
     const machines = new Set((await client.#insist('SHOW BACKENDS')).map(row => row['IP'])).size;
     const { tables = PLAIN_TABLES, replicas = Math.min(3, machines) || 1 } = schema;
@@ -187,10 +196,10 @@ export class WritingClient {
 
   async #keepWriting(): Promise<void> {
     while (!this.#isOver) {
-      await this.#write(
+      const answer = await this.#write(
         this.#ledgers.reduce((one, other) => (other.acknowledged.length < one.acknowledged.length ? other : one)),
       );
-      await sleep(PAUSE_MS);
+      await sleep(answer instanceof Error ? PAUSE_MS : this.#habits.pauseMs);
     }
   }
 
@@ -224,7 +233,7 @@ export class WritingClient {
   /** Stays with one FE until that fails, as a driver does. */
   #send(statement: string): Promise<Answer> {
     const { address = '', ip = address } = this.#frontends[this.#turn % this.#frontends.length] ?? {};
-    return query(ip, statement, this.#login).catch((error: Error) => {
+    return this.#habits.send(ip, statement, this.#login).catch((error: Error) => {
       this.#turn += 1;
       return new Error(`${statement}: ${error.message}`);
     });

@@ -40,6 +40,8 @@ const { values, positionals } = parseArgs({
     day: text,
     'stand-in': { type: 'boolean', default: false },
     ordinary: { type: 'boolean', default: false },
+    lives: { type: 'boolean', default: false },
+    against: { ...text, multiple: true },
     bench: { ...text, multiple: true },
     record: { type: 'boolean', default: false },
     'one-machine': { type: 'boolean', default: false },
@@ -55,8 +57,12 @@ function refuse(why: string): never {
 }
 
 const playsDays = positionals.join() === 'days';
-if (!playsDays && (values.seed ?? values.runs ?? values.day ?? (values['stand-in'] || values.ordinary)) !== false)
-  refuse('--seed, --runs, --day, --ordinary and --stand-in are only for `days`.');
+if (
+  !playsDays &&
+  (values.seed ?? values.runs ?? values.day ?? (values['stand-in'] || values.ordinary || values.lives)) !== false
+)
+  refuse('--seed, --runs, --day, --ordinary, --lives and --stand-in are only for `days`.');
+if (values.against !== undefined && !values.lives) refuse('--against is only for `days --lives`.');
 
 const report = values.report === undefined ? null : resolve(values.report);
 
@@ -114,9 +120,10 @@ async function wantedDays(): Promise<WantedDays> {
   const folder = report ?? (await mkdtemp(join(tmpdir(), 'starrocks-ha-days-')));
   await mkdir(folder, { recursive: true });
   await writeFile(join(folder, SUMMARY_FILE), 'No day was played.\n');
-  const what = values.day === undefined ? `${plural(runs, 'day')} from seed ${seed}` : 'This day';
+  const count = values.lives ? `Lives 1 to ${runs}` : plural(runs, 'day');
+  const what = values.day === undefined ? `${count} from seed ${seed}` : 'A replay';
   process.stdout.write(`${what}. Stories and logs go to ${folder}.\n`);
-  return { seed, runs, day, folder };
+  return { seed, runs, day, folder, ...(values.lives && { livesAgainst: values.against ?? [] }) };
 }
 
 function dayFrom(nameOrJson: string): string {
@@ -125,7 +132,7 @@ function dayFrom(nameOrJson: string): string {
 }
 
 const days = playsDays ? await wantedDays() : null;
-const daysFile = values.ordinary ? ORDINARY_DAYS_FILE : DAYS_FILE;
+const daysFile = values.ordinary || values.lives ? ORDINARY_DAYS_FILE : DAYS_FILE;
 const script =
   values.bench === undefined
     ? ['test:lab', '--', ...(days === null ? [...shard, ...chosenStories().map(fileOf)] : [daysFile])]
