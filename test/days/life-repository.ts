@@ -12,7 +12,7 @@ import { type Clone, outputIn } from '../e2e/command-line.ts';
 import type { Project } from '../e2e/project.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import type { Answer } from './ordinary-judge.ts';
-import { ordinaryClusterYaml, type Stage } from './ordinary-yaml.ts';
+import { LIMIT_SECONDS, ordinaryClusterYaml, type Stage } from './ordinary-yaml.ts';
 import type { Printed } from './printed-ways.ts';
 
 export interface RunAnswer extends Answer {
@@ -28,6 +28,9 @@ export interface Interruption {
 
 /** A screen has room for so many characters of a headline. */
 const HEADLINE_START = 160;
+
+/** Twice the longest wait that cluster.yaml allows. A command that is silent for longer hangs, and is killed. */
+const LONGEST_SILENCE_MS = 2 * LIMIT_SECONDS * 1000;
 
 export class LifeRepository {
   readonly stage: Stage;
@@ -92,18 +95,21 @@ export class LifeRepository {
     const running = outputIn({ ...this.#clone, keepKey: () => this.#project.keepKey() }, words);
     let said = '';
     let work: Promise<void> | undefined;
+    const watchdog = setTimeout(() => running.child?.kill('SIGKILL'), LONGEST_SILENCE_MS);
     running.stderr.on('data', (chunk: Buffer) => {
+      watchdog.refresh();
       said += chunk;
       if (interruption === undefined || work !== undefined || !said.includes(`${interruption.title}\n`)) return;
       running.child?.kill('SIGSTOP');
       work = interruption.work().finally(() => running.child?.kill('SIGCONT'));
     });
     const { exitCode, stdout, stderr, duration } = await running;
+    clearTimeout(watchdog);
     await work;
     this.note(
       `$ ${words.join(' ')}\n${stderr}\n${stdout}\nExit code ${exitCode} after ${Math.round(duration / 1000)} s`,
     );
-    if (!stdout.startsWith('{')) throw new Error(`${words[0]} has printed no report: ${stderr}`);
+    if (!stdout.startsWith('{')) return { exitCode, objections: [], nodes: [], titles: [] };
     const { problems, waiting = [], steps }: RunReport = JSON.parse(stdout);
     const objections = [...problems, ...waiting];
     return { exitCode, objections, nodes: steps.map(nodeOfStep), titles: steps.map(({ title }) => title) };

@@ -98,7 +98,7 @@ export function ordinaryClusterYaml(file: ClusterFile, stage: Stage): string {
   return stringify(yaml, { aliasDuplicateObjects: false });
 }
 
-const LIMIT_SECONDS = patience(90_000) / 1000;
+export const LIMIT_SECONDS = patience(90_000) / 1000;
 
 function defaultsOf({ features, edit_log_port, query_port }: ClusterFile, { machines }: Stage): Yaml {
   const bastion = machines.at(-1);

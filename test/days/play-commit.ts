@@ -123,7 +123,7 @@ export class PlayedCommit {
       [file, answer] = [next, await this.#deploy()];
     }
     const hints = answer.objections.map(({ code, hint }) => `${code} ${hint}`);
-    return [...new Set(hints)].join(' ') || `the last deploy ends with ${answer.exitCode}`;
+    return [...new Set(hints)].join(' ') || `the deploy ${answer.exitCode === null ? 'hangs' : 'gives no advice'}`;
   }
 
   async #carryOut(deed: Deed): Promise<void> {
