@@ -302,7 +302,10 @@ describe('a plan review', () => {
     const grown = yaml([...hosts, '{ address: 192.168.1.13, fe: none }']);
     expect(reviewChange(sides(yaml(hosts), yaml(hosts))).problems).toEqual([]);
     expect(reviewChange(sides(yaml(hosts), grown)).problems).toMatchObject([
-      { code: 'E_NO_MAJORITY', hint: 'Bring 192.168.1.11 back first, and remove `maintenance: true` there.' },
+      {
+        code: 'E_NO_MAJORITY',
+        hint: expect.stringContaining('Bring 192.168.1.11 back, remove its `maintenance: true`, and deploy.'),
+      },
     ]);
   });
 

@@ -5,6 +5,7 @@ import { groupBy } from '../base/group-by.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { compareUnmanagedContainersWithConfig } from '../diagnose/container-differences.ts';
 import { desiredStateDigest, unapprovedSteps } from '../planner/plan/approval.ts';
+import { makeLockablePlan } from '../planner/plan/lockable-plan.ts';
 import { makePlan, type Plan } from '../planner/plan/plan.ts';
 import { provePlan } from '../planner/prove/prove.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
@@ -24,7 +25,7 @@ import { omitSideEffectsOfUnreachableHosts } from './unreached-problems.ts';
  */
 export async function checkLastDeployAndPlan(options: RunOptions, world: World): Promise<Plan> {
   await checkMarkers(options, world);
-  return makePlan(options.desired.cluster, world, options.request);
+  return makeLockablePlan(options.desired.cluster, world, options.request);
 }
 
 async function checkMarkers(options: RunOptions, world: World): Promise<void> {

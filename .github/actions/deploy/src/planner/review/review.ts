@@ -6,7 +6,8 @@ import { plural } from '#compiler/diagnostics/message-text.ts';
 import { containerChangesSince, DIGESTS_FILE, parseDigestsFile } from '#compiler/emit/kept-digests.ts';
 import type { Problem } from '../../base/error.ts';
 import { availabilityImpactPerWave, type WaveAvailabilityImpact } from '../plan/impact.ts';
-import { makePlan, simulateRun } from '../plan/plan.ts';
+import { makeLockablePlan } from '../plan/lockable-plan.ts';
+import { simulateRun } from '../plan/plan.ts';
 import { planTimeline, type TimelineBar } from '../plan/timeline.ts';
 import { emptyObservedMachine, worldOfEmptyMachines } from '../world/build-world.ts';
 import { withSqlStateOfBaseCommit } from '../world/by-sql/reconcilers.ts';
@@ -15,7 +16,6 @@ import { describeContainerDefinitionChanges } from '../world/describe-changes.ts
 import { factsOfFormerMachines } from '../world/former-frontends.ts';
 import { frontendsToAsk, hasFrontend, NO_FE_TO_ASK } from '../world/frontends-to-ask.ts';
 import { findLiveSettingChanges, findMemoryChanges, memoryLimitInEnv } from '../world/live-changes.ts';
-import { whyClusterCannotBeLocked } from '../world/lock-majority.ts';
 import { type ExpectedMemberChanges, expectedMemberChanges } from '../world/member-rows.ts';
 import { asLeavingHost, nodeServicesOf, servicePlacementsOf } from '../world/placement.ts';
 import type { Step } from '../world/step.ts';
@@ -173,13 +173,11 @@ export interface Review {
 export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[] = []): Review {
   const { base, head, baseTextsByPath, headTextsByPath } = sides;
   const world = withLikelyReplicas(withSettings(simulateClusterAtBaseCommit(base, head), sides), head);
-  const plan = makePlan(head, world, FULL_DEPLOY);
+  const plan = makeLockablePlan(head, world, FULL_DEPLOY);
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
   // a problem. E_OUTAGE does not, because a person may allow the outage.
   const never = plan.postponed.filter(({ code }) => code !== 'E_OUTAGE');
-  const lockProblem =
-    plan.problems.length === 0 && plan.waves.length > 0 ? whyClusterCannotBeLocked(head, world) : null;
-  const problems = [...(lockProblem === null ? plan.problems : [lockProblem]), ...never];
+  const problems = [...plan.problems, ...never];
   const postponed = plan.postponed.filter(one => !never.includes(one));
   const impact = availabilityImpactPerWave(head, plan);
   const waves = plan.waves.map(({ title, steps }, at) => ({ title, steps, impact: impact[at] ?? null }));
