@@ -70,11 +70,11 @@ describe('a cluster of several machines', () => {
     const activations = asked.flatMap(one => one.split(' + ')).filter(one => one.startsWith('activate'));
     expect(activations.sort()).toEqual(['activate starrocks-be', 'activate starrocks-fe']);
     expect(asked.length).toBeLessThanOrEqual(2 * 6);
-    // A majority of three needs the lock of one more FE machine.
+    // The other FE machines are only locked.
     expect([0, 1, 2].map(index => exchanges.at(host(index).address))).toEqual([
       ['command', 'session', 'lock', 'release'],
       changing('activate starrocks-be'),
-      ['command'],
+      ['command', 'session', 'lock', 'release'],
     ]);
   });
 

@@ -35,16 +35,28 @@ describe('a reboot of machines', () => {
     expect(rebootedSince(before)).toEqual([false, false, false]);
   });
 
-  it('reboots the chosen machine, waits until its nodes are back, and touches no other machine', async () => {
+  it('reboots the chosen machine, waits until its nodes are back, and touches no other machine, although a connection breaks', async () => {
     const [before, containers, second] = [boots(), await cluster.containers(), cluster.host(1)];
-    const report = await reboot({ hosts: [second.address], beforeRebootCommand: `printf %s "it's $HOME" >patched` });
-    expect([report.problems, report.outcome]).toEqual([[], 'changed']);
+    const input = {
+      hosts: [second.address],
+      reason: 'a new kernel',
+      beforeRebootCommand: `printf %s "it's $HOME" >patched`,
+    };
+    let isCut = false;
+    const report = await cluster.project.run('reboot', input, ({ activity }) => {
+      if (isCut || activity?.startsWith('start ') !== true) return;
+      isCut = true;
+      cluster.host(0).sever();
+      cluster.host(0).mend();
+    });
+    expect([isCut, report.problems, report.dangers, report.outcome]).toEqual([true, [], [], 'changed']);
     expect(rebootedSince(before)).toEqual([false, true, false]);
     expect(readFileSync(join(second.folder, 'patched'), 'utf8')).toBe(`it's ${second.folder}`);
     expect(await cluster.touchedSince(containers)).toEqual(
       ['be', 'fe'].map(kind => `${second.address} starrocks-${kind}`),
     );
-    const { frontends, backends } = await cluster.run('status');
+    const { frontends, backends, findings } = await cluster.run('status');
+    expect(findings.filter(({ severity }) => severity === 'error')).toEqual([]);
     for (const rows of [frontends, backends]) expect(column(rows, 'Alive')).toEqual(['true', 'true', 'true']);
   });
 

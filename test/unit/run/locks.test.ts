@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { DeployError } from '#deploy/base/error.ts';
 import type { LockOwner } from '#deploy/planner/world/observed-machine.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import type { ProgressCallback } from '#deploy/run/converge-types.ts';
 import { type LockableMachines, lockHosts } from '#deploy/run/locks.ts';
-import { cluster, deployed, emptyMachine, emptyWorld, withMachine } from '../planner/plan/worlds.ts';
+import { cluster, deployed, emptyMachine, emptyWorld } from '../planner/plan/worlds.ts';
 import { problemOf } from '../problem-of.ts';
 
 const owner = (run: string): LockOwner => ({
@@ -20,12 +21,16 @@ class Locks {
   readonly held = new Map<string, string>();
   /** `take`, `busy` and `give` with their machines, in order. */
   readonly said: string[] = [];
+  /** The machines that cannot write their lock file. */
+  full: readonly string[] = [];
 
   /** What one run sees of the machines. */
   of(run: string): LockableMachines {
     return {
       open: async ({ address }) => ({
         lock: async () => {
+          if (this.full.includes(address))
+            throw new DeployError({ code: 'E_DISK_FULL', host: address, message: 'No space.', hint: 'Free some.' });
           const holder = this.held.get(address);
           if (holder !== undefined && holder !== run) {
             this.said.push(`busy ${address}`);
@@ -70,11 +75,11 @@ const last = (...parts: readonly number[]): string[] => parts.map(part => `10.0.
 describe('a run that changes something', () => {
   const five = cluster([{}, {}, {}, {}, {}, { fe: null }]);
 
-  it('locks a majority of the FE machines in address order, and every machine that it changes', async () => {
+  it('locks every FE machine in address order, and every machine that it changes', async () => {
     const locks = new Locks();
     const seen = await lock(locks, five, deployed(five), last(5, 6));
-    expect([...locks.held.keys()]).toEqual(last(1, 2, 3, 5, 6));
-    expect(Object.keys(seen)).toEqual(last(1, 2, 3, 5, 6));
+    expect([...locks.held.keys()]).toEqual(last(1, 2, 3, 4, 5, 6));
+    expect(Object.keys(seen)).toEqual(last(1, 2, 3, 4, 5, 6));
   });
 
   it('sorts addresses numerically, so that every run takes the locks in the same order', async () => {
@@ -85,7 +90,7 @@ describe('a run that changes something', () => {
     const locks = new Locks();
     await lock(locks, swapped, deployed(swapped), last(9, 2));
     expect([...locks.held.keys()].slice(0, 2)).toEqual(last(10, 11));
-    expect([...locks.held.keys()].slice(2).sort()).toEqual(last(2, 9));
+    expect([...locks.held.keys()].slice(2).sort()).toEqual(last(12, 2, 9));
   });
 
   it('locks every FE machine before the first bootstrap', async () => {
@@ -110,19 +115,24 @@ describe('a run that changes something', () => {
   });
 });
 
-it('a run does not lock an FE machine with a read-only disk, as long as the others have a quorum', async () => {
+describe('locking beside an FE machine that cannot take the lock', () => {
   const three = cluster([{}, {}, {}]);
-  const fixed = (world: World, host: string) =>
-    withMachine(world, host, machine => ({
-      ...machine,
-      disks: [{ path: '/opt/starrocks-ha', free_bytes: 1e12, total_bytes: 1e12, access: 'read-only' }],
-    }));
-  const locks = new Locks();
-  await lock(locks, three, fixed(deployed(three), '10.0.0.1'), []);
-  expect([...locks.held.keys()]).toEqual(last(2, 3));
-  const others = new Locks();
-  await lock(others, three, fixed(fixed(deployed(three), '10.0.0.1'), '10.0.0.2'), []);
-  expect([...others.held.keys()]).toEqual(last(1, 2));
+  const withFull = (...parts: number[]) => Object.assign(new Locks(), { full: last(...parts) });
+
+  it('does without that machine, as long as the others are a majority', async () => {
+    expect(Object.keys(await lock(withFull(1), three, deployed(three), []))).toEqual(last(2, 3));
+    expect(Object.keys(await lock(withFull(3), three, deployed(three), []))).toEqual(last(1, 2));
+  });
+
+  it('fails if they are not', async () => {
+    await expect(lock(withFull(1, 3), three, deployed(three), [])).rejects.toThrow('No space');
+    await expect(lock(withFull(3), three, silent(deployed(three), '10.0.0.1'), [])).rejects.toThrow('No space');
+  });
+
+  it('fails if the run changes that machine, or may bootstrap a cluster', async () => {
+    await expect(lock(withFull(3), three, deployed(three), last(3))).rejects.toThrow('No space');
+    await expect(lock(withFull(3), three, emptyWorld(three), last(1))).rejects.toThrow('No space');
+  });
 });
 
 describe('when another run holds the lock of a machine', () => {
@@ -139,7 +149,15 @@ describe('when another run holds the lock of a machine', () => {
           '10.0.0.4 is locked by https://github.com/o/r/actions/runs/7 (ada, commit 0123456789ab, since 2026-01-02T03:04:05.000Z). This run waited 0 s for the lock.',
       },
     });
-    expect(locks.said).toEqual(['take 10.0.0.1', 'take 10.0.0.2', 'busy 10.0.0.4', 'give 10.0.0.1', 'give 10.0.0.2']);
+    expect(locks.said).toEqual([
+      'take 10.0.0.1',
+      'take 10.0.0.2',
+      'take 10.0.0.3',
+      'busy 10.0.0.4',
+      'give 10.0.0.1',
+      'give 10.0.0.2',
+      'give 10.0.0.3',
+    ]);
   });
 
   it('the run tries to lock none of the machines that come later in the order', async () => {
@@ -162,6 +180,7 @@ describe('when another run holds the lock of a machine', () => {
     expect([...locks.held]).toEqual([
       ['10.0.0.1', 'mine'],
       ['10.0.0.2', 'mine'],
+      ['10.0.0.3', 'mine'],
     ]);
   });
 

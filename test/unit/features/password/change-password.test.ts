@@ -101,7 +101,7 @@ describe("changing root's password", () => {
       [LEADER, 'applied'],
     ]);
     expect(report.todo).toMatch(/^Now put it into STARROCKS_PASSWORD, .+E_PASSWORD_WRONG\./);
-    expect([statements('SET PASSWORD'), locked]).toEqual([[LEADER], ['10.0.0.1', '10.0.0.2']]);
+    expect([statements('SET PASSWORD'), locked]).toEqual([[LEADER], ['10.0.0.1', '10.0.0.2', '10.0.0.3']]);
   });
 
   it('writes a run record, and neither record nor report holds a password or its hash', async () => {

@@ -7,6 +7,8 @@ import { withChangeGuard } from '#deploy/remote/ssh/change-guard.ts';
 import type { StreamingConnection } from '#deploy/remote/ssh/connection.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import { logInOverStream } from '#deploy/remote/starrocks/client.ts';
+import { lockHosts } from '#deploy/run/locks.ts';
+import { deployed, cluster as sketchedCluster } from '../../planner/plan/worlds.ts';
 import { problemOf } from '../../problem-of.ts';
 import { runOptions } from '../../run/run-options.ts';
 import { fakeFe } from '../starrocks/fake-fe.ts';
@@ -29,8 +31,8 @@ beforeEach(async () => {
     counters: newSshCounters(),
     signal: new AbortController().signal,
   });
-  for (const [address, { host }] of machines) await (await sessions.open({ ...host, address })).lock();
-  sessions.holdCluster({ feAddresses: [A, B, C], needed: 2 });
+  const hosts = [...machines].map(([address, { host }]) => ({ ...host, address }));
+  await lockHosts(runOptions({ ...cluster, hosts }), sessions, deployed(sketchedCluster([{}, {}, {}])), [A]);
 });
 
 afterEach(async () => {
@@ -51,8 +53,8 @@ async function endShell(address: string): Promise<void> {
 const upload = (host: string): Promise<void> => sessions.run({ kind: 'stage', host, digest: HOST_DIGEST }, 'more');
 
 it('a run goes on while it holds the locks of a majority of the FE machines', async () => {
-  await endShell(A);
-  await expect(upload(C)).resolves.toBeUndefined();
+  await endShell(B);
+  await expect(upload(A)).resolves.toBeUndefined();
 });
 
 it('a run without that majority changes no machine, not even one that it still holds', async () => {

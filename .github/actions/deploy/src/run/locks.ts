@@ -5,7 +5,7 @@ import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unk
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { DeployError, type Problem } from '../base/error.ts';
 import type { Plan } from '../planner/plan/plan.ts';
-import { whyClusterCannotBeLocked } from '../planner/world/lock-majority.ts';
+import { feHostsOfLock, whyClusterCannotBeLocked } from '../planner/world/lock-majority.ts';
 import { majority } from '../planner/world/member-rows.ts';
 import type { LockOwner, ObservedMachine } from '../planner/world/observed-machine.ts';
 import type { World } from '../planner/world/world.ts';
@@ -52,11 +52,10 @@ export async function lockAndObserve(
 }
 
 /**
- * Locks a majority of the FE hosts, so that two runs can never both go on, and then every host in `touched`. Takes
- * either all these locks or none. If no FE lists the cluster's members, there may be no cluster yet, so it locks every
- * FE host that was reached.
+ * Locks every FE host that answers, and every host in `touched`. The run may go on while it holds a majority of the FE
+ * hosts, so two runs can never both go on, and one broken connection does not end a run.
  *
- * FE hosts are locked one by one in address order, so that one of two competing runs gets them all. The other hosts are
+ * A majority is locked one by one in address order, so that one of two competing runs gets it. The other hosts are
  * locked in parallel, to save round trips. That cannot deadlock, because a run that finds a host locked releases all
  * its locks. Even two runs with different lists of FE hosts exclude each other on the hosts that both change.
  * @returns the state of the locked machines, observed under the lock
@@ -68,25 +67,21 @@ export async function lockHosts(
   world: World,
   touched: readonly string[],
 ): Promise<World['hosts']> {
-  // A recovery does without the machines that are gone, and locks all others.
-  const hosts = cluster.hosts.filter(
-    ({ address }) => request?.recovery?.lost.has(address) !== true || world.hosts[address]?.known === true,
-  );
-  const { majorityFeHosts, otherHosts } = hostsToLock({ ...cluster, hosts }, world, touched);
+  const problem = whyClusterCannotBeLocked(cluster, world, request);
+  if (problem !== null) throw new DeployError(problem);
+  const frontends = feHostsOfLock(cluster, world, request);
+  const lock = { feAddresses: frontends.map(({ address }) => address), needed: majority(frontends.length) };
+  const isGone = (address: string) => request?.recovery?.lost.has(address) === true && !world.hosts[address]?.known;
+  const wanted = hostsToLock(cluster, world, touched).filter(({ host }) => !isGone(host.address));
   const limitSeconds = cluster.timeouts.lock;
   const end = performance.now() + limitSeconds * 1000;
   for (;;) {
-    const seen: Record<string, KnownOrUnknown<ObservedMachine>> = {};
-    let busy: LockedByOtherRun | null = null;
-    for (const host of majorityFeHosts) busy ??= await lockOne(machines, host, seen);
-    busy ??=
-      (await Promise.all(otherHosts.map(host => lockOne(machines, host, seen)))).find(one => one !== null) ?? null;
+    const { seen, busy } = await tryLocks(machines, wanted, lock);
     if (busy === null) {
-      const feAddresses = hosts.flatMap(({ address, fe }) => (fe === null ? [] : address));
-      machines.holdCluster({ feAddresses, needed: majority(feAddresses.length) });
+      machines.holdCluster(lock);
       return seen;
     }
-    await Promise.all([...majorityFeHosts, ...otherHosts].map(host => machines.release(host.address)));
+    await Promise.all(wanted.map(({ host }) => machines.release(host.address)));
     const by = busy.owner === null ? 'another run' : `${busy.owner.run} (${busy.owner.actor})`;
     onProgress({ host: busy.host.address, service: null, activity: `waiting for the lock of ${by}` });
     if (performance.now() >= end || signal.aborted) throw lockedError(busy, limitSeconds);
@@ -102,46 +97,50 @@ interface LockedByOtherRun {
 
 const byAddress = (a: CompiledHost, b: CompiledHost): number => compareAddresses(a.address, b.address);
 
-function hostsToLock(
-  cluster: ClusterJson,
-  world: World,
-  touched: readonly string[],
-): { majorityFeHosts: CompiledHost[]; otherHosts: CompiledHost[] } {
-  const problem = whyClusterCannotBeLocked(cluster, world);
-  if (problem !== null) throw new DeployError(problem);
-  const frontends = cluster.hosts.filter(host => host.fe !== null).sort(byAddress);
-  const reached = frontends.filter(host => world.hosts[host.address]?.known === true);
-  const needed = majority(frontends.length);
-  // Prefer FE hosts that can write the lock file. Another run may pick others, but any two majorities share a machine.
-  const lockable = reached.filter(host => takesLock(host, world));
-  const enough = lockable.length >= needed ? lockable : reached;
-  const arbiters = world.cluster.known ? enough.slice(0, needed) : reached;
+interface WantedLock {
+  readonly host: CompiledHost;
+  /** False for an FE host that only counts toward the majority. Its lock may fail, as on a full or read-only disk. */
+  readonly isRequired: boolean;
+}
+
+/** Returns the FE hosts first. If no FE lists the members, there may be no cluster yet, so all of them are required. */
+function hostsToLock(cluster: ClusterJson, world: World, touched: readonly string[]): WantedLock[] {
+  const isReached = ({ address }: CompiledHost): boolean => world.hosts[address]?.known === true;
+  const frontends = cluster.hosts.filter(host => host.fe !== null && isReached(host)).sort(byAddress);
   const leaving = world.leaving_hosts.filter(
-    ({ address }) => world.hosts[address]?.known === true && !cluster.hosts.some(host => host.address === address),
+    host => isReached(host) && !cluster.hosts.some(({ address }) => address === host.address),
   );
   const rest = [...cluster.hosts, ...leaving]
-    .filter(host => touched.includes(host.address) && !arbiters.includes(host))
+    .filter(host => touched.includes(host.address) && !frontends.includes(host))
     .sort(byAddress);
-  return { majorityFeHosts: arbiters, otherHosts: rest };
+  const isRequired = ({ address }: CompiledHost): boolean => touched.includes(address) || !world.cluster.known;
+  return [...frontends, ...rest].map(host => ({ host, isRequired: isRequired(host) }));
 }
 
-/** Whether the machine can take the lock. The lock is a file, so a full or read-only disk prevents that. */
-function takesLock({ address, deploy_dir }: CompiledHost, { hosts }: World): boolean {
-  const machine = hosts[address];
-  const disk = machine?.known === true ? machine.value.disks.find(({ path }) => path === deploy_dir) : undefined;
-  return disk === undefined || (disk.access === 'writable' && disk.free_bytes > 0);
-}
-
-async function lockOne(
+/** Asks once for each lock. @throws DeployError of a machine whose lock the run cannot do without */
+async function tryLocks(
   machines: LockableMachines,
-  host: CompiledHost,
-  seen: Record<string, KnownOrUnknown<ObservedMachine>>,
-): Promise<LockedByOtherRun | null> {
-  const session = await machines.open(host);
-  const answer = await session.lock();
-  if (!answer.locked) return { host, owner: answer.owner };
-  seen[host.address] = knownValue(answer.machine);
-  return null;
+  wanted: readonly WantedLock[],
+  { feAddresses, needed }: ClusterLock,
+): Promise<{ readonly seen: World['hosts']; readonly busy: LockedByOtherRun | null }> {
+  const seen: Record<string, KnownOrUnknown<ObservedMachine>> = {};
+  let spareCount = wanted.filter(({ host }) => feAddresses.includes(host.address)).length - needed;
+  const lockOne = async ({ host, isRequired }: WantedLock): Promise<LockedByOtherRun | null> => {
+    try {
+      const answer = await (await machines.open(host)).lock();
+      if (!answer.locked) return { host, owner: answer.owner };
+      seen[host.address] = knownValue(answer.machine);
+    } catch (error) {
+      if (!(error instanceof DeployError) || isRequired || spareCount === 0) throw error;
+      spareCount -= 1;
+      await machines.release(host.address);
+    }
+    return null;
+  };
+  let busy: LockedByOtherRun | null = null;
+  for (const one of wanted.slice(0, needed)) busy ??= await lockOne(one);
+  busy ??= (await Promise.all(wanted.slice(needed).map(lockOne))).find(one => one !== null) ?? null;
+  return { seen, busy };
 }
 
 function lockedError({ host, owner }: LockedByOtherRun, limitSeconds: number): DeployError {

@@ -199,19 +199,36 @@ export class BackupConnections {
       await this.underLock(() => this.withLoadsPaused([], async () => undefined, report));
   }
 
-  /** Returns the record of restores that each FE machine has. Under the lock, only the locked majority is asked. */
-  readRestores(): Promise<string[]> {
-    const { lockedHosts: locked, connections } = this.machines;
-    const asked = this.#options.desired.cluster.hosts.filter(({ address, fe }) =>
-      locked.size > 0 ? locked.has(address) : fe !== null && this.hosts[address]?.known === true,
+  /** Returns the record of restores that each FE machine has. Under the lock, only the locked machines are asked. */
+  async readRestores(): Promise<string[]> {
+    const { lockedHosts, connections } = this.machines;
+    if (lockedHosts.size > 0)
+      return (await this.#onLockedHosts(host => readRestoreRecords(connections, [host]))).flat();
+    const asked = this.#options.desired.cluster.hosts.filter(
+      ({ address, fe }) => fe !== null && this.hosts[address]?.known === true,
     );
     return readRestoreRecords(connections, asked);
   }
 
-  /** Writes the record of restores to the machines that `underLock` has locked: a majority of those with an FE. */
+  /** Writes the record of restores to the machines that `underLock` has locked: at least a majority of the FE machines. */
   async writeRestores(text: string): Promise<void> {
-    for (const host of this.#options.desired.cluster.hosts)
-      if (this.machines.lockedHosts.has(host.address)) await (await this.machines.open(host)).writeRestores(text);
+    await this.#onLockedHosts(async host => (await this.machines.open(host)).writeRestores(text));
+  }
+
+  /** Gives up a machine whose connection has broken, as long as the run still holds a majority of the locks. */
+  async #onLockedHosts<T>(work: (host: CompiledHost) => Promise<T>): Promise<T[]> {
+    const { machines } = this;
+    const results: T[] = [];
+    for (const host of this.#options.desired.cluster.hosts.filter(({ address }) => machines.lockedHosts.has(address))) {
+      try {
+        results.push(await work(host));
+      } catch (error) {
+        if (!(error instanceof DeployError) || error.problem.code !== 'E_CONNECTION_LOST') throw error;
+        await machines.release(host.address);
+        if ((await machines.lostLocksError()) !== null) throw error;
+      }
+    }
+    return results;
   }
 
   writePrometheusRules(hosts: readonly CompiledHost[], text: string): Promise<void> {

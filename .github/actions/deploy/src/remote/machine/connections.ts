@@ -4,7 +4,7 @@ import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.
 import { type KnownOrUnknown, knownValue, unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { Semaphore, withDeadline } from '../../base/async-limits.ts';
-import { DeployError } from '../../base/error.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { sshForwardingDisabledError } from '../../planner/conditions/network.ts';
 import type { ObservedMachine, UnobservedCause } from '../../planner/world/observed-machine.ts';
 import { IN_MAINTENANCE, type World } from '../../planner/world/world.ts';
@@ -33,13 +33,14 @@ interface Options {
 const OUTPUT_BYTES = 16 * 2 ** 20;
 
 /**
- * The SSH connections of one run to its machines. A lost connection is not reopened until `disconnect` is called,
- * because the run's lock on that machine ended with the connection.
+ * The SSH connections of one run to its machines. A lost connection is reopened only by `replaceIfLost`, or after
+ * `disconnect`, because the run's lock on that machine ended with the connection.
  */
 export class MachineConnections {
   readonly #options: Options;
   readonly #pool: ConnectionPool;
   readonly #lastObservedByAddress = new Map<string, ObservedMachine>();
+  readonly #retriedConnections = new WeakSet<StreamingConnection>();
   /** Machines whose SSH servers do not forward ports. */
   readonly #hostsWithoutForwarding = new Set<string>();
   /** Why machines could not be reached or asked, by address. */
@@ -195,6 +196,15 @@ export class MachineConnections {
     // A connection signals its end one turn after its commands fail.
     await nextTurn();
     return all.every(hasEnded);
+  }
+
+  /** Tries one new login for each lost connection. More would delay every observation while a machine is down. */
+  async replaceIfLost({ address, ssh }: CompiledHost): Promise<void> {
+    const last = this.#pool.get(address);
+    if (last?.closedSignal.aborted !== true || this.#retriedConnections.has(last)) return;
+    this.#retriedConnections.add(last);
+    const connection = await nullOnDeployError(this.#pool.connect({ ...ssh, address }));
+    if (connection !== null) this.errorsByAddress.delete(address);
   }
 
   /** Ends a connection, so that the next observation opens a new one. */

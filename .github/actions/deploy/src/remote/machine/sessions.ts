@@ -88,6 +88,15 @@ export class MachineSessions {
     if (error !== null) throw error;
   }
 
+  /**
+   * Replaces broken connections while the run holds the cluster. Their locks stay lost, but the run still needs their
+   * FEs, for example to take a BE off the blacklist.
+   */
+  async reconnect(): Promise<void> {
+    if (this.#clusterLock === null || (await this.lostLocksError()) !== null) return;
+    await Promise.all([...this.#openSessions.values()].map(({ host }) => this.#connections.replaceIfLost(host)));
+  }
+
   /** Opens a session on a machine that was reached, or returns the one that is open. */
   async open(host: CompiledHost): Promise<MachineSession> {
     const there = this.#openSessions.get(host.address);
@@ -121,7 +130,9 @@ export class MachineSessions {
     try {
       return knownValue(await there.session.observe());
     } catch (error) {
-      return this.#connections.failed(address, error);
+      // If only the shell has ended, the machine can still be read without its lock.
+      const hasEnded = error instanceof DeployError && error.problem.code === 'E_CONNECTION_LOST';
+      return hasEnded ? this.#connections.observe(there.host) : this.#connections.failed(address, error);
     }
   }
 
@@ -179,7 +190,9 @@ export class MachineSessions {
     }
     this.#connections.errorsByAddress.delete(address);
     const { locked } = await (await this.open(host)).lock();
-    if (!locked) throw lockTaken(address);
+    if (locked) return;
+    await this.release(address);
+    throw lockTaken(address);
   }
 
   /** Returns the last log lines of a container; '' if there are none. */
