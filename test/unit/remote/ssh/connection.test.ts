@@ -568,6 +568,17 @@ describeWithSshd('a connection to a real sshd', () => {
       way.stop();
     });
 
+    it('ends an open command when the machine behind the bastion hangs up', async () => {
+      const gate = await sshds.start('steady');
+      const way = await proxyTo(there.port);
+      const connection = await connected({ port: way.port, bastion: bastion(gate.port, { host_key: gate.hostKey }) });
+      const { stream } = await connection.open('cat');
+      stream.resume();
+      way.cut();
+      await expect.poll(() => stream.readableEnded).toBe(true);
+      way.stop();
+    });
+
     it('names the machine and the bastion if the bastion fails, and does not cache the failure', async () => {
       const bastions = new Map();
       const gate = await sshds.start('locked', 'AllowTcpForwarding no');

@@ -260,6 +260,8 @@ async function handshake(client: Client, stream: Duplex, login: LoginContext): P
     client.once('ready', () => {
       const right = negotiator.offered.at(-1);
       if (right !== undefined) keyring.accept(right);
+      // A bastion's channel stays half open when the machine hangs up, and ssh2 ends its commands only on 'close'.
+      stream.once('end', () => stream.destroy());
       resolve();
     });
     client.on('banner', text => {
