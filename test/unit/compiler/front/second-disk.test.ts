@@ -30,6 +30,18 @@ describe('the default storage folder of a BE', () => {
     ]);
   });
 
+  it('stays when the second disk is removed: the review names the restart, and warns of tablets on that disk', () => {
+    const { waves, problems, dangers } = reviewChange(sides(storing(DEFAULT, '/data2/be'), yaml(three)));
+    const restarts = waves.flatMap(wave => wave.steps).filter(({ action }) => action === 'restart');
+    expect([problems, restarts.map(({ host }) => host)]).toEqual([[], ['192.168.1.12']]);
+    expect(dangers).toContainEqual(expect.stringContaining('/data2/be on 192.168.1.12'));
+  });
+
+  it('cannot be removed in front of a second disk', () => {
+    const { problems } = reviewChange(sides(storing(DEFAULT, '/data2/be'), storing('/data2/be')));
+    expect(problems).toMatchObject([{ code: 'E_DATA_MOVED' }]);
+  });
+
   it('must stay first in the storage list once it has data', () => {
     const { problems } = reviewChange(sides(yaml(three), storing('/data2/be', DEFAULT)));
     expect(problems).toMatchObject([{ code: 'E_DATA_MOVED', hint: expect.stringContaining(`${DEFAULT} comes first`) }]);

@@ -29,6 +29,7 @@ import {
 } from './config-changes.ts';
 import { describeRemovedHosts, planHeadline, rolloutDangers } from './headline.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
+import { removedDisksWarning, withRemovedDisksEmpty } from './removed-disks.ts';
 
 /** The healthy cluster that `base` declares, with the founding FE as leader. */
 function healthyWorldOf(base: ClusterJson): World {
@@ -172,7 +173,8 @@ export interface Review {
  */
 export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[] = []): Review {
   const { base, head, baseTextsByPath, headTextsByPath } = sides;
-  const world = withLikelyReplicas(withSettings(simulateClusterAtBaseCommit(base, head), sides), head);
+  const atBase = withRemovedDisksEmpty(simulateClusterAtBaseCommit(base, head), head);
+  const world = withLikelyReplicas(withSettings(atBase, sides), head);
   const plan = makeLockablePlan(head, world, FULL_DEPLOY);
   // The review assumes a healthy cluster, so a change that is postponed here would be postponed forever, and counts as
   // a problem. E_OUTAGE does not, because a person may allow the outage.
@@ -212,6 +214,7 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
       ...booleanSpellingWarnings(sides),
       ...settings.flatMap(setting => setting.dangerWarning ?? []),
       ...raisedDefaultWarning(base, head),
+      ...(problems.length === 0 ? removedDisksWarning(world, head) : []),
       ...dangers(waves, hosts),
       ...rolloutDangers(head, world, plan.waves),
     ],

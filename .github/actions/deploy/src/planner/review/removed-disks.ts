@@ -1,0 +1,35 @@
+/**
+ * A deploy removes a storage folder only if it holds no tablet, and only the machine knows that. So the review shows
+ * the restart that a deploy may carry out, and warns of the refusal.
+ */
+
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { mapKnown } from '#compiler/contract/known-or-unknown.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { undeclaredStorageFolders } from '../world/placement.ts';
+import { findReachedMachine, type World } from '../world/world.ts';
+
+function removedFoldersOf({ address, be }: CompiledHost, world: World): string[] {
+  const containers = findReachedMachine(world.hosts, address)?.containers ?? [];
+  return be.flatMap(service =>
+    containers.flatMap(one => (one.service === service.name ? undeclaredStorageFolders(service, one) : [])),
+  );
+}
+
+export function withRemovedDisksEmpty(world: World, head: ClusterJson): World {
+  const hosts = head.hosts.flatMap(host => {
+    const [answer, undeclared_empty_folders] = [world.hosts[host.address], removedFoldersOf(host, world)];
+    if (answer === undefined || undeclared_empty_folders.length === 0) return [];
+    return [[host.address, mapKnown(answer, machine => ({ ...machine, undeclared_empty_folders }))] as const];
+  });
+  return { ...world, hosts: { ...world.hosts, ...Object.fromEntries(hosts) } };
+}
+
+export function removedDisksWarning(world: World, head: ClusterJson): string[] {
+  const places = head.hosts.flatMap(host => removedFoldersOf(host, world).map(path => `${path} on ${host.address}`));
+  return places.length === 0
+    ? []
+    : [
+        `The deploy refuses to remove a disk that holds tablets. Only the machine can tell: ${abbreviateList(places, 2)}.`,
+      ];
+}
