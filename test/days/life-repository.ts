@@ -82,7 +82,9 @@ export class LifeRepository {
     const [baseTextsByPath, headTextsByPath] = [this.#deployed.texts, await this.#compiledFiles()];
     const [base, head] = [clusterJsonFromFiles(baseTextsByPath, 'base'), clusterJsonFromFiles(headTextsByPath, 'head')];
     const { headline, waves, problems, postponed } = reviewChange({ base, head, baseTextsByPath, headTextsByPath });
-    expect(stdout.replace(/\s+/g, '')).toContain(headline.replace(/\s+/g, '').slice(0, HEADLINE_START));
+    // The headline of a refusal may be about an earlier commit instead.
+    const shown = problems[0]?.code ?? headline.replace(/\s+/g, '').slice(0, HEADLINE_START);
+    expect(stdout.replace(/\s+/g, '')).toContain(shown);
     const objections = [...new Set(stdout.match(/\bE_[A-Z_]+/g))].flatMap((code): Answer['objections'] => {
       const placed = [...problems, ...postponed].filter(one => one.code === code);
       return placed.length > 0 ? placed : [{ code, host: null }];

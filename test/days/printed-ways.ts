@@ -66,7 +66,7 @@ function waysInWords({ hint }: Printed): WayOut[] {
 }
 
 const STATEMENT = /^(ALTER|SET|DROP) /;
-const SHELL_COMMAND = /^(sudo|docker|mv|cd|mkdir|rm|find|for) /;
+const SHELL_COMMAND = /^(sudo|docker|mv|cd|mkdir|rm) /;
 
 /** Returns null if the person cannot do it. Manual work counts only if its statements or commands are printed. */
 function deedsFor(remedy: Remedy, problem: Printed, situation: Situation): Deed[] | null {
