@@ -157,7 +157,7 @@ export class ClusterMachines implements FleetOperations {
   }
 
   async observe(last: World, { machines: wanted, probedHosts: of, replicas }: ObservationScope): Promise<World> {
-    await this.#sessions.reconnect();
+    await this.#sessions.reconnect([...this.#hosts.values()]);
     // The replicas come first: a node may die while a large catalog is read.
     const before = await this.withReplicas(last, replicas);
     const chosen = wanted === 'all' ? this.connections.addresses : wanted;

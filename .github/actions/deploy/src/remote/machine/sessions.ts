@@ -90,11 +90,11 @@ export class MachineSessions {
 
   /**
    * Replaces broken connections while the run holds the cluster. Their locks stay lost, but the run still needs their
-   * FEs, for example to take a BE off the blacklist.
+   * nodes: it probes each through its own machine, and asks each FE to take a BE off the blacklist.
    */
-  async reconnect(): Promise<void> {
+  async reconnect(hosts: readonly CompiledHost[]): Promise<void> {
     if (this.#clusterLock === null || (await this.lostLocksError()) !== null) return;
-    await Promise.all([...this.#openSessions.values()].map(({ host }) => this.#connections.replaceIfLost(host)));
+    await Promise.all(hosts.map(host => this.#connections.replaceIfLost(host)));
   }
 
   /** Opens a session on a machine that was reached, or returns the one that is open. */
