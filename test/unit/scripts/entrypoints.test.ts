@@ -226,6 +226,7 @@ ${last}
     describe('the id of a BE', () => {
       const [own, kept] = ['be/storage/starrocks-ha.owner', 'run/state/be/starrocks-ha.owner'];
       const ranBefore = (files: Readonly<Record<string, string>>): void => {
+        mkdirSync(c.path('be/storage/data'));
         c.write('be/storage/cluster_id', '7-3.3.18');
         for (const [path, text] of Object.entries(files)) c.write(path, `${text}\n`);
       };
@@ -244,10 +245,32 @@ ${last}
         expect([c.starts, c.read(own)]).toEqual([[], 'theirs\n']);
       });
 
+      function addDiskOfRemovedBackend(): void {
+        ranBefore({ ...member(), [kept]: 'mine', [own]: 'mine', 'be/storage-1/cluster_id': '7-3.3.18' });
+        for (const folder of ['be/storage-1', 'run/state/be-1']) c.write(`${folder}/starrocks-ha.owner`, 'gone\n');
+        mkdirSync(c.path('be/storage-1/data/0'), { recursive: true });
+        c.beEnv({ BE_STORAGE_PATHS: '/opt/starrocks/be/storage:/opt/starrocks/be/storage-1' });
+      }
+
+      it('replaces that of a removed BE on its emptied disk', async () => {
+        addDiskOfRemovedBackend();
+        c.start('be-entrypoint.sh');
+        await started();
+        await expect.poll(() => c.read('be/storage-1/starrocks-ha.owner'), { timeout: 5000 }).toBe('mine\n');
+      });
+
+      it('keeps the BE from starting with the tablets of a removed BE', async () => {
+        addDiskOfRemovedBackend();
+        mkdirSync(c.path('be/storage-1/data/0/10001'));
+        const { log } = c.start('be-entrypoint.sh');
+        await expect.poll(log, { timeout: 5000 }).toMatch(/NOT STARTED: .*storage-1 holds the data of another BE/);
+      });
+
       it.each([
         ['has none yet', () => member(), /^[\da-f-]{36}\n$/],
         ['has its own', () => ({ ...member(), [kept]: 'mine', [own]: 'mine' }), /^mine\n$/],
-        ['has lost state/', () => ({ [own]: 'mine' }), /^mine\n$/],
+        ['has no id in state/', () => ({ ...member(), [own]: 'mine' }), /^mine\n$/],
+        ['has lost state/', () => ({ [own]: 'mine', 'be/storage/data/0/10001/a.dat': '' }), /^mine\n$/],
         ['has left the cluster, and comes back empty', () => ({ [kept]: 'old' }), /^[\da-f-]{36}\n$/],
       ])('is in its folder and in state/ after the start of a BE that %s', async (_, files, id) => {
         ranBefore(files());

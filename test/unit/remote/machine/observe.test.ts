@@ -3,7 +3,10 @@ import { createServer, type Server } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { DeployError, type Problem } from '#deploy/base/error.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { findMisplacedData } from '#deploy/planner/world/misplaced-data.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { UPGRADE_SETTING_NAMES } from '#deploy/planner/world/upgrade-overrides.ts';
 import {
@@ -13,6 +16,7 @@ import {
   readMachineStateCommand,
 } from '#deploy/remote/machine/observation.ts';
 import type { AuditRecord } from '#deploy/report/run-report.ts';
+import { deployed } from '../../planner/plan/worlds.ts';
 import { cluster, describeOnMachines, FE_DIGEST, HOST_DIGEST, Machine, sha256, shells } from './machine.ts';
 
 const machines: Machine[] = [];
@@ -278,6 +282,37 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     expect(misplaced_folders).toEqual([{ service: 'starrocks-be', path: join(m.deploy, 'data/be/second') }]);
     expect(be['starrocks-be']?.is_unclaimed).toBeUndefined();
     expect(be['starrocks-be']?.owner_id).toBe('a');
+  });
+
+  it.each([
+    ['is free if its BE has left it empty', {}, 0],
+    ['is misplaced if it holds a tablet', { 'data/be/second/data/0/10001/a.dat': '' }, 1],
+    ['is misplaced while its BE is a member', { 'state/be-1/member': '7\n' }, 1],
+    ['is misplaced where this BE had data', { 'state/be/member': '7\n/opt/starrocks/be/storage-1\n' }, 1],
+  ])('the folder of another BE %s', async (_, files: Readonly<Record<string, string>>, count) => {
+    const m = machine(shell);
+    write(m, 'state/be/member', '7\n/opt/starrocks/be/storage\n');
+    for (const folder of ['state/be', 'data/be/storage']) write(m, `${folder}/starrocks-ha.owner`, 'a\n');
+    for (const folder of ['state/be-1', 'data/be/second']) write(m, `${folder}/starrocks-ha.owner`, 'b\n');
+    for (const folder of ['storage', 'second']) write(m, `data/be/${folder}/cluster_id`, '7-3.3.18');
+    mkdirSync(join(m.deploy, 'data/be/second/data/0'), { recursive: true });
+    for (const [path, text] of Object.entries(files)) write(m, path, text);
+    expect((await look(m)).misplaced_folders ?? []).toHaveLength(count);
+  });
+
+  it('accepts the data under a restored system disk after the command of the hint', async () => {
+    const m = machine(shell);
+    m.fakeCommand('sudo', 'exec "$@"');
+    write(m, 'state/be/member', '7\n/opt/starrocks/be/storage\n');
+    write(m, 'state/be/starrocks-ha.owner', 'before-the-rejoin\n');
+    write(m, 'data/be/storage/starrocks-ha.owner', 'a\n');
+    write(m, 'data/be/storage/cluster_id', '7-3.3.18');
+    const desired = { ...cluster, hosts: [m.host] };
+    const world = { ...deployed(desired), hosts: { [m.host.address]: knownValue(await look(m)) } };
+    const [hint = ''] = readOnlyView(desired, world).backends.map(node => findMisplacedData(node)?.advice.hint);
+    expect(hint).toContain('system disk');
+    await m.exec(hint.split('`')[1] ?? '');
+    expect((await look(m)).misplaced_folders).toBeUndefined();
   });
 
   it('finds the data of an empty folder on another disk, unless it is that of another BE', async () => {

@@ -142,10 +142,21 @@ owner_of() { head -n 1 "$1/$OWNER" 2>/dev/null || true; }
 
 recorded_owner() { [[ ! -e $1/member ]] || owner_of "$1"; } # recorded_owner STATE
 
+# is_left_behind FOLDER: succeeds for the emptied folder of a BE that has left, which any BE may take. It holds no
+# `data/<shard>/<tablet>`, no member has its id, and it is not in the place of a folder that carried data of this BE.
+is_left_behind() {
+  local state
+  [[ -z $(find "$1/data" -mindepth 2 -maxdepth 2 -print -quit 2>&1) ]] || return 1
+  for state in "$RUN"/state/be*; do [[ $(recorded_owner "$state") != "$(owner_of "$1")" ]] || return 1; done
+  ! grep -qsxF "$1" "$STATE/member" "$COPY/member"
+}
+
+current_owner() { is_left_behind "$1" || owner_of "$1"; } # current_owner FOLDER
+
 # Prints the id of this BE: the recorded one, or else the first one in its folders; nothing if it has none yet.
 own_id() {
   local path
-  { recorded_owner "$STATE" && while read -r path; do owner_of "$path"; done < <(paths); } | sed -n '/./ { p; q; }' || true
+  { recorded_owner "$STATE" && while read -r path; do current_owner "$path"; done < <(paths); } | sed -n '/./ { p; q; }' || true
 }
 
 # Prints the first storage folder that belongs to another BE.
@@ -155,7 +166,7 @@ misplaced_folder() {
   [[ -n $own ]] || return 0
   for state in "$RUN"/state/be*; do [[ $state == "$STATE" ]] || others+=" $(recorded_owner "$state")"; done
   while read -r path; do
-    id=$(owner_of "$path")
+    id=$(current_owner "$path")
     if [[ -n $id && ($id != "$own" || "$others " == *" $id "*) ]]; then echo "$path" && return; fi
   done < <(paths)
 }

@@ -122,6 +122,8 @@ export interface MisplacedFolder {
   readonly path: string;
   /** The folder is empty, and its data is in this one. Absent if it holds the data of another node. */
   readonly found_in?: string;
+  /** The BE's folders agree on an id that no other BE has, so the id in state/ may be the outdated one. */
+  readonly differs_only_from_state?: true;
 }
 
 export interface LostFolder {

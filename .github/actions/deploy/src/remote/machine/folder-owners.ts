@@ -46,5 +46,8 @@ function foldersOfOthers({ service, recordedId, folders }: Backend, all: readonl
   const marked = folders.filter(({ id }) => id !== NO_ID);
   const own = recordedId ?? marked[0]?.id;
   const isOfNeighbour = (id: string): boolean => all.some(one => one.service !== service && one.recordedId === id);
-  return marked.filter(({ id }) => id !== own || isOfNeighbour(id)).map(({ path }) => ({ service, path }));
+  const doAgree = marked.every(({ id }) => id === marked[0]?.id && !isOfNeighbour(id));
+  return marked
+    .filter(({ id }) => id !== own || isOfNeighbour(id))
+    .map(({ path }) => ({ service, path, ...(doAgree && { differs_only_from_state: true }) }));
 }

@@ -321,7 +321,7 @@ describe_be() {
   [ -z "$line" ] || fact_text="${fact_text}drain $line $(date +%s)$line_end"
   read_first_line "$2/blacklisted"
   [ -z "$line" ] || fact_text="${fact_text}blacklisted $line$line_end"
-  service=$1 state=$2 name=storage folders_left=$4
+  service=$1 state=$2 state_copy=$3 name=storage folders_left=$4
   shift 4
   while [ "$folders_left" -gt 0 ]; do
     declared_storage=$declared_storage$1$line_end
@@ -332,6 +332,7 @@ describe_be() {
     id=${line%%[!0-9]*}
     fact_text="${fact_text}folder ${id:--}$line_end"
     read_first_line "$data_folder/starrocks-ha.owner"
+    if is_left_behind "$data_folder" "$line" "$name" "$state" "$state_copy"; then line=''; fi
     fact_text="${fact_text}owned ${line:--} $data_folder$line_end"
     if [ -n "$id" ]; then add_stamps "$data_folder" "$state"; elif [ -e "$state/member" ]; then missing_data="${missing_data}cluster_id $data_folder$line_end"; fi
     if [ -z "$id" ] && is_unmounted "$data_folder"; then fact_text="${fact_text}unmounted $1$line_end"; fi
@@ -345,6 +346,15 @@ describe_be() {
 # unmounted disk lacks the files of a BE, so it never counts as empty.
 is_vacant() {
   [ -e "$1/cluster_id" ] && [ -d "$1/data" ] && [ -z "$(find "$1/data" -mindepth 2 -maxdepth 2 -print -quit 2>&1)" ]
+}
+
+# is_left_behind FOLDER ID NAME STATE COPY: succeeds for the emptied folder of a BE that has left, as in be-entrypoint.sh
+is_left_behind() {
+  [ -n "$2" ] || return 1
+  for member in "$dir"/state/be*/member; do
+    if read -r member_id 2>/dev/null <"${member%/*}/starrocks-ha.owner" && [ "$member_id" = "$2" ]; then return 1; fi
+  done
+  is_vacant "$1" && ! grep -qs "/$3\$" "$4/member" "$5/member"
 }
 
 # is_read_only PATH: succeeds if its file system is mounted read-only, which no permission changes
