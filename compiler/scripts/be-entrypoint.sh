@@ -79,6 +79,14 @@ check_image() {
 # Copies the compiled conf files over those of the image, and keeps its other files, which StarRocks needs.
 lay_conf() { cp -R "$RUN/conf/be/." "$ROOT/be/conf/"; }
 
+# Keeps a copy of the files with which the node starts. A node does not show all its settings, so only these copies tell
+# whether it runs with a hand edit. Half a copy would look like an edit.
+note_started_files() { # note_started_files CONF_FILE
+  mkdir -p "$STATE" && rm -f "$STATE"/started.{conf,env,new} &&
+    cp "$1" "$STATE/started.new" && mv "$STATE"/started.{new,conf} &&
+    cp "$ENV_FILE" "$STATE/started.new" && mv "$STATE"/started.{new,env}
+}
+
 remember() { # remember NAME TEXT
   local folder
   for folder in "$STATE" "$COPY"; do
@@ -323,6 +331,9 @@ main() {
   read_env
   check_env
   lay_conf
+  local kind=be
+  [[ $BE_INDEX != cn ]] || kind=cn
+  note_started_files "$RUN/conf/be/$kind.conf" || say "$STATE cannot be written: a deploy cannot tell which files this node has loaded"
   keep_functions || say "$STATE/udf cannot be written: the jars of Java functions stay in the container"
   if [[ $BE_INDEX == cn ]]; then
     say 'starting as a compute node'

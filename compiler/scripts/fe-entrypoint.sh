@@ -84,6 +84,14 @@ lay_conf() {
   fi
 }
 
+# Keeps a copy of the files with which the node starts. A node does not show all its settings, so only these copies tell
+# whether it runs with a hand edit. Half a copy would look like an edit.
+note_started_files() { # note_started_files CONF_FILE
+  mkdir -p "$STATE" && rm -f "$STATE"/started.{conf,env,new} &&
+    cp "$1" "$STATE/started.new" && mv "$STATE"/started.{new,conf} &&
+    cp "$ENV_FILE" "$STATE/started.new" && mv "$STATE"/started.{new,env}
+}
+
 # BDB looks up the name of its own address, which takes minutes if no name server answers. The script writes to the
 # container's own copy of /etc/hosts, and outside a container (STARROCKS_ROOT is set) not to the machine's.
 name_self() {
@@ -362,6 +370,7 @@ main() {
   check_env
   forget refused
   lay_conf
+  note_started_files "$RUN/conf/fe/fe.conf" || say "$STATE cannot be written: a deploy cannot tell which files this node has loaded"
   name_self
   local meta peer
   meta=$(metadata)

@@ -154,10 +154,19 @@ describe('a line that somebody adds to fe.conf', { timeout: 300_000 }, () => {
     expect([await undo(), await valuesOf('qe_slow_log_ms')]).toEqual([0, ['5000', '5000', '5000']]);
   });
 
-  it('is undone by a restart if the FE has loaded it, and SQL cannot change it', async () => {
+  it('waits for `restart` if the FE has loaded it, and SQL cannot change it', async () => {
     edit('qe_max_connection = 78');
     await restartFrontend();
-    expect(await undo()).toBe(1);
+    edit('# more connections during the incident');
+    const before = containers();
+    declare(', fe_conf: { qe_slow_log_ms: 3000 }');
+    for (const verb of ['deploy', 'status'] as const)
+      expect(await project.run(verb)).toMatchObject({ problems: [], waiting: [{ code: 'E_SETTING_DRIFT' }] });
+    expect([containers(), await valuesOf('qe_slow_log_ms')]).toEqual([before, ['3000', '3000', '3000']]);
+    edit('qe_max_connection = 79');
+    const request = { hosts: [sandbox.host(1).address], service: 'starrocks-fe', reason: 'hand edit' } as const;
+    expect((await project.run('restart', request)).problems).toEqual([]);
+    expect((await project.run('drift')).outcome).toBe('converged');
     expect(await valuesOf('qe_max_connection')).not.toContain('78');
   });
 });

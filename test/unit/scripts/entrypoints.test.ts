@@ -223,6 +223,16 @@ ${last}
       });
     });
 
+    it.each(['fe', 'be'] as const)('the %s keeps a copy of the files with which it starts', async kind => {
+      c.wholeMetadata();
+      c.write('be/storage/cluster_id', '7-3.3.18');
+      c.write(`run/state/${kind}/started.conf`, 'of the last start');
+      c.start(`${kind}-entrypoint.sh`);
+      await started();
+      expect(c.read(`run/state/${kind}/started.conf`)).toBe(c.read(`run/conf/${kind}/${kind}.conf`));
+      expect(c.read(`run/state/${kind}/started.env`)).toBe(c.read(`run/starrocks-${kind}.env`));
+    });
+
     describe('the id of a BE', () => {
       const [own, kept] = ['be/storage/starrocks-ha.owner', 'run/state/be/starrocks-ha.owner'];
       const ranBefore = (files: Readonly<Record<string, string>>): void => {

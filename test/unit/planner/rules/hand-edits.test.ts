@@ -17,33 +17,35 @@ interface Edit {
   readonly path: string;
   readonly change: (text: string) => string;
   readonly hasRestarted: boolean;
+  readonly isPutBack?: true;
   /** The values that the running node reports. */
   readonly values?: Readonly<Record<string, string>>;
 }
 
-function edited({ path, change, hasRestarted, values = {} }: Edit, to = plain, from = to): World {
-  const key = `${HOST}/${path.includes('fe') ? 'starrocks-fe' : 'starrocks-be'}`;
+function edited({ path, change, hasRestarted, isPutBack, values = {} }: Edit, to = plain, from = to): World {
+  const service = path.includes('fe') ? 'starrocks-fe' : 'starrocks-be';
+  const key = `${HOST}/${service}`;
+  const uploaded_text = `${from.desired.filesByHost.get(HOST)?.get(path)}`;
+  const text = change(uploaded_text);
   const seen = updateMachine(to.runningAs(from), HOST, machine => ({
     ...machine,
-    file_hashes: { ...machine.file_hashes, [path]: 'edited' },
-    differing_file_texts: {
-      ...machine.differing_file_texts,
-      [path]: change(`${from.desired.filesByHost.get(HOST)?.get(path)}`),
-    },
+    ...(!isPutBack && {
+      file_hashes: { ...machine.file_hashes, [path]: 'edited' },
+      differing_file_texts: { ...machine.differing_file_texts, [path]: text },
+    }),
+    edited_files: [
+      { service, path, uploaded_text, current_text: isPutBack ? null : text, loaded_text: hasRestarted ? text : null },
+    ],
   }));
-  const world = {
-    ...seen,
-    ...diffSettingsAgainstMachines(to.desired, seen),
-    edited_files_by_node: { [key]: [{ path, predates_start: hasRestarted }] },
-  };
+  const world = { ...seen, ...diffSettingsAgainstMachines(to.desired, seen) };
   const running = { [key]: knownValue(Object.entries(values).map(([name, value]) => ({ name, value, aliases: [] }))) };
   const texts = desiredAndDeployedFileReaders(to.desired, world);
   return { ...world, setting_drift_by_node: findSettingDrift(to.desired.cluster, world, texts, running) };
 }
 
 /** Returns the operations on the edited machine, and the codes of what has to wait. */
-function planned(world: World, to = plain): string[] {
-  const { waves, problems, postponed } = makePlan(to.desired.cluster, world, FULL_DEPLOY);
+function planned(world: World, to = plain, request = FULL_DEPLOY): string[] {
+  const { waves, problems, postponed } = makePlan(to.desired.cluster, world, request);
   const steps = waves.flatMap(wave => wave.steps).filter(({ host, action }) => host === HOST && action !== 'prepare');
   const operations = steps.flatMap(step => step.operations.map(({ kind }) => kind));
   return [...operations.filter(kind => kind !== 'sql'), ...[...problems, ...postponed].map(({ code }) => code)];
@@ -78,23 +80,48 @@ describe('a hand edit', () => {
   it.each([
     ['an FE', heap],
     ['a BE', { ...heap, path: 'conf/be/be.conf', change: (text: string) => `${text}JAVA_OPTS = "-Xmx1g"\n` }],
-  ])('that SQL cannot undo stops %s before its file is put back', (_, edit) => {
+  ])('that SQL cannot undo stays on %s until `restart`', (_, edit) => {
     const world = edited(edit);
-    expect(planned(world).filter(kind => kind !== 'writeBlacklist')).toEqual(['stop', 'refresh', 'restart']);
+    expect(planned(world)).toEqual(['E_SETTING_DRIFT']);
+    const service = edit === heap ? 'starrocks-fe' : 'starrocks-be';
+    const restart = { intent: 'restart', hosts: new Set([HOST]), service } as const;
+    const operations = planned(world, plain, restart).filter(kind => kind !== 'writeBlacklisted');
+    expect(operations).toEqual(['stage', 'refresh', 'restart']);
+    expect(planned(makePlan(plain.desired.cluster, world, restart).worldAfter)).toEqual([]);
     const limits = { maxFaults: 1, maxStates: 3000, safetyOnly: true };
-    expect(exploreStates(plain.desired.cluster, world, FULL_DEPLOY, limits).counterexample).toBeNull();
+    expect(exploreStates(plain.desired.cluster, world, restart, limits).counterexample).toBeNull();
   });
 
-  it('keeps its file while the restart has to wait', () => {
-    const single = new Compiled('default_replication_num: 1\n');
-    const edit = { ...heap, path: 'conf/be/be.conf', change: (text: string) => `${text}JAVA_OPTS = "-Xmx1g"\n` };
-    expect(planned(edited(edit, single), single)).toEqual(['E_OUTAGE']);
+  it('stays a difference after its file was put back', () => {
+    expect(planned(edited({ ...heap, isPutBack: true }))).toEqual(['E_SETTING_DRIFT']);
   });
 
-  it('that SQL cannot undo turns a live change of the same file into a restart', () => {
-    const changed = new Compiled('defaults: { fe_conf: { qe_slow_log_ms: 3000 } }\n');
-    const edit = { ...slowLog, change: (text: string) => text.replace('UseG1GC', 'UseZGC'), values: {} };
-    expect(planned(edited(edit, changed, plain), changed)).toEqual(['activate']);
+  it('that SQL has undone is no difference, even if the node does not answer', () => {
+    expect(planned(edited({ ...slowLog, isPutBack: true, values: {} }))).toEqual([]);
+  });
+
+  it('ends with a restart that cluster.yaml needs', () => {
+    const changed = new Compiled('defaults: { fe_conf: { qe_max_connection: 77 } }\n');
+    expect(planned(edited(heap, changed, plain), changed)).toEqual(['activate']);
+  });
+
+  it.each<[string, Edit, string[]]>([
+    ['of another file', heap, ['E_SETTING_DRIFT']],
+    [
+      'of the same file',
+      { ...slowLog, change: text => text.replace('UseG1GC', 'UseZGC'), values: {} },
+      ['E_SETTING_DRIFT'],
+    ],
+    [
+      'of the same setting',
+      { ...slowLog, change: text => `${text}qe_slow_log_ms = 1\n`, values: { qe_slow_log_ms: '1' } },
+      [],
+    ],
+    ['that cluster.yaml takes over', slowLog, []],
+  ])('%s turns no live change into a restart', (_, edit, left) => {
+    const changed = new Compiled('defaults: { fe_conf: { qe_slow_log_ms: 8000 } }\n');
+    const operations = planned(edited(edit, changed, plain), changed).filter(kind => kind !== 'refresh');
+    expect(operations).toEqual(['announce', 'settle', ...left]);
   });
 
   it('is named with its lines and the place of its copy, but without a secret', () => {

@@ -1007,6 +1007,20 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     expect(m.changes).toEqual(['stop|starrocks-be|', 'rm|starrocks-be|']);
   });
 
+  it('takes a replaced hand edit for loaded only if the node has no record of its start', async () => {
+    const m = machine(shell);
+    const s = await locked(m);
+    const refresh: OnHost = { kind: 'refresh', host: at, digest: HOST_DIGEST };
+    await s.run(stage);
+    await s.run(refresh);
+    mkdirSync(join(m.deploy, 'state/fe'));
+    for (const text of ['first', 'second']) {
+      writeFileSync(join(m.deploy, 'conf/fe/fe.conf'), text);
+      await s.run(refresh);
+    }
+    expect(m.read('state/fe/started.conf')).toBe('first');
+  });
+
   it('marks the existing data folders of a removed service as retired, and skips missing ones', async () => {
     const m = machine(shell);
     const s = await locked(m);

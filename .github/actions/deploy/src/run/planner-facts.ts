@@ -5,14 +5,13 @@ import { DeployError, type Problem } from '../base/error.ts';
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import { mayHaveLostTablets } from '../planner/plan/replica-needs.ts';
 import { type RunRequest, readOnlyView } from '../planner/world/cluster-view.ts';
-import { describeHandEdits } from '../planner/world/hand-edits.ts';
+import { describeHandEdits, hasEditedFiles } from '../planner/world/hand-edits.ts';
 import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
 import { unreachableLeavingHosts } from '../planner/world/moved-machines.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
 import { raisesDefaultReplicas } from '../planner/world/replica-counts.ts';
 import { declaredBeSettingNames, findSettingDrift } from '../planner/world/setting-drift.ts';
 import { reachedMachines, type World } from '../planner/world/world.ts';
-import { findEditedFiles } from '../remote/machine/edited-files.ts';
 import { findDowngradeBlockers, findRemovedLocationLabels } from '../remote/repository/earlier-settings.ts';
 import { findHostsAwaitingRemoval } from '../remote/repository/leaving-hosts.ts';
 import { findRemovedHosts } from '../remote/repository/removed-hosts.ts';
@@ -62,11 +61,8 @@ export async function gatherFactsForPlanner(
   );
   const mayPlan = options.mode !== 'logs' && options.mode !== 'unlock';
   const texts = desiredAndDeployedFileReaders(desired, followed);
-  const edited = {
-    ...followed,
-    ...(mayPlan && (await findEditedFiles(machines.connections, cluster, followed, texts))),
-  };
-  const world = mayPlan && machines.planNeedsReplicas(edited) ? await machines.withReplicas(edited, 'read') : edited;
+  const world =
+    mayPlan && machines.planNeedsReplicas(followed) ? await machines.withReplicas(followed, 'read') : followed;
   const unreachable = unreachableLeavingHosts(cluster.hosts, world);
   const notes = unreachable.map(
     ({ host, reason }) =>
@@ -74,7 +70,7 @@ export async function gatherFactsForPlanner(
   );
   return {
     world,
-    notes: [...notes, ...returned.map(returnedHostNote), ...describeHandEdits(cluster, world, texts)],
+    notes: [...notes, ...returned.map(returnedHostNote), ...(mayPlan ? describeHandEdits(cluster, world, texts) : [])],
     removedWhileUnreachable: unreachable.map(({ host }) => host.address),
   };
 }
@@ -131,7 +127,7 @@ export async function addFactsOfRunningNodes(
     ...tables,
     stopped_loads,
     cluster: rows,
-    ...((running ?? world.edited_files_by_node) && {
+    ...((running !== null || hasEditedFiles(world)) && {
       setting_drift_by_node: findSettingDrift(cluster, world, texts, running ?? {}),
     }),
     vitals_by_node: Object.fromEntries(

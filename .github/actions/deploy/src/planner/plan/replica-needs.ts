@@ -42,9 +42,7 @@ export function planNeedsReplicas(v: ClusterView): boolean {
     chosen.some(node =>
       v.leavingBackends.includes(node)
         ? node.row?.system_decommissioned === false
-        : needsNewContainerDefinition(node) ||
-          v.world.edited_files_by_node?.[node.key] !== undefined ||
-          mountedDataCopies(node.service, node.machine).length > 0,
+        : needsNewContainerDefinition(node) || mountedDataCopies(node.service, node.machine).length > 0,
     )
   );
 }

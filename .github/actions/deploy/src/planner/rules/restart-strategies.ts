@@ -1,5 +1,11 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import { type ClusterNode, type ClusterView, type FeNode, isReplacedAtStart } from '../world/cluster-view.ts';
+import {
+  type ClusterNode,
+  type ClusterView,
+  type FeNode,
+  isContainerUpToDate,
+  isReplacedAtStart,
+} from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
 import type { SafetyGate } from '../world/gates/gates.ts';
 import { staleFilesOf } from '../world/hand-edits.ts';
@@ -14,7 +20,6 @@ import {
   nodeStep,
   pullImageOperation,
   restartOperation,
-  stopOperation,
   uploadFilesOperation,
 } from './step-builders.ts';
 
@@ -40,25 +45,26 @@ export const startAgainOperations = (v: ClusterView, node: ClusterNode): Operati
 
 export const restartWithSameDefinition =
   (v: ClusterView): RestartStrategy =>
-  node => ({
-    action: 'restart',
-    reason: isReplacedAtStart(v, node) ? 'to replace its adopted container' : REQUESTED_REASON,
-    operations: startAgainOperations(v, node),
-  });
-
-/** The node stops before its files are put back, so that a killed run leaves no edit in force without its file. */
-export const restartWithoutHandEdits =
-  (v: ClusterView): RestartStrategy =>
-  node => {
-    const { address, digest } = node.host;
-    const names = handEditsOfNode(v.world, node.key).map(({ name }) => name);
-    const refresh: Operation = { kind: 'refresh', host: address, digest, only_paths: staleFilesOf(node) };
-    return {
+  node =>
+    restartWithoutHandEdits(v, node) ?? {
       action: 'restart',
-      reason: `to undo the hand edit of ${abbreviateList(names, 3)}`,
-      operations: [stopOperation(node), refresh, restartOperation(node)],
+      reason: isReplacedAtStart(v, node) ? 'to replace its adopted container' : REQUESTED_REASON,
+      operations: startAgainOperations(v, node),
     };
+
+/** Returns null if the node runs with no hand edit, or if the declared files are not those of its container. */
+function restartWithoutHandEdits(v: ClusterView, node: ClusterNode): ReturnType<RestartStrategy> | null {
+  const names = handEditsOfNode(v.world, node.key).map(({ name }) => name);
+  if (names.length === 0 || !isContainerUpToDate(node)) return null;
+  const { host } = node;
+  const only_paths = staleFilesOf(node);
+  const refresh: Operation = { kind: 'refresh', host: host.address, digest: host.digest, only_paths };
+  return {
+    action: 'restart',
+    reason: `to undo the hand edit of ${abbreviateList(names, 3)}`,
+    operations: [...(only_paths.length === 0 ? [] : [uploadFilesOperation(host), refresh]), restartOperation(node)],
   };
+}
 
 export const restartStep = (
   node: ClusterNode,

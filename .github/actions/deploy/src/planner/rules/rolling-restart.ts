@@ -7,7 +7,6 @@ import {
   frontendRoleDiffers,
   holdsNoTablets,
   isComputeNode,
-  isContainerUpToDate,
   isFrontend,
   isSelectedAndReachable,
   needsNewContainerDefinition,
@@ -19,7 +18,6 @@ import { isDown, isServing } from '../world/node-state.ts';
 import { withGracefulExit } from '../world/operation.ts';
 import { standInBackends } from '../world/other-replicas.ts';
 import { canSpareOneOf } from '../world/quorum.ts';
-import { handEditsOfNode } from '../world/setting-drift.ts';
 import type { PlannerDecision } from '../world/step.ts';
 import { gateToStopBackends, gateToStopComputeNodes, widestBackendWave, widestComputeWave } from './backend-waves.ts';
 import { prependBlacklistOperations } from './blacklist.ts';
@@ -27,12 +25,7 @@ import { leaderThatNeeds, postponeIfLeaderCannotStop, withLeaderStopped } from '
 import { awaitBackendsDrained, awaitDrainsRule, drainBackendsRule, removeBackendsRule } from './leave.ts';
 import { describeOutageOfRestart, nodesWhoseRestartCausesOutage, postponeRestartsCausingOutage } from './outage.ts';
 import { isReleaseChangePostponed, pendingVersionChange, turnOf } from './release-turns.ts';
-import {
-  type RestartStrategy,
-  restartStep,
-  restartWithoutHandEdits,
-  restartWithSameDefinition,
-} from './restart-strategies.ts';
+import { type RestartStrategy, restartStep, restartWithSameDefinition } from './restart-strategies.ts';
 import { firstDecisionOfRules, type Rule, runStepsDecisionOrNull } from './rule.ts';
 import { postponeIfCouldNotStartAgain, whyNodeCouldNotStartAgain } from './start-again.ts';
 import { postponeReleaseChangeForOutageRule, restartWithDeclaredVersion } from './upgrade.ts';
@@ -90,23 +83,12 @@ export function rollingRestartRule(v: ClusterView): PlannerDecision | null {
   );
   const frontends = () => rollFrontends(v, due, roll);
   const change = pendingVersionChange(v);
-  if (change === null) return firstDecisionOfRules([backends, frontends, restartEditedNodesRule], v);
+  if (change === null) return firstDecisionOfRules([backends, frontends], v);
   // The order of a release change is fixed, so no node may be skipped.
   // In an upgrade, FEs also wait for the BEs that leave.
   const drain = () => (due.some(node => turnOf(v, node) === 'keep-old') ? drainBackendsRule(v) : null);
   const next = change.direction === 'downgrade' ? (frontends() ?? backends()) : (backends() ?? drain() ?? frontends());
   return next?.kind === 'blocked' ? { kind: 'blocked', problems: next.problems } : next;
-}
-
-/** Restarts the nodes that run with a hand edit which no statement has undone. */
-function restartEditedNodesRule(v: ClusterView): PlannerDecision | null {
-  const due = (node: ClusterNode) =>
-    isSelectedAndReachable(node) && isContainerUpToDate(node) && handEditsOfNode(v.world, node.key).length > 0;
-  const roll = restartWithoutHandEdits(v);
-  return firstDecisionOfRules(
-    [() => restartNextBackends(v, v.backends.filter(due), roll), () => rollFrontends(v, v.frontends.filter(due), roll)],
-    v,
-  );
 }
 
 /** Restarts each selected node once. The definitions do not change, so only `v.progress` shows which nodes are done. */

@@ -18,14 +18,16 @@ import {
   selectedMachines,
   staleFiles,
 } from '../world/cluster-view.ts';
+import { isKeyValueFile } from '../world/describe-changes.ts';
 import { memoize } from '../world/memoize.ts';
 import { isContainerRunning, isServing } from '../world/node-state.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { Operation } from '../world/operation.ts';
 import { hasNoNodes } from '../world/placement.ts';
-import { planProblem } from '../world/refusal.ts';
-import { groupDrift, handEditsOfNode } from '../world/setting-drift.ts';
+import { placeOfNode, planProblem, type Refusal } from '../world/refusal.ts';
+import { type DriftGroup, groupDrift, handEditsOfNode } from '../world/setting-drift.ts';
 import type { PlannerDecision, Step } from '../world/step.ts';
+import { nodeKey, type SettingDrift } from '../world/world.ts';
 import { pendingVersionChange } from './release-turns.ts';
 import { describeMemoryChange } from './restart-reasons.ts';
 import { postponeChanges, type Rule, runStepsDecisionOrNull } from './rule.ts';
@@ -38,15 +40,13 @@ import { isBalancingSuspended } from './upgrade.ts';
  */
 export function postponeUnfixableSettingDriftRule(v: ClusterView): PlannerDecision | null {
   if (v.world.setting_drift_by_node === undefined) return null;
-  const left = groupDrift(
-    v,
-    ({ is_in_conf_file, is_hand_edit, value_to_send }, node) =>
-      is_in_conf_file &&
-      is_hand_edit !== true &&
-      isSelectedAndReachable(node) &&
-      isContainerUpToDate(node) &&
-      (value_to_send === undefined || !canChangeSettingsLive(v, node)),
-  );
+  const needsRestart = ({ is_in_conf_file, value_to_send }: SettingDrift, node: ClusterNode): boolean =>
+    is_in_conf_file &&
+    isSelectedAndReachable(node) &&
+    isContainerUpToDate(node) &&
+    (value_to_send === undefined || !canChangeSettingsLive(v, node));
+  const left = groupDrift(v, (drift, node) => drift.is_hand_edit !== true && needsRestart(drift, node));
+  const edits = groupDrift(v, (drift, node) => drift.is_hand_edit === true && needsRestart(drift, node));
   const problems = left.map(({ name, running_value, expected_value, nodes, nodesText, howToKeepValue }) =>
     planProblem(
       'E_SETTING_DRIFT',
@@ -55,7 +55,18 @@ export function postponeUnfixableSettingDriftRule(v: ClusterView): PlannerDecisi
       way`A restart reverts it: ${command('restart')}. ${howToKeepValue}`,
     ),
   );
-  return problems.length === 0 ? null : postponeChanges(problems);
+  const all = [...problems, ...edits.map(handEditProblem)];
+  return all.length === 0 ? null : postponeChanges(all);
+}
+
+function handEditProblem({ name, nodes, nodesText }: DriftGroup): Refusal {
+  const [only] = nodes.length === 1 ? nodes : [];
+  return planProblem(
+    'E_SETTING_DRIFT',
+    only?.host.address ?? null,
+    `${name} was edited by hand for ${nodesText}. Only a restart sets it back, and a deploy restarts no node for that.`,
+    way`Run ${command('restart', only && placeOfNode(only))} to undo the hand edit. To keep the edit, write it into cluster.yaml.`,
+  );
 }
 
 /** Replaces files whose change needs no restart, such as identity keys and app.env. */
@@ -67,7 +78,7 @@ export function replaceFilesWithoutRestartRule(v: ClusterView): PlannerDecision 
     return replaceFilesStep(
       host,
       filesReplaceableWithoutRestart(v, host, machine),
-      outdatedServicesByHost(v).has(host.address),
+      outdatedServicesByHost(v).has(host.address) || filesWithHandEdits(v, host).length > 0,
     );
   });
   return runStepsDecisionOrNull('refresh files without a restart', steps);
@@ -97,13 +108,21 @@ export function replaceFilesStep(
 
 /** Services that do not run as declared yet, by the address of their machine. */
 const outdatedServicesByHost = memoize((v: ClusterView): ReadonlyMap<string, ReadonlySet<string>> => {
-  const differs = (node: ClusterNode) => !isContainerUpToDate(node) || handEditsOfNode(v.world, node.key).length > 0;
+  const differs = (node: ClusterNode) => !isContainerUpToDate(node);
   const frontends = v.frontends.filter(node => differs(node) || frontendRoleDiffers(node));
   const found = new Map<string, Set<string>>();
   for (const { host, service } of [...frontends, ...v.backends.filter(differs)])
     found.set(host.address, (found.get(host.address) ?? new Set()).add(service.name));
   return found;
 });
+
+/** The conf and env files of a node that runs with a hand edit stay, so that the node keeps the edit after a crash. */
+const filesWithHandEdits = ({ world }: ClusterView, { address, files }: CompiledHost): string[] =>
+  files.flatMap(({ path, service }) =>
+    service !== null && isKeyValueFile(path) && handEditsOfNode(world, nodeKey(address, service)).length > 0
+      ? path
+      : [],
+  );
 
 /**
  * Returns the changed files that can be replaced now, because no service with a pending restart reads them. Docker may
@@ -114,7 +133,9 @@ export function filesReplaceableWithoutRestart(
   host: CompiledHost,
   machine: ObservedMachine,
 ): readonly string[] {
-  const stale = staleFiles(host, machine);
+  const changed = staleFiles(host, machine);
+  const edited = changed.length === 0 ? [] : filesWithHandEdits(v, host);
+  const stale = changed.filter(path => !edited.includes(path));
   const waiting = outdatedServicesByHost(v).get(host.address);
   if (stale.length === 0 || waiting === undefined) return stale;
   const free = host.files.filter(({ path, service }) =>

@@ -29,6 +29,8 @@ export interface ObservedMachine {
   readonly file_hashes: Readonly<Record<string, string>>;
   /** Texts of conf, env and Compose files that differ from the compiled ones, by path. They may hold secrets. */
   readonly differing_file_texts?: Readonly<Record<string, string>>;
+  /** Absent if there are none. Only the first observation of a run looks for them. */
+  readonly edited_files?: readonly EditedFile[];
   /** Other machines that were unreachable when they were removed from the cluster, as earlier runs recorded here. */
   readonly hosts_removed_while_unreachable?: readonly string[];
   /** Digests of the compiled host folders that are completely uploaded to the machine's `.staged/` folder. */
@@ -234,3 +236,18 @@ const CONTAINER_STATE_PHRASES: Readonly<Record<Container['state'], string>> = {
 /** Puts Docker's state of a container into words that follow "its container", such as `has exited`. */
 export const containerStatePhrase = (container: Pick<Container, 'state'> | null): string =>
   container === null ? 'is missing' : CONTAINER_STATE_PHRASES[container.state];
+
+/** A node's conf or env file that a person has edited. Its texts may hold secrets. */
+export interface EditedFile {
+  readonly service: string;
+  readonly path: string;
+  /** The edited text that is in place; null if the file is ours again. */
+  readonly current_text: string | null;
+  /**
+   * The edited text with which the node has started; null if it has started with our file. Without a record of its start,
+   * the node may have loaded the text that is in place.
+   */
+  readonly loaded_text: string | null;
+  /** Our text for the container's definition; null if its upload is gone. */
+  readonly uploaded_text: string | null;
+}

@@ -105,7 +105,7 @@ export const confOf = ({ host, service }: ClusterNode, texts: MachineFileReader)
 export const declaredBeSettingNames = (desired: ClusterJson, world: World, texts: ConfTexts): string[] => {
   const { backends } = readOnlyView(desired, world);
   const declared = new Set(backends.map(node => confOf(node, texts.declaredText)));
-  const edited = backends.flatMap(node => editedSettingNames(node, world, texts));
+  const edited = backends.flatMap(node => editedSettingNames(node, texts));
   return [...new Set([...[...declared].flatMap(text => [...parseCompiledConf(text, {}).keys()]), ...edited])];
 };
 
@@ -127,7 +127,7 @@ export function findSettingDrift(
     const shown = running[node.key];
     if (node.container === null) return [];
     const settings = shown?.known === true ? shown.value : [];
-    const edits = handEditsInForce({ desired, world, texts }, node, settings);
+    const edits = handEditsInForce({ desired, texts }, node, settings);
     if (edits.length === 0 && shown?.known !== true) return shown === undefined ? [] : [[node.key, shown]];
     const compare = comparer(desired, node, texts);
     const skipped = [...held, ...edits.map(({ name }) => name)];

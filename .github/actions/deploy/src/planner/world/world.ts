@@ -40,8 +40,6 @@ export interface World {
    * forgets them when the node stops. Nodes without such differences are left out.
    */
   readonly setting_drift_by_node?: Readonly<Record<string, KnownOrUnknown<readonly SettingDrift[]>>>;
-  /** The conf and env files that a person has edited, by `address/service`. Absent if there are none. */
-  readonly edited_files_by_node?: Readonly<Record<string, readonly EditedFile[]>>;
   /** The planned change of each node's share of its machine's memory, by `address/service`. */
   readonly memory_changes_by_node?: Readonly<Record<string, MemoryChange>>;
   /** Read only when a decision depends on it, and forgotten after each step: no stop rests on an older reading. */
@@ -142,12 +140,6 @@ export interface SettingDrift {
   readonly may_be_default?: true;
   /** The value comes from a line that a person has edited on the machine. */
   readonly is_hand_edit?: true;
-}
-
-export interface EditedFile {
-  readonly path: string;
-  /** The container has started since the last write to the file. */
-  readonly predates_start: boolean;
 }
 
 export interface MemoryChange {

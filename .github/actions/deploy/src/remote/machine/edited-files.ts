@@ -1,54 +1,42 @@
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
-import { DeployError } from '../../base/error.ts';
-import { type ClusterNode, readOnlyView } from '../../planner/world/cluster-view.ts';
-import type { ConfTexts } from '../../planner/world/conf-sources.ts';
-import { filesWithOtherLines } from '../../planner/world/hand-edits.ts';
-import type { EditedFile, World } from '../../planner/world/world.ts';
-import type { MachineConnections } from './connections.ts';
-import script from './edited-files.sh';
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { confPath } from '../../planner/world/live-changes.ts';
+import type { Container, EditedFile, ObservedMachine } from '../../planner/world/observed-machine.ts';
+import { splitIntoLineGroups } from './command-output.ts';
 
-type Connections = Pick<MachineConnections, 'exec'>;
-
-/**
- * Finds the conf and env files that a person has edited. An ordinary change of cluster.yaml costs no command.
- * @throws DeployError if a machine does not answer
- */
-export async function findEditedFiles(
-  connections: Connections,
-  desired: ClusterJson,
-  world: World,
-  texts: ConfTexts,
-): Promise<Pick<World, 'edited_files_by_node'>> {
-  const { frontends, backends } = readOnlyView(desired, world);
-  const found = await Promise.all(
-    [...frontends, ...backends].map(async node => {
-      const paths = filesWithOtherLines(node, world, texts);
-      const edited = paths.length === 0 ? [] : await editedAmong(connections, node, paths);
-      return edited.length === 0 ? [] : [[node.key, edited] as const];
-    }),
-  );
-  return found.flat().length === 0 ? {} : { edited_files_by_node: Object.fromEntries(found.flat()) };
+/** The facts of `report_edited_files` in observe.sh. Paths start at `deploy_dir`. */
+interface EditFacts {
+  /** The texts that came with no upload, by path. */
+  readonly edited: ReadonlyMap<string, string>;
+  /** The texts in `.staged/`, by path. */
+  readonly uploaded: ReadonlyMap<string, string>;
+  /** Two lines for each upload, and for each copy of a node's start: its path, and its time in seconds. */
+  readonly written: string;
 }
 
-async function editedAmong(
-  connections: Connections,
-  { host, container }: ClusterNode,
-  paths: readonly string[],
-): Promise<EditedFile[]> {
-  const words = ['sh', '-c', script, 'sh', host.deploy_dir, ...paths];
-  const { exitCode, stdout, stderr } = await connections.exec(host, words.map(shellQuote).join(' '));
-  if (exitCode !== 0) {
-    throw new DeployError({
-      code: 'E_OBSERVE',
-      host: host.address,
-      message: `${paths.join(' and ')} on ${host.address} could not be compared with earlier deploys: ${stderr.trim()}.`,
-      hint: 'Let the SSH user read these files, and run the command again.',
+/** Docker may record a container's start this long after the start script has begun. */
+const START_DELAY_MS = 60_000;
+
+/** Finds the conf and env files that a person has edited. An adopted container reads none of our files. */
+export function parseEditedFiles(
+  host: CompiledHost,
+  containers: readonly Container[],
+  { edited, uploaded, written }: EditFacts,
+): Pick<ObservedMachine, 'edited_files'> {
+  const times = new Map(splitIntoLineGroups(written, 2).map(([path = '', seconds]) => [path, Number(seconds) * 1000]));
+  const newestFirst = [...times].sort(([, a], [, b]) => b - a).map(([path]) => path);
+  const files = containers.flatMap(({ service, digest, started_at, is_adopted }) => {
+    if (is_adopted === true) return [];
+    const upload = newestFirst.find(folder => uploaded.get(`${folder}/.env`)?.includes(digest));
+    const state = `state/${service === 'starrocks-cn' ? 'be-cn' : service.replace('starrocks-', '')}`;
+    const paths = { conf: confPath(host, service), env: `${service}.env` };
+    return Object.entries(paths).flatMap(([extension, path]): EditedFile[] => {
+      const copy = `${state}/started.${extension}`;
+      // After a rollback of this program, a start script leaves the copy of an earlier start in place.
+      const isOfThisStart = (times.get(copy) ?? 0) > Date.parse(started_at) - START_DELAY_MS;
+      const [current_text = null, loaded_text = null] = [edited.get(path), edited.get(isOfThisStart ? copy : path)];
+      if (current_text === null && loaded_text === null) return [];
+      return [{ service, path, current_text, loaded_text, uploaded_text: uploaded.get(`${upload}/${path}`) ?? null }];
     });
-  }
-  const startedAtMs = Date.parse(container?.started_at ?? '');
-  return [...stdout.matchAll(/^(\d+) (.+)$/gm)].map(([, seconds, path = '']) => ({
-    path,
-    predates_start: Number(seconds) * 1000 <= startedAtMs,
-  }));
+  });
+  return files.length === 0 ? {} : { edited_files: files };
 }

@@ -78,10 +78,23 @@ keep_copy() (
   sum=$(sha256sum <"$dir/$1") || exit 1
   sum=${sum%% *}
   { sha256sum "$dir"/.staged/*/"$1"; cat "$dir/state/uploaded" "$dir/state/definitions" "$tmp/was-defined"; } 2>/dev/null | grep -q "$sum" && exit 0
+  assume_started_with "$1"
   copy=$dir/replaced/$1.$(printf %.8s "$sum")
   # It may hold passwords.
   (umask 077 && make_parent "$copy") && cp -p "$dir/$1" "$copy.new" && mv -fT "$copy.new" "$copy"
 )
+
+# assume_started_with PATH: a start script of 0.8.0 or earlier has kept no copy of the node's files, so the edited file is
+# the only sign that the node may run with it. The next start replaces this copy.
+assume_started_with() (
+  case $1 in
+    conf/cn/cn.conf | starrocks-cn.env) node=be-cn ;;
+    conf/*/[fb]e.conf) node=${1#conf/} node=${node%/*} ;;
+    starrocks-*.env) node=${1#starrocks-} node=${node%.env} ;;
+    *) exit 0 ;;
+  esac
+  [ -e "$dir/state/$node/started.${1##*.}" ] || cp "$dir/$1" "$dir/state/$node/started.${1##*.}"
+) 2>/dev/null
 
 # --- uploads
 

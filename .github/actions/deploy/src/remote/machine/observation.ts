@@ -28,6 +28,7 @@ import {
   parseRuntimeConfigChangeRecords,
   unmanagedStarRocksContainers,
 } from './docker-inspect.ts';
+import { parseEditedFiles } from './edited-files.ts';
 import { parseRecentExits } from './exits.ts';
 import { parseMisplacedFolders } from './folder-owners.ts';
 import observeScript from './observe.sh';
@@ -163,6 +164,11 @@ export function parseObservedMachine(
     file_hashes: asCompiled(withHeldFiles(hashes, containers), text('definitions')),
     ...(found('text') !== null && {
       differing_file_texts: withHeldFiles(Object.fromEntries(all('text').map(splitNamedFact)), containers),
+    }),
+    ...parseEditedFiles(host, own, {
+      edited: new Map(all('edited').map(splitNamedFact)),
+      uploaded: new Map(all('uploaded').map(splitNamedFact)),
+      written: text('written'),
     }),
     ...(found('left') !== null && {
       hosts_removed_while_unreachable: lines(text('left')).flatMap(addressesInRecordExcerpt),

@@ -156,6 +156,24 @@ report_files() {
   fact staged "$staged"
 }
 
+# report_edited_files: reports the conf and env files of nodes that came with no upload, be they in place or the copies of a
+# node's start. A file of an earlier version of the program differs from the compiled one too, but an upload has brought it.
+report_edited_files() {
+  uploads=$(sha256sum .staged/*/conf/*/*.conf .staged/*/*.env 2>/dev/null)
+  # If somebody has deleted the uploads, nothing tells our files from others.
+  [ -n "$uploads" ] || return 0
+  edited=$(sha256sum conf/*/[fb]e.conf conf/cn/cn.conf starrocks-*.env state/*/started.conf state/*/started.env 2>/dev/null |
+    while read -r sum file; do
+      case $uploads in *"$sum"*) ;; *) grep -qs "$sum" state/uploaded || printf '%s\n' "$file" ;; esac
+    done)
+  [ -n "$edited" ] || return 0
+  for file in $edited; do fact edited "$file$line_end$(head -c 100000 "$file")$line_end"; done
+  fact written "$(find state/*/started.* .staged/* -maxdepth 0 -printf '%p\n%Ts\n' 2>/dev/null)$line_end"
+  for file in .staged/*/.env .staged/*/conf/*/[fb]e.conf .staged/*/conf/cn/cn.conf .staged/*/starrocks-*.env; do
+    [ ! -r "$file" ] || { read_text "$file" && fact uploaded "$file$line_end$text"; }
+  done
+}
+
 report_state_notes() {
   if [ -r state/deployed.json ]; then read_text state/deployed.json && fact marker "$text"; fi
   if [ -s state/adopted ]; then
@@ -215,6 +233,7 @@ report_deploy_dir() {
   report_state_notes
   report_virtual_ip
   [ -n "$session_memory" ] || report_unreached_removals
+  [ -n "$session_memory" ] || report_edited_files
   [ -n "$session_memory" ] || report_lock
   cd / || exit 1
 }

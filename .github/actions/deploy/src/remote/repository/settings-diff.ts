@@ -4,7 +4,7 @@ import {
   isKeyValueFile,
 } from '../../planner/world/describe-changes.ts';
 import { findLiveSettingChanges, findMemoryChanges, type MachineFileReader } from '../../planner/world/live-changes.ts';
-import { findNodeContainer, nodeKey, type World } from '../../planner/world/world.ts';
+import { findNodeContainer, findReachedMachine, nodeKey, type World } from '../../planner/world/world.ts';
 import type { DesiredState } from './desired-state.ts';
 
 /** Returns lookups for the text of each file: as this deploy wants it, and as the machine has it now. */
@@ -22,7 +22,10 @@ export function desiredAndDeployedFileReaders(
   return { declaredText, deployedText };
 }
 
-/** Compares the conf, env and Compose files on the machines with those of this deploy. */
+/**
+ * Compares the conf, env and Compose files on the machines with those of this deploy. Hand edits are left out, so that they
+ * turn no live change into a restart.
+ */
 export function diffSettingsAgainstMachines(
   desired: DesiredState,
   world: World,
@@ -32,7 +35,10 @@ export function diffSettingsAgainstMachines(
 > {
   const { cluster, digests: recordedDigests = new Map() } = desired;
   const { hosts } = world;
-  const { declaredText, deployedText } = desiredAndDeployedFileReaders(desired, world);
+  const { declaredText, deployedText: textInPlace } = desiredAndDeployedFileReaders(desired, world);
+  const deployedText: MachineFileReader = (address, path) =>
+    findReachedMachine(hosts, address)?.edited_files?.find(file => file.path === path && file.current_text !== null)
+      ?.uploaded_text ?? textInPlace(address, path);
   const changed = cluster.hosts.flatMap(({ address, files: declared }) =>
     declared.flatMap(({ path, service }) => {
       const [before, after] =

@@ -11,7 +11,7 @@ import { confPath } from '../live-changes.ts';
 import { isServing } from '../node-state.ts';
 import type { Container } from '../observed-machine.ts';
 import { nodeHostAndPort } from '../placement.ts';
-import { handEditsOfNode, settingDriftOfNode, withSettingDriftCleared } from '../setting-drift.ts';
+import { settingDriftOfNode, withSettingDriftCleared } from '../setting-drift.ts';
 import { type LiveSettingChange, nodeKey, type World } from '../world.ts';
 import type { SqlConfigDifference, SqlConfigReconciler } from './reconciler-types.ts';
 
@@ -108,8 +108,6 @@ function differenceOf(v: ClusterView, node: ClusterNode): SqlConfigDifference<Se
   const change = changeOf(v, node);
   // A node that differs in more than live settings restarts instead.
   if (container === null || (change === null && !isContainerUpToDate(node))) return null;
-  // The new conf file would replace the only record of such an edit.
-  if (handEditsOfNode(v.world, key).some(({ value_to_send }) => value_to_send === undefined)) return null;
   const drift = settingDriftOfNode(v.world, key).flatMap(({ value_to_send, ...one }) =>
     value_to_send === undefined ? [] : [{ ...one, value_to_send }],
   );
