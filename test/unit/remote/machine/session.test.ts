@@ -1007,6 +1007,29 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     expect(m.changes).toEqual(['stop|starrocks-be|', 'rm|starrocks-be|']);
   });
 
+  it.each<[string, OnHost, string | null, boolean]>([
+    ['go when it starts without them', activate('starrocks-be', BE_DIGEST), '[]', false],
+    [
+      'go with its container',
+      { kind: 'removeContainer', host: at, service: 'starrocks-be', expected_digest: BE_DIGEST },
+      null,
+      false,
+    ],
+    ['go if an earlier version has left them', { kind: 'refresh', host: at, digest: HOST_DIGEST }, '[]', false],
+    ['stay while its container reads them', activate('starrocks-fe'), '/opt/starrocks/run/state/be/secrets', true],
+    ['stay if Docker does not answer', activate('starrocks-fe'), null, true],
+  ])('the secrets of a BE %s', async (_, operation, inspected, stay) => {
+    const m = machine(shell);
+    const s = await locked(m);
+    await s.run(stage);
+    m.container('starrocks-be', BE_DIGEST, { running: false });
+    if (inspected !== null) m.set('inspect', inspected);
+    mkdirSync(join(m.deploy, 'state/be'), { recursive: true });
+    writeFileSync(join(m.deploy, 'state/be/secrets'), 'SECRET_A=one\n');
+    await s.run(operation);
+    expect(m.read('state/be/secrets') !== null).toBe(stay);
+  });
+
   it('takes a replaced hand edit for loaded only if the node has no record of its start', async () => {
     const m = machine(shell);
     const s = await locked(m);

@@ -22,6 +22,7 @@ do_activate() {
   release_held_files "$@" || exit 1
   start_new_container "$service" "$old_digest" "$new_digest" "$memory_nodes" ||
     go_on_with_old_container $? "$service" "$state" "$exit_seconds"
+  remove_unused_secrets
 }
 
 # stop SERVICE SEEN_DIGEST EXIT_SECONDS
@@ -145,6 +146,20 @@ keep_secrets() {
   secrets_file=$dir/state/${1#starrocks-}/secrets
   { make_parent "$secrets_file" && (umask 077 && put "$secrets_file" <"$payload"); } || die "$secrets_file cannot be written"
 }
+
+# Deletes the secrets that no container reads at its start, neither an existing one nor one that Compose would make. They
+# stay if Docker or the Compose file cannot tell.
+remove_unused_secrets() (
+  for file in "$dir"/state/*/secrets; do
+    [ -e "$file" ] || continue
+    node=${file%/secrets} node=${node##*/}
+    case $node in fe | be | be-[0-9] | be-[0-9][0-9] | cn) ;; *) continue ;; esac
+    state=$(state_of "starrocks-$node") || continue
+    readers=$(cat "$(our_file docker-compose.yml)" && { [ "$state" = none ] || docker inspect "starrocks-$node"; }) || continue
+    case $readers in *"/state/$node/secrets"*) ;; *) rm -f "$file" ;; esac
+  done
+  exit 0
+) 2>/dev/null
 
 # keep_java_functions SERVICE STATE: copies their jars out of a container whose entrypoint did not keep them on the machine
 # yet. If that fails, StarRocks downloads them again.

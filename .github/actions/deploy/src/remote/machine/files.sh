@@ -22,6 +22,7 @@ do_refresh() {
     *) install_files "$upload" "$adopted" "$@" ;;
   esac || exit 1
   mark_deploy "$marker"
+  remove_unused_secrets
 }
 
 # writeLoads < the record of loads. The machine may be switched off right afterwards.

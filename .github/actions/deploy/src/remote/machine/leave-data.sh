@@ -20,13 +20,12 @@ do_asideStorage() {
   rm -f "$state_copy/member" "$state_folder/member" || die "$state_folder/member cannot be removed"
 }
 
-# removeContainer SERVICE SEEN_DIGEST
+# removeContainer SERVICE SEEN_DIGEST: with its secrets
 do_removeContainer() {
   state=$(state_of "$1") || die "$state"
-  [ "$state" != none ] || exit 0
   [ "$state" != running ] || die "$1 runs: it is not removed"
-  check_seen "$1" "$2"
-  docker rm "$1"
+  [ "$state" = none ] || { check_seen "$1" "$2" && docker rm "$1"; } || exit
+  rm -f "$dir/state/${1#starrocks-}/secrets"
 }
 
 # retire MARKER STATE_FOLDER STATE_COPY FOLDER...: writes beside each folder who left it and when. Forgets the membership, so
