@@ -775,7 +775,7 @@ describe('the `destroy` command', () => {
       expect(stdout).toContain(
         `env -u COMPOSE_FILE -u COMPOSE_PROJECT_NAME docker compose --project-directory '${deployDir}' down\n`,
       );
-      expect(stdout).toContain(`state/deployed.json' '${deployDir}'\nEND\n`);
+      expect(stdout).toContain(`|| list '${deployDir}'\nEND\n`);
     }
     expect(containers()).toEqual(before.containers);
     expect(folders()).toEqual(expect.arrayContaining(before.folders));

@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { compile } from '#compiler/compile.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { filledFoldersOf } from '#deploy/planner/world/filled-folders.ts';
 import { nodeServicesOf } from '#deploy/planner/world/placement.ts';
 import { destroyCommands } from '#deploy/run/destroy-commands.ts';
 
@@ -41,14 +42,24 @@ let mounted: readonly string[] = [];
 const textOf = (path: string, id: string): string =>
   ({ cluster_id: `${id}-4.1.8`, VERSION: `#Mon\nclusterId=${id}\n`, member: `${id}\n` })[basename(path)] ?? 'x';
 
-/** Lays out a deployed machine with these further files. */
-function deployed(ofHost: string, paths: readonly string[]): ClusterJson {
+const MARKER = '{"cluster":"shop","repository":""}';
+
+const recordAsOwn = (paths: readonly string[]): void =>
+  write('home/state/own-paths', paths.map(path => `${root}/${path}\n`).join(''));
+
+/**
+ * Lays out a machine that was deployed into empty folders, with these further files.
+ * @param copies the folders that operations have made since
+ */
+function deployed(ofHost: string, paths: readonly string[], copies: readonly string[] = []): ClusterJson {
   const cluster = compiled(ofHost);
   for (const { path } of cluster.hosts[0]?.files ?? [])
     for (const folder of ['home', 'home/.staged/1']) write(`${folder}/${path}`, path);
   for (const path of ['home/.lock', 'home/state/be/member', ...paths]) write(path, textOf(path, '7'));
   mounted = cluster.hosts.flatMap(nodeServicesOf).flatMap(({ folders }) => folders.map(({ host }) => host));
-  write('home/state/deployed.json', '{"cluster":"shop","repository":""}');
+  write('home/state/deployed.json', MARKER);
+  const folders = cluster.hosts.flatMap(filledFoldersOf).map(({ path }) => relative(root, path));
+  recordAsOwn([...folders, ...copies].map(path => `${path}/`));
   return cluster;
 }
 
@@ -79,6 +90,7 @@ const OTHER_NAMES = ['meta.bak/image/VERSION', 'orders export.csv', '.hidden', '
 const machineWithOtherFiles = fc.record({
   isOnDisks: fc.boolean(),
   isUsed: fc.boolean(),
+  wereFilledBefore: fc.boolean(),
   strays: fc.array(fc.record({ at: fc.nat(1000), name: fc.constantFrom(...NAMES_OF_NODES, ...OTHER_NAMES) }), {
     minLength: 30,
     maxLength: 60,
@@ -99,18 +111,24 @@ describe.runIf(process.platform === 'linux')('the commands of `destroy`', () => 
     ];
     const cluster = deployed(
       '',
-      own.map(path => `home/${path}`),
+      [...own, 'state/be-1/peers'].map(path => `home/${path}`),
+      ['home/data/fe/meta.copy-1', 'home/state/be-1'],
     );
     expect(destroy(cluster)).toEqual({ status: 0, said: [], left: [] });
     expect(readdirSync(root)).toEqual([]);
   });
 
   it('delete the data on other disks with its copies, logs and spilled rows', () => {
-    const cluster = deployed(onDisks(), [
-      ...['cluster_id', 'data/0/1/a.dat', 'starrocks-ha-moved.aside-1/cluster_id'].map(path => `disk/${path}`),
-      ...['disk.state/member', 'disk.retired', 'disk.moved/cluster_id', 'spill/data/1', 'logs/fe.audit.log.20260101-1'],
-      ...['', '.copy-1-4.1.7', '.copying', '.aside-1-rejoin', '.moved-older'].map(end => `meta${end}/image/VERSION`),
-    ]);
+    const cluster = deployed(
+      onDisks(),
+      [
+        ...['cluster_id', 'data/0/1/a.dat', 'starrocks-ha-moved.aside-1/cluster_id'].map(path => `disk/${path}`),
+        ...['disk.state/member', 'disk.moved/cluster_id', 'spill/data/1', 'logs/fe.audit.log.20260101-1'],
+        ...['', '.copy-1-4.1.7', '.aside-1-rejoin', '.moved-older'].map(end => `meta${end}/image/VERSION`),
+      ],
+      ['disk/starrocks-ha-moved.aside-1', 'disk.moved', 'meta.copy-1-4.1.7', 'meta.aside-1-rejoin', 'meta.moved-older'],
+    );
+    write('disk.retired', MARKER);
     expect(destroy(cluster)).toEqual({ status: 0, said: [], left: [] });
   });
 
@@ -127,17 +145,36 @@ describe.runIf(process.platform === 'linux')('the commands of `destroy`', () => 
       'spill/scratch',
     ];
     const cluster = deployed(onDisks(), [...theirs, 'disk/cluster_id', 'meta.aside-1-rejoin/image/VERSION']);
-    write('home/state/foreign', `${root}/disk/tmp\n`);
+    recordAsOwn(['disk/cluster_id', 'meta.aside-1-rejoin/', 'logs/', 'spill/']);
     const { status, said, left } = destroy(cluster);
     expect([status, left]).toEqual([0, theirs]);
     expect(said).toEqual(theirs.map(path => `This stays: ${path.split('/', 2).join('/')}`));
   });
 
   it('keep what a storage folder inside of `deploy_dir` held before its BE', () => {
-    const theirs = 'home/data/be/storage/notes';
+    const theirs = 'home/data/be/storage/tmp/notes';
     const cluster = deployed('', [theirs, 'home/data/be/storage/cluster_id']);
-    write('home/state/foreign', `${root}/${theirs}\n`);
+    recordAsOwn(['home/data/be/storage/cluster_id']);
     expect(destroy(cluster)).toMatchObject({ status: 0, left: [theirs] });
+  });
+
+  it("keep a person's copies of the cluster's data, whatever their names", () => {
+    const copies = ['.aside-1-rejoin', '.copy-20260101T000000Z-4.1.8', '.copy', '.copying', '.moved'];
+    const theirs = [
+      'disk.moved/cluster_id',
+      'disk.retired',
+      'home/state/be-2/member',
+      ...copies.map(end => `meta${end}/image/VERSION`),
+    ];
+    expect(destroy(deployed(onDisks(), theirs))).toMatchObject({ status: 0, left: theirs });
+  });
+
+  it('list the data of a machine without a record, and delete its secrets', () => {
+    const data = ['disk/cluster_id', 'disk/data/0', 'logs/fe.log', 'meta/image/VERSION', 'spill/data/1'];
+    const cluster = deployed(onDisks(), [...data, 'home/state/be/secrets']);
+    rmSync(join(root, 'home/state/own-paths'));
+    const said = data.map(path => `This stays: ${path.split('/', 2).join('/')}`);
+    expect(destroy(cluster)).toEqual({ status: 0, said, left: data });
   });
 
   it('delete nothing in a folder that no node has used, or that has the id of another cluster', () => {
@@ -156,24 +193,28 @@ describe.runIf(process.platform === 'linux')('the commands of `destroy`', () => 
 
   it("delete all of the cluster, and keep and list other people's files, wherever these are", () => {
     fc.assert(
-      fc.property(machineWithOtherFiles, ({ isOnDisks, isUsed, strays }) => {
+      fc.property(machineWithOtherFiles, ({ isOnDisks, isUsed, wereFilledBefore, strays }) => {
         rmSync(root, { recursive: true, force: true });
         const [meta, storage, log] = isOnDisks
           ? ['meta', 'disk', 'logs']
           : ['home/data/fe/meta', 'home/data/be/storage', 'home/log/fe'];
         const data = [`${meta}/bdb/0.jdb`, `${meta}/image/VERSION`, `${storage}/data/0/1.dat`, `${storage}/cluster_id`];
-        const inUse = ['home/log/fe', 'home/log/be', ...(isUsed ? [meta, storage, log, 'spill'] : [])];
-        const cluster = deployed(isOnDisks ? onDisks() : '', isUsed ? [...data, `${log}/fe.log`] : []);
+        const emptyAtFirst = wereFilledBefore ? [] : ['home/log/fe', 'home/log/be', ...(isUsed ? [log, 'spill'] : [])];
+        const inUse = [...emptyAtFirst, ...(isUsed ? [meta, storage] : [])];
+        const logs = wereFilledBefore ? [] : [`${log}/fe.log`];
+        const cluster = deployed(isOnDisks ? onDisks() : '', isUsed ? [...data, ...logs] : []);
+        if (wereFilledBefore) recordAsOwn([`${meta}/`, `${storage}/`]);
         if (!isUsed) mounted = [];
         const folders = [meta, storage, log, 'spill', `${storage}.state`, ...OTHER_FOLDERS];
         const theirs = strays.flatMap(({ at, name }) => {
           const folder = folders[at % folders.length] ?? '';
           const path = `${folder}/${name}`;
-          // Only the names of a node, in a folder that the node uses, are not for other people.
+          // Only the names of a node, in a folder that the node has had to itself, are not for other people.
           const isTaken = inUse.some(used => NAMES_OF_NODES.some(one => path === `${used}/${one}`));
           return isTaken ? [] : path;
         });
-        for (const path of theirs) write(path, 'theirs');
+        theirs.push(`${meta}.copy-of-bob/image/VERSION`, ...(wereFilledBefore ? ['spill/data/export.csv'] : []));
+        for (const path of theirs) write(path, textOf(path, '7'));
         const { status, said, left } = destroy(cluster);
         expect([status, left]).toEqual([0, [...new Set(theirs)].sort()]);
         const listed = said.map(line => `${line.replace('This stays: ', '')}/`);

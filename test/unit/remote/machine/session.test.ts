@@ -224,6 +224,7 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
         'run/bin/fe-entrypoint.sh',
         'state/definitions',
         'state/deployed.json',
+        'state/own-paths',
       ]);
       expect(JSON.parse(m.read('state/deployed.json') ?? '')).toMatchObject({
         cluster: 'analytics',
@@ -431,17 +432,48 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       ]);
     });
 
-    it('notes what a storage folder holds before its BE first uses it, and nothing later', async () => {
+    const ownPaths = (m: Machine, below: string): string[] =>
+      (m.read('state/own-paths') ?? '').split('\n').flatMap(line => line.split(`${m.deploy}/${below}`)[1] ?? []);
+
+    it('records a missing folder as ours, and in a filled one only the missing names of the node', async () => {
       const m = machine(shell);
-      const storage = m.host.be[0]?.folders.find(({ use }) => use === 'storage')?.host ?? '';
-      mkdirSync(join(storage, 'tmp'), { recursive: true });
+      mkdirSync(join(m.deploy, 'data/be/storage/data'), { recursive: true });
       const s = await locked(m);
       await s.run(stage);
       await s.run(activate('starrocks-be'));
-      writeFileSync(join(storage, 'cluster_id'), '7');
-      m.container('starrocks-be', BE_DIGEST, { running: false });
-      await s.run(activate('starrocks-be', BE_DIGEST));
-      expect(m.read('state/foreign')).toBe(`${storage}/tmp\n`);
+      expect(ownPaths(m, 'data/be/second')).toEqual(['/']);
+      expect(ownPaths(m, 'data/be/storage/')).toEqual([
+        'meta',
+        'starrocks-ha.stamp',
+        'starrocks-ha.owner',
+        'cluster_id',
+      ]);
+    });
+
+    it.each([
+      ['keeps the record of a folder that the node uses', true],
+      ['forgets a folder that was filled while the node did not use it', false],
+    ])('%s', async (_, isMounted) => {
+      const m = machine(shell);
+      const folder = join(m.deploy, 'data/fe/plugins');
+      const s = await locked(m);
+      await s.run(stage);
+      await s.run(activate('starrocks-fe'));
+      mkdirSync(join(folder, 'audit'), { recursive: true });
+      m.container('starrocks-fe', FE_DIGEST, { running: false, mounts: isMounted ? `/plugins ${folder}\n` : '' });
+      await s.run(activate('starrocks-fe', FE_DIGEST));
+      expect(ownPaths(m, 'data/fe/plugins')).toEqual(isMounted ? ['/'] : []);
+    });
+
+    it('records no more of metadata that moves aside than was ours before', async () => {
+      const m = machine(shell);
+      mkdirSync(join(m.deploy, 'data/fe/meta/image'), { recursive: true });
+      const s = await locked(m);
+      await s.run(stage);
+      await s.run(activate('starrocks-fe'));
+      m.container('starrocks-fe', FE_DIGEST, { running: false });
+      await s.run({ kind: 'asideMetadata', host: at, reason: 'rejoin' });
+      expect(ownPaths(m, 'data/fe/meta.aside-')).toEqual([expect.stringMatching(/-rejoin\/bdb$/)]);
     });
 
     it("reports the cause from Docker's output when Compose fails", async () => {
@@ -588,7 +620,7 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     const m = machine(shell);
     const s = await locked(m, { ...m.host, fe: null });
     await s.run({ kind: 'writeState', host: at, peers: ['10.0.0.1', '10.0.0.3'] });
-    expect(m.tree()).toEqual(['data/be/state/peers', 'state/fe/peers']);
+    expect(m.tree()).toEqual(['data/be/state/peers', 'state/fe/peers', 'state/own-paths']);
     expect(m.read('data/be/state/peers')).toBe('10.0.0.1\n10.0.0.3\n');
     expect(m.read('state/fe/peers')).toBe('10.0.0.1\n10.0.0.3\n');
   });

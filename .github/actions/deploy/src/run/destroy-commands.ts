@@ -1,19 +1,15 @@
 import { hostPort } from '#compiler/contract/address.ts';
-import type { AuxiliaryServiceKind, ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
+import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { type FilledFolder, filledFoldersOf } from '../planner/world/filled-folders.ts';
 import { nodeServicesOf } from '../planner/world/placement.ts';
-import {
-  isInDeployDir,
-  type WrittenFolder,
-  type WrittenUse,
-  writtenFoldersOf,
-} from '../planner/world/written-folders.ts';
+import { isInDeployDir } from '../planner/world/written-folders.ts';
 import { selectHostsByAddress } from './chosen-hosts.ts';
 
 /**
  * Returns the commands that end a cluster and delete its data. Only a person may run them; this program never does.
- * A folder of cluster.yaml may hold other people's files, or may never have been used. So the commands delete by name,
- * only in folders that the machine shows to be this cluster's, and list the rest.
+ * A folder of cluster.yaml may hold other people's files, or may never have been used. So the commands delete only
+ * what the machine has recorded as ours (own-paths.sh), and list the rest.
  * @param hosts addresses, or [] for all
  * @throws DeployError E_UNKNOWN_HOST
  */
@@ -27,7 +23,8 @@ export function destroyCommands(cluster: ClusterJson, hosts: readonly string[]):
     '# These stay:',
     ...(shared_data === undefined ? [] : [`# - all tables, in ${shared_data.location}`]),
     ...(backup === undefined ? [] : [`# - the backups, in ${backup.location}`]),
-    "# - other files in the cluster's folders, and all in a folder that it has not used: the commands list them",
+    '# - all that a machine has not recorded as made by this cluster, such as data',
+    '#   from version 0.8.0 or earlier: the commands list it',
     '# - folders that cluster.yaml no longer names, such as FOLDER.moved after a move',
     "# - Docker's images",
     ...selectHostsByAddress(cluster, hosts).flatMap(host => commandsOf(cluster, host)),
@@ -35,23 +32,25 @@ export function destroyCommands(cluster: ClusterJson, hosts: readonly string[]):
   ].join('\n');
 }
 
-/** Shell patterns for all that a node or a deploy puts into a folder (olap_define.h, Log4jConfig.java). The id comes last. */
-const OWN_NAMES: Readonly<Record<WrittenUse, string>> = {
-  meta: 'bdb .starrocks-ha-copy image',
-  storage: `data meta persistent snapshot trash tmp clone replication unused
+const STORAGE_NAMES = `data meta persistent snapshot trash tmp clone replication unused
   error_log rejected_record mini_download dpp_download align_tag spill datacache
   starlet_cache .testfile starrocks-ha.stamp starrocks-ha.owner starrocks-ha.*.new
-  .starrocks-ha-copy cluster_id`,
+  .starrocks-ha-copy cluster_id`;
+
+/**
+ * Shell patterns for all that a container or a deploy puts into a folder (olap_define.h, Log4jConfig.java). The id comes
+ * last. A pattern is no proof: it only spares what a person has put into a folder of ours.
+ */
+const USUAL_NAMES: Readonly<Record<Exclude<FilledFolder['use'], 'state'>, string>> = {
+  meta: 'bdb .starrocks-ha-copy image',
+  storage: STORAGE_NAMES,
+  cache: STORAGE_NAMES,
   spill: 'data',
   log: `fe.log* fe.*.log* be.INFO* be.WARNING* be.ERROR* be.FATAL* be.gc.log*
   cn.INFO* cn.WARNING* cn.ERROR* cn.FATAL* fe.out* be.out* cn.out* jni.*.log*
   jni.log* proc_profile spark_launcher_log`,
-};
-
-/** The same for the second copy of a node's state, which the start scripts write. */
-const STATE_COPY_NAMES = 'peers joining founding refused member';
-
-const TOOL_NAMES: Readonly<Record<AuxiliaryServiceKind, string>> = {
+  plugins: '*',
+  'state-copy': 'peers joining founding refused member',
   // The name of a block is a ULID.
   prometheus: 'wal chunks_head lock queries.active 01????????????????????????',
   alertmanager: 'nflog silences',
@@ -60,14 +59,14 @@ const TOOL_NAMES: Readonly<Record<AuxiliaryServiceKind, string>> = {
   keepalived: 'state',
 };
 
-const OWN_STATE = `.staged .held .lock .lock.owner state/fe state/be state/be-[0-9]
-  state/be-[0-9][0-9] state/be-cn state/cn state/history state/adopted state/changing
-  state/declined state/definitions state/live state/reboot state/restores.json
-  state/uploaded state/foreign state/deployed.json`;
+/** The records themselves, which every version has written under these very names. */
+const OWN_STATE = `.staged .held .lock .lock.owner state/fe state/be-cn state/history
+  state/adopted state/changing state/declined state/definitions state/live state/reboot
+  state/restores.json state/uploaded state/foreign state/own-paths state/deployed.json`;
 
 /**
  * Reads the machine's records, before anything is deleted: the ids of the clusters that its nodes have joined, the
- * folders that the containers mount, the checksums of all uploads, and what a storage folder held before its BE.
+ * folders that the containers mount, the checksums of all uploads, and the paths that we have made.
  */
 const readRecords = (
   host: CompiledHost,
@@ -78,18 +77,21 @@ mounts=$(for one in ${nodeServicesOf(host)
   docker inspect --format '{{range .Mounts}}{{.Destination}} {{.Source}}{{"\\n"}}{{end}}' "$one" 2>/dev/null || :
 done | cut -d ' ' -f 2-)
 uploads=$(find .staged -type f -exec sha256sum {} + 2>/dev/null; cat state/uploaded state/definitions 2>/dev/null || :)
-foreign=$(sed 's|$|/|' state/foreign 2>/dev/null || :)`;
+own=$(cat state/own-paths 2>/dev/null || :)`;
 
-/** The tests that show a folder to be this cluster's. Each runs in that folder. */
+/** The tests that show that this cluster still uses a folder. Each runs in that folder. */
 type Proof = 'has_our_id' | 'was_mounted' | 'true';
 
-/** `remove PROOF PATTERNS FOLDER...` deletes these names in each folder that passes the test, and lists the rest. */
+/** `remove PROOF PATTERNS FOLDER...` deletes the recorded ones of these names in each folder that passes the test, and lists the rest. */
 const FUNCTIONS = `has_our_id() {
   id=$(cat cluster_id image/VERSION 2>/dev/null | sed -n 's/^clusterId=//; s/^\\([0-9][0-9]*\\).*/\\1/p' | head -n 1)
   [ -n "$id" ] && printf '%s\\n' "$ids" | grep -qxF "$id"
 }
 was_mounted() { printf '%s\\n' "$mounts" | grep -qxF "$folder"; }
+is_own() { printf '%s\\n' "$own" | grep -qxF "$1"; }
+list() { find -H "$1" -mindepth 1 -maxdepth 1 ! -name lost+found -printf 'This stays: %p\\n'; }
 delete() {
+  if [ ! -e "./$1" ] || mountpoint -q "./$1"; then return 0; fi
   rm -rf --one-file-system "./$1"
   case $1 in */*) rmdir -p "\${1%/*}" 2>/dev/null || : ;; esac
 }
@@ -101,10 +103,9 @@ remove() {
     cd "$folder"
     ! "$proof" || for name in $names; do
       [ -e "./$name" ] || continue
-      mountpoint -q "./$name" || printf '%s\\n' "$foreign" | grep -qF "$folder/$name/" || delete "$name"
+      if is_own "$folder/" || is_own "$folder/$name"; then delete "$name"; fi
     done
-    rmdir "$folder" 2>/dev/null || find -H "$folder" -mindepth 1 -maxdepth 1 \\
-      ! -name lost+found -printf 'This stays: %p\\n'
+    { is_own "$folder/" && rmdir "$folder" 2>/dev/null; } || list "$folder"
   done
 }
 remove_uploaded() {
@@ -120,39 +121,38 @@ const remove = (proof: Proof, patterns: string, ...folders: readonly string[]): 
  * Returns the commands for one folder, and for the copies that operations make of it. Data must have the cluster's id.
  * Logs, spilled rows and caches have none, so a container must mount their folder, unless that is in `deploy_dir`.
  */
-function removeFolder(host: CompiledHost, { use, host: path, service }: WrittenFolder): string[] {
-  const folder = shellQuote(path);
+function removeFolder(host: CompiledHost, { use, path }: FilledFolder): string[] {
+  if (use === 'state') return [];
+  const [folder, names] = [shellQuote(path), USUAL_NAMES[use]];
   const aside = [`${shellQuote(`${path}/`)}starrocks-ha-moved*`, `${folder}.moved*`];
-  if (use === 'meta')
-    return [remove('has_our_id', OWN_NAMES.meta, ...aside, `${folder}.aside-*`, `${folder}.copy*`, folder)];
-  if (use === 'storage' && service.name !== 'starrocks-cn')
-    return [remove('has_our_id', OWN_NAMES.storage, ...aside, folder), `rm -f ${folder}.retired`];
-  return [remove(isInDeployDir(host, path) ? 'true' : 'was_mounted', OWN_NAMES[use], folder)];
+  if (use === 'meta') return [remove('has_our_id', names, ...aside, `${folder}.aside-*`, `${folder}.copy*`, folder)];
+  if (use === 'storage')
+    return [remove('has_our_id', names, ...aside, folder), `! has_marker ${folder}.retired || rm ${folder}.retired`];
+  const needsMount = ['log', 'spill', 'cache'].includes(use) && !isInDeployDir(host, path);
+  return [remove(needsMount ? 'was_mounted' : 'true', names, folder)];
 }
 
 function removeDeployDir(host: CompiledHost): string[] {
   const home = shellQuote(host.deploy_dir);
-  const { tools = [] } = host;
+  const states = nodeServicesOf(host).map(({ name }) => name.replace('starrocks-', 'state/'));
   const parents = ['data', 'log'].flatMap(top => [
     ...nodeServicesOf(host).map(({ name }) => `${top}/${name.replace('starrocks-', '')}`),
     top,
   ]);
-  const backups = tools.some(({ kind }) => kind === 'prometheus') ? 'conf/prometheus/backups.yml ' : '';
   return [
-    ...tools.map(({ kind, data }) => remove('true', TOOL_NAMES[kind], shellQuote(data))),
     `cd ${home}`,
-    // The FE installs its plugins there.
-    ...(host.fe === null ? [] : ['[ ! -d data/fe/plugins ] || delete data/fe/plugins']),
+    'for name in conf/prometheus/backups.yml state/*/; do',
+    `  ! is_own ${shellQuote(`${host.deploy_dir}/`)}"$name" || delete "\${name%/}"`,
+    'done',
     `rmdir ${parents.join(' ')} 2>/dev/null || :`,
     // These come late, because the commands can only run again while they are there. A file that an adopted container
     // or a person has put in their place was never uploaded.
     `remove_uploaded ${host.files.map(({ path }) => shellQuote(path)).join(' \\\n  ')}`,
-    remove('true', `${backups}${OWN_STATE}`, home),
+    `names=${shellQuote(`${states.join(' ')} ${OWN_STATE}`)}`,
+    'for name in $names; do delete "$name"; done',
+    `rmdir ${home} 2>/dev/null || list ${home}`,
   ];
 }
-
-const stateCopiesOf = (host: CompiledHost): string[] =>
-  nodeServicesOf(host).flatMap(({ folders }) => folders.flatMap(one => (one.use === 'state-copy' ? one.host : [])));
 
 function commandsOf({ cluster }: ClusterJson, host: CompiledHost): string[] {
   const services = [...host.be, ...(host.fe === null ? [] : [host.fe])];
@@ -168,7 +168,8 @@ function commandsOf({ cluster }: ClusterJson, host: CompiledHost): string[] {
     // Pass the commands as ssh's input: as separate lines, they would run on the local machine if ssh failed.
     `ssh${port}${jump} ${shellQuote(`${ssh.user}@${ssh.host}`)} ${ssh.sudo ? 'sudo -n ' : ''}sh -e <<'END'`,
     `cd ${shellQuote(host.deploy_dir)}`,
-    `grep -qsF ${shellQuote(`"cluster":${JSON.stringify(cluster)}`)} state/deployed.json ||`,
+    `has_marker() { grep -qsF ${shellQuote(`"cluster":${JSON.stringify(cluster)}`)} "$1"; }`,
+    'has_marker state/deployed.json ||',
     `  { echo ${shellQuote(`${cluster} is not deployed on ${host.address}: nothing was deleted.`)}; exit 1; }`,
     // Unset COMPOSE_FILE and COMPOSE_PROJECT_NAME: if the machine sets them, Compose would stop another project.
     // Without docker-compose.yml, it would look for one in the parent folders.
@@ -178,8 +179,7 @@ function commandsOf({ cluster }: ClusterJson, host: CompiledHost): string[] {
     // Compose does not know adopted containers.
     "[ ! -s state/adopted ] || cut -d ' ' -f 2 state/adopted | xargs docker rm -f",
     FUNCTIONS,
-    ...writtenFoldersOf(host).flatMap(folder => removeFolder(host, folder)),
-    ...stateCopiesOf(host).map(path => remove('true', STATE_COPY_NAMES, shellQuote(path))),
+    ...filledFoldersOf(host).flatMap(folder => removeFolder(host, folder)),
     ...removeDeployDir(host),
     'END',
   ];

@@ -1,18 +1,18 @@
 # Operations of a session that change containers. session.sh has the rest of the script, and its conventions.
 # A STATE is what state_of prints. MOUNTS are lines `<path in the container> <path on the machine>`.
 
-# activate SERVICE SEEN_DIGEST NEW_DIGEST UPLOAD MARKER DATA_MOUNTS EXIT_SECONDS MEMORY_NODES PATH... < secrets
+# activate SERVICE SEEN_DIGEST NEW_DIGEST UPLOAD MARKER DATA_MOUNTS EXIT_SECONDS MEMORY_NODES FOLDERS PATH... < secrets
 # Replaces the container that the plan saw, and no other. All checks come before the first change.
 do_activate() {
-  service=$1 seen_digest=$2 new_digest=$3 upload=$4 marker=$5 mounts=$6 exit_seconds=$7 memory_nodes=$8
-  shift 8
+  service=$1 seen_digest=$2 new_digest=$3 upload=$4 marker=$5 mounts=$6 exit_seconds=$7 memory_nodes=$8 folders=$9
+  shift 9
   state=$(state_of "$service") || die "$state"
   old_digest=$(replaceable_digest "$service" "$state" "$seen_digest" "$new_digest") || die "$old_digest"
   dropped_storage=$(check_data_folders "$service" "$state" "$mounts") || die "$dropped_storage"
   [ "$old_digest" != "$new_digest" ] || exit_if_active "$service" "$state"
   check_mounted_files "$upload"
 
-  note_foreign_files "$mounts"
+  record_new_folders "$service" "$state" "$folders" || exit 1
   keep_secrets "$service"
   keep_java_functions "$service" "$state"
   retire_storage_and_install "$service" "$state" "$dropped_storage" "$marker" "$upload" "$@" || exit 1
@@ -130,15 +130,6 @@ check_mounted_files() {
     [ -e "$mounted_file" ] || die "$mounted_file is missing there: put it there, or correct fe_files and be_files in cluster.yaml"
   done || exit 1
 }
-
-# note_foreign_files MOUNTS: lists what lies in storage folders that no node has used yet. `destroy` spares these files, even
-# if a BE has such names too.
-note_foreign_files() (
-  printf '%s\n' "$1" | while read -r inside folder; do
-    case $inside in */be/storage*) [ -e "$folder/cluster_id" ] || [ -e "$folder/datacache" ] || find "$folder/" -mindepth 1 -maxdepth 1 ;; esac
-  done >"$tmp/foreign" 2>/dev/null
-  [ ! -s "$tmp/foreign" ] || { make_parent "$dir/state/foreign" && cat "$tmp/foreign" >>"$dir/state/foreign"; }
-)
 
 # keep_secrets SERVICE: writes the payload, if there is one, where with-secrets.sh reads it. Only this user may read it.
 keep_secrets() {

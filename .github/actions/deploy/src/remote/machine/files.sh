@@ -35,6 +35,7 @@ do_writeRestores() { put "$dir/state/restores.json" <"$payload" || die "$dir/sta
 do_writeBackups() {
   grep -qsxF "${1%%"$line_end"*}" "$dir/conf/prometheus/backups.yml" || keep_copy conf/prometheus/backups.yml || exit 1
   write "$dir/conf/prometheus/backups.yml" "$1" || die "$dir/conf/prometheus/backups.yml cannot be written"
+  record_own "$dir/conf/prometheus/backups.yml"
 }
 
 # record NONCE < text: keeps the record of a run that changed something, and the 49 before it

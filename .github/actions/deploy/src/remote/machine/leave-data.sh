@@ -7,6 +7,8 @@ do_asideMetadata() {
   check_stopped starrocks-fe 'the FE runs: its metadata is not touched'
   [ -e "$meta" ] || exit 0
   { mv -nT "$meta" "$aside" && [ ! -e "$meta" ] && mkdir -p "$meta"; } || die "$meta cannot be moved aside"
+  inherit_own "$meta" "$aside"
+  record_own "$meta/"
   for record in joining founding refused; do rm -f "$dir/state/fe/$record" "$state_copy/$record"; done
   printf '%s\n' "$aside"
 }
@@ -64,13 +66,15 @@ check_stopped() {
 # move_content_aside FOLDER: into a dated folder inside it, because a disk may be mounted there. Finishes a move that was cut off.
 move_content_aside() (
   aside=$1/starrocks-ha-moved.aside
+  dated=$aside-$(date -u +%Y%m%dT%H%M%SZ)
   [ -n "$(find_node_files "$1" -print -quit 2>/dev/null)" ] || [ -e "$aside" ] || exit 0
   mkdir -p "$aside" || die "$aside cannot be written"
   # cluster_id goes first. Without it, the BE does not start on the rest, where it would delete files as garbage.
   [ ! -e "$1/cluster_id" ] || mv -n "$1/cluster_id" "$aside/"
   find_node_files "$1" -exec mv -n -t "$aside" {} +
-  { [ -z "$(find_node_files "$1" -print 2>&1)" ] && mv -nT "$aside" "$aside-$(date -u +%Y%m%dT%H%M%SZ)"; } ||
+  { [ -z "$(find_node_files "$1" -print 2>&1)" ] && mv -nT "$aside" "$dated"; } ||
     die "the data in $1 cannot be moved aside"
+  inherit_own "$1" "$dated"
 )
 
 # forget_folders MEMBER_FILE NAMES_BETWEEN_BLANKS: without any folder left, the membership itself is forgotten

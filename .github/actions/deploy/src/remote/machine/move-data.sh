@@ -49,6 +49,8 @@ do_leaveData() {
     from=$(noted "$copy" from) aside=$(noted "$copy" aside)
     if printf '%s\n' "$mounts" | sed 's/^[^ ]* //' | grep -qxF "$from"; then die "$from is still in use"; fi
     [ ! -e "$from" ] || rename_old_folder "$from" "$aside" || die "$from cannot get the name $aside"
+    inherit_own "$copy" "$aside"
+    forget_own "$from"
     rm "$copy/$copy_note" || die "$copy/$copy_note cannot be removed"
   done
 }
@@ -130,6 +132,7 @@ claim_folder() {
     [ "$2" = early ] || [ "$1" = starrocks-fe ] || refuse_move "the copy in $4 is gone: is its disk mounted?"
     mkdir -p "$4" || refuse_move "$4 cannot be written"
     { chmod --reference="$3" "$4" && chown --reference="$3" "$4"; } || refuse_move "$4 cannot get the owner of $3"
+    inherit_own "$3" "$4"
     printf 'from %s\naside %s\n' "$3" "$(name_for_old_folder "$3")" | put "$4/$copy_note" || refuse_move "$4 cannot be written"
   fi
   [ "$(noted "$4" from)" = "$3" ] || refuse_move "$4 holds a copy of $(noted "$4" from), not of $3"
@@ -390,5 +393,5 @@ has_current_copy() (
 # copy_metadata META COPY: it gets its name only when it is whole
 copy_metadata() {
   rm -rf "$1.copying"
-  cp -a --reflink=auto "$1" "$1.copying" && touch "$1.copying" && mv -nT "$1.copying" "$2" && printf '%s\n' "$2"
+  cp -a --reflink=auto "$1" "$1.copying" && touch "$1.copying" && mv -nT "$1.copying" "$2" && record_own "$2/" && printf '%s\n' "$2"
 }

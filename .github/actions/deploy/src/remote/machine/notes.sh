@@ -7,6 +7,7 @@ do_writeState() {
   { [ $# -eq 0 ] || printf '%s\n' "$@"; } >"$tmp/peers" || die "$tmp/peers cannot be written"
   printf '%s\n' "$dir/state/fe" "$copies" | while read -r folder; do
     [ -n "$folder" ] || continue
+    ! is_empty "$folder" || record_own "$folder/"
     put "$folder/peers" <"$tmp/peers" || die "$folder/peers cannot be written"
   done || exit 1
 }

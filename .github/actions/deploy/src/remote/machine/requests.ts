@@ -8,6 +8,7 @@ import {
   type ServiceName,
 } from '#compiler/contract/cluster-json.ts';
 import type { DataMove } from '../../planner/world/data-moves.ts';
+import { filledFoldersOf } from '../../planner/world/filled-folders.ts';
 import type { MachineOperation } from '../../planner/world/machine-operations.ts';
 import type { DeployMarker, LockOwner } from '../../planner/world/observed-machine.ts';
 import { stopsService } from '../../planner/world/operation.ts';
@@ -88,6 +89,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     dataMounts(host, operation.service).join('\n'),
     String(gracefulExitSeconds(operation)),
     nodeServicesOf(host).find(({ name }) => name === operation.service)?.memory_nodes ?? '',
+    filledFolders(host, operation.service).join('\n'),
     ...pathsOf(host, operation.service),
   ],
   refresh: ({ only_paths }, host, deployed) => [
@@ -283,6 +285,10 @@ function dataMounts(host: CompiledHost, name: ServiceName): string[] {
     ...(tool === undefined ? [] : [`${AUXILIARY_SERVICE_DATA_FOLDERS[tool.kind]} ${tool.data}`]),
   ];
 }
+
+/** Returns `<use> <folder on the machine>` for each folder in which the service creates files. */
+const filledFolders = (host: CompiledHost, name: ServiceName): string[] =>
+  filledFoldersOf(host).flatMap(({ service, use, path }) => (service === name ? `${use} ${path}` : []));
 
 /**
  * Returns the folders in which a machine keeps a second copy of its list of the cluster's FEs. They are next to its

@@ -9,7 +9,7 @@
 # header (`NONCE op exit-code`, blanks, newline) and the output. A ping gets no answer, and neither does `load`,
 # whose payload is observe.sh. Starting programs is slow, so the shell does what it can itself.
 #
-# session.ts puts files.sh, definitions.sh and containers.sh in front of this text. They hold a function `do_OP` for each
+# session.ts puts files.sh, own-paths.sh, definitions.sh and containers.sh in front of this text. They hold a function `do_OP` for each
 # operation. Those of the other scripts come with their requests (requests.ts), because some SSH servers accept no command
 # above 35000 bytes.
 #

@@ -13,6 +13,7 @@ import filesScript from './files.sh';
 import { type CachedMachineFacts, observeScriptArguments, parseObservedMachine } from './observation.ts';
 import observeScript from './observe.sh';
 import { operationError, preRebootCommandError, pullError } from './operation-errors.ts';
+import ownPathsScript from './own-paths.sh';
 import { type SessionRequest, type SessionResponse, ShellRequestChannel } from './request-channel.ts';
 import {
   gracefulExitSeconds,
@@ -62,7 +63,7 @@ export interface MachineSession {
   close(): Promise<void>;
 }
 
-const PARTS = [filesScript, definitionsScript, containersScript, sessionScript];
+const PARTS = [filesScript, ownPathsScript, definitionsScript, containersScript, sessionScript];
 /**
  * The full source of the shell that runs operations on a machine, including the scripts that are normally sent only on
  * demand.
