@@ -41,7 +41,7 @@ describe('a backup', () => {
 
   it('holds the deploy lock only to start each copy, not while StarRocks copies', async () => {
     await run();
-    expect([locks, locked.size]).toEqual([[2, 2], 0]);
+    expect([locks, locked.size]).toEqual([[3, 3], 0]);
   });
 
   it('takes `--databases all` for every database', async () => {
