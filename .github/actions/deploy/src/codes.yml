@@ -417,6 +417,9 @@ runs:
     E_NOT_READY:
       means: "A node did not come back in time, crashes at each start, or tablets were not repaired in time."
       do: "Run `npm run repair -- diagnose`. If [tablets lag](be-restarts.md), pause the loads into their tables."
+    E_NO_CONTAINER:
+      means: "`start` found no container for a node that is down. `docker system prune` removes stopped containers."
+      do: "Deploy. That creates the container, and keeps the node's data."
     E_NO_EFFECT:
       means: "The run repeated a step several times without a lasting effect."
       do: "Read the logs, and check whether somebody else is changing the cluster."

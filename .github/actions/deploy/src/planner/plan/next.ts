@@ -41,6 +41,7 @@ import {
   awaitReportsOfEmptiedBackendsRule,
   stopBackendThatLostDataRule,
 } from '../rules/lost-disks.ts';
+import { refuseMissingContainersRule, refuseQuorumWithoutContainersRule } from '../rules/missing-containers.ts';
 import { copyBackendDataRule, renameOldDataFoldersRule } from '../rules/move-data.ts';
 import { updateBackendAddressesRule } from '../rules/new-address.ts';
 import { uploadFilesAndPullImagesRule } from '../rules/prepare.ts';
@@ -300,10 +301,12 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
     refuse,
     restoreOverwrittenFilesRule,
     startExistingFeContainersRule,
+    refuseQuorumWithoutContainersRule,
     awaitLeaderIfFrontendRunsRule,
     startExistingBeContainersRule,
     unblacklistHealthyBackendsRule,
     awaitStartedNodesRule,
+    refuseMissingContainersRule,
   ],
   adopt: [refuse, refuseAdoptingMismatchedContainersRule, uploadFilesAndPullImagesRule, adoptContainersRule],
   rebalance: [awaitLeaderIfBalancingOffRule, restoreBalancingRule, unblacklistAfterFailureRule],
