@@ -143,7 +143,9 @@ export function statesOfConfiguredMachines(desired: ClusterJson, world: World): 
   const errors = new Map<ClusterMemberRow, ErrorAnswer>();
   const asItAnswers = <R extends ClusterMemberRow>(node: ClusterNode, row: R): R => {
     const shown = { ...row, alive: node.answersRequests ?? isAliveForLeader(node.row) };
-    if (node.row === null ? node.answersRequests === null : shown.alive && isLate(node)) unansweringNodes.add(shown);
+    // A closed port alone does not show that a node is down: an FE opens it only with a quorum.
+    const isUnseen = node.answersRequests === null || (!node.answersRequests && node.machine === null);
+    if (node.row === null ? isUnseen : shown.alive && isLate(node)) unansweringNodes.add(shown);
     const error = errorAnswerOf(world, node.key);
     if (error !== null) errors.set(shown, error);
     return shown;
