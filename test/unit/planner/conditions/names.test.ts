@@ -12,8 +12,8 @@ const named: ClusterJson = JSON.parse(
 );
 
 /** What `doctor` says of the first machine, which knows these names. */
-function found(known_names: string, own_addresses = 'db-1=10.0.0.1 db-2=10.0.0.2 db-3=10.0.0.3') {
-  const all = evaluateAllMachineConditions(examined({ known_names, own_addresses }, wellMachine(), named));
+function found(known_names: string, self_resolved_ips = 'db-1=10.0.0.1 db-2=10.0.0.2 db-3=10.0.0.3') {
+  const all = evaluateAllMachineConditions(examined({ known_names, self_resolved_ips }, wellMachine(), named));
   const [one] = all.filter(({ name }) => name === HOST_NAMES_RESOLVE.name);
   if (one === undefined) throw new Error('nobody looked at the names');
   return {

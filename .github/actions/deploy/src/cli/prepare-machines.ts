@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import { FIREWALL_LETS_MACHINES_IN, portsForClients } from '../planner/conditions/firewall.ts';
+import { HAS_ITS_ADDRESS } from '../planner/conditions/network.ts';
 import { KEEPALIVED } from '../planner/world/placement.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import {
@@ -17,10 +18,18 @@ import type { ExaminedMachine, MachineCheckResults, MachineExaminer } from '../r
 import { askYesNo, canPromptUser } from './ask.ts';
 import { printNotice } from './output.ts';
 
-/** Returns the problems that `doctor --fix` can fix. Skips machines that another run has locked. */
+const lacksItsAddress = ({ conditionResults }: ExaminedMachine): boolean =>
+  conditionResults.some(({ name, level }) => name === HAS_ITS_ADDRESS.name && (level === 'fail' || level === 'warn'));
+
+/**
+ * Returns the problems that `doctor --fix` can fix. Skips machines that another run has locked, and machines without
+ * their declared address: SSH may have led to a gateway.
+ */
 export const fixableProblems = ({ machines }: MachineCheckResults): AutoFixableCheck[] =>
-  machines.flatMap(({ host, machine, conditionResults }) =>
-    machine.lock === null ? autoFixableChecksOfHost(host.address, conditionResults) : [],
+  machines.flatMap(one =>
+    one.machine.lock === null && !lacksItsAddress(one)
+      ? autoFixableChecksOfHost(one.host.address, one.conditionResults)
+      : [],
   );
 
 type Preparer = Pick<MachineExaminer, 'look' | 'make'>;

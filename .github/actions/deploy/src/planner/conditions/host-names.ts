@@ -35,7 +35,7 @@ const parseNameLookups = (said: string): NameLookup[] =>
 const NAME_LOOKUPS_FACT = { known_names: 'known_names "$host_names"' } as const;
 
 /** Name of a fact that is collected from all machines: the address that each one resolves for its own name. */
-export const SELF_RESOLVED_IPS_PROBE_NAME = 'own_addresses';
+export const SELF_RESOLVED_IPS_PROBE_NAME = 'self_resolved_ips';
 
 const onlyItself = /^127\.0\.[01]\.1$/;
 
@@ -107,12 +107,20 @@ export const HOST_NAMES_RESOLVE = conditionFromShellProbes({
   },
 });
 
+/** Returns the address that a machine resolves for its declared name; null if it knows none that others could use. */
+export function selfResolvedIp(examined: MachineCheckInput): string | null {
+  const own = parseNameLookups(factsOf(examined)['known_names'] ?? '').find(
+    ({ name }) => name === examined.host.address,
+  );
+  return own?.address == null || onlyItself.test(own.address) ? null : own.address;
+}
+
 /** Returns the address that each machine resolves for its own name, in the format of `parseNameLookups`. */
 export const formatSelfResolvedIps = (all: readonly MachineCheckInput[]): string =>
   all
     .flatMap(one => {
-      const own = parseNameLookups(factsOf(one)['known_names'] ?? '').find(({ name }) => name === one.host.address);
-      return own?.address == null || onlyItself.test(own.address) ? [] : [`${own.name}=${own.address}`];
+      const own = selfResolvedIp(one);
+      return own === null ? [] : [`${one.host.address}=${own}`];
     })
     .join(' ');
 

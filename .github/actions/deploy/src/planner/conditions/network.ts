@@ -3,7 +3,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../../base/error.ts';
 import type { Fleet } from '../world/cluster-view.ts';
-import { KEEPALIVED } from '../world/placement.ts';
+import { hasNoNodes, KEEPALIVED } from '../world/placement.ts';
 import { virtualIpOf } from '../world/virtual-ip.ts';
 import {
   automaticFix,
@@ -15,6 +15,7 @@ import {
   type MachineCondition,
 } from './condition.ts';
 import { FIREWALL_LETS_MACHINES_IN } from './firewall.ts';
+import { selfResolvedIp } from './host-names.ts';
 import { addToEtcHosts, CLOUD_INIT_HOSTS_TEMPLATE_PROBE } from './next-boot.ts';
 import { type Route, type RouteSource, routesFrom } from './routes.ts';
 
@@ -212,24 +213,28 @@ export const REVERSE_DNS_RESPONDS = conditionFromShellProbes({
 const fromKernel = (listed: string): string =>
   listed.includes('.') ? listed : (shortIpv6(listed.replace(/(.{4})(?=.)/g, '$1:')) ?? listed);
 
-const HAS_ITS_ADDRESS = conditionFromShellProbes({
+export const HAS_ITS_ADDRESS = conditionFromShellProbes({
   name: 'has its address',
-  appliesTo: 'nodes',
+  appliesTo: 'all',
   checkedBefore: 'start',
-  refusalCode: 'E_ADDRESS_ABSENT',
+  // A proxy, or a node that registers by name, may work behind NAT.
+  refusalCode: ({ host }) => (hasNoNodes(host) || isHostNameRatherThanIp(host.address) ? null : 'E_ADDRESS_ABSENT'),
   factCommands: { own_addresses: 'own_addresses' },
-  findFault: ({ own_addresses }, { host: { address } }) => {
-    // host-names.ts checks where a name leads. Every machine has all of 127.0.0.0/8.
-    if (isHostNameRatherThanIp(address) || address.startsWith('127.')) return false;
+  findFault: ({ own_addresses }, examined) => {
+    const declared = examined.host.address;
+    const address = isHostNameRatherThanIp(declared) ? selfResolvedIp(examined) : declared;
+    // host-names.ts reports a name without an address. Every machine has all of 127.0.0.0/8.
+    if (address === null || address.startsWith('127.')) return false;
     const own = (own_addresses.match(/\S+/g) ?? []).map(fromKernel);
     if (own.length === 0) return null;
     const usable = own.filter(one => !/^(127\.|::1$|fe80:)/.test(one));
     const others = usable.length === 0 ? '' : ` It has ${abbreviateList(usable, 4)}.`;
-    return !own.includes(address) && `No network interface of the machine ${address} has that address.${others}`;
+    return !own.includes(address) && `No network interface of the machine ${declared} has that address.${others}`;
   },
-  whyItMatters: 'A node must find its own address there, so one that NAT forwards does not work.',
+  whyItMatters:
+    'SSH may lead to another machine, so `doctor --fix` changes nothing there. A node cannot use an address that NAT forwards.',
   fix: {
-    todo: 'Write an address of the machine as its `address` in cluster.yaml, and the one for SSH as `ssh_host` under `ssh`',
+    todo: 'Check the route in ~/.ssh/config. Or write an address of the machine as its `address` in cluster.yaml, and the one for SSH as `ssh_host` under `ssh`',
     command: '',
   },
 });
