@@ -290,6 +290,11 @@ describe('the check of the GitHub settings that the workflows need', () => {
     );
   });
 
+  it('warns that self-hosted runners need Docker to send images', async () => {
+    const cluster = clusterWith('images: { over_ssh: true }\n');
+    expect(await look({}, { cluster })).toEqual(like(/^warn Docker on the runners/));
+  });
+
   it('needs no runner behind a bastion, except on Enterprise Server', async () => {
     expect(await look({ [VARIABLE]: 404 }, { cluster: behindBastion })).toEqual([]);
     expect(await look({}, { cluster: behindBastion, host: 'ghe.example' })).toEqual(

@@ -58,8 +58,17 @@ export async function checkGitHubRunners(
     checkSetting('access to the runners', ISOLATION_ADVICE, async () =>
       judgeIsolation(await nullOnDeployError(runners), features),
     ),
+    ...(cluster?.images_over_ssh ? [warnOfMissingDocker()] : []),
   ]);
 }
+
+/** GitHub does not say whether a runner has Docker. */
+const warnOfMissingDocker = (): Promise<MachineCheck> =>
+  checkSetting(
+    'Docker on the runners',
+    `# Use a registry mirror, or deploy new images from a terminal: see ${RUNNERS_PAGE}`,
+    async () => ['warn', "is needed for `images.over_ssh`, and the manual's runners in containers have none"],
+  );
 
 const ISOLATION_ADVICE = `# Start a fresh container for each job, or on Enterprise limit their runner group: see ${RUNNERS_PAGE}`;
 

@@ -185,7 +185,7 @@ async function findOrPull(image: string, platform: string | null): Promise<Local
     message: `The image ${image} cannot be sent${wanted}: the machine that runs this deploy ${has}${pulled.ok ? '' : `, and cannot pull it: ${pulled.outputOrError.replace(/\.$/, '')}`}.`,
     hint: pulled.ok
       ? `If the image exists${wanted}, update Docker there to 28.1 or later. Otherwise write another one into \`images\`.`
-      : `Start Docker there, and pull or load the image${wanted}.`,
+      : `Start Docker there, and pull or load the image${wanted}. A runner in a container has no Docker: deploy from a terminal, or use a registry mirror in place of \`images.over_ssh\`.`,
   });
 }
 
