@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -55,7 +55,34 @@ describeWithSshd('`trust` for a machine behind a bastion', () => {
   });
   afterEach(() => {
     vi.restoreAllMocks();
+    vi.unstubAllEnvs();
     project.remove();
+  });
+
+  it('shows the route to each forwarded port, and warns if two of them lead to one machine', async () => {
+    // The routes remember the file that they have read first.
+    vi.resetModules();
+    const fresh = await import('#deploy/cli/commands/trust.ts');
+    vi.resetModules();
+    vi.stubEnv('HOME', project.folder);
+    mkdirSync(join(project.folder, '.ssh'));
+    const config = `Host 127.0.96.2\nPort ${gate.port}\nHost 127.0.96.*\nHostName 127.0.0.1\nPort ${machine.port}\n`;
+    writeFileSync(join(project.folder, '.ssh/config'), config);
+    const trust = async (hosts: string) => {
+      project.compile(
+        `cluster: test\nstarrocks: { version: 3.3.18 }\nmaster_host: 127.0.96.1\ndefault_replication_num: 1\ndefaults: { ssh: { port: ${gate.port} } }\nhosts: [${hosts}]\n`,
+      );
+      said = '';
+      await fresh.trustHostKeys({ generated: project.generated, knownHosts: knownHosts(), yes: true });
+      return said.replace(/\s+/g, ' ');
+    };
+    expect(await trust('127.0.96.1')).toContain(`through HostName 127.0.0.1, Port ${machine.port} 1 written`);
+    expect(readFileSync(knownHosts(), 'utf8')).toContain(machine.hostKey.trim());
+    const warning = /warning: \S*96\.1\S* (and )?\S*96\.3\S* have the same host key/;
+    for (const outcome of ['2 written', 'has a host key already']) {
+      expect(await trust('127.0.96.1, 127.0.96.2, 127.0.96.3')).toMatch(warning);
+      expect(said).toContain(outcome);
+    }
   });
 
   it('records the host key of the bastion, then that of the machine', async () => {

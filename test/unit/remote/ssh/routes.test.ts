@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import ssh2 from 'ssh2';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
 import type { SshTarget } from '#deploy/remote/ssh/login-failure.ts';
@@ -75,6 +76,53 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
   it('reaches a machine by its HostName, and not without it', async () => {
     expect(await logIn(RENAMED)).toBe('in');
     expect(await logIn('')).toMatchObject({ code: 'E_UNREACHABLE' });
+  });
+
+  it('takes the Port of a HostName on every route, and never reaches the gateway itself', async () => {
+    const { port, hostKey } = await sshds.start('gateway');
+    const forwarded = `Host ${HIDDEN}\nHostName 127.0.0.1\nPort ${machine.port}`;
+    for (const proxy of ['', 'ProxyJump gate', `ProxyCommand ${viaGate()}`])
+      expect(await logIn(`${forwarded}\n${proxy}`, { port })).toBe('in');
+    expect(await logIn(forwarded, { port, bastion: { ...machine, host: '127.0.0.1' } })).toBe('in');
+    expect(await logIn(forwarded, { port, host_key: hostKey })).toMatchObject({
+      code: 'E_HOST_KEY_CHANGED',
+      message: expect.stringContaining(`HostName 127.0.0.1, Port ${machine.port}`),
+    });
+  });
+
+  it.each([
+    ['Port 2201', 2222],
+    ['HostName gateway\nHost other\nPort 22', 2222],
+    ['HostName gateway\nPort 22', 22],
+    ['HostName gateway\nHost *\nPort 2201', 2201],
+  ])('with %j and the declared port 2222, dials port %i', async (lines, port) => {
+    writeFileSync(join(home, '.ssh/config'), `Host ${HIDDEN}\n${lines}`);
+    expect(await readSshSettings({ host: HIDDEN, port: 2222 })).toMatchObject({ port });
+  });
+
+  it('names ProxyUseFdpass, and does not advise to try `ssh`', async () => {
+    const { message, hint } = await logIn('ProxyCommand false\nProxyUseFdpass yes');
+    expect(message).toContain('does not support ProxyUseFdpass');
+    expect(hint).toContain('ProxyJump');
+  });
+
+  it('keeps the login to a jump host in the foreground despite ForkAfterAuthentication', async () => {
+    const config = 'Host gate\nForkAfterAuthentication yes\nPermitLocalCommand yes\nLocalCommand echo $PPID >pid';
+    expect(await logIn(`${RENAMED}\nProxyJump gate\n${config}`)).toBe('in');
+    expect(existsSync(`/proc/${Number(readFileSync(join(home, 'pid'), 'utf8'))}`)).toBe(true);
+  });
+
+  it('shows the link of a login that waits for a browser, and names it after a timeout', async () => {
+    const link = `https://login.example.com/a/${'1'.repeat(400)}`;
+    const { private: key, public: host_key } = sshds.key('mesh');
+    const mesh = new ssh2.Server({ hostKeys: [key], banner: `Open ${link}\nThank you.\n` }, client =>
+      client.on('authentication', () => undefined).on('error', () => undefined),
+    );
+    const { port, stop } = await tcpServer(socket => mesh.injectSocket(socket));
+    onTestFinished(stop);
+    const { message } = await (await commandWith('', 4))({ host: '127.0.0.1', port, host_key });
+    expect(message).toContain(link);
+    expect(warnings.split(link)).toHaveLength(2);
   });
 
   it.each([
@@ -229,6 +277,9 @@ describeWithSshd('a login that follows ~/.ssh/config', () => {
     expect(await logIn('NoSuchSetting yes', { host: '127.0.0.1' })).toBe('in');
     vi.stubEnv('PATH', home);
     expect(await logIn('ProxyJump gate', { host: '127.0.0.1' })).toBe('in');
+    expect(warnings).toMatch(
+      /^warning: ~\/.ssh\/config is ignored.* line 1: Bad configuration option: nosuchsetting $/,
+    );
   });
 
   it('prefers the bastion of cluster.yaml to a proxy, and resolves the names of both ends', async () => {

@@ -3,7 +3,10 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { writeMessage } from '#compiler/command/fold-lines.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { DeployError } from '../base/error.ts';
+import { groupBy } from '../base/group-by.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { readKnownHosts } from '../remote/repository/known-hosts-file.ts';
 import {
   type HostKey,
@@ -18,10 +21,32 @@ import {
 import { problemText } from '../report/note-renderers.ts';
 import { askLine, canPromptUser } from './ask.ts';
 import { printNotice } from './output.ts';
+import type { FetchedHostKey } from './user-routes.ts';
 
 export interface SshAddress {
   readonly host: string;
   readonly port: number;
+}
+
+export interface ServerFingerprint {
+  /** The server's name in known_hosts. */
+  readonly name: string;
+  readonly fingerprint: string;
+}
+
+/** Warns of each key of `servers` that a second server has too, among them or among `others`. */
+export function warnOfSharedHostKeys(
+  servers: readonly ServerFingerprint[],
+  others: readonly ServerFingerprint[] = [],
+): void {
+  const lists = [...groupBy([...others, ...servers], one => one.fingerprint).values()].flatMap(alike => {
+    const names = [...new Set(alike.map(({ name }) => name))];
+    return names.length > 1 && alike.some(one => servers.includes(one)) ? abbreviateList(names, 4) : [];
+  });
+  for (const list of new Set(lists))
+    printNotice(
+      `warning: ${list} have the same host key. If they all lead to one machine, correct \`ssh\` in cluster.yaml, or ~/.ssh/config. If they are clones, give each its own host keys.`,
+    );
 }
 
 interface ConfirmedHostKeys {
@@ -38,11 +63,12 @@ interface ConfirmedHostKeys {
 /**
  * Asks each machine for its host key, shows the fingerprints, and asks whether they are right.
  * @param yes the person has compared the fingerprints already
+ * @param trusted the keys that the cluster's other machines have
  */
 export async function scanAndConfirmHostKeys<P extends SshAddress>(
   asked: readonly P[],
-  fetch: (place: P) => Promise<HostKey>,
-  { yes = false }: { readonly yes?: boolean },
+  fetch: (place: P) => Promise<FetchedHostKey>,
+  { yes = false, trusted = [] }: { readonly yes?: boolean; readonly trusted?: readonly ServerFingerprint[] },
 ): Promise<ConfirmedHostKeys> {
   const shown = await Promise.all(asked.map(place => scanHostKey(place, fetch)));
   const keys = shown.flatMap(one => ('key' in one ? [one] : []));
@@ -52,13 +78,20 @@ export async function scanAndConfirmHostKeys<P extends SshAddress>(
   for (const { host, port, key, known } of judged)
     writeMessage(
       process.stdout,
-      `${sshHostName(host, port)}  ${key.type}  ${keyFingerprint(key.blob)}${MATCH_LABELS[known]}\n`,
+      `${sshHostName(host, port)}  ${key.type}  ${keyFingerprint(key.blob)}${MATCH_LABELS[known]}\n${routeLine(key)}`,
     );
+  warnOfSharedHostKeys(
+    keys.map(({ host, port, key }) => ({ name: sshHostName(host, port), fingerprint: keyFingerprint(key.blob) })),
+    trusted,
+  );
   for (const one of shown) if ('error' in one) printNotice(problemText(one.error.problem));
   const open = judged.filter(({ known }) => known !== 'same');
   const confirmation = yes || open.length === 0 ? 'yes' : await confirmFingerprints(open);
   return { keys, confirmation, hasAllKeys: keys.length === shown.length };
 }
+
+const routeLine = ({ route = [] }: FetchedHostKey): string =>
+  route.length === 0 ? '' : `  through ${escapeControlCharacters(route.join(', '))}\n`;
 
 const MATCH_LABELS: Record<HostKeyMatch, string> = {
   same: '  known to you',
@@ -99,7 +132,7 @@ async function scanHostKey<P extends SshAddress>(
 export interface ScannedHostKey {
   readonly host: string;
   readonly port: number;
-  readonly key: HostKey;
+  readonly key: FetchedHostKey;
 }
 
 /**

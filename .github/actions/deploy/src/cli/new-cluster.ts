@@ -22,10 +22,11 @@ import type { SshCredentials } from '../remote/ssh/credentials.ts';
 import type { HostKey } from '../remote/ssh/known-hosts.ts';
 import { readSshSettings } from '../remote/ssh/ssh-config.ts';
 import { askLine, canPromptUser } from './ask.ts';
-import { type ScannedHostKey, scanAndConfirmHostKeys } from './host-keys.ts';
+import { type ScannedHostKey, type SshAddress, scanAndConfirmHostKeys } from './host-keys.ts';
 import { printNotice } from './output.ts';
+import { describeSharedAddress, sshPortsOfTypedHosts } from './typed-routes.ts';
 import { loadUserSshKeys } from './user-keys.ts';
-import { fetchHostKeyAsUser } from './user-routes.ts';
+import { fetchHostKeyAsUser, USER_ROUTES } from './user-routes.ts';
 
 export interface NewClusterOptions {
   readonly name?: string;
@@ -81,14 +82,22 @@ export async function askForNewCluster(
   const ssh = await readSshSettings({ host: typedHosts[0] ?? '' });
   // If ~/.ssh/config names no user for the machine, `ssh -G` prints the local user name.
   const likely = ssh.user === userInfo().username ? 'root' : ssh.user;
-  const port = sshPort ?? (ssh.port === 22 ? usualPort : ssh.port);
-  const hostKeys = await keysOf(servers, port, sshUser ?? likely);
+  const ports = sshPort === undefined ? await sshPortsOfTypedHosts(typedHosts, usualPort) : [];
+  const port = sshPort ?? ports[0] ?? usualPort;
+  const ownPorts = addresses.flatMap((address, at) => ((ports[at] ?? port) === port ? [] : [[address, ports[at]]]));
+  const places = servers.map((host, at) => ({ host, port: ports[at] ?? port }));
+  const hostKeys = await keysOf(places, sshUser ?? likely);
   let seen = await probeNewMachines(hostKeys, sshUser === undefined ? [...new Set(['root', ssh.user])] : [sshUser]);
   const user = sshUser ?? (await askWithDefault('SSH user', '--ssh-user', seen.user ?? likely));
   if (user !== seen.user) seen = await probeNewMachines(hostKeys, [user]);
   if (hostKeys.length > 0) printAccessProblems(user, servers, seen);
   return {
-    cluster: { ...common, ...sshSettings(user, port), ...folderOf(data ?? (await dataFolder(seen))) },
+    cluster: {
+      ...common,
+      ...sshSettings(user, port),
+      ...(ownPorts.length > 0 && { sshPorts: Object.fromEntries(ownPorts) }),
+      ...folderOf(data ?? (await dataFolder(seen))),
+    },
     hostKeys,
   };
 }
@@ -157,6 +166,11 @@ async function askAddresses(
       continue;
     }
     const found = await Promise.all(typed.map(addressOf));
+    const shared = describeSharedAddress(typed, found);
+    if (shared !== null) {
+      printNotice(shared);
+      continue;
+    }
     const unknown = typed.filter((_, at) => found[at] === null);
     if (unknown.length === 0) return { typedHosts: typed, addresses: found.flatMap(address => address ?? []) };
     printNotice(
@@ -169,7 +183,7 @@ async function askAddresses(
 
 async function addressOf(name: string): Promise<string | null> {
   if (isIP(name) !== 0) return shortIpv6(name) ?? name;
-  const { hostName } = await readSshSettings({ host: name });
+  const { hostName } = await USER_ROUTES.settingsOf({ host: name, port: 22 });
   const address = isIP(hostName) === 0 ? await lookUp(hostName) : (shortIpv6(hostName) ?? hostName);
   if (address !== null) printNotice(`${name} is ${address}.`);
   return address;
@@ -202,9 +216,10 @@ async function lookUp(name: string): Promise<string | null> {
 }
 
 /** Fetches the machines' host keys and asks the user to confirm them. Returns [] unless the user says yes. */
-async function keysOf(hosts: readonly string[], port: number, user: string): Promise<readonly ScannedHostKey[]> {
+async function keysOf(hosts: readonly SshAddress[], user: string): Promise<readonly ScannedHostKey[]> {
   printNotice(`Asking ${plural(hosts.length, 'machine')} …`);
-  const places = hosts.map(host => ({ host, port, user }));
+  const places = hosts.map(place => ({ ...place, user }));
+  const port = [...new Set(hosts.map(place => place.port))].join(' or ');
   const { keys, confirmation, hasAllKeys } = await scanAndConfirmHostKeys(
     places,
     place => fetchHostKeyAsUser(place, NEW_MACHINE_SSH_TIMEOUT_S),

@@ -30,12 +30,18 @@ export const USER_ROUTES = new SshRoutes(
   sentence => void withProgressHidden(async () => printNotice(`warning: ${escapeControlCharacters(sentence)}`)),
 );
 
+export interface FetchedHostKey extends HostKey {
+  /** The bastion and the settings of ~/.ssh/config that led to the server. */
+  readonly route?: readonly string[];
+}
+
 /** Asks a machine for its host key, over the route that a login would take. @throws DeployError E_UNREACHABLE */
-export const fetchHostKeyAsUser = (
+export async function fetchHostKeyAsUser(
   server: SshRouteRequest['server'],
   limitSeconds: number,
   tunnel: SshRouteRequest['tunnel'] = null,
-): Promise<HostKey> =>
-  USER_ROUTES.reach({ server, tunnel, limitSeconds, signal: new AbortController().signal }, async dial =>
-    fetchHostKey(server, limitSeconds, await dial()),
-  );
+): Promise<FetchedHostKey> {
+  const request = { server, tunnel, limitSeconds, signal: new AbortController().signal };
+  const key = await USER_ROUTES.reach(request, async dial => fetchHostKey(server, limitSeconds, await dial()));
+  return { ...key, route: await USER_ROUTES.describeRoute(request) };
+}

@@ -8,12 +8,13 @@ import { readDesiredState } from '../../remote/repository/desired-state.ts';
 import { KNOWN_HOSTS_FILE, readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
 import { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { newSshCounters } from '../../remote/ssh/counters.ts';
-import type { HostKey, KnownHosts } from '../../remote/ssh/known-hosts.ts';
+import { trustedFingerprints } from '../../remote/ssh/host-key.ts';
+import { type KnownHosts, sshHostName } from '../../remote/ssh/known-hosts.ts';
 import type { CommandDefinition } from '../command.ts';
-import { addHostKeys, scanAndConfirmHostKeys } from '../host-keys.ts';
+import { addHostKeys, type ServerFingerprint, scanAndConfirmHostKeys, warnOfSharedHostKeys } from '../host-keys.ts';
 import { SHARED_OPTIONS } from '../options.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
-import { fetchHostKeyAsUser } from '../user-routes.ts';
+import { type FetchedHostKey, fetchHostKeyAsUser } from '../user-routes.ts';
 
 export const TRUST_COMMAND: CommandDefinition = {
   name: 'trust',
@@ -53,14 +54,17 @@ export async function trustHostKeys(options: TrustOptions): Promise<number> {
   const { freshFor } = options;
   if (freshFor !== undefined && existsSync(freshFor)) await assertGeneratedIsFresh(freshFor, options.generated);
   const { cluster } = await readDesiredState(options.generated);
-  const direct = serversWithUnknownHostKey(cluster, await readKnownHosts(options.knownHosts)).filter(
+  const knownBefore = await readKnownHosts(options.knownHosts);
+  const direct = serversWithUnknownHostKey(cluster, knownBefore).filter(
     ({ hostBehindBastion }) => hostBehindBastion === null,
   );
-  const first = await learn(direct, options, place => fetchHostKeyAsUser(place, cluster.timeouts.ssh));
+  const trusted = fingerprintsOfMachines(cluster, knownBefore);
+  const first = await learn(direct, { ...options, trusted }, place => fetchHostKeyAsUser(place, cluster.timeouts.ssh));
   // Machines behind a bastion can be asked only after the bastion's own key is known.
   const known = await readKnownHosts(options.knownHosts);
   const behind = serversWithUnknownHostKey(cluster, known).filter(place => place.hostBehindBastion !== null);
   if (direct.length + behind.length === 0) {
+    warnOfSharedHostKeys(trusted);
     process.stdout.write(
       'Every machine has a host key already, in cluster.yaml or in the known_hosts file. To replace one, delete it there.\n',
     );
@@ -77,6 +81,14 @@ export async function trustHostKeys(options: TrustOptions): Promise<number> {
   return [first, second].some(one => one === 'incomplete' || one === 'refused') ? 1 : 0;
 }
 
+const fingerprintsOfMachines = ({ hosts }: Pick<ClusterJson, 'hosts'>, known: KnownHosts): ServerFingerprint[] =>
+  hosts.flatMap(({ ssh: { host, port, host_key } }) =>
+    trustedFingerprints(host, port, host_key, known).map(fingerprint => ({
+      name: sshHostName(host, port),
+      fingerprint,
+    })),
+  );
+
 /**
  * The result of collecting host keys. `only shown`: nobody was there to confirm them. `refused`: the user said no.
  * `incomplete`: some machine did not send its key.
@@ -86,7 +98,7 @@ type Learnt = 'written' | 'only shown' | 'refused' | 'incomplete';
 async function learnBehind(
   behind: readonly SshServer[],
   options: TrustOptions,
-  { cluster, timeouts }: ClusterJson,
+  { cluster, hosts, timeouts }: ClusterJson,
   knownHosts: KnownHosts,
 ): Promise<Learnt> {
   if (behind.length === 0) return 'written';
@@ -98,9 +110,11 @@ async function learnBehind(
     limitSeconds: timeouts.ssh,
   });
   try {
-    return await learn(behind, options, async place => {
+    return await learn(behind, { ...options, trusted: fingerprintsOfMachines({ hosts }, knownHosts) }, async place => {
       const { address, ssh } = place.hostBehindBastion as CompiledHost;
-      return fetchHostKeyAsUser(place, timeouts.ssh, host => pool.tunnelTo({ ...ssh, address, host }));
+      const tunnel = (host: string, port: number) => pool.tunnelTo({ ...ssh, address, host, port });
+      const { route = [], ...key } = await fetchHostKeyAsUser(place, timeouts.ssh, tunnel);
+      return { ...key, route: [`the bastion ${ssh.bastion?.host}`, ...route] };
     });
   } finally {
     pool.close();
@@ -114,8 +128,8 @@ const WHY_NOT = {
 
 async function learn(
   asked: readonly SshServer[],
-  options: TrustOptions,
-  fetch: (place: SshServer) => Promise<HostKey>,
+  options: TrustOptions & { readonly trusted: readonly ServerFingerprint[] },
+  fetch: (place: SshServer) => Promise<FetchedHostKey>,
 ): Promise<Learnt> {
   if (asked.length === 0) return 'written';
   const { keys, confirmation, hasAllKeys } = await scanAndConfirmHostKeys(asked, fetch, options);

@@ -15,6 +15,8 @@ export interface NewClusterSettings {
   readonly hosts: readonly string[];
   /** By address, the alias of ~/.ssh/config without which SSH does not reach a machine. */
   readonly sshAliases?: Readonly<Record<string, string>>;
+  /** By address, the SSH port of a machine that differs from the port in `ssh`. */
+  readonly sshPorts?: Readonly<Record<string, number>>;
   readonly version: string;
   /** The first deploy gives root a password. */
   readonly password?: true;
@@ -32,6 +34,7 @@ export function newClusterYaml({
   name,
   hosts,
   sshAliases = {},
+  sshPorts = {},
   version,
   password,
   ssh,
@@ -46,9 +49,13 @@ export function newClusterYaml({
     master_host: first,
     ...policy,
     ...(Object.keys(defaults).length > 0 && { defaults }),
-    hosts: hosts.map(address =>
-      Object.hasOwn(sshAliases, address) ? { address, ssh: { ssh_host: sshAliases[address] } } : address,
-    ),
+    hosts: hosts.map(address => {
+      const own = {
+        ...(Object.hasOwn(sshAliases, address) && { ssh_host: sshAliases[address] }),
+        ...(Object.hasOwn(sshPorts, address) && { port: sshPorts[address] }),
+      };
+      return Object.keys(own).length === 0 ? address : { address, ssh: own };
+    }),
   });
   return `${yamlSchemaComment(SCHEMA_PATH)}\n${text}`;
 }

@@ -70,7 +70,7 @@ export async function openSshConnection(access: SshTarget, options: SshConnectOp
   const client = await logInOverSsh(
     access,
     options,
-    bastion && (host => forwardToSshPort(bastion, { ...access, host })),
+    bastion && ((host, port) => forwardToSshPort(bastion, { ...access, host, port })),
   );
   return wrapClient(client, access, options, () => undefined);
 }

@@ -182,3 +182,11 @@ export function fetchHostKey(
     stream.destroy();
   });
 }
+
+/** Returns the fingerprints that cluster.yaml, or else known_hosts, has for this server. */
+export function trustedFingerprints(host: string, port: number, pinned: string | null, known: KnownHosts): string[] {
+  if (pinned?.startsWith('SHA256:') === true) return [pinned];
+  const keys =
+    pinned === null ? knownKeysOf(known, host, port).keys : [parsePinnedKey(pinned, sshHostName(host, port))];
+  return keys.map(({ blob }) => keyFingerprint(blob));
+}

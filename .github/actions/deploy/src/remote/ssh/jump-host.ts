@@ -62,14 +62,18 @@ export class JumpHostLogin {
    * @throws ProxyFailure
    */
   static async open(proxyJump: string, silenceSeconds: number, wait: ProxyWait): Promise<JumpHostLogin> {
-    const login = loginArguments(proxyJump);
-    if ((await askOpenSsh(['-O', 'check', ...login])) !== null)
+    // Without -N, `ssh -G` fails for an entry with ForkAfterAuthentication.
+    const settings = (await askOpenSsh(['-GN', ...loginArguments(proxyJump)]))?.stdout ?? '';
+    // An `ssh` that forks would outlive this program. OpenSSH before 8.7 rejects this option.
+    const foreground = /^forkafterauthentication yes/m.test(settings) ? ['-o', 'ForkAfterAuthentication=no'] : [];
+    const login = [...foreground, ...loginArguments(proxyJump)];
+    if ((await askOpenSsh(['-O', 'check', ...login]))?.failure === null)
       return new JumpHostLogin([...sshConfigOptions(), ...login], null);
     const folder = await mkdtemp(join(folderForSockets(), 'starrocks-ha-')).catch(({ message }: Error) => {
       throw new ProxyFailure(message);
     });
     const socket = join(folder, 'socket');
-    const hasEarlierHop = /^proxy(jump|command) /m.test((await askOpenSsh(['-G', ...login]))?.stdout ?? '');
+    const hasEarlierHop = /^proxy(jump|command) /m.test(settings);
     const options = [
       // This limit would also run while an earlier hop asks the person.
       ...(hasEarlierHop ? [] : [`ConnectTimeout=${Math.ceil(silenceSeconds)}`]),

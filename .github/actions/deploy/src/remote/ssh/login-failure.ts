@@ -148,13 +148,20 @@ export const handshakeTimeoutError = (address: string, name: string, limitSecond
     hint: 'Check whether the machine is overloaded, and whether an SSH server listens on that port. `timeouts.ssh` sets the limit.',
   });
 
-export const stalledLoginError = (address: string, name: string, limitSeconds: number): DeployError =>
-  new StalledLoginError({
+/** Returns the last link of a server's banners. Tailscale SSH holds a login until the person has opened its link. */
+export const linkInBanner = (banner: string): string | null =>
+  banner.match(/https?:\/\/[!#-;=?-~]{1,2000}/g)?.at(-1) ?? null;
+
+export function stalledLoginError(address: string, name: string, limitSeconds: number, banner: string): DeployError {
+  const link = linkInBanner(banner);
+  const check = link === null ? 'Check' : 'If that is a login page, open it, and run this again. Otherwise check';
+  return new StalledLoginError({
     code: 'E_SSH_TIMEOUT',
     host: address,
-    message: `${name} answered, but did not finish the SSH handshake within ${limitSeconds} s.`,
-    hint: 'Check whether the machine is overloaded or waits for DNS or LDAP, and whether your ssh-agent waits for a confirmation. `timeouts.ssh` sets the limit.',
+    message: `${name} answered, but did not finish the SSH handshake within ${limitSeconds} s.${link === null ? quoteBanner(banner) : ` It sent the link ${link} first.`}`,
+    hint: `${check} whether the machine is overloaded or waits for DNS or LDAP, and whether your ssh-agent waits for a confirmation. \`timeouts.ssh\` sets the limit.`,
   });
+}
 
 /** How many bytes of a server's first message are kept. No refusal line that a server sends is longer. */
 const MAX_REFUSAL_BYTES = 200;

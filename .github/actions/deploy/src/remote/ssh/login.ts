@@ -13,6 +13,7 @@ import {
   handshakeTimeoutError,
   keysRefusedError,
   type LoginEvidence,
+  linkInBanner,
   loginError,
   RetryableLoginError,
   type SshError,
@@ -60,6 +61,9 @@ const MAX_ATTEMPTS = 4;
 const REFUSAL_WAIT_MS = 30_000;
 const LONGEST_PAUSE_MS = 3000;
 
+/** A legal notice may have a link too. So a link is shown only if the login still waits this long after it. */
+const LINK_DELAY_MS = 2000;
+
 /**
  * How many logins may end with the server rejecting every key offered. After the third, OpenSSH blocks the client's
  * address for a while.
@@ -84,7 +88,12 @@ export async function logInOverSsh(
       return await logInWithRetries({ target: access, options, keyring: usual, dial: declaredDialer(request) });
     const keyring = await sshConfig.keysFor(access);
     const login = { target: access, options: { ...options, credentials: keyring }, keyring };
-    return await sshConfig.routes.reach(request, dial => logInWithRetries({ ...login, dial }));
+    const showLink = (link: string) =>
+      sshConfig.routes.warnOnce(
+        'login-link',
+        `The login to ${access.host} is waiting. Its server sent this link: ${link}`,
+      );
+    return await sshConfig.routes.reach(request, dial => logInWithRetries({ ...login, dial, showLink }));
   } catch (error) {
     throw error instanceof DeployError ? withProblem(error, { host: access.address, step: 'connect' }) : error;
   }
@@ -144,6 +153,8 @@ interface LoginContext {
   readonly options: SshLoginOptions;
   readonly dial: SshDialer;
   readonly keyring: Keyring;
+  /** Absent in a workflow, where nobody could open a link in time. */
+  readonly showLink?: (link: string) => void;
   /** Keys that the machine has refused. */
   readonly refusedKeys: Set<LoginKey>;
 }
@@ -187,6 +198,14 @@ async function attemptLogin(login: LoginContext): Promise<Client> {
   let stream: Duplex | null = null;
   let over = false;
   let hasAnswered = false;
+  let banners = '';
+  let linkTimer: NodeJS.Timeout | undefined;
+  client.on('banner', text => {
+    banners += `${text}\n`;
+    const link = linkInBanner(banners);
+    clearTimeout(linkTimer);
+    if (link !== null) linkTimer = setTimeout(() => login.showLink?.(link), LINK_DELAY_MS);
+  });
   const work = async () => {
     stream = await dial();
     stream.on('error', () => undefined);
@@ -201,7 +220,9 @@ async function attemptLogin(login: LoginContext): Promise<Client> {
     await withDeadline(work(), {
       limitMs: limitSeconds * 1000,
       timeoutError: () =>
-        (hasAnswered ? stalledLoginError : handshakeTimeoutError)(address, sshHostName(host, port), limitSeconds),
+        hasAnswered
+          ? stalledLoginError(address, sshHostName(host, port), limitSeconds, banners)
+          : handshakeTimeoutError(address, sshHostName(host, port), limitSeconds),
       abortSignals: [[signal, () => sshCancelledError(address)]],
     });
     return client;
@@ -210,6 +231,8 @@ async function attemptLogin(login: LoginContext): Promise<Client> {
     client.destroy();
     (stream as Duplex | null)?.destroy();
     throw error;
+  } finally {
+    clearTimeout(linkTimer);
   }
 }
 

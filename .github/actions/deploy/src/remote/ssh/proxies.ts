@@ -8,6 +8,9 @@ import { expandSshTokens, type SshSettings } from './ssh-config.ts';
 /** Runs a proxy's first login, during which the proxy may ask the person for a second factor. */
 export type AttendProxy = <T>(name: string, wait: ProxyWait, login: (wait: ProxyWait) => Promise<T>) => Promise<T>;
 
+/** The ProxyCommand would hand over a connected socket, which Node.js cannot receive. */
+export class FdpassFailure extends ProxyFailure {}
+
 /** sshd begins to drop connections when ten logins are under way (MaxStartups). */
 const PARALLEL_STARTS = 8;
 
@@ -34,6 +37,7 @@ export class SshProxies {
     const { proxyJump, proxyCommand, user } = machine;
     const name = proxyNameOf(machine) ?? '';
     if (proxyJump === null) {
+      if (machine.proxyUseFdpass) throw new FdpassFailure('this program does not support ProxyUseFdpass');
       const command = expandSshTokens(proxyCommand ?? '', machine);
       if (command === null)
         throw new ProxyFailure(`a shell would misread the user name ${user}, so write it there in place of %r`);

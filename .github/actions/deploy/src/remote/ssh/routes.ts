@@ -4,10 +4,10 @@ import { DeployError } from '../../base/error.ts';
 import { ALLOW_FORWARDING_HINT } from '../../planner/conditions/network.ts';
 import { OnwardFailure } from './jump-host.ts';
 import { sshHostName } from './known-hosts.ts';
-import { type AttendProxy, proxyNameOf, SshProxies } from './proxies.ts';
+import { type AttendProxy, FdpassFailure, proxyNameOf, SshProxies } from './proxies.ts';
 import { ProxyFailure, type ProxyWait } from './proxy-process.ts';
 import { BastionError, sshCancelledError, sshUnreachableError, withProblem } from './route-failure.ts';
-import type { SshDestination, SshSettings } from './ssh-config.ts';
+import { isRenamedBySshConfig, type SshDestination, type SshSettings } from './ssh-config.ts';
 import { SshSettingsCache } from './ssh-settings-cache.ts';
 
 /** Opens a stream to one SSH server. */
@@ -15,19 +15,21 @@ export type SshDialer = () => Promise<Duplex>;
 
 export interface SshRouteRequest extends ProxyWait {
   readonly server: SshDestination & { readonly address?: string };
-  /** Opens a stream from the bastion of cluster.yaml to the SSH port of this host; null without a bastion. */
-  readonly tunnel: ((host: string) => Promise<Duplex>) | null;
+  /** Opens a stream from the bastion of cluster.yaml to this SSH server; null without a bastion. */
+  readonly tunnel: ((host: string, port: number) => Promise<Duplex>) | null;
 }
 
-/** The route that cluster.yaml alone describes, or the same to another name of the machine. */
+/** The route that cluster.yaml alone describes, or the same to another name and port of the machine. */
 export const declaredDialer =
-  ({ server, tunnel }: SshRouteRequest, host = server.host): SshDialer =>
+  ({ server, tunnel }: SshRouteRequest, { host, port }: SshDestination = server): SshDialer =>
   async () =>
-    tunnel === null ? connect({ host, port: server.port }) : tunnel(host);
+    tunnel === null ? connect({ host, port }) : tunnel(host, port);
 
 /** Whether another route would change nothing, as when the right machine has refused the login. */
 const isFinal = (error: DeployError): boolean =>
   /^E_(AUTH|CANCELLED|HOST_KEY_(UNKNOWN|FORMAT))$/.test(error.problem.code);
+
+type WarningTopic = 'rejected-config' | 'bypassed-route' | 'login-link';
 
 /** The routes to machines that a person's ~/.ssh/config describes. */
 export class SshRoutes {
@@ -36,14 +38,32 @@ export class SshRoutes {
   readonly #settings = new SshSettingsCache();
   /** The settings of the machines that were reached only without them. */
   readonly #bypassed = new Set<SshSettings>();
+  readonly #warnedTopics = new Set<WarningTopic>();
 
   constructor(attend: AttendProxy, warn: (sentence: string) => void) {
     this.#proxies = new SshProxies(attend);
     this.#warn = warn;
   }
 
-  settingsOf(server: SshDestination): Promise<SshSettings> {
-    return this.#settings.get(server);
+  /** Warns the person once of each topic, however many machines it concerns. */
+  warnOnce(topic: WarningTopic, sentence: string): void {
+    if (!this.#warnedTopics.has(topic)) this.#warn(sentence);
+    this.#warnedTopics.add(topic);
+  }
+
+  async settingsOf(server: SshDestination): Promise<SshSettings> {
+    const settings = await this.#settings.get(server);
+    if (settings.rejection !== null)
+      this.warnOnce('rejected-config', `~/.ssh/config is ignored, because \`ssh\` fails: ${settings.rejection}`);
+    return settings;
+  }
+
+  /** Names the settings of ~/.ssh/config that `reach` follows to this server; [] if it takes the declared route. */
+  async describeRoute({ server, tunnel }: SshRouteRequest): Promise<string[]> {
+    const settings = await this.settingsOf(server);
+    if (this.#bypassed.has(settings)) return [];
+    const proxy = tunnel === null ? proxyNameOf(settings) : null;
+    return [...(proxy === null ? [] : [proxy]), ...(isRenamedBySshConfig(settings) ? [placeText(settings)] : [])];
   }
 
   /**
@@ -53,19 +73,18 @@ export class SshRoutes {
   async reach<T>(request: SshRouteRequest, work: (dial: SshDialer) => Promise<T>): Promise<T> {
     const settings = await this.settingsOf(request.server);
     const hasProxy = request.tunnel === null && proxyNameOf(settings) !== null;
-    const isRenamed = settings.hostName.toLowerCase() !== settings.alias.toLowerCase();
-    if (!(hasProxy || isRenamed) || this.#bypassed.has(settings)) return work(declaredDialer(request));
+    if ((await this.describeRoute(request)).length === 0) return work(declaredDialer(request));
     try {
       return await (hasProxy
         ? this.#throughProxy(request, settings, work)
-        : work(declaredDialer(request, settings.hostName)));
+        : work(declaredDialer(request, { host: settings.hostName, port: settings.port })));
     } catch (error) {
       if (!(error instanceof DeployError) || isFinal(error)) throw error;
-      const failure = hasProxy ? error : withHostName(error, settings);
+      const failure = isRenamedBySshConfig(settings) ? withHostName(error, settings) : error;
       const result = await work(declaredDialer(request)).catch((second: unknown) => {
         throw second instanceof DeployError && !/^E_(AUTH|CANCELLED)$/.test(second.problem.code) ? failure : second;
       });
-      if (this.#bypassed.size === 0) this.#warn(`${failure.message} The machine answers without that setting.`);
+      this.warnOnce('bypassed-route', `${failure.message} The machine answers without that setting.`);
       this.#bypassed.add(settings);
       return result;
     }
@@ -90,8 +109,10 @@ export class SshRoutes {
   }
 }
 
-const withHostName = (error: DeployError, { hostName }: SshSettings): DeployError =>
-  withProblem(error, { message: `${error.message} ~/.ssh/config sets its HostName to ${hostName}.` });
+const placeText = ({ hostName, port }: SshSettings): string => `HostName ${hostName}, Port ${port}`;
+
+const withHostName = (error: DeployError, settings: SshSettings): DeployError =>
+  withProblem(error, { message: `${error.message} ~/.ssh/config leads to ${placeText(settings)}.` });
 
 function proxyError(failure: ProxyFailure, { server, signal }: SshRouteRequest, settings: SshSettings): DeployError {
   const { host, port, address = host } = server;
@@ -103,8 +124,14 @@ function proxyError(failure: ProxyFailure, { server, signal }: SshRouteRequest, 
     host: address,
     step: 'connect',
     message: `Cannot reach ${name} through ${proxy}: ${failure.message}.`,
-    hint: failure.message.includes('administratively prohibited')
-      ? `Let the jump host forward ports. ${ALLOW_FORWARDING_HINT}.`
-      : 'Try `ssh` to that machine: it takes the same route. Renew your login to the proxy, or correct ~/.ssh/config.',
+    hint: proxyHint(failure),
   });
+}
+
+function proxyHint(failure: ProxyFailure): string {
+  if (failure instanceof FdpassFailure)
+    return 'Give this machine a ProxyJump, or `ProxyUseFdpass no` and a ProxyCommand that carries the data, such as `nc %h %p`.';
+  return failure.message.includes('administratively prohibited')
+    ? `Let the jump host forward ports. ${ALLOW_FORWARDING_HINT}.`
+    : 'Try `ssh` to that machine: it takes the same route. Renew your login to the proxy, or correct ~/.ssh/config.';
 }

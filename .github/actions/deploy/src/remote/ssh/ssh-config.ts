@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { homedir, hostname, userInfo } from 'node:os';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { homedir, hostname, tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 
 /** An SSH server, as cluster.yaml or a person names it. */
@@ -17,14 +18,21 @@ export interface SshSettings {
   readonly hostName: string;
   readonly hostKeyAlias: string | null;
   readonly user: string;
+  /** The port at `hostName`. */
   readonly port: number;
   readonly proxyJump: string | null;
   readonly proxyCommand: string | null;
+  readonly proxyUseFdpass: boolean;
   readonly identityFiles: readonly string[];
   readonly identityAgent: string | null;
   /** The files that `ssh` has read. */
   readonly files: readonly string[];
+  /** Why `ssh` has rejected its files; null if it has read them, or is not installed. */
+  readonly rejection: string | null;
 }
+
+export const isRenamedBySshConfig = ({ alias, hostName }: Pick<SshSettings, 'alias' | 'hostName'>): boolean =>
+  hostName.toLowerCase() !== alias.toLowerCase();
 
 /** `Match exec` may run a program that never ends. */
 const ASK_LIMIT_MS = 20_000;
@@ -50,39 +58,70 @@ export const sshConfigOptions = (): string[] =>
 /** Programs never start in the repository: a relative path would find its files, and on Windows even `ssh` would. */
 export const outsideRepository = (): { readonly cwd: string } => ({ cwd: homedir() });
 
-type Printed = Readonly<Record<'stdout' | 'stderr', string>>;
+interface Printed {
+  readonly stdout: string;
+  readonly stderr: string;
+  /** The first complaint of an `ssh` that has failed; otherwise null. */
+  readonly failure: string | null;
+}
 
-/** Runs an `ssh` that connects to nothing. Returns its output; null if it is missing or fails. */
+const firstComplaint = (stderr: string): string =>
+  stderr.split(/\r?\n/).find(line => !/^(debug\d:|OpenSSH_|$)/.test(line)) ?? 'it gave no answer';
+
+/** Runs an `ssh` that connects to nothing. Returns its output; null if it is missing. */
 export const askOpenSsh = (args: readonly string[]): Promise<Printed | null> =>
   new Promise<Printed | null>(resolve => {
     const options = { ...outsideRepository(), timeout: ASK_LIMIT_MS };
     execFile('ssh', [...sshConfigOptions(), ...args], options, (error, stdout, stderr) =>
-      resolve(error ? null : { stdout, stderr }),
+      resolve(error?.code === 'ENOENT' ? null : { stdout, stderr, failure: error && firstComplaint(stderr) }),
     );
   }).catch(() => null);
 
-/** Asks `ssh -G`. Without an answer, the settings are those of an empty file. */
+/**
+ * Whether ~/.ssh/config sets `Port 22` for this destination. `ssh -G` also prints 22 where no Port is set, so this asks
+ * again with a file that has another default.
+ */
+async function setsPort22(destination: readonly string[]): Promise<boolean> {
+  const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-'));
+  try {
+    const file = join(folder, 'config');
+    await writeFile(file, `Include "${sshConfigPath().replaceAll('\\', '/')}"\nPort 1\n`);
+    return /^port 22\r?$/m.test((await askOpenSsh(['-GN', '-F', file, ...destination]))?.stdout ?? '');
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Asks `ssh -G`. Without an answer, the settings are those of an empty file. HostName and Port name one place, such as
+ * a forwarded port of a gateway. So a Port replaces the given `port` if, and only if, a HostName replaces `host`.
+ */
 export async function readSshSettings({
   host,
   port,
   user,
 }: Pick<SshDestination, 'host'> & Partial<SshDestination>): Promise<SshSettings> {
-  const given = [
-    ...(port === undefined ? [] : ['-p', String(port)]),
-    ...(user !== undefined && isPlainWord(user) ? ['-l', user] : []),
-  ];
-  const printed = isPlainWord(host) ? await askOpenSsh(['-vG', ...given, '--', host]) : null;
+  const given = user !== undefined && isPlainWord(user) ? ['-l', user] : [];
+  const printed = isPlainWord(host) ? await askOpenSsh(['-vGN', ...given, '--', host]) : null;
   const lines = printed?.stdout.split(/\r?\n/) ?? [];
   const all = (key: string) => lines.flatMap(line => (line.startsWith(`${key} `) ? line.slice(key.length + 1) : []));
   const first = (key: string) => all(key).find(value => value !== 'none') ?? null;
+  const names = { alias: host, hostName: first('hostname') ?? host };
+  const portOfFile = Number(first('port') ?? 22);
+  const takesPortOfFile =
+    port === undefined ||
+    port === portOfFile ||
+    (isRenamedBySshConfig(names) &&
+      (portOfFile !== 22 || (await setsPort22([...given, '--', host]).catch(() => true))));
   return {
-    alias: host,
-    hostName: first('hostname') ?? host,
+    ...names,
     hostKeyAlias: first('hostkeyalias'),
     user: user ?? first('user') ?? localAccount()?.username ?? '',
-    port: Number(port ?? first('port') ?? 22),
+    port: takesPortOfFile ? portOfFile : port,
     proxyJump: first('proxyjump'),
     proxyCommand: first('proxycommand'),
+    proxyUseFdpass: first('proxyusefdpass') === 'yes',
+    rejection: printed?.failure ?? null,
     identityFiles: all('identityfile'),
     identityAgent: first('identityagent'),
     files: printed?.stderr.match(/(?<=^debug1: Reading configuration data ).*/gm) ?? [],

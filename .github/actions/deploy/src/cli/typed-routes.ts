@@ -1,0 +1,24 @@
+/** What `init` learns from ~/.ssh/config about the machines that a person has typed. */
+import { isIP } from 'node:net';
+import { groupBy } from '../base/group-by.ts';
+import { isRenamedBySshConfig, readSshSettings } from '../remote/ssh/ssh-config.ts';
+
+/** Returns the SSH port for cluster.yaml of each typed machine. */
+export const sshPortsOfTypedHosts = (typed: readonly string[], usualPort: number): Promise<number[]> =>
+  Promise.all(
+    typed.map(async host => {
+      const settings = await readSshSettings({ host });
+      // The Port of an entry that sends an address elsewhere is the gateway's, not the machine's.
+      const isForwarded = isIP(host) !== 0 && isRenamedBySshConfig(settings);
+      return isForwarded || settings.port === 22 ? usualPort : settings.port;
+    }),
+  );
+
+/** Returns advice if several typed names have one address, as the forwarded ports of a gateway do; otherwise null. */
+export function describeSharedAddress(typed: readonly string[], addresses: readonly (string | null)[]): string | null {
+  for (const [address, names] of groupBy([...new Set(typed)], name => addresses[typed.indexOf(name)] ?? null)) {
+    if (address !== null && names.length > 1)
+      return `${names.join(', ')} have the same address, ${address}. If that is a gateway, add each machine's own address to its Host line in ~/.ssh/config, and type those addresses.`;
+  }
+  return null;
+}
