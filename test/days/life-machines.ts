@@ -121,6 +121,7 @@ export class LifeMachines {
     };
     return {
       starts,
+      machines: this.addresses.filter((_, place) => lists[place] !== ''),
       clusterIds: views.flat().flatMap(row => row['ClusterId'] ?? []),
       backendIds: Object.fromEntries(
         backends.map(row => [`${row['IP']}:${row['HeartbeatPort']}`, `${row['BackendId']}`]),
@@ -139,7 +140,8 @@ export class LifeMachines {
       return [host?.fe ?? [], backends].flat().map(role => `${this.addresses[place]} ${role}`);
     });
     const isOn = (one: Feature): boolean => (one === 'password' ? hasPassword(file) : file.features.includes(one));
-    return { members, features: VISIBLE_FEATURES.filter(isOn) };
+    const machines = this.addresses.filter((_, place) => file.hosts[place] != null);
+    return { members, machines, features: VISIBLE_FEATURES.filter(isOn) };
   }
 
   /** Lets the chosen follower of a new cluster lead. Returns false if it leads already. */

@@ -17,6 +17,8 @@ export interface Answer {
 export interface Shape {
   /** `address follower`, `address observer` or `address backend` of each living member. */
   readonly members: readonly string[];
+  /** The addresses at which a container runs. */
+  readonly machines: readonly string[];
   /** The features that a client or Docker can see. */
   readonly features: readonly string[];
 }
@@ -118,7 +120,7 @@ function differencesAtTheEnd({ plan, found, declared }: Evidence): Partial<Recor
   const left = `a second plan ends with ${plan.exitCode}: codes ${codesIn(plan.objections)}, steps ${listed(plan.nodes)}`;
   return {
     'work-left': plan.exitCode === 0 && plan.nodes.length === 0 ? [] : [left],
-    'other-members': differing('members'),
+    'other-members': [...differing('members'), ...differing('machines')],
     'other-features': differing('features'),
   };
 }

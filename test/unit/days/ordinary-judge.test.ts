@@ -5,7 +5,7 @@ import { type Answer, type Evidence, judgeCommit, type Seen } from '../../days/o
 describe('the judge of a commit', () => {
   const done: Answer = { exitCode: 0, objections: [], nodes: [] };
   const refused = (code = 'E_OUTAGE', host = 'a'): Answer => ({ exitCode: 1, objections: [{ code, host }], nodes: [] });
-  const shape = { members: ['a follower', 'a backend'], features: ['TLS'] };
+  const shape = { members: ['a follower', 'a backend'], machines: ['a'], features: ['TLS'] };
   const before: Seen = {
     ...shape,
     starts: { 'a starrocks-fe': '1', 'b starrocks-fe': '1' },
@@ -69,6 +69,7 @@ describe('the judge of a commit', () => {
     ['work-left', 'a second plan has a step', { plan: { ...done, nodes: ['a starrocks-fe'] } }],
     ['work-left', 'a way out leaves a refusal', { ...bothRefuse, plan: refused() }],
     ['other-members', 'a second BE is missing', { declared: { ...shape, members: [...shape.members, 'a backend'] } }],
+    ['other-members', 'a proxy runs on a removed machine', { found: { ...shape, machines: ['a', 'c'] } }],
     ['other-features', 'TLS stays on', { declared: { ...shape, features: [] } }],
   ])('finds %s if %s', (kind, _, change) => expect(kindsOf(change)).toEqual([kind]));
 
