@@ -160,7 +160,7 @@ describe('a cluster of five machines', () => {
     await host(4).boot();
     expect(host(4).engine.containers.map(({ status }) => status)).toEqual(['running', 'running']);
     const { address } = host(4);
-    const told = expect.stringMatching(`^${address} left the cluster while it was down, .+docker rm -f starrocks-fe`);
+    const told = expect.stringMatching(`^${address} has left the cluster, but .+docker rm -f starrocks-fe`);
     for (const mode of ['status', 'drift'] as const) {
       const { outcome, dangers, machines } = await cluster.run(mode);
       expect([mode, outcome, dangers]).toEqual([mode, 'differs', expect.arrayContaining([told])]);

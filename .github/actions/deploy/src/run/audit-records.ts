@@ -9,6 +9,7 @@ import { CANCELLATION_DEADLINES_MS, GracePeriod } from './cancellation.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import { type ClusterMachines, clusterMachinesForHosts } from './cluster-machines.ts';
 import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
+import { unfinishedRemovals } from './unfinished-removals.ts';
 
 /**
  * Returns a report that says that the run was killed. It is saved before the first step, so that a report exists even
@@ -35,7 +36,8 @@ export async function recordRun(
   state: RunState,
   report: () => RunReport,
 ): Promise<{ readonly record?: AuditRecord }> {
-  const { hostsWithFreedLock, removedWhileUnreachable = [] } = state;
+  const { hostsWithFreedLock } = state;
+  const removedWhileUnreachable = unfinishedRemovals(cluster, state);
   const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
   if (hostsWithFreedLock.length === 0 && begun.length === 0) return {};
   const record: AuditRecord = {

@@ -8,7 +8,7 @@ import { type RunRequest, readOnlyView } from '../planner/world/cluster-view.ts'
 import { describeHandEdits, hasEditedFiles } from '../planner/world/hand-edits.ts';
 import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
 import { unreachableLeavingHosts } from '../planner/world/moved-machines.ts';
-import { nodeServicesOf } from '../planner/world/placement.ts';
+import { allServicesOf } from '../planner/world/placement.ts';
 import { raisesDefaultReplicas } from '../planner/world/replica-counts.ts';
 import { declaredBeSettingNames, findSettingDrift } from '../planner/world/setting-drift.ts';
 import { reachedMachines, type World } from '../planner/world/world.ts';
@@ -76,12 +76,12 @@ export async function gatherFactsForPlanner(
 }
 
 const removalCommand = (host: CompiledHost): string =>
-  `\`docker rm -f ${nodeServicesOf(host)
+  `\`docker rm -f ${allServicesOf(host)
     .map(({ name }) => name)
     .join(' ')}\``;
 
 const returnedHostNote = (host: CompiledHost): string =>
-  `${host.address} left the cluster while it was down, and its containers run again. A deploy removes them, as ${removalCommand(host)} there does.`;
+  `${host.address} has left the cluster, but still runs its containers. A deploy removes them, as ${removalCommand(host)} there does.`;
 
 export const hasLeader = ({ cluster }: World): boolean => cluster.known && cluster.value.leader !== null;
 
