@@ -78,7 +78,8 @@ export class ClusterMachines implements FleetOperations {
     this.#request = request;
     this.#hosts = new Map(cluster.hosts.map(host => [host.address, host]));
     const beforeChange = () => this.#sessions.confirmLocks();
-    this.connections = new MachineConnections({ cluster, sshLogin: sshOptions, parallelism, beforeChange });
+    const reconnect = () => this.#sessions.reconnect([...this.#hosts.values()]);
+    this.connections = new MachineConnections({ cluster, sshLogin: sshOptions, parallelism, beforeChange, reconnect });
     this.#sessions = new MachineSessions(this.connections, {
       cluster,
       filesByHost,

@@ -28,6 +28,8 @@ interface Options {
   readonly parallelism: number;
   /** Guards the changes that are sent through forwarded ports. */
   readonly beforeChange?: ChangeGuard;
+  /** May replace lost connections. It is called before a port is forwarded through one. */
+  readonly reconnect?: () => Promise<void>;
 }
 
 const OUTPUT_BYTES = 16 * 2 ** 20;
@@ -122,6 +124,7 @@ export class MachineConnections {
   wayTo(address: string): MachineRoute {
     const forward: MachineRoute['forward'] = async (host, port) => {
       try {
+        if (this.#pool.get(address)?.closedSignal.aborted) await this.#options.reconnect?.();
         return withChangeGuard(await this.reached(address).forward(host, port), () => this.confirmChange());
       } catch (error) {
         if (isForwardingForbidden(error)) this.#hostsWithoutForwarding.add(address);

@@ -74,18 +74,23 @@ export async function changeBlacklist(
     );
     if (isListed !== (change === 'add')) throw noEffectError(fe, text);
   };
-  let isStopped = false;
-  const forward: MachineRoute['forward'] = (host, port) =>
-    fe.forward(host, port).catch(error => {
-      isStopped = isPortClosed(error);
+  let routeError: unknown = null;
+  const forward: MachineRoute['forward'] = (host, port) => {
+    routeError = null;
+    return fe.forward(host, port).catch(error => {
+      routeError = error;
       throw error;
     });
+  };
   await withRetries(BUSY_FE_RETRY, () =>
     withFeConnection({ ...fe, forward }, options, attempt).catch(error => {
-      if (isStopped) return;
+      if (isPortClosed(routeError)) return;
       throw error instanceof DeployError ? error : new SqlFailure('timeout', `${fe.address}: ${String(error)}`);
     }),
-  );
+  ).catch(error => {
+    // If SSH has failed, advice about the leader would mislead.
+    throw routeError instanceof DeployError ? routeError : error;
+  });
 }
 
 const noEffectError = ({ address }: MachineRoute, text: string): DeployError =>
