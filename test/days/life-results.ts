@@ -33,7 +33,10 @@ export interface WantedException {
   readonly line: string;
 }
 
-export const WANTED_EXCEPTIONS: readonly WantedException[] = [];
+export const WANTED_EXCEPTIONS: readonly WantedException[] = [
+  { code: 'E_SETTING_DRIFT', line: 'no longer restarts a node to undo a' },
+  { code: 'E_CLONE', line: 'A cloned VM no longer takes the id of its stopped original' },
+];
 
 export interface PlayedVersion {
   readonly results: readonly CommitResult[];
