@@ -64,7 +64,7 @@ describe('the commits of a life', () => {
   });
 
   it('give a machine that has left another task', () => {
-    const replace = { ...edit({ kind: 'master-replaced', at: 0 }), reusesMachines: true };
+    const replace = { ...edit({ kind: 'master-replaced' }), reusesMachines: true };
     expect(last(edit({ kind: 'host-removed', at: 0 }), replace).now).toMatchObject({
       hosts: [null, host, host],
       master: 1,
@@ -103,7 +103,7 @@ describe('the person who reads a refusal', () => {
   });
 
   it('puts the old machines back beside the new ones', () => {
-    const [way] = waysAfter(edit({ kind: 'machines-replaced', at: 0 }), {
+    const [way] = waysAfter(edit({ kind: 'machines-replaced' }), {
       ways_out: [[{ edit: 'revert', key: 'hosts' }]],
     });
     expect(way?.file.hosts).toEqual(Array(6).fill(host));
