@@ -9,7 +9,7 @@ export interface CommitResult {
   readonly what: string;
   readonly end: 'deployed' | 'way out' | 'impossible' | Breach['kind'] | typeof NOT_PLAYED;
   readonly why: string;
-  /** Of all that its commands have refused, postponed or failed at. */
+  /** Of all that its deploys have refused, postponed or failed at. */
   readonly codes: readonly string[];
   readonly seconds: number;
   /** Acknowledged to the client meanwhile. */

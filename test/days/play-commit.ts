@@ -2,6 +2,7 @@
 
 import type { WritingClient } from '../e2e/writing-client.ts';
 import { must } from '../lab/hardship.ts';
+import type { Command } from '../worlds/operator/site.ts';
 import { blindSpotsOf } from './blind-spots.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import { wordsOf } from './lab-site.ts';
@@ -112,11 +113,15 @@ export class PlayedCommit {
           one => possibleWays(one, { ...lab, file, deployed }).find(({ name }) => !taken.has(name)) ?? [],
         );
         if (ways.length === 0) break;
-        for (const { name } of ways) taken.add(name);
         repository.note(ways.map(({ name }) => `> ${name}`).join('\n'));
         const deeds = ways.flatMap(way => way.deeds);
-        // Several refusals may print the same command.
-        for (const deed of new Map(deeds.map(one => [JSON.stringify(one), one])).values()) await this.#carryOut(deed);
+        const refused = await this.#carryOut(deeds);
+        // An advised command may need a way out of its own first.
+        if (refused !== null) {
+          answer = refused;
+          continue;
+        }
+        for (const { name } of ways) taken.add(name);
         next = withDeeds(file, deeds);
       }
       if (next !== file) await this.#commit(next, 'on the way out');
@@ -126,17 +131,26 @@ export class PlayedCommit {
     return [...new Set(hints)].join(' ') || `the deploy ${answer.exitCode === null ? 'hangs' : 'gives no advice'}`;
   }
 
-  async #carryOut(deed: Deed): Promise<void> {
+  /** Does all but the edits. Returns the answer of a command that is refused; otherwise null. */
+  async #carryOut(deeds: readonly Deed[]): Promise<RunAnswer | null> {
     const { machines } = this.#cluster;
-    if ('sql' in deed) await machines.sql(deed.sql);
-    if ('shell' in deed) await must(machines.lab.host(machines.addresses.indexOf(deed.host)), deed.shell);
-    if (!('command' in deed)) return;
-    const { host, service } = deed.command;
+    // Several refusals may print the same command.
+    for (const deed of new Map(deeds.map(one => [JSON.stringify(one), one])).values()) {
+      if ('sql' in deed) await machines.sql(deed.sql);
+      if ('shell' in deed) await must(machines.lab.host(machines.addresses.indexOf(deed.host)), deed.shell);
+      const answer = 'command' in deed ? await this.#runAdvised(deed.command) : null;
+      if (answer !== null && answer.objections.length > 0) return answer;
+    }
+    return null;
+  }
+
+  async #runAdvised(command: Command): Promise<RunAnswer> {
+    const { host, service } = command;
     const asked = Object.keys((await this.#lastSeen()).starts).filter(node => {
       const [address = '', name] = node.split(' ');
       return host?.split(',').includes(address) && (service ?? name) === name;
     });
-    await this.#watch(wordsOf(deed.command), asked);
+    return this.#watch(wordsOf(command), asked);
   }
 
   async #commit(file: ClusterFile, message: string): Promise<Answer | null> {
@@ -149,6 +163,7 @@ export class PlayedCommit {
   /** Deploys, and once more if the broken connection has ended the run. */
   async #deploy(): Promise<RunAnswer> {
     const answer = await this.#watch(DEPLOY_WORDS, this.#named, await this.#interruption());
+    for (const { code } of answer.objections) this.#codes.add(code);
     if (this.#connection !== 'just broken') return answer;
     this.#connection = 'broken earlier';
     return answer.objections.some(({ code }) => CODES_OF_A_BROKEN_CONNECTION.includes(code)) ? this.#deploy() : answer;
@@ -172,7 +187,6 @@ export class PlayedCommit {
     const before = await this.#lastSeen();
     const answer = await this.#cluster.repository.run(words, interruption);
     this.#effects.push({ before, after: await this.#cluster.machines.look(), named });
-    for (const { code } of answer.objections) this.#codes.add(code);
     return answer;
   }
 
