@@ -10,6 +10,7 @@ import standalone from 'ajv/dist/standalone/index.js';
 import { build, type Plugin } from 'esbuild';
 import { CLUSTER_SCHEMAS } from '#compiler/schema/cluster-validators.ts';
 import { newSchemaCompiler } from '#compiler/schema/compile-schema.ts';
+import { sealProgram } from '#deploy/features/install/sealed-program.ts';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const root = join(here, '../../..');
@@ -95,7 +96,7 @@ async function licences(inputs: readonly string[]): Promise<string> {
   );
   const own = `starrocks-ha (Apache-2.0)\n\n${(await readFile(join(root, 'LICENSE'), 'utf8')).trim()}\n`;
   const texts = await Promise.all([...packages].sort().map(licence));
-  return [own, ...texts].join(`\n${'-'.repeat(80)}\n\n`);
+  return [own, ...texts].join(`\n${'-'.repeat(80)}\n\n`).replace(/[ \t\r]+$/gm, '');
 }
 
 async function licence(folder: string): Promise<string> {
@@ -120,10 +121,12 @@ const bundled = (outfile: string, licences: string | null) =>
     bundle: true,
     platform: 'node',
     target: 'node20',
-    format: 'cjs',
+    // Inside one function, code that is cut off anywhere is a syntax error.
+    format: 'iife',
+    // A template literal would bring line breaks, and the launcher's `compileFunction` offers no `import()`.
+    supported: { 'template-literal': false, 'dynamic-import': false },
     loader: { '.sh': 'text', '.yml': 'text', '.md': 'text', '.lua': 'text' },
     define: { LICENCES: JSON.stringify(licences) },
-    banner: { js: '#!/usr/bin/env node' },
     plugins: [noNative, unused, latePackages, compiledValidators, jsonAsText],
     legalComments: 'none',
     minifySyntax: true,
@@ -133,6 +136,28 @@ const bundled = (outfile: string, licences: string | null) =>
     logLevel: 'warning',
   });
 
+async function launcherCode(): Promise<string> {
+  const { outputFiles } = await build({
+    absWorkingDir: root,
+    entryPoints: ['.github/actions/deploy/src/launcher.ts'],
+    bundle: true,
+    platform: 'node',
+    target: 'node20',
+    format: 'cjs',
+    banner: { js: '#!/usr/bin/env node' },
+    write: false,
+    logLevel: 'warning',
+  });
+  return outputFiles.map(({ text }) => text).join('');
+}
+
+/**
+ * Escapes all but printable ASCII and line breaks, so that no tool finds anything to tidy.
+ * The code has other characters only in strings, such as ssh2's WebAssembly, and in regular expressions.
+ */
+const asAscii = (code: string): string =>
+  code.replace(/[^ -~\n]/g, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
 /** The program carries its licences, because it writes them beside each copy of itself. */
 export async function bundle(folder: string): Promise<void> {
   const outfile = join(folder, 'index.cjs');
@@ -140,7 +165,8 @@ export async function bundle(folder: string): Promise<void> {
   const texts = await licences(Object.keys(metafile.inputs));
   const { outputFiles } = await bundled(outfile, texts);
   await mkdir(folder, { recursive: true });
-  for (const file of outputFiles) await writeFile(file.path, file.contents, { mode: 0o755 });
+  const code = asAscii(outputFiles.map(({ text }) => text.trimEnd()).join(''));
+  await writeFile(outfile, sealProgram(asAscii(await launcherCode()), code), { mode: 0o755 });
   await writeFile(join(folder, 'licenses.txt'), texts);
 }
 

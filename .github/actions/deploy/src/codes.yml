@@ -409,8 +409,8 @@ runs:
       means: "The plan has changed since the approval, perhaps in the middle of the run."
       do: "Run it again, and approve the new plan."
     E_NOT_A_DESCENDANT:
-      means: "The machines run a commit that this one does not descend from."
-      do: "Fetch the whole history, and deploy the head of main. To roll back, revert a commit."
+      means: "The machines run a change that [this history lacks](git.md#amend-rebase-and-squash)."
+      do: "Pull, or merge the deployed commit. To roll back, revert a commit."
     E_NOT_LOCKED:
       means: "The run was about to change a machine without holding its lock."
       do: "Run it again."
@@ -557,6 +557,9 @@ repository:
     E_OUT:
       means: "`logs --out` cannot write into its folder."
       do: "Name another folder."
+    E_PROGRAM_DAMAGED:
+      means: "The program has crashed, and its file differs from the one that was built."
+      do: "Run the command in the message, and [keep hooks away from the file](git.md#commit-hooks)."
     E_RELEASE:
       means: "`update` cannot find, download or verify the new version."
       do: "Name the source: `npm run update -- OWNER/REPOSITORY`."

@@ -71,6 +71,8 @@ export async function runAsAction(): Promise<void> {
     await runMode(stepInput('mode'));
   } catch (error) {
     if (error instanceof DeployError) return failJob(error);
+    // The launcher explains the crash of a program that a tool has changed.
+    if (process.hasUncaughtExceptionCaptureCallback()) throw error;
     // Print the error as node would, but escape lines that the runner would take for commands.
     process.stderr.write(escapeWorkflowCommands(`${error instanceof Error ? error.stack : error}\n`));
     process.exitCode = 1;

@@ -8,6 +8,7 @@ import {
   enclosingClusterFolder,
   findClusters,
 } from '#compiler/command/find-clusters.ts';
+import { invocationFolder } from '#compiler/command/invocation-folder.ts';
 import { processArgsWithSwallowedNpmFlags } from '#compiler/command/npm-flags.ts';
 import { DeployError } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
@@ -183,12 +184,6 @@ function takeClusterName(command: Command, top: string): string | undefined {
     });
   command.setOptionValueWithSource('cluster', defaultFile, 'default');
   return name;
-}
-
-/** Returns the folder in which the user typed the command. `npm run` leaves that folder, but passes it in INIT_CWD. */
-function invocationFolder(): string {
-  const { npm_lifecycle_event: script, INIT_CWD: started } = process.env;
-  return script === undefined || started === undefined ? process.cwd() : started;
 }
 
 function existingOrNew(name: string, all: readonly ClusterLocation[], top: string): ClusterLocation {

@@ -24,6 +24,7 @@ import disasterRecovery from '../../../docs/disaster-recovery.md';
 import disks from '../../../docs/disks.md';
 import examples from '../../../docs/examples.md';
 import figures from '../../../docs/figures.md';
+import git from '../../../docs/git.md';
 import github from '../../../docs/github.md';
 import healthChecks from '../../../docs/health-checks.md';
 import importPage from '../../../docs/import.md';
@@ -85,6 +86,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'disks.md': disks,
   'examples.md': examples,
   'figures.md': figures,
+  'git.md': git,
   'github.md': github,
   'health-checks.md': healthChecks,
   'import.md': importPage,

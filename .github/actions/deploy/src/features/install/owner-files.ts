@@ -75,7 +75,7 @@ export const userOwnedStarterFiles = (cluster: string): TextsByPath =>
   new Map([
     ['README.md', readme(cluster)],
     ['package.json', json({ private: true, engines: { node: '>=20.19' }, scripts: NPM_SCRIPTS })],
-    ['.gitattributes', `* text=auto eol=lf\n${PROGRAM_PATH} -diff linguist-generated=true\n`],
+    ['.gitattributes', `* text=auto eol=lf\n${PROGRAM_PATH} -diff -merge linguist-generated=true\n`],
   ]);
 
 /**

@@ -1,0 +1,64 @@
+/**
+ * The first lines of dist/index.cjs. They start the program in the file's last line, and explain its failure if a tool
+ * has changed that line. They must stay small, because nothing explains damage to the launcher itself.
+ */
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { basename, relative } from 'node:path';
+import { inspect } from 'node:util';
+import { compileFunction } from 'node:vm';
+import { invocationFolder } from '#compiler/command/invocation-folder.ts';
+import { shellLine } from '#compiler/diagnostics/shell-words.ts';
+import { shellOfCall } from './cli/program-call.ts';
+import { unsealProgram } from './features/install/sealed-program.ts';
+
+const MAX_COMMITS = 10;
+
+const git = (...words: string[]): Buffer =>
+  spawnSync('git', words, { cwd: __dirname, maxBuffer: 2 ** 28 }).stdout ?? Buffer.of();
+
+/** Finds a commit with this build intact. Another checksum would be another version, which may not know cluster.yaml. */
+function findIntactCommit(checksum: string | undefined): string | undefined {
+  const file = `./${basename(__filename)}`;
+  const commits = String(git('log', `--max-count=${MAX_COMMITS}`, '--format=%h', '--', file)).match(/^[0-9a-f]+$/gm);
+  return commits?.find(commit => {
+    const committed = unsealProgram(git('cat-file', 'blob', `${commit}:${file}`));
+    return committed?.isIntact === true && (checksum === undefined || committed.checksum === checksum);
+  });
+}
+
+function repairHint(path: string, checksum: string | undefined): string {
+  const commit = findIntactCommit(checksum);
+  if (commit === undefined) return 'Install starrocks-ha again, run `starrocks-ha update`, and commit the result.';
+  return `Run \`${shellLine(['git', 'checkout', commit, '--', path], shellOfCall(process))}\`, and commit the result.`;
+}
+
+function exitWith(text: string): never {
+  process.stderr.write(`${text}\n`);
+  process.exit(1);
+}
+
+/**
+ * Most changes are harmless, and must not block a repair of the cluster. So a changed program runs until it crashes.
+ * @returns the warning for a program that can start
+ */
+function watchChangedProgram(checksum: string | undefined): string {
+  const path = relative(invocationFolder(), __filename);
+  const hint = repairHint(path, checksum);
+  const [warning, error, separator] =
+    process.env['GITHUB_ACTIONS'] === 'true' ? ['::warning::', '::error::', ' '] : ['warning: ', '', '\n    '];
+  const text = (result: string): string =>
+    [`${path} ${result}.`, 'A commit hook or an editor may have rewritten it.', hint].join(separator);
+  process.setUncaughtExceptionCaptureCallback(() => exitWith(`${error}E_PROGRAM_DAMAGED ${text('is damaged')}`));
+  return `${warning}${text('has been changed, and may fail')}\n`;
+}
+
+const program = unsealProgram(readFileSync(__filename));
+// Node itself would quote the failing line, which is the whole program.
+process.on('uncaughtException', error => exitWith(inspect(error)));
+const warning = program?.isIntact === true ? null : watchChangedProgram(program?.checksum);
+if (!program?.code) throw new Error('the line with the program is missing');
+const scope = { require, __filename, __dirname };
+const start = compileFunction(program.code, Object.keys(scope), { filename: __filename });
+if (warning !== null) process.stderr.write(warning);
+start(...Object.values(scope));
