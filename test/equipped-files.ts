@@ -17,6 +17,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'action/{action,compile-branch,privileged-changes}',
   'cli/{choose-clusters,cli,laptop,npm-flags}',
   'compiler/back/{format-command,known-ports,main,merges}',
+  'features/install/launcher',
   'remote/repository/base-digests',
   'run/{bad-input,review}',
   // They start many shells.

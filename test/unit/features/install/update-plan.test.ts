@@ -19,6 +19,12 @@ describe.skipIf(!hasRelease('0.4.0'))('a workflow file that is still from an ear
     expect(planUpdate(release, release, new Map([[path, earlier()]]), true).filesToWrite.get(path)).toBe(today);
   });
 
+  it('is replaced also after Dependabot has raised a pin, and keeps that pin', () => {
+    const raised = (text: string) => text.replace(/checkout@.*/g, `checkout@${'a'.repeat(40)} # v99.0.0`);
+    const { filesToWrite } = planUpdate(release, release, new Map([[path, raised(earlier())]]), true);
+    expect(filesToWrite.get(path)).toBe(raised(today));
+  });
+
   it('is named with its changes if its owner has edited it, until it has the line of the new version', () => {
     const changes = (text: string) =>
       planUpdate(release, release, new Map([[path, `${text}# ours\n`]]), true).manualWorkflowChanges;

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { VERSION } from '#deploy/base/version.ts';
 import released from '#deploy/features/install/released-files.json' with { type: 'json' };
+import { sealProgram, unsealProgram } from '#deploy/features/install/sealed-program.ts';
 import { GitHubServer } from '../../../github/server.ts';
 import { hasRelease } from '../../../old-release.ts';
 import { program as builtProgram } from '../../../program.ts';
@@ -33,7 +34,8 @@ beforeAll(() => {
     .replaceAll('name: Deploy StarRocks', 'name: Deploy a StarRocks cluster');
   const packed = join(folder, 'package', BUILT);
   mkdirSync(dirname(packed), { recursive: true });
-  writeFileSync(packed, program);
+  const { launcher = '', code = '' } = unsealProgram(Buffer.from(program)) ?? {};
+  writeFileSync(packed, sealProgram(launcher, code));
   newer = join(folder, PACKAGE);
   execFileSync('tar', ['-czf', newer, '-C', folder, 'package']);
 });
@@ -94,6 +96,12 @@ describe('update in a terminal', () => {
     expect((await installed(['update', '--dry-run'])).said).toContain(`warning: ${drift}`);
     writeFileSync(join(repository, drift), read(drift).replace(/(Last changed in starrocks-ha) .*/, `$1 ${NEXT}`));
     expect(await installed(['update'])).toMatchObject({ code: 0, said: expect.stringContaining('newest version') });
+  });
+
+  it("adds our files to the owner's .prettierignore", async () => {
+    writeFileSync(join(repository, '.prettierignore'), 'vendor\n');
+    expect((await installed(['update', TODAY])).code).toBe(0);
+    expect(read('.prettierignore')).toMatch(/^vendor\n.*\n\/generated\/\n/s);
   });
 
   it('remembers its first source, even if that has nothing newer', async () => {

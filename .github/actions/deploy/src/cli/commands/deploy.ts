@@ -8,6 +8,7 @@ import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
 import { userOwnedStarterFiles } from '../../features/install/owner-files.ts';
+import { PRETTIER_IGNORE } from '../../features/install/prettier-ignore.ts';
 import { MACHINE_CONDITIONS } from '../../planner/conditions/all-conditions.ts';
 import { proxyEndpointOf } from '../../planner/world/virtual-ip.ts';
 import { assertGeneratedIsFresh } from '../../remote/repository/check-generated.ts';
@@ -176,7 +177,7 @@ function commit(folder: string, files: readonly string[], subject: string, isNew
   const git = (...words: string[]) =>
     spawnSync('git', words, { cwd: top, encoding: 'utf8', stdio: ['inherit', 'ignore', 'pipe'] });
   const own = isNew
-    ? ['.github', ...userOwnedStarterFiles('').keys()].map(path => join(top, path)).filter(existsSync)
+    ? ['.github', PRETTIER_IGNORE, ...userOwnedStarterFiles('').keys()].map(path => join(top, path)).filter(existsSync)
     : [];
   const all = [...new Set([...files, ...own])];
   // Name the first branch main, because the workflows deploy that branch. Old git versions lack `--initial-branch`.

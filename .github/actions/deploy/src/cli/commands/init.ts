@@ -15,8 +15,7 @@ import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
 import { decodeText } from '#compiler/source/decode.ts';
-import { DeployError, nullOnDeployError } from '../../base/error.ts';
-import { runProgram } from '../../base/run-program.ts';
+import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import {
   type NewClusterSettings,
@@ -24,6 +23,7 @@ import {
   userOwnedStarterFiles,
   vsCodeFiles,
 } from '../../features/install/owner-files.ts';
+import { prettierIgnoreUpdates } from '../../features/install/prettier-ignore.ts';
 import {
   PROGRAM_PATH,
   SCHEMA_PATH,
@@ -38,6 +38,7 @@ import {
   filesOfRunningRelease,
   runningProgramPath,
 } from '../../features/install/running-program.ts';
+import { gitTopAbove } from '../../remote/repository/git-top.ts';
 import { KNOWN_HOSTS_FILE } from '../../remote/repository/known-hosts-file.ts';
 import {
   checkClusterFolderName,
@@ -137,12 +138,18 @@ async function writeRepository(
     [PROGRAM_PATH, readFileSync(runningProgramPath(), 'utf8')],
     ...(origin === null ? [] : [[UPDATE_SOURCE_FILE_PATH, updateSourceFileText(origin)] as const]),
   ]);
-  const missing = [...(own === null ? [[CLUSTER, text] as const] : []), ...missingFiles(folder, files)];
+  const ignoreFiles = prettierIgnoreUpdates(folder);
+  const missing = [...(own === null ? [[CLUSTER, text] as const] : []), ...missingFiles(folder, files), ...ignoreFiles];
   if (missing.length === 0) {
     printText(`${escapeControlCharacters(resolve(folder))} has all files already.`);
     return 0;
   }
-  await warnBelowTop(folder);
+  warnBelowTop(folder);
+  for (const path of ignoreFiles.keys())
+    if (path.startsWith('../') || existsSync(join(folder, path)))
+      printText(
+        `${escapeControlCharacters(join(folder, path))} gets lines that keep prettier away from the new files.`,
+      );
   if (own !== null) printLine(`${CLUSTER} already exists and stays as it is.`);
   const bytes = missing.reduce((sum, [, wanted]) => sum + Buffer.byteLength(wanted), 0);
   if (options.dryRun === true) {
@@ -204,9 +211,8 @@ function nameOf(text: string): string {
   });
 }
 
-async function warnBelowTop(folder: string): Promise<void> {
-  const git = await nullOnDeployError(runProgram('git', ['-C', folder, 'rev-parse', '--show-prefix']));
-  if (git?.exitCode === 0 && git.stdout.trim() !== '')
+function warnBelowTop(folder: string): void {
+  if (gitTopAbove(folder) !== null)
     printNotice(
       'warning: this folder is inside a git repository. GitHub finds workflows only in the top folder of a repository.',
     );

@@ -13,6 +13,7 @@ import { runProgram } from '../../base/run-program.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 import { planTemplateMigration, type TemplateMigrationPlan } from '../../features/install/migration.ts';
 import { userOwnedStarterFiles, vsCodeFiles } from '../../features/install/owner-files.ts';
+import { prettierIgnoreUpdates } from '../../features/install/prettier-ignore.ts';
 import {
   PROGRAM_PATH,
   SCHEMA_PATH,
@@ -76,7 +77,7 @@ async function migrate(options: MigrateOptions): Promise<number> {
     trackedFiles: there,
     template: createTemplateFileMatcher(await copiedByGitHub()),
     starterFiles,
-    programFiles: new Map(Object.entries(release.action)),
+    programFiles: new Map([...Object.entries(release.action), ...prettierIgnoreUpdates('.')]),
     deletedStarterFiles: await deletedOf([...starterFiles.keys()].filter(path => !there.has(path))),
   });
   printLine(overview(plan, there));

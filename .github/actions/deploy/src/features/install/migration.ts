@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path/posix';
 import { isDeepStrictEqual } from 'node:util';
 import { npmScriptCall } from '#compiler/diagnostics/command-text.ts';
 import { NPM_SCRIPTS } from './owner-files.ts';
+import { PRETTIER_IGNORE } from './prettier-ignore.ts';
 import { PROGRAM_PATH } from './program-files.ts';
 import type { TextsByPath } from './release.ts';
 import type { PackageJson, TemplateFileMatcher } from './template.ts';
@@ -83,6 +84,7 @@ export function planTemplateMigration({
     return (
       old !== undefined &&
       !path.includes('/dist/') &&
+      path !== PRETTIER_IGNORE &&
       old !== programFiles.get(path) &&
       !template.isUnchanged(path, old)
     );

@@ -15,14 +15,14 @@ import { VERSION } from '../../base/version.ts';
 import { MANUAL_PAGES } from './manual.ts';
 import type { ProgramRelease } from './release.ts';
 
-const ACTION = '.github/actions/deploy';
+export const ACTION_FOLDER = '.github/actions/deploy';
 /** As a step names it after `uses`. */
-export const ACTION_IN_WORKFLOWS = `./${ACTION}`;
-export const PROGRAM_PATH = `${ACTION}/dist/index.cjs`;
+export const ACTION_IN_WORKFLOWS = `./${ACTION_FOLDER}`;
+export const PROGRAM_PATH = `${ACTION_FOLDER}/dist/index.cjs`;
 /** The path of the file that records where this program was installed from. `update` looks there for new releases. */
-export const UPDATE_SOURCE_FILE_PATH = `${ACTION}/release.json`;
+export const UPDATE_SOURCE_FILE_PATH = `${ACTION_FOLDER}/release.json`;
 export const updateSourceFileText = (source: string): string => `${JSON.stringify({ source }, null, 2)}\n`;
-export const SCHEMA_PATH = `${ACTION}/cluster.schema.json`;
+export const SCHEMA_PATH = `${ACTION_FOLDER}/cluster.schema.json`;
 
 export const BUNDLED_WORKFLOWS: ProgramRelease['workflows'] = {
   '.github/workflows/backup.yml': backupWorkflow,
@@ -43,8 +43,8 @@ export const bundledReleaseFiles = (licences: string): ProgramRelease => ({
   version: VERSION,
   changelog,
   action: {
-    [`${ACTION}/action.yml`]: actionYml,
-    [`${ACTION}/dist/licenses.txt`]: licences,
+    [`${ACTION_FOLDER}/action.yml`]: actionYml,
+    [`${ACTION_FOLDER}/dist/licenses.txt`]: licences,
     [SCHEMA_PATH]: `${JSON.stringify(schema, null, 2)}\n`,
     ...MANUAL_PAGES,
   },

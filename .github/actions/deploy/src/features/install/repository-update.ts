@@ -2,22 +2,28 @@
 
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { createTwoFilesPatch } from 'diff';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import { npmCommand, quoteCommand } from '#compiler/diagnostics/command-text.ts';
-import { DeployError } from '../../base/error.ts';
+import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
+import { VERSION } from '../../base/version.ts';
 import type { ProcessEnvironment } from '../../remote/github/client.ts';
 import { NoReleaseError, RELEASE_SOURCE_HINT } from '../../remote/github/release-assets.ts';
 import { fetchRelease } from './fetch-release.ts';
 import { isWorkflowNewerThan, isWorkflowOutdated } from './outdated-workflows.ts';
 import { PACKAGE_JSON } from './owner-files.ts';
+import { PRETTIER_IGNORE } from './prettier-ignore.ts';
 import { PROGRAM_PATH, SCHEMA_PATH, UPDATE_SOURCE_FILE_PATH, updateSourceFileText } from './program-files.ts';
 import { isNewerProgramVersion } from './program-version.ts';
+import { versionClaimedBy } from './published-program.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 import type { ProgramRelease, TextsByPath } from './release.ts';
+import { runningProgramPath } from './running-program.ts';
+import { unsealProgram } from './sealed-program.ts';
 import { isAsReleased } from './template.ts';
+import { withoutRaisedPins, withRaisedPins } from './workflow-pins.ts';
 import { withAddedSecrets, withoutAddedSecrets } from './workflow-secrets.ts';
 
 export interface PreparedUpdate {
@@ -60,15 +66,18 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
   const installed = join(repositoryFolder, PROGRAM_PATH);
   const there = readBytesIfExists(installed);
   if (there === null || isUnmigratedTemplateRepository(repositoryFolder)) throw noProgram(repositoryFolder);
-  const source = input.source || originOf(repositoryFolder);
+  const isRepair = input.source === '' && canRepairFromRunningProgram(there);
+  const source = isRepair ? runningProgramPath() : input.source || originOf(repositoryFolder);
   const work = mkdtempSync(join(tmpdir(), 'starrocks-ha-update-'));
   const close = () => rmSync(work, { recursive: true, force: true });
   try {
     const { programPath, checksumSentence } = await fetchRelease(source, work, input.sha256, env);
-    const [old, next] = [
-      await readReleaseFiles(installed, repositoryFolder),
-      await readReleaseFiles(programPath, repositoryFolder),
-    ];
+    const next = await readReleaseFiles(programPath, repositoryFolder);
+    // A damaged program cannot list its files, and must still be replaceable.
+    const old = (await nullOnDeployError(readReleaseFiles(installed, repositoryFolder))) ?? {
+      ...next,
+      version: versionClaimedBy(there) ?? next.version,
+    };
     if (isNewerProgramVersion(old.version, next.version)) {
       if (input.source !== '') throw olderRelease(old.version, next.version);
       close();
@@ -92,7 +101,7 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
     const apply = async () => {
       for (const [path, text] of plan.filesToWrite) writeFileAtomically(join(repositoryFolder, path), text);
       for (const path of plan.filesToRemove) rmSync(join(repositoryFolder, path));
-      writeFileAtomically(join(repositoryFolder, UPDATE_SOURCE_FILE_PATH), updateSourceFileText(source));
+      if (!isRepair) writeFileAtomically(join(repositoryFolder, UPDATE_SOURCE_FILE_PATH), updateSourceFileText(source));
       copyFileSync(programPath, installed);
       return compileWithNewRelease(installed, repositoryFolder);
     };
@@ -110,6 +119,14 @@ export async function prepareUpdate(input: UpdateInput, env: ProcessEnvironment)
     close();
     throw error;
   }
+}
+
+/** Whether the repository's program is damaged, and the running one is intact and not older. */
+function canRepairFromRunningProgram(installed: Buffer): boolean {
+  const [unsealed, version] = [unsealProgram(installed), versionClaimedBy(installed)];
+  const isDamaged = unsealed === null ? version === null : !unsealed.isIntact;
+  if (!isDamaged || isNewerProgramVersion(version ?? VERSION, VERSION)) return false;
+  return unsealProgram(readFileSync(runningProgramPath()))?.isIntact === true;
 }
 
 /** Is set for a program that an update has started. The update has checked that program, and listed its files. */
@@ -214,12 +231,13 @@ export function planUpdate(
   const filesToWrite = new Map(Object.entries(next.action).filter(([path, text]) => there.get(path) !== text));
   const manualWorkflowChanges: ManualWorkflowChange[] = [];
   const workflows = Object.keys(next.workflows).flatMap(path => there.get(path) ?? []);
-  for (const [path, to] of Object.entries(next.workflows)) {
+  for (const [path, released] of Object.entries(next.workflows)) {
     const own = there.get(path) ?? '';
+    const [from, to] = [old.workflows[path] ?? '', withRaisedPins(released, own)];
     const text = withoutAddedSecrets(own, to);
     // The weekly pull request cannot write workflows, so they may be older than the program.
     const isNew = !there.has(path) && isWorkflowNewerThan(path, workflows);
-    const oldText = isNew || isAsReleased(path, text) ? text : (old.workflows[path] ?? '');
+    const oldText = isNew || isAsReleased(path, withoutRaisedPins(text, from)) ? text : withRaisedPins(from, own);
     // The program no longer has the text that the user has edited, so show all that differs.
     if (oldText === to && isWorkflowOutdated(text, to))
       manualWorkflowChanges.push({ path, oldText: text, newText: to });
@@ -230,7 +248,9 @@ export function planUpdate(
     else manualWorkflowChanges.push({ path, oldText, newText: to });
   }
   const ofProgram = Object.keys(old.action).filter(path => path !== PACKAGE_JSON);
-  const filesToRemove = ofProgram.filter(path => there.has(path) && !(path in next.action));
+  const filesToRemove = ofProgram.filter(
+    path => there.has(path) && !(path in next.action) && basename(path) !== PRETTIER_IGNORE,
+  );
   return { filesToWrite, filesToRemove, manualWorkflowChanges };
 }
 

@@ -6,6 +6,7 @@ import { runProgram } from '../../base/run-program.ts';
 import { gitUrlHost } from '../../remote/github/server.ts';
 import { withMovedPageRedirects } from './manual.ts';
 import { addMissingNpmScripts, PACKAGE_JSON } from './owner-files.ts';
+import { prettierIgnoreUpdates } from './prettier-ignore.ts';
 import { bundledReleaseFiles, PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH } from './program-files.ts';
 import { readBytesIfExists } from './read-if-exists.ts';
 import type { ProgramRelease } from './release.ts';
@@ -29,7 +30,8 @@ export function filesOfRunningRelease(): ProgramRelease {
  */
 export function releaseFilesForUpdate(): ProgramRelease {
   const release = withMovedPageRedirects(filesOfRunningRelease(), readBytesIfExists('README.md')?.toString() ?? '');
-  return addMissingNpmScripts(release, readBytesIfExists(PACKAGE_JSON)?.toString() ?? null);
+  const action = { ...release.action, ...Object.fromEntries(prettierIgnoreUpdates('.')) };
+  return addMissingNpmScripts({ ...release, action }, readBytesIfExists(PACKAGE_JSON)?.toString() ?? null);
 }
 
 /** Returns the real path of the running program's file. npm starts the program through a symbolic link. */
