@@ -18,7 +18,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'cli/{choose-clusters,cli,laptop,npm-flags}',
   'compiler/back/{format-command,known-ports,main,merges}',
   'features/install/launcher',
-  'remote/repository/base-digests',
+  'remote/repository/{base-digests,deployed-history}',
   'run/{bad-input,review}',
   // They start many shells.
   'diagnose/probe',

@@ -51,7 +51,10 @@ const left = (commit: string, repository = 'acme/analytics'): DeployMarker => ({
   time: '2026-01-02T03:04:05.000Z',
 });
 const check = (by: RunProvenance, marker: DeployMarker, head: string | null = null) =>
-  assertSameRepoAndNewerCommit(clone, by, '10.0.0.1', marker, async () => head);
+  assertSameRepoAndNewerCommit(clone, by, '10.0.0.1', marker, {
+    head: async () => head,
+    hasDeployedState: async () => false,
+  });
 
 describe('the git history check before a deploy', () => {
   it('refuses a machine that another repository deployed, with a hint on how to proceed', async () => {
@@ -72,10 +75,9 @@ describe('the git history check before a deploy', () => {
     await expect(check(ours(commits.second, 'other/renamed'), left(commits.first))).resolves.toBeUndefined();
   });
 
-  const onlyHead = 'Deploy the head of main. To roll back, revert the commit on main.';
   it.each([
-    ['a later commit', () => commits.first, () => commits.second, onlyHead],
-    ['a commit of another branch', () => commits.second, () => commits.aside, onlyHead],
+    ['a later commit', () => commits.first, () => commits.second, '`git merge '],
+    ['a commit of another branch', () => commits.second, () => commits.aside, '`git merge '],
     ['a commit that this clone lacks', () => commits.second, () => 'f'.repeat(40), 'Fetch the whole history'],
   ])(
     'refuses a machine that runs %s, because the commit being deployed does not descend from it',
@@ -100,16 +102,19 @@ describe('the git history check before a deploy', () => {
     await expect(check(ours(commits.first), left('f'.repeat(40)), commits.second)).rejects.toMatchObject({
       problem: {
         message: expect.stringMatching(
-          new RegExp(`, nor is it the head of main, which is ${commits.second.slice(0, 12)}\\.$`),
+          new RegExp(`, nor is it the head of the default branch, which is ${commits.second.slice(0, 12)}\\.$`),
         ),
-        hint: onlyHead,
+        hint: expect.stringContaining('state/deployed.json'),
       },
     });
   });
 
   it('accepts a machine that runs an ancestor commit without looking up the head of main', async () => {
     const never = () => Promise.reject(new Error('asked'));
-    await assertSameRepoAndNewerCommit(clone, ours(commits.second), '10.0.0.1', left(commits.first), never);
+    await assertSameRepoAndNewerCommit(clone, ours(commits.second), '10.0.0.1', left(commits.first), {
+      head: never,
+      hasDeployedState: never,
+    });
   });
 
   it("is skipped if the machine's last deploy or this one has no git commit", async () => {
@@ -124,6 +129,9 @@ describe('the head of main', () => {
   it('is read from the GitHub API in a workflow, where git has no credentials', async () => {
     const api = await GitHubServer.start();
     expect(await headOfMain(clone, inWorkflow(api), 'token')).toBe(null);
+    api.settings.defaultBranch = 'trunk';
+    api.git.branches.set('trunk', commits.first);
+    expect(await headOfMain(clone, inWorkflow(api), 'token')).toBe(commits.first);
     api.main = () => commits.second;
     expect(await headOfMain(clone, inWorkflow(api), 'token')).toBe(commits.second);
     await api.stop();
@@ -137,6 +145,8 @@ describe('the head of main', () => {
     git('fetch', '-q', 'origin');
     execFileSync('git', ['branch', '-q', '-f', 'main', commits.first], { cwd: origin });
     expect(await headOfMain(clone, {}, null)).toBe(commits.first);
+    gitIn(origin, 'branch', '-D', 'main');
+    expect(await headOfMain(clone, {}, null)).toBe(commits.aside);
     rmSync(origin, { recursive: true });
     expect(await headOfMain(clone, {}, null)).toBe(null);
     git('remote', 'remove', 'origin');
@@ -158,7 +168,7 @@ it('a deploy from a terminal detects uncommitted changes in its own files, and i
   expect(await uncommitted()).toBe(true);
 });
 
-it('a deploy from another branch is named with its author until main has its files, also by a squash', async () => {
+it('a deploy from another branch is named with its author', async () => {
   git('checkout', '-q', '-f', '-b', 'hotfix', commits.second);
   writeFileSync(join(clone, 'cluster.json'), '{}');
   git('add', 'cluster.json');
@@ -167,8 +177,6 @@ it('a deploy from another branch is named with its author until main has its fil
     `commit ${fix.commit.slice(0, 12)} (hotfix: "More memory" by ada), which ann@laptop deployed on 2026-01-02`,
   );
   expect(await describeUnmergedDeploy(clone, ours(commits.second), left(commits.first))).toBeNull();
-  git('reset', '-q', '--soft', commits.second);
-  expect(await describeUnmergedDeploy(clone, ours(commit('Squashed')), fix)).toBeNull();
 });
 
 it('a run from Windows has the names of its user and computer', async () => {

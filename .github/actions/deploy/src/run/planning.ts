@@ -9,8 +9,10 @@ import { makeLockablePlan } from '../planner/plan/lockable-plan.ts';
 import { makePlan, type Plan } from '../planner/plan/plan.ts';
 import { provePlan } from '../planner/prove/prove.ts';
 import type { RunRequest } from '../planner/world/cluster-view.ts';
+import { hasFilesOfCluster } from '../planner/world/deployed-state.ts';
 import type { PostponedChange } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
+import { DeployedHistory } from '../remote/repository/deployed-history.ts';
 import { isShallowClone } from '../remote/repository/git-history.ts';
 import { assertSameRepoAndNewerCommit, describeUnmergedDeploy } from '../remote/repository/provenance.ts';
 import { addressRangeText } from '../report/addresses.ts';
@@ -28,14 +30,23 @@ export async function checkLastDeployAndPlan(options: RunOptions, world: World):
   return makeLockablePlan(options.desired.cluster, world, options.request);
 }
 
-async function checkMarkers(options: RunOptions, world: World): Promise<void> {
-  const { desired, cloneFolder, provenance } = options;
+/** @throws DeployError E_OTHER_REPOSITORY, E_NOT_A_DESCENDANT */
+export async function checkMarkers(options: RunOptions, world: World): Promise<void> {
+  const { desired, cloneFolder, provenance, mode } = options;
+  const history = new DeployedHistory(options.generatedFolder);
   let asked: Promise<string | null> | undefined;
   const head = () => (asked ??= options.headOfMain());
   for (const { address } of requestedHosts(options)) {
     const answer = world.hosts[address];
     if (answer?.known !== true || answer.value.last_deploy?.cluster !== desired.cluster.cluster) continue;
-    await assertSameRepoAndNewerCommit(cloneFolder, provenance, address, answer.value.last_deploy, head);
+    const marker = answer.value.last_deploy;
+    const isOnMachine = (cluster: ClusterJson): boolean => hasFilesOfCluster(cluster, address, answer.value);
+    const hasDeployedState = async (): Promise<boolean> =>
+      ((mode === 'start' || mode === 'stop') && isOnMachine(desired.cluster)) ||
+      (await history.contains(marker, desired.cluster)) ||
+      // One machine's files say nothing about variables or other machines, so they count only in an up-to-date checkout.
+      ((await history.isUpToDate(marker, await head())) && (await history.findSince(marker, isOnMachine)) !== null);
+    await assertSameRepoAndNewerCommit(cloneFolder, provenance, address, marker, { hasDeployedState, head });
   }
 }
 
@@ -44,15 +55,19 @@ export async function undoneDeployWarnings(options: RunOptions, world: World, { 
   if (options.request.intent !== 'converge') return [];
   const changed = new Set(waves.flatMap(({ steps }) => steps.map(({ host }) => host)));
   const deployed = Object.entries(world.hosts).flatMap(([address, answer]) => {
-    const marker = answer.known && changed.has(address) ? answer.value.last_deploy : null;
-    return marker === null ? [] : [{ address, marker }];
+    const machine = answer.known && changed.has(address) ? answer.value : null;
+    return machine?.last_deploy ? [{ address, machine, marker: machine.last_deploy }] : [];
   });
+  const history = new DeployedHistory(options.generatedFolder);
   const warnings = [...groupBy(deployed, ({ marker }) => marker.commit).values()].map(async machines => {
-    const deploy = await describeUnmergedDeploy(options.generatedFolder, options.provenance, machines[0].marker);
+    const [{ marker }] = machines;
+    const deploy = await describeUnmergedDeploy(options.generatedFolder, options.provenance, marker);
+    if (deploy === null || (await history.contains(marker, options.desired.cluster))) return [];
+    const isOnMachines = (cluster: ClusterJson): boolean =>
+      machines.every(({ address, machine }) => hasFilesOfCluster(cluster, address, machine));
+    if ((await history.findSince(marker, isOnMachines)) !== null) return [];
     const where = addressRangeText(machines.map(({ address }) => address));
-    return deploy === null
-      ? []
-      : `The files on ${where} are from ${deploy}. That commit is not on main, so this plan undoes its changes, unless main has them too. To keep them, merge it first.`;
+    return `The files on ${where} are from ${deploy}. That commit is not on main, so this plan undoes its changes, unless main has them too. To keep them, merge it first.`;
   });
   return (await Promise.all(warnings)).flat();
 }

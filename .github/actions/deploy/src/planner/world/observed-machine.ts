@@ -103,6 +103,8 @@ export interface DeployMarker {
   readonly cluster: string;
   readonly repository: string;
   readonly commit: string;
+  /** The `clusterJsonDigest` of the deployed cluster.json; absent if 0.8.0 or earlier has deployed it. */
+  readonly cluster_json?: string;
   readonly run: string;
   /** ISO 8601. */
   readonly time: string;

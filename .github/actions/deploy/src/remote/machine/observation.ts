@@ -279,6 +279,7 @@ function markerOf(text: string | null): DeployMarker | null {
     cluster: value('cluster'),
     repository: value('repository'),
     commit: value('commit'),
+    ...(value('cluster_json') !== '' && { cluster_json: value('cluster_json') }),
     run: value('run'),
     time: value('time'),
   };

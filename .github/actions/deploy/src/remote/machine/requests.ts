@@ -8,6 +8,7 @@ import {
   type ServiceName,
 } from '#compiler/contract/cluster-json.ts';
 import type { DataMove } from '../../planner/world/data-moves.ts';
+import { clusterJsonDigest } from '../../planner/world/deployed-state.ts';
 import { filledFoldersOf } from '../../planner/world/filled-folders.ts';
 import type { MachineOperation } from '../../planner/world/machine-operations.ts';
 import type { DeployMarker, LockOwner } from '../../planner/world/observed-machine.ts';
@@ -310,6 +311,7 @@ function marker({ cluster, lockOwner, repository }: SessionRequestContext): stri
     commit,
     run,
     time: new Date().toISOString(),
+    cluster_json: clusterJsonDigest(cluster),
   } satisfies DeployMarker);
 }
 

@@ -11,6 +11,9 @@ export async function gitOutput(generated: string, ...args: string[]): Promise<s
 export const gitPathOfGeneratedFile = (generated: string, path: string): string =>
   `${basename(resolve(generated))}/${path}`;
 
+/** A machine's record may hold any text, which git must not take for an option. */
+export const isCommitId = (text: string): boolean => /^[0-9a-f]{40,64}$/.test(text);
+
 /** The maximum number of commits that one search reads. */
 export const MAX_HISTORY_COMMITS = 20;
 

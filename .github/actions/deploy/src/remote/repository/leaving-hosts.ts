@@ -1,6 +1,6 @@
 import { compareAddresses, generatedHostFolderPath } from '#compiler/contract/address.ts';
 import type { BeService, ClusterJson, CompiledHost, FeService, ServiceName } from '#compiler/contract/cluster-json.ts';
-import { readClusterJson, readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
+import { readCompiledHost } from '#compiler/contract/read-cluster-json.ts';
 import { groupBy } from '../../base/group-by.ts';
 import {
   asLeavingHost,
@@ -9,6 +9,7 @@ import {
   nodeServicesOf,
 } from '../../planner/world/placement.ts';
 import type { World } from '../../planner/world/world.ts';
+import { DeployedHistory } from './deployed-history.ts';
 import { commitsChangingPath, readClusterJsonAtCommit } from './git-history.ts';
 
 /**
@@ -73,8 +74,7 @@ async function removedMonitoringHosts(
   const [last] = markers
     .filter(({ cluster, commit }) => cluster === desired.cluster && /^[0-9a-f]{40}$/.test(commit))
     .toSorted((a, b) => b.time.localeCompare(a.time));
-  const text = last === undefined ? null : await readClusterJsonAtCommit(generated, last.commit);
-  const before = text === null ? [] : (readClusterJson(text).cluster?.hosts ?? []);
+  const before = (last && (await new DeployedHistory(generated).clusterOf(last)))?.hosts ?? [];
   return before.filter(
     host =>
       host.tools !== undefined && hasNoNodes(host) && desired.hosts.every(({ address }) => address !== host.address),

@@ -1,8 +1,10 @@
+import { localCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { DeployMarker } from '../../planner/world/observed-machine.ts';
-import { createGitHubClient, gitHubApiUrl, type ProcessEnvironment } from '../github/client.ts';
+import { createGitHubClient, GitHubError, gitHubApiUrl, type ProcessEnvironment } from '../github/client.ts';
 import { gitUrlRepository } from '../github/server.ts';
+import { isCommitId } from './git-history.ts';
 
 /**
  * Who started a run, from where, and for which commit. It is stored on every machine that the run changes, and shown to
@@ -61,7 +63,10 @@ export async function readProvenance(
   return { repository: name, commit, run: `${user}@${computer}`, actor: user, uncommitted };
 }
 
-/** Returns the newest commit of main in the remote repository; null if it cannot be read. */
+/**
+ * Returns the newest commit of main in the remote repository, because the workflows deploy main. Without such a branch,
+ * it returns that of the remote's default branch; null if it cannot be read.
+ */
 export async function headOfMain(
   folder: string,
   env: ProcessEnvironment,
@@ -70,20 +75,33 @@ export async function headOfMain(
   const { GITHUB_REPOSITORY: repository } = env;
   if (repository === undefined || token === null) {
     // Git must not prompt for a password here, so the program `true` is set to answer the prompt with nothing.
-    const line = await git(folder, '-c', 'core.askPass=true', 'ls-remote', 'origin', 'refs/heads/main');
-    return /^[0-9a-f]{40}/.exec(line ?? '')?.[0] ?? null;
+    const names = ['refs/heads/main', 'HEAD'];
+    const lines = await git(folder, '-c', 'core.askPass=true', 'ls-remote', 'origin', ...names);
+    return names.map(name => new RegExp(`^(\\w+)\t${name}$`, 'm').exec(lines ?? '')?.[1]).find(Boolean) ?? null;
   }
   // The checkout leaves no credentials for git, so ask the API.
   const github = createGitHubClient({ token, repository, apiUrl: gitHubApiUrl(env) });
-  const head = await nullOnDeployError(github.get<{ readonly object: { readonly sha: string } }>('git/ref/heads/main'));
-  return head?.object.sha ?? null;
+  const read = (branch: string) =>
+    github.get<{ readonly object: { readonly sha: string } }>(
+      `git/ref/heads/${branch.split('/').map(encodeURIComponent).join('/')}`,
+    );
+  const head = read('main').catch(async error => {
+    if (!(error instanceof GitHubError) || error.status !== 404) throw error;
+    return read((await github.get<{ readonly default_branch: string }>(`/repos/${repository}`)).default_branch);
+  });
+  return (await nullOnDeployError(head))?.object.sha ?? null;
+}
+
+/** Questions that take time, and are asked only if the deployed commit is no ancestor. */
+interface LaterQuestions {
+  /** Whether the run builds on the deployed state under another commit. */
+  readonly hasDeployedState: () => Promise<boolean>;
+  readonly head: () => Promise<string | null>;
 }
 
 /**
- * Refuses to replace a deployment of another repository, or of a commit that is no ancestor of this one: an old run
- * that starts late would bring back old settings. The head of main may always deploy, even if its history was
- * rewritten.
- * @param head called only if it matters
+ * Refuses to replace a deployment of another repository, or one that this history lacks: an old run that starts late
+ * would bring back old settings. The head of main may always deploy, even if its history was rewritten.
  * @throws DeployError E_OTHER_REPOSITORY, E_NOT_A_DESCENDANT
  */
 export async function assertSameRepoAndNewerCommit(
@@ -91,7 +109,7 @@ export async function assertSameRepoAndNewerCommit(
   ours: RunProvenance,
   host: string,
   marker: DeployMarker,
-  head: () => Promise<string | null>,
+  { hasDeployedState, head }: LaterQuestions,
 ): Promise<void> {
   // A repository with the deployed commit in its history is the same one, even after a rename or a transfer.
   if (await hasDeployedCommit(folder, ours, marker)) return;
@@ -106,24 +124,23 @@ export async function assertSameRepoAndNewerCommit(
     });
   }
   if (marker.commit === '' || ours.commit === '') return;
+  if (await hasDeployedState()) return;
   const newest = await head();
   if (newest === ours.commit) return;
-  const here = (await git(folder, 'cat-file', '-t', marker.commit)) !== null;
+  const isInClone = isCommitId(marker.commit) && (await git(folder, 'cat-file', '-t', marker.commit)) !== null;
+  const catchUp = isInClone
+    ? `Pull, or run \`${localCommand('git', 'merge', short(marker.commit))}\` if that commit is not merged yet.`
+    : 'This clone lacks that commit. Fetch the whole history (fetch-depth: 0), and pull.';
   throw new DeployError({
     code: 'E_NOT_A_DESCENDANT',
     host,
     step: 'plan',
     message: `${host} runs commit ${short(marker.commit)} (${marker.run}), and ${short(ours.commit)} does not descend from it${
-      newest === null ? '' : `, nor is it the head of main, which is ${short(newest)}`
+      newest === null ? '' : `, nor is it the head of the default branch, which is ${short(newest)}`
     }.`,
-    hint:
-      newest === null && !here
-        ? "This clone does not have that commit, and the head of main could not be read. Fetch the whole history (fetch-depth: 0) and pull, then deploy again. If main was rewritten (a force push) and this is its head, remove state/deployed.json from the machine's deploy_dir by hand."
-        : 'Deploy the head of main. To roll back, revert the commit on main.',
+    hint: `${catchUp} Then run this again. To roll back, revert a commit. To discard that deploy, remove state/deployed.json from deploy_dir on each machine.`,
   });
 }
-
-const isCommitId = (text: string): boolean => /^[0-9a-f]{40,64}$/.test(text);
 
 const hasDeployedCommit = async (folder: string, ours: RunProvenance, { commit }: DeployMarker): Promise<boolean> =>
   isCommitId(commit) &&
@@ -141,13 +158,6 @@ export async function describeUnmergedDeploy(
 ): Promise<string | null> {
   const { commit, run, time } = marker;
   if (!isCommitId(commit) || ours.commit === '' || (await hasDeployedCommit(generated, ours, marker))) return null;
-  // A squash or a rebase merges the same files under another commit.
-  const compiled = await git(generated, 'rev-parse', '--verify', '--quiet', `${commit}:./cluster.json`);
-  if (
-    compiled !== null &&
-    (await git(generated, 'log', '-1', `--find-object=${compiled}`, ours.commit, '--', 'cluster.json'))
-  )
-    return null;
   const about = await Promise.all([
     git(
       generated,

@@ -1,0 +1,25 @@
+/** Compares a compiled cluster with what is deployed, whatever the commits are called. */
+import { createHash } from 'node:crypto';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { staleFiles } from './cluster-view.ts';
+import type { ObservedMachine } from './observed-machine.ts';
+import { allServicesOf } from './placement.ts';
+
+/** Identifies a cluster.json. It leaves out the timeouts, which a run may override. Machines store it, so it must not change. */
+export const clusterJsonDigest = ({ timeouts: _, ...cluster }: ClusterJson): string =>
+  createHash('sha256').update(JSON.stringify(cluster)).digest('hex');
+
+/**
+ * Whether a machine has the files that `cluster` declares for it. Containers with the declared digests count too,
+ * because files that only an update of this program has changed wait for the next restart.
+ */
+export function hasFilesOfCluster(cluster: ClusterJson, address: string, machine: ObservedMachine): boolean {
+  const host = cluster.hosts.find(one => one.address === address);
+  if (host === undefined) return false;
+  if (staleFiles(host, machine).length === 0) return true;
+  const [services, { containers }] = [allServicesOf(host), machine];
+  return (
+    services.length === containers.length &&
+    services.every(({ name, digest }) => containers.some(one => one.service === name && one.digest === digest))
+  );
+}
