@@ -24,7 +24,7 @@ import { loadUserSshKeys } from './user-keys.ts';
 interface RunHooks {
   /** Returns the plan that the person is asked about; default: a dry run. */
   readonly plan?: (options: TerminalOptions) => Promise<RunReport>;
-  /** Called when the person has said yes to the plan, before the run. */
+  /** Called when the person has said yes to the plan, or if that has nothing to ask about, before the run. */
   readonly afterConsent?: () => Promise<void>;
   /** Called after the report of a successful run (exit code 0) has been printed. Not called with `--json`. */
   readonly afterSuccess?: (options: TerminalOptions) => Promise<void>;
@@ -103,7 +103,10 @@ async function consent(mode: Verb, options: TerminalOptions, { plan, afterConsen
   const shownPlan = await (plan?.(options) ?? runWithProgress(mode, { ...options, dryRun: true }));
   const refused = isPlanRefused(shownPlan);
   // With nothing to do, no question is needed: the run only verifies the cluster.
-  if (!refused && shownPlan.waves.length === 0 && !hasChanges(shownPlan)) return { isGiven: true, shownPlan };
+  if (!refused && shownPlan.waves.length === 0 && !hasChanges(shownPlan)) {
+    await afterConsent?.();
+    return { isGiven: true, shownPlan };
+  }
   (options.json === true ? process.stderr : process.stdout).write(reportText(shownPlan, options));
   if (refused) return { isGiven: false, shownPlan };
   const question = wrapText(confirmationQuestion(shownPlan), 0).join('\n');

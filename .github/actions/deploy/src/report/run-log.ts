@@ -17,6 +17,7 @@ import { renderNoteForLog } from './note-renderers.ts';
 import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import { type ColourMode, mysqlTable, padToWidth, styledText, type TextStyle, textWidth } from './terminal-text.ts';
+import { uncommittedNotes } from './uncommitted.ts';
 import {
   hostOutcomeText,
   hostRemark,
@@ -61,7 +62,7 @@ export function renderRunAsPlainText(
     report.timeline.length > 0 ? impactLines(report) : [],
     report.timeline.length > 0 ? clientLines(report) : [],
     report.timeline.length > 0 ? rowLines(report) : [],
-    logged(warningsBesideHeadline(report).map(warningNote)),
+    logged([...uncommittedNotes(report), ...warningsBesideHeadline(report).map(warningNote)]),
     hostLines(report, paint),
     report.machines === undefined || report.machines.length === 0 ? [] : machineTable(report.machines, paint),
     [

@@ -37,6 +37,7 @@ import {
   wrapText,
   wrapWithHangingIndent,
 } from './terminal-text.ts';
+import { uncommittedNotes } from './uncommitted.ts';
 import { isFailedOutcome, isPlanRefused, runHeadline, warningsBesideHeadline } from './verdict.ts';
 
 /** The lines that a report may take on a 24-line terminal. The rest is for a question and the next shell prompt. */
@@ -97,7 +98,8 @@ export function withoutWarningsOfPlan(report: RunReport, plan: RunReport | null)
   // Once the run has begun, this warning comes without the advice that it had in the plan.
   const noWayBack = downgradeWarning(plan.from_version ?? plan.version, plan.version, 'begun');
   const read = new Set([...plan.dangers, noWayBack]);
-  return { ...report, dangers: report.dangers.filter(danger => !read.has(danger)) };
+  const uncommitted = report.uncommitted === true && plan.uncommitted !== true;
+  return { ...report, uncommitted, dangers: report.dangers.filter(danger => !read.has(danger)) };
 }
 
 /** Renders the result of `review`, a plan that is made without contacting any machine, for an 80 × 24 terminal. */
@@ -181,8 +183,6 @@ const isUndeployedChange = ({ machines, waves }: RunReport, finding: Deviation):
     .flatMap(({ steps }) => steps)
     .some(step => ACTIONS_BY_DIFFERENCE[finding.kind]?.includes(step.action) && isAboutHostOf(finding)(step));
 
-const UNCOMMITTED = 'This change is uncommitted: the next deploy from main reverts it.';
-
 function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   const { diagnoses, findings, headline, waiting = [], machines } = report;
   // Merge the diagnoses of several nodes only if their evidence (`detail`) is the same, apart from numbers.
@@ -207,7 +207,7 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
   const failed = new Set(report.steps.flatMap(({ title, outcome }) => (outcome === 'failed' ? title : [])));
   const ofFailedSteps = report.problems.filter(one => failed.has(one.step ?? '') && !problems.includes(one));
   return [
-    ...(report.uncommitted === true && plan.length > 0 ? [warningNote(UNCOMMITTED)] : []),
+    ...uncommittedNotes(report),
     ...mergedProblemNotes(ofFailedSteps),
     ...causes.map(withNodesNamed),
     ...mergedProblemNotes(problems),

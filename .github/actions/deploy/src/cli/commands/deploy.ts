@@ -56,8 +56,9 @@ function deploy(options: TerminalOptions): Promise<number> {
   return runClusterCommandInTerminal('deploy', options, {
     plan: async given => {
       const shown = await prepareAndPlan(given);
-      const hasSteps = shown.waves.length > 0 && !isPlanRefused(shown);
-      pending = hasSteps ? await offerCommit(given, `${shown.cluster}: ${shown.headline ?? 'deploy'}`) : null;
+      // Some changes need no step, such as `maintenance: true`.
+      const isChange = (shown.waves.length > 0 || shown.uncommitted === true) && !isPlanRefused(shown);
+      pending = isChange ? await offerCommit(given, `${shown.cluster}: ${shown.headline ?? 'deploy'}`) : null;
       return pending === null ? shown : { ...shown, uncommitted: false };
     },
     afterConsent: async () => pending?.(),

@@ -56,10 +56,10 @@ export async function readProvenance(
   const [commit, origin, open] = await Promise.all([
     head,
     git(folder, 'remote', 'get-url', 'origin'),
-    deployed.length === 0 ? null : git(folder, 'status', '--porcelain', '--', ...deployed),
+    deployed.length === 0 ? null : git(folder, 'status', '--porcelain', '--untracked-files=normal', '--', ...deployed),
   ]);
   const name = gitUrlRepository(origin ?? '') ?? '';
-  const uncommitted = commit !== '' && open !== null && open !== '';
+  const uncommitted = open !== null && open !== '';
   return { repository: name, commit, run: `${user}@${computer}`, actor: user, uncommitted };
 }
 
