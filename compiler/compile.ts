@@ -1,6 +1,6 @@
 import type { ClusterJson } from './contract/cluster-json.ts';
 import { readPreviousClusterJson } from './contract/read-cluster-json.ts';
-import { localCommand } from './diagnostics/command-text.ts';
+import { localCommand, localPath } from './diagnostics/command-text.ts';
 import type { Diagnostic } from './diagnostics/diagnostic.ts';
 import { hashDeclaredConfigPerHost } from './emit/declared-digests.ts';
 import { emitCluster } from './emit/emit.ts';
@@ -67,5 +67,5 @@ const brokenPreviousDiagnostic = (file: string, { line, message }: { line: numbe
   endLine: line,
   endColumn: 2,
   message: `${message} The compiler needs it for the ports of running BEs.`,
-  hint: `Restore it (\`${localCommand('git', 'checkout', 'HEAD', '--', file)}\`), then compile again. If nothing was ever deployed, remove its folder instead.`,
+  hint: `Restore it (\`${localCommand('git', 'checkout', 'HEAD', '--', localPath(file))}\`), then compile again. If nothing was ever deployed, remove its folder instead.`,
 });

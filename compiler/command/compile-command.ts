@@ -3,7 +3,7 @@
 import { watch } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { type CompileResult, compile } from '../compile.ts';
-import { localCommand } from '../diagnostics/command-text.ts';
+import { localCommand, localPath } from '../diagnostics/command-text.ts';
 import type { Diagnostic } from '../diagnostics/diagnostic.ts';
 import { plural, replaceControlCharacters } from '../diagnostics/message-text.ts';
 import { renderAsAnnotations, renderAsJson, renderForTerminal } from '../diagnostics/render.ts';
@@ -106,7 +106,7 @@ function write(
   const inTheWay = of('in the way');
   if (inTheWay.length > 0) {
     throw new CompilerUserError(
-      `${formatPathList(options.out, inTheWay)} ${inTheWay.length === 1 ? 'is' : 'are'} in the way: the compiler writes there, but did not write ${inTheWay.length === 1 ? 'this file' : 'these files'}. Move them away, or name another folder with --out FOLDER. (If only cluster.json was lost, \`${localCommand('git', 'checkout', 'HEAD', '--', options.out)}\` restores it.)`,
+      `${formatPathList(options.out, inTheWay)} ${inTheWay.length === 1 ? 'is' : 'are'} in the way: the compiler writes there, but did not write ${inTheWay.length === 1 ? 'this file' : 'these files'}. Move them away, or name another folder with --out FOLDER. (If only cluster.json was lost, \`${localCommand('git', 'checkout', 'HEAD', '--', localPath(options.out))}\` restores it.)`,
     );
   }
   const foreign = of('foreign');

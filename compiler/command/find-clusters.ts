@@ -97,6 +97,12 @@ export function repositoryRootOf(clusterFile: string): string {
   return enclosingClusterFolder(folder)?.repositoryRoot ?? folder;
 }
 
+/** Returns the nearest folder with `.git` or `.github`, from the current one upwards. It may be a sub-folder in git. */
+export function currentRepositoryRoot(): string {
+  for (let at = resolve('.'); dirname(at) !== at; at = dirname(at)) if (isTop(at)) return at;
+  return resolve('.');
+}
+
 const isTop = (folder: string): boolean => ['.git', '.github'].some(name => existsSync(join(folder, name)));
 
 /** Finds the cluster's name, even in a cluster.yaml or cluster.json that is otherwise broken. */

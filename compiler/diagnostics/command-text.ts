@@ -21,6 +21,8 @@ export interface CommandSpelling {
   /** The shell text that starts the program, such as `starrocks-ha`; null for npm. */
   readonly program: string | null;
   readonly shell: ShellFamily;
+  /** Turns a path of this process into one for the person's shell, which may be in another folder. */
+  readonly pathAtPrompt?: (path: string) => string;
 }
 
 let spelling: CommandSpelling = { program: null, shell: 'unix' };
@@ -41,6 +43,52 @@ export function localCommand(...words: readonly string[]): string {
   return shellLine(words, spelling.shell);
 }
 
+/** Spells a path for `localCommand`. Our own commands need no such change, because npm starts them in the same folder again. */
+export const localPath = (path: string): string => spelling.pathAtPrompt?.(path) ?? path;
+
+/** Returns the options that choose a cluster for one of our commands, such as `--cluster staging`. */
+export type ClusterOptions = (command: string) => readonly string[];
+
+/** These commands are about the repository, or about a cluster that it does not have yet. */
+const WITHOUT_CLUSTER: ReadonlySet<string> = new Set(['init', 'update', 'migrate', 'import', 'look']);
+
+let clusterOptions: ClusterOptions | null = null;
+
+/** The words of the commands that were spelled without a cluster, by their text. Modules build some hints while they load. */
+const earlyCommands = new Map<string, readonly string[]>();
+
+/** Makes all further commands name a cluster; null if they find it by themselves. */
+export function setClusterOfCommands(options: ClusterOptions | null): void {
+  clusterOptions = options;
+}
+
+const lineWithCluster = ([name = '', ...rest]: readonly string[]): string =>
+  localCommand(name, ...rest, ...(WITHOUT_CLUSTER.has(name) ? [] : (clusterOptions?.(name) ?? [])));
+
+/** Spells a command that must start the repository's own program, however this one was called. */
+export const npmCommandWithCluster = (...words: readonly string[]): string => npmCommand(lineWithCluster(words));
+
+const spellWords = (words: readonly string[]): string =>
+  spelling.program === null ? npmCommandWithCluster(...words) : `${spelling.program} ${lineWithCluster(words)}`;
+
+/** The fields of reports that hold our own advice. Others may hold users' text, such as a reason or a line of a log. */
+const ADVICE_FIELDS: ReadonlySet<string> = new Set(['hint', 'todo', 'mend', 'advice', 'dangers']);
+
+/** Adds the cluster to each `quoteCommand` in a report's advice that was spelled before the cluster was known. */
+export const withClusterInCommands = <T extends object>(report: T): T =>
+  clusterOptions === null ? report : (respelled(report, '') as T);
+
+function respelled(value: unknown, field: string): unknown {
+  if (typeof value === 'string' && ADVICE_FIELDS.has(field))
+    return value.replace(/(?<=`)[^`]+(?=`)/g, text => {
+      const words = earlyCommands.get(text);
+      return words === undefined ? text : spellWords(words);
+    });
+  if (Array.isArray(value)) return value.map(item => respelled(item, field));
+  if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, respelled(item, key)]));
+}
+
 /** A text from our source. The type checker refuses one into which a value was put. */
 type FixedText<Text extends string> = Record<never, never> extends Record<Text, true> ? never : Text;
 
@@ -50,8 +98,10 @@ type FixedText<Text extends string> = Record<never, never> extends Record<Text, 
  * @param values each arrives as one argument, whatever it contains
  */
 export function spellCommand<Text extends string>(fixed: FixedText<Text>, ...values: readonly string[]): string {
-  const words = localCommand(...fixed.split(' '), ...values);
-  return spelling.program === null ? npmCommand(words) : `${spelling.program} ${words}`;
+  const words = [...fixed.split(' '), ...values];
+  const text = spellWords(words);
+  if (clusterOptions === null) earlyCommands.set(text, words);
+  return text;
 }
 
 /** The same between backticks, for use in a sentence. */

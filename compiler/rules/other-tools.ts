@@ -1,4 +1,4 @@
-import { localCommand, quoteCommand } from '../diagnostics/command-text.ts';
+import { localCommand, localPath, quoteCommand } from '../diagnostics/command-text.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { childNode, type YamlNode } from '../source/node.ts';
 
@@ -18,7 +18,7 @@ const importFromClusterHint = (file: string): string =>
   `If that cluster runs, ${quoteCommand('import --from ADDRESS --out', file, '--force')} with the address of an FE describes it.`;
 
 const importFromFileHint = (file: string): string =>
-  `Run \`${localCommand('mv', file, 'old.yaml')}\`, then ${quoteCommand('import old.yaml --out', file)}. If that cluster runs, \`--from ADDRESS\` of an FE in place of old.yaml finds more.`;
+  `Run \`${localCommand('mv', localPath(file), localPath('old.yaml'))}\`, then ${quoteCommand('import old.yaml --out', file)}. If that cluster runs, \`--from ADDRESS\` of an FE in place of old.yaml finds more.`;
 
 const has = (node: YamlNode | undefined, ...keys: readonly string[]): boolean =>
   keys.some(key => childNode(node, key) !== undefined);

@@ -241,7 +241,7 @@ describe('the command line, before anything is deployed', () => {
       const { code, stdout } = await command('doctor', files(other));
       expect([code, stdout]).toEqual([
         2,
-        expect.stringMatching(/^FAIL {4}here {2}host keys: unknown for .+\n +npm run trust$/m),
+        expect.stringMatching(/^FAIL {4}here {2}host keys: unknown for .+\n +npm run trust -- .*--generated /m),
       ]);
       // It is said once.
       expect(stdout.match(/npm run trust/g)).toHaveLength(1);

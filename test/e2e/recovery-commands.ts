@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { expect } from 'vitest';
 import { $ } from 'zx';
 import type { RunReport } from '#deploy/report/run-report.ts';
@@ -18,9 +17,9 @@ export const RECOVERY_DEFAULTS = {
 
 /** Runs `npm run repair -- WORDS --json` in the clone. */
 export async function repairIn({ project }: LabCluster, words: string): Promise<RunReport> {
-  const files = ['--cluster', join(project.folder, 'cluster.yaml'), '--generated', project.generated];
-  const all = [...program(), ...words.split(' '), ...files, '--identity', project.keepKey(), '--json'];
+  const all = [...program(), ...words.split(' '), '--identity', project.keepKey(), '--json'];
   const { stdout, stderr } = await $({
+    cwd: project.folder,
     nothrow: true,
     quiet: true,
     env: { ...process.env, ...project.env },

@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { $ } from 'zx';
 import { describeInLab } from '../lab/describe-in-lab.ts';
@@ -37,10 +36,9 @@ describeInLab('nodes whose files are damaged', () => {
 
   /** Runs `npm run repair -- WORDS` in the clone. */
   async function repair(words: readonly string[]): Promise<{ readonly code: number | null; readonly said: string }> {
-    const { folder, generated } = cluster.project;
-    const files = ['--cluster', join(folder, 'cluster.yaml'), '--generated', generated];
-    const all = [...program(), ...words, ...files, '--identity', cluster.project.keepKey()];
-    const { exitCode, stdall } = await $({ nothrow: true, quiet: true })`${process.execPath} ${all}`;
+    const cwd = cluster.project.folder;
+    const all = [...program(), ...words, '--identity', cluster.project.keepKey()];
+    const { exitCode, stdall } = await $({ cwd, nothrow: true, quiet: true })`${process.execPath} ${all}`;
     return { code: exitCode, said: stdall };
   }
 

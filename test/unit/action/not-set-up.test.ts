@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { setClusterOfCommands } from '#compiler/diagnostics/command-text.ts';
 import { missingSetupSteps, wasClusterSetUp } from '#deploy/action/not-set-up.ts';
 import { BUNDLED_WORKFLOWS } from '#deploy/features/install/program-files.ts';
 import { createGitHubClient } from '#deploy/remote/github/client.ts';
@@ -53,6 +54,8 @@ describe('a cluster whose workflow has no SSH key', () => {
 });
 
 it('the setup instructions for a cluster list only the missing steps, with the SSH key last', async () => {
+  setClusterOfCommands(() => ['--cluster', 'eu']);
+  onTestFinished(() => setClusterOfCommands(null));
   const project = new Project('');
   const declare = (host: string) =>
     project.compile(`cluster: lab
@@ -78,7 +81,7 @@ hosts: [${host}]
     declare('10.0.0.1');
     expect(await commands(false)).toEqual(
       [
-        'npm run trust -- --cluster-name eu',
+        'npm run trust -- --cluster eu',
         '.github/operators',
         "environments/starrocks-eu'",
         'rulesets',

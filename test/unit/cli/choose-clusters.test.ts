@@ -101,7 +101,7 @@ describe('a repository with several clusters', () => {
       await expect(run(...words)).rejects.toMatchObject({
         problem: {
           code: 'E_SEVERAL_CLUSTERS',
-          hint: 'Choose one with --cluster-name: analytics (cluster.yaml), production (clusters/production/cluster.yaml), staging (clusters/staging/cluster.yaml).',
+          hint: 'Choose one with --cluster: analytics (cluster.yaml), production (clusters/production/cluster.yaml), staging (clusters/staging/cluster.yaml).',
         },
       });
     },

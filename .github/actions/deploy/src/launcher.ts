@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import { inspect } from 'node:util';
 import { compileFunction } from 'node:vm';
-import { invocationFolder } from '#compiler/command/invocation-folder.ts';
+import { pathAtPrompt } from '#compiler/command/invocation-folder.ts';
 import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import { shellOfCall } from './cli/program-call.ts';
 import { unsealProgram } from './features/install/sealed-program.ts';
@@ -43,7 +43,7 @@ function exitWith(text: string): never {
  * @returns the warning for a program that can start
  */
 function watchChangedProgram(checksum: string | undefined): string {
-  const path = relative(invocationFolder(), __filename);
+  const path = pathAtPrompt(relative('.', __filename));
   const hint = repairHint(path, checksum);
   const [warning, error, separator] =
     process.env['GITHUB_ACTIONS'] === 'true' ? ['::warning::', '::error::', ' '] : ['warning: ', '', '\n    '];

@@ -124,7 +124,7 @@ describe('the git history check before a deploy', () => {
 });
 
 describe('the head of main', () => {
-  const inWorkflow = (api: GitHubServer) => ({ GITHUB_REPOSITORY: 'acme/analytics', GITHUB_API_URL: api.url });
+  const inWorkflow = (api: GitHubServer) => ({ GITHUB_REPOSITORY: 'acme/infra', GITHUB_API_URL: api.url });
 
   it('is read from the GitHub API in a workflow, where git has no credentials', async () => {
     const api = await GitHubServer.start();

@@ -1,3 +1,4 @@
+import { setClusterOfCommands } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { isReadOnlyVerb, VERB_DESCRIPTIONS, VERB_NAMES, type Verb } from '../base/verbs.ts';
 import { backupContentsText, listBackups } from '../features/backup/list-backups.ts';
@@ -13,7 +14,11 @@ import { defaultGitHubServer } from '../remote/github/server.ts';
 import { codeOwnersGapSentence, readCodeOwnersGap } from '../remote/repository/code-owners.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { readOperators } from '../remote/repository/operators.ts';
-import { clusterListText, repositoryClusters } from '../remote/repository/repository-clusters.ts';
+import {
+  clusterListText,
+  optionsThatNameCluster,
+  repositoryClusters,
+} from '../remote/repository/repository-clusters.ts';
 import { driftIssueWithAlert } from '../report/drift-alert.ts';
 import { driftIssueHtmlMarker, driftRows } from '../report/drift-issue.ts';
 import { interruptionText } from '../report/interruption-text.ts';
@@ -100,6 +105,7 @@ async function runMode(mode: string): Promise<void> {
   if (offline !== undefined) return offline();
   if (verb === undefined)
     throw invalidInputError('mode', `must be one of ${[...MODES.keys(), ...VERB_NAMES].join(', ')}`);
+  setClusterOfCommands(optionsThatNameCluster(clusterFromStepInputs().clusterYamlPath));
   if (booleanInput('skip-until-set-up') && secretInput('ssh-key') === null) return reportMissingKey();
   const input = runInputFromActionInputs(verb);
   if (verb === 'restore' && input.what === '') return showBackups(input);

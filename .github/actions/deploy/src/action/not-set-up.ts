@@ -99,7 +99,7 @@ export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Prom
   };
   const machines = {
     instruction: 'Write your machines into cluster.yaml, trust their host keys, and commit the result.',
-    command: `${spellCommand('compile')} && ${facts.clusterFolder === '' ? spellCommand('trust') : spellCommand('trust --cluster-name', facts.clusterFolder)}`,
+    command: `${spellCommand('compile')} && ${spellCommand('trust')}`,
   };
   return [
     ...(isTrusted ? [] : [machines]),

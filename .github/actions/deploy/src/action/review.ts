@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { type ClusterLocation, declaredClusterName } from '#compiler/command/find-clusters.ts';
-import { spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { setClusterOfCommands, spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { sha256 } from '#compiler/emit/sha256.ts';
 import { DeployError, nullOnDeployError, type Problem } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
@@ -25,6 +25,7 @@ import {
 } from '../remote/repository/compare-commits.ts';
 import { readDesiredState } from '../remote/repository/desired-state.ts';
 import { readFromTop } from '../remote/repository/privileged-files.ts';
+import { optionsThatNameCluster } from '../remote/repository/repository-clusters.ts';
 import { parseKnownHosts } from '../remote/ssh/known-hosts.ts';
 import { JOB_SUMMARY_LIMIT } from '../report/markdown.ts';
 import { problemText } from '../report/note-renderers.ts';
@@ -61,8 +62,10 @@ export async function runReviewMode(): Promise<void> {
   for (const [at, { clusterYamlPath: clusterFile, generatedFolder }] of clusterFilesToProcess(all).entries()) {
     // One comment must name the privileged files, even if no cluster changes.
     const alwaysComments = all.length <= 1 || (at === 0 && hasPrivilegedChanges(shared.privileged));
+    setClusterOfCommands(optionsThatNameCluster(clusterFile));
     reviewed.push(...(await reviewCluster({ ...shared, clusterFile, generatedFolder, alwaysComments }, token)));
   }
+  setClusterOfCommands(null);
   if (all.length > 0)
     for (const text of await buildRemovedClusterComments(all, stepInput('base'), process.env))
       await publishText(text, token);

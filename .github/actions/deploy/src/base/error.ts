@@ -1,3 +1,5 @@
+import { withClusterInCommands } from '#compiler/diagnostics/command-text.ts';
+
 /** An error as it is reported to the user: what happened, where, and what to do. It carries no stack trace. */
 export interface Problem {
   /** A stable error code, for example `E_HOST_KEY_CHANGED`. */
@@ -24,7 +26,7 @@ export class DeployError extends Error {
   constructor(given: Given) {
     super(given.message);
     this.name = 'DeployError';
-    this.problem = makeProblem(given);
+    this.problem = withClusterInCommands(makeProblem(given));
   }
 }
 

@@ -1,6 +1,5 @@
 /** The kinds of values that options of commands and inputs of the Action take. They use the readers of cluster.yaml. */
 import { looksLikeMistypedAddress, MISTYPED_ADDRESS_HINT, shortIpv6 } from '#compiler/contract/address.ts';
-import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { parseIpAddress, parseMachineAddress } from '#compiler/forms/address.ts';
 import { parseAsSchemaValue } from '#compiler/forms/clean-value.ts';
 import { normalizeValueOfKind, trimQuotesAndSeparators } from '#compiler/forms/value-kinds.ts';
@@ -124,7 +123,7 @@ const KINDS = {
   },
   backup: {
     description: 'a backup',
-    hint: `Write its name, or its day or time in UTC, as ${quoteCommand('backup --list')} prints them. For the newest, leave it out.`,
+    hint: 'Write its name, or its day or time in UTC, as `backup` prints them with `--list`. For the newest, leave it out.',
     parseValue(written) {
       const text = trimQuotesAndSeparators(normalizeToAscii(written));
       if (written.includes('://')) return normalizeValueOfKind('location', written);

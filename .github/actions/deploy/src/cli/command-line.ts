@@ -10,6 +10,7 @@ import {
 } from '#compiler/command/find-clusters.ts';
 import { invocationFolder } from '#compiler/command/invocation-folder.ts';
 import { processArgsWithSwallowedNpmFlags } from '#compiler/command/npm-flags.ts';
+import { type ClusterOptions, setClusterOfCommands } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
 import { KNOWN_HOSTS_FILE } from '../remote/repository/known-hosts-file.ts';
@@ -17,6 +18,7 @@ import {
   checkClusterFolderName,
   clusterListText,
   clusterNamed,
+  optionsThatNameCluster,
   repositoryClusters,
 } from '../remote/repository/repository-clusters.ts';
 import { addCommand, type CommandDefinition, GROUP_HEADINGS, readOptionsByKind, runAndSetExitCode } from './command.ts';
@@ -29,12 +31,13 @@ export async function runCommandLine(): Promise<void> {
   tolerateClosedPipe();
   const program = programOf(COMMANDS);
   let versionCheck: Promise<void> | undefined;
-  // A command may run once for each cluster.
-  program.hook('preAction', (_, command) => {
-    const definition = COMMANDS.find(({ name }) => name === command.name());
-    versionCheck ??= definition && checkVersionForCommand(command, definition);
-    return versionCheck;
-  });
+  // A command may run once for each cluster. Its own hook comes after the program's, which chooses the cluster.
+  for (const command of program.commands)
+    command.hook('preAction', () => {
+      const definition = COMMANDS.find(({ name }) => name === command.name());
+      versionCheck ??= definition && checkVersionForCommand(command, definition);
+      return versionCheck;
+    });
   // Alerts and the manual say `npm run repair -- VERB`, so people also type `starrocks-ha repair VERB`.
   const words = process.argv.slice(process.argv[2] === 'repair' ? 3 : 2);
   await runAndSetExitCode(() => runForClusters(program, COMMANDS, processArgsWithSwallowedNpmFlags(program, words)));
@@ -110,6 +113,10 @@ export async function runForClusters(
   program.hook('preAction', (_, command) => {
     runs.all ??= chosenClusters(command, definitions.find(({ name }) => name === command.name())?.clusterSelection);
     const files = runs.all[runs.begun++];
+    const clusterFile = files?.get('cluster.yaml');
+    setClusterOfCommands(
+      clusterFile === undefined ? typedFileOptions(program, command) : optionsThatNameCluster(clusterFile),
+    );
     if (files === undefined) return;
     if (runs.all.length > 1) {
       if (runs.begun === 1) process.on('SIGINT', stop);
@@ -123,11 +130,27 @@ export async function runForClusters(
   });
   const codes: number[] = [];
   do {
-    await program.parseAsync([...words], { from: 'user' });
+    await program.parseAsync([...words], { from: 'user' }).finally(() => setClusterOfCommands(null));
     codes.push(Number(process.exitCode ?? 0));
   } while (runs.begun < (runs.all?.length ?? 0) && !runs.stopped);
   process.removeListener('SIGINT', stop);
   return codes.includes(1) ? 1 : Math.max(...codes);
+}
+
+/** For a cluster that the person has named by its files, returns those files under the options that each command has. */
+function typedFileOptions(program: Command, command: Command): ClusterOptions | null {
+  const typed = command.options.filter(option => command.getOptionValueSource(option.attributeName()) === 'cli');
+  if (!typed.some(namesFiles)) return null;
+  const files: Files = new Map(
+    typed
+      .filter(option => namesFiles(option) || option.defaultValue === KNOWN_HOSTS_FILE)
+      .map(option => [option.defaultValue, command.getOptionValue(option.attributeName())]),
+  );
+  return name =>
+    (program.commands.find(other => other.name() === name)?.options ?? []).flatMap(({ long, defaultValue }) => {
+      const file = files.get(defaultValue);
+      return long === undefined || file === undefined ? [] : [long, file];
+    });
 }
 
 /** Returns the file paths of each cluster that the command is to run for; [] to leave its file options as they are. */
@@ -154,7 +177,7 @@ function chosenClusters(command: Command, clusters: CommandDefinition['clusterSe
     throw new DeployError({
       code: 'E_SEVERAL_CLUSTERS',
       message: `This repository has several clusters, and \`${command.name()}${one === undefined ? '' : ` ${one.long}`}\` is for one of them. Nothing was done.`,
-      hint: `Choose one with --cluster-name: ${clusterListText(all)}.`,
+      hint: `Choose one with --cluster: ${clusterListText(all)}.`,
     });
   return meant.map(cluster => filesOf(top, cluster));
 }

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { repositoryRootOf } from '#compiler/command/find-clusters.ts';
-import { npmCommand, quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { npmCommandWithCluster, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
 import { PROGRAM_PATH } from '../features/install/program-files.ts';
@@ -43,7 +43,7 @@ export async function checkRepositoryVersion(top: string, { name, onlyReads, yes
   const isOlder = isNewerProgramVersion(theirs, VERSION);
   const differs = `This command is starrocks-ha ${VERSION}, but the repository has ${theirs}.`;
   const align = isOlder ? `install ${theirs} as you installed this one` : `update it with ${quoteCommand('update')}`;
-  const hint = `Run the repository's version with \`${npmCommand(name)}\`, or ${align}.`;
+  const hint = `Run the repository's version with \`${npmCommandWithCluster(name)}\`, or ${align}.`;
   if (isOlder && !onlyReads)
     throw new DeployError({ code: 'E_OTHER_VERSION', message: `${differs} Nothing was done.`, hint });
   printNotice(`warning: ${differs} ${hint}`);

@@ -1,3 +1,4 @@
+import { withClusterInCommands } from '#compiler/diagnostics/command-text.ts';
 import type { ProcessEnvironment } from '../remote/github/client.ts';
 import type { RunReport } from '../report/run-report.ts';
 import type { ProgressCallback } from '../run/converge-types.ts';
@@ -34,7 +35,10 @@ interface RunContext {
  * returned in the report.
  * @throws DeployError for a problem that a person must fix first, before anything changes
  */
-export async function dispatchClusterCommand(
+export const dispatchClusterCommand = async (input: ClusterCommandInput, context: RunContext): Promise<RunReport> =>
+  withClusterInCommands(await runClusterCommand(input, context));
+
+async function runClusterCommand(
   input: ClusterCommandInput,
   { env, onProgress, signal, saveProvisionalReport }: RunContext,
 ): Promise<RunReport> {

@@ -155,7 +155,7 @@ export function driftIssue(
     ]),
     allOrNothingPageSection(2, report.advice.length === 0 ? [] : [...report.advice.map(escapeMarkdown), '']),
     allOrNothingPageSection(1, [
-      report.steps.length > 0 ? DEPLOY_HINT : 'A deploy alone fixes none of this.',
+      report.steps.length > 0 ? deployHint() : 'A deploy alone fixes none of this.',
       'Each check updates this issue, and closes it when nothing differs and no health check warns.',
       '',
       `<sub>Checked at ${escapeMarkdown(now.slice(0, 16).replace('T', ' '))} UTC${report.commit === null ? '' : `, commit ${escapeMarkdown(report.commit.slice(0, 12))}`}${report.run === null ? '' : `, run ${workflowRunLink(report.run)}`}.</sub>`,
@@ -168,7 +168,8 @@ export function driftIssue(
   };
 }
 
-const DEPLOY_HINT = `A deploy fixes each line with "a deploy would": run the workflow **repair** with the verb \`deploy\`, or ${quoteCommand('deploy')} in a clone.`;
+const deployHint = (): string =>
+  `A deploy fixes each line with "a deploy would": run the workflow **repair** with the verb \`deploy\`, or ${quoteCommand('deploy')} in a clone.`;
 
 interface DatedDriftRow extends DriftRow {
   readonly firstSeenAt: string;

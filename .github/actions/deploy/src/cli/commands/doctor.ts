@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { enclosingClusterFolder, repositoryRootOf } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
-import { localCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { localCommand, localPath, spellCommand, withClusterInCommands } from '#compiler/diagnostics/command-text.ts';
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
@@ -94,7 +94,7 @@ async function doctor(options: DoctorOptions): Promise<number> {
   const here = await checkLocalSetup(options);
   const blocked = here.some(one => one.level === 'fail' && BLOCKING_CHECKS.has(one.check));
   const seen = blocked ? null : await examineAndFix(options);
-  const there = seen === null ? [] : machineChecks(seen);
+  const there = seen === null ? [] : withClusterInCommands(machineChecks(seen));
   const { found: github, line } = await gitHubSummary(options);
   const all = [...here, ...there, ...github];
   if (options.json === true) {
@@ -331,6 +331,6 @@ async function checkCommitted({ cluster, generated, knownHosts }: TerminalOption
     'all is committed',
     open === 0 ? 'ok' : 'warn',
     open === 0 ? 'yes' : `${open} files are not`,
-    `${localCommand('git', 'add', cluster, generated, knownHosts)} && git commit`,
+    `${localCommand('git', 'add', ...[cluster, generated, knownHosts].map(localPath))} && git commit`,
   );
 }

@@ -7,6 +7,7 @@ import {
   declaredClusterName,
   enclosingClusterFolder,
   otherClusters,
+  repositoryRootOf,
 } from '#compiler/command/find-clusters.ts';
 import { writeMessage } from '#compiler/command/fold-lines.ts';
 import { compile } from '#compiler/compile.ts';
@@ -246,8 +247,9 @@ export async function addClusterToRepository(folder: string, name: string, optio
   const place = clusterLocation(top, name);
   refuseWhatIsThere(top, place.clusterYamlPath);
   await checkRepositoryVersion(top, { name: 'init', onlyReads: options.dryRun === true, yes: options.yes });
-  const usualPort = otherClusters(place.clusterYamlPath)[0]?.cluster.hosts[0]?.ssh.port;
-  const answers = await askForNewCluster({ ...options, name: options.name ?? name }, name, usualPort);
+  const existing = otherClusters(place.clusterYamlPath)[0]?.cluster;
+  const given = { name, ...(existing && { version: existing.version }), ...options };
+  const answers = await askForNewCluster(given, name, existing?.hosts[0]?.ssh.port);
   return keepingAnswers(answers, () => writeClusterFile(top, place, answers, options));
 }
 
@@ -265,8 +267,9 @@ async function writeClusterFile(
   if (!(await confirmFileWrites(options, 'Write this file?', 'yes'))) return 1;
   writeFileAtomically(place.clusterYamlPath, text);
   if (hostKeys.length > 0) await addHostKeys(join(top, KNOWN_HOSTS_FILE), hostKeys);
+  const goThere = top === repositoryRootOf(CLUSTER) ? '' : `  ${localCommand('cd', top)}\n`;
   process.stdout.write(`Next (the deploy asks before each change):
-  ${spellCommand('deploy --cluster', place.name)}
+${goThere}  ${spellCommand('deploy --cluster', place.name)}
 `);
   return 0;
 }

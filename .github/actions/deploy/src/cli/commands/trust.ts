@@ -122,8 +122,8 @@ async function learnBehind(
 }
 
 const WHY_NOT = {
-  'only shown': `: compare the fingerprints, then run ${quoteCommand('trust --yes')}.`,
-  refused: `, because the answer was not "yes". Run ${quoteCommand('trust')} again.`,
+  'only shown': () => `: compare the fingerprints, then run ${quoteCommand('trust --yes')}.`,
+  refused: () => `, because the answer was not "yes". Run ${quoteCommand('trust')} again.`,
 };
 
 async function learn(
@@ -136,7 +136,7 @@ async function learn(
   const complete = hasAllKeys ? 'written' : 'incomplete';
   if (keys.length === 0) return complete;
   if (confirmation !== 'yes') {
-    process.stdout.write(`Nothing was written${WHY_NOT[confirmation]}\n`);
+    process.stdout.write(`Nothing was written${WHY_NOT[confirmation]()}\n`);
     return hasAllKeys ? confirmation : complete;
   }
   await addHostKeys(options.knownHosts, keys);

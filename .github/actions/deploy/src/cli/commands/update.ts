@@ -1,5 +1,7 @@
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
+import { enclosingClusterFolder } from '#compiler/command/find-clusters.ts';
 import { PROGRAM_PATH, UPDATE_SOURCE_FILE_PATH, updateSourceFileText } from '../../features/install/program-files.ts';
 import { prepareUpdate, runReviewCommandOfNewRelease } from '../../features/install/repository-update.ts';
 import { releaseFilesForUpdate } from '../../features/install/running-program.ts';
@@ -23,7 +25,7 @@ export const UPDATE_COMMAND: CommandDefinition = {
       .option('--sha256 <digest>', 'the digest that the tarball or file must have')
       .option('--dry-run', 'show the update and change nothing')
       .option('--yes', 'do not ask first'),
-  run: update,
+  run: updateAtTop,
 };
 
 /**
@@ -45,6 +47,15 @@ interface UpdateOptions {
   readonly sha256?: string;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+}
+
+/** The program belongs to all clusters, so a call in clusters/NAME updates the whole repository. */
+function updateAtTop(source: string, options: UpdateOptions): Promise<number> {
+  const top = enclosingClusterFolder('.')?.repositoryRoot;
+  if (top === undefined) return update(source, options);
+  const fromTop = existsSync(source) ? resolve(source) : source;
+  process.chdir(top);
+  return update(fromTop, options);
 }
 
 /** Brings a newer release of this program into the repository, and shows which nodes a deploy of it would restart. */

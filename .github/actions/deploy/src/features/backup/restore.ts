@@ -219,10 +219,11 @@ async function restoreMetadata(run: BackupOrRestoreRun, from: string): Promise<R
   await run.step([item], async () => {
     run.doing('reading the metadata from the bucket');
     await download();
-    run.addResults([{ ...item, kind: 'verified', message: OLD_METADATA_WARNING }]);
+    run.addResults([{ ...item, kind: 'verified', message: oldMetadataWarning() }]);
     return `image ${imageNumber}`;
   });
   return { headline: `the metadata of the backup ${name} is in ${destinationText}` };
 }
 
-const OLD_METADATA_WARNING = `No FE uses it, and none should lead a cluster with it. BEs delete every table and partition that is newer than the backup, and StarRocks then acknowledges writes that it loses. To recover, use an empty cluster and ${quoteCommand('restore all')}: see .github/actions/deploy/docs/restore.md#lost-metadata.`;
+const oldMetadataWarning = (): string =>
+  `No FE uses it, and none should lead a cluster with it. BEs delete every table and partition that is newer than the backup, and StarRocks then acknowledges writes that it loses. To recover, use an empty cluster and ${quoteCommand('restore all')}: see .github/actions/deploy/docs/restore.md#lost-metadata.`;

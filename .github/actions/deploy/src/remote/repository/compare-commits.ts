@@ -1,15 +1,15 @@
 import { createReadStream } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, posix } from 'node:path';
+import { join, posix, relative, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import { extract } from 'tar-stream';
 import { withSlashes } from '#compiler/command/compiled-folder.ts';
-import { declaredClusterName, isClusterFile } from '#compiler/command/find-clusters.ts';
+import { currentRepositoryRoot, declaredClusterName, isClusterFile } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
-import { localCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { localCommand, localPath, spellCommand, withClusterInCommands } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { describeHostKeyChanges } from '../../planner/review/config-changes.ts';
@@ -52,9 +52,11 @@ export async function reviewChangesSinceCommit(base: string, input: ComparedPath
     keyFingerprint(Buffer.from(base64, 'base64')),
   );
   const reviewSince = (state: CommittedState | null): Review =>
-    reviewChange(
-      { base: state?.cluster ?? null, head, baseTextsByPath: state?.files ?? new Map(), headTextsByPath: headFiles },
-      trust,
+    withClusterInCommands(
+      reviewChange(
+        { base: state?.cluster ?? null, head, baseTextsByPath: state?.files ?? new Map(), headTextsByPath: headFiles },
+        trust,
+      ),
     );
   const before = newest === undefined || replacesSample(newest.cluster, head, keys) ? null : newest;
   const result = { found: reviewSince(before), head, before: before?.cluster ?? null, keys, isStale, forgery };
@@ -116,7 +118,7 @@ const forgeryProblem = (base: string, generated: string): Problem => ({
   host: null,
   step: null,
   message: `${generated}/ has digests or ports that do not follow from the base commit, so a deploy could leave out a restart.`,
-  hint: `Run \`${localCommand('git', 'restore', `--source=${base.slice(0, 12)}`, generated)} && ${spellCommand('compile')}\`, and commit the result.`,
+  hint: `Run \`${localCommand('git', 'restore', `--source=${base.slice(0, 12)}`, localPath(generated))} && ${spellCommand('compile')}\`, and commit the result.`,
 });
 
 interface CommittedState {
@@ -163,8 +165,8 @@ function replacesSample(base: ClusterJson, head: ClusterJson, keys: { before: st
 
 /** Reads the compiled folder of the base commit, even if the cluster's files have moved in the repository since. */
 async function readBaseTree(base: string, generated: string, cluster: string): Promise<Map<string, string>> {
-  const clone = process.cwd();
-  const there = await readGeneratedFilesAtCommit(clone, base, generated);
+  const clone = currentRepositoryRoot();
+  const there = await readGeneratedFilesAtCommit(clone, base, relative(clone, resolve(generated)));
   if (there.size > 0) return there;
   const moved = (await clustersOfCommit(clone, base)).find(({ name }) => name === cluster);
   return moved === undefined ? there : readGeneratedFilesAtCommit(clone, base, moved.generatedFolder);
@@ -202,13 +204,15 @@ export async function readGeneratedFilesAtCommit(
 ): Promise<Map<string, string>> {
   if (!COMMIT.test(commit)) throw baseCommitError(commit, 'is not a commit id');
   const git = (...args: string[]) => runProgram('git', [...UNCONVERTED, ...args], { cwd: clone });
-  const tree = `${commit}:${withSlashes(generated)}`;
   if (!(await hasCommit(clone, commit))) throw baseCommitError(commit, 'is not in this clone');
-  if ((await git('cat-file', '-e', tree)).exitCode !== 0) return new Map();
+  const found = await git('rev-parse', '--show-cdup', '--verify', '--quiet', `${commit}:./${withSlashes(generated)}`);
+  if (found.exitCode !== 0) return new Map();
+  // In a sub-folder, `git archive` would look for that folder inside the tree.
+  const [top = '', tree = ''] = found.stdout.split('\n');
   const folder = await mkdtemp(join(tmpdir(), 'starrocks-ha-base-'));
   try {
     const file = join(folder, 'base.tar');
-    const { exitCode, stderr } = await git('archive', '--format=tar', '-o', file, tree);
+    const { exitCode, stderr } = await git('-C', top || '.', 'archive', '--format=tar', '-o', file, tree);
     if (exitCode !== 0) throw baseCommitError(commit, `cannot be read: ${stderr.trim()}`);
     const files = new Map<string, string>();
     for await (const entry of createReadStream(file).pipe(extract())) {

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isClusterFile } from '#compiler/command/find-clusters.ts';
+import { currentRepositoryRoot, isClusterFile } from '#compiler/command/find-clusters.ts';
 import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
 import { DeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
@@ -40,11 +40,11 @@ const HARMLESS = /^\.github\/actions\/deploy\/.*\.md$|^(clusters\/[^/]+\/)?gener
  * @throws DeployError E_GIT
  */
 export async function changedPrivilegedFiles(base: string, head: string | null): Promise<string[]> {
-  const pathspecs = PRIVILEGED_PATTERNS.map(one =>
-    one.startsWith('/') ? `:(top)${one.slice(1)}` : `:(top,glob)**/${one}`,
-  );
+  const pathspecs = PRIVILEGED_PATTERNS.map(one => (one.startsWith('/') ? one.slice(1) : `:(glob)**/${one}`));
   const list = async (...words: string[]): Promise<string[]> => {
-    const { exitCode, stdout, stderr } = await runProgram('git', [...words, '--', ...pathspecs]);
+    const { exitCode, stdout, stderr } = await runProgram('git', [...words, '--', ...pathspecs], {
+      cwd: currentRepositoryRoot(),
+    });
     if (exitCode === 0)
       return stdout.split('\0').filter(path => path !== '' && !HARMLESS.test(path) && !isClusterFile(path));
     throw new DeployError({
@@ -53,9 +53,9 @@ export async function changedPrivilegedFiles(base: string, head: string | null):
       hint: 'Check out the whole history (fetch-depth: 0).',
     });
   };
-  const diff = ['diff', '--name-only', '--no-renames', '--no-relative', '-z', base];
+  const diff = ['diff', '--name-only', '--no-renames', '--relative', '-z', base];
   if (head !== null) return list(...diff, head);
-  const added = await list('ls-files', '--others', '--exclude-standard', '--full-name', '-z');
+  const added = await list('ls-files', '--others', '--exclude-standard', '-z');
   return [...(await list(...diff)), ...added.filter(path => !isFileBrowserFile(path))].sort();
 }
 
@@ -65,10 +65,8 @@ export async function changedPrivilegedFiles(base: string, head: string | null):
  * @param commit null for the file on the disk
  */
 export async function readFromTop(path: string, commit: string | null): Promise<Buffer | null> {
-  if (commit === null) {
-    const { stdout } = await runProgram('git', ['rev-parse', '--show-cdup']);
-    return readFile(join(stdout.trim(), path)).catch(() => null);
-  }
-  const { status, stdout } = spawnSync('git', ['cat-file', 'blob', `${commit}:${path}`], { maxBuffer: 2 ** 28 });
+  const cwd = currentRepositoryRoot();
+  if (commit === null) return readFile(join(cwd, path)).catch(() => null);
+  const { status, stdout } = spawnSync('git', ['cat-file', 'blob', `${commit}:./${path}`], { cwd, maxBuffer: 2 ** 28 });
   return status === 0 ? stdout : null;
 }

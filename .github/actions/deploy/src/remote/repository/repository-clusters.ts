@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
-import { type ClusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
+import { type ClusterLocation, findClusters, repositoryRootOf } from '#compiler/command/find-clusters.ts';
+import type { ClusterOptions } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 
@@ -48,6 +49,13 @@ export function clusterNamed(name: string, all: readonly ClusterLocation[]): Clu
     message: `This repository has no cluster ${name === '' ? 'at its top' : JSON.stringify(name)}. Nothing was done.`,
     hint: all.length === 0 ? 'It has no cluster.yaml.' : `Choose one: ${clusterListText(all)}.`,
   });
+}
+
+/** Returns how a printed command names the cluster of this file; null if its repository has no other cluster. */
+export function optionsThatNameCluster(clusterFile: string): ClusterOptions | null {
+  const all = findClusters(repositoryRootOf(clusterFile));
+  const own = all.find(({ clusterYamlPath }) => clusterYamlPath === clusterFile);
+  return own === undefined || all.length === 1 ? null : () => ['--cluster', own.name];
 }
 
 /** Lists the clusters with their files, for a message. */
