@@ -139,7 +139,7 @@ const bundled = (outfile: string, licences: string | null) =>
 async function launcherCode(): Promise<string> {
   const { outputFiles } = await build({
     absWorkingDir: root,
-    entryPoints: ['.github/actions/deploy/src/launcher.ts'],
+    entryPoints: ['.github/actions/deploy/src/cli/launcher.ts'],
     bundle: true,
     platform: 'node',
     target: 'node20',

@@ -66,15 +66,15 @@ describe('an installed command that is newer than the repository', () => {
 
   it('asks a person before a change, and Enter means no', async () => {
     terminal.answers = ['', 'y'];
-    const check = () => checkRepositoryVersion(top, { name: 'deploy', onlyReads: false });
+    const check = () => checkRepositoryVersion(top, { npmCall: 'npm run deploy', onlyReads: false });
     await expect(check()).rejects.toMatchObject({ problem: { code: 'E_OTHER_VERSION' } });
     await check();
     expect(terminal.answers).toEqual([]);
   });
 
   it('asks nothing with --yes, or before a command that reads', async () => {
-    await checkRepositoryVersion(top, { name: 'deploy', onlyReads: false, yes: true });
-    await checkRepositoryVersion(top, { name: 'status', onlyReads: true });
+    await checkRepositoryVersion(top, { npmCall: 'npm run deploy', onlyReads: false, yes: true });
+    await checkRepositoryVersion(top, { npmCall: 'npm run status', onlyReads: true });
     expect(terminal.said).not.toContain('Go on');
   });
 });

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { repositoryRootOf } from '#compiler/command/find-clusters.ts';
-import { npmCommandWithCluster, quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { npmCommand, npmCommandWithCluster, quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../base/error.ts';
 import { VERSION } from '../base/version.ts';
 import { PROGRAM_PATH } from '../features/install/program-files.ts';
@@ -14,7 +14,8 @@ import type { CommandDefinition } from './command.ts';
 import { printNotice } from './output.ts';
 
 interface VersionedRun {
-  readonly name: string;
+  /** The same command, as the repository's own program takes it. */
+  readonly npmCall: string;
   readonly onlyReads: boolean;
   readonly yes?: boolean | undefined;
 }
@@ -25,7 +26,8 @@ export async function checkVersionForCommand(command: Command, definition: Comma
   const options = command.opts();
   const typed = ['generated', 'cluster'].find(name => command.getOptionValueSource(name) === 'cli');
   await checkRepositoryVersion(repositoryRootOf(typed === undefined ? 'cluster.yaml' : options[typed]), {
-    name: definition.name,
+    // Typed paths would be wrong in the folder in which npm starts.
+    npmCall: (typed === undefined ? npmCommandWithCluster : npmCommand)(definition.name),
     onlyReads: options['dryRun'] === true || definition.onlyReads?.(options, command.args) === true,
     yes: options['yes'],
   });
@@ -36,14 +38,14 @@ export async function checkVersionForCommand(command: Command, definition: Comma
  * person, and an older one refuses: it may not know the repository's files, or those on the machines.
  * @throws DeployError E_OTHER_VERSION
  */
-export async function checkRepositoryVersion(top: string, { name, onlyReads, yes }: VersionedRun): Promise<void> {
+export async function checkRepositoryVersion(top: string, { npmCall, onlyReads, yes }: VersionedRun): Promise<void> {
   const program = readBytesIfExists(join(top, PROGRAM_PATH));
   const theirs = program && versionClaimedBy(program);
   if (theirs === null || theirs === VERSION) return;
   const isOlder = isNewerProgramVersion(theirs, VERSION);
   const differs = `This command is starrocks-ha ${VERSION}, but the repository has ${theirs}.`;
   const align = isOlder ? `install ${theirs} as you installed this one` : `update it with ${quoteCommand('update')}`;
-  const hint = `Run the repository's version with \`${npmCommandWithCluster(name)}\`, or ${align}.`;
+  const hint = `Run the repository's version with \`${npmCall}\`, or ${align}.`;
   if (isOlder && !onlyReads)
     throw new DeployError({ code: 'E_OTHER_VERSION', message: `${differs} Nothing was done.`, hint });
   printNotice(`warning: ${differs} ${hint}`);

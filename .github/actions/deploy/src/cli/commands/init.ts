@@ -11,7 +11,7 @@ import {
 } from '#compiler/command/find-clusters.ts';
 import { writeMessage } from '#compiler/command/fold-lines.ts';
 import { compile } from '#compiler/compile.ts';
-import { localCommand, quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { localCommand, npmCommand, quoteCommand, spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd, plural } from '#compiler/diagnostics/message-text.ts';
 import { renderForTerminal } from '#compiler/diagnostics/render.ts';
 import { isFileBrowserFile } from '#compiler/emit/git-files.ts';
@@ -246,7 +246,11 @@ export async function addClusterToRepository(folder: string, name: string, optio
   const top = enclosingClusterFolder(folder)?.repositoryRoot ?? resolve(folder);
   const place = clusterLocation(top, name);
   refuseWhatIsThere(top, place.clusterYamlPath);
-  await checkRepositoryVersion(top, { name: 'init', onlyReads: options.dryRun === true, yes: options.yes });
+  await checkRepositoryVersion(top, {
+    npmCall: npmCommand('init'),
+    onlyReads: options.dryRun === true,
+    yes: options.yes,
+  });
   const existing = otherClusters(place.clusterYamlPath)[0]?.cluster;
   const given = { name, ...(existing && { version: existing.version }), ...options };
   const answers = await askForNewCluster(given, name, existing?.hosts[0]?.ssh.port);

@@ -8,9 +8,9 @@ import { basename, relative } from 'node:path';
 import { inspect } from 'node:util';
 import { compileFunction } from 'node:vm';
 import { pathAtPrompt } from '#compiler/command/invocation-folder.ts';
-import { shellLine } from '#compiler/diagnostics/shell-words.ts';
-import { shellOfCall } from './cli/program-call.ts';
-import { unsealProgram } from './features/install/sealed-program.ts';
+import { localCommand, quoteCommand, spellCommandsWith } from '#compiler/diagnostics/command-text.ts';
+import { unsealProgram } from '../features/install/sealed-program.ts';
+import { shellOfCall } from './program-call.ts';
 
 const MAX_COMMITS = 10;
 
@@ -28,9 +28,11 @@ function findIntactCommit(checksum: string | undefined): string | undefined {
 }
 
 function repairHint(path: string, checksum: string | undefined): string {
+  // The npm scripts would start this damaged file. The launcher is bundled apart, so the program keeps its own spelling.
+  spellCommandsWith({ program: 'starrocks-ha', shell: shellOfCall(process) });
   const commit = findIntactCommit(checksum);
-  if (commit === undefined) return 'Install starrocks-ha again, run `starrocks-ha update`, and commit the result.';
-  return `Run \`${shellLine(['git', 'checkout', commit, '--', path], shellOfCall(process))}\`, and commit the result.`;
+  if (commit === undefined) return `Install starrocks-ha again, run ${quoteCommand('update')}, and commit the result.`;
+  return `Run \`${localCommand('git', 'checkout', commit, '--', path)}\`, and commit the result.`;
 }
 
 function exitWith(text: string): never {
