@@ -105,6 +105,8 @@ export const FIRST_RELEASE_BY_FEATURE = {
   imageInV2Only: '3.5.0',
   /** SHOW and SHOW PROC print times in UTC+8, whatever the time zone of the machine or the session. */
   timesInUtc8: '4.1.0',
+  /** A routine load can start at given offsets, and still find new partitions (`property.kafka_partition_discovery`). */
+  partitionDiscovery: '4.1.3',
   /**
    * After SIGUSR1, a follower finishes its queries before it exits. The documentation names 3.3, but the signal kills
    * every FE of 3.3 (seen up to 3.3.15) and those of 3.4.0 and 3.4.1 at once (StarRocksFE.java).

@@ -64,3 +64,24 @@ it.each([
   const bounds = { before: { 0: 'OFFSET_ZERO', 1: '19' }, after };
   expect(describeOffsets({ ...(await saved('shop.load_events')), bounds })).toContain(told);
 });
+
+it.each([
+  ['4.1.3', {}, true],
+  ['4.2.0-1a2b3c4', {}, true],
+  ['4.1.2', {}, false],
+  ['main-1a2b3c4', {}, false],
+  ['4.1.8', { kafka_offsets: '0,0,0' }, false],
+  ['4.1.8', { kafka_offsets: '0,0,0', 'property.kafka_partition_discovery': 'TRUE' }, true],
+  ['4.0.18', { 'property.kafka_partition_discovery': 'true' }, false],
+])('on %s, the successor of a job with %j finds new partitions: %s', async (release, more, finds) => {
+  const load = await saved('shop.load_events');
+  const job = load.job && { ...load.job, kafka: { ...load.job.kafka, ...more } };
+  const { statements = [] } = routineLoadResult({ ...load, job }, 'lost', release);
+  expect([/discovery. = .true/.test(statements.at(-1) ?? ''), statements.length]).toEqual([finds, finds ? 1 : 2]);
+});
+
+it('a job that reads Pulsar gets no offsets', async () => {
+  const progress = { 'persistent://public/default/orders-partition-0(BacklogNum)': '0' };
+  const { message } = routineLoadResult({ ...(await saved('shop.load_events')), progress, job: null }, 'lost', '4.1.8');
+  expect(message).toMatch(/no offsets of it\. Create it again on \w+, with your own statement\.$/);
+});

@@ -129,6 +129,7 @@ function definitionsStep(
     failedDatabases: [...failed, ...databasesWithoutSnapshot(backup, saved)],
     isResumedRestore: steps.some(({ restoreToResume }) => restoreToResume !== null),
     backendCount: cluster.liveBackendCount,
+    release: cluster.release,
   });
   return {
     async show() {

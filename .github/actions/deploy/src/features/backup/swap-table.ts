@@ -62,7 +62,7 @@ export async function swapRestoredTable(run: BackupOrRestoreRun, what: string): 
         throw error instanceof SqlFailure ? notSwappedError(name, bareStarRocksErrorText(error.message)) : error;
       }),
   );
-  if (isSwapped) run.addResults(routineLoadResults(loads, decision.savedLoads));
+  if (isSwapped) run.addResults(routineLoadResults(loads, decision.savedLoads, run.access.cluster.release));
   return {
     headline: isSwapped ? `${name} has the data of the backup ${backupName}` : `${name} was not replaced`,
     question,
@@ -148,15 +148,19 @@ async function readLoadsOfTable(sql: BackupSql, { database, original }: SwapDeci
  * A routine load refers to its table by id, so it keeps writing into the old table after a swap. Its successor gets
  * today's definition, which somebody may have corrected, and the offsets of the backup. Today's would skip messages.
  */
-function routineLoadResults(live: readonly RoutineLoad[], saved: readonly RoutineLoad[]): ItemResult[] {
+function routineLoadResults(
+  live: readonly RoutineLoad[],
+  saved: readonly RoutineLoad[],
+  release: string,
+): ItemResult[] {
   const topicOf = ({ job }: RoutineLoad) => job?.kafka['kafka_topic'];
   const isSame = (one: RoutineLoad, other: RoutineLoad) => one.name === other.name && topicOf(one) === topicOf(other);
   return [
     ...live.map(load => {
       const then = saved.find(one => isSame(one, load));
       const start = then === undefined ? { progress: {}, job: null } : { progress: then.progress, bounds: then.bounds };
-      return routineLoadResult({ ...load, ...start }, 'replaced');
+      return routineLoadResult({ ...load, ...start }, 'replaced', release);
     }),
-    ...saved.filter(one => !live.some(load => isSame(one, load))).map(load => routineLoadResult(load, 'lost')),
+    ...saved.filter(one => !live.some(load => isSame(one, load))).map(load => routineLoadResult(load, 'lost', release)),
   ];
 }

@@ -37,6 +37,7 @@ interface TargetCluster {
   readonly sql: Session;
   /** How many BEs can hold a replica. */
   readonly backendCount: number;
+  readonly release?: string;
   /** True if this run continues a restore that an earlier run began. */
   readonly isResumedRestore: boolean;
 }
@@ -156,7 +157,7 @@ export async function applyDefinitions(
   }
   return [
     ...withGainsNamed(outcomes.flat(), into),
-    ...wanted.loads.map(load => routineLoadResult(load, 'lost')),
+    ...wanted.loads.map(load => routineLoadResult(load, 'lost', into.release)),
     ...fewerReplicas(wanted, into.backendCount),
   ];
 }

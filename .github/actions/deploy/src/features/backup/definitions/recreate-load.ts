@@ -1,5 +1,6 @@
 /** Tells a person how to create a routine load again, so that it goes on where the restored rows end. */
 import { plural } from '#compiler/diagnostics/message-text.ts';
+import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import { sqlName } from '../../../base/sql-name.ts';
 import { propertyList, sqlLiteral } from '../../../remote/starrocks/quoting.ts';
 import { sqlTokens } from '../../../remote/starrocks/split-statements.ts';
@@ -57,12 +58,13 @@ const nextOffset = (last: string): string =>
   last === 'OFFSET_ZERO' ? '0' : /^\d+$/.test(last) ? String(BigInt(last) + 1n) : last;
 
 /**
- * CREATE takes offsets only together with a fixed list of partitions. ALTER ROUTINE LOAD takes them without, but it
+ * CREATE takes offsets only together with a list of partitions. ALTER ROUTINE LOAD takes them without, but it
  * replaces the job's saved statement with the distorted text, which counts from the next start of an FE on.
  */
 function startingOffsets({ bounds, progress }: RoutineLoad): Record<string, string> {
   const last = Object.entries(bounds?.before ?? progress);
-  if (last.length === 0) return {};
+  // Kafka numbers its partitions. A job that reads Pulsar shows their names, each with a backlog instead of an offset.
+  if (last.length === 0 || last.some(([partition]) => !/^\d+$/.test(partition))) return {};
   return {
     kafka_partitions: last.map(([partition]) => partition).join(','),
     kafka_offsets: last.map(([, offset]) => nextOffset(offset)).join(','),
@@ -92,27 +94,47 @@ export function describeOffsets(load: RoutineLoad): string {
   return `The rows end between ${place} and ${Object.values(load.bounds.after).map(nextOffset).join(',')}, so ${count} may load twice.`;
 }
 
-function createStatement(load: RoutineLoad, job: RoutineLoadJob, clauses: string): string {
+const DISCOVERY = 'property.kafka_partition_discovery';
+
+/** A build without a release number, such as `main`, may lack the property. */
+const hasDiscovery = (release = ''): boolean =>
+  /^\d/.test(release) && isAtLeast(release, FIRST_RELEASE_BY_FEATURE.partitionDiscovery);
+
+/** Whether the new job can find new partitions, and the original did. SHOW CREATE has offsets only for a job with a list. */
+function findsNewPartitions({ kafka }: RoutineLoadJob, release: string | undefined): boolean {
+  const value = kafka[DISCOVERY]?.toLowerCase();
+  if (value === 'true') return release === undefined || hasDiscovery(release);
+  return hasDiscovery(release) && value !== 'false' && !('kafka_offsets' in kafka);
+}
+
+function createStatement(load: RoutineLoad, job: RoutineLoadJob, clauses: string, release: string | undefined): string {
   const { database, name, table } = load;
   const properties = Object.fromEntries(Object.entries(job.properties).map(unescaped));
   const source = { ...kafkaWithoutSecrets(job.kafka), ...startingOffsets(load) };
   // SHOW CREATE lists the partitions of every job, and offsets only for one that was created with partitions.
   if (!('kafka_offsets' in source)) delete source['kafka_partitions'];
+  if (!hasDiscovery(release)) delete source[DISCOVERY];
+  if (findsNewPartitions(job, release) && 'kafka_offsets' in source) source[DISCOVERY] = 'true';
   return `CREATE ROUTINE LOAD ${sqlName(database, name)} ON ${sqlName(table)}${clauses && ` ${clauses}`} PROPERTIES (${propertyList(properties)}) FROM KAFKA (${propertyList(source)});`;
 }
 
 const PINNED = 'A job with kafka_partitions never reads other partitions: add any new ones.';
+const PINNED_UNLESS_DISCOVERY = `A job with kafka_partitions reads other partitions only with "${DISCOVERY}" = "true".`;
 
-function instructions(load: RoutineLoad): { readonly sentences: string[]; readonly statements: string[] } {
+function instructions(
+  load: RoutineLoad,
+  release: string | undefined,
+): { readonly sentences: string[]; readonly statements: string[] } {
   const { job, rowDelimiter } = load;
-  const pinned = Object.keys(startingOffsets(load)).length > 0 ? [PINNED] : [];
+  const pinned =
+    Object.keys(startingOffsets(load)).length > 0 ? [hasDiscovery(release) ? PINNED_UNLESS_DISCOVERY : PINNED] : [];
   if (job === null || !areContained(job.clauses))
     return {
       sentences: [`Create it again${load.table && ` on ${load.table}`}, with your own statement.`, ...pinned],
       statements: [],
     };
   const clauses = faithfulClauses(job, rowDelimiter);
-  const statement = createStatement(load, job, clauses ?? CLAUSES_PLACEHOLDER);
+  const statement = createStatement(load, job, clauses ?? CLAUSES_PLACEHOLDER, release);
   const mayLackDelimiter = rowDelimiter === undefined && job.properties['format'] === 'csv';
   const sentences = [
     `Run the printed statement${/\*{3}/.test(statement) ? ', with its secrets in place of the asterisks' : ''}.`,
@@ -124,16 +146,18 @@ function instructions(load: RoutineLoad): { readonly sentences: string[]; readon
     ...(mayLackDelimiter ? ['Add ROWS TERMINATED BY if the job had it: this backup does not know.'] : []),
   ];
   // A full screen leaves out notes, but never statements.
-  return { sentences, statements: [...pinned.map(text => `-- ${text}`), statement] };
+  const comments = findsNewPartitions(job, release) ? [] : pinned.map(text => `-- ${text}`);
+  return { sentences, statements: [...comments, statement] };
 }
 
 /**
  * Returns the result of a routine load that a person must create again.
  * @param fate `replaced`: the job still exists, and writes into the table that a swap has put aside
+ * @param release that of the cluster which gets the job; without it, only the job's own properties count
  */
-export function routineLoadResult(load: RoutineLoad, fate: 'lost' | 'replaced'): ItemResult {
+export function routineLoadResult(load: RoutineLoad, fate: 'lost' | 'replaced', release?: string): ItemResult {
   const { database, name, state } = load;
-  const { sentences, statements } = instructions(load);
+  const { sentences, statements } = instructions(load, release);
   const trouble = fate === 'lost' ? 'did not come back' : 'keeps writing into the old table until you stop it';
   const opening = `The routine load ${database}.${name} ${trouble}${state === 'PAUSED' ? '; it was paused' : ''}.`;
   return {

@@ -85,6 +85,8 @@ export interface DefinitionsTarget {
   readonly isResumedRestore: boolean;
   /** How many BEs can hold a replica. */
   readonly backendCount: number;
+  /** The release that the leader runs. */
+  readonly release?: string;
 }
 
 /** Returns the sentences about the users and roles that `restoreDefinitions` would create, and the rights it would give. */

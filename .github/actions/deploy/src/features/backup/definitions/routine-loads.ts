@@ -36,7 +36,7 @@ async function readJob(
 
 /** The properties of FROM KAFKA that are known to hold no secret. Unlike those of the job, they can have any key. */
 const HARMLESS =
-  /^(kafka_(broker_list|topic|partitions|offsets)|property\.(kafka_default_offsets|(group|client)\.id|security\.protocol|sasl\.mechanisms?|sasl\.kerberos\.(service\.name|principal)|ssl\.\w+\.location|auto\.offset\.reset|isolation\.level|[\w.]+\.(ms|bytes)))$/;
+  /^(kafka_(broker_list|topic|partitions|offsets)|property\.(kafka_(default_offsets|partition_discovery)|(group|client)\.id|security\.protocol|sasl\.mechanisms?|sasl\.kerberos\.(service\.name|principal)|ssl\.\w+\.location|auto\.offset\.reset|isolation\.level|[\w.]+\.(ms|bytes)))$/;
 
 export const kafkaWithoutSecrets = (kafka: Properties): Properties =>
   Object.fromEntries(Object.entries(kafka).map(([key, value]) => [key, HARMLESS.test(key) ? value : '******']));
