@@ -127,12 +127,21 @@ export interface StoppedLoad {
   readonly reason: string;
 }
 
+/** A materialized view that is inactive, or whose last refresh has failed. */
+export interface StoppedView {
+  /** `database.view` */
+  readonly name: string;
+  readonly state: 'inactive' | 'failed';
+  readonly reason: string;
+}
+
 export interface FactsBySubject {
   readonly fe: FrontendFacts;
   readonly be: NodeFacts;
   readonly machine: MachineFacts;
   readonly cluster: ClusterFacts;
   readonly load: KnownOrUnknown<StoppedLoad>;
+  readonly view: KnownOrUnknown<StoppedView>;
 }
 
 export type HealthSubject = keyof FactsBySubject;

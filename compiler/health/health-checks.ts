@@ -11,9 +11,10 @@ import type {
   HealthSubject,
   NodeFacts,
   StoppedLoad,
+  StoppedView,
   Trouble,
 } from './health-check.ts';
-import { acceptedLoadNames, STOPPED_LOAD } from './load-check.ts';
+import { acceptedLoadNames, acceptedViewNames, STOPPED_LOAD, STOPPED_VIEW } from './load-check.ts';
 import { RECOVERY_CHECKS } from './recovery-checks.ts';
 
 /** Every trouble of a running cluster that this program knows, in the order of the manual. */
@@ -24,6 +25,7 @@ export const HEALTH_CHECKS: readonly HealthCheck[] = [
   ...CRASH_CHECKS,
   ...CLUSTER_CHECKS,
   STOPPED_LOAD,
+  STOPPED_VIEW,
   ...NODE_DOWN_CHECKS,
   ...STALLED_WORK_CHECKS,
 ];
@@ -55,6 +57,16 @@ export function judgeLoads(
   if (!loads.known) return judgeHealth('load', loads);
   const accepted = acceptedLoadNames(acceptedWarnings);
   return loads.value.flatMap(load => (accepted.includes(load.name) ? [] : judgeHealth('load', knownValue(load))));
+}
+
+/** The same for materialized views. */
+export function judgeViews(
+  views: KnownOrUnknown<readonly StoppedView[]>,
+  acceptedWarnings: readonly string[],
+): JudgedCheck[] {
+  if (!views.known) return judgeHealth('view', views);
+  const accepted = acceptedViewNames(acceptedWarnings);
+  return views.value.flatMap(view => (accepted.includes(view.name) ? [] : judgeHealth('view', knownValue(view))));
 }
 
 /** Returns the names of the metrics that the checks read of this kind of node. */

@@ -1,12 +1,21 @@
-/** The health check of routine loads. */
+/** The health checks of routine loads and materialized views. */
 import { type HealthCheck, judgeReading, type StoppedLoad, warning } from './health-check.ts';
 import { type Advice, manualWay } from './way-out.ts';
 
 const NAME = 'routine-load-paused';
+const VIEW_CHECK_NAME = 'materialized-view-stale';
+
+export const UNKNOWN_PAUSE_REASON = 'StarRocks forgot the reason when the leader changed';
+
+const namesAfter = (check: string, acceptedWarnings: readonly string[]): string[] =>
+  acceptedWarnings.flatMap(entry => (entry.startsWith(`${check}/`) ? entry.slice(check.length + 1) : []));
 
 /** Returns the jobs, as `database.job`, that `accept_warnings` names as `routine-load-paused/database.job`. */
-export const acceptedLoadNames = (acceptedWarnings: readonly string[]): string[] =>
-  acceptedWarnings.flatMap(entry => (entry.startsWith(`${NAME}/`) ? entry.slice(NAME.length + 1) : []));
+export const acceptedLoadNames = (acceptedWarnings: readonly string[]): string[] => namesAfter(NAME, acceptedWarnings);
+
+/** The same for `materialized-view-stale/database.view`. */
+export const acceptedViewNames = (acceptedWarnings: readonly string[]): string[] =>
+  namesAfter(VIEW_CHECK_NAME, acceptedWarnings);
 
 /** A job may be without progress for this long, beyond its `max_batch_interval`. */
 export const STALLED_LOAD_MINUTES = 5;
@@ -24,16 +33,14 @@ export const STOPPED_LOAD: HealthCheck<'load'> = {
   name: NAME,
   subject: 'load',
   healthyStateText: 'routine loads that run',
-  warnsWhen: `when a routine load is paused, was cancelled within about a day, or fails or lags and has loaded no message of the last ${STALLED_LOAD_MINUTES} minutes`,
+  warnsWhen: `when a routine load is paused, was cancelled within about a day, or has errors or lag while its newest loaded message is over ${STALLED_LOAD_MINUTES} minutes old`,
   whyItMatters: 'Messages that expire meanwhile are lost.',
   advice: manualWay(
     'Fix the reason that `information_schema.routine_load_jobs` shows. Then run `RESUME ROUTINE LOAD`, or create a cancelled job again.',
   ),
   judge: reading =>
     judgeReading(reading, 'the routine loads', load => ({
-      ...warning(
-        `The routine load ${load.name} ${TEXTS[load.state][0]}: ${load.reason || 'StarRocks forgot the reason when the leader changed'}.`,
-      ),
+      ...warning(`The routine load ${load.name} ${TEXTS[load.state][0]}: ${load.reason || UNKNOWN_PAUSE_REASON}.`),
       advice: adviceFor(load),
     })),
   alert: ({ metricSelector, acceptedWarnings }) => {
@@ -50,4 +57,28 @@ export const STOPPED_LOAD: HealthCheck<'load'> = {
         'The metric counts jobs by state. It names none, and a job that cannot reach its source counts as running.',
     };
   },
+};
+
+export const STOPPED_VIEW: HealthCheck<'view'> = {
+  name: VIEW_CHECK_NAME,
+  subject: 'view',
+  healthyStateText: 'materialized views that refresh',
+  warnsWhen: 'when a materialized view is inactive, or its last refresh has failed',
+  whyItMatters: 'Queries of the view get old rows.',
+  advice: manualWay(
+    'Fix the reason that `information_schema.materialized_views` shows. Then activate or refresh the view.',
+  ),
+  judge: reading =>
+    judgeReading(reading, 'the materialized views', ({ name, state, reason }) => {
+      const [trouble, cure] =
+        state === 'inactive'
+          ? ['is inactive', 'ALTER MATERIALIZED VIEW … ACTIVE']
+          : ['failed to refresh', 'REFRESH MATERIALIZED VIEW'];
+      return {
+        ...warning(`The materialized view ${name} ${trouble}: ${reason}.`),
+        advice: manualWay(
+          `Fix the cause, and run \`${cure}\`. If this is on purpose, add \`${VIEW_CHECK_NAME}/${name}\` to \`accept_warnings\`.`,
+        ),
+      };
+    }),
 };

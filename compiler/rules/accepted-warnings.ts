@@ -1,7 +1,7 @@
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
 import { ACCEPTABLE_CHECK_NAMES, alertNameOf, HEALTH_CHECKS } from '../health/health-checks.ts';
-import { acceptedLoadNames } from '../health/load-check.ts';
+import { acceptedLoadNames, acceptedViewNames } from '../health/load-check.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
 /** Refuses names under `accept_warnings` that are no health check, or one that only fails. */
@@ -9,7 +9,8 @@ export const checkAcceptedWarnings = ({ accept_warnings = [] }: UnvalidatedClust
   accept_warnings.flatMap((entry): ClusterYamlFinding[] => {
     if (entry === undefined || ACCEPTABLE_CHECK_NAMES.includes(entry.value)) return [];
     const { at, value } = entry;
-    if (acceptedLoadNames([value]).some(name => /^[^.]+\.[^.]+$/.test(name))) return [];
+    if ([...acceptedLoadNames([value]), ...acceptedViewNames([value])].some(name => /^[^.]+\.[^.]+$/.test(name)))
+      return [];
     const check = HEALTH_CHECKS.find(
       one => one.name === value || alertNameOf(one)?.toLowerCase() === value.toLowerCase(),
     );

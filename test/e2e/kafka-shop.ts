@@ -39,10 +39,16 @@ export class KafkaShop {
     this.kafka = kafka;
     this.#sql = sql;
     this.#timer = setInterval(() => {
-      if (!this.isSending) return;
-      this.#sent++;
-      for (const name of NAMES) kafka.send(name, this.#sent, FEEDS[name].message(this.#sent));
+      if (this.isSending) this.send(1);
     }, MESSAGE_MS);
+  }
+
+  /** Sends so many messages to each topic. */
+  send(count: number): void {
+    for (let left = count; left > 0; left--) {
+      this.#sent++;
+      for (const name of NAMES) this.kafka.send(name, this.#sent, FEEDS[name].message(this.#sent));
+    }
   }
 
   /** @param address of this machine, for the broker */

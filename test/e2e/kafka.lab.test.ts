@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { isAtLeast } from '#compiler/releases/release-table.ts';
 import { waitForOwnTables } from '../bench/waits.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
@@ -48,6 +49,14 @@ async function succeeds(mode: 'deploy' | 'stop' | 'start'): Promise<void> {
   ]);
 }
 
+/** Returns what `status` would say of the jobs in ten minutes, if StarRocks still showed what it shows now. */
+async function warningsInTenMinutes(): Promise<string[]> {
+  const now = Date.now;
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + 600_000);
+  const { findings } = await cluster.run('status').finally(() => clock.mockRestore());
+  return findings.flatMap(({ kind, found }) => (kind === 'routine-load-paused' ? found : []));
+}
+
 async function bootstrap(): Promise<void> {
   await succeeds('deploy');
   await sql(PATIENT_PLANNER);
@@ -85,6 +94,8 @@ describeInLab('loads from Kafka into one machine', () => {
   it('`start` resumes the job that `stop` has halted, and `status` names the one that a person has paused', async () => {
     await sql('PAUSE ROUTINE LOAD FOR shop.totals');
     await succeeds('stop');
+    const { steps } = await cluster.run('start', { reason: 'the story', dryRun: true });
+    expect(steps).toContainEqual(expect.objectContaining({ title: 'resume routine loads', outcome: 'planned' }));
     await succeeds('start');
     expect(await shop.states()).toEqual({ events: 'RUNNING', totals: 'PAUSED' });
     const { findings } = await cluster.run('status');
@@ -92,6 +103,24 @@ describeInLab('loads from Kafka into one machine', () => {
       { found: expect.stringContaining('shop.totals is paused') },
     ]);
     await sql('RESUME ROUTINE LOAD FOR shop.totals');
+    await shop.expectEachMessageOnce();
+  });
+
+  it('`status` names the jobs that were idle once, and then fall behind', async () => {
+    const jobs = () => sql('SHOW ROUTINE LOAD FROM shop');
+    const sayIdle = async () => column(await jobs(), 'OtherMsg').every(text => text?.includes('no new data'));
+    const limitTasks = (bytes: number) => sql(`ADMIN SET FRONTEND CONFIG ("max_routine_load_batch_size" = "${bytes}")`);
+    shop.isSending = false;
+    await shop.expectEachMessageOnce();
+    await becomes(sayIdle, true);
+    expect(await warningsInTenMinutes()).toEqual([]);
+    await limitTasks(1);
+    shop.send(1500);
+    await becomes(async () => column(await jobs(), 'OffsetLag').every(lag => /\d{3}/.test(lag ?? '')), true);
+    const behind = expect.stringMatching(/does not keep up: [\d,]+ messages wait/);
+    expect([await warningsInTenMinutes(), await sayIdle()]).toEqual([[behind, behind], true]);
+    await limitTasks(2 ** 32);
+    shop.isSending = true;
     await shop.expectEachMessageOnce();
   });
 
@@ -104,7 +133,12 @@ describeInLab('loads from Kafka into one machine', () => {
     const restored = await runAndFollow('restore shop.totals', 0);
     expect(restored).toMatch(/shop\.totals .* The rows end /);
     expect(restored).not.toContain('0 partitions');
-    expect(await runAndFollow('restore shop.totals --swap', 2)).toContain('never reads other partitions');
+    const [release = ''] = column(await sql('SHOW FRONTENDS'), 'Version');
+    expect(await runAndFollow('restore shop.totals --swap', 2)).toMatch(
+      /^\d/.test(release) && isAtLeast(release, '4.1.3')
+        ? /CREATE .*kafka_partition_discovery/
+        : /never reads other partitions/,
+    );
   });
 
   it('both jobs run after an upgrade, and the new one still computes the same', async () => {
@@ -150,6 +184,20 @@ describeInLab('loads from Kafka while a dead machine is replaced', () => {
     await shop.create(3);
     // If a BE dies while StarRocks creates one of them, tablets of no table hold the drain for good.
     if (isReal) await waitForOwnTables(lab);
+    await shop.expectEachMessageOnce();
+  });
+
+  it('a job that a person pauses while a BE is down stays paused, although a new leader does not know why', async () => {
+    const one = { reason: 'the story', hosts: cluster.host(2).address };
+    expect(problemsOf(await cluster.run('stop', one))).toEqual([]);
+    await sql('PAUSE ROUTINE LOAD FOR shop.totals');
+    await must(cluster.host(0), 'docker restart starrocks-fe');
+    const reasons = async () => column(await sql('SHOW ROUTINE LOAD FROM shop'), 'ReasonOfStateChanged').join();
+    await becomes(async () => (await reasons().catch(() => 'pauses')).includes('pauses'), false);
+    const report = await cluster.run('start', one);
+    expect([codesOf(report), report.statements]).toEqual([['E_LOADS'], ['RESUME ROUTINE LOAD FOR `shop`.`totals`;']]);
+    expect(await shop.states()).toEqual({ events: 'RUNNING', totals: 'PAUSED' });
+    await shop.follow(report.statements?.join('\n') ?? '');
     await shop.expectEachMessageOnce();
   });
 

@@ -29,13 +29,16 @@ describe('routine loads on three machines', () => {
     await shop.expectEachMessageOnce();
   });
 
-  it('a deploy without steps resumes them if somebody has started the stopped nodes by hand', async () => {
+  it('a deploy resumes them if somebody has started the stopped nodes by hand', async () => {
     expect(problemsOf(await cluster.run('stop', { reason }))).toEqual([]);
     await Promise.all(cluster.hosts.map(host => host.run('docker start starrocks-fe')));
     await becomes(() => shop.states(), { events: 'PAUSED', totals: 'PAUSED' });
     await Promise.all(cluster.hosts.map(host => host.run('docker start starrocks-be')));
     await cluster.settles();
-    expect((await cluster.deploy()).steps).toEqual([]);
+    expect((await cluster.deploy()).steps.map(({ title }) => title)).toEqual([
+      'resume routine loads',
+      'check the recorded loads',
+    ]);
     await shop.expectEachMessageOnce();
   });
 

@@ -55,6 +55,7 @@ const known: Readonly<Record<string, Key>> = {
   },
   tablet_sched_disable_colocate_overall_balance: { type: 'boolean', value: 'true', mutable: true },
   tablet_sched_max_balancing_tablets: { type: 'int', value: '500', mutable: true, alias: 'max_balancing_tablets' },
+  max_routine_load_batch_size: { type: 'long', value: '4294967296', mutable: true },
   tablet_sched_max_scheduling_tablets: { type: 'int', value: '10000', mutable: true, alias: 'max_scheduling_tablets' },
   tablet_sched_repair_delay_factor_second: {
     type: 'long',

@@ -59,7 +59,9 @@ async function beat(fe: FrontendProcess, repaired: readonly number[]): Promise<v
   await fe.replication.change(now => {
     const moved = moveTablets(record(now, seen), fe.config, repaired);
     // A real job pauses only if a task begins meanwhile, which a short recovery does not wait for.
-    const loaded = fe.config.isOn('disable_load_job') ? moved : runRoutineLoads(moved, processOf(fe), topics);
+    const loaded = fe.config.isOn('disable_load_job')
+      ? moved
+      : runRoutineLoads(moved, processOf(fe), topics, Number(fe.config.get('max_routine_load_batch_size')));
     return runRestores(runBackups(loaded, processOf(fe), uploads), downloads);
   });
 }

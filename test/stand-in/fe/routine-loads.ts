@@ -1,4 +1,5 @@
 /** Routine loads, with the states and texts of transcripts/4.1/routine-load. The broker is that of lab/kafka.ts. */
+import { now, ownZone, timeIn } from '../process/clock.ts';
 import { httpGet } from '../wire/http-request.ts';
 import { asks, type CatalogRule, changes, NAME, plain, propertiesIn, TABLE, table } from './catalog-rule.ts';
 import { type ClusterState, majorityOf, serves } from './cluster-state.ts';
@@ -25,7 +26,12 @@ export interface RoutineLoad {
   /** The process of the leader whose memory has the state RUNNING, and the two texts. */
   readonly known_to: string | null;
   readonly reason: string;
+  /** Only another message, or RESUME, replaces it. */
   readonly message: string;
+  /** The end of each partition, as the last task has seen it. */
+  readonly ends?: Readonly<Record<string, number>>;
+  /** Stands in for the time of the newest loaded message. */
+  readonly loaded_at?: number;
 }
 
 /** The messages of each partition. */
@@ -47,6 +53,8 @@ const BAD_ROWS = reasonText(
 );
 const BROKER_AWAY = 'failed to check task ready to execute, err: Local: All broker connections are down';
 const NO_NEW_DATA = 'there is no new data in kafka, wait for 10 seconds to schedule again';
+
+const withTime = (message: string): string => `[${timeIn(ownZone, now())}] ${message}`;
 
 const isOpen = ({ state }: RoutineLoad): boolean => state !== 'STOPPED' && state !== 'CANCELLED';
 
@@ -76,22 +84,27 @@ export async function fetchTopics({ routine_loads = [] }: ClusterState, from: st
   return topics;
 }
 
-/** Moves each job by one step. @param leader the process of the leader */
+/**
+ * Moves each job by one step.
+ * @param leader the process of the leader
+ * @param batchSize the most messages that a task takes of a partition. StarRocks counts their bytes.
+ */
 export const runRoutineLoads = (
   state: ClusterState,
   leader: string,
   topics: ReadonlyMap<number, Topic>,
+  batchSize: number,
 ): ClusterState =>
   (state.routine_loads ?? [])
     .filter(isOpen)
-    .reduce((now, job) => advance(now, knownTo(leader, job), topics.get(job.id)), state);
+    .reduce((at, job) => advance(at, knownTo(leader, job), topics.get(job.id), batchSize), state);
 
 const knownTo = (leader: string, job: RoutineLoad): RoutineLoad =>
   (job.known_to ?? leader) === leader
     ? { ...job, known_to: leader }
     : { ...job, known_to: leader, reason: '', message: '', state: job.state === 'PAUSED' ? 'PAUSED' : 'NEED_SCHEDULE' };
 
-function advance(state: ClusterState, job: RoutineLoad, topic: Topic | undefined): ClusterState {
+function advance(state: ClusterState, job: RoutineLoad, topic: Topic | undefined, batchSize: number): ClusterState {
   const becomes = (change: Partial<RoutineLoad>) => withJob(state, { ...job, ...change });
   const [name, target] = tableOf(state, job) ?? [];
   if (name === undefined || target === undefined)
@@ -105,16 +118,19 @@ function advance(state: ClusterState, job: RoutineLoad, topic: Topic | undefined
     return becomes(serving.length === 0 ? { state: 'PAUSED', reason: NO_BACKEND } : { state: 'RUNNING' });
   if (target.backends.filter(id => serving.includes(id)).length < majorityOf(target.replicas))
     return becomes({ state: 'PAUSED', reason: LOST_REPLICAS });
-  if (topic === undefined) return becomes({ message: BROKER_AWAY });
+  if (topic === undefined) return becomes({ message: withTime(BROKER_AWAY) });
   const partitions = [...topic.entries()].filter(([at]) => !('kafka_partitions' in job.kafka) || at in job.offsets);
   const startsAtEnd = job.kafka['property.kafka_default_offsets'] !== 'OFFSET_BEGINNING';
-  const rows = partitions
-    .flatMap(([at, all]) => all.slice(job.offsets[at] ?? (startsAtEnd ? all.length : 0)))
-    .map(message => rowOf(job, message));
-  const offsets = Object.fromEntries(partitions.map(([at, all]) => [at, all.length]));
-  if (rows.length === 0) return becomes({ offsets, message: NO_NEW_DATA });
+  const batches = partitions.map(([at, all]) => {
+    const start = job.offsets[at] ?? (startsAtEnd ? all.length : 0);
+    return { at, start, messages: all.slice(start, start + batchSize) };
+  });
+  const rows = batches.flatMap(({ messages }) => messages).map(message => rowOf(job, message));
+  const offsets = Object.fromEntries(batches.map(({ at, start, messages }) => [at, start + messages.length]));
+  const ends = Object.fromEntries(partitions.map(([at, all]) => [at, all.length]));
+  if (rows.length === 0) return becomes({ offsets, ends, message: withTime(NO_NEW_DATA) });
   if (rows.some(Number.isNaN)) return becomes({ offsets, state: 'PAUSED', reason: BAD_ROWS });
-  return withTable(becomes({ offsets, message: '' }), { database: job.database, table: name }, one => ({
+  return withTable(becomes({ offsets, ends, loaded_at: now() }), { database: job.database, table: name }, one => ({
     ...withNextVersion(one),
     rows: [...one.rows, ...rows],
   }));
@@ -130,6 +146,9 @@ function rowOf({ clauses }: RoutineLoad, message: string): number {
   return bracket ? (n + Number(summand)) * Number(factor) : n + Number(summand) * Number(factor);
 }
 
+const byPartition = ({ offsets }: RoutineLoad, value: (next: number, at: string) => unknown): string =>
+  JSON.stringify(Object.fromEntries(Object.entries(offsets).map(([at, next]) => [at, String(value(next, at))])));
+
 const rowsOf = (state: ClusterState, jobs: readonly RoutineLoad[]): Table['rows'] =>
   jobs.map(job => [
     String(job.id),
@@ -137,13 +156,12 @@ const rowsOf = (state: ClusterState, jobs: readonly RoutineLoad[]): Table['rows'
     job.database,
     tableOf(state, job)?.[0] ?? String(job.table_id),
     job.state,
-    JSON.stringify(
-      Object.fromEntries(Object.entries(job.offsets).map(([at, next]) => [at, next ? `${next - 1}` : 'OFFSET_ZERO'])),
-    ),
+    byPartition(job, next => (next ? next - 1 : 'OFFSET_ZERO')),
     job.reason,
     job.message,
-    '{}',
+    job.loaded_at === undefined ? '{}' : byPartition(job, () => job.loaded_at),
     JSON.stringify({ 'group.id': groupOf(job) }),
+    byPartition(job, (next, at) => Math.max(0, (job.ends?.[at] ?? 0) - next + 1)),
   ]);
 
 /** StarRocks drops parentheses and quotes, and lists the partitions of every job. */
@@ -227,19 +245,19 @@ export const ROUTINE_LOAD_RULES: readonly CatalogRule[] = [
     ([database]) =>
       asks(onSystem(), state =>
         table(
-          'Id Name DbName TableName State Progress ReasonOfStateChanged OtherMsg TimestampProgress CustomProperties',
+          'Id Name DbName TableName State Progress ReasonOfStateChanged OtherMsg TimestampProgress CustomProperties OffsetLag',
           rowsOf(state, openJobs(state, database)),
         ),
       ),
   ],
   [
-    'SELECT \\* FROM information_schema\\.routine_load_jobs',
+    'SELECT \\*, @@system_time_zone AS FE_TIME_ZONE FROM information_schema\\.routine_load_jobs',
     () =>
       asks(onSystem(), state => {
         needsBackend(state);
         return table(
-          'ID NAME DB_NAME TABLE_NAME STATE PROGRESS REASONS_OF_STATE_CHANGED OTHER_MSG TIMESTAMP_PROGRESS CUSTOM_PROPERTIES',
-          rowsOf(state, state.routine_loads ?? []),
+          'ID NAME DB_NAME TABLE_NAME STATE PROGRESS REASONS_OF_STATE_CHANGED OTHER_MSG TIMESTAMP_PROGRESS CUSTOM_PROPERTIES OFFSET_LAG FE_TIME_ZONE',
+          rowsOf(state, state.routine_loads ?? []).map(row => [...row, ownZone]),
         );
       }),
   ],

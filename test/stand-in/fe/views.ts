@@ -99,6 +99,16 @@ export const VIEW_RULES: readonly CatalogRule[] = [
       ),
   ],
   [
+    'SELECT TABLE_SCHEMA, TABLE_NAME, IS_ACTIVE, INACTIVE_REASON, LAST_REFRESH_STATE, LAST_REFRESH_ERROR_MESSAGE FROM information_schema\\.materialized_views WHERE .*',
+    () =>
+      asks(onSystem(), ({ views = [] }) =>
+        table(
+          'TABLE_SCHEMA TABLE_NAME IS_ACTIVE INACTIVE_REASON LAST_REFRESH_STATE LAST_REFRESH_ERROR_MESSAGE',
+          views.flatMap(view => (view.type === 'VIEW' ? [] : [[view.database, view.table, 'true', '', '', '']])),
+        ),
+      ),
+  ],
+  [
     'SHOW CATALOGS',
     () =>
       asks(onSystem(), () =>

@@ -43,6 +43,7 @@ const world = deployed(cluster([{}, {}]));
 const fleet: FleetOperations = {
   lockedHosts: new Set(),
   observe: async () => world,
+  withLoads: async () => world,
   run: () => work(),
   logs: async () => '',
 };

@@ -241,6 +241,7 @@ describe('the deploy loop', () => {
       const events: string[] = [];
       const fleet: FleetOperations = {
         lockedHosts: model.lockedHosts,
+        withLoads: model.withLoads,
         logs: async () => '',
         run(operation) {
           if (operation.kind === 'activate') events.push('restart');

@@ -1,279 +1,409 @@
-import { beforeEach, describe, expect, it } from 'vitest';
-import { type KnownOrUnknown, knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import { DeployError } from '#deploy/base/error.ts';
-import { type LoadJob, type LoadRecord, loadRecordText, newestLoadRecord } from '#deploy/planner/world/load-jobs.ts';
-import type { Step } from '#deploy/planner/world/step.ts';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { knownValue, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { decideNext } from '#deploy/planner/plan/next.ts';
+import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { wronglyResumedLoads } from '#deploy/planner/prove/load-invariants.ts';
+import { provePlan } from '#deploy/planner/prove/prove.ts';
+import { loadsRule, WAIT_FOR_LOADS } from '#deploy/planner/rules/loads.ts';
+import { machineStep } from '#deploy/planner/rules/step-builders.ts';
+import { loadReporterOf, unpausedLoadNotes } from '#deploy/planner/verify/loads.ts';
+import { worldAfterHeartbeats, worldAfterWait } from '#deploy/planner/world/cluster-model.ts';
+import { buildView, FULL_DEPLOY, initialRunProgress, type RunRequest } from '#deploy/planner/world/cluster-view.ts';
+import { canListLoads, LOAD_KINDS, type LoadJob, withLoadListings } from '#deploy/planner/world/load-jobs.ts';
+import { loadRecordOf, loadRecordText } from '#deploy/planner/world/load-record.ts';
+import { type Operation, recordOperationInRunProgress, worldAfterOperation } from '#deploy/planner/world/operation.ts';
+import type { PlannerDecision, Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
+import { LOAD_LISTINGS } from '#deploy/remote/starrocks/read-load-jobs.ts';
 import { parseRoutineLoad } from '#deploy/remote/starrocks/routine-load-rows.ts';
-import { type LoadContext, LoadKeeper } from '#deploy/run/loads/load-keeper.ts';
-import { LoadLedger } from '#deploy/run/loads/load-ledger.ts';
-import { RecoveredLoads } from '#deploy/run/loads/recovered-loads.ts';
-import { cluster, deployed, machineOf, rowsOf } from '../planner/plan/worlds.ts';
+import { converge } from '#deploy/run/converge.ts';
+import {
+  cluster,
+  deployed,
+  rowsOf,
+  story,
+  withFrontends,
+  withMachine,
+  withoutFrontend,
+} from '../planner/plan/worlds.ts';
+import { ModelFleet } from './model-fleet.ts';
 
-const desired = cluster([{}]);
-const HOST = desired.hosts[0]?.address ?? '';
-const whole = deployed(desired);
-const RESUME = 'RESUME ROUTINE LOAD FOR `shop`.`feed`';
-const PAUSE = 'PAUSE ROUTINE LOAD FOR `shop`.`feed`';
-
-const feed = (state: LoadJob['state'], row = {}): LoadJob => ({
-  ...parseRoutineLoad({
-    ID: '7',
-    DB_NAME: 'shop',
-    NAME: 'feed',
-    TABLE_NAME: 'orders',
-    PROGRESS: '1',
-    CUSTOM_PROPERTIES: '{"group.id":"g"}',
-    ...row,
-  }),
-  state,
-});
-
-/** The answers to the next listings of routine loads. The last one stays. */
-let listings: (LoadJob | KnownOrUnknown<never>)[];
-let others: LoadJob[];
-let afterResume: LoadJob[];
-let sent: string[];
-/** The record on the machine; null if its disk is full. */
-let file: string | null;
-
-beforeEach(() => {
-  [listings, others, afterResume, sent, file] = [[feed('running')], [], [feed('running', { PROGRESS: '2' })], [], ''];
-});
-
-const loads: LoadContext['loads'] = {
-  async list(_, kind) {
-    if (kind !== 'routine load') return knownValue(others.filter(job => job.kind === kind));
-    const next = (listings.length > 1 ? listings.shift() : listings[0]) ?? NOT_READ;
-    return 'known' in next ? next : knownValue([next]);
-  },
-  async send(_, statement) {
-    sent.push(statement);
-    listings = statement === PAUSE ? [feed('by-hand')] : [...afterResume];
-    return knownValue([]);
-  },
+const three = cluster([{}, {}, {}]);
+const whole = deployed(three);
+const [LEADER, LAST] = ['10.0.0.1', '10.0.0.3'];
+const RESUME = 'RESUME ROUTINE LOAD FOR `shop`.`feed`;';
+const ONE_BE = { hosts: new Set([LAST]), service: 'starrocks-be' } as const;
+const BACKUP = { intent: 'loads', databasesToPause: ['shop'] } as const;
+const ROW = {
+  ID: '7',
+  DB_NAME: 'shop',
+  NAME: 'feed',
+  TABLE_NAME: 'orders',
+  PROGRESS: '1',
+  CUSTOM_PROPERTIES: '{"group.id":"g"}',
 };
 
-/** A new run, which knows of earlier ones only through the file. */
-function newRun(intent: LoadContext['intent'] = 'converge'): LoadContext {
-  const machine = machineOf(whole, HOST);
-  const fe = { ...machine.fe, state: { ...machine.fe.state, load_record: file ?? '' } };
-  const writeLoads = async (text: string): Promise<void> => {
-    if (file === null) throw new DeployError({ code: 'E_LOADS', message: 'The disk is full.', hint: '' });
-    file = text;
-  };
-  const machines = { lockedHosts: new Set([HOST]), open: async () => ({ writeLoads }) };
-  const ledger = new LoadLedger(desired.hosts, machines, {
-    ...whole,
-    hosts: { [HOST]: knownValue({ ...machine, fe }) },
-  });
-  return {
-    ledger,
-    loads,
-    intent,
-    onProgress: () => undefined,
-    signal: new AbortController().signal,
-    pace: { pollMs: 0, limitMs: 2000 },
-  };
+const feed = (state: LoadJob['state'], row = {}): LoadJob => ({ ...parseRoutineLoad({ ...ROW, ...row }), state });
+
+let desired: ClusterJson;
+let world: World;
+/** The job's state now, and after each further wait; null if the listing fails. The last one stays. */
+let states: (LoadJob | null)[];
+let afterResume: LoadJob[];
+let sent: string[];
+let areDisksFull: boolean;
+
+beforeEach(() => {
+  [desired, world, sent, areDisksFull] = [three, whole, [], false];
+  [states, afterResume] = [[feed('running')], [feed('running', { PROGRESS: '2' })]];
+});
+
+function listed(seen: World): World {
+  const [job] = states;
+  const listing = (kind: string) => (job ? knownValue(job.kind === kind ? [job] : []) : unknownWithReason('no answer'));
+  return withLoadListings(
+    seen,
+    Object.fromEntries(LOAD_KINDS.map(kind => [kind, canListLoads(seen) ? listing(kind) : NOT_READ])),
+  );
 }
 
-const keeper = (before: World = whole) => new LoadKeeper(newRun(), before);
-const drain = (host = HOST): Step[] => [
-  { action: 'drain', host, service: null, reason: '', operations: [], gates: [], outage: null },
-];
-
-/** A run begins a step and is killed. The next run finds these listings. */
-async function afterKilledRun(...found: typeof listings) {
-  await keeper().beforeSteps(drain(), whole);
-  listings = found;
-  return keeper().finish(whole);
+function newlyObserved(): World {
+  const { loads: _, ...seen } = world;
+  return listed(seen);
 }
 
-describe('a routine load that ran before a run', () => {
-  it.each(['outage', 'forgotten'] as const)('is resumed from the state %s, and only by one run', async state => {
-    expect((await afterKilledRun(feed(state))).problems).toEqual([]);
-    listings = [feed(state)];
-    await keeper().finish(whole);
-    expect(sent).toEqual([RESUME]);
-  });
+function apply(operation: Operation): void {
+  if (operation.kind === 'sql' && 'jobs' in operation.statement) {
+    sent.push(operation.statement.kind);
+    states = operation.statement.kind === 'pauseLoads' ? [feed('by-hand')] : [...afterResume];
+  } else if (operation.kind !== 'writeLoads' || !areDisksFull)
+    world = worldAfterHeartbeats(desired, worldAfterOperation(operation, desired, world));
+}
 
-  it.each(['by-hand', 'failed', 'ended'] as const)('is left alone in the state %s', async state => {
-    expect([(await afterKilledRun(feed(state))).problems, sent]).toEqual([[], []]);
-  });
+interface Script {
+  readonly afterStep?: (step: Step) => unknown;
+  readonly killedAfter?: Step['action'];
+  /** Stands in for the decision of the other rules. The run ends before it. */
+  readonly next?: PlannerDecision;
+}
 
-  it('is not taken for a later job of its name', async () => {
-    await afterKilledRun(feed('forgotten', { ID: '8' }));
-    expect(sent).toEqual([]);
-  });
+/** Plays a new run, which knows of earlier ones only through the machines. */
+function run(asked: Partial<RunRequest> = {}, { afterStep, killedAfter, next }: Script = {}) {
+  const [request, before] = [{ ...FULL_DEPLOY, ...asked }, newlyObserved()];
+  const progress = initialRunProgress(before);
+  const steps: Step[] = [];
+  for (world = before; !steps.some(({ action }) => action === killedAfter); world = listed(world)) {
+    const v = buildView({ desired, world, request, progress });
+    const decision = next === undefined ? decideNext(v) : loadsRule(v, next);
+    if (decision === WAIT_FOR_LOADS && states.length === 1) progress.abandoned_waits_and_tools = [decision.reason];
+    else if (decision === WAIT_FOR_LOADS) states.shift();
+    else if (decision?.kind === 'wait') world = worldAfterWait(desired, world);
+    else if (decision?.kind !== 'wave') break;
+    for (const step of decision.kind === 'wave' ? decision.steps : []) {
+      expect(steps.push(step)).toBeLessThan(50);
+      for (const operation of step.operations) {
+        recordOperationInRunProgress(progress, operation, world);
+        apply(operation);
+      }
+      afterStep?.(step);
+    }
+  }
+  return loadReporterOf(request.intent)({ desired, before, after: world, steps });
+}
 
-  it('stays paused if a person pauses it between two steps, although the next leader forgets that', async () => {
-    listings = [feed('running'), feed('by-hand'), feed('forgotten')];
-    const run = keeper();
-    for (const host of ['a', 'b']) await run.beforeSteps(drain(host), whole);
-    await run.finish(whole);
-    expect(sent).toEqual([]);
-  });
+function afterKilledRun(...found: typeof states) {
+  run({ intent: 'restart' }, { killedAfter: 'restart' });
+  states = found;
+  return run();
+}
 
-  it('is resumed if a new leader pauses it only when it schedules it', async () => {
-    await afterKilledRun(feed('starting'), feed('outage'));
-    expect(sent).toEqual([RESUME]);
-  });
-
-  it('fails the run if its first task pauses it again and again', async () => {
-    afterResume = [feed('running'), { ...feed('outage'), reason: 'Tablet lost replicas' }];
-    expect(await afterKilledRun(feed('outage'))).toMatchSnapshot({
-      problems: [{ code: 'E_LOADS' }],
-      statements: [`${RESUME};`],
-    });
-    expect(sent).toEqual([RESUME, RESUME, RESUME]);
-  });
-
-  it.each([NOT_READ, unknownWithReason('no answer')])(
-    'fails a run that cannot list it, and stays on record: $reason',
-    async unread => {
-      expect(await afterKilledRun(unread)).toMatchSnapshot({ problems: [{ code: 'E_LOADS' }] });
-      listings = [feed('forgotten')];
-      await keeper().finish(whole);
-      expect(sent).toEqual([RESUME]);
+/** Restarts all nodes. The job has this state after the first BE, and the new leader does not know why. */
+const restartWith = (halted: LoadJob, atEnd = feed('unknown-reason')) =>
+  run(
+    { intent: 'restart' },
+    {
+      afterStep({ action, host, service }) {
+        if (action === 'restart' && host === LEADER) states = [service === 'starrocks-fe' ? atEnd : halted];
+      },
     },
   );
 
-  it('stays on record for as long as a BE is down', async () => {
-    const rows = rowsOf(whole);
-    await keeper().beforeSteps(drain(), whole);
-    await keeper().finish({
-      ...whole,
-      cluster: knownValue({ ...rows, backends: rows.backends.map(row => ({ ...row, alive: false })) }),
-    });
-    expect(newRun().ledger.record.jobs).toMatchObject([{ name: 'shop.feed' }]);
+describe('a routine load that ran before a run', () => {
+  it('is resumed after an outage, and only by one run', () => {
+    expect(afterKilledRun(feed('outage')).problems).toEqual([]);
+    states = [feed('outage')];
+    run();
+    expect(sent).toEqual(['resumeLoads']);
+  });
+
+  it.each(['by-hand', 'failed', 'ended'] as const)('is left alone in the state %s', state => {
+    expect([afterKilledRun(feed(state)).problems, sent]).toEqual([[], []]);
+  });
+
+  it('is not taken for a later job of its name', () => {
+    expect([afterKilledRun(feed('outage', { ID: '8' })).problems, sent]).toEqual([[], []]);
+  });
+
+  it('is only named, and once, if the reason of its pause was lost while a BE was stopped', () => {
+    run({ intent: 'stop', ...ONE_BE });
+    states = [feed('unknown-reason')];
+    expect(run({ intent: 'start' })).toMatchSnapshot({ problems: [{ code: 'E_LOADS' }], statements: [RESUME] });
+    expect([run().problems, sent]).toEqual([[], []]);
+  });
+
+  it('is never resumed if cluster.yaml accepts it as paused', () => {
+    desired = { ...three, accept_warnings: ['routine-load-paused/shop.feed'] };
+    expect(afterKilledRun(feed('outage'))).toMatchSnapshot({ problems: [], statements: [RESUME] });
+    run(BACKUP);
+    expect(sent).toEqual([]);
+  });
+
+  it.each([
+    ['outage', '1', ['resumeLoads'], []],
+    ['outage', '5', [], [RESUME]],
+    ['by-hand', '1', [], []],
+    ['running', '1', [], [RESUME]],
+  ] as const)(
+    'in the state %s before the leader restarts, and at offset %s after it, gets %j',
+    (state, PROGRESS, wanted, printed) => {
+      expect([restartWith(feed(state), feed('unknown-reason', { PROGRESS })).statements, sent]).toEqual([
+        printed,
+        wanted,
+      ]);
+    },
+  );
+
+  it('is resumed although no machine can save the record', () => {
+    areDisksFull = true;
+    expect([restartWith(feed('outage')).problems, sent]).toEqual([[], ['resumeLoads']]);
+  });
+
+  it('is resumed if a new leader pauses it only when it schedules it', () => {
+    afterKilledRun(feed('starting'), feed('outage'));
+    expect(sent).toEqual(['resumeLoads']);
+  });
+
+  it('fails the run if its first task pauses it again and again', () => {
+    afterResume = [feed('running'), { ...feed('outage'), reason: 'Tablet lost replicas' }];
+    expect(afterKilledRun(feed('outage'))).toMatchSnapshot({ problems: [{ code: 'E_LOADS' }], statements: [RESUME] });
+    expect(sent).toHaveLength(3);
+  });
+
+  it('fails a run that cannot list it, and stays on record', () => {
+    expect(afterKilledRun(null)).toMatchSnapshot({ problems: [{ code: 'E_LOADS' }] });
+    states = [feed('outage')];
+    run();
+    expect(sent).toEqual(['resumeLoads']);
+  });
+
+  it('stays on record for as long as a BE is down, which is no work', () => {
+    run({ intent: 'stop', ...ONE_BE });
+    expect(story(desired, newlyObserved(), { ...FULL_DEPLOY, intent: 'loads' })).toEqual([]);
+    expect(loadRecordOf(world).jobs).toMatchObject([{ name: 'shop.feed' }]);
   });
 });
 
-it('a job that was halted before a run stays halted', async () => {
-  listings = [feed('outage')];
-  await afterKilledRun(feed('outage'));
-  expect(sent).toEqual([]);
+it('a job that was halted before a run stays halted', () => {
+  states = [feed('outage')];
+  expect([afterKilledRun(feed('outage')).problems, sent]).toEqual([[], []]);
+});
+
+describe('after `stop`', () => {
+  it('`start` plans to resume the job, and does so although the reason is lost', () => {
+    run({ intent: 'stop' });
+    states = [feed('unknown-reason')];
+    const plan = story(desired, newlyObserved(), { ...FULL_DEPLOY, intent: 'start' });
+    expect(plan.slice(-2)).toEqual([['resume routine loads'], ['check the recorded loads']]);
+    expect([run({ intent: 'start' }).problems, sent]).toEqual([[], ['resumeLoads']]);
+  });
+
+  it('the job is only named if the FEs have run without BEs in between', () => {
+    run({ intent: 'stop' });
+    run({ intent: 'start', service: 'starrocks-fe' });
+    run({ intent: 'stop' });
+    states = [feed('unknown-reason')];
+    expect([run({ intent: 'start' }).statements, sent]).toEqual([[RESUME], []]);
+  });
+
+  it.each([
+    ['outage', ['resumeLoads']],
+    ['unknown-reason', []],
+  ] as const)('without a record, `start` finds the state %s, and sends %j', (state, wanted) => {
+    areDisksFull = true;
+    run({ intent: 'stop' });
+    states = [feed(state)];
+    run({ intent: 'start' });
+    expect(sent).toEqual(wanted);
+  });
+
+  it.each([
+    ['has recorded the loads', () => undefined],
+    ['could not record them', () => (areDisksFull = true)],
+    ['could not list them', () => (states = [null])],
+  ])('the report says that it %s', (_, arrange) => {
+    arrange();
+    expect(run({ intent: 'stop' }).notes).toMatchSnapshot();
+  });
 });
 
 it.each([
-  ['outage', [RESUME]],
-  ['forgotten', []],
-] as const)(
-  'without a record, a run that starts the leader finds the state %s, and sends %j',
-  async (state, wanted) => {
-    listings = [feed(state)];
-    await keeper({ ...whole, cluster: NOT_READ }).finish(whole);
-    expect(sent).toEqual(wanted);
-  },
-);
-
-it.each(['pipe', 'materialized view'] as const)(
-  'a %s that fails during a run is named, and not resumed',
-  async kind => {
-    const job: LoadJob = {
-      kind,
-      id: '7',
-      name: 'shop.other',
-      state: 'running',
-      reason: 'why',
-      resume_statement: 'ALTER',
-    };
-    others = [job, { ...job, id: '8', state: 'failed' }];
-    const run = keeper();
-    await run.beforeSteps(drain(), whole);
-    others = others.map(one => ({ ...one, state: 'failed' }));
-    expect([await run.finish(whole), sent]).toMatchObject([
-      { problems: [{ detail: [`${kind} shop.other: why`] }], statements: ['ALTER;'] },
-      [],
-    ]);
-  },
-);
-
-it.each([
-  ['has recorded the loads', () => undefined],
-  ['could not record them', () => (file = null)],
-  ['could not list them', () => (listings = [unknownWithReason('no answer')])],
-])('`stop` says that it %s', async (_, arrange) => {
-  arrange();
-  const run = new LoadKeeper(newRun('stop'), whole);
-  await run.beforeSteps(drain(), whole);
-  expect(await run.finish(whole)).toMatchSnapshot();
+  ['pipe', { STATE: 'ERROR' }],
+  ['materialized view', { INACTIVE_REASON: 'reload failed: catalog hive does not answer' }],
+] as const)('a %s that fails during a run is named, and not resumed', (kind, row) => {
+  const names = { DATABASE_NAME: 'shop', TABLE_SCHEMA: 'shop', PIPE_NAME: 'other', TABLE_NAME: 'other' };
+  const failed = LOAD_LISTINGS[kind].parse({ ...names, ...row });
+  states = [{ ...failed, state: 'running' }];
+  expect(restartWith(failed, failed)).toMatchSnapshot({ problems: [{ code: 'E_LOADS' }], names: ['shop.other'] });
+  expect([restartWith(failed, failed).problems, sent]).toEqual([[], []]);
 });
 
 describe('the pause of a backup', () => {
-  it('is ended by the next run if the backup is killed', async () => {
-    await keeper().pause(whole, ['shop']);
-    await keeper().finish(whole);
-    expect(sent).toEqual([PAUSE, RESUME]);
+  it.each(['by-hand', 'unknown-reason'] as const)('is ended by the next run, which finds the state %s', state => {
+    run(BACKUP);
+    states = [feed(state)];
+    run();
+    expect(sent).toEqual(['pauseLoads', 'resumeLoads']);
   });
 
-  it("is not taken for a person's later pause", async () => {
-    await keeper().pause(whole, ['shop']);
-    listings = [feed('by-hand', { PROGRESS: '5' })];
-    await keeper().finish(whole);
-    expect(sent).toEqual([PAUSE]);
+  it("is not taken for a person's later pause", () => {
+    run(BACKUP);
+    states = [feed('by-hand', { PROGRESS: '5' })];
+    expect([run().problems, sent]).toEqual([[], ['pauseLoads']]);
   });
 
-  it('spares other databases, and does not begin without a record', async () => {
-    await keeper().pause(whole, ['hr']);
-    file = null;
-    expect([(await keeper().pause(whole, ['shop'])).length, sent]).toEqual([1, []]);
+  it('is only named if the backup was killed before it saw the pause', () => {
+    run(BACKUP, { killedAfter: 'watch' });
+    states = [feed('by-hand')];
+    expect([run().statements, sent]).toEqual([[RESUME], []]);
+  });
+
+  it('spares other databases, and does not begin without a record', () => {
+    run({ ...BACKUP, databasesToPause: ['hr'] });
+    areDisksFull = true;
+    run(BACKUP);
+    expect([unpausedLoadNotes(world, ['shop']).length, sent]).toEqual([1, []]);
   });
 });
 
 describe('a recovery', () => {
-  const recovery = (user?: string) => new RecoveredLoads(newRun('recover'), user);
-  const raise = (table: string): Step[] => {
+  const end = () => run({ intent: 'recover' }, { next: { kind: 'done' } });
+
+  function raise(table: string): void {
     const partitions = [{ database: 'shop', table, id: '1', fe_version: 1, be_version: 2, state: 'whole' } as const];
-    return drain().map(step => ({
-      ...step,
-      operations: [{ kind: 'sql', statement: { kind: 'raiseVersions', partitions } }],
-    }));
-  };
+    const step = machineStep(null, 'raise', '', [{ kind: 'sql', statement: { kind: 'raiseVersions', partitions } }]);
+    run({ intent: 'recover' }, { next: { kind: 'wave', title: '', steps: [step] } });
+  }
 
   it.each([
-    ['orders', []],
-    ['items', [`${RESUME};`]],
-  ])('whose earlier run has brought back writes of %s prints %j', async (table, statements) => {
-    listings = [feed('forgotten')];
-    await recovery().beforeSteps(raise(table), whole);
-    expect(await recovery().finish(whole)).toMatchSnapshot({ statements });
+    ['orders', 'KAFKA', []],
+    ['orders', 'PULSAR', [RESUME]],
+    ['items', 'KAFKA', [RESUME]],
+  ])(
+    'whose earlier run has brought back writes of %s prints for a job from %s %j',
+    (table, DATA_SOURCE_TYPE, statements) => {
+      states = [feed('unknown-reason', { DATA_SOURCE_TYPE })];
+      raise(table);
+      expect(end()).toMatchSnapshot({ statements });
+      expect(sent).toEqual([]);
+    },
+  );
+
+  it('pauses a running job whose offsets are behind its rows, and says so if it runs all the same', () => {
+    raise('items');
     expect(sent).toEqual([]);
+    raise('orders');
+    expect(sent).toEqual(['pauseLoads']);
+    states = [feed('running')];
+    expect(end().notes).toEqual([expect.stringContaining('could not pause it')]);
   });
 
-  it('pauses a running job whose offsets are behind its rows, and says so if it runs all the same', async () => {
-    await recovery().beforeSteps(raise('items'), whole);
-    expect(sent).toEqual([]);
-    await recovery().beforeSteps(raise('orders'), whole);
-    expect(sent).toEqual([PAUSE]);
-    listings = [feed('running')];
-    expect((await recovery().finish(whole)).notes).toEqual([expect.stringContaining('could not pause it')]);
+  it('says what it cannot see, and nothing if all loads run', () => {
+    expect(end().notes).toEqual([]);
+    [states, desired] = [[null], { ...three, user: 'deployer' }];
+    expect(end().notes).toMatchSnapshot();
   });
 
-  it('says what it cannot see, and nothing if all loads run', async () => {
-    expect((await recovery().finish(whole)).notes).toEqual([]);
-    listings = [unknownWithReason('no answer')];
-    expect(await recovery('deployer').finish(whole)).toMatchSnapshot();
-  });
-
-  it('keeps the next deploy from resuming the jobs of an earlier record', async () => {
-    await keeper().beforeSteps(drain(), whole);
-    await recovery().beforeSteps([], whole);
-    listings = [feed('forgotten')];
-    await keeper().finish(whole);
+  it('keeps the next deploy from resuming the jobs of an earlier record', () => {
+    run({ intent: 'stop' }, { killedAfter: 'watch' });
+    raise('items');
+    states = [feed('unknown-reason')];
+    run();
     expect(sent).toEqual([]);
   });
 });
 
-it('the newest record of this cluster counts, and is one line whatever its jobs are called', () => {
-  const record: LoadRecord = {
-    format: 1,
-    cluster_id: '1',
-    revision: 2,
-    jobs: [{ kind: 'pipe', id: '1', name: 'a\u2028joining\n' }],
-    raised_tables: [],
-  };
-  const texts = [record, { ...record, revision: 1 }, { ...record, revision: 3, cluster_id: '2' }].map(loadRecordText);
-  expect(newestLoadRecord([...texts, '{'], '1')).toEqual(record);
-  expect(texts[0]).toMatch(/^[ -~]+$/);
+describe('the record', () => {
+  const job = { kind: 'routine load', id: '7', name: 'shop.feed' } as const;
+  const cluster_id = rowsOf(whole).frontends[0]?.cluster_id ?? '';
+  const base = { format: 2, cluster_id, revision: 2, jobs: [job], raised_tables: [] } as const;
+
+  function store(host: string, change: object): void {
+    const load_record = JSON.stringify({ ...base, ...change });
+    world = withMachine(world, host, one => ({ ...one, fe: { ...one.fe, state: { ...one.fe.state, load_record } } }));
+  }
+
+  it.each([{ revision: 1 }, { cluster_id: 'other' }, { format: 3 }, { jobs: [null] }])(
+    'ignores a copy with %j',
+    change => {
+      store(LEADER, { revision: 9, jobs: [], ...change });
+      store(LAST, {});
+      expect(loadRecordOf(world).jobs).toEqual([job]);
+    },
+  );
+
+  it('ignores the copy of a machine that returns after a recovery, also once its FE has joined again', () => {
+    run({ intent: 'stop' }, { killedAfter: 'watch' });
+    for (const host of [LEADER, '10.0.0.2']) store(host, { revision: 0, jobs: [] });
+    const rejoined = withFrontends(world, host => host === LAST, { name: `${LAST}_9010_1798671872370` });
+    expect([world, withoutFrontend(world, LAST), rejoined].map(one => loadRecordOf(one).jobs.length)).toEqual([
+      1, 0, 0,
+    ]);
+  });
+
+  it.each([
+    ['`stop`', {}, 'unknown-reason', ['resumeLoads']],
+    ['a backup', { paused_at: '1' }, 'by-hand', ['resumeLoads']],
+    ['another run', {}, 'outage', ['resumeLoads']],
+    ['another run', {}, 'unknown-reason', []],
+  ] as const)('of format 1 from %s, with %j and the state %s, leads to %j', (origin, more, state, wanted) => {
+    states = [feed('by-hand')];
+    if (origin === '`stop`') run({ intent: 'stop' });
+    store(LAST, { format: 1, jobs: [{ ...job, ...more }] });
+    states = [feed(state)];
+    run({ intent: 'start' });
+    expect([sent, loadRecordOf(world).jobs]).toEqual([wanted, []]);
+  });
+
+  it('is one line whatever its jobs are called', () => {
+    expect(loadRecordText({ ...base, jobs: [{ ...job, name: 'a\u2028joining\n' }] })).toMatch(/^[ -~]+$/);
+  });
+});
+
+it('a plan with loads passes its proof, and needs no other approval than without them', () => {
+  const request: RunRequest = { ...FULL_DEPLOY, intent: 'restart', ...ONE_BE };
+  const plan = makePlan(three, listed(whole), request);
+  expect(plan.waves.map(({ steps }) => steps[0]?.action)).toEqual(['watch', 'restart', 'unwatch']);
+  expect(provePlan(three, listed(whole), request, plan).problem).toBeNull();
+  expect(plan.digest).toBe(makePlan(three, whole, request).digest);
+});
+
+it.each(['by-hand', 'unknown-reason', 'failed'] as const)(
+  'the proof objects to resuming a job in the state %s',
+  state => {
+    states = [feed(state)];
+    const resume: Operation = { kind: 'sql', statement: { kind: 'resumeLoads', jobs: [feed(state)] } };
+    expect(wronglyResumedLoads(three, listed(whole), [resume])).toHaveLength(1);
+  },
+);
+
+it('a run lists the jobs again before it resumes one, and sees a pause that came after the plan', async () => {
+  run({ intent: 'stop' }, { killedAfter: 'watch' });
+  states = [feed('outage')];
+  const fleet = new ModelFleet(three, newlyObserved());
+  fleet.withLoads = async seen => listed(seen);
+  states = [feed('by-hand')];
+  const policy = { approved: null, onProgress: vi.fn(), signal: new AbortController().signal };
+  const { records } = await converge(three, fleet, fleet.world, FULL_DEPLOY, policy);
+  expect(records.map(({ title }) => title)).toEqual(['check the recorded loads']);
 });

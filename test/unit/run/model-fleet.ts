@@ -43,6 +43,8 @@ export class ModelFleet implements FleetOperations {
     throw new DeployError({ code: 'E_CONNECTION_LOST', message: 'The connection was lost.', hint: 'Deploy again.' });
   };
 
+  withLoads: FleetOperations['withLoads'] = async world => world;
+
   logs = async (): Promise<string> => 'first line\nlast line\n';
 
   /** A restart shows as a newer StartTime with a heartbeat after it, and nothing else. */

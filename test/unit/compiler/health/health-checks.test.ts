@@ -205,6 +205,13 @@ const cases: readonly [subject: string, what: string, facts: object, found: stri
   ],
   ['load', 'paused', read({ name: 'shop.feed', state: 'paused', reason: '' }), 'warn routine-load-paused'],
   ['load', 'stalled', read({ name: 'shop.feed', state: 'stalled', reason: 'no broker' }), 'warn routine-load-paused'],
+  [
+    'view',
+    'inactive',
+    read({ name: 'shop.daily', state: 'inactive', reason: 'reload failed' }),
+    'warn materialized-view-stale',
+  ],
+  ['view', 'that cannot be listed', denied, 'unknown materialized-view-stale'],
   ['load', 'that cannot be listed', denied, 'unknown routine-load-paused'],
 ];
 

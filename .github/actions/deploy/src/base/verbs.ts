@@ -266,4 +266,5 @@ export type PlannerIntent =
   | 'start'
   | 'adopt'
   | 'rebalance'
+  | 'loads'
   | 'reboot';

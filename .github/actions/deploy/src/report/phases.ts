@@ -32,7 +32,15 @@ interface PlanPhase {
 /** Steps that the plan does not show, because they stop no node and occur in every phase. */
 const HIDDEN_ACTIONS: ReadonlySet<StepAction> = new Set(['prepare', 'remember', 'track']);
 /** Actions that get no phase of their own. The plan lists them in small print with a neighbouring phase. */
-const SUPPORTING_ACTIONS: ReadonlySet<StepAction> = new Set(['note', 'hold', 'resume', 'image', 'copy', 'rename']);
+const SUPPORTING_ACTIONS: ReadonlySet<StepAction> = new Set([
+  'note',
+  'hold',
+  'resume',
+  'image',
+  'copy',
+  'rename',
+  'watch',
+]);
 
 interface WaveGroup {
   readonly phaseKey: string;

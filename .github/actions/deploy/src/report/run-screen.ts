@@ -64,8 +64,7 @@ export function renderRunSummaryScreen(report: RunReport, colour: ColourMode): s
   const isPlan = isOpenPlan(report);
   const plan = isPlan ? waves : [];
   // A script may be longer than the screen, so it comes first, and only once: when a deploy has made it necessary.
-  const isDue = hasRun || report.problems.some(({ code }) => code === 'E_LOADS');
-  const script = isDue && statements !== undefined ? `${statements.map(escapeControlCharacters).join('\n')}\n\n` : '';
+  const script = hasRun && statements !== undefined ? `${statements.map(escapeControlCharacters).join('\n')}\n\n` : '';
   const stopsNodes = plan.some(({ impact }) => impact?.is_routine === true);
   const screen = renderScreen(
     {

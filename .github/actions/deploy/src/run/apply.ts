@@ -12,7 +12,6 @@ import { addressRangeText } from '../report/addresses.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import { type ConvergeResult, converge } from './converge.ts';
 import type { StepRecord } from './converge-types.ts';
-import type { LoadWatch } from './loads/load-keeper.ts';
 import type { RunOptions } from './run-state.ts';
 import { type SimulatedClients, startSimulatedClients } from './simulate-clients.ts';
 import { UnhealthyTabletMonitor, waitForTabletRepairs } from './tablet-waits.ts';
@@ -30,7 +29,7 @@ interface ApplyResult extends ConvergeResult {
 export async function applyPlan(
   options: RunOptions,
   machines: ClusterMachines,
-  { clients, loads }: { readonly clients: SimulatedClients; readonly loads: LoadWatch },
+  clients: SimulatedClients,
   world: World,
   { waves, postponed }: Plan,
 ): Promise<ApplyResult> {
@@ -60,9 +59,7 @@ export async function applyPlan(
     mayInterruptJobs: mayInterrupt,
   });
   const waitBeforeSteps = async (steps: readonly Step[], v: ClusterView) =>
-    (await jobs.waitBeforeSteps(steps, v)) ||
-    (await prepareBeforeSteps(steps)) ||
-    (await loads.beforeSteps(steps, v.world));
+    (await jobs.waitBeforeSteps(steps, v)) || (await prepareBeforeSteps(steps));
   const done = await converge(cluster, fleet, start, request, {
     approved: approval,
     onProgress,
@@ -80,13 +77,17 @@ export async function applyPlan(
   return { ...done, postponed: done.postponed ?? postponed, notes };
 }
 
-/** After a run has stopped halfway, switches tablet repair and balancing back on and takes BEs off the blacklist. */
-export async function reenableBalancingAfterFailure(
+/**
+ * Tidies up after a run has stopped halfway. `rebalance` switches tablet repair and balancing back on and takes BEs off
+ * the blacklist, and `loads` resumes the halted loads.
+ */
+export async function cleanUpAfterEarlyEnd(
   { desired, onProgress, signal }: RunOptions,
   machines: ClusterMachines,
   start: World,
+  intent: 'rebalance' | 'loads',
 ): Promise<Pick<ConvergeResult, 'world' | 'records' | 'problems'>> {
-  const request: RunRequest = { hosts: machines.lockedHosts, service: null, intent: 'rebalance' };
+  const request: RunRequest = { hosts: machines.lockedHosts, service: null, intent };
   const policy = { approved: null, onProgress, signal };
   const { world, records, problems } = await converge(desired.cluster, machines, start, request, policy);
   return { world, records, problems };
@@ -119,7 +120,6 @@ function oldDataNotes(desired: ClusterJson, records: readonly StepRecord[]): str
 }
 
 /** Returns the paths, or patterns for the shell, under which an operation leaves data that nobody uses any more. */
-/** Returns shell patterns. */
 function foldersLeftBehind({ hosts }: ClusterJson, { action }: Step, operation: MachineOperation): readonly string[] {
   if (operation.kind === 'leaveData')
     return operation.copies.map(({ old_folder_renamed_to }) => shellLine([old_folder_renamed_to]));

@@ -65,6 +65,7 @@ export class ClientProbes {
         return fleet.lockedHosts;
       },
       logs: (host, service, lineCount) => fleet.logs(host, service, lineCount),
+      withLoads: (world, kinds) => fleet.withLoads(world, kinds),
       observe: async (before, what) => {
         const world = await fleet.observe(before, what);
         const leader = world.cluster.known ? world.cluster.value.leader : null;

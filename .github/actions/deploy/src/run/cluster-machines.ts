@@ -13,6 +13,7 @@ import {
   FULL_DEPLOY,
   type RunRequest,
 } from '../planner/world/cluster-view.ts';
+import type { LoadKind } from '../planner/world/load-jobs.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import { servicePlacementsOf } from '../planner/world/placement.ts';
 import type { IdCounter } from '../planner/world/recovery-types.ts';
@@ -157,6 +158,10 @@ export class ClusterMachines implements FleetOperations {
     return { ...world, ...(await this.liveCluster.replicas[how](world, depth)) };
   }
 
+  withLoads(world: World, kinds: readonly LoadKind[]): Promise<World> {
+    return this.liveCluster.loads.withListed(world, kinds);
+  }
+
   async observe(last: World, { machines: wanted, probedHosts: of, replicas }: ObservationScope): Promise<World> {
     await this.#sessions.reconnect([...this.#hosts.values()]);
     // The replicas come first: a node may die while a large catalog is read.
@@ -224,7 +229,11 @@ export class ClusterMachines implements FleetOperations {
     }
     if (operation.kind === 'tryVolume')
       return this.liveCluster.probes.checkVolume(this.connections.wayTo(operation.host));
-    return this.#sessions.run(operation, then, told);
+    if (operation.kind !== 'writeLoads') return this.#sessions.run(operation, then, told);
+    // Any copy of the record is enough, so a machine with a full disk must not keep the others from theirs.
+    if ((await nullOnDeployError(this.#sessions.run(operation, 'observe'))) !== null) return;
+    const note = `${operation.host} could not save its copy of the record of loads.`;
+    if (this.lockedHosts.has(operation.host) && !this.notes.includes(note)) this.notes.push(note);
   }
 
   /**
@@ -262,6 +271,10 @@ export class ClusterMachines implements FleetOperations {
   }
 
   async #apply(statement: SqlStatement, onProgress?: (progress: string) => void): Promise<void> {
+    if ('jobs' in statement) {
+      const rows = this.#lastObserved?.cluster;
+      return this.liveCluster.loads.apply(statement, rows?.known === true ? rows.value.leader : null);
+    }
     if (statement.kind === 'raiseCounters') return this.#raiseCounters(statement.counters);
     try {
       await this.liveCluster.statements.apply(statement, { onProgress, signal: this.#signal });

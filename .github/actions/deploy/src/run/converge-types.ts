@@ -2,6 +2,7 @@ import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import type { Problem } from '../base/error.ts';
 import type { Approval } from '../planner/plan/approval.ts';
 import type { ClusterView } from '../planner/world/cluster-view.ts';
+import type { LoadKind } from '../planner/world/load-jobs.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
@@ -18,6 +19,8 @@ export interface ObservationScope {
 /** The interface through which the deploy loop (`converge`) observes the machines and runs operations on them. */
 export interface FleetOperations {
   observe(before: World, what: ObservationScope): Promise<World>;
+  /** Returns the world with a new listing of these kinds of loads. */
+  withLoads(world: World, kinds: readonly LoadKind[]): Promise<World>;
   /**
    * Runs one operation on a machine, or one SQL statement.
    * @param then pass `observe` for a step's last operation, to read the machine's new state in the same round trip

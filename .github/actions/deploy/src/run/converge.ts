@@ -6,6 +6,7 @@ import type { Problem } from '../base/error.ts';
 import { decideNext } from '../planner/plan/next.ts';
 import { dependsOnReplicas } from '../planner/plan/replica-needs.ts';
 import { timeoutProblem } from '../planner/plan/timeout.ts';
+import { loadKindsToList, WAIT_FOR_LOADS } from '../planner/rules/loads.ts';
 import {
   allBackends,
   buildView,
@@ -14,6 +15,7 @@ import {
   type MutableRunProgress,
   type RunRequest,
 } from '../planner/world/cluster-view.ts';
+import type { LoadKind } from '../planner/world/load-jobs.ts';
 import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
@@ -33,6 +35,8 @@ export interface ConvergeResult {
   readonly problems: readonly Problem[];
   /** Changes that are left for a later run; null if this run ended before the planner listed them. */
   readonly postponed: readonly PostponedChange[] | null;
+  /** The planner had nothing left to do. Absent after a failure, and if a drain outlasts the run. */
+  readonly isDone?: true;
 }
 
 type Wait = Extract<PlannerDecision, { kind: 'wait' }>;
@@ -40,7 +44,9 @@ type Wave = Extract<PlannerDecision, { kind: 'wave' }>;
 
 /** The interval at which the cluster is polled during a wait. */
 const POLL_MS = 200;
-const DAYS_POLL_MS = 1000;
+const SLOW_POLL_MS = 1000;
+/** If the listing of loads takes longer, the nodes are observed again before a step starts. */
+const FRESH_MS = 1000;
 
 /**
  * The deploy loop: observes the cluster, asks the planner for the next steps, and runs them, until the planner is done.
@@ -85,6 +91,8 @@ class ConvergeLoop {
   #isWorldFullyObserved = true;
   /** Whether the machines that stopped answering have already been retried since the last steps ran. */
   #hasRetriedSilentMachines = false;
+  /** The kinds of loads that were listed since the last step or wait. */
+  readonly #freshLoadKinds = new Set<LoadKind>();
 
   constructor(
     desired: ClusterJson,
@@ -113,6 +121,9 @@ class ConvergeLoop {
     const decision = decideNext(v);
     if (this.#world.replicas === NOT_READ && !this.#options.signal.aborted && dependsOnReplicas(v, decision))
       return this.#readReplicas();
+    const staleKinds = loadKindsToList(v, decision).filter(kind => !this.#freshLoadKinds.has(kind));
+    const actsNow = decision.kind === 'wait' || this.#isWorldFullyObserved;
+    if (staleKinds.length > 0 && actsNow && !this.#options.signal.aborted) return this.#listLoads(staleKinds);
     if (decision.kind === 'wait') return this.#wait(decision, v);
     if (!this.#isWorldFullyObserved) {
       this.#options.onProgress({ host: null, service: null, activity: null });
@@ -131,7 +142,16 @@ class ConvergeLoop {
       return null;
     }
     if (decision.kind === 'blocked') return this.#ended(decision.problems);
-    return this.#ended(this.#lastSeenMachines.silentMachineProblems(v), decision.postponed ?? []);
+    return { ...this.#ended(this.#lastSeenMachines.silentMachineProblems(v), decision.postponed ?? []), isDone: true };
+  }
+
+  async #listLoads(kinds: readonly LoadKind[]): Promise<null> {
+    const begun = performance.now();
+    const listing = this.#fleet.withLoads(this.#world, kinds);
+    this.#world = (await this.#gracePeriod.within(CANCELLATION_DEADLINES_MS.observe, listing)) ?? this.#world;
+    for (const kind of kinds) this.#freshLoadKinds.add(kind);
+    if (performance.now() - begun > FRESH_MS) this.#isWorldFullyObserved = false;
+    return null;
   }
 
   async #readReplicas(): Promise<null> {
@@ -167,10 +187,12 @@ class ConvergeLoop {
     for (const host of decision.hosts_to_observe.length > 0 ? decision.hosts_to_observe : [null])
       onProgress({ host, ...waiting });
     this.#repeatDetector.waited();
-    await sleep(decision.may_take_days ? DAYS_POLL_MS : POLL_MS);
+    await sleep(decision.may_take_days || decision === WAIT_FOR_LOADS ? SLOW_POLL_MS : POLL_MS);
+    this.#freshLoadKinds.clear();
     await this.#look({
       machines: this.#waitTimer.machinesDue(this.#world, decision),
-      probedHosts: decision.hosts_to_observe,
+      // A BE that was silent once would keep the run from listing the loads.
+      probedHosts: decision === WAIT_FOR_LOADS ? 'all' : decision.hosts_to_observe,
       replicas: 'poll',
     });
     this.#addWaitToSteps(decision);
@@ -200,6 +222,7 @@ class ConvergeLoop {
     const { signal, waitBeforeSteps } = this.#options;
     if (signal.aborted) return this.#notBegun(steps, runCancelledProblem(title));
     const waited = await waitBeforeSteps?.(steps, v);
+    this.#freshLoadKinds.clear();
     if (typeof waited === 'object') return this.#notBegun(steps, waited);
     if (waited === true) {
       this.#isWorldFullyObserved = false;
@@ -218,11 +241,13 @@ class ConvergeLoop {
     this.#latestWaveAt = this.#records.length;
     const problems = await runWave(work);
     this.#hasRetriedSilentMachines = false;
-    const touched = steps.flatMap(step => (step.host === null ? [] : [step.host]));
+    const touched = steps.flatMap(
+      ({ host, operations }) => host ?? operations.flatMap(one => (one.kind === 'sql' ? [] : one.host)),
+    );
     // If an operation still runs after a cancellation, observe no machine: a busy one would not answer until it ends.
     const busy = this.#records.some(record => record.outcome === 'running');
     await this.#look(busy ? { machines: [], probedHosts: [] } : { machines: touched, probedHosts: 'all' });
-    if (problems.length === 0) return null;
+    if (problems.length === 0 || (decision.isBestEffort && !signal.aborted)) return null;
     if (optional !== true || signal.aborted) return this.#ended(problems);
     this.#optionalStepProblems.push(...problems);
     return this.#spare(steps.map(({ host, service }) => nodeKey(host ?? '', service ?? '')));

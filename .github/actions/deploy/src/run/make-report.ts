@@ -229,7 +229,7 @@ function outcome(options: ReportOptions, state: RunState): RunOutcome {
 
 const iso = (time: number | null): string | null => (time === null ? null : new Date(time).toISOString());
 
-function stepReports({ plan, records, problems }: RunState): StepReport[] {
+export function stepReports({ plan, records, problems }: RunState): StepReport[] {
   const begun = new Set(records.map(({ title }) => title));
   const ran = records.length > 0;
   // List the planned steps that never began. After a successful run they were not needed, so list only postponed ones.

@@ -7,6 +7,7 @@ import { mayHaveLostTablets } from '../planner/plan/replica-needs.ts';
 import { type RunRequest, readOnlyView } from '../planner/world/cluster-view.ts';
 import { describeHandEdits, hasEditedFiles } from '../planner/world/hand-edits.ts';
 import { vitalsFromSettings } from '../planner/world/health/vitals.ts';
+import { loadRecordOf } from '../planner/world/load-record.ts';
 import { unreachableLeavingHosts } from '../planner/world/moved-machines.ts';
 import { allServicesOf } from '../planner/world/placement.ts';
 import { raisesDefaultReplicas } from '../planner/world/replica-counts.ts';
@@ -110,22 +111,25 @@ export async function addFactsOfRunningNodes(
   const { cluster } = desired;
   const texts = desiredAndDeployedFileReaders(desired, world);
   const onlyLooks = VERB_DESCRIPTIONS[mode].kind !== 'change' || dryRun;
-  const [running, measured, tables, stopped_loads] = await Promise.all([
+  const watchesHealth = VERB_DESCRIPTIONS[mode].kind === 'observe' || VERB_DESCRIPTIONS[mode].watchesDrift === true;
+  const loadKinds = new Set(['routine load' as const, ...loadRecordOf(world).jobs.map(({ kind }) => kind)]);
+  const [running, measured, tables, withLoads, views] = await Promise.all([
     hasLeader(world)
       ? machines.liveCluster.settings.runningSettings(world, declaredBeSettingNames(cluster, world, texts))
       : null,
     onlyLooks ? machines.liveCluster.vitals.read(world, texts) : null,
     onlyLooks && world.cluster.known ? machines.liveCluster.replicas.health(world, world.cluster.value) : null,
-    machines.liveCluster.loads.stopped(world),
+    machines.withLoads(world, [...loadKinds]),
+    watchesHealth ? machines.liveCluster.loads.viewHealth(world) : null,
   ]);
   // After the tables, because two sweeps at once would hold the read lock of a database without a gap.
   const rows =
     onlyLooks || mode === 'drop' ? await machines.liveCluster.replicas.withDrains(world.cluster) : world.cluster;
   const vitals = Object.entries(vitalsFromSettings(readOnlyView(cluster, world), texts, running ?? {}));
   return {
-    ...world,
+    ...withLoads,
     ...tables,
-    stopped_loads,
+    ...views,
     cluster: rows,
     ...((running !== null || hasEditedFiles(world)) && {
       setting_drift_by_node: findSettingDrift(cluster, world, texts, running ?? {}),

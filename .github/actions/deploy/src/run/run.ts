@@ -1,20 +1,23 @@
-import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { mapKnown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { STOPPED_LOAD } from '#compiler/health/load-check.ts';
 import type { Problem } from '../base/error.ts';
 import { redactData } from '../base/safe-text/redact.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
 import { otherClusterProblems } from '../planner/conditions/access.ts';
 import type { Plan } from '../planner/plan/plan.ts';
+import { mayHaltLoads } from '../planner/rules/loads.ts';
 import { type Deviation, demoteExpectedDeviationsToWarnings } from '../planner/verify/deviation.ts';
 import { healthDeviations } from '../planner/verify/health-deviations.ts';
 import { demoteDeviationsOfServicesLeftOut } from '../planner/verify/left-out.ts';
+import { loadReporterOf, reportHaltedLoads, reportOpenLoads } from '../planner/verify/loads.ts';
 import { verifyCluster } from '../planner/verify/verify.ts';
 import { readOnlyView } from '../planner/world/cluster-view.ts';
+import { LOAD_KINDS, listedLoads, resumesLoads } from '../planner/world/load-jobs.ts';
 import { failuresAmongPostponedChanges, type Step } from '../planner/world/step.ts';
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { findRemovedGlobalVariables } from '../remote/repository/earlier-settings.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { applyPlan, reenableBalancingAfterFailure } from './apply.ts';
+import { applyPlan, cleanUpAfterEarlyEnd } from './apply.ts';
 import { fallbackReportForKilledRun, recordRun } from './audit-records.ts';
 import {
   awaitWithCancellationDeadline,
@@ -24,9 +27,6 @@ import {
 } from './cancellation.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import { ClusterMachines } from './cluster-machines.ts';
-import type { LoadWatch } from './loads/load-keeper.ts';
-import { loadRecordOf } from './loads/load-ledger.ts';
-import { watchLoads } from './loads/watch-loads.ts';
 import { freeLocksOfDeadRuns, lockAndObserve } from './locks.ts';
 import { buildRunReport } from './make-report.ts';
 import {
@@ -183,7 +183,7 @@ async function change(run: Run, observed: World): Promise<void> {
       state.problems = [];
       return carryOut(run);
     }
-  } else await finishLoadsOfEarlierRun(run, world, plan);
+  } else if (resumesLoads(options.request.intent)) reportLoads(run, world, reportHaltedLoads);
   const hasFailed = (hasWork && state.problems.length > 0) || failuresAmongPostponedChanges(state.postponed).length > 0;
   const wasRefused = state.plan?.problems.length !== 0 || (hasFailed && state.records.length === 0);
   if (!wasRefused && !VERB_DESCRIPTIONS[options.mode].skipsClusterVerification) verifySelectedServices(run);
@@ -221,9 +221,18 @@ async function askRunningNodes({ options, machines, state }: Run, observed: Worl
 
 /** Returns the plan, and the world for which it was made. */
 async function makePlan(run: Run, observed: World): Promise<{ readonly world: World; readonly plan: Plan }> {
-  const { options, state } = run;
-  const world = compareConfWhenAdopting(options, await askRunningNodes(run, observed));
-  const plan = await checkLastDeployAndPlan(options, world);
+  const { options, machines, state } = run;
+  let world = compareConfWhenAdopting(options, await askRunningNodes(run, observed));
+  let plan = await checkLastDeployAndPlan(options, world);
+  // Only a plan that stops nodes pays for the listing of pipes and materialized views.
+  if (plan.waves.some(({ steps }) => steps.some(mayHaltLoads))) {
+    const known = listedLoads(world).length;
+    world = await machines.withLoads(
+      world,
+      LOAD_KINDS.filter(kind => world.loads?.jobs_by_kind[kind] === undefined),
+    );
+    if (listedLoads(world).length > known) plan = await checkLastDeployAndPlan(options, world);
+  }
   updateRunState(state, { worldBefore: world, world, plan, notes: await undoneDeployWarnings(options, world, plan) });
   return { world, plan };
 }
@@ -267,38 +276,40 @@ async function lockAndApply(run: Run, before: World, first: Plan): Promise<reado
   const danger = plan.digest === first.digest ? null : checkPlanIsSafe(options, world, plan);
   if (danger !== null) return [danger];
   await options.saveProvisionalReport?.(fallbackReportForKilledRun(report(), options, world));
-  const loads = watchLoads(options, machines, world);
-  const done = await applyPlan(options, machines, { clients, loads }, world, plan);
+  const { isDone, ...done } = await applyPlan(options, machines, clients, world, plan);
   updateRunState(state, done);
-  if (options.signal.aborted) {
-    updateRunState(state, await loads.finish(done.world));
-    return [];
+  const lost = options.signal.aborted ? null : await machines.lostLocksError();
+  if (options.signal.aborted || lost !== null) {
+    reportLoads(run, world, reportOpenLoads);
+    return lost === null || done.problems.some(({ code }) => code === lost.problem.code) ? [] : [lost.problem];
   }
-  const lost = await machines.lostLocksError();
-  if (lost !== null) return done.problems.some(({ code }) => code === lost.problem.code) ? [] : [lost.problem];
+  const { intent } = options.request;
   if (done.problems.length > 0)
-    updateRunState(state, await reenableBalancingAfterFailure(options, machines, done.world));
-  else if (options.request.intent === 'converge')
-    updateRunState(state, { world: await addFactsOfWorkLeft(options, machines, { before: world, after: done.world }) });
-  await finishLoads(run, loads, state.world ?? done.world);
+    updateRunState(state, await cleanUpAfterEarlyEnd(options, machines, done.world, 'rebalance'));
+  if (!isDone && resumesLoads(intent))
+    updateRunState(state, await cleanUpAfterEarlyEnd(options, machines, state.world ?? done.world, 'loads'));
+  if (done.problems.length === 0 && intent === 'converge')
+    updateRunState(state, {
+      world: await addFactsOfWorkLeft(options, machines, { before: world, after: state.world ?? done.world }),
+    });
+  reportLoads(run, world, loadReporterOf(intent));
   return [];
 }
 
-/** Resumes the loads that an earlier run has recorded, if it was killed, or somebody has started the nodes by hand. */
-async function finishLoadsOfEarlierRun(run: Run, before: World, plan: Plan): Promise<void> {
-  const { options, machines } = run;
-  if (loadRecordOf(before).jobs.length === 0 || VERB_DESCRIPTIONS[options.mode].startsServices !== true) return;
-  const world = await lockAndObserve(options, machines, before, plan);
-  await finishLoads(run, watchLoads(options, machines, world), world);
-}
-
-/** Resumes or names the loads that a run has halted. The health check names those that have stopped otherwise. */
-async function finishLoads({ options, machines, state }: Run, loads: LoadWatch, seen: World): Promise<void> {
-  const outcome = await loads.finish(seen);
-  const isNamed = ['stop', 'recover'].includes(options.request.intent) || (outcome.problems ?? []).length > 0;
-  const world = { ...seen, stopped_loads: isNamed ? NOT_READ : await machines.liveCluster.loads.stopped(seen) };
+/** Names the loads that a run leaves halted. The health check names those that have stopped otherwise. */
+function reportLoads({ options, state }: Run, before: World, report: typeof reportHaltedLoads): void {
+  const after = state.world ?? before;
+  const steps = state.records.flatMap(({ step, outcome }) => (outcome === 'not-begun' ? [] : step));
+  const { names, statements, ...told } = report({ desired: options.desired.cluster, before, after, steps });
+  const stopped = ['stop', 'recover'].includes(options.request.intent) ? NOT_READ : (after.stopped_loads ?? NOT_READ);
+  const world = { ...after, stopped_loads: mapKnown(stopped, all => all.filter(({ name }) => !names.includes(name))) };
   const findings = healthOf(options, world).filter(({ kind }) => kind === STOPPED_LOAD.name);
-  updateRunState(state, { ...outcome, world, findings });
+  updateRunState(state, {
+    ...told,
+    statements: [...new Set([...(state.statements ?? []), ...statements])],
+    world,
+    findings,
+  });
 }
 
 const healthOf = ({ desired }: RunOptions, world: World): Deviation[] =>

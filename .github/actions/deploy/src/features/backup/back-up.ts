@@ -3,7 +3,6 @@ import { listUserDatabases } from '../../remote/starrocks/databases.ts';
 import { isJobRunning } from '../../remote/starrocks/running-jobs.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { RunReport } from '../../report/run-report.ts';
-import type { LoadOutcome } from '../../run/loads/load-keeper.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { BackupOrRestoreRun, type BackupRunTestOverrides, type RunConclusion } from './backup-or-restore-run.ts';
 import { findSnapshotInfoFile } from './bucket/snapshot-info.ts';
@@ -26,6 +25,7 @@ import { readDefinitions, unreadableDefinitionText } from './definitions/definit
 import { readEarlierCounts } from './earlier-counts.ts';
 import { reportMissingTables, tablesOwedBy } from './missing-tables.ts';
 import { finalizeBackup, unusedBackupName } from './new-backup.ts';
+import type { LoadOutcome } from './paused-loads.ts';
 import { checkAndPruneBackups } from './retention.ts';
 import { BackupCopier } from './starrocks/copier.ts';
 import {
@@ -58,12 +58,20 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
   const { options, access } = run;
   await access.observe();
   if (options.desired.cluster.shared_data !== undefined) return snapshotCluster(run);
+  // This comes before the bucket, whose outage may be the reason why the last backup was killed.
+  await access.resumePausedLoads(outcome => reportLoads(run, outcome));
   const decision = await observeAndDecide(run);
   const { unchosenDatabases, backupToResume, backupsToDelete, databases } = decision;
   if (unchosenDatabases.length > 0)
     run.advice.push(`The backup leaves out ${abbreviateList(unchosenDatabases, 5)}, as chosen.`);
   planSteps(run, decision);
   if (options.dryRun) {
+    if (options.desired.cluster.backup?.pause_loads === true)
+      await access.withLoadsPaused(
+        databases.map(({ name }) => name),
+        async () => undefined,
+        outcome => reportLoads(run, outcome),
+      );
     const old = backupsToDelete.map(({ name }) => name);
     if (backupToResume !== null)
       run.notes.push(`A backup would complete ${backupToResume.name}, which an earlier run has begun.`);
@@ -76,7 +84,6 @@ async function makeBackup(run: BackupOrRestoreRun): Promise<RunConclusion> {
     return { headline: `a backup would copy ${count} to ${access.settings.location}` };
   }
 
-  await access.resumePausedLoads(outcome => reportLoads(run, outcome));
   const jobs = await run.openRepository();
   await cleanUpKilledTestRestores(run);
   for (const one of decision.backupsToAbandon) await deleteProgressRecord(access.bucket, one);
@@ -187,8 +194,12 @@ async function beginBackup(
   };
 }
 
-function reportLoads(run: BackupOrRestoreRun, { notes = [], problems = [], statements = [] }: LoadOutcome): void {
-  run.notes.push(...notes);
+function reportLoads(
+  run: BackupOrRestoreRun,
+  { steps, notes = [], problems = [], statements = [] }: LoadOutcome,
+): void {
+  run.loadSteps.push(...steps);
+  run.notes.push(...notes, ...(problems.length === 0 ? statements : []));
   run.addResults(
     problems.map(problem => ({ item: 'definition', name: 'the loads', kind: 'failed', problem, statements })),
   );

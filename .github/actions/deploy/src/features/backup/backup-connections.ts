@@ -3,6 +3,7 @@ import { unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError } from '../../base/error.ts';
 import { parseStarRocksByteSize } from '../../planner/world/byte-sizes.ts';
+import { loadRecordOf } from '../../planner/world/load-record.ts';
 import { ROOT_USER } from '../../planner/world/placement.ts';
 import type { ClusterStatusRows } from '../../planner/world/status-rows.ts';
 import type { World } from '../../planner/world/world.ts';
@@ -12,9 +13,6 @@ import { checkStorage } from '../../remote/starrocks/storage-check.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
 import { releaseLocksAndDisconnect } from '../../run/cancellation.ts';
 import { ClusterMachines, initialObservedState } from '../../run/cluster-machines.ts';
-import { LoadKeeper, type LoadOutcome } from '../../run/loads/load-keeper.ts';
-import { loadRecordOf } from '../../run/loads/load-ledger.ts';
-import { loadContextOf } from '../../run/loads/watch-loads.ts';
 import { lockHosts } from '../../run/locks.ts';
 import type { RunOptions } from '../../run/run-state.ts';
 import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
@@ -22,6 +20,7 @@ import { openBackupBucket } from './backup-status.ts';
 import type { BackupBucket } from './bucket/backup-bucket.ts';
 import { FeMetadataCopier } from './bucket/fe-metadata.ts';
 import { type ClusterIdentity, clusterIdentity } from './decide/manifest.ts';
+import { type LoadOutcome, pauseLoadsDuring } from './paused-loads.ts';
 import { refuseIfReleaseLogsBucketKeys, uploadByFrontend } from './starrocks/backup-repository.ts';
 import type { BackupSql } from './starrocks/backup-sql.ts';
 
@@ -180,23 +179,15 @@ export class BackupConnections {
     report: (outcome: LoadOutcome) => void,
   ): Promise<void> {
     const known = initialObservedState(this.hosts, this.#statusRows);
-    const world = await this.machines.observe(known, { machines: [...this.machines.lockedHosts], probedHosts: 'all' });
-    // A cancelled run still resumes them, in the seconds that it has left.
-    const context = { ...loadContextOf(this.#options, this.machines, world), signal: new AbortController().signal };
-    const keeper = new LoadKeeper(context, world);
-    try {
-      report({ notes: await keeper.pause(world, databases) });
-      await work();
-    } finally {
-      report(await keeper.finish(world));
-    }
+    await pauseLoadsDuring(this.#options, this.machines, known, { databases, work, report });
   }
 
   /** Resumes the routine loads that a killed backup has left paused. */
   async resumePausedLoads(report: (outcome: LoadOutcome) => void): Promise<void> {
     const { jobs } = loadRecordOf(initialObservedState(this.hosts, this.#statusRows));
-    if (jobs.some(({ paused_at }) => paused_at !== undefined))
-      await this.underLock(() => this.withLoadsPaused([], async () => undefined, report));
+    if (!jobs.some(({ pause }) => pause?.cause === 'backup')) return;
+    const resume = () => this.withLoadsPaused([], async () => undefined, report);
+    await (this.#options.dryRun ? resume() : this.underLock(resume));
   }
 
   /** Returns the record of restores that each FE machine has. Under the lock, only the locked machines are asked. */

@@ -40,6 +40,8 @@ export class BackupOrRestoreRun {
   /** Sentences for the reader of the report, and remarks that need no action. Neither changes the outcome. */
   readonly notes: string[] = [];
   readonly advice: string[] = [];
+  /** The steps with which the planner has paused and resumed routine loads. */
+  readonly loadSteps: RunReport['steps'][number][] = [];
   readonly #results: ItemResult[] = [];
   readonly #steps = new TaskStepTracker();
   /** The name of the StarRocks repository that this run has created to read another cluster's backups, if any. */
@@ -92,7 +94,14 @@ export class BackupOrRestoreRun {
         advice,
         statements,
       });
-      const own = { outcome, ...open, ...conclusion, results, steps: this.#steps.all, hosts: [] };
+      const own = {
+        outcome,
+        ...open,
+        ...conclusion,
+        results,
+        steps: [...this.loadSteps, ...this.#steps.all],
+        hosts: [],
+      };
       return redactData({ ...report, ...own }, options.secrets);
     } finally {
       await access.close();

@@ -101,6 +101,7 @@ function blindSpots(cluster: ClusterSurvey, machines: InventoryByAddress): Blind
     ['tables with few replicas', table_replication],
     ['settings of BEs', be_settings],
     ...(cluster.stopped_loads === undefined ? [] : [['routine loads', cluster.stopped_loads] as const]),
+    ...(cluster.stopped_views === undefined ? [] : [['materialized views', cluster.stopped_views] as const]),
     ...onHosts(
       'disks of BEs',
       Object.entries(disks).map(([id, answer]) => [hosts.get(id) ?? id, answer]),

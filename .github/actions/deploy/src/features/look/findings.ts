@@ -8,6 +8,7 @@ import {
   type JudgedCheck,
   judgeHealth,
   judgeLoads,
+  judgeViews,
   unreadNodeFacts,
 } from '#compiler/health/health-checks.ts';
 import { UNUSABLE_RELEASES } from '#compiler/releases/release-table.ts';
@@ -59,6 +60,7 @@ export const clusterFindings = (seen: ClusterSurvey & ClusterMembers): Assessmen
     ...backendHealth(seen),
     ...replicaFindings(seen),
     ...(seen.stopped_loads?.known === true ? findingsOfHealthChecks(judgeLoads(seen.stopped_loads, [])) : []),
+    ...(seen.stopped_views?.known === true ? findingsOfHealthChecks(judgeViews(seen.stopped_views, [])) : []),
     ...releaseFindings(seen),
     ...settingFindings(seen),
     ...loginFindings(seen),

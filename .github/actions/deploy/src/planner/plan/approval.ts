@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { allServicesOf } from '../world/placement.ts';
-import type { Step, StepAction } from '../world/step.ts';
+import { LOAD_ACTIONS, type Step, type StepAction } from '../world/step.ts';
 
 /** An action that a run may take on a service. Its timing and the definition that it replaces need no approval. */
 export interface ApprovedStep {
@@ -117,6 +117,7 @@ const AUXILIARY_ACTIONS: ReadonlySet<StepAction> = new Set([
     'record',
     'conclude',
   ] as const),
+  ...LOAD_ACTIONS,
 ]);
 
 const stepsOf = (waves: Waves['waves']): Step[] => waves.flatMap(wave => [...wave.steps]);

@@ -36,6 +36,7 @@ import {
   removeLeftoverContainersRule,
   replaceLostBackendsRule,
 } from '../rules/leave.ts';
+import { loadsRule } from '../rules/loads.ts';
 import {
   acceptLossOfBackendDisksRule,
   awaitReportsOfEmptiedBackendsRule,
@@ -123,6 +124,11 @@ import type { PlannerDecision } from '../world/step.ts';
  * now and goes on, while a repair command refuses.
  */
 export function decideNext(v: ClusterView): PlannerDecision {
+  const decision = decideForNodes(v);
+  return loadsRule(v, decision) ?? decision;
+}
+
+function decideForNodes(v: ClusterView): PlannerDecision {
   const { intent } = v.request;
   const { view, skipped } = withoutBlockedParts(v);
   const proposed =
@@ -310,6 +316,7 @@ const RULES_BY_INTENT: Readonly<Record<PlannerIntent, readonly Rule[]>> = {
   ],
   adopt: [refuse, refuseAdoptingMismatchedContainersRule, uploadFilesAndPullImagesRule, adoptContainersRule],
   rebalance: [awaitLeaderIfBalancingOffRule, restoreBalancingRule, unblacklistAfterFailureRule],
+  loads: [],
   reboot: [
     refuse,
     refuseRebootRule,

@@ -4,6 +4,7 @@ import { type KnownOrUnknown, knownValue } from '#compiler/contract/known-or-unk
 import { isChangeUntried } from '../rules/backend-waves.ts';
 import { unblacklistWaveAfterSteps } from '../rules/blacklist.ts';
 import { withoutBlockedParts } from '../rules/blocked-parts.ts';
+import { WAIT_FOR_LOADS } from '../rules/loads.ts';
 import { STOP_DATA_LOSS_BACKEND_TITLE } from '../rules/lost-disks.ts';
 import { restartNextBackends } from '../rules/rolling-restart.ts';
 import { needsCanaryBackend, restartWithDeclaredVersion } from '../rules/upgrade.ts';
@@ -29,6 +30,7 @@ import type { BackendRow } from '../world/status-rows.ts';
 import {
   asFailingPostponedChange,
   failuresAmongPostponedChanges,
+  LOAD_ACTIONS,
   type PlannerDecision,
   type PostponedChange,
   type Step,
@@ -111,7 +113,7 @@ function startsSoundNodes({ waves, problems }: SimulatedRun): boolean {
   const actions = waves.flatMap(wave => wave.steps.map(step => step.action));
   return (
     actions.includes('start') &&
-    actions.every(action => ['prepare', 'aside', 'start'].includes(action)) &&
+    actions.every(action => ['prepare', 'aside', 'start'].includes(action) || LOAD_ACTIONS.has(action)) &&
     problems.every(({ blocks }) => blocks !== 'run')
   );
 }
@@ -162,6 +164,10 @@ export function simulateRun(desired: ClusterJson, world: World, request: RunRequ
       const settled = worldAfterWait(desired, at);
       // If the model cannot end this wait by itself, the plan ends here and the live run waits.
       isStuckWaiting = JSON.stringify(settled) === JSON.stringify(at);
+      if (isStuckWaiting && decision === WAIT_FOR_LOADS) {
+        progress.abandoned_waits_and_tools = [decision.reason];
+        isStuckWaiting = false;
+      }
       if (isStuckWaiting) {
         postponed = decision.postponed ?? [];
         break;

@@ -73,6 +73,11 @@ const SECONDS: Readonly<Record<StepAction, number>> = {
   remember: 0,
   claim: 0,
   track: 0,
+  watch: 0,
+  pause: 1,
+  // StarRocks schedules the job, and its first task ends.
+  unpause: 35,
+  unwatch: 0,
   command: 1,
   reboot: 120,
 };

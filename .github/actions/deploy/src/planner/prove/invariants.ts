@@ -10,6 +10,7 @@ import { type BackendRow, type FrontendRow, isBackendAt } from '../world/status-
 import { type Step, stepTitle } from '../world/step.ts';
 import { errorAnswerOf, findReachedMachine, isNodeResponding, nodeKey, type World } from '../world/world.ts';
 import type { SimulatedClusterState } from './fault.ts';
+import { wronglyResumedLoads } from './load-invariants.ts';
 import { hasUncomparedBackends, isOutOfServiceForRecovery, recoveryViolations } from './recovery-invariants.ts';
 import {
   blacklistViolations,
@@ -49,6 +50,7 @@ export function invariantViolations(
       : []),
     ...steps.flatMap(step => stepViolations(desired, truth, step)),
     ...upgradeOrderViolations(desired, truth, steps),
+    ...wronglyResumedLoads(desired, truth.world, operationsOf(steps)),
   ];
 }
 

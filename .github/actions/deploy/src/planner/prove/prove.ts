@@ -25,7 +25,7 @@ import {
   type SimulatedClusterState,
 } from './fault.ts';
 import { invariantViolations, leaderLosesMajority } from './invariants.ts';
-import { stateKey } from './state-key.ts';
+import { loadsKey, stateKey } from './state-key.ts';
 import { nodeLeftBlacklisted } from './step-invariants.ts';
 
 /** The commands whose plans are proved, because they promise to keep the cluster up. `stop`, for example, does not. */
@@ -216,7 +216,7 @@ function statesInCycles(path: ReadonlyMap<string, string>): Set<string> {
 }
 
 const keyOf = (desired: ClusterJson, state: SearchState): string =>
-  `${stateKey(desired, state)}|${Object.keys(state.progress.started_nodes).sort()}|${JSON.stringify(state.progress.images_before_checkpoint)}|${state.progress.hosts_prepared_for_reboot}|${state.progress.tried_setting_assignments}|${state.faultCount}|${state.needsPerson}`;
+  `${stateKey(desired, state)}|${Object.keys(state.progress.started_nodes).sort()}|${JSON.stringify(state.progress.images_before_checkpoint)}|${state.progress.hosts_prepared_for_reboot}|${state.progress.tried_setting_assignments}|${loadsKey(state.world, state.progress)}|${state.faultCount}|${state.needsPerson}`;
 
 function violationOfDecision(
   desired: ClusterJson,

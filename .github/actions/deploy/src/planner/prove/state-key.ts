@@ -1,5 +1,8 @@
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { sqlReconcilers } from '../world/by-sql/reconcilers.ts';
+import type { RunProgress } from '../world/cluster-view.ts';
+import { listedLoads } from '../world/load-jobs.ts';
+import { loadRecordOf } from '../world/load-record.ts';
 import { missesHeartbeats, newestHeartbeat } from '../world/member-rows.ts';
 import type { ObservedMachine } from '../world/observed-machine.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from '../world/status-rows.ts';
@@ -51,6 +54,13 @@ export function stateKey(desired: ClusterJson, { world, downMachinesByAddress }:
     if (isStrange) named.push(`${address}${frontends.has(address)}${backends.get(address)}`);
   }
   return `${rows === null ? 'none' : clusterText(world, rows)}/${named.join('/')}/${folded.sort().join('/')}`;
+}
+
+/** Serializes the jobs and their record. The revision, and which machines have a copy, change no decision. */
+export function loadsKey(world: World, { load_record }: RunProgress): string {
+  if (world.loads === undefined) return '';
+  const { jobs, raised_tables } = load_record ?? loadRecordOf(world);
+  return `${listedLoads(world).map(({ state }) => state[0])}${textOf(jobs, JSON.stringify)}${raised_tables}`;
 }
 
 /** By BackendId: the FEs that have it on their blacklist. */

@@ -82,6 +82,7 @@ const TASK_BY_INTENT: Readonly<Record<PlannerIntent, RunTask>> = {
   // It starts only nodes that have their data, and must not fail for the others.
   recover: 'anything',
   rebalance: 'anything',
+  loads: 'anything',
 };
 
 const tasksOfRun = ({ intent }: RunRequest): readonly RunTask[] =>

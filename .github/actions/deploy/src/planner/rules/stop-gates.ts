@@ -49,7 +49,7 @@ const namesNode = (gate: SafetyGate, key: string): boolean =>
   'node' in gate ? gate.node === key : 'nodes' in gate && gate.nodes.includes(key);
 
 /** Whether the person has asked to take the whole cluster out of service. */
-const stopsWholeCluster = ({ intent, hosts, service }: RunRequest): boolean =>
+export const stopsWholeCluster = ({ intent, hosts, service }: RunRequest): boolean =>
   intent === 'recover' || (intent === 'stop' && hosts === null && service === null);
 
 /** Whether the cluster may need this node, and nothing in the wave that stops it says otherwise. */

@@ -4,6 +4,7 @@ import { releaseOfImage } from '#compiler/releases/release-table.ts';
 import { newBackendRow, newFrontendRow, updateClusterRows, updateFeData } from './build-world.ts';
 import { sqlStateOfNewCluster } from './by-sql/reconcilers.ts';
 import { readOnlyView, whyAdoptedContainerMustGo } from './cluster-view.ts';
+import { withLoadsAfterWait } from './load-record.ts';
 import { isElectionStuck, isMajorityLost } from './lost-majority.ts';
 import { withStoppedContainer } from './machine-operations.ts';
 import { hasTabletsToDrain, isVoter, leaderRow, majority } from './member-rows.ts';
@@ -159,7 +160,7 @@ function withReplayedJournal(world: World): World {
  * scheduler is on and enough BEs can take replicas.
  */
 export function worldAfterWait(desired: ClusterJson, world: World): World {
-  const after = withComparedVersions(withReplayedJournal(worldAfterHeartbeats(desired, world)));
+  const after = withLoadsAfterWait(withComparedVersions(withReplayedJournal(worldAfterHeartbeats(desired, world))));
   const rows = after.cluster.known ? after.cluster.value : null;
   if (rows === null) return after;
   const { replicas } = after;

@@ -4,6 +4,7 @@ import { releaseOfImage, releaseWithoutBuild } from '#compiler/releases/release-
 import { groupBy } from '../../base/group-by.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { blacklistEntriesForBackend, blacklistedIds } from './blacklists.ts';
+import type { LoadRecord } from './load-record.ts';
 import { hasReportedTwice, isVoter } from './member-rows.ts';
 import { backendsWithEmptiedFolder, hasRecentHeartbeat, mayLackReplicasForAWhile } from './member-state.ts';
 import { memoize } from './memoize.ts';
@@ -34,6 +35,8 @@ export interface RunRequest {
   readonly skippedNodes?: readonly string[];
   /** Only for `reboot`: a shell command for each machine, before anything stops there. */
   readonly commandBeforeReboot?: string;
+  /** Only for a backup: the routine loads of these databases pause. */
+  readonly databasesToPause?: readonly string[];
   /** Only for `recover`. */
   readonly recovery?: {
     /** Addresses of the machines that are gone for good, or whose FE metadata is. They need not be in cluster.yaml. */
@@ -45,6 +48,9 @@ export interface RunRequest {
 
 /** The request of a deploy: everything, on all machines. */
 export const FULL_DEPLOY: RunRequest = { hosts: null, service: null, intent: 'converge' };
+
+/** The request to resume the loads that a run has halted, and to change no node. */
+export const ONLY_LOADS: RunRequest = { ...FULL_DEPLOY, intent: 'loads' };
 
 export const requestIncludesHost = ({ hosts }: RunRequest, address: string): boolean =>
   hosts === null || hosts.has(address);
@@ -93,10 +99,16 @@ export interface RunProgress {
   readonly has_stopped_node?: true;
   /** This run has ended a recovery, so a leader is no reason to refuse it. */
   readonly has_ended_recovery?: true;
+  /** The record of loads that this run has written last. */
+  readonly load_record?: LoadRecord;
+  /** By the id of a job: how often this run has tried to pause or resume it, and its progress before the last try. */
+  readonly load_statements?: Readonly<Record<string, { readonly tries: number; readonly progress: string }>>;
 }
 
 /** The writable form of a run's progress, which the run updates after each operation. */
 export interface MutableRunProgress extends RunProgress {
+  load_record?: LoadRecord;
+  load_statements?: NonNullable<RunProgress['load_statements']>;
   has_ended_recovery?: true;
   emptied_backends?: ReadonlySet<string>;
   readonly started_nodes: Record<string, { readonly start_time: string | null }>;

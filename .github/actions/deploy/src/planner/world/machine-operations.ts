@@ -7,6 +7,7 @@ import {
 import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './data-moves.ts';
 import type { SafetyGate } from './gates/gates.ts';
+import { loadRecordText, type StoredLoadRecord } from './load-record.ts';
 import { memoize } from './memoize.ts';
 import type { BeData, DataFolderCopy, RecoveryPhase } from './node-data.ts';
 import {
@@ -212,6 +213,12 @@ export const machineOperations = {
         ...fe,
         state: { ...state, ...(endpoints.length > 0 && { uncompared_backends: endpoints }) },
       })),
+  }),
+  /** Replace this machine's copy of the record of loads. */
+  writeLoads: kind<{ readonly record: StoredLoadRecord }>({
+    nameInErrors: 'recording the loads',
+    machineAfter: (machine, { record }) =>
+      updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, load_record: loadRecordText(record) } })),
   }),
   /** Write the id of a running BE into its storage folders and into state/, as its start script does at each start. */
   claimFolders: kind<OnService & OnFolders>({

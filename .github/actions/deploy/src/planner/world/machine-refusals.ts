@@ -78,6 +78,7 @@ function whyRefused(machine: ObservedMachine, operation: MachineOperation, desir
     case 'writeState':
     case 'writeSwitches':
     case 'writeUncompared':
+    case 'writeLoads':
     case 'writeDrain':
     case 'writeBlacklisted':
     case 'retire':

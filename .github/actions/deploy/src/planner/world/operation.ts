@@ -164,8 +164,13 @@ export function recordOperationInRunProgress(progress: MutableRunProgress, opera
   if (operation.kind === 'runCommand')
     progress.hosts_prepared_for_reboot = [...hosts_prepared_for_reboot, operation.host];
   if (operation.kind === 'writeRecovery' && operation.phase === null) progress.has_ended_recovery = true;
+  if (operation.kind === 'writeLoads') progress.load_record = operation.record;
   if (operation.kind !== 'sql') return;
   const { statement } = operation;
+  for (const { id, source } of 'jobs' in statement ? statement.jobs : []) {
+    const tries = (progress.load_statements?.[id]?.tries ?? 0) + 1;
+    progress.load_statements = { ...progress.load_statements, [id]: { tries, progress: source?.progress ?? '' } };
+  }
   if (statement.kind === 'createImage')
     progress.images_before_checkpoint = {
       ...progress.images_before_checkpoint,

@@ -11,6 +11,7 @@ import {
 } from './build-world.ts';
 import { type SqlReconcilerStatement, sqlReconcilers } from './by-sql/reconcilers.ts';
 import type { MetadataCheckpointPhase } from './cluster-view.ts';
+import { type LoadJob, withLoadState } from './load-jobs.ts';
 import type { FeData } from './node-data.ts';
 import { withRaisedVersions } from './recovery-facts.ts';
 import type { IdCounter, LaggingPartition } from './recovery-types.ts';
@@ -36,6 +37,10 @@ interface AboutNode {
 interface OnBlacklists extends AboutNode {
   /** Addresses of the FEs whose lists change. */
   readonly frontends: readonly string[];
+}
+
+interface OnLoads {
+  readonly jobs: readonly LoadJob[];
 }
 
 /** Returns its argument. It only lets the type checker infer the fields of each kind of statement. */
@@ -98,6 +103,14 @@ const sqlOperations = {
   removeFromBlacklist: blacklistChange('ending the blacklisting of the BE', () => null),
   /** Waits a limited time for the running loads to end, because a load keeps using the BEs that it began with. */
   awaitLoads: kind({ nameInErrors: 'waiting for running loads', worldAfter: world => world }),
+  pauseLoads: kind<OnLoads>({
+    nameInErrors: 'pausing routine loads',
+    worldAfter: (world, { jobs }) => withLoadState(world, jobs, 'by-hand'),
+  }),
+  resumeLoads: kind<OnLoads>({
+    nameInErrors: 'resuming routine loads',
+    worldAfter: (world, { jobs }) => withLoadState(world, jobs, 'running'),
+  }),
   /**
    * Makes this follower the leader, while the old leader keeps running. If that fails, the cluster elects one later.
    */
@@ -162,6 +175,8 @@ const kinds: Readonly<Record<string, unknown>> = {
 };
 
 export type BlacklistStatement = Extract<SqlStatement, OnBlacklists>;
+
+export type LoadStatement = Extract<SqlStatement, OnLoads>;
 
 export const sqlStatementDefinition = (statement: SqlStatement): StatementKind<SqlStatement> =>
   kinds[statement.kind] as StatementKind<SqlStatement>;

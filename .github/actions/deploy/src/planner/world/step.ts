@@ -53,6 +53,10 @@ const TITLES = {
   track: 'save the progress of the reboot on HOST',
   command: 'run your command on HOST',
   reboot: 'reboot HOST',
+  watch: 'record the running loads',
+  pause: 'pause routine loads',
+  unpause: 'resume routine loads',
+  unwatch: 'check the recorded loads',
 } as const;
 
 export type StepAction = keyof typeof TITLES;
@@ -62,6 +66,8 @@ export const REQUESTED_REASON = 'requested for this run';
 
 /** Actions that stop a running node and start it again. The node may fail to come back. */
 export const RESTART_ACTIONS: ReadonlySet<StepAction> = new Set(['restart', 'move', 'upgrade', 'downgrade']);
+
+export const LOAD_ACTIONS: ReadonlySet<StepAction> = new Set(['watch', 'pause', 'unpause', 'unwatch']);
 
 /** One task on one machine or in the cluster. Its operations run in order. Steps that run in parallel form a wave. */
 export interface Step {
@@ -97,6 +103,8 @@ export type PlannerDecision =
       readonly kind: 'wave';
       readonly title: string;
       readonly steps: readonly Step[];
+      /** A failed step does not fail the run, because the rule looks at the result and limits its own tries. */
+      readonly isBestEffort?: true;
       /** If a step fails, the run goes on without it, and fails at its end. */
       readonly optional?: true;
     }

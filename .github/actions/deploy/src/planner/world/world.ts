@@ -1,6 +1,13 @@
 import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { type KnownOrUnknown, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
-import type { FrontendFacts, MetricSample, StoppedLoad, TabletTroubles } from '#compiler/health/health-check.ts';
+import type {
+  FrontendFacts,
+  MetricSample,
+  StoppedLoad,
+  StoppedView,
+  TabletTroubles,
+} from '#compiler/health/health-check.ts';
+import type { LoadFacts } from './load-jobs.ts';
 import type { Container, ObservedMachine } from './observed-machine.ts';
 import type { RecoveryFacts } from './recovery-types.ts';
 import type { ReplicaMap, TableReplication, TabletTotals } from './replica-map.ts';
@@ -67,6 +74,10 @@ export interface World {
   readonly former_members?: readonly string[];
   /** Facts for the health checks, by `address/service`. A run that may change the cluster reads only settings. */
   readonly vitals_by_node?: Readonly<Record<string, NodeVitals>>;
+  /** Absent in the review of a pull request. A run lists the jobs anew before each decision that depends on them. */
+  readonly loads?: LoadFacts;
+  /** Facts for the health check of materialized views; absent if nobody has asked. */
+  readonly stopped_views?: KnownOrUnknown<readonly StoppedView[]>;
   /** Facts for the health check of routine loads; absent if nobody has asked. */
   readonly stopped_loads?: KnownOrUnknown<readonly StoppedLoad[]>;
   /** Facts for the health checks of tablets. Absent in a run that may change the cluster, which skips these checks. */

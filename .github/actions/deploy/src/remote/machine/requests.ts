@@ -10,6 +10,7 @@ import {
 import type { DataMove } from '../../planner/world/data-moves.ts';
 import { clusterJsonDigest } from '../../planner/world/deployed-state.ts';
 import { filledFoldersOf } from '../../planner/world/filled-folders.ts';
+import { loadRecordText } from '../../planner/world/load-record.ts';
 import type { MachineOperation } from '../../planner/world/machine-operations.ts';
 import type { DeployMarker, LockOwner } from '../../planner/world/observed-machine.ts';
 import { stopsService } from '../../planner/world/operation.ts';
@@ -121,6 +122,7 @@ const words: { readonly [Kind in SessionOperation['kind']]: Words<Kind> } = {
     ...(phase === null ? [] : [phase]),
   ],
   claimFolders: ({ service, folders }, host) => [service, serviceStateFolder(host, service), ...folders],
+  writeLoads: () => [],
   writeUncompared: ({ endpoints }) => [...endpoints],
   asideMetadata: ({ reason }, host) => [
     feFolderOnHost(host, 'meta'),
@@ -222,6 +224,7 @@ export async function sessionRequestFor(
   const request = { operationName: kind, args: (words[kind] as Words<unknown>)(operation, host, deployed) };
   const script = ON_DEMAND_SCRIPTS.find(text => text.includes(`\ndo_${kind}() {`));
   if (script !== undefined) return { ...request, payload: Buffer.from(script) };
+  if (kind === 'writeLoads') return { ...request, payload: Buffer.from(`${loadRecordText(operation.record)}\n`) };
   if (kind === 'stage') return { ...request, payload: await archive(host, deployed.filesByPath) };
   if (kind === 'pull') return { ...request, payload: dockerLoginConfig(operation.image, deployed) };
   if (kind !== 'activate' && kind !== 'restart') return request;

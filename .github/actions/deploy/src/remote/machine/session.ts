@@ -57,8 +57,6 @@ export interface MachineSession {
   writeBackups(text: string): Promise<void>;
   /** Replaces this machine's copy of the record of restores. */
   writeRestores(text: string): Promise<void>;
-  /** Replaces this machine's copy of the record of loads. */
-  writeLoads(text: string): Promise<void>;
   /** Ends the session and releases the lock. */
   close(): Promise<void>;
 }
@@ -200,11 +198,6 @@ export async function openMachineSession(
       const request = { operationName: 'writeRestores', args: [], payload: Buffer.from(text) };
       const { exitCode, output } = await ask(request, 'the restore was recorded', query);
       if (exitCode !== 0) throw operationError(host, 'recording the restore', say(output));
-    },
-    writeLoads: async text => {
-      const request = { operationName: 'writeLoads', args: [], payload: Buffer.from(`${text}\n`) };
-      const { exitCode, output } = await ask(request, 'the loads were recorded', query);
-      if (exitCode !== 0) throw operationError(host, 'recording the loads', say(output));
     },
     close: () => frames.close(),
   };

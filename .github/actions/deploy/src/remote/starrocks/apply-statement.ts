@@ -26,7 +26,7 @@ import { raiseVersionStatement } from './tablets/metadata-gap.ts';
 /** Statements whose effect a SHOW statement can confirm. The others change only a node's memory, or nothing. */
 type PersistentStatement = Exclude<
   SqlStatement,
-  { readonly kind: 'setSettings' | 'awaitLoads' | 'replaceLeader' } | BlacklistStatement
+  { readonly kind: 'setSettings' | 'awaitLoads' | 'pauseLoads' | 'resumeLoads' | 'replaceLeader' } | BlacklistStatement
 >;
 
 /**

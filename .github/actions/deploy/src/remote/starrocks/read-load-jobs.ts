@@ -1,13 +1,13 @@
+import type { StoppedView } from '#compiler/health/health-check.ts';
 import { sqlName } from '../../base/sql-name.ts';
 import type { LoadJob, LoadKind } from '../../planner/world/load-jobs.ts';
-import type { SqlConnection } from './client.ts';
-import { LIST_ROUTINE_LOADS, parseRoutineLoad } from './routine-load-rows.ts';
+import { causeIn, LIST_ROUTINE_LOADS, parseRoutineLoad } from './routine-load-rows.ts';
 import type { SqlRow } from './rows.ts';
 
 const PIPE_STATES: Readonly<Record<string, LoadJob['state']>> = {
   RUNNING: 'running',
   SUSPEND: 'by-hand',
-  ERROR: 'failed',
+  FINISHED: 'ended',
 };
 
 function parsePipe(row: SqlRow): LoadJob {
@@ -16,42 +16,60 @@ function parsePipe(row: SqlRow): LoadJob {
     kind: 'pipe',
     id,
     name: `${database}.${name}`,
-    state: PIPE_STATES[state] ?? 'ended',
-    reason: state === 'ERROR' ? 'its loads have failed' : '',
+    state: PIPE_STATES[state] ?? 'failed',
+    reason: state in PIPE_STATES ? '' : `its state is ${state}`,
     resume_statement: `ALTER PIPE ${sqlName(database, name)} RETRY ALL`,
   };
 }
 
-/** Why StarRocks deactivates a view whose refresh keeps failing (MaterializedViewExceptions). */
-const FAILED_REFRESHES = 'mv consecutive failures';
+/** The reason after ALTER MATERIALIZED VIEW … INACTIVE (AlterJobMgr.MANUAL_INACTIVE_MV_REASON). */
+const DEACTIVATED_BY_HAND = 'user use alter materialized view set status to inactive';
+
+const causeOrNone = (text = ''): string => (text !== 'NULL' && causeIn(text)) || 'StarRocks shows no reason';
 
 function parseView(row: SqlRow): LoadJob {
   const { MATERIALIZED_VIEW_ID: id = '', TABLE_SCHEMA: database = '', TABLE_NAME: name = '' } = row;
-  const hasFailed = row['INACTIVE_REASON']?.includes(FAILED_REFRESHES) === true;
+  const [isActive, reason] = [row['IS_ACTIVE'] === 'true', row['INACTIVE_REASON']];
   return {
     kind: 'materialized view',
     id,
     name: `${database}.${name}`,
-    state: row['IS_ACTIVE'] === 'true' ? 'running' : hasFailed ? 'failed' : 'by-hand',
-    reason: hasFailed ? 'its refreshes have failed' : '',
+    state: isActive ? 'running' : reason === DEACTIVATED_BY_HAND ? 'by-hand' : 'failed',
+    reason: isActive ? '' : causeOrNone(reason),
     resume_statement: `ALTER MATERIALIZED VIEW ${sqlName(database, name)} ACTIVE`,
   };
 }
 
-const LISTINGS: Readonly<Record<LoadKind, readonly [statement: string, parse: (row: SqlRow) => LoadJob]>> = {
-  'routine load': [LIST_ROUTINE_LOADS, parseRoutineLoad],
-  pipe: ['SELECT PIPE_ID, DATABASE_NAME, PIPE_NAME, STATE FROM information_schema.pipes', parsePipe],
-  'materialized view': [
-    "SELECT MATERIALIZED_VIEW_ID, TABLE_SCHEMA, TABLE_NAME, IS_ACTIVE, INACTIVE_REASON FROM information_schema.materialized_views WHERE REFRESH_TYPE NOT IN ('MANUAL', 'ROLLUP', 'SYNC')",
-    parseView,
-  ],
+interface Listing {
+  readonly statement: string;
+  readonly parse: (row: SqlRow) => LoadJob;
+}
+
+/** Each lists the jobs of all databases. StarRocks leaves out the materialized views that the user may not see. */
+export const LOAD_LISTINGS: Readonly<Record<LoadKind, Listing>> = {
+  'routine load': { statement: LIST_ROUTINE_LOADS, parse: parseRoutineLoad },
+  pipe: {
+    statement: 'SELECT PIPE_ID, DATABASE_NAME, PIPE_NAME, STATE FROM information_schema.pipes',
+    parse: parsePipe,
+  },
+  'materialized view': {
+    statement:
+      "SELECT MATERIALIZED_VIEW_ID, TABLE_SCHEMA, TABLE_NAME, IS_ACTIVE, INACTIVE_REASON FROM information_schema.materialized_views WHERE REFRESH_TYPE NOT IN ('MANUAL', 'ROLLUP', 'SYNC')",
+    parse: parseView,
+  },
 };
 
-/**
- * Lists the jobs of one kind in all databases. Of materialized views, it lists only those that the user may see.
- * @throws SqlFailure
- */
-export async function readLoadJobs(sql: Pick<SqlConnection, 'query'>, kind: LoadKind): Promise<LoadJob[]> {
-  const [statement, parse] = LISTINGS[kind];
-  return (await sql.query(statement)).map(parse).toSorted((a, b) => Number(a.id) - Number(b.id));
-}
+/** The health check also reads the views that only a person or a scheduler refreshes. */
+export const LIST_VIEW_REFRESHES =
+  "SELECT TABLE_SCHEMA, TABLE_NAME, IS_ACTIVE, INACTIVE_REASON, LAST_REFRESH_STATE, LAST_REFRESH_ERROR_MESSAGE FROM information_schema.materialized_views WHERE REFRESH_TYPE NOT IN ('ROLLUP', 'SYNC')";
+
+/** Returns the views that are inactive, or whose last refresh has failed, by name. */
+export const parseStoppedViews = (rows: readonly SqlRow[]): StoppedView[] =>
+  rows
+    .flatMap((row): StoppedView[] => {
+      const { name, state, reason } = parseView(row);
+      if (state !== 'running') return [{ name, state: 'inactive', reason }];
+      if (row['LAST_REFRESH_STATE'] !== 'FAILED') return [];
+      return [{ name, state: 'failed', reason: causeOrNone(row['LAST_REFRESH_ERROR_MESSAGE']) }];
+    })
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1));

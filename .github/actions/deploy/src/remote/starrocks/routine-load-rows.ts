@@ -9,9 +9,10 @@ import type { SqlRow } from './rows.ts';
 
 /**
  * Lists the jobs of all databases as the leader knows them, whatever rights the user has. It needs a BE, and names no
- * columns because older releases lack the last three.
+ * columns because older releases lack the last three. OTHER_MSG begins with a time in the zone of the FE's process.
  */
-export const LIST_ROUTINE_LOADS = 'SELECT * FROM information_schema.routine_load_jobs';
+export const LIST_ROUTINE_LOADS =
+  'SELECT *, @@system_time_zone AS FE_TIME_ZONE FROM information_schema.routine_load_jobs';
 
 /** Parses a column that holds a flat JSON object, such as the offsets by partition. */
 export function parseJobColumn(text = ''): Record<string, string> {
@@ -35,13 +36,13 @@ const PAUSES_BY_CODE: Readonly<Record<string, LoadJob['state']>> = {
 function stateOf({ STATE: state, REASONS_OF_STATE_CHANGED: reason = '' }: SqlRow): LoadJob['state'] {
   if (state === 'STOPPED' || state === 'CANCELLED') return 'ended';
   if (state !== 'PAUSED') return state === 'NEED_SCHEDULE' ? 'starting' : 'running';
-  return reason === '' ? 'forgotten' : (PAUSES_BY_CODE[/errCode = (\d+)/.exec(reason)?.[1] ?? ''] ?? 'failed');
+  return reason === '' ? 'unknown-reason' : (PAUSES_BY_CODE[/errCode = (\d+)/.exec(reason)?.[1] ?? ''] ?? 'failed');
 }
 
 const MAX_REASON_LENGTH = 200;
 
 /** Returns the first sentence of an error, without the wrappers around its cause, and without the login of a URL. */
-function causeIn(text = ''): string {
+export function causeIn(text = ''): string {
   const bare = text.replace(/^ErrorReason\{.*?msg='(.*)'\}$/s, '$1').replace(/^(\[[^\]]*\] )+/, '');
   const cause = bare.replace(/^.*\berr: /s, '').replace(/(?<=:\/\/)\S+@/g, '');
   return (cause.split(/\.\s|\n|, event: |[.\]]+$/)[0] ?? '').slice(0, MAX_REASON_LENGTH);
@@ -50,7 +51,10 @@ function causeIn(text = ''): string {
 const nameOf = (row: SqlRow): string => `${row['DB_NAME']}.${row['NAME']}`;
 
 /** RoutineLoadTaskScheduler.java writes this, and every other message is an error. No success clears a message. */
-const isIdle = (row: SqlRow): boolean => row['OTHER_MSG']?.includes('there is no new data in') === true;
+const wasIdle = (row: SqlRow): boolean => row['OTHER_MSG']?.includes('there is no new data in') === true;
+
+/** A job that reads Pulsar shows a backlog as its progress, and neither a lag nor the times of its messages. */
+const hasOffsets = (row: SqlRow): boolean => row['DATA_SOURCE_TYPE'] !== 'PULSAR';
 
 export function parseRoutineLoad(row: SqlRow): LoadJob {
   const { ID: id = '', DB_NAME: database = '', NAME: job = '', TABLE_NAME: table = '', PROGRESS: progress = '' } = row;
@@ -67,7 +71,8 @@ export function parseRoutineLoad(row: SqlRow): LoadJob {
       pause_statement: `PAUSE ROUTINE LOAD FOR ${sqlName(database, job)}`,
       group: parseJobColumn(row['CUSTOM_PROPERTIES'])['group.id'] ?? '',
       progress,
-      is_idle: isIdle(row),
+      has_offsets: hasOffsets(row),
+      was_idle: wasIdle(row),
     },
   };
 }
@@ -87,21 +92,46 @@ const isRecentlyCancelled = (row: SqlRow, all: readonly SqlRow[], nowMs: number)
       (later['DB_NAME'] === row['DB_NAME'] || /^\d+$/.test(row['DB_NAME'] ?? '')),
   );
 
+/** Returns how far a zone of Java, such as `Asia/Shanghai` or `GMT+08:00`, is ahead of UTC; null for an unknown zone. */
+function zoneOffsetMs(timeZone: string | undefined, nowMs: number): number | null {
+  if (timeZone === undefined) return null;
+  const [, offset] = /^(?:GMT|UTC|UT)?([+-]\d\d:\d\d)$/.exec(timeZone) ?? [];
+  if (offset !== undefined) return -Date.parse(`1970-01-01T00:00:00${offset}`);
+  try {
+    return asUtc(new Date(nowMs).toLocaleString('sv-SE', { timeZone })) - nowMs;
+  } catch {
+    return null;
+  }
+}
+
+/** From UTC-12 to UTC+14, in quarters of an hour. */
+const ALL_ZONE_OFFSETS_MS = Array.from({ length: 105 }, (_, at) => (at - 48) * 900_000);
+
+/**
+ * A message stays until the next one, but a job renews it for as long as it is true. If its time or its zone is unknown,
+ * an error counts when it could be recent, and good news only when it is recent in UTC, the zone of the images.
+ */
+function hasRecentMessage(row: SqlRow, nowMs: number, limitMs: number): boolean {
+  const { OTHER_MSG: message = '', FE_TIME_ZONE: zone } = row;
+  const [, time] = /^\[([\d :-]{19})\]/.exec(message) ?? [];
+  if (time === undefined) return message !== '' && !wasIdle(row);
+  const offset = zoneOffsetMs(zone, nowMs);
+  const offsets = offset !== null || wasIdle(row) ? [offset ?? 0] : ALL_ZONE_OFFSETS_MS;
+  return offsets.map(one => nowMs + one - asUtc(time)).some(ageMs => Math.abs(ageMs) < limitMs);
+}
+
 /** Returns why a running job loads no new messages; null if it does, or if there are none. */
 function whyStalled(row: SqlRow, nowMs: number): string | null {
-  const { OTHER_MSG: error = '', TIMESTAMP_PROGRESS: times } = row;
   const intervalSeconds = Number(parseJobColumn(row['JOB_PROPERTIES'])['maxBatchIntervalS'] ?? 0);
   const limitMs = 1000 * (60 * STALLED_LOAD_MINUTES + intervalSeconds);
-  const loadedAt = Object.values(parseJobColumn(times))
+  const loadedAt = Object.values(parseJobColumn(row['TIMESTAMP_PROGRESS']))
     .map(Number)
     .filter(ms => ms > 0);
-  if (isIdle(row) || loadedAt.some(ms => nowMs - ms < limitMs)) return null;
-  // An error stays for ever. Unless the release shows that nothing was loaded, only its own time says that it is current.
-  const isCurrent = times === '{}' || Math.abs(nowMs - asUtc(error.slice(1, 20))) < limitMs;
-  if (loadedAt.length === 0) return error !== '' && isCurrent ? causeIn(error) : null;
+  if (loadedAt.some(ms => nowMs - ms < limitMs)) return null;
+  if (hasRecentMessage(row, nowMs, limitMs)) return wasIdle(row) ? null : causeIn(row['OTHER_MSG']);
+  if (loadedAt.length === 0 || !hasOffsets(row)) return null;
   // A job that has loaded everything shows a lag of 1.
   const lag = Object.values(parseJobColumn(row['OFFSET_LAG'])).reduce((sum, one) => sum + Math.max(0, +one - 1), 0);
-  if (error !== '') return causeIn(error);
   return lag > 0 ? `${plural(lag, 'message waits', 'messages wait')} in its source` : null;
 }
 

@@ -1,5 +1,5 @@
 import type { KnownOrUnknown } from '#compiler/contract/known-or-unknown.ts';
-import type { StoppedLoad } from '#compiler/health/health-check.ts';
+import type { StoppedLoad, StoppedView } from '#compiler/health/health-check.ts';
 import type { TableReplication } from '../../planner/world/replica-map.ts';
 import type { BackendRow, FrontendRow } from '../../planner/world/status-rows.ts';
 
@@ -21,6 +21,7 @@ export interface ClusterSurvey {
   readonly tablets: KnownOrUnknown<TabletHealth>;
   readonly table_replication: KnownOrUnknown<readonly TableReplication[]>;
   readonly stopped_loads?: KnownOrUnknown<readonly StoppedLoad[]>;
+  readonly stopped_views?: KnownOrUnknown<readonly StoppedView[]>;
   /** The default storage volume of a shared-data cluster; null if it has none. Absent if BEs hold the data. */
   readonly volume?: KnownOrUnknown<StorageVolumeDescription | null>;
   /** The storage disks of each BE, by BackendId. */

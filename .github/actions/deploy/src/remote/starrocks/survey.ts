@@ -10,6 +10,7 @@ import { dialTcp } from '../ssh/tcp.ts';
 import { connectSql, type SqlCredentials } from './client.ts';
 import { parseGlobalVariables, SHOW_GLOBAL_VARIABLES, SHOW_VERBOSE_VARIABLES } from './global-variables.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
+import { LIST_VIEW_REFRESHES, parseStoppedViews } from './read-load-jobs.ts';
 import { LIST_ROUTINE_LOADS, parseStoppedLoads } from './routine-load-rows.ts';
 import { parseMembersInUtc, type SqlRow, sessionHasRole } from './rows.ts';
 import { ANSWERED_BY_LEADER, withOwnVariables } from './session-variables.ts';
@@ -90,6 +91,7 @@ export async function surveyCluster(
       fe_settings: await settingsOfFes(frontends, own, access, limits, end),
       ...(has_leader && {
         stopped_loads: mapKnown(await reader.ask(LIST_ROUTINE_LOADS), rows => parseStoppedLoads(rows, Date.now())),
+        stopped_views: mapKnown(await reader.ask(LIST_VIEW_REFRESHES), parseStoppedViews),
       }),
     };
   } finally {

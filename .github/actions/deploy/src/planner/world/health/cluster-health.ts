@@ -1,4 +1,4 @@
-import { type JudgedCheck, judgeHealth, judgeLoads } from '#compiler/health/health-checks.ts';
+import { type JudgedCheck, judgeHealth, judgeLoads, judgeViews } from '#compiler/health/health-checks.ts';
 import type { ClusterView, FeNode } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
 import { clusterFactsOf, frontendFactsOf, machineFactsOf, nodeFactsOf, olderCopiesOn } from './health-facts.ts';
@@ -14,7 +14,7 @@ const at = (node: string | null, found: readonly JudgedCheck[]): HealthFinding[]
 
 /** Runs every health check on the declared nodes and machines. Leaves out the warnings that cluster.yaml accepts. */
 export function healthFindingsOf(v: ClusterView): HealthFinding[] {
-  const { tablet_health, stopped_loads } = v.world;
+  const { tablet_health, stopped_loads, stopped_views } = v.world;
   const accepted = v.desired.accept_warnings ?? [];
   return [
     ...v.frontends.flatMap(node => at(node.key, judgeHealth('fe', frontendFactsOf(v, node)))),
@@ -27,6 +27,7 @@ export function healthFindingsOf(v: ClusterView): HealthFinding[] {
     ),
     ...at(null, tablet_health === undefined ? [] : judgeHealth('cluster', clusterFactsOf(v, tablet_health))),
     ...at(null, stopped_loads === undefined ? [] : judgeLoads(stopped_loads, accepted)),
+    ...at(null, stopped_views === undefined ? [] : judgeViews(stopped_views, accepted)),
   ].filter(({ check, level, wasNotAsked }) => !wasNotAsked && (level === 'fail' || !accepted.includes(check.name)));
 }
 

@@ -1,37 +1,76 @@
-import { type KnownOrUnknown, NOT_READ } from '#compiler/contract/known-or-unknown.ts';
-import type { StoppedLoad } from '#compiler/health/health-check.ts';
-import type { LoadJob, LoadKind } from '../../../planner/world/load-jobs.ts';
+import { type KnownOrUnknown, mapKnown, NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
+import { DeployError } from '../../../base/error.ts';
+import {
+  canListLoads,
+  type LoadJob,
+  type LoadKind,
+  loadNames,
+  withLoadListings,
+} from '../../../planner/world/load-jobs.ts';
+import type { LoadStatement } from '../../../planner/world/sql-operations.ts';
 import type { World } from '../../../planner/world/world.ts';
-import type { SqlConnection } from '../client.ts';
-import { readLoadJobs } from '../read-load-jobs.ts';
-import { LIST_ROUTINE_LOADS, parseStoppedLoads } from '../routine-load-rows.ts';
+import { LIST_VIEW_REFRESHES, LOAD_LISTINGS, parseStoppedViews } from '../read-load-jobs.ts';
+import { parseStoppedLoads } from '../routine-load-rows.ts';
+import type { SqlRow } from '../rows.ts';
+import { bareStarRocksErrorText, classifySqlError } from '../sql-failure.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 
-/** Lists and resumes the jobs that write into tables. Answers are `NOT_READ` while no BE could run the query. */
-export class LiveLoads {
-  readonly #access: ClusterAccess;
+type LeaderAccess = Pick<ClusterAccess, 'askLeader' | 'wayToBackends'>;
 
-  constructor(access: ClusterAccess) {
+/** Lists, pauses and resumes the jobs that write into tables. A listing is `NOT_READ` while no BE could run it. */
+export class LiveLoads {
+  readonly #access: LeaderAccess;
+  readonly #errorsById = new Map<string, LoadJob['statement_error']>();
+
+  constructor(access: LeaderAccess) {
     this.#access = access;
   }
 
-  list(world: World, kind: LoadKind): Promise<KnownOrUnknown<LoadJob[]>> {
-    return this.#ask(world, sql => readLoadJobs(sql, kind));
+  /** Returns the world with a new listing of these kinds. The rows of routine loads also feed their health check. */
+  async withListed(world: World, kinds: readonly LoadKind[]): Promise<World> {
+    const answers = await Promise.all(
+      kinds.map(async kind => ({ kind, rows: await this.#list(world, LOAD_LISTINGS[kind].statement) })),
+    );
+    const listings = answers.map(({ kind, rows }) => [kind, mapKnown(rows, all => this.#jobsIn(all, kind))]);
+    const routine = answers.find(({ kind }) => kind === 'routine load');
+    return {
+      ...withLoadListings(world, Object.fromEntries(listings)),
+      ...(routine && { stopped_loads: mapKnown(routine.rows, all => parseStoppedLoads(all, Date.now())) }),
+    };
   }
 
-  stopped(world: World): Promise<KnownOrUnknown<StoppedLoad[]>> {
-    return this.#ask(world, async sql => parseStoppedLoads(await sql.query(LIST_ROUTINE_LOADS), Date.now()));
+  async viewHealth(world: World): Promise<Pick<World, 'stopped_views'>> {
+    return { stopped_views: mapKnown(await this.#list(world, LIST_VIEW_REFRESHES), parseStoppedViews) };
   }
 
-  /** Sends the statement that pauses or resumes a job. The answer is unknown if that fails. */
-  send(world: World, statement: string): Promise<KnownOrUnknown<unknown>> {
-    return this.#ask(world, sql => sql.query(statement));
+  /** Tries every job. The next listing has the error of each. @throws DeployError E_LOADS if any has failed */
+  async apply({ kind, jobs }: LoadStatement, leader: string | null): Promise<void> {
+    for (const { id, source, resume_statement } of jobs) {
+      const statement = kind === 'resumeLoads' ? resume_statement : (source?.pause_statement ?? '');
+      const answer = await this.#access.askLeader(leader, sql => sql.query(statement));
+      this.#errorsById.set(id, answer.known ? undefined : statementError(answer.reason));
+    }
+    const failed = jobs.filter(({ id }) => this.#errorsById.get(id) !== undefined);
+    if (failed.length > 0)
+      throw new DeployError({ code: 'E_LOADS', message: `StarRocks did not change ${loadNames(failed)}.`, hint: '' });
   }
 
-  async #ask<T>(world: World, work: (sql: SqlConnection) => Promise<T>): Promise<KnownOrUnknown<T>> {
-    if (!world.cluster.known || !this.#access.wayToBackends(world).known) return NOT_READ;
-    const { leader, backends } = world.cluster.value;
-    const isServed = backends.some(({ alive }) => alive);
-    return leader !== null && isServed ? this.#access.askLeader(leader, work) : NOT_READ;
+  #jobsIn(rows: readonly SqlRow[], kind: LoadKind): LoadJob[] {
+    const jobs = rows.map(LOAD_LISTINGS[kind].parse).toSorted((a, b) => Number(a.id) - Number(b.id));
+    return jobs.map(job => {
+      const statement_error = this.#errorsById.get(job.id);
+      return { ...job, ...(statement_error && { statement_error }) };
+    });
+  }
+
+  async #list(world: World, statement: string): Promise<KnownOrUnknown<readonly SqlRow[]>> {
+    if (!world.cluster.known || !canListLoads(world) || !this.#access.wayToBackends(world).known) return NOT_READ;
+    const rows = await this.#access.askLeader(world.cluster.value.leader, sql => sql.query(statement));
+    return rows.known ? rows : unknownWithReason(bareStarRocksErrorText(rows.reason));
   }
 }
+
+const statementError = (reason: string): LoadJob['statement_error'] =>
+  classifySqlError(reason) === 'no-privilege'
+    ? { text: 'the deploy user lacks INSERT on its table', is_permanent: true }
+    : { text: bareStarRocksErrorText(reason), is_permanent: false };

@@ -2,7 +2,7 @@ import { NOT_READ, unknownWithReason } from '#compiler/contract/known-or-unknown
 import { DeployError } from '../../../base/error.ts';
 import type { SetSettingsStatement } from '../../../planner/world/by-sql/settings.ts';
 import { readOnlyView } from '../../../planner/world/cluster-view.ts';
-import type { BlacklistStatement, SqlStatement } from '../../../planner/world/sql-operations.ts';
+import type { BlacklistStatement, LoadStatement, SqlStatement } from '../../../planner/world/sql-operations.ts';
 import { isBackendAt } from '../../../planner/world/status-rows.ts';
 import { statementWithRegisteredAddress } from '../../../planner/world/unmatched-members.ts';
 import type { World } from '../../../planner/world/world.ts';
@@ -40,7 +40,7 @@ export class LiveStatements {
   }
 
   /** Carries out one planned SQL step on the cluster. @throws DeployError E_NO_FE, or the error of the statement */
-  async apply(statement: SqlStatement, watcher?: ProgressAndAbortOptions): Promise<void> {
+  async apply(statement: Exclude<SqlStatement, LoadStatement>, watcher?: ProgressAndAbortOptions): Promise<void> {
     const rows = await this.#members.readRows({ hosts: {}, cluster: unknownWithReason('') });
     const leader = rows.known ? (rows.value.leader ?? rows.value.answering_fe) : null;
     if ('frontends' in statement) return this.#changeBlacklists(statement, rows);

@@ -1,0 +1,179 @@
+/** Names the loads that a run leaves halted, with the statements that resume them. */
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
+import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
+import { acceptedLoadNames, acceptedViewNames, UNKNOWN_PAUSE_REASON } from '#compiler/health/load-check.ts';
+import { makeProblem, type Problem } from '../../base/error.ts';
+import type { PlannerIntent } from '../../base/verbs.ts';
+import {
+  isLoading,
+  isLoadKindListed,
+  isSameLoad,
+  LOAD_KINDS,
+  type LoadJob,
+  type LoadKind,
+  listedLoads,
+  loadNames,
+  resumesLoads,
+} from '../world/load-jobs.ts';
+import {
+  hasOutdatedOffsets,
+  type LoadRecord,
+  loadRecordOf,
+  type RecordedLoad,
+  whoHalted,
+} from '../world/load-record.ts';
+import type { Step } from '../world/step.ts';
+import { reachedMachines, type World } from '../world/world.ts';
+
+export interface LoadReport {
+  readonly problems: readonly Problem[];
+  readonly notes: readonly string[];
+  readonly statements: readonly string[];
+  /** The jobs that this report names as halted. */
+  readonly names: readonly string[];
+}
+
+interface FinishedRun {
+  readonly desired: ClusterJson;
+  readonly before: World;
+  readonly after: World;
+  readonly steps: readonly Step[];
+}
+
+/** Returns the function that reports on a run which has reached its end, with or without a failure. */
+export const loadReporterOf = (intent: PlannerIntent): ((run: FinishedRun) => LoadReport) =>
+  intent === 'recover' ? reportRecoveredLoads : resumesLoads(intent) ? reportHaltedLoads : reportOpenLoads;
+
+const NOTHING: LoadReport = { problems: [], notes: [], statements: [], names: [] };
+
+/** Returns the record as it was before the run closed it. */
+const recordDuring = ({ before, after, steps }: FinishedRun): LoadRecord =>
+  steps
+    .flatMap(({ action, operations }) => (action === 'watch' ? operations : []))
+    .findLast(one => one.kind === 'writeLoads')?.record ??
+  loadRecordOf(before.cluster.known ? before : { ...before, cluster: after.cluster });
+
+/** Returns the error of the last listing; null if it worked, or if the run could not ask. */
+function listingError({ loads }: World, kind: LoadKind): string | null {
+  const listing = loads?.jobs_by_kind[kind];
+  return listing?.known === false && listing !== NOT_READ ? listing.reason : null;
+}
+
+const whyUnlisted = (world: World, kind: LoadKind): string =>
+  listingError(world, kind) ?? 'that needs a leader, and BEs that answer';
+
+const unrecordedNotes = ({ before, after, steps }: FinishedRun, { jobs }: LoadRecord): string[] =>
+  LOAD_KINDS.flatMap(kind => {
+    const why = listingError(before, kind);
+    const isKnown = isLoadKindListed(after, kind) || jobs.some(job => job.kind === kind);
+    return why === null || isKnown || steps.length === 0
+      ? []
+      : `This run could not list the ${kind}s, so check that they run afterwards: ${why}.`;
+  });
+
+const statementsOf = (jobs: readonly LoadJob[]): string[] => jobs.map(({ resume_statement }) => `${resume_statement};`);
+
+/** For a run that leaves the loads to the next one: `stop`, or a run that was cancelled or has lost its locks. */
+export function reportOpenLoads(run: FinishedRun): LoadReport {
+  const record = recordDuring(run);
+  const next =
+    loadRecordOf(run.after).revision >= record.revision
+      ? `${quoteCommand('start')} or a deploy resumes or names them.`
+      : 'Check that they run afterwards, because no machine shows the record of them.';
+  const note = `These loads may halt while nodes are down: ${loadNames(record.jobs)}. ${next}`;
+  return { ...NOTHING, notes: [...unrecordedNotes(run, record), ...(record.jobs.length === 0 ? [] : [note])] };
+}
+
+/** For a run that has resumed what it could. */
+export function reportHaltedLoads(run: FinishedRun): LoadReport {
+  const { after, desired } = run;
+  const record = recordDuring(run);
+  const halted = listedLoads(after).filter(job =>
+    record.jobs.some(one => isSameLoad(one, job) && (job.state === 'starting' || whoHalted(job, one) !== 'others')),
+  );
+  const warnings = desired.accept_warnings ?? [];
+  const byKind = { 'routine load': acceptedLoadNames(warnings), 'materialized view': acceptedViewNames(warnings) };
+  const accepted = halted.filter(({ kind, name }) => kind !== 'pipe' && byKind[kind].includes(name));
+  const note = `These loads ran before, and stay halted because \`accept_warnings\` names them: ${loadNames(accepted)}. The printed statements resume them.`;
+  const unlisted = record.jobs.filter(({ kind }) => !isLoadKindListed(after, kind));
+  return {
+    problems: [...haltedProblems(halted.filter(job => !accepted.includes(job))), ...unlistedProblems(after, unlisted)],
+    notes: [...unrecordedNotes(run, record), ...(accepted.length === 0 ? [] : [note])],
+    statements: statementsOf(halted),
+    names: halted.map(({ name }) => name),
+  };
+}
+
+function haltedProblems(halted: readonly LoadJob[]): Problem[] {
+  if (halted.length === 0) return [];
+  const why = ({ state, reason, statement_error }: LoadJob): string =>
+    statement_error?.text ?? (state === 'starting' ? 'StarRocks has not scheduled it' : reason || UNKNOWN_PAUSE_REASON);
+  const mayBeOnPurpose = halted.some(({ state }) => state === 'unknown-reason' || state === 'by-hand');
+  return [
+    makeProblem({
+      code: 'E_LOADS',
+      message: `${plural(halted.length, 'load ran before, and does', 'loads ran before, and do')} not run now.`,
+      detail: halted.map(job => `${job.kind} ${job.name}: ${why(job)}`),
+      hint: mayBeOnPurpose
+        ? 'Unless somebody has paused a job on purpose, run its printed statement as root.'
+        : 'Fix the cause, and run the printed statements as root.',
+    }),
+  ];
+}
+
+function unlistedProblems(world: World, unlisted: readonly RecordedLoad[]): Problem[] {
+  if (unlisted[0] === undefined) return [];
+  const message = `This run could not check that the loads ${loadNames(unlisted)} run: ${whyUnlisted(world, unlisted[0].kind)}.`;
+  return [
+    makeProblem({ code: 'E_LOADS', message, hint: `Fix that, and run ${quoteCommand('start')}: it resumes them.` }),
+  ];
+}
+
+const MAY_HAVE_STOPPED = 'may have stopped while the cluster took no writes';
+
+/** For `recover`, once the recovery has ended. */
+function reportRecoveredLoads(run: FinishedRun): LoadReport {
+  const { after, desired } = run;
+  const isUnfinished = [...reachedMachines(after.hosts).values()].some(({ fe }) => fe.recovery !== undefined);
+  if (isUnfinished || !after.cluster.known) return NOTHING;
+  const { raised_tables } = recordDuring(run);
+  const outdated = listedLoads(after).filter(job => hasOutdatedOffsets(job, raised_tables));
+  const halted = listedLoads(after).filter(
+    job => !isLoading(job) && job.state !== 'by-hand' && job.state !== 'ended' && !outdated.includes(job),
+  );
+  const unlisted = LOAD_KINDS.find(kind => !isLoadKindListed(after, kind));
+  const notes = outdated.map(outdatedOffsetsNote);
+  if (halted.length > 0)
+    notes.push(
+      `These loads are halted, by the recovery or from before: ${loadNames(halted, 20)}. The printed statements resume them.`,
+    );
+  if (unlisted !== undefined) notes.push(unlistedNote(whyUnlisted(after, unlisted), raised_tables));
+  if (desired.user !== undefined)
+    notes.push(`Materialized views ${MAY_HAVE_STOPPED}. Check those that the user ${desired.user} may not see.`);
+  return { ...NOTHING, notes, statements: statementsOf(halted) };
+}
+
+/** After each transaction, the BE commits the next offsets to the job's consumer group (routine_load_task_executor.cpp). */
+function outdatedOffsetsNote(job: LoadJob): string {
+  const { table, group } = job.source ?? {};
+  const opening = `The offsets of the routine load ${job.name} are older than the rows of ${table}.`;
+  if (isLoading(job)) return `${opening} This run could not pause it, so look for rows that it has loaded twice.`;
+  const where = group
+    ? `the CURRENT-OFFSET that Kafka shows for the group ${group}`
+    : "the position of the table's newest rows";
+  return `${opening} Do not resume it: it would load rows twice. Stop it, and create it again at ${where}: see .github/actions/deploy/docs/clients.md#kafka.`;
+}
+
+const unlistedNote = (why: string, tables: readonly string[]): string =>
+  `Routine loads, pipes and materialized views ${MAY_HAVE_STOPPED}. They could not be listed: ${why}.${tables.length === 0 ? '' : ` A routine load into ${abbreviateList(tables, 20)} would load rows twice.`}`;
+
+/** Returns a warning for each routine load of these databases that goes on although a backup should pause it. */
+export const unpausedLoadNotes = (world: World, databases: readonly string[]): string[] =>
+  listedLoads(world)
+    .filter(job => isLoading(job) && databases.includes(job.source?.database ?? ''))
+    .map(
+      ({ name, statement_error }) =>
+        `The backup did not pause the routine load ${name}: ${statement_error?.text ?? 'no run resumes a job that `accept_warnings` names, or that no machine has recorded'}.`,
+    );
