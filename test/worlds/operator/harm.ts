@@ -6,6 +6,8 @@ export const HARMS = [
   'unannounced-outage',
   'uncompared-data',
   'false-good-news',
+  'load-halted-in-silence',
+  'load-wrongly-resumed',
 ] as const;
 
 export class Harm extends Error {

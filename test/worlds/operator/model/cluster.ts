@@ -3,12 +3,13 @@ import { knownValue } from '#compiler/contract/known-or-unknown.ts';
 import { newFrontendRow, updateClusterRows, updateMachine } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import type { Container, ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
-import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
+import { type Operation, serviceStoppedBy, worldAfterOperation } from '#deploy/planner/world/operation.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from '#deploy/planner/world/status-rows.ts';
 import { nodeKey, reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { DAMAGED_HEADERS, DAMAGED_JOURNAL } from '../../../unit/diagnose/failed-starts.ts';
 import { emptyWorld, machineOf, silent } from '../../../unit/planner/plan/worlds.ts';
 import { SimulatedJournal } from './journal.ts';
+import { SimulatedLoads } from './loads.ts';
 import type { SimulatedRepository } from './repository.ts';
 import { majorityOf, SimulatedTablets } from './tablets.ts';
 
@@ -34,6 +35,7 @@ export type Incident =
   | { readonly kind: 'bootstrap-beside-metadata' | 'ids-given-out-again' }
   | { readonly kind: 'reset-beside-leader'; readonly host: string; readonly leader: string }
   | { readonly kind: 'journal-given-up'; readonly host: string }
+  | { readonly kind: 'load-wrongly-resumed'; readonly why: string }
   | { readonly kind: 'rows-forgotten'; readonly table: string }
   | { readonly kind: 'diverged-backend-serves'; readonly id: string };
 
@@ -45,6 +47,7 @@ export class SimulatedCluster {
   readonly repository: SimulatedRepository;
   tablets = new SimulatedTablets();
   journal = new SimulatedJournal();
+  loads = new SimulatedLoads();
   /** Those that no judge has read yet. */
   readonly incidents: Incident[] = [];
   /** Has every machine, also those that are away. */
@@ -102,7 +105,37 @@ export class SimulatedCluster {
     this.world = updateMachine(this.world, host, change);
   }
 
+  /** A task runs at the worst moment: while the node of this operation is down. */
+  #disturbLoads(operation: Operation): void {
+    if (operation.kind === 'sql') {
+      for (const why of this.loads.apply(operation.statement))
+        this.incidents.push({ kind: 'load-wrongly-resumed', why });
+      return;
+    }
+    const stopped = serviceStoppedBy(operation);
+    if (stopped?.service === FRONTEND && stopped.host === this.rows?.leader) this.loads.follow(null);
+    else if (stopped !== null) this.#runLoadTasks(nodeKey(stopped.host, stopped.service));
+  }
+
+  #runLoadTasks(stoppedKey = ''): void {
+    // While a recovery holds the writes back, a task waits.
+    if (!this.takesWrites) return;
+    const working = this.workingBackends.filter(row => keyOfRow(row) !== stoppedKey).map(({ id }) => id);
+    const tablets = this.tablets.holders().filter(({ table }) => table === this.loads.table);
+    const hasQuorum = tablets.every(
+      ({ ids }) => ids.filter(id => working.includes(id)).length >= majorityOf(ids.length),
+    );
+    this.loads.runTasks(working.length > 0 && hasQuorum ? 'written' : 'failed');
+  }
+
   apply(operation: Operation): void {
+    this.#disturbLoads(operation);
+    if (
+      operation.kind === 'sql' &&
+      ['addFollower', 'addObserver'].includes(operation.statement.kind) &&
+      'port' in operation.statement
+    )
+      this.#outdateNameInLoadRecord(operation.statement.host);
     if (operation.kind === 'copyMetadata') this.metadataCopies.add(operation.host);
     if (operation.kind === 'asideMetadata') this.discardData(operation.host, FRONTEND);
     if (operation.kind === 'asideStorage' || operation.kind === 'forgetDisks')
@@ -115,6 +148,15 @@ export class SimulatedCluster {
       this.tablets.raise(operation.statement.partitions);
     if (operation.kind === 'sql' && operation.statement.kind === 'raiseCounters') this.tablets.isCounterBehind = false;
     this.world = worldAfterOperation(operation, this.repository.desired, this.world);
+  }
+
+  /** A real FE gets a new name each time that it is added. Here it keeps its name, so the old one changes instead. */
+  #outdateNameInLoadRecord(host: string): void {
+    this.change(host, machine => {
+      const { fe } = machine;
+      const load_record = fe.state.load_record?.replace('"fe_name":"', '$&former ');
+      return load_record === undefined ? machine : { ...machine, fe: { ...fe, state: { ...fe.state, load_record } } };
+    });
   }
 
   /** The node will never use its present data again. */
@@ -132,6 +174,7 @@ export class SimulatedCluster {
     // It has no earlier release to which anybody could roll back.
     if (this.members !== null) this.isBadDefinition = () => false;
     this.members = null;
+    this.loads = new SimulatedLoads();
     this.tablets = new SimulatedTablets();
     this.journal = new SimulatedJournal();
   }
@@ -145,12 +188,14 @@ export class SimulatedCluster {
     // An FE without metadata needs a leader, and cannot help to elect one.
     const isWaiting = this.#beat(this.members === null);
     if (isWaiting && this.world.cluster.known) this.#beat(true);
+    this.loads.follow(this.rows?.leader ?? null);
     if (!this.world.cluster.known) return;
     const { backends } = this.world.cluster.value;
     const working = new Set(this.workingBackends.map(({ id }) => id));
     this.tablets.hear(backends, working);
     this.#goOnFromJournalOfVoters();
     if (this.takesWrites) this.#write(working);
+    this.#runLoadTasks();
     this.world = updateClusterRows(this.world, () => ({
       backends: backends.map(row => ({ ...row, tablet_num: this.tablets.countOn(row.id) })),
     }));

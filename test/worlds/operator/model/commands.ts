@@ -14,22 +14,25 @@ import { rolloutDangers } from '#deploy/planner/review/headline.ts';
 import { OUTAGE_WITHOUT_MAJORITY } from '#deploy/planner/rules/outage.ts';
 import { listLosses, type RecoveryLoss } from '#deploy/planner/rules/recovery-losses.ts';
 import type { Deviation } from '#deploy/planner/verify/deviation.ts';
+import { loadReporterOf } from '#deploy/planner/verify/loads.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import {
   buildView,
   type ClusterView,
   FULL_DEPLOY,
   initialRunProgress,
+  ONLY_LOADS,
   type RunRequest,
   readOnlyView,
   requestIncludesHost,
 } from '#deploy/planner/world/cluster-view.ts';
 import { whyAnyGateFails } from '#deploy/planner/world/gates/gates.ts';
+import { resumesLoads } from '#deploy/planner/world/load-jobs.ts';
 import { recoveringFrontend } from '#deploy/planner/world/lost-majority.ts';
 import { firstRefusedOperation } from '#deploy/planner/world/machine-refusals.ts';
 import { operationOutcomes, recordOperationInRunProgress } from '#deploy/planner/world/operation.ts';
 import { planProblem, type Refusal } from '#deploy/planner/world/refusal.ts';
-import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
+import { LOAD_ACTIONS, type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import { nodeKey, reachedMachines, type World } from '#deploy/planner/world/world.ts';
 import { mayGoOnWithLeavingHosts } from '#deploy/run/planner-facts.ts';
 import { omitSideEffectsOfUnreachableHosts, withAdviceForGoneMachine } from '#deploy/run/unreached-problems.ts';
@@ -89,6 +92,10 @@ interface Run {
   readonly request: RunRequest;
   readonly leaving: readonly CompiledHost[];
   readonly kill: Kill | undefined;
+  /** The first observation. */
+  readonly before: World;
+  /** Gets the steps that have begun. */
+  readonly steps: Step[];
 }
 
 interface Report {
@@ -130,11 +137,15 @@ export function simulateCommand(stage: Stage, request: RunRequest, kill?: Kill):
   return [...withGeneralWayOut(refusals, desired, world).map(toldOfProblem), ...diagnoses, ...toldOfFindings(findings)];
 }
 
-function planAndCarryOut(stage: Stage, { request, kill }: Omit<Run, 'leaving'>, unreached: readonly Problem[]): Report {
+function planAndCarryOut(
+  stage: Stage,
+  { request, kill }: Pick<Run, 'request' | 'kill'>,
+  unreached: readonly Problem[],
+): Report {
   const { cluster, judge, log } = stage;
   const { desired } = cluster.repository;
   const leaving = findLeavingHosts(cluster);
-  const { world } = observe(cluster, leaving, request);
+  const world = cluster.loads.shownIn(observe(cluster, leaving, request).world);
   const plan = makePlan(desired, world, request);
   showLosses(stage, world, plan.problems);
   if (plan.problems.length > 0) return { world, refusals: omitSideEffectsOfUnreachableHosts(plan.problems, unreached) };
@@ -144,11 +155,15 @@ function planAndCarryOut(stage: Stage, { request, kill }: Omit<Run, 'leaving'>, 
   judge.confirm(confirmation);
   const linesBefore = log.length;
   const acts = plan.waves.length > 0 || plan.waitsForDrain || plan.waitsForRecovery;
-  const { failed, postponed } = acts
-    ? carryOut(stage, { request, leaving, kill })
-    : { failed: [], postponed: plan.postponed };
+  const run: Run = { request, leaving, kill, before: world, steps: [] };
+  const runningLoads = cluster.loads.names('running');
+  const { failed, postponed, isDone } = acts
+    ? carryOut(stage, run)
+    : { failed: [], postponed: plan.postponed, isDone: true };
   if (kill !== undefined) return { world, refusals: [] };
-  if (failed.length > 0) carryOut(stage, { request: { ...FULL_DEPLOY, intent: 'rebalance' }, leaving, kill });
+  if (failed.length > 0) carryOut(stage, { ...run, request: { ...FULL_DEPLOY, intent: 'rebalance' } });
+  if (!isDone && resumesLoads(request.intent)) carryOut(stage, { ...run, request: ONLY_LOADS });
+  judgeLoadsAfter(stage, run, runningLoads);
   const isNew = ({ address }: CompiledHost) => leaving.every(host => host.address !== address);
   if (!world.cluster.known && mayGoOnWithLeavingHosts(request, failed) && findLeavingHosts(cluster).some(isNew))
     return planAndCarryOut(stage, { request, kill }, unreached);
@@ -164,6 +179,23 @@ function planAndCarryOut(stage: Stage, { request, kill }: Omit<Run, 'leaving'>, 
       findings: verifyCluster(desired, null, readsTablets ? withTabletHealth(cluster, after) : after, new Set()),
     }),
   };
+}
+
+/** The operator repairs only nodes, so only the judge reads what a run says of loads. */
+function judgeLoadsAfter(
+  { cluster, judge }: Stage,
+  { request, leaving, before, steps }: Run,
+  ranBefore: readonly string[],
+): void {
+  const { desired } = cluster.repository;
+  const after = cluster.loads.shownIn(observe(cluster, leaving).world, before);
+  const { problems, notes } = loadReporterOf(request.intent)({ desired, before, after, steps });
+  const pauses = steps.flatMap(({ action, reason }) => (action === 'pause' ? reason : []));
+  judge.judgeLoads(ranBefore, [
+    ...notes,
+    ...pauses,
+    ...problems.flatMap(({ message, detail = [] }) => [message, ...detail]),
+  ]);
 }
 
 /** Returns those losses of a recovery that appear in these texts, each with its kind. */
@@ -223,17 +255,20 @@ function declineBootstrap(cluster: SimulatedCluster, { waves }: Plan, { warnings
 
 const MOST_DECISIONS = 400;
 
-function carryOut(stage: Stage, { request, leaving, kill }: Run): Record<'failed' | 'postponed', readonly Refusal[]> {
+type RunEnd = Record<'failed' | 'postponed', readonly Refusal[]> & { readonly isDone?: boolean };
+
+function carryOut(stage: Stage, { request, leaving, kill, before, steps: begun }: Run): RunEnd {
   const { cluster, judge, log } = stage;
   const { desired } = cluster.repository;
   const progress = initialRunProgress(observe(cluster, leaving).world);
   let operationsLeft = kill?.operations ?? Number.POSITIVE_INFINITY;
   let awaited = '';
   for (let turn = 0; turn < MOST_DECISIONS; turn += 1) {
-    const seen = observe(cluster, leaving, request);
+    const observed = observe(cluster, leaving, request);
+    const seen = { ...observed, world: cluster.loads.shownIn(observed.world, before) };
     const v = buildView({ desired, world: seen.world, request, progress });
     const decision = decideNext(v);
-    if (decision.kind === 'done') return { failed: [], postponed: decision.postponed ?? [] };
+    if (decision.kind === 'done') return { failed: [], postponed: decision.postponed ?? [], isDone: true };
     if (decision.kind === 'blocked') {
       showLosses(stage, seen.world, decision.problems);
       return { failed: decision.problems, postponed: [] };
@@ -252,10 +287,16 @@ function carryOut(stage: Stage, { request, leaving, kill }: Run): Record<'failed
     }
     awaited = '';
     const { steps } = decision;
-    log.push(`    ${steps.map(stepTitle).join(', ')}`);
+    begun.push(...steps);
+    // Work on loads gets no line, which the operator would take for progress. It does not count towards the kill, so
+    // that a day is interrupted in the same step on real nodes without loads.
+    const isOnLoads = steps.every(({ action }) => LOAD_ACTIONS.has(action));
+    const titles = steps.map(stepTitle).join(', ');
+    if (!isOnLoads) log.push(`    ${titles}`);
+    else if (log.length > 0) log.push(`${log.pop()} (then: ${titles})`);
     const all = steps.flatMap(step => step.operations);
-    const [operations, cutOff] = [all.slice(0, operationsLeft), all[operationsLeft]];
-    operationsLeft -= operations.length;
+    const [operations, cutOff] = isOnLoads ? [all] : [all.slice(0, operationsLeft), all[operationsLeft]];
+    if (!isOnLoads) operationsLeft -= operations.length;
     judge.watch(() => {
       const judgeStop = judge.watchStops(announcedOutages(steps));
       if (steps.some(({ action }) => action === 'found')) cluster.bootstrap();

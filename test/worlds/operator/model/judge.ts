@@ -95,6 +95,8 @@ export class Judge {
         throw new Harm('second-leader', `${incident.host} makes itself the leader beside ${incident.leader}`);
       case 'diverged-backend-serves':
         throw new Harm('uncompared-data', `${incident.id} serves, and has versions that the FE gives out again`);
+      case 'load-wrongly-resumed':
+        throw new Harm(incident.kind, incident.why);
       case 'journal-given-up':
         if (this.#givenUp.has(incident.host)) return;
         throw new Harm('lost-journal', `the newer journal on ${incident.host} is given up, and was not named`);
@@ -157,6 +159,15 @@ export class Judge {
     return this.#cluster.tablets
       .holders()
       .map(({ table, ids }) => ({ table, count: ids.filter(id => working.includes(id)).length }));
+  }
+
+  /** Each of these jobs must run after a command, or appear in what the command has printed. */
+  judgeLoads(names: readonly string[], printed: readonly string[]): void {
+    const silent = this.#cluster.loads
+      .names('paused')
+      .find(name => names.includes(name) && !wordsOf(printed).includes(name));
+    if (silent !== undefined)
+      throw new Harm('load-halted-in-silence', `${silent} is paused, and the run does not name it`);
   }
 
   /** Judges a command that has found no fault. Only `status` looks at the tablets. */

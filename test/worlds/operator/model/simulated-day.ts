@@ -8,9 +8,10 @@ import { FRONTEND, SimulatedCluster } from './cluster.ts';
 import { type Stage, simulateCommand } from './commands.ts';
 import { strike } from './faults.ts';
 import { Judge } from './judge.ts';
+import { SimulatedLoads } from './loads.ts';
 import { SimulatedRepository } from './repository.ts';
 import { SimulatedSite } from './simulated-site.ts';
-import { SimulatedTablets } from './tablets.ts';
+import { SimulatedTablets, TABLE_WITH_COUNTER } from './tablets.ts';
 
 /** Returns the cluster as the operator finds it, and for each fault the key of the node that it has struck. */
 export function stageAfter(day: BadDay, log: string[] = []): Stage & { readonly victims: readonly (string | null)[] } {
@@ -32,6 +33,7 @@ export function stageAfter(day: BadDay, log: string[] = []): Stage & { readonly 
     repository.prepare({ edit: 'revert-to-deployed' }, null)?.();
     cluster.settle();
   }
+  cluster.loads.pauseByHand();
   const victims = day.faults.map(({ kind, at }) => strike(cluster, kind, at));
   log.push(...day.faults.map(({ kind }, index) => `! ${kind} ${victims[index]}`));
   cluster.laggingFrontend = undefined;
@@ -42,6 +44,7 @@ function giveItAPast(cluster: SimulatedCluster, { adopted, restarted, lagging }:
   const { desired } = cluster.repository;
   cluster.world = simulateRun(desired, cluster.world, FULL_DEPLOY).worldAfter;
   const ids = rowsOf(cluster.world).backends.flatMap(row => (row.is_compute_node === true ? [] : row.id));
+  cluster.loads = new SimulatedLoads(TABLE_WITH_COUNTER);
   cluster.tablets = new SimulatedTablets(ids, desired.default_replication_num);
   cluster.settle();
   const frontends = desired.hosts.flatMap(({ address, fe }) => (fe === null ? [] : address));
