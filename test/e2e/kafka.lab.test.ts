@@ -188,7 +188,7 @@ describeInLab('loads from Kafka while a dead machine is replaced', () => {
   });
 
   it('a job that a person pauses while a BE is down stays paused, although a new leader does not know why', async () => {
-    const one = { reason: 'the story', hosts: cluster.host(2).address };
+    const one = { reason: 'the story', hosts: [cluster.host(2).address] };
     expect(problemsOf(await cluster.run('stop', one))).toEqual([]);
     await sql('PAUSE ROUTINE LOAD FOR shop.totals');
     await must(cluster.host(0), 'docker restart starrocks-fe');

@@ -98,7 +98,7 @@ describe('with a task that commits at the moment of the snapshot,', () => {
     await restored({ scopeText: 'shop.state' });
     jobNames = ['newer'];
     const { dangers, statements } = await swap();
-    expect(statements).toEqual(['STOP ROUTINE LOAD FOR `shop`.`newer`;', expect.stringMatching(/^-- /), CREATE]);
+    expect(statements).toEqual(['STOP ROUTINE LOAD FOR `shop`.`newer`;', CREATE]);
     expect(dangers).toContainEqual(expect.stringMatching(/shop\.newer .* has no offsets/));
   });
 });

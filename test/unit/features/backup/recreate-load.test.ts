@@ -82,6 +82,8 @@ it.each([
 
 it('a job that reads Pulsar gets no offsets', async () => {
   const progress = { 'persistent://public/default/orders-partition-0(BacklogNum)': '0' };
-  const { message } = routineLoadResult({ ...(await saved('shop.load_events')), progress, job: null }, 'lost', '4.1.8');
-  expect(message).toMatch(/no offsets of it\. Create it again on \w+, with your own statement\.$/);
+  const result = routineLoadResult({ ...(await saved('shop.load_events')), progress, job: null }, 'lost', '4.1.8');
+  expect(result).toMatchObject({
+    message: expect.stringMatching(/no offsets of it\. Create it again on \w+, with your own statement\.$/),
+  });
 });

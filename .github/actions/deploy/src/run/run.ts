@@ -71,6 +71,8 @@ interface Run {
   readonly state: RunState;
   readonly report: () => RunReport;
   readonly checkBackups: CheckBackups;
+  /** Set from the first step until `reportLoads`, because a run that starts the leader may plan twice. */
+  loadsToReport?: { readonly before: World; readonly reporter: typeof reportOpenLoads };
 }
 
 /**
@@ -181,9 +183,11 @@ async function change(run: Run, observed: World): Promise<void> {
     ) {
       await machines.releaseAll();
       state.problems = [];
-      return carryOut(run);
+      await carryOut(run);
+      return reportLoads(run);
     }
-  } else if (resumesLoads(options.request.intent)) reportLoads(run, world, reportHaltedLoads);
+  } else if (resumesLoads(options.request.intent)) run.loadsToReport ??= { before: world, reporter: reportHaltedLoads };
+  reportLoads(run);
   const hasFailed = (hasWork && state.problems.length > 0) || failuresAmongPostponedChanges(state.postponed).length > 0;
   const wasRefused = state.plan?.problems.length !== 0 || (hasFailed && state.records.length === 0);
   if (!wasRefused && !VERB_DESCRIPTIONS[options.mode].skipsClusterVerification) verifySelectedServices(run);
@@ -201,7 +205,10 @@ async function observe({ options, machines, state }: Run): Promise<World> {
   updateRunState(state, {
     problems: problems.map(one => withAdviceForGoneMachine(one, readOnlyView(desired.cluster, seen))),
   });
-  const { world, ...news } = await gatherFactsForPlanner(options, machines, seen);
+  const { world, ...news } = await gatherFactsForPlanner(options, machines, {
+    ...seen,
+    ...(state.world?.loads && { loads: state.world.loads }),
+  });
   updateRunState(state, { worldBefore: world, world, ...news });
   // A run that changes something has shown its plan before.
   if (VERB_DESCRIPTIONS[options.mode].kind !== 'change' || options.dryRun)
@@ -279,11 +286,14 @@ async function lockAndApply(run: Run, before: World, first: Plan): Promise<reado
   const { isDone, ...done } = await applyPlan(options, machines, clients, world, plan);
   updateRunState(state, done);
   const lost = options.signal.aborted ? null : await machines.lostLocksError();
-  if (options.signal.aborted || lost !== null) {
-    reportLoads(run, world, reportOpenLoads);
-    return lost === null || done.problems.some(({ code }) => code === lost.problem.code) ? [] : [lost.problem];
-  }
   const { intent } = options.request;
+  const isCutOff = options.signal.aborted || lost !== null;
+  run.loadsToReport = {
+    before: run.loadsToReport?.before ?? world,
+    reporter: isCutOff ? reportOpenLoads : loadReporterOf(intent),
+  };
+  if (isCutOff)
+    return lost === null || done.problems.some(({ code }) => code === lost.problem.code) ? [] : [lost.problem];
   if (done.problems.length > 0)
     updateRunState(state, await cleanUpAfterEarlyEnd(options, machines, done.world, 'rebalance'));
   if (!isDone && resumesLoads(intent))
@@ -292,21 +302,22 @@ async function lockAndApply(run: Run, before: World, first: Plan): Promise<reado
     updateRunState(state, {
       world: await addFactsOfWorkLeft(options, machines, { before: world, after: state.world ?? done.world }),
     });
-  reportLoads(run, world, loadReporterOf(intent));
   return [];
 }
 
 /** Names the loads that a run leaves halted. The health check names those that have stopped otherwise. */
-function reportLoads({ options, state }: Run, before: World, report: typeof reportHaltedLoads): void {
+function reportLoads(run: Run): void {
+  if (run.loadsToReport === undefined) return;
+  const [{ options, state }, { before, reporter }] = [run, run.loadsToReport];
+  delete run.loadsToReport;
   const after = state.world ?? before;
   const steps = state.records.flatMap(({ step, outcome }) => (outcome === 'not-begun' ? [] : step));
-  const { names, statements, ...told } = report({ desired: options.desired.cluster, before, after, steps });
+  const { names, ...told } = reporter({ desired: options.desired.cluster, before, after, steps });
   const stopped = ['stop', 'recover'].includes(options.request.intent) ? NOT_READ : (after.stopped_loads ?? NOT_READ);
   const world = { ...after, stopped_loads: mapKnown(stopped, all => all.filter(({ name }) => !names.includes(name))) };
   const findings = healthOf(options, world).filter(({ kind }) => kind === STOPPED_LOAD.name);
   updateRunState(state, {
     ...told,
-    statements: [...new Set([...(state.statements ?? []), ...statements])],
     world,
     findings,
   });

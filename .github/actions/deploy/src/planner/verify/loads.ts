@@ -64,14 +64,20 @@ function listingError({ loads }: World, kind: LoadKind): string | null {
 const whyUnlisted = (world: World, kind: LoadKind): string =>
   listingError(world, kind) ?? 'that needs a leader, and BEs that answer';
 
-const unrecordedNotes = ({ before, after, steps }: FinishedRun, { jobs }: LoadRecord): string[] =>
-  LOAD_KINDS.flatMap(kind => {
-    const why = listingError(before, kind);
-    const isKnown = isLoadKindListed(after, kind) || jobs.some(job => job.kind === kind);
-    return why === null || isKnown || steps.length === 0
-      ? []
-      : `This run could not list the ${kind}s, so check that they run afterwards: ${why}.`;
-  });
+/** Warns of the kinds that a run has disturbed without ever seeing them. A leader pauses the routine loads that find no BE. */
+function unrecordedNotes({ before, after, steps }: FinishedRun, { jobs }: LoadRecord): string[] {
+  const hasStartedLeader =
+    !before.cluster.known && after.cluster.known && steps.every(({ action }) => action !== 'found');
+  const unseen = LOAD_KINDS.filter(
+    kind =>
+      (listingError(before, kind) !== null || (hasStartedLeader && kind === 'routine load')) &&
+      !isLoadKindListed(after, kind) &&
+      jobs.every(job => job.kind !== kind),
+  );
+  if (unseen[0] === undefined || steps.length === 0) return [];
+  const why = listingError(before, unseen[0]) ?? whyUnlisted(after, unseen[0]);
+  return [`This run could not list the ${unseen.join('s or ')}s, so check that they run afterwards: ${why}.`];
+}
 
 const statementsOf = (jobs: readonly LoadJob[]): string[] => jobs.map(({ resume_statement }) => `${resume_statement};`);
 
