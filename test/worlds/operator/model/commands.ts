@@ -141,11 +141,12 @@ function planAndCarryOut(
   stage: Stage,
   { request, kill }: Pick<Run, 'request' | 'kill'>,
   unreached: readonly Problem[],
+  firstWorld?: World,
 ): Report {
   const { cluster, judge, log } = stage;
   const { desired } = cluster.repository;
   const leaving = findLeavingHosts(cluster);
-  const world = cluster.loads.shownIn(observe(cluster, leaving, request).world);
+  const world = cluster.loads.shownIn(observe(cluster, leaving, request).world, firstWorld);
   const plan = makePlan(desired, world, request);
   showLosses(stage, world, plan.problems);
   if (plan.problems.length > 0) return { world, refusals: omitSideEffectsOfUnreachableHosts(plan.problems, unreached) };
@@ -155,7 +156,7 @@ function planAndCarryOut(
   judge.confirm(confirmation);
   const linesBefore = log.length;
   const acts = plan.waves.length > 0 || plan.waitsForDrain || plan.waitsForRecovery;
-  const run: Run = { request, leaving, kill, before: world, steps: [] };
+  const run: Run = { request, leaving, kill, before: firstWorld ?? world, steps: [] };
   const runningLoads = cluster.loads.names('running');
   const { failed, postponed, isDone } = acts
     ? carryOut(stage, run)
@@ -166,7 +167,7 @@ function planAndCarryOut(
   judgeLoadsAfter(stage, run, runningLoads);
   const isNew = ({ address }: CompiledHost) => leaving.every(host => host.address !== address);
   if (!world.cluster.known && mayGoOnWithLeavingHosts(request, failed) && findLeavingHosts(cluster).some(isNew))
-    return planAndCarryOut(stage, { request, kill }, unreached);
+    return planAndCarryOut(stage, { request, kill }, unreached, world);
   const after = observe(cluster, leaving).world;
   const readsTablets =
     acts && failed.length === 0 && after.cluster.known && mayHaveLostTablets(desired, after.cluster.value);

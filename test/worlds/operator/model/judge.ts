@@ -161,8 +161,13 @@ export class Judge {
       .map(({ table, ids }) => ({ table, count: ids.filter(id => working.includes(id)).length }));
   }
 
-  /** Each of these jobs must run after a command, or appear in what the command has printed. */
+  /**
+   * Each of these jobs must run after a command, or appear in what the command has printed. Without a leader and a BE,
+   * StarRocks tells no name, so the command must then speak of the routine loads as a whole.
+   */
   judgeLoads(names: readonly string[], printed: readonly string[]): void {
+    const tellsNames = this.#cluster.rows?.backends.some(({ alive }) => alive) === true;
+    if (!tellsNames && printed.some(text => /routine loads/i.test(text))) return;
     const silent = this.#cluster.loads
       .names('paused')
       .find(name => names.includes(name) && !wordsOf(printed).includes(name));
