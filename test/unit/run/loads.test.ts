@@ -218,6 +218,14 @@ describe('after `stop`', () => {
     expect([run({ intent: 'start' }).problems, sent]).toEqual([[], ['resumeLoads']]);
   });
 
+  it('a start of the FEs alone warns of the routine loads, even without a record', () => {
+    areDisksFull = true;
+    run({ intent: 'stop' });
+    expect(run({ intent: 'start', service: 'starrocks-fe' }).notes).toEqual([
+      expect.stringContaining('could not list'),
+    ]);
+  });
+
   it('the job is only named if the FEs have run without BEs in between', () => {
     run({ intent: 'stop' });
     run({ intent: 'start', service: 'starrocks-fe' });

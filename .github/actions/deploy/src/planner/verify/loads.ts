@@ -64,15 +64,16 @@ function listingError({ loads }: World, kind: LoadKind): string | null {
 const whyUnlisted = (world: World, kind: LoadKind): string =>
   listingError(world, kind) ?? 'that needs a leader, and BEs that answer';
 
-/** Warns of the kinds that a run has disturbed without ever seeing them. A leader pauses the routine loads that find no BE. */
+/** Warns of the kinds that a run has disturbed without recording them. A leader pauses the routine loads that find no BE. */
 function unrecordedNotes({ before, after, steps }: FinishedRun, { jobs }: LoadRecord): string[] {
   const hasStartedLeader =
     !before.cluster.known && after.cluster.known && steps.every(({ action }) => action !== 'found');
+  const mayHaveHalted = (kind: LoadKind): boolean =>
+    listingError(before, kind) !== null ||
+    listedLoads(before).some(job => job.kind === kind && isLoading(job)) ||
+    (hasStartedLeader && kind === 'routine load');
   const unseen = LOAD_KINDS.filter(
-    kind =>
-      (listingError(before, kind) !== null || (hasStartedLeader && kind === 'routine load')) &&
-      !isLoadKindListed(after, kind) &&
-      jobs.every(job => job.kind !== kind),
+    kind => mayHaveHalted(kind) && !isLoadKindListed(after, kind) && jobs.every(job => job.kind !== kind),
   );
   if (unseen[0] === undefined || steps.length === 0) return [];
   const why = listingError(before, unseen[0]) ?? whyUnlisted(after, unseen[0]);
