@@ -33,7 +33,7 @@ export const STOPPED_LOAD: HealthCheck<'load'> = {
   name: NAME,
   subject: 'load',
   healthyStateText: 'routine loads that run',
-  warnsWhen: `when a routine load is paused, was cancelled within about a day, or has errors or lag while its newest loaded message is over ${STALLED_LOAD_MINUTES} minutes old`,
+  warnsWhen: `when a routine load is paused, was cancelled within about a day, or fails or lags while its newest loaded message is over ${STALLED_LOAD_MINUTES} minutes old`,
   whyItMatters: 'Messages that expire meanwhile are lost.',
   advice: manualWay(
     'Fix the reason that `information_schema.routine_load_jobs` shows. Then run `RESUME ROUTINE LOAD`, or create a cancelled job again.',
@@ -63,11 +63,9 @@ export const STOPPED_VIEW: HealthCheck<'view'> = {
   name: VIEW_CHECK_NAME,
   subject: 'view',
   healthyStateText: 'materialized views that refresh',
-  warnsWhen: 'when a materialized view is inactive, or its last refresh has failed',
-  whyItMatters: 'Queries of the view get old rows.',
-  advice: manualWay(
-    'Fix the reason that `information_schema.materialized_views` shows. Then activate or refresh the view.',
-  ),
+  warnsWhen: 'when a view is inactive, or its last refresh failed',
+  whyItMatters: 'Its rows are outdated.',
+  advice: manualWay('Fix the cause, and activate or refresh it.'),
   judge: reading =>
     judgeReading(reading, 'the materialized views', ({ name, state, reason }) => {
       const [trouble, cure] =

@@ -2,7 +2,7 @@
 import { type KnownOrUnknown, knownValue, mapKnown } from '#compiler/contract/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import type { PlannerIntent } from '../../base/verbs.ts';
-import type { World } from './world.ts';
+import type { ClusterStatusRows } from './status-rows.ts';
 
 export const LOAD_KINDS = ['routine load', 'pipe', 'materialized view'] as const;
 
@@ -54,6 +54,12 @@ export interface LoadFacts {
   readonly is_cold_start: boolean;
 }
 
+/** The part of `World` that this file reads. */
+interface LoadWorld {
+  readonly cluster: KnownOrUnknown<ClusterStatusRows>;
+  readonly loads?: LoadFacts;
+}
+
 export const resumesLoads = (intent: PlannerIntent): boolean =>
   ['converge', 'restart', 'reboot', 'rejoin', 'start', 'drop', 'loads'].includes(intent);
 
@@ -62,17 +68,17 @@ export const isLoading = ({ state }: LoadJob): boolean => state === 'running' ||
 export const isSameLoad = (one: LoadIdentity, other: LoadIdentity): boolean =>
   one.kind === other.kind && one.id === other.id;
 
-export const isLoadKindListed = ({ loads }: World, kind: LoadKind): boolean =>
+export const isLoadKindListed = ({ loads }: LoadWorld, kind: LoadKind): boolean =>
   loads?.jobs_by_kind[kind]?.known === true;
 
-export const listedLoads = ({ loads }: World): LoadJob[] =>
+export const listedLoads = ({ loads }: LoadWorld): LoadJob[] =>
   LOAD_KINDS.flatMap(kind => {
     const listing = loads?.jobs_by_kind[kind];
     return listing?.known === true ? listing.value : [];
   });
 
 /** A listing is a query, so it needs a leader and a BE. */
-export const canListLoads = ({ cluster }: World): boolean =>
+export const canListLoads = ({ cluster }: LoadWorld): boolean =>
   cluster.known && cluster.value.leader !== null && cluster.value.backends.some(({ alive }) => alive);
 
 export const loadNames = (jobs: readonly LoadIdentity[], most = 5): string =>
@@ -82,7 +88,7 @@ export const loadNames = (jobs: readonly LoadIdentity[], most = 5): string =>
   );
 
 /** Returns the world with these listings in place of the earlier ones. A run's first call notes whether it has a leader. */
-export const withLoadListings = (world: World, listings: LoadFacts['jobs_by_kind']): World => ({
+export const withLoadListings = <W extends LoadWorld>(world: W, listings: LoadFacts['jobs_by_kind']): W => ({
   ...world,
   loads: {
     jobs_by_kind: { ...world.loads?.jobs_by_kind, ...listings },
@@ -91,7 +97,11 @@ export const withLoadListings = (world: World, listings: LoadFacts['jobs_by_kind
 });
 
 /** Predicts that these routine loads reach this state, and that the first task of a running job succeeds. */
-export function withLoadState(world: World, jobs: readonly LoadIdentity[], state: 'running' | 'by-hand'): World {
+export function withLoadState<W extends LoadWorld>(
+  world: W,
+  jobs: readonly LoadIdentity[],
+  state: 'running' | 'by-hand',
+): W {
   const change = (job: LoadJob): LoadJob =>
     jobs.some(one => isSameLoad(one, job))
       ? { ...job, state, reason: '', ...(job.source && { source: { ...job.source, was_idle: true } }) }
