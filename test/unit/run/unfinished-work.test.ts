@@ -5,7 +5,8 @@ import { makePlan } from '#deploy/planner/plan/plan.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import { type StepAction, stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { unfinishedWorkWarnings } from '#deploy/run/unfinished-work.ts';
+import { newRunState } from '#deploy/run/run-state.ts';
+import { withUnfinishedWork } from '#deploy/run/unfinished-work.ts';
 import { cluster, deployed, everything, meets, withBlacklists } from '../planner/plan/worlds.ts';
 import { runOptions } from './run-options.ts';
 
@@ -28,9 +29,18 @@ function warningAfter(
     .slice(0, count)
     .flatMap(({ steps }) => steps)
     .map(step => ({ title: stepTitle(step), step, outcome: 'done' as const, startedAtMs: 0, endedAtMs: 1 }));
-  const problems = [makeProblem({ code: 'E_LOCK_LOST', message: '', hint: '' })];
-  const state = { worldBefore, world: see(waves[count]?.worldBefore ?? worldAfter), records, problems };
-  return unfinishedWorkWarnings(runOptions(desired, { request }), state, new Set([HOST])).join();
+  const state = { worldBefore, world: see(waves[count]?.worldBefore ?? worldAfter), records };
+  const end = (code: 'E_LOCK_LOST' | 'E_CANCELLED') => {
+    const problems = [makeProblem({ code, message: '', hint: '' })];
+    return withUnfinishedWork(
+      runOptions(desired, { request }),
+      { ...newRunState(), ...state, problems },
+      new Set([HOST]),
+    );
+  };
+  const warning = end('E_CANCELLED').notes.join();
+  expect(end('E_LOCK_LOST').problems[0]?.message.trim()).toBe(warning);
+  return warning;
 }
 
 it('a run that fails in a reboot lists the stopped nodes and the blacklist', () => {

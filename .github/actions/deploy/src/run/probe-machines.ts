@@ -18,6 +18,7 @@ import { requestedHosts } from './chosen-hosts.ts';
 import type { ClusterMachines } from './cluster-machines.ts';
 import { stateAfterLostNetwork } from './lost-network.ts';
 import { type RunOptions, type RunState, updateRunState } from './run-state.ts';
+import { withOwnStopAsCause } from './unfinished-work.ts';
 
 /**
  * Finds the causes of unhealthy nodes: for `diagnose`, after a run has failed in a step, and when a run that changes
@@ -40,7 +41,7 @@ export async function diagnoseRun(options: RunOptions, machines: ClusterMachines
   const answers =
     state.earlyProbeAnswers ?? (await probeMachines(options, machines, probesForDiagnosis(cluster, world)));
   const found = diagnoseCluster(cluster, world, answers, restartReasons(state)).map(one =>
-    withHintOfLogin(one, machines),
+    withOwnStopAsCause(withHintOfLogin(one, machines), state),
   );
   // The reports of other modes have their own lists of undeployed changes and of failed health checks.
   const isToldElsewhere = ({ code, check }: Diagnosis): boolean =>

@@ -51,7 +51,7 @@ import { collectLogs, diagnoseRun, preflight, preflightWarnings, probeForDiagnos
 import { newRunState, type RunOptions, type RunState, updateRunState } from './run-state.ts';
 import { type SimulatedClients, stopSimulatedClients } from './simulate-clients.ts';
 import { stoppedNodeWarnings } from './stopped-nodes.ts';
-import { unfinishedWorkWarnings } from './unfinished-work.ts';
+import { withUnfinishedWork } from './unfinished-work.ts';
 import {
   omitSideEffectsOfUnreachableHosts,
   unreachedMachineProblems,
@@ -93,7 +93,7 @@ export async function executeRun(options: RunOptions, checkBackups: CheckBackups
       fails,
     );
     Object.assign(state, await withAdviceForShallowClone(options, state));
-    state.notes = [...unfinishedWorkWarnings(options, state, machines.lockedHosts), ...state.notes];
+    Object.assign(state, withUnfinishedWork(options, state, machines.lockedHosts));
     updateRunState(state, await stopSimulatedClients(options, clients, state.problems.length > 0));
     if (!options.signal.aborted) await catchDeployError(diagnoseRun(options, machines, state), fails);
     const record = await recordRun(options, machines, state, report);

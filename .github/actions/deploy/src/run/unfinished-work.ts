@@ -1,6 +1,7 @@
 import { quoteCommand } from '#compiler/diagnostics/command-text.ts';
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
+import type { Diagnosis } from '../diagnose/diagnosis.ts';
 import { isBalancingSuspended } from '../planner/rules/upgrade.ts';
 import { blacklistEntriesForBackend } from '../planner/world/blacklists.ts';
 import { type ClusterNode, readOnlyView } from '../planner/world/cluster-view.ts';
@@ -18,10 +19,30 @@ interface EndedRun {
   readonly lockedHosts: ReadonlySet<string>;
 }
 
-/** Returns a warning that lists what a failed run leaves stopped or switched off; [] if there is nothing. */
-export function unfinishedWorkWarnings(
+/** Lists what a failed run leaves stopped or switched off: in its E_LOCK_LOST, or else in its first warning. */
+export function withUnfinishedWork(
+  options: Pick<RunOptions, 'desired' | 'request'>,
+  state: RunState,
+  lockedHosts: ReadonlySet<string>,
+): Pick<RunState, 'problems' | 'notes'> {
+  const { problems, notes } = state;
+  const left = describeUnfinishedWork(options, state, lockedHosts);
+  const lost = problems.find(({ code }) => code === 'E_LOCK_LOST');
+  if (lost === undefined) return { problems, notes: [...left, ...notes] };
+  const message = [lost.message, ...left].join(' ');
+  return { notes, problems: problems.map(one => (one === lost ? { ...lost, message } : one)) };
+}
+
+/** Names this run as the cause of a stopped node that it has stopped itself. */
+export function withOwnStopAsCause(found: Diagnosis, { worldBefore, records }: RunState): Diagnosis {
+  const isOwn =
+    found.code === 'D_STOPPED' && worldBefore !== null && lastStopOf(found.node, { worldBefore, records }) !== null;
+  return isOwn ? { ...found, cause: 'This run stopped it, and ended without starting it again.' } : found;
+}
+
+function describeUnfinishedWork(
   { desired, request }: Pick<RunOptions, 'desired' | 'request'>,
-  { worldBefore, world, records, problems }: Pick<RunState, 'worldBefore' | 'world' | 'records' | 'problems'>,
+  { worldBefore, world, records, problems }: RunState,
   lockedHosts: ReadonlySet<string>,
 ): string[] {
   // A reboot ends without a verification, which would find a BE on the blacklist of an FE that it could not reach.
@@ -48,14 +69,19 @@ export function unfinishedWorkWarnings(
 
 type NodeLeft = 'stopped' | 'unknown' | 'not-stopped';
 
-function howNodeIsLeft(node: ClusterNode, { worldBefore, records, lockedHosts }: EndedRun): NodeLeft {
-  const wasRunning = findNodeContainer(worldBefore.hosts, node.key)?.state === 'running';
+/** Returns the step that may have left this node stopped; null if it was down before, or was started again. */
+function lastStopOf(key: string, { worldBefore, records }: Omit<EndedRun, 'lockedHosts'>): StepRecord | null {
   const last = records.findLast(
-    ({ step, outcome }) => outcome !== 'not-begun' && stoppedNodes(step.operations).has(node.key),
+    ({ step, outcome }) => outcome !== 'not-begun' && stoppedNodes(step.operations).has(key),
   );
-  if (last === undefined || !wasRunning) return 'not-stopped';
-  const lastOperation = last.step.operations.findLast(operation => stoppedNodes([operation]).has(node.key));
-  if (last.outcome === 'done' && lastOperation?.kind !== 'stop') return 'not-stopped';
+  if (last === undefined || findNodeContainer(worldBefore.hosts, key)?.state !== 'running') return null;
+  const lastOperation = last.step.operations.findLast(operation => stoppedNodes([operation]).has(key));
+  return last.outcome === 'done' && lastOperation?.kind !== 'stop' ? null : last;
+}
+
+function howNodeIsLeft(node: ClusterNode, { lockedHosts, ...run }: EndedRun): NodeLeft {
+  const last = lastStopOf(node.key, run);
+  if (last === null) return 'not-stopped';
   if (node.machine === null || last.outcome === 'running' || !lockedHosts.has(node.host.address)) return 'unknown';
   return isRunningOrRestarting(node) ? 'not-stopped' : 'stopped';
 }
