@@ -6,7 +6,17 @@ import { verifyCluster } from '#deploy/planner/verify/verify.ts';
 import type { DrainFacts, DrainHold, OpenTransaction } from '#deploy/planner/world/drain-facts.ts';
 import type { ClusterStatusRows } from '#deploy/planner/world/status-rows.ts';
 import type { World } from '#deploy/planner/world/world.ts';
-import { becomes, cluster, everything, rowsOf, withBackends, withMachine, withRows } from '../plan/worlds.ts';
+import {
+  becomes,
+  cluster,
+  everything,
+  rowsOf,
+  tableWith,
+  withBackends,
+  withMachine,
+  withRows,
+  withTables,
+} from '../plan/worlds.ts';
 
 const LEAVES = '10.0.0.4';
 const desired = cluster([{}, {}, {}]);
@@ -83,6 +93,7 @@ describe('status and drop say the same about', () => {
     ["StarRocks' own tables", facts([lastReplicas('_statistics_', 'predicate_columns', 'task_run_history'), BY_BIN])],
     ['the table of pipes', facts([lastReplicas('_statistics_', 'pipe_file_list')])],
     ['the recycle bin', facts([BY_BIN])],
+    ['the recycle bin on a living BE', facts([{ kind: 'expiry', kept_seconds: { replaced: 1800, dropped: 86_400 } }])],
     ['an error of the scheduler', facts([], { clone_error: 'consecutive full clone needs to delay' })],
     ['a drain that has not begun to move', facts([])],
     ['a drain that moves', COPYING],
@@ -117,4 +128,14 @@ it("a label stays text in the rollback's command", () => {
 
 it('a restart that has waited for transactions in vain names them as a drain does', () => {
   expect([[], [prepared], [loading]].map(all => overdueLoadNotes(desired, shrunk, all))).toMatchSnapshot();
+});
+
+it('a further machine is advised only if a table needs one, or if the tables are unknown', () => {
+  const idle = draining(facts([]));
+  const worlds = [
+    withTables(idle, tableWith('shop.orders', 3)),
+    withTables(idle, tableWith('shop.orders', 4)),
+    { ...idle, table_replication: unknownWithReason('cut off') },
+  ];
+  expect(worlds.map(world => findingIn(world)?.hint.includes('add a machine'))).toEqual([false, true, true]);
 });

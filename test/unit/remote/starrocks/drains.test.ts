@@ -17,12 +17,19 @@ const backend = (BackendId: string, change: SqlRow = {}): SqlRow => ({
 });
 const LEAVES = { SystemDecommissioned: 'true' };
 
+const setting = (Key: string, Value: string): Answers => ({
+  [`ADMIN SHOW FRONTEND CONFIG LIKE '${Key}'`]: [{ Key, Value }],
+});
+
 /** Reads from a leader that refuses every other statement. */
 async function read(backends: readonly SqlRow[], given: Answers) {
   const answers: Answers = {
     "SHOW PROC '/tasks'": recordedRows('a backup uploads', "SHOW PROC '/tasks'"),
     "SHOW PROC '/colocation_group'": [],
     [PENDING]: [],
+    "SHOW PROC '/dbs'": [],
+    ...setting('partition_recycle_retention_period_secs', '600'),
+    ...setting('catalog_trash_expire_second', '86400'),
     'SHOW BACKENDS': backends,
     ...given,
   };
@@ -127,7 +134,7 @@ describe('colocated tables', () => {
   });
 });
 
-describe('dead BEs', () => {
+describe('BEs whose tablets nobody copies', () => {
   const DEAD = { ...LEAVES, Alive: 'false' };
   const backends = [backend('10004', DEAD), backend('10003', DEAD), backend('10002')];
   const replicasOf = (table: string, change = (rows: SqlRow[]) => rows): Answers => {
@@ -185,6 +192,26 @@ describe('dead BEs', () => {
       "SHOW PROC '/dbs/10001/1/partitions'": [partition],
     };
     expect(await holdsOf([backend('10004', { ...DEAD, TabletNum: '75000' })], answers)).toEqual([]);
+  });
+
+  describe('and that are alive', () => {
+    const living = (id: string) => [backend(id, LEAVES), backend('10002')];
+
+    it('wait for the recycle bin once no table has a replica on them, for as long as the leader is set to', async () => {
+      expect((await read(living('10009'), both)).holds_by_backend_id).toEqual({
+        10009: [{ kind: 'expiry', kept_seconds: { replaced: 600, dropped: 86_400 } }],
+      });
+    });
+
+    it('cost no further statement after the first table that has a replica on them', async () => {
+      const first = Object.entries(both).filter(([statement]) => !statement.includes('predicate_columns'));
+      expect(await holdsOf(living('10004'), Object.fromEntries(first))).toEqual([]);
+    });
+
+    it('are not held if their last tablet has left meanwhile', async () => {
+      const now = [backend('10004', { ...LEAVES, TabletNum: '0' })];
+      expect(await holdsOf(living('10004'), { ...catalog(), 'SHOW BACKENDS': now })).toEqual([]);
+    });
   });
 
   it('cost no statement for any table while StarRocks copies tablets', async () => {

@@ -15,6 +15,7 @@ import {
 } from '#compiler/health/way-out.ts';
 import type { BeNode, ClusterView } from '../world/cluster-view.ts';
 import { COLOCATE_SETTINGS, type DrainHold, type TableInDatabase } from '../world/drain-facts.ts';
+import { backendsAcceptingTablets } from '../world/gates/giving-up-replicas.ts';
 import { memberEndpoint } from '../world/member-rows.ts';
 import { ADD_MACHINE_FOR_DRAIN, adviceForDrain, reviveLeavingNode } from '../world/node-advice.ts';
 import type { BeData } from '../world/node-data.ts';
@@ -49,6 +50,7 @@ export function drainDeviation(v: ClusterView, node: BeNode, row: BackendRow): D
 const HOLD_NAMES: Readonly<Record<DrainHold['kind'], string>> = {
   transactions: 'an open transaction',
   colocated: 'colocated tables',
+  expiry: 'the recycle bin',
   'last-replicas': 'last replicas',
   'recycle-bin': 'the recycle bin or a failed CREATE TABLE',
 };
@@ -91,8 +93,19 @@ export function explainDrain(v: ClusterView, row: BackendRow, finish: RemedyPhra
     node === undefined || isServing(node) || node.machine === null
       ? null
       : anyOf('Only a working BE can hand over a last replica.', reviveLeavingNode(node)),
-    ADD_MACHINE_FOR_DRAIN,
+    adviceForTooFewMachines(v),
   );
+}
+
+/** StarRocks puts the replicas of a tablet on different machines. Returns null if those that stay suffice for all tables. */
+function adviceForTooFewMachines(v: ClusterView): Advice | null {
+  const { table_replication } = v.world;
+  if (!table_replication.known) return ADD_MACHINE_FOR_DRAIN;
+  const machines = new Set(backendsAcceptingTablets(v, []).map(({ host }) => host.address)).size;
+  const tables = table_replication.value.filter(({ most_replicas }) => most_replicas > machines);
+  if (tables.length === 0) return null;
+  const names = abbreviateList(tables.map(qualifiedTableName), NAMED);
+  return way`Only ${plural(machines, 'machine')} can take tablets, which is too few for ${names}: ${worded({ edit: 'add-host' }, 'add a machine')}.`;
 }
 
 function adviceForHold(v: ClusterView, row: BackendRow, node: BeNode | undefined, hold: DrainHold): Advice {
@@ -103,7 +116,9 @@ function adviceForHold(v: ClusterView, row: BackendRow, node: BeNode | undefined
         adviceForTransactions(v.desired, v.rows?.leader ?? null, hold.transactions),
       );
     case 'colocated':
-      return adviceForColocated(hold.tables, hold.quiet_seconds);
+      return adviceForColocated(v, hold.tables, hold.quiet_seconds);
+    case 'expiry':
+      return adviceForExpiry(hold);
     case 'last-replicas':
       return anyOf(
         `This dead BE has the last replica of tablets of ${abbreviateList(hold.tables.map(qualifiedTableName), NAMED)}.`,
@@ -120,7 +135,7 @@ const SHORT_QUIET_SECONDS = 30;
 const feConfLine = (name: string, value: number | boolean): RemedyPhrase =>
   worded({ edit: 'set', key: `fe_conf.${name}`, value }, `\`${name}: ${value}\` under \`fe_conf\``);
 
-function adviceForColocated(tables: readonly string[], quietSeconds: number | null): Advice {
+function adviceForColocated(v: ClusterView, tables: readonly string[], quietSeconds: number | null): Advice {
   const subject = `StarRocks moves the colocated tables (${abbreviateList(tables, NAMED)})`;
   if (quietSeconds === null) return way`${subject} only with ${feConfLine(COLOCATE_SETTINGS.isOff, false)}.`;
   const when = `${subject} once no BE has started or stopped for ${roughDuration(quietSeconds)}`;
@@ -128,7 +143,7 @@ function adviceForColocated(tables: readonly string[], quietSeconds: number | nu
     way`${when}: ${waiting('wait')}.`,
     quietSeconds > SHORT_QUIET_SECONDS
       ? way`Or set ${feConfLine(COLOCATE_SETTINGS.quietSeconds, SHORT_QUIET_SECONDS)} until the drain ends.`
-      : ADD_MACHINE_FOR_DRAIN,
+      : adviceForTooFewMachines(v),
   );
 }
 
@@ -148,6 +163,16 @@ function adviceToGiveUp(tables: readonly TableInDatabase[]): (Advice | string | 
       ? `${PIPES_TABLE} returns only when the leader restarts, and pipes may then load their files again: suspend them first.`
       : null,
   ];
+}
+
+function adviceForExpiry({ kept_seconds: { replaced, dropped } }: Extract<DrainHold, { kind: 'expiry' }>): Advice {
+  return anyOf(
+    way`No table has a replica on this BE any more: ${waiting('wait')} until the rest expires from the recycle bin.`,
+    replaced === null
+      ? null
+      : `A partition that INSERT OVERWRITE or a view's refresh has replaced expires after ${roughDuration(replaced)}.`,
+    dropped === null ? null : `A dropped table or partition expires after ${roughDuration(dropped)}.`,
+  );
 }
 
 /** FORCE skips StarRocks' check for last replicas, so it is advised only if no table has anything left on the BE. */

@@ -26,6 +26,8 @@ export type DrainHold =
       /** How long no BE may start or stop before StarRocks moves buckets; null if it is set to move none. */
       readonly quiet_seconds: number | null;
     }
+  /** The BE is alive, and no table has a replica on it. A time is null if the release has no such setting. */
+  | { readonly kind: 'expiry'; readonly kept_seconds: Readonly<Record<keyof typeof RECYCLE_SETTINGS, number | null>> }
   /** The BE is dead, and no BE that is alive or stays has a complete replica of some tablets of these tables. */
   | { readonly kind: 'last-replicas'; readonly tables: readonly TableInDatabase[] }
   /** The BE is dead, and nothing that StarRocks could move is left, except maybe these tablets of no table. */
@@ -44,4 +46,10 @@ export interface DrainFacts {
 export const COLOCATE_SETTINGS = {
   quietSeconds: 'tablet_sched_colocate_balance_wait_system_stable_time_s',
   isOff: 'tablet_sched_disable_colocate_balance',
+} as const;
+
+/** The FE settings for how long the recycle bin keeps a replaced partition, and all that was dropped (Config.java). */
+export const RECYCLE_SETTINGS = {
+  replaced: 'partition_recycle_retention_period_secs',
+  dropped: 'catalog_trash_expire_second',
 } as const;

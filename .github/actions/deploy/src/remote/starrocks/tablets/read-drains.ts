@@ -15,14 +15,15 @@ import { readFeSettingsLike } from '../read-settings.ts';
 import { emptyRowsOnNotFoundError } from '../sql-failure.ts';
 import { readTabletCloneError } from '../table-replicas.ts';
 import type { LeaderConnections } from './each-table.ts';
+import { readRecycledTablets } from './recycled-tablets.ts';
 import { readStrandedTablets } from './stranded-tablets.ts';
 import { findTablet } from './table-tablets.ts';
 
 type HoldsOfBackend = (backendId: string) => readonly DrainHold[];
 
 /**
- * Reads whether the drains move, and what holds them. The work does not grow with the number of tablets, unless a dead
- * BE drains while nothing is copied: then each table gets a statement.
+ * Reads whether the drains move, and what holds them. The work does not grow with the number of tablets, unless nothing
+ * is copied, and a dead BE drains or nothing else explains the wait: then each table may get a statement.
  * @throws SqlFailure
  */
 export async function readDrains(leader: LeaderConnections, backends: readonly BackendRow[]): Promise<DrainFacts> {
@@ -31,11 +32,13 @@ export async function readDrains(leader: LeaderConnections, backends: readonly B
   const tasks = await sql.query("SHOW PROC '/tasks'");
   const is_copying = tasks.some(({ TaskType: type, TotalNum: count }) => type === 'CLONE' && Number(count) > 0);
   const mayBeStranded = !is_copying && draining.some(row => !row.alive);
-  const readings: readonly HoldsOfBackend[] = [
+  const readings: HoldsOfBackend[] = [
     mayBeStranded ? await readStrandedTablets(leader, backends) : () => [],
     await readTransactionHolds(sql),
     await readColocationHolds(sql),
   ];
+  const isExplained = draining.some(({ id, alive }) => alive && readings.some(holdsOf => holdsOf(id).length > 0));
+  if (!is_copying && !isExplained) readings.push(await readRecycledTablets(leader, backends));
   const holds = draining.map(({ id }) => [id, readings.flatMap(holdsOf => holdsOf(id))] as const);
   return { is_copying, holds_by_backend_id: Object.fromEntries(holds), clone_error: await readTabletCloneError(sql) };
 }

@@ -7,7 +7,7 @@ import type { SqlConnection } from '../client.ts';
 import type { ListedDataTable } from '../replicas.ts';
 import { parseBackendRows } from '../rows.ts';
 import { HURRIED, type LeaderConnections, listDataTables, queryEachTable } from './each-table.ts';
-import { type SweepContext, TableTablets, type TabletReplica } from './table-tablets.ts';
+import { plainSweepContext, TableTablets, type TabletReplica } from './table-tablets.ts';
 
 /** While a dead BE has more, listing every replica of its tables would list most of a large catalog. */
 const FEW_TABLETS = 500;
@@ -31,11 +31,7 @@ export async function readStrandedTablets(
   backends: readonly BackendRow[],
 ): Promise<(backendId: string) => DrainHold[]> {
   const dead = new Set(backends.flatMap(row => (!row.alive && hasTabletsToDrain(row) ? row.id : [])));
-  const context: SweepContext = {
-    registeredBackendIds: new Set(backends.map(row => row.id)),
-    errorStatePaths: new Map(),
-    mayHaveBadReplica: () => false,
-  };
+  const context = plainSweepContext(backends);
   const isNearEnd = backends.every(row => !dead.has(row.id) || row.tablet_num <= FEW_TABLETS);
   const ask = async (sql: SqlConnection, table: ListedDataTable): Promise<Share[]> => {
     const reader = new TableTablets(sql, table, context);

@@ -42,6 +42,13 @@ export interface SweepContext {
   readonly mayHaveBadReplica: (tabletId: string) => boolean;
 }
 
+/** For a sweep that only asks where replicas are, and looks for no hidden flaw. */
+export const plainSweepContext = (backends: readonly Pick<BackendRow, 'id'>[]): SweepContext => ({
+  registeredBackendIds: new Set(backends.map(row => row.id)),
+  errorStatePaths: new Map(),
+  mayHaveBadReplica: () => false,
+});
+
 /** Returns the statement that lists the replicas of a table. @param partitions null for all */
 export const showReplicaStatusStatement = (table: DataTable, partitions: readonly string[] | null): string =>
   `ADMIN SHOW REPLICA STATUS FROM ${quotedTableName(table)}${partitions === null ? '' : ` PARTITION (${partitions.map(name => sqlName(name)).join(', ')})`}`;
