@@ -121,7 +121,7 @@ describe('the plan comment on a pull request', () => {
     const head = git('rev-parse', 'HEAD');
     expect(git('rev-parse', 'HEAD^1')).toBe(first);
     const { headline } = await reviewed(head, opened);
-    expect(headline).toBe('changes 1 setting of the deploy; restarts no node');
+    expect(headline).toBe('changes allow_outage false → true; restarts no node');
   });
 
   it('is not overwritten by a run for an older commit that ends later', async () => {
@@ -264,7 +264,7 @@ describe('the plan comment on a pull request', () => {
       expect(body).toContain(`> \`${code}\` `);
       expect(body).toContain('The earlier plan in this comment is no longer valid.');
       expect(body).toContain(`For commit ${head.slice(0, 12)}.`);
-      expect(body).not.toContain('setting of the deploy');
+      expect(body).not.toContain('changes allow');
     } finally {
       await server.stop();
     }

@@ -66,7 +66,7 @@ describe('the headline of a plan review', () => {
       'another role of an FE',
       yaml([...three, '{ address: 192.168.1.13, be: none }']),
       yaml([...three, '{ address: 192.168.1.13, be: none, fe: observer }']),
-      'changes the role of starrocks-fe on 192.168.1.13; restarts no node',
+      'stops starrocks-fe on 192.168.1.13 to change its role',
     ],
     [
       'a second BE of a machine',
@@ -163,7 +163,7 @@ describe('cluster.yaml settings that change no file on a machine', () => {
         },
       ]);
       expect([found.changesNothing, found.waves, found.fileChanges]).toEqual([false, [], []]);
-      expect(found.headline).toBe('changes 1 setting of the deploy; restarts no node');
+      expect(found.headline).toMatch(new RegExp(`^changes ${name}[^;]*${hosts.join()}; restarts no node$`));
       expect(found.dangers.length).toBe(danger === null ? 0 : 1);
       const text = planComment(found, { commit: 'a'.repeat(40), baseCommit: 'b'.repeat(40) });
       expect(text).not.toContain('✅');

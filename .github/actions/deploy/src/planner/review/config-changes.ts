@@ -177,7 +177,9 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
       ? `disks_lost is set for ${of(change)}: its BEs then start without the data of empty storage folders, even if no other BE has it.`
       : null,
   'starrocks.password': ({ oldValue, newValue }) =>
-    `The StarRocks password is taken from ${newValue} instead of ${oldValue}.`,
+    newValue === NONE
+      ? `A deploy never removes a password, so every command would fail with E_PASSWORD_MISSING. Keep \`password: true\`, or first run \`ALTER USER root IDENTIFIED BY ''\` as root.`
+      : `The StarRocks password is taken from ${newValue}${oldValue === NONE ? '' : ` instead of ${oldValue}`}.`,
   'images.login': ({ oldValue, newValue }) =>
     newValue === NONE ? null : `The deploy logs in to a registry as ${newValue}; before: ${oldValue}.`,
   backup: ({ oldValue, newValue }) =>

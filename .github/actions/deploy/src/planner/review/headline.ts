@@ -23,6 +23,7 @@ import {
   stoppedNodes,
 } from '../world/step.ts';
 import type { World } from '../world/world.ts';
+import type { DeploySettingChange } from './config-changes.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
 import { replicaDangers } from './replica-dangers.ts';
 
@@ -39,10 +40,10 @@ export function planHeadline(
   hosts: readonly HostTableRow[],
   steps: readonly Step[],
   {
-    settingChangeCount,
+    settings,
     hostKeyChangeCount,
-  }: { readonly settingChangeCount: number; readonly hostKeyChangeCount: number } = {
-    settingChangeCount: 0,
+  }: { readonly settings: readonly DeploySettingChange[]; readonly hostKeyChangeCount: number } = {
+    settings: [],
     hostKeyChangeCount: 0,
   },
 ): string {
@@ -74,14 +75,16 @@ export function planHeadline(
     ...sqlTexts(steps),
     ...hostText('changes files on', others, 'refresh'),
     ...hostText('reboots', steps, 'reboot'),
-    ...(settingChangeCount === 0 ? [] : [`changes ${plural(settingChangeCount, 'setting')} of the deploy`]),
+    ...settingText(settings),
     ...(hostKeyChangeCount === 0 ? [] : ['changes which host keys are trusted']),
   ];
   const restarts = steps.filter(step => RESTART_ACTIONS.has(step.action));
   if (restarts.length > 0) return [...parts, `restarts ${nodesOf(restarts)}${reasonOf(restarts)}`].join('; ');
-  // The headline of a stop, start or reboot need not add "restarts no node".
+  // The headline of a stop, start, reboot or change of role need not add "restarts no node".
   const isTask =
-    rebooted.size > 0 || stepsOfStayingNodes(ofNodes).some(({ action }) => ['stop', 'start'].includes(action));
+    rebooted.size > 0 ||
+    ofNodes.some(({ action }) => action === 'convert') ||
+    stepsOfStayingNodes(ofNodes).some(({ action }) => ['stop', 'start'].includes(action));
   if (parts.length > 0) return [...parts, ...(isTask ? [] : ['restarts no node'])].join('; ');
   const touched = new Set(steps.flatMap(step => step.host ?? []));
   if (touched.size > 0) return `changes ${plural(touched.size, 'machine')}`;
@@ -208,6 +211,20 @@ const addedTexts = (added: readonly HostTableRow[]): string[] =>
     return `adds ${listed(alike)} as ${role.replaceAll(', ', ' and ')}`;
   });
 
+/** Longer values, such as host keys, appear only in the table of settings. */
+const LONGEST_VALUES = 30;
+
+/** Returns `changes maintenance false → true on 192.168.1.12`. Of several keys, it returns only the names. */
+function settingText(settings: readonly DeploySettingChange[]): string[] {
+  const [first] = settings;
+  if (first === undefined) return [];
+  if (settings.some(({ name }) => name !== first.name)) return [`changes ${listed(settings.map(({ name }) => name))}`];
+  const values = ` ${first.oldValue} → ${first.newValue}`;
+  const hosts = settings.flatMap(one => one.hosts);
+  const where = hosts.length === 0 ? '' : ` on ${listed(hosts)}`;
+  return [`changes ${first.name}${settings.length === 1 && values.length <= LONGEST_VALUES ? values : ''}${where}`];
+}
+
 function toolTexts(steps: readonly Step[]): string[] {
   const [proxies, monitors] = [true, false].map(are => steps.filter(({ service }) => isProxy(service ?? '') === are));
   const hosts = (some: readonly Step[] = []): string => listed(some.flatMap(({ host }) => host ?? []));
@@ -236,7 +253,7 @@ function nodeTexts(steps: readonly Step[]): string[] {
     return all.length === 0 ? [] : [`${verb} ${nodesOf(all)}${after}`];
   };
   return [
-    ...clause('changes the role of', converted),
+    ...clause('stops', converted, ` to change ${converted.length === 1 ? 'its role' : 'their roles'}`),
     ...clause('adds', others(nodes('join', 'add', 'register'))),
     ...clause('takes', others(removed), ' out'),
     ...clause('keeps', nodes('undrain')),

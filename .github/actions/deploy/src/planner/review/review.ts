@@ -198,7 +198,7 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
         ? refused(problems)
         : [
             planHeadline(base, head, hosts, steps, {
-              settingChangeCount: settings.length,
+              settings,
               hostKeyChangeCount: trust.length,
             }),
             ...(later === '' ? [] : [later]),

@@ -26,8 +26,12 @@ export function describeNodeChange(v: ClusterView, node: ClusterNode): string {
   return `${memory?.from_digest === undefined ? 'its definition differs' : describeMemoryChange(memory)}${without}`;
 }
 
+/** A node gets these scripts with a secret, `run_as` or `extra_hosts`. The reason names that key instead. */
+const WRAPPER_SCRIPT = /^run\/bin\/(with-secrets|as-user|with-names)\.sh$/;
+
 function changeOfFiles({ world }: ClusterView, { host, service, machine }: ClusterNode): string | undefined {
-  const stale = new Set(machine === null ? [] : staleFiles(host, machine));
+  const isNewWrapper = (path: string): boolean => WRAPPER_SCRIPT.test(path) && machine?.file_hashes[path] === undefined;
+  const stale = new Set(machine === null ? [] : staleFiles(host, machine).filter(path => !isNewWrapper(path)));
   const own = host.files.filter(file => file.service === service.name && stale.has(file.path)).map(file => file.path);
   const settings = own.map(path => world.change_texts_by_conf?.[`${host.address}/${path}`]);
   // An env file without a text differs only in variables that a member does not read.

@@ -136,7 +136,7 @@ function servicesIn(compose: string): Keys {
 }
 
 /**
- * Returns a Compose service's variables, user, CPU settings and ulimits, by name. Leaves out the image and the memory
+ * Returns a Compose service's variables, user, names, CPU settings and ulimits, by name. Leaves out the image and the memory
  * limit, because a plan describes those separately.
  */
 function valuesOf(service: Keys, env: ReadonlyMap<string, string>): Map<string, string> {
@@ -145,14 +145,17 @@ function valuesOf(service: Keys, env: ReadonlyMap<string, string>): Map<string, 
   const variables = Array.isArray(environment)
     ? environment.map(line => String(line).split(/=(.*)/s))
     : Object.entries(keysOf(environment));
-  const run_as = Array.isArray(command) ? command.find((_, at) => /\/as-user\.sh$/.test(command[at - 1])) : undefined;
+  const words = Array.isArray(command) ? command.map(String) : [];
+  const run_as = words.find((_, at) => words[at - 1]?.endsWith('/as-user.sh'));
+  const namesAt = words.findIndex(word => word.endsWith('/with-names.sh'));
+  const extra_hosts = namesAt < 0 ? undefined : words.slice(namesAt + 1, words.indexOf('--')).join(', ');
   const limits = Object.entries(keysOf(ulimits)).map(([name, limit]) => [name, keysOf(limit)['hard'] ?? limit]);
   const filledIn = (value: unknown): string =>
     String(value).replace(/\$\$|\$\{(\w+)\}/g, (whole, name?: string) =>
       name === undefined ? '$' : (env.get(name) ?? whole),
     );
   return new Map(
-    [...variables, ...Object.entries({ run_as, cpuset, memory_nodes, cpu_quota }), ...limits].flatMap(
+    [...variables, ...Object.entries({ run_as, extra_hosts, cpuset, memory_nodes, cpu_quota }), ...limits].flatMap(
       ([name, value]) => (value === undefined ? [] : [[String(name), filledIn(value)] as const]),
     ),
   );
