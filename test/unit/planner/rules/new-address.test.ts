@@ -135,6 +135,7 @@ describe("a change of a machine's address is refused", () => {
     const world = moved({ isAlive: true });
     expect(refused(world)).toEqual([0, `E_ADDRESS_ALIVE ${NEW}`, `E_ADDRESS_ALIVE ${NEW}`]);
     expect(hintOf(world)).toContain(`Write \`address: ${OLD}\` again`);
+    expect(hintOf(world)).toMatch(/a copy .* `recover`/);
   });
 
   it.each([

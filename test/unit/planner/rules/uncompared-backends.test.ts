@@ -15,8 +15,10 @@ import { NO_METADATA_GAP } from '#deploy/planner/world/recovery-facts.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
+  deployed,
   everything,
   machineOf,
+  meets,
   plannedSteps,
   rowsOf,
   stopped,
@@ -24,6 +26,7 @@ import {
   withBackends,
   withDisksLost,
   withMachine,
+  withoutBackends,
 } from '../plan/worlds.ts';
 import {
   A,
@@ -199,6 +202,33 @@ describe('a BE that `recover` has dropped, and that returns', () => {
     expect(invariantViolations(three, { world: returned(), downMachinesByAddress: {} }, steps).join()).toContain(
       'a recovery has not compared',
     );
+  });
+});
+
+describe('the record of BEs that never return', () => {
+  const withRecord = (uncompared_backends: string[]): World =>
+    [A, B, C].reduce(
+      (world, host) =>
+        withMachine(world, host, one => ({
+          ...one,
+          fe: { ...one.fe, state: { ...one.fe.state, uncompared_backends } },
+        })),
+      deployed(three),
+    );
+  const reasonsToClear = (world: World) =>
+    plannedSteps(three, withoutBackends(world, B)).flatMap(({ action, reason }) => (action === 'clear' ? reason : []));
+
+  it('costs members and new BEs nothing', () => {
+    const grown = cluster([{}, {}, {}, { fe: null }]);
+    expect(actions(meets(grown, withRecord(['10.9.9.9:9050'])), everything, grown)).toEqual([
+      `prepare ${D}`,
+      `add ${D}`,
+    ]);
+  });
+
+  it('is named as the reason why an unregistered BE joins empty, until a person deletes it', () => {
+    expect(reasonsToClear(withRecord(['10.9.9.9:9050']))).toEqual([expect.stringContaining('10.9.9.9:9050')]);
+    expect(reasonsToClear(withRecord([]))).toEqual([]);
   });
 });
 

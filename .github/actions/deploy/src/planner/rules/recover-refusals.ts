@@ -35,9 +35,10 @@ import {
 } from '../world/lost-majority.ts';
 import { formerAddress, formerVariable, movedNodes } from '../world/moved-machines.ts';
 import { adviceToFindMetadata, adviceToRestoreCluster, dockerStop } from '../world/node-advice.ts';
-import { isCrashLooping } from '../world/node-state.ts';
+import { isCrashLooping, mayHaveProcess } from '../world/node-state.ts';
 import { oldPort } from '../world/old-port.ts';
 import { type Quorum, quorumByMachines } from '../world/quorum.ts';
+import type { Outsider } from '../world/recovery-types.ts';
 import { placeOfNode, planProblem, type Refusal, rejoinCommand } from '../world/refusal.ts';
 import { survivorsOf, votesByMetadata } from '../world/surviving-metadata.ts';
 import { setRelease } from './release-refusals.ts';
@@ -98,7 +99,8 @@ const rivalProblems = (survivor: FeNode, rival: QuorumWitness): Refusal[] =>
   );
 
 /** Refuses to start an FE while a node of this cluster may live outside the run. */
-function outsiderProblems({ world }: ClusterView): Refusal[] {
+function outsiderProblems(v: ClusterView): Refusal[] {
+  const { world } = v;
   const all = world.recovery?.outsiders ?? [];
   const living = all.filter(({ state }) => state === 'alive');
   const [first] = living.length > 0 ? living : all;
@@ -115,10 +117,28 @@ function outsiderProblems({ world }: ClusterView): Refusal[] {
     host,
     `its nodes still run on ${hosts}, outside this run, and a recovered FE would take the BEs away from their leader`,
     anyOf(
+      adviceForSecondAddresses(v, living),
       way`If the machines of cluster.yaml are copies, ${byHand('other', 'cut them off from the real cluster', { host: asked_from })}, and ${RUN_AGAIN}: see "Rehearse on a copy" in the manual’s page "Disaster recovery".`,
       way`If those nodes are left over, ${byHand('other', 'switch their machines off', { host })}, and ${RUN_AGAIN}.`,
     ),
   );
+}
+
+/**
+ * A machine may keep its old address beside the new one, and its own BE then answers there. A stop of that BE tells this
+ * from a copy, whose original goes on answering. Returns null if no running BE had one of these addresses.
+ */
+function adviceForSecondAddresses(v: ClusterView, living: readonly Outsider[]): Advice | null {
+  const own = allBackends(v).filter(
+    node => mayHaveProcess(node) && living.some(({ kind, host }) => kind === 'be' && host === formerAddress(node)),
+  );
+  if (own.length === 0) return null;
+  const stops = own.map(dockerStop);
+  const stop = {
+    text: joinWithAnd([...new Set(stops.map(({ text }) => text))]),
+    remedies: stops.flatMap(({ remedies }) => remedies),
+  };
+  return way`If a machine has kept its old address beside the new one, run ${stop} on it, and ${RUN_AGAIN}: the recovery starts the BE again.`;
 }
 
 /** Returns the machines with nodes that this run cannot see. Only the recovered FE knows those of former BEs. */
@@ -179,6 +199,9 @@ function unknownAddressProblems(v: ClusterView): Refusal[] {
   );
 }
 
+const IF_FROM_SNAPSHOT =
+  'If every FE has older metadata than it once had, follow "The FEs are back from a snapshot" in the manual’s page "Disaster recovery" instead.';
+
 /** Returns why no recovery may begin, whichever survivor it took. */
 export function whyRecoveryCannotBegin(v: ClusterView): Refusal[] {
   const working = findOtherQuorum(v, undefined);
@@ -189,6 +212,7 @@ export function whyRecoveryCannotBegin(v: ClusterView): Refusal[] {
       anyOf(
         way`If it has a quorum, ${DEPLOY}.`,
         way`If not, ${waiting('wait a minute')} until it has noticed that, and ${RUN_AGAIN}.`,
+        IF_FROM_SNAPSHOT,
       ),
     );
   const outsiders = outsiderProblems(v);
@@ -199,7 +223,7 @@ export function whyRecoveryCannotBegin(v: ClusterView): Refusal[] {
   const [quorum, survivors] = [quorumByMachines(v, lost), survivorsOf(v, lost)];
   if (quorum.holdsWith('possible') && !hasElectionFailed(v, quorum) && !isLoneFollowerStuck(v, quorum, survivors)) {
     const why = `${quorum.votersWith('possible').length} of ${plural(quorum.voters.length, 'follower')} have their metadata, and can elect a leader`;
-    return cannotRecover(null, why, way`${DEPLOY}: that starts them.`);
+    if (!isLoneFollowerOutdated(v, quorum)) return cannotRecover(null, why, adviceForIntactQuorum(v, quorum));
   }
   if (survivors.length === 0) return [lostMajorityProblem(v, lost)];
   if (v.request.recovery?.acceptsLoss === true)
@@ -219,6 +243,28 @@ export function whyRecoveryCannotBegin(v: ClusterView): Refusal[] {
     ...unread,
     ...uncomparableBackendProblems(v),
   ];
+}
+
+/**
+ * Whether a person has stopped the only follower, and calls its newest metadata lost. No machine shows that
+ * it has come back from a snapshot, and only a recovery compares its FE with the BEs.
+ */
+const isLoneFollowerOutdated = (v: ClusterView, { voters }: Quorum): boolean =>
+  voters.length === 1 &&
+  voters.every(({ address, node }) => isCalledLost(v, address) && node !== null && !mayHaveProcess(node));
+
+function adviceForIntactQuorum(v: ClusterView, { voters }: Quorum): Advice {
+  if (voters.length > 1) return anyOf(way`${DEPLOY}: that starts them.`, IF_FROM_SNAPSHOT);
+  const recover = recoverCommand(
+    machinesToCallLost(
+      v,
+      voters.map(({ address }) => address),
+    ),
+  );
+  return anyOf(
+    way`If its metadata is current, ${DEPLOY}: that starts it.`,
+    way`If it has come back from a snapshot, the BEs may have newer writes: ${byHand('other', 'keep the FE stopped')}, and run ${recover}.`,
+  );
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Operation } from '../world/operation.ts';
 import { dataPathsOf, declaredEndpoint } from '../world/placement.ts';
 import { startProblem } from '../world/refusal.ts';
 import type { PlannerDecision } from '../world/step.ts';
-import { mayBeUncompared, recordedUncomparedEndpoints } from '../world/uncompared-backends.ts';
+import { mayBeUncompared, recordedUncomparedEndpoints, wasDroppedUncompared } from '../world/uncompared-backends.ts';
 import { refuseIfAnyProblems, runStepsDecisionOrNull } from './rule.ts';
 import { machineStep, nodeStep, stopIfPresent } from './step-builders.ts';
 
@@ -63,6 +63,11 @@ function saveRecord(v: ClusterView, endpoints: readonly string[]): PlannerDecisi
 const backendsWithUncomparedData = (v: ClusterView): BeNode[] =>
   v.backends.filter(node => mayBeUncompared(v, node) && isSelectedAndReachable(node) && clusterIdOf(node) !== null);
 
+const whyUncompared = (v: ClusterView, node: BeNode): string =>
+  wasDroppedUncompared(v, node)
+    ? 'a recovery has dropped it without comparing its data'
+    : `it may have the disks of a BE that a recovery has dropped uncompared (${abbreviateList(recordedUncomparedEndpoints(v), 3)})`;
+
 /** Stops a BE or compute node, and moves everything in its storage folders aside. */
 export const clearStorageOperations = (node: BeNode): Operation[] => [
   ...stopIfPresent(node),
@@ -74,7 +79,7 @@ export const clearUncomparedBackendsRule = (v: ClusterView): PlannerDecision | n
   runStepsDecisionOrNull(
     'move aside data that was not compared',
     backendsWithUncomparedData(v).map(node =>
-      nodeStep(node, 'clear', 'a recovery has dropped it without comparing its data', clearStorageOperations(node)),
+      nodeStep(node, 'clear', whyUncompared(v, node), clearStorageOperations(node)),
     ),
   );
 
@@ -84,7 +89,7 @@ export const refuseUncomparedBackendsRule = (v: ClusterView): PlannerDecision | 
       startProblem(
         node,
         'E_UNCOMPARED',
-        `A recovery has dropped ${node.key} without comparing its data, so it may only join without that data.`,
+        `${node.key} may only join without its data: ${whyUncompared(v, node)}.`,
         way`${DEPLOY}: that moves the data aside, and adds the BE again.`,
       ),
     ),
