@@ -81,10 +81,14 @@ export function judged(recipe: Recipe): Verdict {
   const isKeptOut =
     [...recipe.before, ...recipe.after].some(({ kind }) => kind === 'blacklisted') &&
     blacklistedIds(worldAfter).size > 0;
-  const isGateMeant = ({ host, service }: Refusal): boolean =>
+  // Only its words tell the reason of a gate. The refusal must give this reason, and the world must confirm it.
+  const isGateMeant = ({ host, service, message }: Refusal): boolean =>
     isKeptOut ||
-    (service === 'starrocks-cn' && needsComputeNode(worldAfter, host)) ||
-    (service !== 'starrocks-fe' && hasUnaskedFrontend(desired, worldAfter));
+    (service === 'starrocks-cn' &&
+      message.includes('compute nodes would be down') &&
+      isOtherComputeNodeAway(worldAfter, host)) ||
+    (service !== 'starrocks-fe' &&
+      unaskedFrontends(desired, worldAfter).some(fe => message.includes(`which BEs the FE ${fe} has`)));
   const meant =
     refused === codes &&
     [...problems, ...postponed].every(one => DELIBERATE.has(one.code) || (one.code === 'E_GATE' && isGateMeant(one)));
@@ -99,20 +103,23 @@ export function judged(recipe: Recipe): Verdict {
   return { complaint, situations, waves: waves.length, searched: search };
 }
 
-/** The invariants ask only for one compute node. The planner keeps two thirds of them, for the load. */
-function needsComputeNode({ cluster, hosts }: World, address: string | null): boolean {
-  const all = cluster.known ? cluster.value.backends.filter(row => row.is_compute_node === true) : [];
-  const away = all.filter(({ host, alive }) => host === address || !alive || hosts[host]?.known !== true);
-  return away.length > Math.max(1, Math.floor(all.length / 3));
-}
+/** The invariants ask only for one compute node, and know no load. A stop may wait until another one is back. */
+const isOtherComputeNodeAway = ({ cluster, hosts }: World, address: string | null): boolean =>
+  cluster.known &&
+  cluster.value.backends.some(
+    ({ host, alive, is_compute_node }) =>
+      is_compute_node === true && host !== address && (!alive || hosts[host]?.known !== true),
+  );
 
 /** The search takes an FE that cannot be asked for one that is down. It may serve clients, and keep another BE out. */
-function hasUnaskedFrontend({ hosts: declared }: ClusterJson, { cluster, hosts, blacklists_by_fe }: World): boolean {
+function unaskedFrontends({ hosts: declared }: ClusterJson, { cluster, hosts, blacklists_by_fe }: World): string[] {
   const isVouchedFor = (host: string) => declared.some(({ address, maintenance }) => address === host && maintenance);
-  return (cluster.known ? cluster.value.frontends : []).some(
-    ({ host, alive }) =>
-      alive && !isVouchedFor(host) && (hosts[host]?.known !== true || blacklists_by_fe?.[host]?.known === false),
-  );
+  return (cluster.known ? cluster.value.frontends : [])
+    .filter(
+      ({ host, alive }) =>
+        alive && !isVouchedFor(host) && (hosts[host]?.known !== true || blacklists_by_fe?.[host]?.known === false),
+    )
+    .map(({ host }) => host);
 }
 
 type Waves = Met['waves'];
