@@ -18,6 +18,8 @@ import {
   mountedDataCopies,
   needsDataCopyBeforeRestart,
   pendingDataMoves,
+  putOldFolderBack,
+  revertOfPendingMove,
 } from '../world/data-moves.ts';
 import type { DataFolderCopy } from '../world/node-data.ts';
 import { hasAllItsData, isServing } from '../world/node-state.ts';
@@ -95,18 +97,15 @@ const tooSmall = (node: BeNode) =>
     ),
   );
 
-/**
- * An FE that joins again leaves its metadata behind, in the folder that cluster.yaml names. So that folder must be the one
- * that its container mounts. Returns null if it is.
- */
+/** An FE that joins again has its metadata renamed. Returns null if no move of that metadata is pending. */
 export function whyMoveKeepsFromRejoining(node: FeNode, purpose: 'change its role' | 'join again'): Refusal | null {
-  const [move] = pendingDataMoves(node.service, node.machine);
-  if (move === undefined) return null;
+  const revert = revertOfPendingMove(node);
+  if (revert === null) return null;
   return stopProblem(
     node,
     'E_DATA_MOVED',
     `The FE on ${node.host.address} cannot ${purpose} and move its metadata in one deploy.`,
-    way`For now, ${revertKey('folders', `put the old folder back: ${move.oldFolder}`)}. Move the metadata with the next commit.`,
+    way`For now, ${revert}. Move the metadata with the next commit.`,
   );
 }
 
@@ -192,7 +191,7 @@ function whyDataCannotMove(
   { oldFolder, newFolder }: DataMove,
 ): { readonly reason: string; readonly advice: Advice } | null {
   const { address } = host;
-  const back = revertKey('folders', `put the old folder back: ${oldFolder}`);
+  const back = putOldFolderBack({ oldFolder, newFolder });
   const copy = findDataCopyByPath(machine, newFolder);
   if (machine.occupied_new_folders?.includes(newFolder) || (copy !== undefined && copy.old_folder !== oldFolder)) {
     const key = service.kind === 'fe' ? 'image/VERSION' : 'cluster_id';

@@ -22,7 +22,7 @@ import {
   isComputeNode,
   observedReleases,
 } from '../world/cluster-view.ts';
-import { pendingDataMoves } from '../world/data-moves.ts';
+import { revertOfPendingMove } from '../world/data-moves.ts';
 import { whyNodeCouldNotStart } from '../world/health/cluster-health.ts';
 import {
   goneVoters,
@@ -312,8 +312,9 @@ export function whySurvivorCannotStart(v: ClusterView, node: FeNode): Refusal[] 
   const revert = (text: string) => way`${worded({ edit: 'revert', host: address }, text)}, and ${RUN_AGAIN}.`;
   if (!v.frontends.includes(node))
     return refuse('has the newest metadata, and is not in cluster.yaml', revert('put it back'));
-  if (pendingDataMoves(node.service, node.machine).length > 0)
-    return refuse('has another metadata folder than cluster.yaml names', revert('put the old folder back'));
+  const revertMove = revertOfPendingMove(node);
+  if (revertMove !== null)
+    return refuse('has another metadata folder than cluster.yaml names', way`${revertMove}, and ${RUN_AGAIN}.`);
   const queryPort = Number(formerVariable(node, 'FE_QUERY_PORT') ?? node.service.ports.query_port);
   if (queryPort !== node.service.ports.query_port && !needsContainerForRecovery(node)) {
     const message = `The FE of ${address} starts with query_port ${queryPort}, and cluster.yaml says ${node.service.ports.query_port}.`;

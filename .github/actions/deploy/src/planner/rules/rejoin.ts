@@ -9,7 +9,6 @@ import {
   command,
   DEPLOY,
   RUN_AGAIN,
-  revertKey,
   singleWay,
   waiting,
   way,
@@ -28,6 +27,7 @@ import {
   isFrontend,
   peerFrontendsFor,
 } from '../world/cluster-view.ts';
+import { revertOfChangedFolders } from '../world/data-moves.ts';
 import { type SafetyGate, whyGateFails } from '../world/gates/gates.ts';
 import { whyNodeCouldNotStart } from '../world/health/cluster-health.ts';
 import {
@@ -48,7 +48,7 @@ import {
 } from '../world/node-state.ts';
 import type { Operation } from '../world/operation.ts';
 import { awaitsTabletReport } from '../world/other-replicas.ts';
-import { dataFoldersOf, dataPathsOf, undeclaredStorageFolders } from '../world/placement.ts';
+import { dataPathsOf } from '../world/placement.ts';
 import { canElectLeaderWithout } from '../world/quorum.ts';
 import { placeOfNode, planProblem, type Refusal, startProblem } from '../world/refusal.ts';
 import { allTabletGroups, countUnhealthyTablets } from '../world/replica-map.ts';
@@ -119,15 +119,9 @@ function whyNodeIsUnfit(v: ClusterView, node: FeNode | BeNode): Refusal[] {
   }
   if (node.container === null) return unfit('it has no container', way`${DEPLOY}.`);
   if (node.row === null) return unfit('it is not registered', way`${DEPLOY}.`);
-  const { mount_sources_by_target } = node.container;
-  const isMoved = dataFoldersOf(node.service).some(
-    ({ container, host }) => mount_sources_by_target[container] !== host,
-  );
-  if (isMoved || undeclaredStorageFolders(node.service, node.container).length > 0)
-    return unfit(
-      'cluster.yaml names other data folders than it has',
-      way`${revertKey('folders', 'put the old folders back')} until it works again.`,
-    );
+  const revert = revertOfChangedFolders(node);
+  if (revert !== null)
+    return unfit('cluster.yaml names other data folders than it has', way`Until it works again, ${revert}.`);
   if (isRunningWithLostData(node)) return unfit('it still runs', way`${DEPLOY}: that stops it. Then ${RUN_AGAIN}.`);
   if ((!isAnswering(node) || hasWrongData(v, node)) && !isDown(node)) {
     return unfit(

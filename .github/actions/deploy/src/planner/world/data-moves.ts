@@ -1,8 +1,9 @@
 import type { BeService, FeService } from '#compiler/contract/cluster-json.ts';
+import { type RemedyPhrase, revertKey } from '#compiler/health/way-out.ts';
 import type { ClusterNode } from './cluster-view.ts';
 import type { DataFolderCopy } from './node-data.ts';
 import type { ObservedMachine } from './observed-machine.ts';
-import { dataFoldersOf } from './placement.ts';
+import { dataFoldersOf, undeclaredStorageFolders } from './placement.ts';
 
 /** A data folder that is to move. Only the mount's source changes: the container sees no difference. */
 export interface DataMove {
@@ -27,6 +28,31 @@ export function pendingDataMoves(service: FeService | BeService, machine: Observ
       ? []
       : [{ oldFolder: from, newFolder: to }];
   });
+}
+
+export const putOldFolderBack = ({ oldFolder }: DataMove): RemedyPhrase =>
+  revertKey('folders', `put the old folder back: ${oldFolder}`);
+
+/**
+ * A step that renames or resets a node's data works on the folders of cluster.yaml, so the data must be there already.
+ * Returns the edit that makes that true; null if no move is pending.
+ */
+export function revertOfPendingMove({
+  service,
+  machine,
+}: Pick<ClusterNode, 'service' | 'machine'>): RemedyPhrase | null {
+  const [move] = pendingDataMoves(service, machine);
+  return move === undefined ? null : putOldFolderBack(move);
+}
+
+/** The same for a step that keeps the container, whose mounts must also match in added, removed and hand-moved folders. */
+export function revertOfChangedFolders(node: ClusterNode): RemedyPhrase | null {
+  const { service, container } = node;
+  const differs =
+    container !== null &&
+    (dataFoldersOf(service).some(folder => container.mount_sources_by_target[folder.container] !== folder.host) ||
+      undeclaredStorageFolders(service, container).length > 0);
+  return revertOfPendingMove(node) ?? (differs ? revertKey('folders', 'put the old folders back') : null);
 }
 
 /**
