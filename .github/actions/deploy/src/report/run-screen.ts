@@ -94,11 +94,10 @@ const isOpenPlan = (report: RunReport): boolean =>
  */
 export function withoutWarningsOfPlan(report: RunReport, plan: RunReport | null): RunReport {
   if (plan === null || !isOpenPlan(plan)) return report;
-  // Once the run has begun, this warning comes without the advice that it had in the plan.
-  const noWayBack = downgradeWarning(plan.from_version ?? plan.version, plan.version, 'begun');
-  const read = new Set([...plan.dangers, noWayBack]);
+  // Once the run has begun, a warning may come without the advice that followed it in the plan.
+  const isNew = (danger: string): boolean => plan.dangers.every(read => !read.startsWith(danger));
   const uncommitted = report.uncommitted === true && plan.uncommitted !== true;
-  return { ...report, uncommitted, dangers: report.dangers.filter(danger => !read.has(danger)) };
+  return { ...report, uncommitted, dangers: report.dangers.filter(isNew) };
 }
 
 /** Renders the result of `review`, a plan that is made without contacting any machine, for an 80 × 24 terminal. */
