@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { $ } from 'zx';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import type { Diagnosis } from '#deploy/diagnose/diagnosis.ts';
-import type { MachineCheck } from '#deploy/diagnose/machine-checks.ts';
+import type { checkAsJson } from '#deploy/diagnose/machine-checks.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { freeze, must, showDockerDiskAsFull, silenceNameServers } from '../lab/hardship.ts';
 import { type Lab, type LabHost, startLab, users } from '../lab/lab.ts';
@@ -53,7 +53,7 @@ describeInLab('diagnosing real machines', () => {
       other.remove();
     }
   };
-  const doctor = (): Promise<MachineCheck[]> =>
+  const doctor = (): Promise<ReturnType<typeof checkAsJson>[]> =>
     withoutSudo(async other => {
       const files = ['--cluster', join(other.folder, 'cluster.yaml'), '--generated', other.generated];
       const { stdout } = await $({

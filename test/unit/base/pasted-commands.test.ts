@@ -15,7 +15,6 @@ import { command } from '#compiler/health/way-out.ts';
 import { programOf } from '#deploy/cli/command-line.ts';
 import { COMMANDS } from '#deploy/cli/command-list.ts';
 import { shellOfCall } from '#deploy/cli/program-call.ts';
-import { mendOfFix } from '#deploy/diagnose/machine-checks.ts';
 import { restoreCommand } from '#deploy/features/backup/decide/choose-backup.ts';
 import { backupContentsText } from '#deploy/features/backup/list-backups.ts';
 import { runCommandChange, shellCommandOfChanges } from '#deploy/planner/conditions/condition.ts';
@@ -47,8 +46,8 @@ function listedRestore(table: string): string {
 }
 
 const failedCheck = (name: string) => {
-  const mend = mendOfFix({ todo: 'Create it', command: shellCommandOfChanges([runCommandChange('mkdir', name)]) });
-  return { host: '10.0.0.1', check: 'folder', level: 'fail', seen: 'is missing', mend } as const;
+  const fix = { todo: 'Create it', command: shellCommandOfChanges([runCommandChange('mkdir', name)]) };
+  return { host: '10.0.0.1', check: 'folder', level: 'fail', seen: 'is missing', fix } as const;
 };
 
 const sudoLine = (screen: string): string => /^ *sudo .*/m.exec(screen)?.[0] ?? '';

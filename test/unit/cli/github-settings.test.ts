@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { gitHubSetupSteps } from '#deploy/cli/github-setup/commands.ts';
 import { checkGitHubSettings, type GitHubSetup } from '#deploy/cli/github-setup/settings.ts';
+import { checkAsJson } from '#deploy/diagnose/machine-checks.ts';
 import { BUNDLED_WORKFLOWS } from '#deploy/features/install/program-files.ts';
 import type { BranchRule } from '#deploy/remote/github/branch-rules.ts';
 import { gitUrlRepository } from '#deploy/remote/github/server.ts';
@@ -47,7 +48,9 @@ async function look(changes: Answers = {}, setup: Partial<GitHubSetup> = {}): Pr
   for (const [path, answer] of Object.entries(changes)) api.settings.answers.set(path, answer);
   const env = { GH_TOKEN: 'marked-token', GITHUB_API_URL: api.url };
   const all = await checkGitHubSettings({ ...usual, ...setup }, env);
-  return all.flatMap(({ level, check, seen, mend }) => (level === 'ok' ? [] : `${level} ${check}: ${seen} → ${mend}`));
+  return all
+    .map(checkAsJson)
+    .flatMap(({ level, check, seen, mend }) => (level === 'ok' ? [] : `${level} ${check}: ${seen} → ${mend}`));
 }
 
 const rulesetsIn = (found: readonly string[]) =>

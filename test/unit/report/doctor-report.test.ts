@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { lineFix } from '#deploy/diagnose/machine-checks.ts';
 import { type DoctorCheck, renderDoctorSummary } from '#deploy/report/doctor-report.ts';
 
 const machines = Array.from({ length: 30 }, (_, at) => `10.0.0.${at + 1}`);
@@ -7,7 +8,8 @@ const onAll = (
   level: DoctorCheck['level'],
   seen: (host: string) => string,
   more: Partial<DoctorCheck> = {},
-): DoctorCheck[] => machines.map(host => ({ host, check, level, seen: seen(host), mend: 'a command', ...more }));
+): DoctorCheck[] =>
+  machines.map(host => ({ host, check, level, seen: seen(host), fix: lineFix('a command'), ...more }));
 
 const changes = [{ kind: 'setting', name: 'vm.swappiness', value: '0' }] as const;
 const all: DoctorCheck[] = [
@@ -16,7 +18,7 @@ const all: DoctorCheck[] = [
     onAll(`check ${at}`, 'warn', host => `Number ${at} of ${host} is ${'not as it should be and '.repeat(9)}more.`),
   ).flat(),
   ...onAll('root', 'fail', host => `ada is not root on ${host}.`),
-  { host: 'here', check: 'host keys', level: 'fail', seen: 'unknown for all', mend: 'npm run trust' },
+  { host: 'here', check: 'host keys', level: 'fail', seen: 'unknown for all', fix: lineFix('npm run trust') },
   ...onAll('well', 'ok', () => 'ok'),
 ];
 

@@ -5,9 +5,9 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { knownValue, unknownWithCause, unknownWithReason } from '#compiler/contract/known-or-unknown.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import {
+  checkAsJson,
   evaluateAllMachineConditions,
   evaluatePreflight,
-  type MachineCheck,
   runMachineChecks,
 } from '#deploy/diagnose/machine-checks.ts';
 import { MACHINE_CONDITIONS } from '#deploy/planner/conditions/all-conditions.ts';
@@ -59,14 +59,14 @@ function machineWith(lacks: readonly Lack[]) {
 }
 
 /** What `doctor` finds on both machines. */
-function foundOnBoth(lacks: readonly Lack[]): MachineCheck[] {
+function foundOnBoth(lacks: readonly Lack[]) {
   const { answer, world } = machineWith(lacks);
   const fleet = { desired: two, machines: reachedMachines(world.hosts) };
   const answers = [answer, { machineFacts: good, connectResultsByTarget: {} }];
   return two.hosts
     .flatMap((host, at) => {
       const machine = fleet.machines.get(host.address) ?? wellMachine();
-      return runMachineChecks({ host, machine, fleet, probeAnswer: answers[at] ?? answer });
+      return runMachineChecks({ host, machine, fleet, probeAnswer: answers[at] ?? answer }).map(checkAsJson);
     })
     .filter(({ level }) => level === 'fail' || level === 'warn');
 }

@@ -1,6 +1,6 @@
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { unknownWithCause } from '#compiler/contract/known-or-unknown.ts';
-import { type MachineCheck, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
+import { checkAsJson, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
 import type { ConnectResult, MachineCheckInput } from '#deploy/planner/conditions/condition.ts';
 import type { ObservedMachine } from '#deploy/planner/world/observed-machine.ts';
 import { cluster, emptyMachine } from '../plan/worlds.ts';
@@ -298,4 +298,4 @@ export function examined(
   };
 }
 
-export const checksOf = (...what: Parameters<typeof examined>): MachineCheck[] => runMachineChecks(examined(...what));
+export const checksOf = (...what: Parameters<typeof examined>) => runMachineChecks(examined(...what)).map(checkAsJson);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterJson, MountedFolder } from '#compiler/contract/cluster-json.ts';
-import { runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
+import { checkAsJson, runMachineChecks } from '#deploy/diagnose/machine-checks.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import { healthFindingsOf } from '#deploy/planner/world/health/cluster-health.ts';
@@ -51,7 +51,8 @@ function checked(name: string, desired: ClusterJson, world: World, facts: object
   const probeAnswer = { machineFacts: { ...good, ...facts }, connectResultsByTarget: {} };
   const all = desired.hosts
     .slice(0, 1)
-    .flatMap(host => runMachineChecks({ host, machine: machineOf(world, host.address), fleet, probeAnswer }));
+    .flatMap(host => runMachineChecks({ host, machine: machineOf(world, host.address), fleet, probeAnswer }))
+    .map(checkAsJson);
   const found = all.find(({ check }) => check === name);
   return found?.level === 'ok' ? 'ok' : `${found?.level} ${found?.seen.split('. ')[0]}`;
 }

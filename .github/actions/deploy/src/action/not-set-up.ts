@@ -8,7 +8,7 @@ import { deployKeyCommand, RUNNER_ADVICE, SET_RUNNER_LINE, secretCommand } from 
 import { judgeHostedRunners } from '../cli/github-setup/runner-checks.ts';
 import { checkPassedSecrets } from '../cli/github-setup/secret-checks.ts';
 import { untrustedHostNames } from '../diagnose/host-keys.ts';
-import { fixOfMend, type MachineCheck } from '../diagnose/machine-checks.ts';
+import type { MachineCheck } from '../diagnose/machine-checks.ts';
 import type { TextsByPath } from '../features/install/release.ts';
 import { gitHubSecretsOf, PASSWORD_SECRET } from '../features/install/workflow-secrets.ts';
 import { type GitHub, GitHubError } from '../remote/github/client.ts';
@@ -117,8 +117,7 @@ export async function missingSetupSteps(github: GitHub, facts: SetupFacts): Prom
   ];
 }
 
-function stepOfSetting({ check, level, seen, mend }: MachineCheck): SetupStep {
-  const { todo, command } = fixOfMend(mend);
+function stepOfSetting({ check, level, seen, fix: { todo, command } }: MachineCheck): SetupStep {
   const state =
     level === 'unknown'
       ? `Set up the ${check}, unless you have: this job cannot read its settings.`

@@ -31,9 +31,18 @@ export interface MachineCheck {
   readonly check: string;
   readonly level: CheckLevel;
   readonly seen: string;
-  /** As `--json` has it: a command that fixes the problem, then advice as a `#` comment; '' if there is nothing to fix. */
-  readonly mend: string;
+  readonly fix: CheckFix;
 }
+
+/** A screen shows the two parts on lines of their own, because zsh and cmd take a pasted comment for arguments. */
+export type CheckFix = Pick<ConditionFix, 'todo' | 'command'>;
+
+export const NO_FIX: CheckFix = { todo: '', command: '' };
+
+/** A fix of one line that every output repeats as it is: a command, or the hint of an error. */
+export const lineFix = (command: string): CheckFix => ({ todo: '', command });
+
+export const adviceFix = (todo: string): CheckFix => ({ todo, command: '' });
 
 /** Returns one question for each of these ports, although several services of a machine may need it. */
 export const routeQuestions = (targets: readonly RouteTarget[]): ProbeQuestion[] => {
@@ -58,14 +67,14 @@ export const probesForMachineChecks = (host: CompiledHost, fleet: Fleet): ProbeQ
   ...routeQuestions([...routesFrom(fleet, host, 'nodes'), ...targetsOfProxiesAndMonitoring(fleet, host)]),
 ];
 
-export const mendOfFix = ({ todo, command }: ConditionFix): string =>
-  [command, todo && `# ${todo}`].filter(Boolean).join('   ');
-
-/** A screen shows the two parts on lines of their own, because zsh and cmd take a pasted comment for arguments. */
-export function fixOfMend(mend: string): ConditionFix {
-  const [command = '', ...advice] = mend.split(/^# | {3}# /);
-  return { command, todo: advice.join(' ') };
-}
+/** A check as `doctor --json` prints it. `mend` is the command, then the advice as a `#` comment; '' without a fix. */
+export const checkAsJson = ({ host, check, level, seen, fix: { todo, command } }: MachineCheck) => ({
+  host,
+  check,
+  level,
+  seen,
+  mend: [command, todo && `# ${todo}`].filter(Boolean).join('   '),
+});
 
 /** Checks one machine against every requirement in `MACHINE_CONDITIONS`, in a fixed order. */
 export function evaluateAllMachineConditions(examined: MachineCheckInput): ConditionResult[] {
@@ -83,7 +92,7 @@ export const toMachineCheck = (host: string, one: ConditionResult): MachineCheck
   check: one.name,
   level: one.level,
   seen: one.says || one.level,
-  mend: mendOfFix(one),
+  fix: { todo: one.todo, command: one.command },
 });
 
 /** Runs all checks for one machine. */

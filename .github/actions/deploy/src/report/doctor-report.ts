@@ -1,7 +1,7 @@
 import { plural } from '#compiler/diagnostics/message-text.ts';
 import { groupBy } from '../base/group-by.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
-import { fixOfMend, type MachineCheck } from '../diagnose/machine-checks.ts';
+import { type CheckFix, type MachineCheck, NO_FIX } from '../diagnose/machine-checks.ts';
 import {
   type CheckLevel,
   type ConditionResult,
@@ -53,7 +53,7 @@ interface CheckGroup {
 }
 
 function groupChecks(all: readonly DoctorCheck[]): CheckGroup[] {
-  const same = groupBy(all, one => JSON.stringify([one.check, one.level, seenWithoutAddress(one), one.mend]));
+  const same = groupBy(all, one => JSON.stringify([one.check, one.level, seenWithoutAddress(one), one.fix]));
   return [...same.values()].map(([one, ...more]) => {
     const seen = more.length === 0 ? one.seen : seenWithoutAddress(one);
     const text = seenWithoutAddress(one) === one.seen ? `${one.check}: ${seen}` : seen;
@@ -70,9 +70,9 @@ export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
   const settings = new Map<string, MachineChange[]>();
   const found = groupChecks(told).flatMap(({ firstCheck: one, hosts, resultSentence }) => {
     const head = checkLine(one.level, hosts, resultSentence);
-    const { changes = [], mend } = one;
-    if (mend === '') return [head];
-    if (changes.some(({ kind }) => kind !== 'setting') || changes.length === 0) return [head, ...fixLines(mend)];
+    const { changes = [], fix } = one;
+    if (fixLines(fix).length === 0) return [head];
+    if (changes.some(({ kind }) => kind !== 'setting') || changes.length === 0) return [head, ...fixLines(fix)];
     settings.set(hosts.join(', '), [...(settings.get(hosts.join(', ')) ?? []), ...changes]);
     return [head];
   });
@@ -83,8 +83,7 @@ export function detailedCheckLines(all: readonly DoctorCheck[]): string[] {
   return [...found, ...blocks];
 }
 
-function fixLines(mend: string): string[] {
-  const { todo, command } = fixOfMend(mend);
+function fixLines({ todo, command }: CheckFix): string[] {
   return [todo, command].filter(Boolean).map(line => `          ${escapeControlCharacters(line)}`);
 }
 
@@ -138,7 +137,7 @@ export function renderDoctorSummary(all: readonly DoctorCheck[], next: readonly 
 
 /** Turns a check into a note. Includes the repair command only for a failed check that `--fix` cannot repair. */
 function checkNote({ firstCheck: one, hosts, resultSentence }: CheckGroup): Note {
-  const { todo, command } = fixOfMend(one.level === 'fail' && one.changes === undefined ? one.mend : '');
+  const { todo, command } = one.level === 'fail' && one.changes === undefined ? one.fix : NO_FIX;
   return newNote({
     severity: one.level === 'fail' ? 'error' : 'warning',
     places: one.host === HERE ? [] : hosts,

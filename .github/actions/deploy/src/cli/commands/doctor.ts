@@ -7,7 +7,14 @@ import { newerPatchOrEndOfLifeNotice } from '#compiler/releases/upgrade-path.ts'
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { untrustedHostNames } from '../../diagnose/host-keys.ts';
-import { type MachineCheck, mendOfFix, toMachineCheck } from '../../diagnose/machine-checks.ts';
+import {
+  type CheckFix,
+  checkAsJson,
+  lineFix,
+  type MachineCheck,
+  NO_FIX,
+  toMachineCheck,
+} from '../../diagnose/machine-checks.ts';
 import { outdatedWorkflows } from '../../features/install/outdated-workflows.ts';
 import { gitHubSecretsOf, readOurWorkflows } from '../../features/install/workflow-secrets.ts';
 import type { CheckLevel } from '../../planner/conditions/condition.ts';
@@ -98,13 +105,7 @@ async function doctor(options: DoctorOptions): Promise<number> {
   const { found: github, line } = await gitHubSummary(options);
   const all = [...here, ...there, ...github];
   if (options.json === true) {
-    printLines([
-      JSON.stringify(
-        all.map(({ changes: _, ...one }: DoctorCheck) => one),
-        null,
-        2,
-      ),
-    ]);
+    printLines([JSON.stringify(all.map(checkAsJson), null, 2)]);
     return exitCode(all);
   }
   const next = [...(seen === null ? [] : [...placeOfData(seen), ...fixable(seen)]), ...line];
@@ -156,8 +157,8 @@ function machineChecks({ machines, errorsByAddress }: MachineCheckResults): Doct
   const silent = [...errorsByAddress].filter(([, { problem }]) => problem.code !== 'E_HOST_KEY_UNKNOWN');
   return [
     ...silent.map(([host, { problem }]): DoctorCheck => {
-      const { message: seen, hint: mend } = problem;
-      return { host, check: 'reached over SSH', level: 'fail', seen, mend };
+      const { message: seen, hint } = problem;
+      return { host, check: 'reached over SSH', level: 'fail', seen, fix: lineFix(hint) };
     }),
     ...machines.flatMap(({ host, conditionResults }) =>
       conditionResults.map(one => ({
@@ -181,7 +182,11 @@ async function printGitHubChecks(options: DoctorOptions): Promise<number> {
   const found = [...settings, ...inCheckout, ...checkWorkflows(options)];
   const secrets = gitHubSecretsOf(checkout.cluster, checkout.workflows);
   const steps = isUnread ? ['', ...gitHubSetupSteps(environmentOf(options), secrets)] : [];
-  printLines(options.json === true ? [JSON.stringify(found, null, 2)] : [...detailedCheckLines(found), ...steps]);
+  printLines(
+    options.json === true
+      ? [JSON.stringify(found.map(checkAsJson), null, 2)]
+      : [...detailedCheckLines(found), ...steps],
+  );
   return exitCode(found);
 }
 
@@ -236,15 +241,22 @@ function checkWorkflows({ cluster }: TerminalOptions): MachineCheck[] {
   const names = outdatedWorkflows(repositoryRootOf(cluster));
   return names.length === 0
     ? []
-    : [localCheck('workflows', 'warn', `are older than the program: ${names.join(', ')}`, spellCommand('update'))];
+    : [
+        localCheck(
+          'workflows',
+          'warn',
+          `are older than the program: ${names.join(', ')}`,
+          lineFix(spellCommand('update')),
+        ),
+      ];
 }
 
-const localCheck = (check: string, level: CheckLevel, seen: string, mend: string): MachineCheck => ({
+const localCheck = (check: string, level: CheckLevel, seen: string, fix: CheckFix): MachineCheck => ({
   host: HERE,
   check,
   level,
   seen,
-  mend: level === 'ok' ? '' : mend,
+  fix: level === 'ok' ? NO_FIX : fix,
 });
 
 const COMPILES = 'cluster.yaml compiles to generated/';
@@ -257,10 +269,10 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
   const found: MachineCheck[] = [];
   const trial = async (check: string, work: () => Promise<string>): Promise<void> => {
     try {
-      found.push(localCheck(check, 'ok', await work(), ''));
+      found.push(localCheck(check, 'ok', await work(), NO_FIX));
     } catch (error) {
       if (!(error instanceof DeployError)) throw error;
-      found.push(localCheck(check, 'fail', error.problem.message, error.problem.hint));
+      found.push(localCheck(check, 'fail', error.problem.message, lineFix(error.problem.hint)));
     }
   };
   await trial(COMPILES, async () => {
@@ -283,12 +295,17 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
         `password of ${cluster.user ?? ROOT_USER}`,
         there ? 'ok' : 'fail',
         `${variable} is ${there ? '' : 'not '}set`,
-        mendOfFix({ todo: 'A workflow reads the secret STARROCKS_PASSWORD.', command: `export ${variable}=…` }),
+        { todo: 'A workflow reads the secret STARROCKS_PASSWORD.', command: `export ${variable}=…` },
       ),
     );
   } else
     found.push(
-      localCheck('password of root', 'warn', 'none: anyone who reaches an FE can log in', SET_ROOT_PASSWORD_HINT),
+      localCheck(
+        'password of root',
+        'warn',
+        'none: anyone who reaches an FE can log in',
+        lineFix(SET_ROOT_PASSWORD_HINT),
+      ),
     );
   const pins = await readKnownHosts(options.knownHosts);
   const missing = untrustedHostNames(cluster, pins);
@@ -297,7 +314,7 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
       'host keys',
       missing.length === 0 ? 'ok' : 'fail',
       missing.length === 0 ? 'every machine has one' : `unknown for ${missing.join(', ')}, checked after that`,
-      spellCommand('trust'),
+      lineFix(spellCommand('trust')),
     ),
   );
   const advice = newerPatchOrEndOfLifeNotice(cluster.version);
@@ -306,7 +323,7 @@ export async function checkLocalSetup(options: TerminalOptions): Promise<Machine
       'StarRocks release',
       advice.length === 0 ? 'ok' : 'warn',
       advice.join(' ') || cluster.version,
-      'Write it as `starrocks.version`, and deploy.',
+      lineFix('Write it as `starrocks.version`, and deploy.'),
     ),
   );
   found.push(
@@ -324,13 +341,18 @@ async function checkCommitted({ cluster, generated, knownHosts }: TerminalOption
     if (error instanceof DeployError) return error;
     throw error;
   });
-  if (open instanceof DeployError) return localCheck('git', 'warn', open.problem.message, open.problem.hint);
+  if (open instanceof DeployError) return localCheck('git', 'warn', open.problem.message, lineFix(open.problem.hint));
   if (open === null)
-    return localCheck('git', 'warn', 'this is not a git repository', 'git init -b main && git add . && git commit');
+    return localCheck(
+      'git',
+      'warn',
+      'this is not a git repository',
+      lineFix('git init -b main && git add . && git commit'),
+    );
   return localCheck(
     'all is committed',
     open === 0 ? 'ok' : 'warn',
     open === 0 ? 'yes' : `${open} files are not`,
-    `${localCommand('git', 'add', ...[cluster, generated, knownHosts].map(localPath))} && git commit`,
+    lineFix(`${localCommand('git', 'add', ...[cluster, generated, knownHosts].map(localPath))} && git commit`),
   );
 }

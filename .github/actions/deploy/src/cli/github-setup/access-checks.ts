@@ -1,6 +1,6 @@
 /** Who can read the secrets, change main, and start a run that changes the cluster. */
 import { nullOnDeployError } from '../../base/error.ts';
-import type { MachineCheck } from '../../diagnose/machine-checks.ts';
+import { adviceFix, lineFix, type MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { GitHub } from '../../remote/github/client.ts';
 import { approvalEnvironmentOf, fetchEnvironment, hasRequiredReviewers } from '../../remote/github/environments.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
@@ -30,13 +30,13 @@ export async function checkGitHubAccess(
   return Promise.all([
     operators,
     ...(await checkCodeOwnersOnMain(github)),
-    checkSetting(`environment ${environment}`, environmentCommand(environment), () =>
+    checkSetting(`environment ${environment}`, lineFix(environmentCommand(environment)), () =>
       judgeEnvironment(github, environment),
     ),
     checkRulesOfMain(github, features),
     ...(features.hasReviewers === false
       ? []
-      : [checkSetting(`environment ${approval}`, reviewersCommand(environment), judgeReviewers)]),
+      : [checkSetting(`environment ${approval}`, lineFix(reviewersCommand(environment)), judgeReviewers)]),
   ]);
 }
 
@@ -51,7 +51,7 @@ async function judgeEnvironment(github: GitHub, name: string): Promise<SettingVe
     return [
       'fail',
       'has reviewers, for whom every plan and drift run waits',
-      `# Move them to ${approvalEnvironmentOf(name)}, under Settings, Environments.`,
+      adviceFix(`Move them to ${approvalEnvironmentOf(name)}, under Settings, Environments.`),
     ];
   const open = 'can be used from every branch, so everybody who can push can read the secrets';
   const policy = environment.deployment_branch_policy;
@@ -72,6 +72,6 @@ async function judgeEnvironment(github: GitHub, name: string): Promise<SettingVe
   return [
     'fail',
     `must be only for the branch main, but allows ${all.map(one => one.name).join(', ') || 'none'}`,
-    fixes.join(' && '),
+    lineFix(fixes.join(' && ')),
   ];
 }

@@ -1,7 +1,7 @@
 /** Whether main is the default branch, and which rules a merge into it must pass. */
 
 import { nullOnDeployError } from '../../base/error.ts';
-import type { MachineCheck } from '../../diagnose/machine-checks.ts';
+import { lineFix, type MachineCheck } from '../../diagnose/machine-checks.ts';
 import { fetchBranchTip } from '../../remote/github/branch.ts';
 import {
   type BranchProtection,
@@ -26,21 +26,21 @@ export async function checkDefaultBranch(
   { defaultBranch }: RepositoryFeatures,
 ): Promise<MachineCheck[]> {
   if (defaultBranch === 'main') return [];
-  const rename = renameToMainCommand(defaultBranch);
+  const rename = lineFix(renameToMainCommand(defaultBranch));
   const judge = async (): Promise<SettingVerdict> =>
     (await fetchBranchTip(github, 'main')) === null
       ? ['fail', `is ${defaultBranch}, but the workflows deploy, watch and back up only from main`]
       : [
           'fail',
           `is ${defaultBranch}, so the scheduled runs for drift and backups do nothing`,
-          'gh repo edit --default-branch main',
+          lineFix('gh repo edit --default-branch main'),
         ];
   return [await checkSetting('default branch', rename, judge)];
 }
 
 export function checkRulesOfMain(github: GitHub, features: RepositoryFeatures): Promise<MachineCheck> {
   const requireReview = requireReviewCommand(features);
-  return checkSetting('branch main', `${requireReview} && ${REQUIRE_GATE_LINE}`, async () => {
+  return checkSetting('branch main', lineFix(`${requireReview} && ${REQUIRE_GATE_LINE}`), async () => {
     const rules = await fetchRulesOfMain(github);
     // Only an administrator may read the protection rule. It cannot weaken the rulesets, so they may be enough.
     const reading = fetchProtectionOfMain(github);
@@ -52,7 +52,7 @@ export function checkRulesOfMain(github: GitHub, features: RepositoryFeatures): 
     if (flaws.length === 0) return PROTECTED;
     // An unread protection rule may have what the rulesets lack, so its error makes the result unknown.
     await reading;
-    return ['warn', flaws.map(({ clause }) => clause).join('. It '), flaws.map(({ fix }) => fix).join(' && ')];
+    return ['warn', flaws.map(({ clause }) => clause).join('. It '), lineFix(flaws.map(({ fix }) => fix).join(' && '))];
   });
 }
 

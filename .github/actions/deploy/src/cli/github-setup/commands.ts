@@ -5,7 +5,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { groupBy } from '../../base/group-by.ts';
-import { mendOfFix } from '../../diagnose/machine-checks.ts';
+import type { CheckFix } from '../../diagnose/machine-checks.ts';
 import { approvalEnvironmentOf } from '../../remote/github/environments.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
 import { OPERATORS_FILE } from '../../remote/repository/operators.ts';
@@ -22,10 +22,10 @@ export const reviewersCommand = (environment: string): string =>
 
 const ADD_OPERATOR_LINE = `gh api user --jq .login >> ${OPERATORS_FILE} && ${spellCommand('compile')}`;
 
-export const ADD_OPERATOR_MEND = mendOfFix({
+export const ADD_OPERATOR_FIX: CheckFix = {
   todo: 'Run this, and commit the list and CODEOWNERS to main.',
   command: ADD_OPERATOR_LINE,
-});
+};
 
 /** https://docs.github.com/en/rest/branches/branches#rename-a-branch */
 export const renameToMainCommand = (branch: string): string =>
@@ -88,10 +88,10 @@ export const RUNNER_ADVICE = `Run two runners as services, with the recipe in ${
 
 const SET_PULL_REQUEST_RUNNER_LINE = 'gh variable set STARROCKS_PULL_REQUEST_RUNNER --body LABEL';
 
-export const SET_PULL_REQUEST_RUNNER_MEND = mendOfFix({
+export const SET_PULL_REQUEST_RUNNER_FIX: CheckFix = {
   todo: 'Name a runner that cannot reach the machines.',
   command: SET_PULL_REQUEST_RUNNER_LINE,
-});
+};
 
 /** @param environment null if the plan has none */
 export const secretCommand = (name: string, environment: string | null): string =>

@@ -3,8 +3,7 @@
 import { posix } from 'node:path';
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
 import { nullOnDeployError } from '../../base/error.ts';
-import type { MachineCheck } from '../../diagnose/machine-checks.ts';
-import { mendOfFix } from '../../diagnose/machine-checks.ts';
+import { adviceFix, lineFix, type MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { GitHub } from '../../remote/github/client.ts';
 import { isAdministrator } from '../../remote/github/repository-features.ts';
 import {
@@ -24,7 +23,7 @@ import {
 } from '../../remote/repository/operators.ts';
 import { CODE_OWNERS_FILES } from '../../remote/repository/privileged-files.ts';
 import { HERE } from '../../report/doctor-report.ts';
-import { ADD_OPERATOR_MEND } from './commands.ts';
+import { ADD_OPERATOR_FIX } from './commands.ts';
 import { checkSetting, type SettingVerdict } from './setting-check.ts';
 
 const LIST = `file ${OPERATORS_FILE}`;
@@ -47,7 +46,7 @@ async function fetchOperators(github: GitHub): Promise<Operators | null> {
 
 /** @param ifMissing `fail` if nothing else limits who can change the cluster */
 export const checkOperatorsOnMain = (github: GitHub, ifMissing: 'warn' | 'fail'): Promise<MachineCheck> =>
-  checkSetting(LIST, ADD_OPERATOR_MEND, async () => {
+  checkSetting(LIST, ADD_OPERATOR_FIX, async () => {
     const operators = await fetchOperators(github);
     if (operators !== null) return judgeList(operators);
     const danger = ifMissing === 'fail' ? 'everybody with write access can change the cluster, and ' : '';
@@ -59,13 +58,13 @@ function judgeList({ logins, ignoredLines, misnamedFile }: Operators): SettingVe
     return [
       'fail',
       `is not a file, and ${misnamedFile} is not read, so nobody can deploy`,
-      `# Rename it to ${OPERATORS_FILE}, in lower case and without an extension.`,
+      adviceFix(`Rename it to ${OPERATORS_FILE}, in lower case and without an extension.`),
     ];
   if (ignoredLines.length > 0)
     return [
       logins.length === 0 ? 'fail' : 'warn',
       `has lines that allow nobody: ${ignoredLines.join(', ')}`,
-      '# Write only user names: no teams, and no e-mail addresses.',
+      adviceFix('Write only user names: no teams, and no e-mail addresses.'),
     ];
   return logins.length === 0 ? ['fail', 'lists no user, so nobody can deploy'] : ['ok', `lists ${logins.join(', ')}`];
 }
@@ -74,18 +73,18 @@ function judgeList({ logins, ignoredLines, misnamedFile }: Operators): SettingVe
 export async function checkCodeOwnersOnMain(github: GitHub): Promise<MachineCheck[]> {
   const operators = await nullOnDeployError(fetchOperators(github));
   if (operators === null || operators.logins.length === 0) return [];
-  return [await checkSetting(OWNERS, spellCommand('compile'), () => judgeCodeOwners(github, operators))];
+  return [await checkSetting(OWNERS, lineFix(spellCommand('compile')), () => judgeCodeOwners(github, operators))];
 }
 
 async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<SettingVerdict> {
   const [first, ...others] = humanOperators(operators);
-  if (first === undefined) return ['warn', 'can name nobody, because all operators are bots', ADD_OPERATOR_MEND];
+  if (first === undefined) return ['warn', 'can name nobody, because all operators are bots', ADD_OPERATOR_FIX];
   const gap = codeOwnersGap(operators, await fetchCodeOwners(github));
   if (gap !== null)
     return [
       'warn',
       codeOwnersGapClause(gap),
-      mendOfFix({ todo: 'Run this, and commit the result to main.', command: codeOwnersFixCommand(gap) }),
+      { todo: 'Run this, and commit the result to main.', command: codeOwnersFixCommand(gap) },
     ];
   const { errors = [] } = (await github.find<CodeOwnersErrors>('codeowners/errors?ref=main')) ?? {};
   const [error] = errors;
@@ -93,15 +92,15 @@ async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<Se
     return [
       'warn',
       `has lines that GitHub rejects: ${error.kind} in line ${error.line} of ${error.path}`,
-      `# Each operator needs write access. Remove the others from ${OPERATORS_FILE}.`,
+      adviceFix(`Each operator needs write access. Remove the others from ${OPERATORS_FILE}.`),
     ];
   if (others.length > 0) return ['ok', 'names the operators'];
   // GitHub does not document this case, and the reports of its users differ. So assume the worse one.
   const danger = `names only ${first}. GitHub may ask no code owner to review a pull request of ${first}, so another writer could push a program to it, approve it and merge it`;
-  const advice = '# List a second operator, or give nobody else write access';
+  const advice = 'List a second operator, or give nobody else write access';
   return (await isAdministrator(github, first))
-    ? ['warn', danger, `${advice}.`]
-    : ['warn', danger, `${advice} and make ${first} an administrator, who can merge without a review.`];
+    ? ['warn', danger, adviceFix(`${advice}.`)]
+    : ['warn', danger, adviceFix(`${advice} and make ${first} an administrator, who can merge without a review.`)];
 }
 
 interface CodeOwnersErrors {
@@ -121,9 +120,9 @@ export function checkOperatorsInCheckout(top: string): MachineCheck[] {
   const [operators, gap] = [readOperators(top), readCodeOwnersGap(top)];
   const found: MachineCheck[] = [];
   if (operators !== null) {
-    const [level, seen, mend = ADD_OPERATOR_MEND] = judgeList(operators);
+    const [level, seen, fix = ADD_OPERATOR_FIX] = judgeList(operators);
     // A deploy from a terminal does not need the list, so nothing here fails.
-    if (level !== 'ok') found.push({ host: HERE, check: LIST, level: 'warn', seen, mend });
+    if (level !== 'ok') found.push({ host: HERE, check: LIST, level: 'warn', seen, fix });
   }
   if (gap !== null)
     found.push({
@@ -131,7 +130,7 @@ export function checkOperatorsInCheckout(top: string): MachineCheck[] {
       check: OWNERS,
       level: 'warn',
       seen: codeOwnersGapClause(gap),
-      mend: codeOwnersFixCommand(gap),
+      fix: lineFix(codeOwnersFixCommand(gap)),
     });
   return found;
 }

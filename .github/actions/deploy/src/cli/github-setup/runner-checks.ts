@@ -2,10 +2,10 @@
 import { BlockList, isIP } from 'node:net';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { nullOnDeployError } from '../../base/error.ts';
-import type { MachineCheck } from '../../diagnose/machine-checks.ts';
+import { adviceFix, lineFix, type MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { GitHub } from '../../remote/github/client.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
-import { RUNNER_ADVICE, RUNNERS_PAGE, SET_PULL_REQUEST_RUNNER_MEND, SET_RUNNER_LINE } from './commands.ts';
+import { RUNNER_ADVICE, RUNNERS_PAGE, SET_PULL_REQUEST_RUNNER_FIX, SET_RUNNER_LINE } from './commands.ts';
 import { checkSetting, type SettingVerdict } from './setting-check.ts';
 
 const PRIVATE_NETWORKS = ['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', 'fc00::/7'];
@@ -34,12 +34,12 @@ export async function checkGitHubRunners(
   const label = await nullOnDeployError(reading);
   const noneHosted: SettingVerdict = ['fail', 'is not set, and Enterprise Server has no hosted runners'];
   const variables = await Promise.all([
-    checkSetting('variable STARROCKS_RUNNER', SET_RUNNER_LINE, async () => {
+    checkSetting('variable STARROCKS_RUNNER', lineFix(SET_RUNNER_LINE), async () => {
       if ((await reading) !== null) return ['ok', `is ${label}`];
       const [level, seen] = features.hasHostedRunners ? judgeHostedRunners(cluster) : noneHosted;
       return [level, level === 'ok' ? seen : `${seen}. ${RUNNER_ADVICE}`];
     }),
-    checkSetting('variable STARROCKS_PULL_REQUEST_RUNNER', SET_PULL_REQUEST_RUNNER_MEND, async () => {
+    checkSetting('variable STARROCKS_PULL_REQUEST_RUNNER', SET_PULL_REQUEST_RUNNER_FIX, async () => {
       const own = await fetchVariable(github, features, 'STARROCKS_PULL_REQUEST_RUNNER');
       if (own === null) return features.hasHostedRunners ? ['ok', 'is not needed'] : noneHosted;
       const isShared = label !== null && (own === label || [own, label].includes('self-hosted'));
@@ -52,7 +52,7 @@ export async function checkGitHubRunners(
     ...variables,
     checkSetting(
       'number of runners',
-      `# Run two runners with the label ${label} as services: see ${RUNNERS_PAGE}`,
+      adviceFix(`Run two runners with the label ${label} as services: see ${RUNNERS_PAGE}`),
       async () => judgeCount(await runners),
     ),
     checkSetting('access to the runners', ISOLATION_ADVICE, async () =>
@@ -66,11 +66,13 @@ export async function checkGitHubRunners(
 const warnOfMissingDocker = (): Promise<MachineCheck> =>
   checkSetting(
     'Docker on the runners',
-    `# Use a registry mirror, or deploy new images from a terminal: see ${RUNNERS_PAGE}`,
+    adviceFix(`Use a registry mirror, or deploy new images from a terminal: see ${RUNNERS_PAGE}`),
     async () => ['warn', "is needed for `images.over_ssh`, and the manual's runners in containers have none"],
   );
 
-const ISOLATION_ADVICE = `# Start a fresh container for each job, or on Enterprise limit their runner group: see ${RUNNERS_PAGE}`;
+const ISOLATION_ADVICE = adviceFix(
+  `Start a fresh container for each job, or on Enterprise limit their runner group: see ${RUNNERS_PAGE}`,
+);
 
 function judgeCount(runners: readonly Runner[]): SettingVerdict {
   const count = runners.filter(({ status }) => status === 'online').length;
@@ -90,7 +92,7 @@ function judgeIsolation(runners: readonly Runner[] | null, { isPublic }: Reposit
     return [
       'warn',
       `they are ephemeral, which protects the key, but any branch${isPublic ? ' or fork' : ''} can reach the machines' ports from them`,
-      '# Allow the runners only SSH to the machines.',
+      adviceFix('Allow the runners only SSH to the machines.'),
     ];
   return ['warn', danger];
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { writeFileAtomically } from '#compiler/command/command-io.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { spellCommand } from '#compiler/diagnostics/command-text.ts';
-import type { MachineCheck } from '../../diagnose/machine-checks.ts';
+import { lineFix, type MachineCheck } from '../../diagnose/machine-checks.ts';
 import type { TextsByPath } from '../../features/install/release.ts';
 import {
   gitHubSecretsOf,
@@ -29,7 +29,7 @@ export function checkPassedSecrets({ cluster, workflows }: ClusterWithWorkflows)
   const gaps = cluster === null ? [] : secretGapsOf(cluster, workflows);
   if (gaps.length === 0) return [];
   const seen = `${secretGapsClause(gaps)}. Add the lines, and commit them to main`;
-  return [{ host: HERE, check: 'workflows', level: 'fail', seen, mend: spellCommand(CLOSE_SECRET_GAPS) }];
+  return [{ host: HERE, check: 'workflows', level: 'fail', seen, fix: lineFix(spellCommand(CLOSE_SECRET_GAPS)) }];
 }
 
 /** Adds the missing lines to the workflows of a checkout. @returns the changed paths @throws DeployError E_INPUT */
@@ -56,8 +56,8 @@ export function checkStoredSecrets(
   const listed = github.find<{ readonly secrets: readonly { readonly name: string }[] }>(
     `${path}/secrets?per_page=100`,
   );
-  const check = (name: string, fix: string) =>
-    checkSetting(`secret ${name}`, fix, async () =>
+  const check = (name: string, command: string) =>
+    checkSetting(`secret ${name}`, lineFix(command), async () =>
       (await listed)?.secrets.some(one => one.name === name.toUpperCase())
         ? ['ok', 'is there']
         : ['fail', `is not in ${place}`],

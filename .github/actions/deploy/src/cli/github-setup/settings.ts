@@ -1,5 +1,5 @@
 import { DeployError } from '../../base/error.ts';
-import type { MachineCheck } from '../../diagnose/machine-checks.ts';
+import { lineFix, type MachineCheck, NO_FIX } from '../../diagnose/machine-checks.ts';
 import { createGitHubClient, type GitHub, type ProcessEnvironment } from '../../remote/github/client.ts';
 import { fetchRepositoryFeatures, type RepositoryFeatures } from '../../remote/github/repository-features.ts';
 import {
@@ -32,8 +32,8 @@ export async function checkGitHubSettings(
   { repository, host, environment, cluster, workflows }: GitHubSetup,
   env: ProcessEnvironment,
 ): Promise<MachineCheck[]> {
-  const unknown = (seen: string, mend: string): MachineCheck[] => [
-    { host: GITHUB, check: 'environments, secrets and the runner', level: 'unknown', seen, mend },
+  const unknown = (seen: string, line: string): MachineCheck[] => [
+    { host: GITHUB, check: 'environments, secrets and the runner', level: 'unknown', seen, fix: lineFix(line) },
   ];
   const server = host ?? defaultGitHubServer(env);
   const token = tokenForServer(server, env);
@@ -58,12 +58,12 @@ export async function checkGitHubSettings(
   if (features instanceof DeployError)
     return unknown(features.message, `Give a token of an administrator of ${repository}; ${byHand}`);
   const all = await Promise.all([
-    checkSetting('repository', '', async () => judgePlan(features)),
+    checkSetting('repository', NO_FIX, async () => judgePlan(features)),
     checkDefaultBranch(github, features),
     checkPassedSecrets({ cluster, workflows }),
     checkGitHubAccess(github, features, environment),
     checkGitHubRunners(github, features, cluster),
-    checkSetting('workflow permissions', ALLOW_PULL_REQUESTS_LINE, () => judgePullRequestPermission(github)),
+    checkSetting('workflow permissions', lineFix(ALLOW_PULL_REQUESTS_LINE), () => judgePullRequestPermission(github)),
     features.hasIssues ? [] : NO_ISSUES,
     checkStoredSecrets(github, features.hasProtection ? environment : null, { cluster, workflows }),
   ]);
@@ -94,5 +94,5 @@ const NO_ISSUES: MachineCheck = {
   check: 'Issues',
   level: 'warn',
   seen: 'are switched off: drift fails its job, and no issue says what differs',
-  mend: 'gh repo edit --enable-issues',
+  fix: lineFix('gh repo edit --enable-issues'),
 };
