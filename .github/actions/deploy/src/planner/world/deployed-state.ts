@@ -11,7 +11,7 @@ export const clusterJsonDigest = ({ timeouts: _, ...cluster }: ClusterJson): str
 
 /**
  * Whether a machine has the files that `cluster` declares for it. Containers with the declared digests count too,
- * because files that only an update of this program has changed wait for the next restart.
+ * because an update of this program changes scripts, and keeps those digests.
  */
 export function hasFilesOfCluster(cluster: ClusterJson, address: string, machine: ObservedMachine): boolean {
   const host = cluster.hosts.find(one => one.address === address);
