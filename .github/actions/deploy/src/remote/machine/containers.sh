@@ -143,7 +143,8 @@ keep_secrets() {
 remove_unused_secrets() (
   for file in "$dir"/state/*/secrets; do
     [ -e "$file" ] || continue
-    node=${file%/secrets} node=${node##*/}
+    node=${file%/secrets}
+    node=${node##*/}
     case $node in fe | be | be-[0-9] | be-[0-9][0-9] | cn) ;; *) continue ;; esac
     state=$(state_of "starrocks-$node") || continue
     readers=$(cat "$(our_file docker-compose.yml)" && { [ "$state" = none ] || docker inspect "starrocks-$node"; }) || continue

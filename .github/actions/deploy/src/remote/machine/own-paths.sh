@@ -13,7 +13,8 @@ forget_own() {
   [ -e "$dir/state/own-paths" ] || return 0
   while read -r own_path; do
     [ "${own_path%/*}" = "$1" ] || printf '%s\n' "$own_path"
-  done <"$dir/state/own-paths" | put "$dir/state/own-paths" || :
+  done <"$dir/state/own-paths" >"$tmp/own-paths"
+  put "$dir/state/own-paths" <"$tmp/own-paths" || :
 }
 
 # inherit_own FROM TO: data that moves or is copied takes other people's files along, so the same parts are ours in both
@@ -30,7 +31,7 @@ record_new_folders() (
   mounts=''
   [ "$2" = none ] || mounts=$(mounts_of "$1") || die "$mounts"
   printf '%s\n' "$3" | while read -r use folder; do
-    [ -n "$folder" ] && [ ! -e "$folder/$copy_note" ] || continue
+    if [ -z "$folder" ] || [ -e "$folder/$copy_note" ]; then continue; fi
     case $mounts$line_end in *" $folder$line_end"*) continue ;; esac
     if is_empty "$folder"; then
       record_own "$folder/"
