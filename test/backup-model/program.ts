@@ -89,6 +89,7 @@ export class Program {
       withLoadsPaused: notPlayed,
       resumePausedLoads: async () => undefined,
       writePrometheusRules: notPlayed,
+      keepRecord: async () => [],
       close: async () => undefined,
     };
   }

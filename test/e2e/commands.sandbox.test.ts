@@ -312,7 +312,7 @@ describe('a cluster that the Action has deployed', () => {
   });
 
   it('has a history that shows who deployed what, from which workflow run and commit', async () => {
-    const { code, stdout, stderr } = await command('history');
+    const { code, stdout, stderr } = await command('history', [...files(), '--details']);
     expect([code, stderr]).toEqual([0, '']);
     const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: project.folder, encoding: 'utf8' }).slice(0, 12);
     expect(stdout).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC {2}deploy: changed$/m);
@@ -507,17 +507,19 @@ describe('restart', () => {
   });
 
   it('is recorded with its reason and its user, in the history of the affected machine only', async () => {
-    const [first, second] = (await command('history')).stdout.split('\n\n');
+    const [first, ...earlier] = (await command('history', [...files(), '--details'])).stdout.split('\n\n');
     expect(first?.split('\n').slice(1)).toEqual([
       expect.stringMatching(/^ {2}by ada@laptop, commit [0-9a-f]{12}$/),
       '  why: it felt slow',
+      '  what: restarts 1 BE',
       '  done: restart starrocks-be on 127.0.0.182',
       expect.stringMatching(/^ {2}During the run, \d+ of \d+ reads failed.*\. Writes were not tested\./),
       '  kept on 127.0.0.182',
     ]);
-    expect(second).toContain('deploy: changed');
+    expect(earlier.at(-2)).toContain('deploy: changed');
     const elsewhere = await json('history', '--hosts', '127.0.0.183');
-    expect(elsewhere.map((run: { mode: string; hosts: string[] }) => [run.mode, run.hosts])).toEqual([
+    const rollouts = elsewhere.filter((run: { mode: string }) => run.mode !== 'exec');
+    expect(rollouts.map((run: { mode: string; hosts: string[] }) => [run.mode, run.hosts])).toEqual([
       ['deploy', ['127.0.0.183']],
     ]);
   });
@@ -527,7 +529,7 @@ describe('restart', () => {
     const { code, stdout, stderr } = await command('history');
     await host(2).openSsh();
     expect([code, stderr]).toEqual([1, expect.stringMatching(/^connect: E_UNREACHABLE \[?127\.0\.0\.183\b/m)]);
-    expect(stdout).toContain('why: it felt slow');
+    expect(stdout).toContain('(restart: changed): it felt slow');
   });
 });
 

@@ -24,6 +24,7 @@ const lacking = machine({ swappiness: '60', docker_restarts_at_boot: 'disabled' 
 const made: MachineChange[] = [];
 const preparer = (fails = '') => ({
   look: async () => machine({}),
+  recordWarnings: () => [],
   make: async (_machine: Pick<ExaminedMachine, 'host' | 'machine'>, changes: readonly MachineChange[]) => {
     if (fails !== '' && JSON.stringify(changes).includes(fails)) return 'no space left';
     made.push(...changes);

@@ -160,6 +160,7 @@ export function clusterWithBucket(): void {
       asks.find(one => one.address === address),
     );
     vi.spyOn(ClusterMachines.prototype, 'lockedHosts', 'get').mockImplementation(() => locked);
+    vi.spyOn(BackupConnections.prototype, 'keepRecord').mockResolvedValue([]);
     vi.spyOn(ClusterMachines.prototype, 'holdCluster').mockReturnValue();
     vi.spyOn(ClusterMachines.prototype, 'open').mockImplementation(async ({ address }) => {
       locked.add(address);

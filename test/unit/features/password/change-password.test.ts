@@ -2,7 +2,9 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DeployError } from '#deploy/base/error.ts';
 import { passwordHash } from '#deploy/base/safe-text/password-hash.ts';
 import { type PasswordChangeRequest, runPasswordChange } from '#deploy/features/password/change-password.ts';
+import { MachineConnections } from '#deploy/remote/machine/connections.ts';
 import type { MachineSession } from '#deploy/remote/machine/session.ts';
+import type { StreamingConnection } from '#deploy/remote/ssh/connection.ts';
 import type { MachineRoute } from '#deploy/remote/starrocks/cluster-state.ts';
 import { LiveCluster } from '#deploy/remote/starrocks/live-cluster.ts';
 import { ClusterMachines } from '#deploy/run/cluster-machines.ts';
@@ -35,6 +37,12 @@ const locked: string[] = [];
 let records: string[] = [];
 /** FEs that do not follow the leader. */
 let deaf: readonly string[] = [];
+/** Lets each machine take a record, and end with this exit code. */
+function recordsEndWith(code: number): void {
+  const input = { end: (text: string) => records.includes(text) || records.push(text) };
+  const connection = { attach: async () => ({ input, exitCode: Promise.resolve(code) }) };
+  vi.spyOn(MachineConnections.prototype, 'reached').mockReturnValue(connection as unknown as StreamingConnection);
+}
 let validates = 'false';
 
 const fe = (address: string): FakeFe => {
@@ -69,10 +77,7 @@ beforeEach(async () => {
     locked.push(address);
     return { lock: async () => ({ locked: true, machine: emptyMachine() }) } as unknown as MachineSession;
   });
-  vi.spyOn(ClusterMachines.prototype, 'record').mockImplementation(async (_addresses, text) => {
-    records.push(text);
-    return [];
-  });
+  recordsEndWith(0);
 });
 
 afterEach(async () => {
@@ -255,6 +260,8 @@ describe('the password change is refused', () => {
 });
 
 it('a password change warns in one sentence of the machines where its run record could not be written', async () => {
-  vi.spyOn(ClusterMachines.prototype, 'record').mockResolvedValue(['10.0.0.1', '10.0.0.2']);
-  expect((await run()).dangers).toEqual(['The record of this run could not be written on 10.0.0.1, 10.0.0.2.']);
+  recordsEndWith(1);
+  expect((await run()).dangers).toEqual([
+    'The record of this run could not be written on 10.0.0.1, 10.0.0.2, 10.0.0.3.',
+  ]);
 });

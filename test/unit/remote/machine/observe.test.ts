@@ -418,6 +418,16 @@ describeOnMachines(shells, 'reading the state of a machine with', shell => {
     expect(unmounted_folders).not.toContain(m.deploy);
   });
 
+  it('takes no record of `doctor --fix` for a sign that the disk of deploy_dir is mounted', async () => {
+    const m = machine(shell);
+    write(m, 'state/history/doctor/1.json', '{}');
+    m.variables['LIBMOUNT_FSTAB'] = join(m.root, 'fstab');
+    writeFileSync(join(m.root, 'fstab'), `/dev/sdb ${m.deploy} ext4\n`);
+    expect((await look(m)).unmounted_folders).toContain(m.deploy);
+    write(m, 'state/deployed.json', '{"cluster":"analytics"}');
+    expect((await look(m)).unmounted_folders).not.toContain(m.deploy);
+  });
+
   it('reads state files from another version of this tool, with missing and unknown fields', async () => {
     const m = machine(shell);
     write(m, 'data/fe/meta/image/ROLE', 'role=FOLLOWER\n');

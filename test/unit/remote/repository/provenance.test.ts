@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DeployMarker } from '#deploy/planner/world/observed-machine.ts';
 import {
   assertSameRepoAndNewerCommit,
@@ -180,8 +180,15 @@ it('a deploy from another branch is named with its author', async () => {
 });
 
 it('a run from Windows has the names of its user and computer', async () => {
+  vi.stubEnv('GIT_CONFIG_GLOBAL', '/dev/null');
+  onTestFinished(() => void vi.unstubAllEnvs());
   expect(await readProvenance(tmpdir(), { USERNAME: 'Ann Lee', COMPUTERNAME: 'LAPTOP-7' })).toMatchObject({
     actor: 'Ann Lee',
     run: 'Ann Lee@LAPTOP-7',
   });
+});
+
+it("a run in a terminal has git's user and the computer's name, and not a shared login", async () => {
+  git('config', 'user.name', 'Ann');
+  expect(await readProvenance(clone, { USER: 'ubuntu' })).toMatchObject({ actor: 'Ann', run: `Ann@${hostname()}` });
 });

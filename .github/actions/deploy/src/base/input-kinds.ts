@@ -2,7 +2,7 @@
 import { looksLikeMistypedAddress, MISTYPED_ADDRESS_HINT, shortIpv6 } from '#compiler/contract/address.ts';
 import { parseIpAddress, parseMachineAddress } from '#compiler/forms/address.ts';
 import { parseAsSchemaValue } from '#compiler/forms/clean-value.ts';
-import { normalizeValueOfKind, trimQuotesAndSeparators } from '#compiler/forms/value-kinds.ts';
+import { normalizeValueOfKind, parseDurationMs, trimQuotesAndSeparators } from '#compiler/forms/value-kinds.ts';
 import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import { expandAddressRange } from '#compiler/rules/addresses.ts';
 import { schemaDefinitions, topLevelSchemas } from '#compiler/schema/cluster-yaml.ts';
@@ -131,6 +131,15 @@ const KINDS = {
     },
     mayBeEmpty: true,
   },
+  age: {
+    description: 'a length of time',
+    hint: 'Write a number and its unit, such as `30m`, `12h` or `2d`.',
+    parseValue(written) {
+      const text = trimQuotesAndSeparators(normalizeToAscii(written));
+      // A capital M may mean months.
+      return !/[\d ]M\b/.test(text) && (parseDurationMs(text) ?? 0) > 0 ? text : undefined;
+    },
+  },
   port: {
     description: 'a port',
     hint: 'Write a number from 1 to 65535.',
@@ -158,6 +167,10 @@ const KINDS = {
     parseValue: text => normalizeValueOfKind('truth', text),
   },
 } satisfies Readonly<Record<string, InputKind>>;
+
+/** Returns the time that lies an `age` before `nowMs`, in milliseconds since 1970; 0 without an age. */
+export const startOfAge = (age: string | undefined, nowMs: number): number =>
+  Math.max(0, nowMs - (parseDurationMs(age ?? '') ?? nowMs));
 
 export type InputKindName = keyof typeof KINDS;
 

@@ -32,7 +32,7 @@ export const fixableProblems = ({ machines }: MachineCheckResults): AutoFixableC
       : [],
   );
 
-type Preparer = Pick<MachineExaminer, 'look' | 'make'>;
+type Preparer = Pick<MachineExaminer, 'look' | 'make' | 'recordWarnings'>;
 
 /**
  * Lists the fixes that the machines need, such as installing Docker, asks for confirmation once, and applies them.
@@ -60,6 +60,7 @@ export async function prepareMachines(
   );
   const notes = [...failures].map(([message, places]) => newNote({ severity: 'error', places, message }));
   for (const line of notes.flatMap(note => renderNoteForTerminal(note, 'never'))) printNotice(line);
+  for (const text of examiner.recordWarnings()) printNotice(`warning: ${text}`);
   const fixed = new Set(done.flat());
   const opened = seen.machines.filter(({ host }) => fixed.has(key(host.address, FIREWALL_LETS_MACHINES_IN.name)));
   for (const line of leftToOpenLines(opened)) printNotice(line);
@@ -98,7 +99,7 @@ async function prepareOne(
   const { address } = machine.host;
   const done: string[] = [];
   for (const { result } of fixableChecks.filter(({ host }) => host === address)) {
-    const error = await examiner.make(machine, result.changes);
+    const error = await examiner.make(machine, result.changes, result.todo);
     const text = `${result.todo}: ${error?.split('\n').slice(-3).join(' ')}`;
     if (error === null) done.push(key(address, result.name));
     else hostsByError.set(text, [...(hostsByError.get(text) ?? []), address]);

@@ -1,16 +1,37 @@
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
+import { REQUESTED_REASON, RESTART_ACTIONS } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
+import type { RunProvenance } from '../remote/repository/provenance.ts';
+import { addressRangeText } from './addresses.ts';
 import { interruptionText } from './interruption-text.ts';
 import { messageWithHostPrefix, postponedChangeNotes } from './note.ts';
 import type { AuditRecord, RunReport } from './run-report.ts';
 
+/** A record with the machines that keep it. */
+export type StoredRecord = AuditRecord & { readonly hosts: readonly string[] };
+
+/** Is the same for all copies of a run's record. */
+export const runKey = ({ started, run }: AuditRecord): string => `${started} ${run}`;
+
+/** Whether the run did not use the planner. */
+export const isTaskRecord = ({ plan_digest }: AuditRecord): boolean => plan_digest === null;
+
+export const unwrittenRecordWarnings = (addresses: readonly string[]): string[] =>
+  addresses.length === 0 ? [] : [`The record of this run could not be written on ${addresses.join(', ')}.`];
+
 export function auditRecord(report: RunReport, repository: string, before: World | null): AuditRecord {
   const rows = before?.cluster.known === true ? before.cluster.value : null;
+  const reasons = report.waves
+    .flatMap(wave => wave.steps)
+    .flatMap(({ action, reason }) => (RESTART_ACTIONS.has(action) && reason !== REQUESTED_REASON ? reason : []));
   return {
     format: 1,
     cluster: report.cluster,
     mode: report.mode,
     outcome: report.outcome,
+    ...(report.headline ? { headline: report.headline } : {}),
+    ...(reasons.length > 0 && { restart_reasons: [...new Set(reasons)] }),
     started: report.started,
     ended: report.ended,
     run: report.run,
@@ -37,8 +58,46 @@ export function auditRecord(report: RunReport, repository: string, before: World
   };
 }
 
+/** Returns the record of a command that has no report. */
+export const commandRecord = (
+  own: Pick<AuditRecord, 'cluster' | 'mode' | 'outcome' | 'started' | 'ended' | 'steps'>,
+  { run, actor, repository, commit }: RunProvenance,
+): AuditRecord => ({
+  format: 1,
+  ...own,
+  run,
+  actor: actor || null,
+  repository,
+  commit: commit || null,
+  why: null,
+  plan_digest: null,
+  problems: [],
+  before: { frontends: [], backends: [] },
+  after: { frontends: [], backends: [] },
+});
+
+/** Returns GitHub's actor, or `user@machine` for a run in a terminal. */
+export const personOfRun = ({ actor, run }: AuditRecord): string =>
+  run?.startsWith(`${actor}@`) === true ? run : (actor ?? run ?? 'somebody');
+
+/** Says in one clause what a run was to change. Without a headline, its rows and its steps tell that. */
+export function changeOfRun({ headline, mode, steps, before, after, hosts }: StoredRecord): string {
+  if (headline !== undefined) return headline;
+  const [from, to] = [before, after].map(({ frontends, backends }) => {
+    const releases = [...frontends, ...backends].flatMap(row => row['Version']?.match(/^\d+\.\d+\.\d+/) ?? []);
+    return [...new Set(releases)].sort().join(' and ');
+  });
+  if (from && to && from !== to) return `StarRocks ${from} → ${to}`;
+  const titles = [...new Set(steps.flatMap(({ title, started }) => (started === null ? [] : title)))];
+  // The first steps of a deploy only prepare it.
+  const text = titles.length > 2 ? `${titles.length} steps, the last: ${titles.at(-1)}` : titles.join(', ');
+  return text === '' || mode === 'exec' || mode === 'doctor'
+    ? `${abbreviateList(titles, 2) || mode} on ${addressRangeText(hosts)}`
+    : text;
+}
+
 /** Formats the audit record of one run for a terminal: who did what and why, and which machines store the record. */
-export function auditRecordText(run: AuditRecord & { readonly hosts: readonly string[] }): string {
+export function auditRecordText(run: StoredRecord): string {
   const {
     started,
     mode,
@@ -62,6 +121,9 @@ export function auditRecordText(run: AuditRecord & { readonly hosts: readonly st
     `  by ${from.join(', ') || 'somebody'}${commit === null ? '' : `, commit ${commit.slice(0, 12)}${changes}`}`,
     ...(run.authorization === undefined ? [] : [`  ${run.authorization}`]),
     ...(why === null ? [] : [`  why: ${why}`]),
+    ...(run.subject === undefined ? [] : [`  commit: ${run.subject}`]),
+    ...(run.headline === undefined ? [] : [`  what: ${run.headline}`]),
+    ...(run.restart_reasons ?? []).map(reason => `  restart for: ${reason}`),
     ...steps.filter(step => step.started !== null).map(step => `  ${step.outcome}: ${step.title}`),
     ...(interruption === undefined ? [] : [`  ${interruptionText(interruption)}`]),
     ...[...notes, ...problems].map(line => `  ${line}`),

@@ -183,8 +183,15 @@ type Rows = readonly Readonly<Record<string, string>>[];
 export interface AuditRecord {
   readonly format: 1;
   readonly cluster: string;
-  readonly mode: Verb;
-  readonly outcome: RunOutcome;
+  readonly mode: Verb | 'exec' | 'doctor';
+  /** `exec` cannot know whether it has changed anything: it is `done` or `failed`, or `started` if its end was not seen. */
+  readonly outcome: RunOutcome | 'started' | 'done';
+  /** The headline of the run's report; absent without one, and in the records of 0.8.0 and earlier. */
+  readonly headline?: string;
+  /** Why nodes had to restart. The headline has room for only a few reasons. */
+  readonly restart_reasons?: readonly string[];
+  /** The first line of the commit's message. */
+  readonly subject?: string;
   /** ISO 8601. */
   readonly started: string;
   readonly ended: string;

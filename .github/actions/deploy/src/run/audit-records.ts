@@ -3,7 +3,8 @@ import { type DeployError, makeProblem, nullOnDeployError } from '../base/error.
 import { redactData } from '../base/safe-text/redact.ts';
 import type { World } from '../planner/world/world.ts';
 import { readAuditRecordsCommand, splitAuditRecords } from '../remote/machine/history.ts';
-import { auditRecord } from '../report/audit-record.ts';
+import { gitOutput } from '../remote/repository/git-history.ts';
+import { auditRecord, runKey, type StoredRecord, unwrittenRecordWarnings } from '../report/audit-record.ts';
 import type { AuditRecord, RunReport } from '../report/run-report.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod } from './cancellation.ts';
 import { requestedHosts } from './chosen-hosts.ts';
@@ -31,7 +32,7 @@ export function fallbackReportForKilledRun(report: RunReport, { provenance }: Ru
  * nothing.
  */
 export async function recordRun(
-  { desired: { cluster }, provenance, secrets, signal }: RunOptions,
+  { desired: { cluster }, provenance, secrets, signal, mode, generatedFolder }: RunOptions,
   machines: ClusterMachines,
   state: RunState,
   report: () => RunReport,
@@ -40,8 +41,13 @@ export async function recordRun(
   const removedWhileUnreachable = unfinishedRemovals(cluster, state);
   const begun = state.records.filter(({ outcome }) => outcome !== 'not-begun');
   if (hostsWithFreedLock.length === 0 && begun.length === 0) return {};
+  const subject =
+    mode === 'deploy' &&
+    provenance.commit !== '' &&
+    (await gitOutput(generatedFolder, 'log', '-1', '--no-show-signature', '--format=%s', provenance.commit));
   const record: AuditRecord = {
     ...redactData(auditRecord(report(), provenance.repository, state.worldBefore), secrets),
+    ...(subject ? { subject: redactData(subject.trim(), secrets) } : {}),
     ...(removedWhileUnreachable.length > 0 && { removed_while_unreachable: removedWhileUnreachable }),
   };
   // Writing a record needs the machine's lock, so lock the machines whose stale locks `unlock` has just freed.
@@ -57,28 +63,24 @@ export async function recordRun(
     ...(isCertain ? [] : machines.lockedHosts),
     ...hostsWithFreedLock.map(host => host.address),
   ]);
-  updateRunState(state, { notes: await writeAuditRecord(machines, keepers, record, signal) });
+  const kept = machines.record(keepers, `${JSON.stringify(record)}\n`);
+  updateRunState(state, { notes: await awaitRecord(kept, signal) });
   return { record };
 }
 
 /**
- * Writes an audit record on the machines in `keepers`, which must be locked.
- * @returns a warning that names the machines on which the write failed; [] if there are none
+ * Waits until a record is written, but not for long after a cancellation.
+ * @param writing returns the machines on which it has failed
+ * @returns a warning that names those; [] if there are none
  */
-export async function writeAuditRecord(
-  machines: ClusterMachines,
-  keepers: ReadonlySet<string>,
-  record: AuditRecord,
-  signal: AbortSignal,
-): Promise<string[]> {
-  const kept = machines.record(keepers, `${JSON.stringify(record)}\n`);
-  const unwritten = (await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.record, kept)) ?? [...keepers];
-  return unwritten.length === 0 ? [] : [`The record of this run could not be written on ${unwritten.join(', ')}.`];
+export async function awaitRecord(writing: Promise<string[]>, signal: AbortSignal): Promise<string[]> {
+  const unwritten = await GracePeriod.of(signal).within(CANCELLATION_DEADLINES_MS.record, writing);
+  return unwrittenRecordWarnings(unwritten ?? ['every machine in time']);
 }
 
 export interface RunHistory {
   /** The audit records, newest first. Each run appears once, with the hosts that store its record. */
-  readonly runs: readonly (AuditRecord & { readonly hosts: readonly string[] })[];
+  readonly runs: readonly StoredRecord[];
   /** Why machines could not be asked, by address. */
   readonly errorsByAddress: ReadonlyMap<string, DeployError>;
 }
@@ -87,37 +89,60 @@ export interface RunHistory {
 export async function readRunHistory(options: RunOptions): Promise<RunHistory> {
   const hosts = requestedHosts(options);
   const machines = clusterMachinesForHosts(hosts, options);
-  const runs = new Map<string, AuditRecord & { hosts: string[] }>();
   try {
     await machines.observeMachines();
-    for (const host of hosts) {
-      if (host.maintenance || machines.unreached.has(host.address)) continue;
-      for (const record of await readAuditRecords(machines, host)) {
-        const key = `${record.started} ${record.run}`;
-        const known = runs.get(key);
-        if (known === undefined) runs.set(key, { ...record, hosts: [host.address] });
-        else known.hosts.push(host.address);
-      }
-    }
+    return { runs: await readRecordsOfHosts(machines, hosts), errorsByAddress: machines.unreached };
   } finally {
     await machines.close();
   }
-  const newestFirst = [...runs.values()].sort((a, b) => (a.started < b.started ? 1 : -1));
-  return { runs: newestFirst, errorsByAddress: machines.unreached };
 }
+
+/** Returns each run once, newest first. A machine that does not answer is added to `machines.unreached`. */
+export async function readRecordsOfHosts(
+  machines: ClusterMachines,
+  hosts: readonly CompiledHost[],
+): Promise<StoredRecord[]> {
+  const runs = new Map<string, StoredRecord>();
+  const reached = hosts.filter(({ address, maintenance }) => !maintenance && !machines.unreached.has(address));
+  for (const host of reached) {
+    const records = await readAuditRecords(machines, host).catch(
+      error => void machines.connections.failed(host.address, error),
+    );
+    for (const record of records ?? [])
+      runs.set(runKey(record), withCopy(runs.get(runKey(record)), record, host.address));
+  }
+  return [...runs.values()].sort(newestFirst);
+}
+
+/** The copies of `exec` and `doctor --fix` differ: each has the steps and the outcome of its own machine. */
+function withCopy(known: StoredRecord | undefined, copy: AuditRecord, address: string): StoredRecord {
+  if (known === undefined) return { ...copy, hosts: [address] };
+  const others = copy.steps.filter(
+    step => !known.steps.some(one => one.title === step.title && one.outcome === step.outcome),
+  );
+  return {
+    ...known,
+    outcome: copy.outcome === 'failed' || known.outcome === 'done' ? copy.outcome : known.outcome,
+    steps: [...known.steps, ...others],
+    hosts: [...known.hosts, address],
+  };
+}
+
+const newestFirst = (a: AuditRecord, b: AuditRecord): number => Date.parse(b.started) - Date.parse(a.started);
 
 /** Returns the records on one machine, newest first. @throws DeployError if it does not answer */
 export async function readAuditRecords(machines: ClusterMachines, host: CompiledHost): Promise<AuditRecord[]> {
   const { stdout } = await machines.connections.exec(host, readAuditRecordsCommand(host));
-  return splitAuditRecords(stdout).flatMap(parseRecord);
+  return splitAuditRecords(stdout).flatMap(parseRecord).sort(newestFirst);
 }
 
 /** Parses one audit record. Returns [] for text that is not a record of this program. */
 function parseRecord(text: string): AuditRecord[] {
   try {
     const record = JSON.parse(text);
-    const whole = record?.format === 1 && typeof record.started === 'string' && Array.isArray(record.steps);
-    return whole ? [record] : [];
+    const whole = record?.format === 1 && Date.parse(record.started) > 0 && Array.isArray(record.steps);
+    const noRows = { frontends: [], backends: [] };
+    return whole ? [{ ...record, before: record.before ?? noRows, after: record.after ?? noRows }] : [];
   } catch {
     return [];
   }

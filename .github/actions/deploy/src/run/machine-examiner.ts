@@ -10,9 +10,12 @@ import type { ObservedMachine } from '../planner/world/observed-machine.ts';
 import { reachedMachines } from '../planner/world/world.ts';
 import { machineFixCommand } from '../remote/machine/make-change.ts';
 import { parseProbeAnswer, probeCommand } from '../remote/machine/probe.ts';
+import { commandRecord, unwrittenRecordWarnings } from '../report/audit-record.ts';
+import type { AuditRecord } from '../report/run-report.ts';
 import { requestedHosts } from './chosen-hosts.ts';
 import { type ClusterMachines, clusterMachinesForHosts } from './cluster-machines.ts';
 import type { RunOptions } from './run-state.ts';
+import { keepTaskRecord } from './task-records.ts';
 
 export interface ExaminedMachine {
   readonly host: CompiledHost;
@@ -56,6 +59,10 @@ export class MachineExaminer {
   readonly #options: RunOptions;
   readonly #hosts: readonly CompiledHost[];
   readonly #machines: ClusterMachines;
+  readonly #started = new Date().toISOString();
+  readonly #fixesByAddress = new Map<string, AuditRecord['steps']>();
+  /** The machines whose record lacks their last fix. */
+  readonly #unrecorded = new Set<string>();
 
   constructor(options: RunOptions) {
     this.#options = options;
@@ -107,9 +114,46 @@ export class MachineExaminer {
 
   /**
    * Applies these changes in order, as root. A change that has begun finishes even if this program ends.
+   * @param title names the fix in the machine's record
    * @returns null on success; otherwise why a change failed, and the later ones are skipped
    */
   async make(
+    examined: Pick<ExaminedMachine, 'host' | 'machine'>,
+    changes: readonly MachineChange[],
+    title: string,
+  ): Promise<string | null> {
+    const started = new Date().toISOString();
+    const error = await this.#apply(examined, changes);
+    await this.#record(examined, { title, outcome: error === null ? 'done' : 'failed', started });
+    return error;
+  }
+
+  /** Names the machines that could not write the record of their fixes. */
+  recordWarnings(): string[] {
+    return unwrittenRecordWarnings([...this.#unrecorded]);
+  }
+
+  async #record(
+    { host, machine }: Pick<ExaminedMachine, 'host' | 'machine'>,
+    fix: Omit<AuditRecord['steps'][number], 'ended'>,
+  ): Promise<void> {
+    const { desired, provenance } = this.#options;
+    const ended = new Date().toISOString();
+    const steps = [...(this.#fixesByAddress.get(host.address) ?? []), { ...fix, ended }];
+    this.#fixesByAddress.set(host.address, steps);
+    const outcome = steps.some(step => step.outcome === 'failed') ? 'failed' : 'changed';
+    const record = commandRecord(
+      { cluster: desired.cluster.cluster, mode: 'doctor', outcome, started: this.#started, ended, steps },
+      provenance,
+    );
+    // Without its disk, deploy_dir must stay empty.
+    const isUnmounted = machine.unmounted_folders?.includes(host.deploy_dir) === true;
+    if (isUnmounted || (await keepTaskRecord(this.#machines.connections, [host], record, 'create')).length > 0)
+      this.#unrecorded.add(host.address);
+    else this.#unrecorded.delete(host.address);
+  }
+
+  async #apply(
     { host, machine }: Pick<ExaminedMachine, 'host' | 'machine'>,
     changes: readonly MachineChange[],
   ): Promise<string | null> {

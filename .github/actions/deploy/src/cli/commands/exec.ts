@@ -7,6 +7,7 @@ import { allServicesOf } from '../../planner/world/placement.ts';
 import { runStreamedCommand, type StoppableCommand } from '../../remote/machine/attached.ts';
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { addressRangeText } from '../../report/addresses.ts';
+import { unwrittenRecordWarnings } from '../../report/audit-record.ts';
 import { mergeNotes, problemNote } from '../../report/note.ts';
 import { problemText, renderNoteForLog } from '../../report/note-renderers.ts';
 import {
@@ -16,6 +17,7 @@ import {
   type TargetMachine,
 } from '../cluster-access.ts';
 import type { CommandDefinition } from '../command.ts';
+import { createExecRecorder, type ExecRecorder } from '../exec-record.ts';
 import { ADDRESS_OPTION_HELP, addLoginOptionsForAddressFlag, SHARED_OPTIONS } from '../options.ts';
 import { LineSplitter, printNotice, writeWithBackpressure } from '../output.ts';
 
@@ -63,11 +65,15 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
   const { machines: all, desired } = await findTargetMachines(options);
   const machines = options.service === undefined ? all : all.filter(machine => carries(machine, options.service ?? ''));
   if (machines.length === 0) throw nowhere(options.service);
+  const record = desired && (await createExecRecorder(command, desired, options));
+  const unrecorded: string[] = [];
+  const cancel = new AbortController();
   const connections = await openSshPoolWithUserKeys(options, desired?.cluster);
   const runningCommands = new Set<StoppableCommand>();
   const stop = () => {
     // A second Ctrl-C ends this program.
     process.stderr.write('Stopping the command. Press Ctrl-C again to leave it alone.\n');
+    cancel.abort();
     for (const one of runningCommands)
       one.stop().catch(({ problem }: DeployError) => printNotice(problemText(problem)));
   };
@@ -87,10 +93,19 @@ async function exec(words: readonly string[], options: ExecOptions): Promise<num
         const name = machine.sshTarget.address.padEnd(columns);
         return [
           machine.sshTarget.address,
-          await outcomeOn(machine, { connections, runningCommands, linePrefix: name, command: text }),
+          await outcomeOn(machine, {
+            connections,
+            runningCommands,
+            linePrefix: name,
+            command: text,
+            record,
+            unrecorded,
+            signal: cancel.signal,
+          }),
         ];
       }),
     );
+    for (const text of unwrittenRecordWarnings(unrecorded)) printNotice(`warning: ${text}`);
     process.stderr.write(summariseOutcomes(new Map(outcomes)));
     return outcomes.every(([, outcome]) => outcome === 0) ? 0 : 1;
   } finally {
@@ -121,11 +136,16 @@ interface ExecTask {
   readonly runningCommands: Set<StoppableCommand>;
   readonly linePrefix: string;
   readonly command: string;
+  /** Null for a cluster without cluster.yaml, whose machines have no folder of ours. */
+  readonly record: ExecRecorder | null;
+  /** Collects the machines that could not write the record. */
+  readonly unrecorded: string[];
+  readonly signal: AbortSignal;
 }
 
 async function outcomeOn(
-  { sshTarget }: TargetMachine,
-  { connections, runningCommands, linePrefix, command }: ExecTask,
+  { sshTarget, host }: TargetMachine,
+  { connections, runningCommands, linePrefix, command, record, unrecorded, signal }: ExecTask,
 ): Promise<Outcome> {
   const input = copyOfStandardInput();
   const out = new LineSplitter(line =>
@@ -136,6 +156,11 @@ async function outcomeOn(
   );
   try {
     const connection = await connections.connect(sshTarget);
+    const keep = async (outcome: Parameters<ExecRecorder>[2]) => (host && record?.(connection, host, outcome)) ?? [];
+    // The record comes first, because a command such as `reboot` ends the connection.
+    const unwritten = await keep('started');
+    unrecorded.push(...unwritten);
+    if (signal.aborted) return null;
     const begun = await runStreamedCommand(
       connection,
       { command, sudo: sshTarget.sudo, lifetime: 'free' },
@@ -143,7 +168,9 @@ async function outcomeOn(
     );
     runningCommands.add(begun);
     input.pipe(begun.input);
-    return await begun.exitCode.finally(() => runningCommands.delete(begun));
+    const exitCode = await begun.exitCode.finally(() => runningCommands.delete(begun));
+    if (unwritten.length === 0) await keep(exitCode === 0 ? 'done' : 'failed');
+    return exitCode;
   } catch (error) {
     if (error instanceof DeployError) return error.problem;
     throw error;

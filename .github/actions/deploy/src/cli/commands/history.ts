@@ -1,32 +1,81 @@
-import { auditRecordText } from '../../report/audit-record.ts';
+import type { Problem } from '../../base/error.ts';
+import { startOfAge } from '../../base/input-kinds.ts';
+import { type HistoryLayout, historySince, renderHistory } from '../../report/history-screen.ts';
 import { problemText } from '../../report/note-renderers.ts';
 import { readRunHistory } from '../../run/audit-records.ts';
+import { readClusterHistory } from '../../run/cluster-history.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';
 import type { CommandDefinition } from '../command.ts';
-import { hideOptions, withReportOptions } from '../options.ts';
+import { prepareRunWithOptionalPassword } from '../optional-password.ts';
+import { hideOptions, SHARED_OPTIONS, withClusterOptions } from '../options.ts';
 import { printNotice } from '../output.ts';
 import { runInputFromCliOptions, type TerminalOptions } from '../run-in-terminal.ts';
 
 export const HISTORY_COMMAND: CommandDefinition = {
   name: 'history',
-  summary: 'the last runs that changed something, from the machines',
+  summary: 'who has changed what, and which crashes, boots and edits came without a run',
   group: 'look',
   onlyReads: () => true,
-  npmScriptDocs: [{ description: 'shows the last runs that changed something' }],
+  npmScriptDocs: [
+    {
+      description:
+        'shows [who has changed what](history.md), and what has happened without a run; `-- --since 2d` chooses the time',
+    },
+  ],
   clusterSelection: 'each',
-  declareOptions: command => hideOptions(withReportOptions(command), ['details', 'wide']),
+  declareOptions: command =>
+    hideOptions(
+      withClusterOptions(command)
+        .option(...SHARED_OPTIONS.hosts)
+        .option('--since <age>', 'everything of this time, such as 12h or 2d')
+        .option('--details', 'every run with its steps')
+        .option('--json', 'the records of the runs as JSON')
+        .option('--wide'),
+      ['wide'],
+    ),
   run: history,
 };
 
-/** Prints the most recent runs that changed the cluster, newest first. */
-async function history(options: TerminalOptions): Promise<number> {
-  const run = await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env);
-  const { runs, errorsByAddress } = await readRunHistory(run);
-  for (const { problem } of errorsByAddress.values()) printNotice(problemText(problem));
-  if (options.json === true) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
-  else process.stdout.write(`${runs.map(auditRecordText).join('\n\n') || nothing(errorsByAddress.size)}\n`);
-  return errorsByAddress.size > 0 ? 1 : 0;
+interface HistoryOptions extends TerminalOptions {
+  readonly since?: string;
 }
 
-const nothing = (unreached: number): string =>
-  unreached === 0 ? 'No run has changed anything yet.' : 'The machines that could be reached have no record of a run.';
+/** Prints the runs that have changed the cluster, and other events, newest first. */
+async function history(options: HistoryOptions): Promise<number> {
+  const sinceMs = startOfAge(options.since, Date.now());
+  const { text, problems } = await (options.json === true ? asJson : asText)(options, sinceMs);
+  for (const problem of problems) printNotice(problemText(problem));
+  process.stdout.write(text);
+  return problems.length > 0 ? 1 : 0;
+}
+
+interface HistoryOutput {
+  readonly text: string;
+  readonly problems: readonly Problem[];
+}
+
+async function asJson(options: HistoryOptions, sinceMs: number): Promise<HistoryOutput> {
+  const run = await prepareRunWithoutSql(await runInputFromCliOptions('status', options), process.env);
+  const { runs, errorsByAddress } = await readRunHistory(run);
+  return {
+    text: `${JSON.stringify(historySince({ runs, events: [], gaps: [] }, sinceMs).runs, null, 2)}\n`,
+    problems: [...errorsByAddress.values()].map(({ problem }) => problem),
+  };
+}
+
+async function asText(options: HistoryOptions, sinceMs: number): Promise<HistoryOutput> {
+  const run = await prepareRunWithOptionalPassword(await runInputFromCliOptions('status', options));
+  const { problems, ...all } = await readClusterHistory(run);
+  if (all.runs.length + all.events.length > 0)
+    return { text: renderHistory(historySince(all, sinceMs), layoutOf(options), Date.now()), problems };
+  const text =
+    problems.length === 0
+      ? 'No run has changed anything yet.'
+      : 'The machines that could be reached have no record of a run.';
+  return { text: `${text}\n`, problems };
+}
+
+function layoutOf({ details, since }: HistoryOptions): HistoryLayout {
+  if (details === true) return 'details';
+  return process.stdout.isTTY && since === undefined ? 'screen' : 'list';
+}

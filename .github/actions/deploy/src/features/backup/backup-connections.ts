@@ -11,10 +11,12 @@ import { readRestoreRecords } from '../../remote/machine/history.ts';
 import { ClusterSql } from '../../remote/starrocks/cluster-sql.ts';
 import { checkStorage } from '../../remote/starrocks/storage-check.ts';
 import { type VolumeSettings, volumeSettings } from '../../remote/starrocks/storage-volume.ts';
+import type { AuditRecord } from '../../report/run-report.ts';
 import { releaseLocksAndDisconnect } from '../../run/cancellation.ts';
 import { ClusterMachines, initialObservedState } from '../../run/cluster-machines.ts';
 import { lockHosts } from '../../run/locks.ts';
 import type { RunOptions } from '../../run/run-state.ts';
+import { keepTaskRecord } from '../../run/task-records.ts';
 import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
 import { openBackupBucket } from './backup-status.ts';
 import type { BackupBucket } from './bucket/backup-bucket.ts';
@@ -230,6 +232,17 @@ export class BackupConnections {
       write,
       hosts.map(({ address }) => address),
     );
+  }
+
+  /** Writes the record of this run on the FE machines that have answered. @returns those on which that has failed */
+  async keepRecord(record: AuditRecord): Promise<string[]> {
+    const { desired, signal } = this.#options;
+    const keepers = desired.cluster.hosts.filter(({ address, fe }) => fe !== null && this.hosts[address]?.known);
+    const unwritten = await keepTaskRecord(this.machines.connections, keepers, record);
+    if (unwritten.length === 0 || signal.aborted) return unwritten;
+    // An SSH connection may have broken during the hours of work.
+    await this.connect();
+    return keepTaskRecord(this.machines.connections, keepers, record);
   }
 
   close(): Promise<void> {

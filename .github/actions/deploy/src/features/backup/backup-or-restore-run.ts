@@ -1,8 +1,10 @@
 import { DeployError, makeProblem, type Problem } from '../../base/error.ts';
 import { redactData } from '../../base/safe-text/redact.ts';
 import { sqlName } from '../../base/sql-name.ts';
+import { auditRecord } from '../../report/audit-record.ts';
 import type { ItemResult } from '../../report/item-result.ts';
 import type { RunReport } from '../../report/run-report.ts';
+import { awaitRecord } from '../../run/audit-records.ts';
 import { awaitWithCancellationDeadline } from '../../run/cancellation.ts';
 import { buildRunReport } from '../../run/make-report.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
@@ -102,10 +104,18 @@ export class BackupOrRestoreRun {
         steps: [...this.loadSteps, ...this.#steps.all],
         hosts: [],
       };
-      return redactData({ ...report, ...own }, options.secrets);
+      return await this.#recorded(redactData({ ...report, ...own }, options.secrets));
     } finally {
       await access.close();
     }
+  }
+
+  /** Leaves a record on the machines if the run has begun to change something. */
+  async #recorded(report: RunReport): Promise<RunReport> {
+    if (!this.#steps.hasBegun && report.outcome !== 'changed') return report;
+    const record = auditRecord(report, this.options.provenance.repository, null);
+    const warnings = await awaitRecord(this.access.keepRecord(record), this.options.signal);
+    return { ...report, dangers: [...report.dangers, ...warnings], record };
   }
 
   /** Drops the repository of another cluster's backups, because its keys would stay in the FE metadata. */

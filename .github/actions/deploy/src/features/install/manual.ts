@@ -27,6 +27,7 @@ import figures from '../../../docs/figures.md';
 import git from '../../../docs/git.md';
 import github from '../../../docs/github.md';
 import healthChecks from '../../../docs/health-checks.md';
+import history from '../../../docs/history.md';
 import importPage from '../../../docs/import.md';
 import json from '../../../docs/json.md';
 import keys from '../../../docs/keys.md';
@@ -89,6 +90,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'git.md': git,
   'github.md': github,
   'health-checks.md': healthChecks,
+  'history.md': history,
   'import.md': importPage,
   'json.md': json,
   'keys-containers.md': keysContainers,

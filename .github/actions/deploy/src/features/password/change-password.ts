@@ -16,7 +16,7 @@ import { LOST_PASSWORD_HINT } from '../../remote/starrocks/login.ts';
 import { RETRY_SENTINEL, type RetryPolicy, withRetries } from '../../remote/starrocks/retry.ts';
 import { auditRecord } from '../../report/audit-record.ts';
 import type { HostReport, RunReport } from '../../report/run-report.ts';
-import { writeAuditRecord } from '../../run/audit-records.ts';
+import { awaitRecord } from '../../run/audit-records.ts';
 import { awaitWithCancellationDeadline, releaseLocksAndDisconnect } from '../../run/cancellation.ts';
 import { type ClusterMachines, clusterMachinesForHosts, initialObservedState } from '../../run/cluster-machines.ts';
 import type { ProgressCallback } from '../../run/converge-types.ts';
@@ -24,6 +24,7 @@ import { lockHosts } from '../../run/locks.ts';
 import { buildRunReport } from '../../run/make-report.ts';
 import { checkVerbInputs, prepareRun, type RunInput } from '../../run/prepare-run.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
+import { keepTaskRecord } from '../../run/task-records.ts';
 import { TaskStepTracker } from '../../run/task-steps.ts';
 import { unreachedMachineProblems } from '../../run/unreached-problems.ts';
 import { findWorkingPassword, type PasswordChange, passwordWeakness, replacePassword } from './replace-password.ts';
@@ -127,7 +128,8 @@ export async function runPasswordChange(
     const report = redactData(reportOf(run, started), secrets);
     if (!progress.steps.hasBegun) return report;
     const record = auditRecord(report, provenance.repository, null);
-    const lost = await writeAuditRecord(machines, machines.lockedHosts, record, signal);
+    const keepers = frontends.filter(({ address }) => machines.lockedHosts.has(address));
+    const lost = await awaitRecord(keepTaskRecord(machines.connections, keepers, record), signal);
     return { ...report, dangers: [...report.dangers, ...lost], record };
   } finally {
     await releaseLocksAndDisconnect(machines, signal);

@@ -56,18 +56,23 @@ function editedLines(node: ClusterNode, file: EditedFile, text: string | null, t
     .filter(line => line.edited !== line.declared && line.edited !== uploaded.get(line.name));
 }
 
+/** Returns the node's files that have edited lines now, each with a text such as `qe_slow_log_ms 5000 → 3000`. */
+export const changesByHand = (node: ClusterNode, texts: ConfTexts): { path: string; changes: string }[] =>
+  editedFilesOf(node).flatMap(file => {
+    const lines = editedLines(node, file, file.current_text, texts);
+    if (lines.length === 0) return [];
+    const valuesOf = (side: 'declared' | 'edited') =>
+      new Map(lines.flatMap(({ name, [side]: value }) => (value === undefined ? [] : [[name, value] as const])));
+    return { path: file.path, changes: describeValueChanges(valuesOf('declared'), valuesOf('edited')) };
+  });
+
 /** Returns one sentence for each edited file, with its lines and the place of its copy. */
 export function describeHandEdits(desired: ClusterJson, world: World, texts: ConfTexts): string[] {
   const { frontends, backends } = readOnlyView(desired, world);
   return [...frontends, ...backends].flatMap(node =>
-    editedFilesOf(node).flatMap(file => {
+    changesByHand(node, texts).map(({ path, changes }) => {
       const { address, deploy_dir } = node.host;
-      const lines = editedLines(node, file, file.current_text, texts);
-      if (lines.length === 0) return [];
-      const valuesOf = (side: 'declared' | 'edited') =>
-        new Map(lines.flatMap(({ name, [side]: value }) => (value === undefined ? [] : [[name, value] as const])));
-      const changes = describeValueChanges(valuesOf('declared'), valuesOf('edited'));
-      return `${file.path} on ${address} was edited by hand, and differs from cluster.yaml: ${changes}. The run that puts the file back keeps a copy in ${deploy_dir}/replaced/.`;
+      return `${path} on ${address} was edited by hand, and differs from cluster.yaml: ${changes}. The run that puts the file back keeps a copy in ${deploy_dir}/replaced/.`;
     }),
   );
 }

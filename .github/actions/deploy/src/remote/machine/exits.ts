@@ -3,7 +3,7 @@ import { RECENT_EXIT_MS } from '#compiler/health/crash-checks.ts';
 import type { Container, ObservedMachine } from '../../planner/world/observed-machine.ts';
 
 /** After a boot, nodes exit until their disks, their names and the other FEs are there. */
-const BOOT_MS = 15 * 60_000;
+export const BOOT_MS = 15 * 60_000;
 
 /** Docker waits up to a minute before a restart, and the clock of the kernel's log drifts by minutes. */
 const KILL_TOLERANCE_MS = 10 * 60_000;
@@ -20,15 +20,21 @@ interface ExitFacts {
   readonly nowMs: number;
 }
 
+/** Returns when a machine has booted, from its /proc/uptime and /proc/1/stat; NaN if these were not read. */
+export function bootTimeMs(uptime: string, nowMs: number): number {
+  const kernelStartMs = nowMs - Number.parseFloat(uptime) * 1000;
+  // A machine that is itself a container boots later than its kernel.
+  const firstProcessMs = kernelStartMs + Number(uptime.split(') ').at(-1)?.split(' ')[19]) * TICK_MS;
+  return firstProcessMs <= nowMs ? firstProcessMs : kernelStartMs;
+}
+
 export function parseRecentExits(
   containers: readonly { readonly container: Container; readonly createdAt: string }[],
   { uptime, kills, nowMs }: ExitFacts,
 ): Pick<ObservedMachine, 'recent_exits'> {
   if (uptime === '') return {};
   const kernelStartMs = nowMs - Number.parseFloat(uptime) * 1000;
-  // A machine that is itself a container boots later than its kernel.
-  const firstProcessMs = kernelStartMs + Number(uptime.split(') ').at(-1)?.split(' ')[19]) * TICK_MS;
-  const bootMs = firstProcessMs <= nowMs ? firstProcessMs : kernelStartMs;
+  const bootMs = bootTimeMs(uptime, nowMs);
   const exits = containers.flatMap(({ container: { service, restarts, started_at }, createdAt }) => {
     const startMs = Date.parse(started_at);
     const isOfBoot = Date.parse(createdAt) < bootMs && startMs < bootMs + BOOT_MS;

@@ -315,6 +315,9 @@ describe_fe() {
   add_lines "$3/peers" peer
 }
 
+# lacks_state FOLDER: `doctor --fix` may have left its record before the folder got its disk
+lacks_state() { [ ! -e "$1/state" ] || [ "$(echo "$1"/state/*)" = "$1/state/history" ]; }
+
 # is_unmounted FOLDER: succeeds if fstab names a disk for it, and nothing is mounted there
 is_unmounted() {
   table=${LIBMOUNT_FSTAB:-/etc/fstab}
@@ -482,7 +485,7 @@ report_disks() {
   for path; do
     find_existing "$path"
     # The disk is mounted if its folder holds files of a node or of this tool.
-    if [ ! -e "$path/cluster_id" ] && [ ! -e "$path/image" ] && [ ! -e "$path/state" ] && is_unmounted "$path"; then
+    if [ ! -e "$path/cluster_id" ] && [ ! -e "$path/image" ] && is_unmounted "$path" && lacks_state "$path"; then
       unmounted_paths=$unmounted_paths$path$line_end
     fi
     if [ -w "$existing_path" ]; then access=writable; elif is_read_only "$existing_path"; then access=read-only; else access=forbidden; fi

@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { localCommand } from '#compiler/diagnostics/command-text.ts';
 import { DeployError, nullOnDeployError } from '../../base/error.ts';
 import { runProgram } from '../../base/run-program.ts';
@@ -51,8 +52,10 @@ export async function readProvenance(
     };
   }
   // Windows has USERNAME and COMPUTERNAME.
-  const user = env['USER'] ?? env['LOGNAME'] ?? env['USERNAME'] ?? 'somebody';
-  const computer = env['HOSTNAME'] ?? env['COMPUTERNAME'] ?? 'terminal';
+  const login = env['USER'] ?? env['LOGNAME'] ?? env['USERNAME'] ?? 'somebody';
+  const computer = env['HOSTNAME'] || env['COMPUTERNAME'] || hostname();
+  // Several people may share a login such as `ubuntu`.
+  const user = env['GIT_AUTHOR_NAME'] || (await git(folder, 'config', 'user.name')) || login;
   const [commit, origin, open] = await Promise.all([
     head,
     git(folder, 'remote', 'get-url', 'origin'),

@@ -1,0 +1,24 @@
+# Keeps the record of a task, and the 49 of its kind before it. It needs no lock, because no other run has this name.
+#
+#   task-record.sh DEPLOY_DIR KIND NAME BYTES skip|create < record
+#
+# The last word says what to do on a machine that has no state/ yet.
+LC_ALL=C
+export LC_ALL
+umask 022
+
+if [ "$5" = skip ] && [ ! -d "$1/state" ]; then exec cat >/dev/null; fi
+folder=$1/state/history/$2
+file=$folder/$3
+mkdir -p "$folder" || exit 1
+# A lost connection looks like the end of the input.
+if ! { cat >"$file.new" && [ "$(wc -c <"$file.new")" -eq "$4" ] && mv -f "$file.new" "$file.json"; }; then
+  rm -f "$file.new"
+  exit 1
+fi
+# Names begin with the time, so the oldest come first.
+set -- "$folder"/*.json
+while [ $# -gt 50 ]; do
+  rm -f "$1"
+  shift
+done

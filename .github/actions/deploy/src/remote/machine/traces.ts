@@ -1,0 +1,72 @@
+import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
+import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
+import { holdsSecret } from '#compiler/rules/secret-detection.ts';
+import type { ObservedMachine } from '../../planner/world/observed-machine.ts';
+import type { MachineConnections } from './connections.ts';
+import { bootTimeMs } from './exits.ts';
+import { logFolderOf } from './log-folder.ts';
+import script from './traces.sh';
+
+/** An FE has logged a change of one of its settings (`config`), or a SET GLOBAL (`variable`). */
+export interface LoggedChange {
+  readonly kind: 'config' | 'variable';
+  readonly atMs: number;
+  readonly name: string;
+  /** Null if it is a text, which may be a secret. */
+  readonly value: string | null;
+}
+
+/** When things have happened on a machine. Times are milliseconds since 1970, by the clock of this computer. */
+export interface MachineTraces {
+  readonly bootMs: number | null;
+  /** The last write to each edited file, by path below deploy_dir. */
+  readonly writtenMsByPath: ReadonlyMap<string, number>;
+  /** When its FE became the leader. */
+  readonly electionsMs: readonly number[];
+  /** Newest first. */
+  readonly changes: readonly LoggedChange[];
+  /** Logs that are missing, unreadable, or too long for the time limit. */
+  readonly unreadLogs: readonly string[];
+}
+
+/** The search of each of the FE's two logs takes at most so long. */
+const SEARCH_SECONDS = 4;
+const LIMIT_MS = 30_000;
+
+/** @throws DeployError if the machine does not answer */
+export async function readMachineTraces(
+  connections: Pick<MachineConnections, 'exec'>,
+  host: CompiledHost,
+  machine: ObservedMachine,
+): Promise<MachineTraces> {
+  const folder = host.fe === null || machine.last_deploy === null ? null : logFolderOf(host.fe, machine);
+  const files = (machine.edited_files ?? []).map(({ path }) => `${host.deploy_dir}/${path}`);
+  const words = ['sh', '-c', script, 'sh', folder ?? '', String(SEARCH_SECONDS), ...files];
+  const { stdout } = await connections.exec(host, words.map(shellQuote).join(' '), LIMIT_MS);
+  const linesOf = (kind: string): string[][] =>
+    stdout.split('\n').flatMap(line => (line.startsWith(`${kind} `) ? [line.split(' ').slice(1)] : []));
+  const here = (ms: number): number => ms - machine.clock_skew_ms;
+  const bootMs = bootTimeMs(linesOf('uptime').at(-1)?.join(' ') ?? '', Number(linesOf('now').at(-1)?.[0]) * 1000);
+  const changes = (['config', 'variable'] as const).flatMap(kind =>
+    linesOf(kind).map(([time = '', name = '', value = null]) => ({
+      kind,
+      atMs: here(Date.parse(time)),
+      name,
+      value: holdsSecret(name, value ?? '') ? null : value,
+    })),
+  );
+  return {
+    bootMs: Number.isNaN(bootMs) ? null : here(bootMs),
+    writtenMsByPath: new Map(
+      linesOf('written').map(([seconds, ...file]) => [
+        file.join(' ').slice(host.deploy_dir.length + 1),
+        here(Number(seconds) * 1000),
+      ]),
+    ),
+    electionsMs: linesOf('leader')
+      .map(([time = '']) => here(Date.parse(time)))
+      .filter(Number.isFinite),
+    changes: changes.filter(({ atMs }) => Number.isFinite(atMs)).sort((a, b) => b.atMs - a.atMs),
+    unreadLogs: [...new Set(linesOf('unread').flat())],
+  };
+}

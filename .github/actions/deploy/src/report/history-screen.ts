@@ -1,0 +1,96 @@
+import { spellCommand } from '#compiler/diagnostics/command-text.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
+import { auditRecordText, changeOfRun, personOfRun, type StoredRecord } from './audit-record.ts';
+import { firstLines, PAGE_WIDTH, truncateToWidth, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
+import type { UnrecordedEvent } from './unrecorded-events.ts';
+
+export interface ClusterHistory {
+  readonly runs: readonly StoredRecord[];
+  readonly events: readonly UnrecordedEvent[];
+  /** One sentence each about a source that could not be read this time. */
+  readonly gaps: readonly string[];
+}
+
+/** `screen` fits into a terminal, `list` has every entry, and `details` adds the steps. */
+export type HistoryLayout = 'screen' | 'list' | 'details';
+
+/** A terminal of 24 rows also shows the command and the next prompt. */
+const SCREEN_LINES = 22;
+const HEADLINE_LINES = 3;
+const TIME_WIDTH = 14;
+const HALF_A_YEAR_MS = 182 * 86_400_000;
+
+/** These runs are frequent, and would push the deploys off the screen. It shows the newest of each kind. */
+const FREQUENT_MODES: ReadonlySet<StoredRecord['mode']> = new Set(['backup', 'exec']);
+
+const NEVER_SEEN = 'Times are in UTC. History cannot see changes to tables, data, users or grants.';
+
+/** Leaves out what is known to be older than `sinceMs`. */
+export const historySince = (history: ClusterHistory, sinceMs: number): ClusterHistory => ({
+  ...history,
+  runs: history.runs.filter(({ ended }) => Date.parse(ended) >= sinceMs),
+  events: history.events.filter(({ latestMs }) => latestMs >= sinceMs),
+});
+
+/** Lists runs and other events together, newest first. */
+export function renderHistory({ runs, events, gaps }: ClusterHistory, layout: HistoryLayout, nowMs: number): string {
+  const isRepeat = (run: StoredRecord) =>
+    FREQUENT_MODES.has(run.mode) && runs.some(({ mode, started }) => mode === run.mode && started > run.started);
+  const entries = [
+    ...runs
+      .filter(run => layout !== 'screen' || !isRepeat(run))
+      .map(run => ({
+        atMs: Date.parse(run.started),
+        lines: layout === 'details' ? [auditRecordText(run), ''] : runLines(run, nowMs),
+      })),
+    ...events.map(event => ({
+      atMs: event.latestMs,
+      lines: [...eventLines(event, nowMs), ...(layout === 'details' ? [''] : [])],
+    })),
+  ].sort((a, b) => b.atMs - a.atMs);
+  const footer = [...gaps, NEVER_SEEN].flatMap(text => wrapText(text, 0));
+  let room = layout === 'screen' ? SCREEN_LINES - footer.length - 2 : Number.POSITIVE_INFINITY;
+  const shown = entries.filter(({ lines }) => {
+    room -= lines.length;
+    return room >= 0;
+  });
+  const hidden = runs.length + events.length - shown.length;
+  return [
+    ...(entries.length === 0 ? ['No run and no other event was found in that time.'] : []),
+    ...shown.flatMap(({ lines }) => lines),
+    ...(hidden > 0 ? [`… and ${hidden} more. For all of a week: ${spellCommand('history --since 7d')}`] : []),
+    ...(layout === 'details' ? [] : ['']),
+    ...footer,
+    '',
+  ].join('\n');
+}
+
+function runLines(run: StoredRecord, nowMs: number): string[] {
+  const time = timeText(Date.parse(run.started), nowMs).padEnd(TIME_WIDTH);
+  const by = `${' '.repeat(TIME_WIDTH)}by ${personOfRun(run)} (${run.mode}: ${run.outcome})${motiveOf(run)}`;
+  return [
+    ...firstLines(HEADLINE_LINES, wrapWithHangingIndent(time, changeOfRun(run))),
+    truncateToWidth(escapeControlCharacters(by), PAGE_WIDTH),
+  ];
+}
+
+/** A commit explains only a deploy, and only if it has all that was deployed. */
+function motiveOf({ why, mode, commit, subject, uncommitted }: StoredRecord): string {
+  if (why !== null) return `: ${why}`;
+  if (mode !== 'deploy' || commit === null) return '';
+  return `: ${uncommitted === true ? 'uncommitted changes' : (subject ?? `commit ${commit.slice(0, 12)}`)}`;
+}
+
+const eventLines = ({ text, latestMs, isTimeKnown }: UnrecordedEvent, nowMs: number): string[] =>
+  wrapWithHangingIndent(
+    (isTimeKnown ? timeText(latestMs, nowMs) : 'time unknown').padEnd(TIME_WIDTH),
+    `no run: ${text}`,
+  );
+
+/** `Dec 31 18:58`, or the date with its year for an old entry, as `ls -l` does. */
+function timeText(atMs: number, nowMs: number): string {
+  const time = new Date(atMs);
+  if (nowMs - atMs > HALF_A_YEAR_MS) return time.toISOString().slice(0, 10);
+  const [, day, month, , clock = ''] = time.toUTCString().split(' ');
+  return `${month} ${day} ${clock.slice(0, 5)}`;
+}

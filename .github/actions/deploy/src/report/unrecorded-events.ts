@@ -1,0 +1,200 @@
+/*
+ * Finds what has happened to a cluster without a run. An event counts as a run's work if it falls between the start and
+ * the end of a run that can cause it. Before the oldest record that cannot be told, so older events are left out.
+ */
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { SETTINGS_NODES_CHANGE_THEMSELVES } from '#compiler/releases/live-settings.ts';
+import { groupBy } from '../base/group-by.ts';
+import type { ClusterNode, ClusterView } from '../planner/world/cluster-view.ts';
+import type { ConfTexts } from '../planner/world/conf-sources.ts';
+import { changesByHand } from '../planner/world/hand-edits.ts';
+import { containerStatePhrase } from '../planner/world/observed-machine.ts';
+import { groupDrift } from '../planner/world/setting-drift.ts';
+import { BOOT_MS } from '../remote/machine/exits.ts';
+import type { LoggedChange, MachineTraces } from '../remote/machine/traces.ts';
+import { addressRangeText } from './addresses.ts';
+import { isTaskRecord, type StoredRecord } from './audit-record.ts';
+
+export interface UnrecordedEvent {
+  /** One clause, such as `10.0.0.4 booted`. */
+  readonly text: string;
+  /** The time of the event, or the latest possible time if that is not known. Milliseconds since 1970. */
+  readonly latestMs: number;
+  readonly isTimeKnown: boolean;
+  readonly hosts: readonly string[];
+}
+
+export interface HistoryFacts {
+  readonly view: ClusterView;
+  readonly texts: ConfTexts;
+  /** Newest first. */
+  readonly runs: readonly StoredRecord[];
+  readonly tracesByAddress: ReadonlyMap<string, MachineTraces>;
+  readonly nowMs: number;
+}
+
+/** An event on one machine. HOSTS in its text stands for all machines on which the same has happened at that time. */
+interface Sighting {
+  readonly text: string;
+  readonly host: string;
+  readonly atMs: number | null;
+  /** Without a time: when it was first seen, if that was before now. */
+  readonly seenMs?: number;
+}
+
+/** Like events on several machines are one entry if they are less than this apart. */
+const TOGETHER_MS = 120_000;
+
+export function findUnrecordedEvents(facts: HistoryFacts): UnrecordedEvent[] {
+  const nodes = [...facts.view.frontends, ...facts.view.backends];
+  const sightings = [
+    ...[...facts.tracesByAddress.keys()].flatMap(host => bootOf(facts, host) ?? []),
+    ...nodes.flatMap(node => [...lastStartOrExit(facts, node), ...earlierStarts(facts, node), ...edits(facts, node)]),
+    ...leaderChanges(facts),
+    ...settingChanges(facts),
+  ];
+  const latestOf = ({ atMs, seenMs }: Sighting): number => atMs ?? seenMs ?? facts.nowMs;
+  const groups: [Sighting, ...Sighting[]][] = [];
+  for (const one of sightings.toSorted((a, b) => latestOf(b) - latestOf(a))) {
+    const alike = groups.find(([first]) => first.text === one.text && latestOf(first) - latestOf(one) < TOGETHER_MS);
+    if (alike === undefined) groups.push([one]);
+    else alike.push(one);
+  }
+  return groups.map(group => {
+    const hosts = [...new Set(group.map(({ host }) => host))].sort((a, b) =>
+      a.localeCompare(b, 'en', { numeric: true }),
+    );
+    const [newest] = group;
+    const text = newest.text.replace('HOSTS', addressRangeText(hosts));
+    return { text, latestMs: latestOf(newest), isTimeKnown: newest.atMs !== null, hosts };
+  });
+}
+
+const isDuring = ({ started, ended }: StoredRecord, atMs: number): boolean =>
+  Date.parse(started) <= atMs && atMs <= Date.parse(ended);
+
+/** The runs of the planner. No other run starts or stops a node. */
+const rollouts = ({ runs }: HistoryFacts): StoredRecord[] => runs.filter(run => !isTaskRecord(run));
+
+const rolloutsOn = (facts: HistoryFacts, host: string): StoredRecord[] =>
+  rollouts(facts).filter(({ hosts }) => hosts.includes(host));
+
+/** Whether this time is after the oldest of these runs and in none of them. A run that holds a lock has no record yet. */
+const isBetween = ({ view }: HistoryFacts, runs: readonly StoredRecord[], atMs: number): boolean =>
+  runs.some(({ ended }) => Date.parse(ended) < atMs) &&
+  !runs.some(run => isDuring(run, atMs)) &&
+  ![...view.machines.values()].some(({ lock }) => lock !== null && Date.parse(lock.since) <= atMs);
+
+function bootOf(facts: HistoryFacts, host: string): (Sighting & { readonly atMs: number }) | null {
+  const atMs = facts.tracesByAddress.get(host)?.bootMs ?? null;
+  return atMs !== null && isBetween(facts, rolloutsOn(facts, host), atMs) ? { text: 'HOSTS booted', host, atMs } : null;
+}
+
+const startMsOf = ({ container, machine }: ClusterNode): number =>
+  Date.parse(container?.started_at ?? '') - (machine?.clock_skew_ms ?? 0);
+
+/** Reads a time of SHOW FRONTENDS or SHOW BACKENDS; NaN if there is none. */
+const rowTimeMs = (text: string | null | undefined): number => Date.parse(`${text?.replace(' ', 'T')}Z`);
+
+/** A start that follows a boot is a part of that event. */
+function startAt(facts: HistoryFacts, { host: { address }, service }: ClusterNode, atMs: number): Sighting[] {
+  const boot = bootOf(facts, address);
+  if (boot !== null && boot.atMs <= atMs && atMs < boot.atMs + BOOT_MS) return [];
+  const text = `${service.name} on HOSTS restarted`;
+  return isBetween(facts, rolloutsOn(facts, address), atMs) ? [{ text, host: address, atMs }] : [];
+}
+
+function lastStartOrExit(facts: HistoryFacts, node: ClusterNode): Sighting[] {
+  const { container, machine, service, row } = node;
+  const host = node.host.address;
+  if (container === null || container.state === 'created') return [];
+  const atMs = startMsOf(node);
+  // A start by a person or a run resets Docker's count.
+  if (container.restarts > 0 && (container.state === 'running' || container.state === 'restarting')) {
+    const how = machine?.recent_exits?.[service.name]?.kernel_line ? 'ran out of memory' : 'crashed or was killed';
+    const count = plural(container.restarts, 'restart');
+    return [{ text: `${service.name} on HOSTS ${how} (${count} by Docker)`, host, atMs }];
+  }
+  if (container.state === 'running') return startAt(facts, node, atMs);
+  const mayHaveStoppedIt = ({ mode, outcome, ended, steps }: StoredRecord): boolean =>
+    Date.parse(ended) > atMs &&
+    (mode === 'stop' || mode === 'recover' || outcome === 'failed') &&
+    steps.some(({ title, started }) => started !== null && `${title} `.includes(` ${service.name} on ${host} `));
+  if (machine?.lock != null || rolloutsOn(facts, host).some(mayHaveStoppedIt)) return [];
+  const text = `${service.name} on HOSTS is down: its container ${containerStatePhrase(container)}`;
+  return [{ text, host, atMs: rowTimeMs(row?.last_heartbeat) || null }];
+}
+
+/** Docker knows only a container's last start. Each record has the start that its run has found. */
+function earlierStarts(facts: HistoryFacts, node: ClusterNode): Sighting[] {
+  const { service, host } = node;
+  const starts = rollouts(facts)
+    .filter(({ started }) => Date.parse(started) < startMsOf(node))
+    .flatMap(({ before }) =>
+      service.kind === 'fe'
+        ? before.frontends
+        : before.backends.filter(row => row['HeartbeatPort'] === String(service.ports.heartbeat_service_port)),
+    )
+    .filter(row => row['IP'] === host.address)
+    .map(row => rowTimeMs(row['StartTime'] ?? row['LastStartTime']) - (node.machine?.clock_skew_ms ?? 0));
+  // The rows have whole seconds, so a start in a run's first second seems to be before that run.
+  return [...new Set(starts)].flatMap(atMs =>
+    startAt(facts, node, atMs + 999).length > 0 ? startAt(facts, node, atMs) : [],
+  );
+}
+
+const edits = ({ texts, tracesByAddress }: HistoryFacts, node: ClusterNode): Sighting[] =>
+  changesByHand(node, texts).map(({ path, changes }) => ({
+    text: `${path} on HOSTS was edited by hand: ${changes}`,
+    host: node.host.address,
+    atMs: tracesByAddress.get(node.host.address)?.writtenMsByPath.get(path) ?? null,
+  }));
+
+/** The FEs' logs have the times of elections. Without such a line, a leader that the last run did not leave shows one. */
+function leaderChanges(facts: HistoryFacts): Sighting[] {
+  const runs = rollouts(facts);
+  const elected = (host: string) => ({ text: `the FE on ${host} became the leader`, host });
+  const logged = [...facts.tracesByAddress].flatMap(([host, { electionsMs }]) =>
+    electionsMs.filter(atMs => isBetween(facts, runs, atMs)).map(atMs => ({ ...elected(host), atMs })),
+  );
+  const leaderIn = (rows: StoredRecord['before']['frontends'] = []) =>
+    rows.find(row => row['Role'] === 'LEADER')?.['IP'];
+  const rowsNow = isBetween(facts, runs, facts.nowMs) ? facts.view.rows?.frontends.map(row => row.raw_columns) : [];
+  const inferred = runs.flatMap((run, at) => {
+    const next = runs[at - 1];
+    const [left, found] = [leaderIn(run.after.frontends), leaderIn(next?.before.frontends ?? rowsNow)];
+    if (left === undefined || found === undefined || left === found) return [];
+    const seenMs = next === undefined ? facts.nowMs : Date.parse(next.started) - 1;
+    const isLogged = logged.some(({ host, atMs }) => host === found && Date.parse(run.ended) < atMs && atMs <= seenMs);
+    return isLogged ? [] : { ...elected(found), atMs: null, seenMs };
+  });
+  return [...logged, ...inferred];
+}
+
+/** The running nodes tell which values differ from cluster.yaml. The logs add the times, and changes that are undone. */
+function settingChanges(facts: HistoryFacts): Sighting[] {
+  const runs = facts.runs.filter(run => !isTaskRecord(run) || run.mode === 'restore');
+  const logged = [...facts.tracesByAddress].flatMap(([host, { changes }]) =>
+    changes
+      .filter(({ name, atMs }) => !SETTINGS_NODES_CHANGE_THEMSELVES.fe.has(name) && isBetween(facts, runs, atMs))
+      .map(change => ({ ...change, host })),
+  );
+  const byNode = groupBy(logged, ({ kind, host, name }) => `${kind} ${host} ${name}`);
+  const drifts = groupDrift(facts.view, ({ is_hand_edit, may_be_default }) => !is_hand_edit && !may_be_default).flatMap(
+    ({ nodes, name, expected_value, running_value }) =>
+      nodes.map(({ host: { address }, service: { kind } }) => ({
+        text: `${name} ${expected_value} → ${running_value}, set by SQL or HTTP in the ${kind.toUpperCase()} on HOSTS`,
+        host: address,
+        line: kind === 'fe' ? byNode.get(`config ${address} ${name}`)?.[0] : undefined,
+      })),
+  );
+  return [
+    ...drifts.map(({ line, ...one }) => ({ ...one, atMs: line?.atMs ?? null })),
+    ...logged.filter(one => drifts.every(({ line }) => line !== one)).map(one => ({ ...one, text: loggedText(one) })),
+  ];
+}
+
+const loggedText = ({ kind, name, value }: LoggedChange): string =>
+  kind === 'variable'
+    ? `SET GLOBAL ${name} = ${value ?? '…'}`
+    : `${name} = ${value ?? '…'}, set by SQL or HTTP in the FE on HOSTS`;

@@ -1,0 +1,97 @@
+import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { DeployError, nullOnDeployError, type Problem } from '../base/error.ts';
+import { groupBy } from '../base/group-by.ts';
+import { redactData } from '../base/safe-text/redact.ts';
+import { readOnlyView, requestIncludesHost } from '../planner/world/cluster-view.ts';
+import { findReachedMachine, type World } from '../planner/world/world.ts';
+import { type MachineTraces, readMachineTraces } from '../remote/machine/traces.ts';
+import { desiredAndDeployedFileReaders } from '../remote/repository/settings-diff.ts';
+import { addressRangeText } from '../report/addresses.ts';
+import type { ClusterHistory } from '../report/history-screen.ts';
+import { findUnrecordedEvents } from '../report/unrecorded-events.ts';
+import { readRecordsOfHosts } from './audit-records.ts';
+import { ClusterMachines, initialObservedState } from './cluster-machines.ts';
+import { addFactsOfRunningNodes, hasLeader } from './planner-facts.ts';
+import type { RunOptions } from './run-state.ts';
+
+/**
+ * Reads the runs of the chosen machines, and what has happened there without a run. It asks all machines, because the
+ * record that explains an event may be on another one. It needs neither an FE nor the password.
+ * @returns also the problems of the chosen machines that did not answer
+ */
+export async function readClusterHistory(
+  options: RunOptions,
+): Promise<ClusterHistory & { readonly problems: readonly Problem[] }> {
+  const { cluster } = options.desired;
+  const isChosen = (address: string) => requestIncludesHost(options.request, address);
+  const machines = new ClusterMachines(options);
+  try {
+    const hosts = await machines.observeMachines();
+    const runs = await readRecordsOfHosts(machines, cluster.hosts);
+    const unreached = [...machines.unreached];
+    const { world, whyNoSettings } = await askCluster(options, machines, initialObservedState(hosts, null));
+    const tracesByAddress = await readTraces(options, machines, world);
+    const events = findUnrecordedEvents({
+      view: readOnlyView(cluster, world),
+      texts: desiredAndDeployedFileReaders(options.desired, world),
+      runs,
+      tracesByAddress,
+      nowMs: Date.now(),
+    });
+    const unread = cluster.hosts.flatMap(({ address }) =>
+      (tracesByAddress.get(address)?.unreadLogs ?? ['records and logs']).map(what => ({ what, address })),
+    );
+    const gaps = [
+      ...(whyNoSettings === null ? [] : [`The running settings were not read: ${whyNoSettings.replace(/\.$/, '')}.`]),
+      ...[...groupBy(unread, ({ what }) => what)].map(
+        ([what, all]) => `Not read, or only in part: ${what} of ${addressRangeText(all.map(one => one.address))}.`,
+      ),
+    ];
+    return {
+      runs: runs.map(run => ({ ...run, hosts: run.hosts.filter(isChosen) })).filter(run => run.hosts.length > 0),
+      ...redactData({ events: events.filter(event => event.hosts.some(isChosen)), gaps }, options.secrets),
+      problems: unreached.flatMap(([address, { problem }]) => (isChosen(address) ? problem : [])),
+    };
+  } finally {
+    await machines.close();
+  }
+}
+
+/** Adds the leader's rows and the running settings, as far as they can be read. */
+async function askCluster(
+  options: RunOptions,
+  machines: ClusterMachines,
+  ofMachines: World,
+): Promise<{ readonly world: World; readonly whyNoSettings: string | null }> {
+  const { password_env } = options.desired.cluster;
+  let world = ofMachines;
+  let why = password_env !== null && options.password === null ? `${password_env} is not set` : null;
+  const add = async (work: Promise<World>): Promise<void> => {
+    try {
+      world = await work;
+    } catch (error) {
+      if (!(error instanceof DeployError)) throw error;
+      why ??= error.problem.message;
+    }
+  };
+  if (why === null) await add(machines.observe(world, { machines: [], probedHosts: 'all' }));
+  if (!hasLeader(world)) return { world, whyNoSettings: why ?? 'no leader answers' };
+  // A deploy reads the settings too, but does not go through all tables as `status` does.
+  await add(addFactsOfRunningNodes({ ...options, mode: 'deploy', dryRun: false }, machines, world));
+  const silent = Object.entries(world.setting_drift_by_node ?? {}).flatMap(([key, drift]) => (drift.known ? [] : key));
+  return { world, whyNoSettings: why ?? (silent.length > 0 ? `${abbreviateList(silent, 3)} did not show them` : null) };
+}
+
+/** Leaves out the machines that do not answer. */
+async function readTraces(
+  { desired }: RunOptions,
+  machines: ClusterMachines,
+  world: World,
+): Promise<Map<string, MachineTraces>> {
+  const found = desired.cluster.hosts.map(async host => {
+    const machine = findReachedMachine(world.hosts, host.address);
+    const traces = machine && (await nullOnDeployError(readMachineTraces(machines.connections, host, machine)));
+    return traces ? [[host.address, traces] as const] : [];
+  });
+  return new Map((await Promise.all(found)).flat());
+}
