@@ -18,6 +18,7 @@ import { provePlans } from './prove-plans.ts';
 import { replicaStates } from './replica-states.ts';
 import { rollouts } from './rollouts.ts';
 import { doctorBesideOlder, statusBesideOlder } from './status-beside-older.ts';
+import { supportLogs } from './support-logs.ts';
 import { changeOfRelease, restartsByRack, restartsOfBackends } from './under-writes.ts';
 
 const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<string>>> = {
@@ -38,6 +39,7 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   'client-retry': clientRetry,
   'first-deploy': firstDeploy,
   settings: liveSettings,
+  logs: supportLogs,
   kills: killedRuns,
   'backup-check': checkBackup,
   'backup-tables': backUpManyTables,

@@ -1,7 +1,9 @@
-import { appendFileSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import type { StoredRecord } from '#deploy/report/audit-record.ts';
+import { searchLogs } from '#deploy/run/logs/search-logs.ts';
 import { shBlock } from '../check/examples.ts';
 import { startS3 } from '../sandbox/s3.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
@@ -141,6 +143,62 @@ it('history needs no password', async () => {
 it('history works while no FE answers', async () => {
   await host.run('docker stop starrocks-fe');
   expect(await history()).toMatch(/starrocks-fe on \S+ is down.*was edited.*5000 → 3000.*no leader answers/);
+});
+
+const auditLog = `${host.address}/starrocks-fe/fe.audit.log`;
+
+it('logs collects the files for support while no FE answers, and says what they lack', async () => {
+  appendFileSync(
+    join(host.deployDir, 'log/fe/fe.audit.log'),
+    `needle ${NEW_PASSWORD} IDENTIFIED BY 'other'\n${'hay\n'.repeat(900_000)}`,
+  );
+  const { stderr } = await run(wordsOf(shBlock('troubleshooting.md', '--out').replace('../', '')));
+  const read = (name: string): string => readFileSync(join(project.folder, 'support', name), 'utf8');
+  expect(stderr).toContain("users' own data");
+  expect(/needle.*/.exec(read(auditLog))?.[0]).toBe("needle *** IDENTIFIED BY '***'");
+  expect(read(`${host.address}/conf/be/be.conf`)).toContain('be_service_threads = 65');
+  expect(read('history.txt')).toContain('5000 → 3000');
+  expect(read('index.txt')).toMatch(/fe\.audit\.log.*Cut or not read:\n {2}status\.txt: lacks the tables/s);
+});
+
+it('logs replaces its own folder, but no file of somebody else', async () => {
+  await run(['logs', '--out', 'support']);
+  writeFileSync(join(project.folder, 'status.txt'), 'mine');
+  expect((await outputIn(project, ['logs', '--out', '.'])).stderr).toContain('E_OUT');
+  expect(readFileSync(join(project.folder, 'status.txt'), 'utf8')).toBe('mine');
+});
+
+it('--grep finds an early line, and sends no secret to a machine', async () => {
+  expect((await run(['logs', '--grep', 'NEEDLE'])).stdout).toBe(
+    `==> ${auditLog} <==\nneedle *** IDENTIFIED BY '***'\n`,
+  );
+  expect((await outputIn(project, ['logs', '--grep', NEW_PASSWORD])).stderr).toContain('E_INPUT');
+});
+
+it('a collection stays within its limit, and names the log that it has cut', async () => {
+  let bytes = 0;
+  const write = async (_name: string, lines: AsyncIterable<string>) => {
+    const { length } = await readText(lines);
+    bytes += length;
+  };
+  const search = {
+    sinceMs: 0,
+    text: '',
+    limitBytes: 2 ** 21,
+    target: 'folder',
+    write,
+    onProgress: () => undefined,
+  } as const;
+  const { files } = await searchLogs(await project.prepare('logs'), search);
+  expect(files.filter(({ gaps }) => gaps.length > 0)).toMatchObject([
+    { name: auditLog, gaps: [expect.stringContaining('cut')] },
+  ]);
+  expect(bytes / search.limitBytes).toBeCloseTo(1, 2);
+});
+
+it('a deploy starts the FE again', async () => {
+  const conf = join(host.deployDir, 'conf/be/be.conf');
+  writeFileSync(conf, readFileSync(conf, 'utf8').replace('be_service_threads = 65\n', ''));
   await cluster.deploy();
 });
 

@@ -12,6 +12,7 @@ export const CHANGE_THE_RELEASE: ReadonlySet<string> = new Set([
   'death-in-upgrade',
   'kafka',
   'release',
+  'slow-since-yesterday',
   'there-and-back',
 ]);
 

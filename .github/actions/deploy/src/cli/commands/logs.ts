@@ -1,6 +1,4 @@
 import { setMaxListeners } from 'node:events';
-import { mkdir, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
@@ -24,9 +22,10 @@ import {
   type TargetMachine,
   trustedHostKeys,
 } from '../cluster-access.ts';
+import { type PeriodOptions, readLogsOfPeriod } from '../logs-of-period.ts';
 import { ADDRESS_OPTION_HELP, addLoginOptionsForAddressFlag, hideOptions, withReportOptions } from '../options.ts';
 import { LineSplitter, printNotice, writeWithBackpressure } from '../output.ts';
-import { defineClusterCommand, exitCodeOfReport, runWithProgress, type TerminalOptions } from '../run-in-terminal.ts';
+import { defineClusterCommand, exitCodeOfReport, runWithProgress } from '../run-in-terminal.ts';
 import { loadUserSshKeys } from '../user-keys.ts';
 
 interface FollowOptions extends ClusterAccessOptions {
@@ -228,14 +227,20 @@ export const LOGS_COMMAND = defineClusterCommand('logs', {
   npmScriptDocs: [
     {
       description:
-        'shows the last lines of all logs; `-- --follow` prints new ones until Ctrl-C, and `--grep TEXT` filters them',
+        'shows the last lines of all logs; `-- --follow` prints new ones until Ctrl-C, `--grep TEXT` searches them, and `--since 1d --out FOLDER` [collects the files for support](troubleshooting.md#collect-files-for-support)',
     },
   ],
   declareOptions: command =>
     addLoginOptionsForAddressFlag(
       hideOptions(withReportOptions(command), ['details', 'wide'])
         .option('--service <name>', 'only this service')
-        .option('--out <folder>', 'write them there instead of printing them')
+        .option('--out <folder>', 'collect logs, conf files, status and history there, for support')
+        .addOption(
+          new Option(
+            '--since <age>',
+            'all lines of this time, such as 30m or 1d, also from rotated and audit logs',
+          ).conflicts(['follow', 'address', 'json']),
+        )
         .option('--grep <pattern>', 'only lines with this text, ignoring case')
         .addOption(new Option('--follow', 'print new lines until Ctrl-C').conflicts(['out', 'json']))
         .addOption(
@@ -245,48 +250,30 @@ export const LOGS_COMMAND = defineClusterCommand('logs', {
   run: logs,
 });
 
-interface LogsOptions extends TerminalOptions, FollowOptions {
+interface LogsOptions extends PeriodOptions, FollowOptions {
   readonly generated: string;
-  readonly out?: string;
   readonly follow?: boolean;
 }
 
-/** Prints the last lines of the logs of the chosen hosts, or follows them. Secrets are redacted. */
+/** Prints the last lines of the logs of the chosen hosts, or searches, collects or follows them. Secrets are redacted. */
 async function logs(options: LogsOptions): Promise<number> {
   // `--address` implies `--follow`, because only `followLogs` can find the logs of a cluster without a cluster.yaml.
   if (options.follow === true || options.address !== undefined) return followLogs(options);
-  const wanted = options.grep?.toLowerCase() ?? '';
+  const { json, out, since, grep } = options;
+  if (json !== true) return (out ?? since ?? grep) === undefined ? printLastLines(options) : readLogsOfPeriod(options);
+  // A report is one value in memory, so it has only the last lines, even beside a folder.
+  return Math.max(out === undefined ? 0 : await readLogsOfPeriod(options), await printLastLines(options));
+}
+
+async function printLastLines(options: LogsOptions): Promise<number> {
   const report = await runWithProgress('logs', options);
   if (options.json === true) process.stdout.write(reportJson(report));
-  for (const { name, text: whole } of report.logs) {
-    const text = whole
-      .split('\n')
-      .filter(line => line.toLowerCase().includes(wanted))
-      .join('\n');
-    if (text === '') continue;
-    if (options.out !== undefined) await write(options.out, name, text);
-    const shown =
-      options.out === undefined
-        ? `==> ${name} <==\n${text.split('\n').map(escapeOutputLine).join('\n')}`
-        : join(options.out, name);
-    if (options.json !== true) process.stdout.write(`${shown}\n`);
-  }
+  else
+    for (const { name, text } of report.logs.filter(log => log.text !== ''))
+      process.stdout.write(`==> ${name} <==\n${text.split('\n').map(escapeOutputLine).join('\n')}\n`);
   // Problems go to standard error, because a program may read the logs.
   for (const problem of report.problems) printNotice(problemText(problem));
   process.stderr.write(`${escapeControlCharacters(runResultSentence(report))}\n`);
+  if (report.logs.length > 0) printNotice('These are only their last lines. `--since 1d` reads a whole day.');
   return exitCodeOfReport(report);
-}
-
-async function write(folder: string, name: string, text: string): Promise<void> {
-  const file = join(folder, name);
-  try {
-    await mkdir(dirname(file), { recursive: true });
-    await writeFile(file, text);
-  } catch (error) {
-    throw new DeployError({
-      code: 'E_OUT',
-      message: `${file} cannot be written: ${(error as NodeJS.ErrnoException).code ?? error}.`,
-      hint: 'Give another folder with --out.',
-    });
-  }
 }

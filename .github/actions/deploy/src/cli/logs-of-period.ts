@@ -1,0 +1,86 @@
+import { join } from 'node:path';
+import { plural } from '#compiler/diagnostics/message-text.ts';
+import { startOfAge } from '../base/input-kinds.ts';
+import { escapeControlCharacters, escapeOutputLine } from '../base/safe-text/visible.ts';
+import { problemText } from '../report/note-renderers.ts';
+import { fileSizeText, gapLines, USER_DATA_WARNING } from '../report/support-index.ts';
+import { LOG_LIMIT_BYTES, type LogSearch, type LogSearchResult, searchLogs } from '../run/logs/search-logs.ts';
+import { prepareRun } from '../run/prepare-run.ts';
+import { askStarRocksPassword } from './ask-password.ts';
+import { printLine, printNotice, writeWithBackpressure } from './output.ts';
+import { runInputFromCliOptions, type TerminalOptions } from './run-in-terminal.ts';
+import { SupportFolder } from './support-folder.ts';
+
+export interface PeriodOptions extends TerminalOptions {
+  readonly since?: string;
+  readonly grep?: string;
+  readonly out?: string;
+}
+
+/** The index has all gaps. */
+const SHOWN_GAPS = 5;
+const PROGRESS_MS = 5000;
+
+/**
+ * Prints the lines that `--since` and `--grep` choose, or with `--out` collects them into a folder for support.
+ * @returns the exit code: 1 if a machine did not answer to the end
+ */
+export async function readLogsOfPeriod(options: PeriodOptions): Promise<number> {
+  const { out, since, grep: text = '' } = options;
+  // The password is needed to mask it.
+  const input = {
+    ...(await runInputFromCliOptions('logs', options)),
+    starrocksPassword: await askStarRocksPassword('logs', options),
+  };
+  const run = await prepareRun(input, process.env, () => undefined, new AbortController().signal);
+  const { cluster } = run.desired.cluster;
+  for (const warning of run.warnings ?? []) printNotice(`warning: ${warning}`);
+  const search = { sinceMs: startOfAge(since, Date.now()), text, limitBytes: LOG_LIMIT_BYTES };
+  const period = since === undefined ? 'as far back as the machines keep them' : `since ${minuteText(search.sinceMs)}`;
+  const scope = `the logs of ${cluster} ${period}, up to ${fileSizeText(search.limitBytes)} in all`;
+  printNotice(`Reading ${scope} …`);
+  if (out === undefined) {
+    const result = await searchLogs(run, { ...search, target: 'screen', write: printLog, onProgress: () => undefined });
+    return conclude(cluster, result, gapLines(result.files));
+  }
+  const folder = new SupportFolder(out);
+  await folder.begin();
+  const write: LogSearch['write'] = (name, lines) => folder.write(name, lines);
+  const result = await searchLogs(run, { ...search, target: 'folder', write, onProgress: progressPrinter() });
+  printNotice('Adding status and history …');
+  const files = [...(await folder.addClusterState(input, run, search.sinceMs)), ...result.files];
+  const filter = text === '' ? '' : ` Only lines with ${JSON.stringify(text)} were taken.`;
+  await folder.finish(`These are ${scope}, collected at ${minuteText(Date.now())}.${filter}`, files);
+  if (options.json !== true && !process.stdout.isTTY)
+    for (const { name, bytes } of files) if (bytes > 0) printLine(join(out, name));
+  const gaps = gapLines(files);
+  const more = gaps.length > SHOWN_GAPS ? [`… and ${gaps.length - SHOWN_GAPS} more`] : [];
+  const exitCode = conclude(cluster, result, [...gaps.slice(0, SHOWN_GAPS), ...more]);
+  const size = fileSizeText(files.reduce((sum, { bytes }) => sum + bytes, 0));
+  printNotice(`${escapeControlCharacters(folder.indexPath)} lists the files (${size}).\n${USER_DATA_WARNING}`);
+  return exitCode;
+}
+
+const minuteText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+
+function conclude(cluster: string, { files, problems }: LogSearchResult, gaps: readonly string[]): number {
+  for (const problem of problems) printNotice(problemText(problem));
+  if (gaps.length > 0) printNotice(['Cut or not read:', ...gaps].join('\n  '));
+  printNotice(`${plural(files.filter(({ kind }) => kind === 'log').length, 'log')} of ${cluster} read.`);
+  return problems.length > 0 ? 1 : 0;
+}
+
+async function printLog(name: string, blocks: AsyncIterable<string>): Promise<void> {
+  printLine(`==> ${name} <==`);
+  for await (const lines of blocks)
+    await writeWithBackpressure(process.stdout, lines.split('\n').map(escapeOutputLine).join('\n'));
+}
+
+function progressPrinter(): LogSearch['onProgress'] {
+  let lastMs = Number.NEGATIVE_INFINITY;
+  return (done, all) => {
+    if (performance.now() - lastMs < PROGRESS_MS) return;
+    lastMs = performance.now();
+    printNotice(`Copying ${fileSizeText(all)}: ${Math.floor((100 * done) / all)}%`);
+  };
+}

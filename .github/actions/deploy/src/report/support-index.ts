@@ -1,0 +1,70 @@
+import { groupBy } from '../base/group-by.ts';
+import { escapeControlCharacters } from '../base/safe-text/visible.ts';
+import { VERSION } from '../base/version.ts';
+import { addressRangeText } from './addresses.ts';
+import type { RunReport } from './run-report.ts';
+import { mysqlTable, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
+
+export interface CollectedFile {
+  /** Its path in the folder, such as `10.0.0.1/starrocks-fe/fe.log`. */
+  readonly name: string;
+  readonly kind: 'log' | 'other';
+  /** 0 if no file was written. */
+  readonly bytes: number;
+  /** One clause for each part that was cut or could not be read. */
+  readonly gaps: readonly string[];
+}
+
+export const SUPPORT_INDEX_HEADING = 'Files for StarRocks support, collected by starrocks-ha';
+
+export const USER_DATA_WARNING =
+  "Passwords and keys are masked, but queries and errors in the logs can hold your users' own data. Read the files before you send them.";
+
+const NEVER_COLLECTED =
+  'Not collected: core dumps, stacks of running processes, query dumps, and the conf files of adopted containers. Files that this index does not list are not from this collection.';
+
+export function fileSizeText(bytes: number): string {
+  if (bytes >= 2 ** 30) return `${Number((bytes / 2 ** 30).toFixed(1))} GiB`;
+  return bytes >= 2 ** 20 ? `${Math.round(bytes / 2 ** 20)} MiB` : `${Math.ceil(bytes / 2 ** 10)} KiB`;
+}
+
+export const gapLines = (files: readonly CollectedFile[]): string[] =>
+  files.flatMap(({ name, gaps }) => gaps.map(gap => escapeControlCharacters(`${name}: ${gap}`)));
+
+/** @param scope one sentence that says which lines were chosen */
+export function renderSupportIndex(scope: string, files: readonly CollectedFile[]): string {
+  const gaps = gapLines(files);
+  const kinds = groupBy(
+    files.filter(({ bytes }) => bytes > 0),
+    ({ name }) => name.replace(/^[^/]*\//, 'HOST/'),
+  );
+  const contents = [...kinds].flatMap(([name, alike]) => {
+    const hosts = alike.flatMap(one => one.name.match(/^[^/]*(?=\/)/) ?? []);
+    const size = fileSizeText(alike.reduce((sum, { bytes }) => sum + bytes, 0));
+    return wrapWithHangingIndent(
+      `${size.padStart(9)}  `,
+      hosts.length === 0 ? name : `${name} of ${addressRangeText(hosts)}`,
+    );
+  });
+  const paragraphs = [
+    [`${SUPPORT_INDEX_HEADING} ${VERSION}`],
+    wrapText(`${scope} Each log includes its rotated files, oldest first. ${USER_DATA_WARNING}`, 0),
+    contents,
+    gaps.length === 0
+      ? ['Nothing was cut, and every file could be read.']
+      : ['Cut or not read:', ...gaps.map(gap => `  ${gap}`)],
+    wrapText(NEVER_COLLECTED, 0),
+  ];
+  return `${paragraphs.map(lines => lines.join('\n')).join('\n\n')}\n`;
+}
+
+/** @param rows null if the cluster was not asked */
+export function renderVersions(
+  declared: string,
+  rows: Pick<RunReport, 'frontends' | 'backends' | 'compute_nodes'> | null,
+): string {
+  const nodes = Object.entries({ FE: rows?.frontends, BE: rows?.backends, CN: rows?.compute_nodes }).flatMap(
+    ([Node, all = []]) => all.map(({ IP = '', Version = '' }) => ({ Node, IP, Version })),
+  );
+  return `starrocks-ha ${VERSION}\nStarRocks in cluster.yaml: ${declared}\n${mysqlTable(nodes) || 'No FE has told which versions run.'}\n`;
+}
