@@ -11,7 +11,7 @@ import { DIGESTS_FILE } from '#compiler/emit/kept-digests.ts';
 import { MONITORING_PATHS } from '#compiler/monitoring/standalone-files.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { describeFileChanges, isKeyValueFile } from '../world/describe-changes.ts';
-import { ROOT_USER } from '../world/placement.ts';
+import { REMOVE_ROOT_PASSWORD, ROOT_USER } from '../world/placement.ts';
 
 /** A change in generated/, and all machines that have it. */
 export interface FileChange {
@@ -178,7 +178,7 @@ const DANGERS: Readonly<Record<string, (change: BareChange) => string | null>> =
       : null,
   'starrocks.password': ({ oldValue, newValue }) =>
     newValue === NONE
-      ? `A deploy never removes a password, so every command would fail with E_PASSWORD_MISSING. Keep \`password: true\`, or first run \`ALTER USER root IDENTIFIED BY ''\` as root.`
+      ? `A deploy never removes a password, so every command would fail with E_PASSWORD_MISSING. Keep \`password: true\`, or first run \`${REMOVE_ROOT_PASSWORD}\` as root.`
       : `The StarRocks password is taken from ${newValue}${oldValue === NONE ? '' : ` instead of ${oldValue}`}.`,
   'images.login': ({ oldValue, newValue }) =>
     newValue === NONE ? null : `The deploy logs in to a registry as ${newValue}; before: ${oldValue}.`,

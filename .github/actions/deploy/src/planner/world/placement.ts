@@ -152,6 +152,9 @@ export const backendPlacementOf = (
 
 export const ROOT_USER = 'root';
 
+/** Only a person sends this statement: no run removes a password. */
+export const REMOVE_ROOT_PASSWORD = `ALTER USER ${ROOT_USER} IDENTIFIED BY ''`;
+
 /**
  * Returns the folder on a machine that holds this tool's state files for a service, such as `state/fe` or `state/be-1`.
  */

@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../../base/error.ts';
 import { passwordHash } from '../../base/safe-text/password-hash.ts';
-import { ROOT_USER } from '../../planner/world/placement.ts';
+import { REMOVE_ROOT_PASSWORD, ROOT_USER } from '../../planner/world/placement.ts';
 import { isPortClosed } from '../ssh/tcp.ts';
 import { connectSql, type SqlConnection } from './client.ts';
 import { type SessionSettings, withOwnVariables } from './session-variables.ts';
@@ -113,7 +113,9 @@ const passwordMissingError = (user: string) =>
   new DeployError({
     code: 'E_PASSWORD_MISSING',
     message: `The StarRocks user ${user} has a password, but this run was given none.`,
-    hint: 'Set starrocks.password in cluster.yaml, and give the run that environment variable or secret.',
+    hint: `Set starrocks.password in cluster.yaml, and give the run that environment variable or secret.${
+      user === ROOT_USER ? ` If root should have no password, run \`${REMOVE_ROOT_PASSWORD}\` as root.` : ''
+    }`,
   });
 
 const passwordWrongError = (user: string) =>
