@@ -18,10 +18,10 @@ const PASSWORD = "it's a \\ & b";
 
 /** The blocks of commands in the manual's section on root's password. */
 const passwordSteps = (): string[] => [
-  shBlock('disaster-recovery.md', 'add table'),
-  shBlock('disaster-recovery.md', 'enable_auth_check'),
-  shBlock('disaster-recovery.md', 'ALTER USER root'),
-  shBlock('disaster-recovery.md', 'nft delete'),
+  shBlock('lost-password.md', 'add table'),
+  shBlock('lost-password.md', 'enable_auth_check'),
+  shBlock('lost-password.md', 'ALTER USER root'),
+  shBlock('lost-password.md', 'nft delete'),
 ];
 
 describeInLab('the worst days of one cluster', () => {
