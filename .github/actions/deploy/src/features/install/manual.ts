@@ -19,6 +19,7 @@ import codesRuns from '../../../docs/codes-runs.md';
 import codesWarnings from '../../../docs/codes-warnings.md';
 import commands from '../../../docs/commands.md';
 import containers from '../../../docs/containers.md';
+import deadMachine from '../../../docs/dead-machine.md';
 import deploy from '../../../docs/deploy.md';
 import disasterRecovery from '../../../docs/disaster-recovery.md';
 import disks from '../../../docs/disks.md';
@@ -49,8 +50,11 @@ import requirements from '../../../docs/requirements.md';
 import restarts from '../../../docs/restarts.md';
 import restore from '../../../docs/restore.md';
 import runners from '../../../docs/runners.md';
+import schedules from '../../../docs/schedules.md';
 import settings from '../../../docs/settings.md';
 import severalClusters from '../../../docs/several-clusters.md';
+import sizing from '../../../docs/sizing.md';
+import slowQueries from '../../../docs/slow-queries.md';
 import ssh from '../../../docs/ssh.md';
 import troubleshooting from '../../../docs/troubleshooting.md';
 import update from '../../../docs/update.md';
@@ -82,6 +86,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'codes.md': codes,
   'commands.md': commands,
   'containers.md': containers,
+  'dead-machine.md': deadMachine,
   'deploy.md': deploy,
   'disaster-recovery.md': disasterRecovery,
   'disks.md': disks,
@@ -112,8 +117,11 @@ const PAGES: Readonly<Record<string, string>> = {
   'restarts.md': restarts,
   'restore.md': restore,
   'runners.md': runners,
+  'schedules.md': schedules,
   'settings.md': settings,
   'several-clusters.md': severalClusters,
+  'sizing.md': sizing,
+  'slow-queries.md': slowQueries,
   'ssh.md': ssh,
   'troubleshooting.md': troubleshooting,
   'update.md': update,
