@@ -31,6 +31,7 @@ const NOT_RUN: readonly (readonly [string, string, string])[] = [
   ['restore.md', 'SET PASSWORD FOR', NEEDS_REAL_USERS],
   ['runners.md', 'gh variable set', NEEDS_GITHUB],
   ['runners.md', 'systemctl enable', 'no machine of the tests runs systemd'],
+  ['schedules.md', 'systemctl enable', 'no machine of the tests runs systemd; a story runs the command of the unit'],
   ['settings.md', 'users.sql', NEEDS_REAL_USERS],
 ];
 

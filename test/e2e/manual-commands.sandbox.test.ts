@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { shBlock } from '../check/examples.ts';
+import { codeOf, manualPage, shBlock } from '../check/examples.ts';
 import { query } from '../faults/ask.ts';
 import { type S3Server, startS3 } from '../sandbox/s3.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
@@ -38,7 +38,6 @@ async function paste(
 ): Promise<string> {
   const own = commands
     .replace(/(192\.168\.1|10\.0\.0)\./g, `${NETWORK}.`)
-    .replace(/^starrocks-ha /gm, 'node .github/actions/deploy/dist/index.cjs ')
     .replace('ACCESS_KEY=…', `ACCESS_KEY=${BUCKET_KEYS.access_key}`)
     .replace('SECRET_KEY=…', `SECRET_KEY=${BUCKET_KEYS.secret_key}`)
     .replace(/read -rs \w+/, `$& <<<${PASSWORD}`);
@@ -74,13 +73,17 @@ it('a folder with a cluster.yaml becomes a cluster', async () => {
   await paste(shBlock('examples.md', 'init .'));
   await paste(shBlock('cluster-yaml.md', '--check'));
   await paste(shBlock('prepare-machines.md', 'doctor'));
-  await paste(shBlock('machines.md', 'doctor -- --fix'));
-  await paste('npm run deploy');
+  await paste(shBlock('machines.md', 'doctor --fix'));
+  await paste('starrocks-ha deploy');
   expect(await sql('SHOW BACKENDS')).toHaveLength(3);
 });
 
 it('further deploys, and an adoption of its own containers, restart nothing', async () => {
-  expect(await restartedBy(shBlock('deploy.md', 'npm run plan') + shBlock('import.md', 'adopt'))).toEqual([]);
+  expect(await restartedBy(shBlock('deploy.md', 'starrocks-ha plan') + shBlock('import.md', 'adopt'))).toEqual([]);
+});
+
+it('production is deployed by its name', async () => {
+  expect(await paste(shBlock('several-clusters.md', '--cluster production'))).toContain('3 FEs and 3 BEs');
 });
 
 it('a statement and a script reach the cluster', async () => {
@@ -94,6 +97,17 @@ it('the state and the logs are shown, until Ctrl-C', async () => {
   expect(await paste(shBlock('json.md', 'status --json'))).toContain('"outcome": "converged"');
   const logs = shBlock('troubleshooting.md', '--follow').replace(/.*--follow.*/, 'timeout -s INT 10 $& </dev/null');
   expect(await paste(logs, { exitCode: 124 })).toContain('starrocks-be');
+});
+
+it('the search for slow queries shows them, and no other queries', async () => {
+  const now = new Date().toISOString().replace('T', ' ');
+  appendFileSync(
+    join(sandbox.host(1).deployDir, 'log/fe/fe.audit.log'),
+    `${now} [query] |Stmt=SELECT 'hare'\n${now} [slow_query] |Stmt=SELECT 'snail'\n`,
+  );
+  const screen = await paste(shBlock('slow-queries.md', 'slow_query'));
+  expect(screen).toContain('snail');
+  expect(screen).not.toContain("'hare'");
 });
 
 it('the restarts take the nodes that they name', async () => {
@@ -123,7 +137,7 @@ it('a rack of one machine stops and starts', async () => {
 });
 
 it('a machine goes down for maintenance', async () => {
-  const commands = `${shBlock('machines.md', 'new mainboard')}npm run repair -- start --reason done`;
+  const commands = `${shBlock('machines.md', 'new mainboard')}starrocks-ha start --reason done`;
   expect(await restartedBy(commands)).toEqual(['fe2', 'be2']);
 });
 
@@ -134,7 +148,23 @@ it('a backup is listed', async () => {
   appendFileSync(inRepository('cluster.yaml'), `backup: ${JSON.stringify(backup)}\n`);
   const commands = [shBlock('backup.md', 'export'), shBlock('backup.md', 'git commit'), shBlock('json.md', '--list')];
   expect(await paste(commands.join(''))).toContain('"orders"');
-  await paste('git revert --no-edit HEAD');
+});
+
+it('the commands of the timers make a backup and report a stopped BE, without a terminal', async () => {
+  const files = codeOf(manualPage('schedules.md'), 'ini').join('');
+  const [, command = 'false'] = /^ExecStart=(.* %i)$/m.exec(files) ?? [];
+  const secrets = files
+    .match(/^BACKUP_.*/gm)
+    ?.join(' ')
+    .replaceAll("'", '');
+  const [backup = 'false', drift = 'false'] = [...files.matchAll(/@(\w+)\.timer/g)].map(
+    ([, instance = '']) => `set -o pipefail\n${secrets} ${command.replace('%i', instance)} </dev/null 2>&1 | cat`,
+  );
+  expect(await paste(backup)).toContain('backed up 1 database');
+  await paste(drift);
+  await sandbox.host(1).run('docker stop starrocks-be');
+  await paste(drift, { exitCode: 2 });
+  await paste('git revert --no-edit HEAD\nstarrocks-ha start --reason done');
 });
 
 it('a password is exported without appearing on the screen', async () => {
@@ -143,14 +173,14 @@ it('a password is exported without appearing on the screen', async () => {
 });
 
 it('a branch resolves its conflicts in generated/ with one compile', async () => {
-  const change = (edit: string) => `sed -i '${edit}' cluster.yaml\nnpm run compile\ngit commit -qam edit\n`;
+  const change = (edit: string) => `sed -i '${edit}' cluster.yaml\nstarrocks-ha compile\ngit commit -qam edit\n`;
   await paste(
     `git clone -q . ../main\ngit clone -q ../main ../branch\ncd ../main\n${change('$a default_replication_num: 2')}`,
   );
   const cwd = inRepository('../branch');
   await paste(change('/^starrocks:/s/[0-9]*\\.[0-9]*\\.[0-9]*/4.1.7/'), { cwd });
   const commands = shBlock('pull-requests.md', 'git merge').replace('\n', '; ');
-  expect(await paste(`${commands}npm run compile -- --check\ngit diff --quiet HEAD`, { cwd })).toContain('CONFLICT');
+  expect(await paste(`${commands}starrocks-ha compile --check\ngit diff --quiet HEAD`, { cwd })).toContain('CONFLICT');
 });
 
 it("other tools' files are imported", async () => {
@@ -173,13 +203,18 @@ it("other tools' files are imported", async () => {
 it('an update brings a missing page of the manual, and is committed', async () => {
   const page = '.github/actions/deploy/docs/update.md';
   await paste(`git rm -q ${page}\ngit commit -qm 'Lose a page'`);
-  await paste(shBlock('update.md', 'git add').replace('\n', ` -- '${process.cwd()}'\n`));
+  await paste(shBlock('update.md', 'git add').replace('\n', ` '${process.cwd()}'\n`));
   expect(await paste('git show --name-only | cat')).toContain(page);
 });
 
+it('the status fails while a machine is dead', async () => {
+  await sandbox.host(0).kill();
+  expect(await paste(shBlock('dead-machine.md', 'status'), { exitCode: 1 })).toContain('2 of 3');
+});
+
 it('the last FE recovers the cluster', async () => {
-  for (const index of [0, 1]) await sandbox.host(index).kill();
-  await expect.poll(() => paste('npm run plan || :'), { timeout: 120_000 }).toContain('recover');
+  await sandbox.host(1).kill();
+  await expect.poll(() => paste('starrocks-ha plan || :'), { timeout: 120_000 }).toContain('recover');
   await paste(shBlock('disaster-recovery.md', 'has burnt'));
   expect(await sql('SHOW FRONTENDS')).toMatchObject([{ IP: sandbox.host(2).address, Role: 'LEADER' }]);
 });
@@ -191,6 +226,7 @@ it('a second cluster is deployed by its name, and restores the backup of the fir
   const answers = `--hosts ${host.address} --ssh-user root --ssh-port ${host.sshPort} --data ${host.deployDir} --yes`;
   await paste(`${shBlock('several-clusters.md', 'init').trim()} ${answers}`, { key: staging.privateKey });
   await paste(shBlock('several-clusters.md', 'read -rs'), { key: staging.privateKey });
+  await paste(shBlock('several-clusters.md', 'status --cluster staging'), { key: staging.privateKey });
   const inStaging = { cwd: inRepository('clusters/staging'), key: staging.privateKey, exitCode: 2 };
   expect(await paste(shBlock('restore.md', 'RESTORE_ACCESS_KEY'), inStaging)).toContain('got fewer replicas');
   expect(await query(host.address, COUNT_ORDERS, { limitMs: 30_000 })).toEqual([{ found: '1' }]);
