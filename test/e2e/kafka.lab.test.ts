@@ -147,6 +147,12 @@ describeInLab('loads from Kafka into one machine', () => {
     await shop.expectEachMessageOnce();
   });
 
+  it('the dry run of a backup shows its pause, and pauses nothing', async () => {
+    const { steps } = await cluster.run('backup', { dryRun: true });
+    expect(steps.slice(1, 4)).toMatchObject([{ title: 'pause routine loads' }, {}, { title: 'resume routine loads' }]);
+    expect(await shop.states()).toEqual({ events: 'RUNNING', totals: 'RUNNING' });
+  });
+
   it('the next backup resumes the jobs that a killed one has paused for `pause_loads`', async () => {
     await commands.kill('backup', /beginning with shop/);
     expect(await shop.states()).toEqual({ events: 'PAUSED', totals: 'PAUSED' });
