@@ -40,7 +40,12 @@ export async function readLogsOfPeriod(options: PeriodOptions): Promise<number> 
   const scope = `the logs of ${cluster} ${period}, up to ${fileSizeText(search.limitBytes)} in all`;
   printNotice(`Reading ${scope} …`);
   if (out === undefined) {
-    const result = await searchLogs(run, { ...search, target: 'screen', write: printLog, onProgress: () => undefined });
+    const result = await searchLogs(run, {
+      ...search,
+      target: 'screen',
+      write: logPrinter(),
+      onProgress: () => undefined,
+    });
     return conclude(cluster, result, gapLines(result.files));
   }
   const folder = new SupportFolder(out);
@@ -70,10 +75,20 @@ function conclude(cluster: string, { files, problems }: LogSearchResult, gaps: r
   return problems.length > 0 ? 1 : 0;
 }
 
-async function printLog(name: string, blocks: AsyncIterable<string>): Promise<void> {
-  printLine(`==> ${name} <==`);
-  for await (const lines of blocks)
-    await writeWithBackpressure(process.stdout, lines.split('\n').map(escapeOutputLine).join('\n'));
+/** Stops the transfer when standard output is closed, as by `| head`. */
+function logPrinter(): LogSearch['write'] {
+  let isClosed = false;
+  process.stdout.once('close', () => {
+    isClosed = true;
+  });
+  return async (name, blocks) => {
+    if (isClosed) return;
+    printLine(`==> ${name} <==`);
+    for await (const lines of blocks) {
+      if (isClosed) return;
+      await writeWithBackpressure(process.stdout, lines.split('\n').map(escapeOutputLine).join('\n'));
+    }
+  };
 }
 
 function progressPrinter(): LogSearch['onProgress'] {
