@@ -57,7 +57,10 @@ test('a wrong password fails with an error that does not contain the password', 
 test('a login without a password to an FE that needs one fails with a hint on where to configure it', async () => {
   fe.password = 'another';
   await expect(logInToFe(access(null))).rejects.toMatchObject({
-    problem: { code: 'E_PASSWORD_MISSING', hint: expect.stringContaining('starrocks.password') },
+    problem: {
+      code: 'E_PASSWORD_MISSING',
+      hint: expect.stringMatching(/starrocks\.password.*`ALTER USER root IDENTIFIED BY ''`/),
+    },
   });
 });
 

@@ -37,8 +37,10 @@ import keysFeatures from '../../../docs/keys-features.md';
 import keysHosts from '../../../docs/keys-hosts.md';
 import keysNodes from '../../../docs/keys-nodes.md';
 import leave from '../../../docs/leave.md';
+import lostPassword from '../../../docs/lost-password.md';
 import machines from '../../../docs/machines.md';
 import monitoring from '../../../docs/monitoring.md';
+import newAddresses from '../../../docs/new-addresses.md';
 import objectStorage from '../../../docs/object-storage.md';
 import passwords from '../../../docs/passwords.md';
 import prepareMachines from '../../../docs/prepare-machines.md';
@@ -46,6 +48,7 @@ import pullRequests from '../../../docs/pull-requests.md';
 import racks from '../../../docs/racks.md';
 import refusals from '../../../docs/refusals.md';
 import repair from '../../../docs/repair.md';
+import replaceMachines from '../../../docs/replace-machines.md';
 import requirements from '../../../docs/requirements.md';
 import restarts from '../../../docs/restarts.md';
 import restore from '../../../docs/restore.md';
@@ -60,6 +63,7 @@ import troubleshooting from '../../../docs/troubleshooting.md';
 import update from '../../../docs/update.md';
 import upgrade from '../../../docs/upgrade.md';
 import values from '../../../docs/values.md';
+import virtualIp from '../../../docs/virtual-ip.md';
 import index from '../../../README.md';
 import type { ProgramRelease } from './release.ts';
 
@@ -104,8 +108,10 @@ const PAGES: Readonly<Record<string, string>> = {
   'keys-nodes.md': keysNodes,
   'keys.md': keys,
   'leave.md': leave,
+  'lost-password.md': lostPassword,
   'machines.md': machines,
   'monitoring.md': monitoring,
+  'new-addresses.md': newAddresses,
   'object-storage.md': objectStorage,
   'passwords.md': passwords,
   'prepare-machines.md': prepareMachines,
@@ -113,6 +119,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'racks.md': racks,
   'refusals.md': refusals,
   'repair.md': repair,
+  'replace-machines.md': replaceMachines,
   'requirements.md': requirements,
   'restarts.md': restarts,
   'restore.md': restore,
@@ -126,6 +133,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'troubleshooting.md': troubleshooting,
   'update.md': update,
   'upgrade.md': upgrade,
+  'virtual-ip.md': virtualIp,
   'values.md': values,
 };
 
