@@ -4,7 +4,7 @@ import { text as readText } from 'node:stream/consumers';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import type { StoredRecord } from '#deploy/report/audit-record.ts';
 import { searchLogs } from '#deploy/run/logs/search-logs.ts';
-import { shBlock } from '../check/examples.ts';
+import { callsIn, shBlock } from '../check/examples.ts';
 import { startS3 } from '../sandbox/s3.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
@@ -49,12 +49,7 @@ async function run([name = '', ...words]: readonly string[], env = {}, clone = p
   return output;
 }
 /** Returns the words for this program in a block of the manual. */
-const wordsOf = (block: string): string[] =>
-  block
-    .trim()
-    .split(' ')
-    .slice(2)
-    .filter(word => word !== '--');
+const wordsOf = (block: string): string[] => callsIn(block).flat();
 const history = async (env = {}) =>
   (await run(wordsOf(shBlock('history.md', '--since')), env)).stdout.replaceAll(/\s+/g, ' ');
 const records = async (clone = project): Promise<StoredRecord[]> =>

@@ -1,6 +1,10 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
 import { expect } from 'vitest';
 import { shellQuote } from '#compiler/diagnostics/shell-words.ts';
 import { program } from '../program.ts';
+import { installCommand } from '../unit/cli/installed.ts';
 import { dialogue } from './dialogue.ts';
 
 export const PASSWORD = 'sesame';
@@ -10,7 +14,7 @@ const ANSWERS = {
   'own fingerprints': 'yes',
   'Choose a password': 'n',
   'password of root': PASSWORD,
-  'Type it again': PASSWORD,
+  'Confirm the new password': PASSWORD,
   'Make these changes': 'n',
   '[Y/n]': 'y',
   '[y/N]': 'y',
@@ -23,16 +27,22 @@ export interface Terminal {
   readonly exitCode: number;
 }
 
-/** Types commands of the manual into a terminal, where npx gets this checkout's program. Returns what the terminal shows. */
+/** Types commands of the manual into a terminal, where `starrocks-ha` and npx start this checkout's program. Returns the screen. */
 export async function typeInTerminal(commands: string, { cwd, env, exitCode }: Terminal): Promise<string> {
   const local = commands.replace(
     /npx \S+ \S+starrocks-ha/g,
     [process.execPath, ...program()].map(shellQuote).join(' '),
   );
-  const { code, text } = await dialogue(['bash', '-c', local], ANSWERS, {
+  const prefix = mkdtempSync(join(tmpdir(), 'starrocks-ha-installed-'));
+  installCommand(prefix);
+  const PATH = join(prefix, 'bin') + delimiter + (env['PATH'] ?? process.env['PATH']);
+  // The tests themselves may run under npm, and on GitHub. A person's shell does neither.
+  const shell = ['env', '-u', 'npm_lifecycle_event', '-u', 'GITHUB_ACTIONS', 'bash', '-c', local];
+  const { code, text } = await dialogue(shell, ANSWERS, {
     cwd,
-    env: { npm_config_update_notifier: 'false', ...env },
+    env: { npm_config_update_notifier: 'false', ...env, PATH },
   });
+  rmSync(prefix, { recursive: true });
   expect(code, text).toBe(exitCode);
   return text;
 }

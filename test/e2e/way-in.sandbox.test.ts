@@ -1,12 +1,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { codeOf, manualPage, shBlock } from '../check/examples.ts';
 import { program } from '../program.ts';
 import { Sandbox, type SandboxHost } from '../sandbox/sandbox.ts';
+import { installCommand } from '../unit/cli/installed.ts';
 import { describeWithSshd, Sshds } from '../unit/remote/ssh/sshd.ts';
 import { dialogue } from './dialogue.ts';
 import { epilogue } from './epilogue.ts';
@@ -79,9 +80,8 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
     writeFileSync(inHome('.gitconfig'), '[user]\nname = ada\nemail = ada@example.org\n');
     writeFileSync(inHome('bin/gh'), '#!/bin/sh\n[ "$1 $2" = "secret set" ] && cat >"$HOME/$3"\n', { mode: 0o755 });
     env = {
-      HOME: inHome(),
+      ...installCommand(inHome()),
       TMPDIR: inHome('tmp'),
-      PATH: inHome('bin') + delimiter + process.env['PATH'],
       SSH_AUTH_SOCK: '',
       SSH_PRIVATE_KEY: '',
       npm_config_update_notifier: 'false',
@@ -127,7 +127,7 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
     await type(
       'rm -rf generated .git; git init -qb main; npm run compile; git add -A; git commit -qm "Declare three machines"',
     );
-    const { text, questions } = await type(shBlock('ssh.md', 'npm run status'));
+    const { text, questions } = await type(shBlock('ssh.md', 'starrocks-ha status'));
     expect(text).toContain('All 3 FEs and 3 BEs run.');
     expect(questions.filter(one => one === PASSPHRASE)).toHaveLength(3);
     expect(logins()).toEqual([4, 4]);
@@ -190,7 +190,7 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   it('`--identity` chooses a key that the file does not name', async () => {
     configure(byGate().replace(/IdentityFile.*/, ''));
     await type('npm run deploy', 1);
-    await type(shBlock('ssh.md', 'deploy -- --identity'));
+    await type(shBlock('ssh.md', 'deploy --identity'));
     configure(byGate());
   });
 
