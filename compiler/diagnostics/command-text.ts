@@ -9,7 +9,10 @@ export const NPM_SCRIPT_NAMES: readonly string[] = scriptNames;
 /** Spells the call of any npm script, also of a user's own. */
 export const npmScriptCall = (script: string, words = ''): string => `npm run ${script}${words && ` -- ${words}`}`;
 
-/** Spells quoted words for npm. Generated files always get this spelling, so that they do not depend on the caller. */
+/** Spells a command as the manual does. */
+export const shortCommand = (words: string): string => `starrocks-ha ${words}`;
+
+/** Spells quoted words for npm. Files for machines always get this spelling, so that they do not depend on the caller. */
 export function npmCommand(words: string): string {
   const [name = ''] = words.split(' ');
   return NPM_SCRIPT_NAMES.includes(name)

@@ -1,6 +1,6 @@
 import { hostPort } from '../contract/address.ts';
 import type { MonitoringKind } from '../contract/cluster-json.ts';
-import { npmCommand } from '../diagnostics/command-text.ts';
+import { shortCommand } from '../diagnostics/command-text.ts';
 import { plural } from '../diagnostics/message-text.ts';
 import type { ClientProxy, Cluster, Host } from '../model/cluster.ts';
 import { hasAlertmanagerConfig } from '../monitoring/containers.ts';
@@ -21,7 +21,7 @@ import { beServiceName } from './service-folders.ts';
 export function renderReadme(cluster: Cluster): string {
   return `# The cluster ${escapeMarkdownText(cluster.name)}
 
-Compiled from \`cluster.yaml\`: change that file and run \`${npmCommand('compile')}\`; nothing here is edited by hand.
+Compiled from \`cluster.yaml\`: change that file and run \`${shortCommand('compile')}\`. Do not edit the files in this folder.
 StarRocks ${escapeMarkdownText(cluster.version)} on ${count(cluster)}.
 
 ${clusterDiagram(cluster)}
@@ -30,7 +30,7 @@ ${clusterDiagram(cluster)}
 
 ${machines(cluster)}
 
-${markdownCodeSpan(cluster.master_host)} founds the cluster, once. Later the leader may be any follower: ask \`SHOW FRONTENDS\`.
+${markdownCodeSpan(cluster.master_host)} is the bootstrap FE. After the first start, any follower may be the leader: see \`SHOW FRONTENDS\`.
 
 All FEs have the same ports:
 
@@ -302,14 +302,14 @@ node started by hand waits until a deploy registers it.`
 
 Never do by hand:
 
-- Never start a reinstalled ${markdownCodeSpan(master_host)}, or one whose data and \`state/\` are gone: it would found a second,
-  empty cluster, which looks healthy and takes machines from the first. Deploy instead, and it joins.
+- Never start a reinstalled ${markdownCodeSpan(master_host)}, or start it after its data and \`state/\` are gone: its FE would bootstrap a second,
+  empty cluster, which looks healthy and takes machines from the first. Run a deploy instead, which makes the FE rejoin.
 - Never delete or empty \`data/\` or \`state/\` to fix a node that does not start: \`docker logs\` says what to do, and a
-  deploy moves aside what is in the way.
+  deploy renames data that keeps the node from starting.
 - Never copy \`data/\` or \`state/\` from one machine to another: they carry the identity of a node.
 - Never give \`--helper\` to an FE that has metadata, and never run StarRocks' own start scripts beside these containers.
-- Never change a port or an address of a node that lives: the others know it by both.
-- Never edit these files on a machine: the next deploy takes them back.`;
+- Never change a registered node's address or port by hand: StarRocks identifies the node by both.
+- Never edit these files on a machine: the next deploy overwrites your edits.`;
 }
 
 /** The drawing shows this many machines, and the others as one box, because nobody can read a hundred boxes. */
@@ -331,9 +331,9 @@ function clusterDiagram({ hosts, fe_ports, master_host }: Cluster): string {
   return ['```mermaid', ...lines, '```'].join('\n');
 }
 
-/** Returns `observer`, `follower` or `follower, founds`. */
+/** Returns `observer`, `follower` or `follower, bootstrap`. */
 const feRoleLabel = ({ fe, address }: Host, masterHost: string): string =>
-  `${fe?.role}${address === masterHost ? ', founds' : ''}`;
+  `${fe?.role}${address === masterHost ? ', bootstrap' : ''}`;
 
 function box(host: Host, index: number, masterHost: string): string[] {
   return [

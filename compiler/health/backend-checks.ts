@@ -57,7 +57,7 @@ const DISK_FILLING: HealthCheck<'be'> = {
   name: 'disk-filling',
   subject: 'be',
   healthyStateText: 'room for its data',
-  warnsWhen: `when a disk of its data is more than ${100 * FILLING} % full`,
+  warnsWhen: `when a data disk of a BE is more than ${100 * FILLING} % full`,
   whyItMatters: 'Loads fail when it is full.',
   advice: MAKE_ROOM,
   settingDefaults: FLOOD_STAGE,
@@ -97,7 +97,7 @@ export const DISK_FULL: HealthCheck<'be'> = {
   code: 'D_STORAGE_DISK',
   healthyStateText: 'room for its data',
   failsWhen:
-    'at the limits of the BE, `storage_flood_stage_…`, or of the leader, `storage_usage_hard_limit_…`: by default 95 % full and less than 100 GiB free',
+    'when a data disk reaches the `storage_flood_stage_…` limits of the BE, or the `storage_usage_hard_limit_…` limits of the leader: by default 95 % full and less than 100 GiB free',
   whyItMatters: 'StarRocks refuses every load into a table with a replica there.',
   advice: MAKE_ROOM,
   settingDefaults: FLOOD_STAGE,

@@ -128,7 +128,7 @@ const CHECKPOINT: HealthCheck<'fe'> = {
   name: 'checkpoint',
   subject: 'fe',
   healthyStateText: 'a recent image of the metadata',
-  warnsWhen: `when the last image is ${OLD_IMAGE_MINUTES} minutes old, and the journal has twice \`edit_log_roll_num\` entries since`,
+  warnsWhen: `when the last metadata image is ${OLD_IMAGE_MINUTES} minutes old, and the journal has since grown by twice \`edit_log_roll_num\` entries`,
   whyItMatters: 'Without a new image the journal fills the disk, and each start of an FE replays all of it.',
   advice: anyOf(
     manualWay('Look for `checkpoint` in fe.log of each FE.'),
@@ -189,7 +189,7 @@ const HEAP: HealthCheck<'fe'> = {
   name: 'heap',
   subject: 'fe',
   healthyStateText: 'room in its heap',
-  warnsWhen: `when old objects take ${100 * HEAP_FULL} % of the heap, or ${100 * HEAP_FULL_AFTER_COLLECTION} % after a full collection`,
+  warnsWhen: `when the old generation takes ${100 * HEAP_FULL} % of an FE's JVM heap, or ${100 * HEAP_FULL_AFTER_COLLECTION} % after a full collection`,
   whyItMatters: 'An FE with a full heap pauses for seconds, and then crashes.',
   advice: way`Raise ${yamlKeyUnder('resources', 'fe_heap')}, and ${DEPLOY}.`,
   metricNames: ['jvm_heap_size_bytes', 'jvm_old_size_bytes', 'jvm_old_gc'],
@@ -214,8 +214,8 @@ const CONNECTIONS: HealthCheck<'fe'> = {
   name: 'connections',
   subject: 'fe',
   healthyStateText: 'free connections',
-  warnsWhen: `at ${100 * MANY_CONNECTIONS} % of \`qe_max_connection\``,
-  failsWhen: 'when all are taken, or the FE refuses this program for a limit of connections',
+  warnsWhen: `when the connections to an FE reach ${100 * MANY_CONNECTIONS} % of \`qe_max_connection\``,
+  failsWhen: 'when all connections are in use, or the FE refuses this program because of a connection limit',
   whyItMatters: 'An FE without a free connection refuses every login, also that of root.',
   advice: anyOf(
     manualWay('Close idle connections in the clients,'),

@@ -30,13 +30,13 @@ export function withCommandScripts(text: string): string {
 const rowsOf = (group: CommandGroup): string[][] =>
   COMMANDS.filter(command => command.group === group).flatMap(({ name, npmScriptDocs = [] }) =>
     npmScriptDocs.map(({ args, description }) => [
-      code(`npm run ${name}${args === undefined ? '' : ` -- ${args}`}`),
+      code(`starrocks-ha ${name}${args === undefined ? '' : ` ${args}`}`),
       description,
     ]),
   );
 
 const REPAIR_ROW = [
-  code('npm run repair -- VERB'),
+  code('starrocks-ha VERB'),
   'does [one operation by hand](repair.md), such as `restart`, `reboot`, `stop` or `diagnose`',
 ];
 

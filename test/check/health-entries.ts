@@ -1,3 +1,4 @@
+import { shortCommand } from '#compiler/diagnostics/command-text.ts';
 import type { HealthCheck } from '#compiler/health/health-check.ts';
 import { alertNameOf, HEALTH_CHECKS } from '#compiler/health/health-checks.ts';
 
@@ -11,24 +12,34 @@ function description(check: HealthCheck): string {
   const sentences = [
     `${[warns && `Warns ${warns}`, fails && `${warns ? 'fails' : 'Fails'} ${fails}`].filter(Boolean).join(', and ')}.`,
     whyItMatters,
-    frontendLoses && `An FE that fails ${costs[frontendLoses]}.`,
+    frontendLoses && `An FE that fails this check ${costs[frontendLoses]}.`,
     alert && `Alert: \`${alert}\`.`,
   ];
   return `### ${name}\n\n${sentences.filter(Boolean).join(' ')}`;
 }
 
-/** Returns the manual's entry for each health check that commands run. */
-export const healthChecksText = (): string =>
+/** Hints are spelled for npm in this process, and the manual has the short spelling. */
+const withShortCommands = (hint: string): string =>
+  hint.replace(/npm run (?:repair -- )?([a-z]+)(?: --(?= ))?/g, (_call, name: string) => shortCommand(name));
+
+const isAboutNode = ({ subject }: HealthCheck): boolean => ['fe', 'be', 'machine'].includes(subject);
+
+/** Returns the manual's entry for each of these health checks that commands run. */
+const entries = (heading: string, isListed: (check: HealthCheck) => boolean): string =>
   [
-    '## Checks of all commands',
-    ...HEALTH_CHECKS.filter(({ judge }) => judge !== undefined).map(
-      check => `${description(check)}\n\n${check.advice.hint}`,
+    `## ${heading}`,
+    ...HEALTH_CHECKS.filter(check => check.judge !== undefined && isListed(check)).map(
+      check => `${description(check)}\n\n${withShortCommands(check.advice.hint)}`,
     ),
   ].join('\n\n');
+
+export const nodeChecksText = (): string => entries('Checks of nodes and machines', isAboutNode);
+
+export const dataChecksText = (): string => entries('Checks', check => !isAboutNode(check));
 
 export const alertOnlyChecksText = (): string =>
   [
     '## Checks that only Prometheus has',
-    'They need the history of a metric, and each alert says what to do. Commands report a node that is down at once.',
+    'These checks need the history of a metric, and each alert says what to do. Commands report a node that is down at once.',
     ...HEALTH_CHECKS.filter(({ judge }) => judge === undefined).map(description),
   ].join('\n\n');

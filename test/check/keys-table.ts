@@ -43,7 +43,7 @@ const EFFECTS: Readonly<Record<KeyChangeImpactKind, string>> = {
 const SERVICES = { FE: 'FEs', BE: 'BEs', 'BE and FE': 'all nodes' } as const;
 
 const ABOUT_EFFECTS =
-  'The column "a change later" says what a deploy then does. Where it is empty or missing, the change touches no machine. Only what it names restarts, and in [safe order](deploy.md#order-of-work). "Neighbours" are the nodes of that machine whose share of the memory changes.';
+  'The column "a change later" says what a deploy does if you change the key on a running cluster. Where it is empty or missing, the change touches no machine. Only the nodes that the column names restart, in [safe order](deploy.md#order-of-work). "Neighbours" are the nodes of that machine whose share of the memory changes.';
 
 /** For a mapping that only holds other keys. */
 const SEE_BELOW = 'see below';

@@ -16,7 +16,7 @@ import { inputsTable, outputsTable } from './action-tables.ts';
 import { codePages } from './code-pages.ts';
 import { COMMAND_TABLES, SCRIPT_NAMES, scriptNamesText, withCommandScripts } from './command-scripts.ts';
 import { pagesTable } from './front-page.ts';
-import { alertOnlyChecksText, healthChecksText } from './health-entries.ts';
+import { alertOnlyChecksText, dataChecksText, nodeChecksText } from './health-entries.ts';
 import { withHoverText } from './hover-text.ts';
 import { keyPages } from './keys-table.ts';
 import { manualPages } from './manual-pages.ts';
@@ -60,7 +60,8 @@ export const schemaOf = (keys: string): string => `${JSON.stringify(editorSchema
 /** By the name in the comments around each: `<!-- verbs: … -->` and `<!-- /verbs -->`. */
 export const TABLES: Readonly<Record<string, () => string>> = {
   ...COMMAND_TABLES,
-  checks: healthChecksText,
+  checks: nodeChecksText,
+  dataChecks: dataChecksText,
   alerts: alertOnlyChecksText,
   pages: pagesTable,
   ports: portsTable,

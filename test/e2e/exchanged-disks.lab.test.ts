@@ -38,7 +38,7 @@ describeInLab('two BEs on one machine, each with a disk of its own', () => {
     await must(host, `rm /data[12]/be/starrocks-ha.owner ${host.deployDir}/state/be*/starrocks-ha.owner`);
     const before = await cluster.containers();
     expect(titlesOf(await cluster.deploy())).toEqual(
-      BACKENDS.map(name => `mark the data folders of ${name} on ${host.address}`),
+      BACKENDS.map(name => `write an owner file into the storage folders of ${name} on ${host.address}`),
     );
     expect(await cluster.containers()).toEqual(before);
   });

@@ -81,7 +81,7 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
     ['sh', '-c', readmeCommands().deploy],
     {
       'password of root': 'sesame',
-      'Type it again': 'sesame',
+      'Confirm the new password': 'sesame',
       'Make these changes on 3 machines, as root?': 'y',
       'with a first commit?': '',
       'Do this?': 'y',
@@ -92,7 +92,7 @@ it('`deploy` prepares the machines, commits, and ends with the address to connec
     0,
     [
       'password of root',
-      'Type it again',
+      'Confirm the new password',
       'Make these changes on 3 machines, as root?',
       'with a first commit?',
       'Do this?',

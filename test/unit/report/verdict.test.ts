@@ -144,3 +144,15 @@ test('`rejoin` of a node that works says why it does nothing, and what to do', (
     /The node works.*`stop` it first/,
   );
 });
+
+test.each([
+  [['10.88.0.1/starrocks-be', '10.88.0.1/starrocks-be', 'cluster'], 'analytics has 1 unhealthy node.'],
+  [
+    ['10.88.0.1/starrocks-be', '10.88.0.1/starrocks-fe', '10.88.0.2'],
+    'analytics has 2 unhealthy nodes and 1 unhealthy machine.',
+  ],
+  [['cluster'], 'analytics is unhealthy.'],
+])('diagnoses of %j are summarized as: %s', (places, sentence) => {
+  const diagnoses = places.map(node => ({ node, code: 'D_UNKNOWN' as const, seen: '', cause: '', todo: '' }));
+  expect(runResultSentence(report({ mode: 'diagnose', outcome: 'differs', diagnoses }))).toBe(sentence);
+});

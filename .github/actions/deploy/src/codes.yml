@@ -4,13 +4,13 @@
 
 plan:
   title: Plan codes
-  about: "The cluster [cannot take a change](refusals.md), now or ever."
+  about: "A command [has refused a change](refusals.md), because the change is unsafe now, or is not possible at all."
   codes:
     E_ADDRESS_ALIVE:
       means: "A machine has a new address, but its nodes are alive at the old one."
       do: "Put the old address back. If only SSH uses the new one, write it into `ssh.ssh_host`."
     E_ADDRESS_MOVED:
-      means: "StarRocks cannot learn a machine's new address, or nobody knows which BE it was. Registered again, a BE would lose its tablets."
+      means: "A machine has a new address. StarRocks cannot be updated to that address, or it is unclear which registered BE ran there. A BE that is registered again loses its tablets."
       do: "Give StarRocks a host name of that machine, or give the machine its old address."
     E_ADOPT:
       means: "`adopt` cannot take a node over: it differs from `cluster.yaml`, has another container name, or does not answer."
@@ -25,16 +25,16 @@ plan:
       means: "The cluster has a compute node that `cluster.yaml` does not name."
       do: "Write `cn: true` at its host."
     E_CANNOT_START:
-      means: "A node runs, but could not start again, so it is not restarted."
+      means: "A running node would fail at its next start, so the run does not restart it."
       do: "Fix what the message names."
     E_DATA_MISSING:
       means: "A data folder of a node that is to start has become empty."
       do: "Mount the disk. If the data is lost or moved, deploy."
     E_DECLARED:
-      means: "`drop` was asked for a node that `cluster.yaml` still names."
-      do: "Remove it from `cluster.yaml` first."
+      means: "You ran `drop` for a node that `cluster.yaml` still lists."
+      do: "Remove the node from `cluster.yaml` first."
     E_DISK_LOST:
-      means: "A BE has lost some of its disks. Other BEs may lack its tablets, or it still runs and cannot be spared."
+      means: "A BE has lost some of its disks. Other BEs may lack its tablets, or the BE still runs and cannot be stopped safely."
       do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
     E_FE_PORT_MOVED:
       means: "An FE would get another port, but the ports are part of its identity."
@@ -46,25 +46,25 @@ plan:
       means: "No leader answers, and bootstrapping a cluster is unsafe: a machine cannot be reached, or has old data."
       do: "Make every machine reachable, mount the disks, and deploy to all hosts."
     E_GATE:
-      means: "The cluster cannot spare a node now: others are down, or it changed during the run."
+      means: "Stopping a node is unsafe now, because other nodes are down, or the cluster changed during the run."
       do: "Fix the nodes that the message names, and deploy again."
     E_LEADER:
       means: "The leader cannot be dropped, or has not handed its role over."
       do: "Deploy again when both FEs run. For `drop`, stop the leader first."
     E_MAINTENANCE:
-      means: "`reboot` was asked for a machine with `maintenance: true`."
+      means: "You ran `reboot` for a machine with `maintenance: true`."
       do: "Reboot it by hand, or remove that line first."
     E_MAJORITY_LOST:
       means: "Too few followers are left to elect a leader."
-      do: "Bring them back. If they are gone for good, [recover](disaster-recovery.md)."
+      do: "Start the missing followers. If they are gone for good, [recover the cluster](disaster-recovery.md)."
     E_MISPLACED:
       means: "A data folder holds the data of another node, or its own data is on another disk of the machine."
       do: "Mount each disk where it was: see [disks that change places](disks.md#disks-that-change-places)."
     E_OLDER_COPY:
-      means: "A data folder holds an older copy than its node last ran with."
+      means: "A data folder holds an outdated copy of the node's data."
       do: "Mount the disk, or see [older copies](disks.md#older-copies)."
     E_ONLY_REPLICA:
-      means: "`rejoin` would move tablets aside that no other BE is known to have."
+      means: "`rejoin` would empty a BE that may hold the only replica of some tablets."
       do: "Start the other BEs."
     E_OTHER_STORAGE:
       means: "`cluster.yaml` names another bucket, or changes between a bucket and BEs."
@@ -73,10 +73,10 @@ plan:
       means: "A step would make the cluster, or some of its data, unavailable."
       do: "Add machines, or accept that with `allow_outage: true`."
     E_OWN_MACHINE:
-      means: "`reboot` was asked for the machine that it runs on."
-      do: "Reboot that machine from another one."
+      means: "You ran `reboot` on the machine that it would reboot."
+      do: "Run the command from another machine."
     E_PLAN_UNSAFE:
-      means: "One fault could turn the plan into a loss, so nothing was changed."
+      means: "The safety check found that a single failure during this plan could cause a loss, so nothing was changed."
       do: "Report this bug, with the lines that the run prints."
     E_QUORUM:
       means: "Without this FE, too few followers would be up for a quorum."
@@ -85,16 +85,16 @@ plan:
       means: "The SSH user may not reboot the machine."
       do: "Log in as root, or set `ssh.sudo`."
     E_RECOVER:
-      means: "`recover` is not safe now: an FE leads, a quorum can start, or something that may be newer cannot be read."
+      means: "`recover` is unsafe now: the cluster has a leader, enough followers for a quorum can start, or data that may be newer cannot be read."
       do: "See [disaster recovery](disaster-recovery.md#refusals)."
     E_RECOVERING:
-      means: "A recovery has begun and not ended, so the cluster takes no writes."
-      do: "Run `npm run repair -- recover` again."
+      means: "A recovery is unfinished, so the cluster accepts no writes."
+      do: "Run `starrocks-ha recover` again."
     E_RECOVERY_LOSS:
       means: "The recovered metadata and the BEs differ in a way that `recover` cannot repair."
       do: "Save what you need, then [accept the loss](disaster-recovery.md#the-survivor-had-lagged)."
     E_REJOIN:
-      means: "`rejoin` is not for this node: it may still work, could not start, or lacks its container or row."
+      means: "`rejoin` refuses this node: the node may still work, could not start afterwards, has no container, or is not registered."
       do: "See [rejoin](repair.md#rejoin-a-broken-node)."
     E_RENAMED:
       means: "A node is registered under another name than its address."
@@ -103,26 +103,26 @@ plan:
       means: "Without this BE, fewer BEs would be alive than a tablet has replicas."
       do: "Start more BEs first."
     E_STILL_RUNS:
-      means: "`drop` was asked for a node that still runs."
+      means: "You ran `drop` for a node that is still running."
       do: "Stop its process, and run `drop` again."
     E_STORAGE_LOST:
       means: "A BE's storage had data, and is empty now."
       do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
     E_TABLETS:
-      means: "`drop` was asked for a BE that still holds tablets."
-      do: "Deploy: that drains the BE, and then drops it. If it drains already, the hint says what holds it."
+      means: "You ran `drop` for a BE that still holds tablets."
+      do: "Run a deploy, which decommissions the BE and then drops it. If the decommission has already begun, the hint says what blocks it."
     E_TABLE_REPLICAS:
-      means: "A BE cannot leave, because a table has more replicas than BEs would stay."
+      means: "A BE cannot be removed, because too few BEs would remain for the replicas of a table."
       do: "Lower the replicas with the statements that the run prints."
     E_UNCOMPARED:
       means: "`recover` could not compare the data of this BE with the metadata, so the BE may have other rows."
       do: "See [disaster recovery](disaster-recovery.md#every-be-is-compared)."
     E_UNDECLARED:
       means: "A machine has a container of the cluster that `cluster.yaml` has never named."
-      do: "Add it there, or remove the container by hand."
+      do: "Add the node to `cluster.yaml`, or remove the container by hand."
     E_UNKNOWN_MEMBER:
       means: "StarRocks has a node that `cluster.yaml` has never named."
-      do: "Add it there."
+      do: "Add the node to `cluster.yaml`."
     E_VERSION_AND_MORE:
       means: "The StarRocks release changes together with something else."
       do: "Deploy one change, then the other."
@@ -131,27 +131,27 @@ plan:
       do: "Bring that machine back. If it is gone for good, replace it in cluster.yaml."
     E_VERSION_MIXED:
       means: "The nodes run several releases, and `cluster.yaml` asks for yet another."
-      do: "Set `starrocks.version` to one that runs, and deploy that first."
+      do: "Set `starrocks.version` to one of the running releases, and deploy that first."
     E_VERSION_PART:
       means: "An upgrade or rollback was limited to some hosts or services."
-      do: "Deploy to all of them."
+      do: "Deploy without `--hosts` and `--service`."
     E_VERSION_PATH:
       means: "StarRocks cannot go directly from the running release to this one."
       do: "Write the release that the hint names."
 
 machines:
   title: Machine codes
-  about: "A machine lacks something, or an operation on it has failed. `npm run doctor` finds most of these beforehand."
+  about: "A machine lacks something, or an operation on it has failed. `starrocks-ha doctor` finds most of these beforehand."
   codes:
     E_ADDRESS_ABSENT:
       means: "No network interface of the machine has its `address`, as with the public address of a cloud machine."
-      do: "Declare its own address, and the public one as `ssh.ssh_host`."
+      do: "Set `address` to the IP address of the machine's interface, and `ssh.ssh_host` to the public address."
     E_ADDRESS_TAKEN:
       means: "Another machine answers at the new `clients.address`."
       do: "Write an address that no machine has."
     E_BLOCKED:
       means: "A firewall or a missing route blocks connections between the nodes."
-      do: "Open the ports, or run `npm run doctor -- --fix`."
+      do: "Open the ports, or run `starrocks-ha doctor --fix`."
     E_CLOCK:
       means: "The clocks of two machines differ. FEs refuse each other beyond 5 s."
       do: "Start an NTP client, and set the clock."
@@ -175,7 +175,7 @@ machines:
       do: "Run `systemctl start docker` there."
     E_DOCKER_MISSING:
       means: "Docker is not installed."
-      do: "Run `npm run doctor -- --fix`."
+      do: "Run `starrocks-ha doctor --fix`."
     E_DOCKER_PERMISSION:
       means: "The SSH user may not use Docker."
       do: "Log in as root, or set `ssh.sudo`."
@@ -199,7 +199,7 @@ machines:
       do: "Lower `fe_heap` and `mem_limit`."
     E_NAMES:
       means: "A machine or a container cannot resolve the name of another machine, or has an old address for it."
-      do: "Correct `/etc/hosts` or the name server, and run `npm run doctor -- --fix`."
+      do: "Correct `/etc/hosts` or the name server, and run `starrocks-ha doctor --fix`."
     E_NAME_TAKEN:
       means: "Another container has the name that a service needs."
       do: "Remove or rename that container."
@@ -207,8 +207,8 @@ machines:
       means: "A machine has not come back from its reboot."
       do: "Look at its console. When it is up, run `reboot` again."
     E_NOT_MOUNTED:
-      means: "A new folder has no disk mounted, although `/etc/fstab` lists one, or most other machines have one there."
-      do: "Mount it. If the folder is meant to be on the root disk, set `root_disk: true` on that host."
+      means: "No disk is mounted at a new folder, although `/etc/fstab` lists a disk there, or most other machines have one."
+      do: "Mount the disk. If the folder is meant to be on the root disk, set `root_disk: true` on that host."
     E_NOT_ROOT:
       means: "The SSH user is not root. The group docker is not enough, because containers write as root."
       do: "Log in as root, or set `ssh.sudo`."
@@ -216,10 +216,10 @@ machines:
       means: "The processor has no AVX2, which a BE needs."
       do: "Give the virtual machine the processor type \"host\", or move the BE."
     E_NO_FREE_PORT:
-      means: "`npm run ports` found no free port."
+      means: "`starrocks-ha ports` found no free port."
       do: "Choose the ports yourself."
     E_OBSERVE:
-      means: "The machine did not answer as a usual Linux does."
+      means: "The commands that inspect the machine returned unexpected output."
       do: "Check that the SSH user's shell starts, and [the requirements](requirements.md)."
     E_OPERATION:
       means: "An operation on a machine has failed."
@@ -247,7 +247,7 @@ machines:
       do: "Look for disk errors in `dmesg`, and mount the disk read-write. Or log in as root."
     E_REGISTRY:
       means: "The machine cannot reach the registry, or does not trust its certificate."
-      do: "Connect it, or use [a mirror or `over_ssh`](containers.md)."
+      do: "Give the machine access to the registry, or use [a mirror or `over_ssh`](containers.md)."
     E_SWAP:
       means: "Somebody has changed a container during the run."
       do: "Deploy again."
@@ -276,36 +276,36 @@ connections:
       do: "Read that server's log. It may limit connections, or block this address for a while."
     E_HOST_KEY_CHANGED:
       means: "A machine shows a different host key than before: it was reinstalled, or another machine answers."
-      do: "Compare the fingerprint at its console. Only if it was reinstalled, delete the old key and run `npm run trust`."
+      do: "Compare the fingerprint at the machine's console. Only if the machine was reinstalled, delete the old key and run `starrocks-ha trust`."
     E_HOST_KEY_FORMAT:
       means: "`host_key` is neither a whole public key nor a SHA256 fingerprint."
       do: "Copy it from `/etc/ssh/ssh_host_ed25519_key.pub`, or from `ssh-keygen -l`."
     E_HOST_KEY_REVOKED:
       means: "known_hosts revokes the key that a machine shows."
-      do: "Give the machine a new host key, and run `npm run trust`."
+      do: "Give the machine a new host key, and run `starrocks-ha trust`."
     E_HOST_KEY_UNKNOWN:
       means: "A machine's host key is not in known_hosts."
-      do: "Run `npm run trust`, and commit the result."
+      do: "Run `starrocks-ha trust`, and commit the result."
     E_KEY_FORMAT:
       means: "The private SSH key cannot be read, or its passphrase is missing or wrong."
       do: "Give the whole file, from `-----BEGIN` to `-----END`, and its passphrase."
     E_KNOWN_HOSTS:
       means: "A line of known_hosts is broken."
-      do: "Fix or delete that line. `npm run trust` writes new ones."
+      do: "Fix or delete that line. `starrocks-ha trust` writes new ones."
     E_LOGIN_SHELL:
       means: "The SSH user has csh or tcsh, which cannot run the commands of a deploy."
       do: "Change the shell with `chsh`, or use another user."
     E_NEW_PASSWORD:
       means: "The new password is empty, has several lines, or begins or ends with a space."
-      do: "Give it alone, on one line."
+      do: "Enter the password on one line, without spaces around it."
     E_NO_FE:
       means: "No FE can be reached to run a statement."
       do: "Start an FE first."
     E_NO_KEY:
       means: "No SSH key was found."
-      do: "Load one with `ssh-add FILE`, or pass `--identity FILE`."
+      do: "Load a key with `ssh-add FILE`, or pass `--identity FILE`."
     E_NO_LEADER:
-      means: "No FE leads. More than half of the followers must run for that."
+      means: "The cluster has no leader. An election needs more than half of the followers."
       do: "Start the FEs that are down."
     E_NO_MEMBERS:
       means: "The FE does not list the members of its cluster."
@@ -315,7 +315,7 @@ connections:
       do: "Set `starrocks.password` and `STARROCKS_PASSWORD`."
     E_PASSWORD_WRONG:
       means: "StarRocks has a different password from the one that this run was given."
-      do: "Put the current one into the variable, and into the secret on GitHub."
+      do: "Put the current password into the environment variable, and into the secret on GitHub."
     E_PORT_CLOSED:
       means: "Nothing listens on a port that the run connects to."
       do: "Start the server there, or correct the port in `cluster.yaml`."
@@ -351,7 +351,7 @@ connections:
       do: "Check that most followers run, or raise `timeouts.query`."
     E_SQL_VALUE:
       means: "A value in `generated/` is not safe to send: it was edited or is damaged."
-      do: "Run `npm run compile`."
+      do: "Run `starrocks-ha compile`."
     E_SSH_ALGORITHMS:
       means: "The SSH server and this program have no algorithm in common."
       do: "Allow `curve25519-sha256` and the type of the known host key in `sshd_config`."
@@ -369,7 +369,7 @@ connections:
       do: "Set `NOPASSWD` and `!requiretty` in `/etc/sudoers.d`, or log in as root without `sudo: true`."
     E_UNREACHABLE:
       means: "A machine cannot be reached. An FE there cannot leave the cluster until it has stopped."
-      do: "Check it and its SSH server, or stop that FE by hand. If it stays away, write `maintenance: true`."
+      do: "Check the machine and its SSH server, or stop that FE by hand. If the machine stays down, set `maintenance: true` on its host."
 
 runs:
   title: Run and backup codes
@@ -383,40 +383,40 @@ runs:
       do: "See [backups](backup.md)."
     E_CANCELLED:
       means: "The run was cancelled."
-      do: "Run it again, which finishes the interrupted step."
+      do: "Run the command again. It finishes the interrupted step."
     E_CUT_OFF:
-      means: "In the history: that run was killed after its first step had begun."
+      means: "`history` shows this code for a run that was killed after its first step had begun."
       do: "Deploy again, if no later run has finished."
     E_JOBS_RUNNING:
       means: "StarRocks jobs still ran after `timeouts.jobs`, and `interrupt_jobs` is `false`."
       do: "Deploy again when they have finished."
     E_LOADS:
-      means: "A routine load, pipe or materialized view ran before a run, and is halted now or could not be checked."
+      means: "A routine load, pipe or materialized view worked before the command began. Now it has stopped, or could not be checked."
       do: "Fix the cause, and run the printed statements."
     E_LOCKED:
       means: "Another run holds the lock, or has taken over a backup."
-      do: "Wait for that run, or cancel it. `npm run repair -- unlock` shows the holder."
+      do: "Wait for that run, or cancel it. `starrocks-ha unlock` shows the holder."
     E_LOCK_LOST:
       means: "The run no longer holds the locks of a majority of the FE machines, so it changed nothing more."
-      do: "See in `npm run history` who has deployed since, pull their commits, and run it again."
+      do: "Check in `starrocks-ha history` who has deployed since, pull their commits, and run the command again."
     E_METADATA:
       means: "The FE metadata image could not be saved in a backup, or read from one."
       do: "Fix the reason in the message."
     E_NOT_ALLOWED:
-      means: "No operator has started or approved the run. Without an operator list: `before` has neither an approval nor an administrator."
+      means: "No operator has started or approved the run. If the repository lists no operators, a run with the input `before` needs an approval or an administrator."
       do: "Ask an [operator](approvals.md) or an administrator to choose **Re-run all jobs**."
     E_NOT_APPROVED:
       means: "The plan has changed since the approval, perhaps in the middle of the run."
-      do: "Run it again, and approve the new plan."
+      do: "Run the command again, and approve the new plan."
     E_NOT_A_DESCENDANT:
-      means: "The machines run a change that [this history lacks](git.md#amend-rebase-and-squash)."
+      means: "The machines run a change that [your git history lacks](git.md#amend-rebase-and-squash)."
       do: "Pull, or merge the deployed commit. To roll back, revert a commit."
     E_NOT_LOCKED:
       means: "The run was about to change a machine without holding its lock."
-      do: "Run it again."
+      do: "Run the command again."
     E_NOT_READY:
       means: "A node did not come back in time, crashes at each start, or tablets were not repaired in time."
-      do: "Run `npm run repair -- diagnose`. If [tablets lag](be-restarts.md), pause the loads into their tables."
+      do: "Run `starrocks-ha diagnose`. If [tablets lag](be-restarts.md), pause the loads into their tables."
     E_NO_CONTAINER:
       means: "`start` found no container for a node that is down. `docker system prune` removes stopped containers."
       do: "Deploy. That creates the container, and keeps the node's data."
@@ -427,34 +427,34 @@ runs:
       means: "Too few FE machines can be reached. A run must lock a majority of them."
       do: "Start more of them, or find out why they do not answer."
     E_NO_REASON:
-      means: "A repair by hand needs a reason for its record."
+      means: "A manual operation needs a reason, which `history` shows later."
       do: "Add `--reason`, or the input `reason`."
     E_OTHER_REPOSITORY:
-      means: "The machine was deployed from another repository, with a commit that this one lacks."
-      do: "Deploy from that one. If this one replaces it, delete `state/deployed.json` in `deploy_dir`."
+      means: "The machine was deployed from another repository, with a commit that your repository lacks."
+      do: "Deploy from the other repository. If yours replaces it, delete `state/deployed.json` in `deploy_dir`."
     E_PLAN_CHANGED:
       means: "The run now has to change a machine that it has not locked."
       do: "Deploy again."
     E_RESTORE:
-      means: "The backup was not found, two are possible, a name is taken, or something did not come back."
+      means: "The backup was not found, two backups match, the target name already exists, or an object could not be restored."
       do: "See [restore](restore.md)."
     E_ROWS_LOST:
       means: "A backup is damaged, a restore lacks rows, or `--check-writes` misses an acknowledged row."
       do: "For a backup: make a new one, restore an older one with `--from`, and look for the bucket's lifecycle rules. For lost writes: keep the logs, and check your own tables."
     E_SECRET_MISSING:
       means: "The run lacks an environment variable with a secret, or a workflow does not pass it."
-      do: "Set it. On GitHub, [store the secret and pass it](github.md#secrets)."
+      do: "Set the variable. On GitHub, [store the secret and pass it](github.md#secrets)."
     E_SETTING:
-      means: "A running node did not take a setting."
+      means: "A setting could not be applied to a running node."
       do: "Deploy again, which restarts that node."
     E_SETTING_DRIFT:
       means: "A running value differs from `cluster.yaml`, and only a restart sets it back."
-      do: "Run `npm run repair -- restart`, or write the running value into `cluster.yaml`."
+      do: "Run `starrocks-ha restart`, or write the running value into `cluster.yaml`."
     E_SETTING_HARMS:
-      means: "The first node with a live setting stopped answering, missed heartbeats or restarted, so the run reverted the value."
+      means: "A setting was changed at runtime on one node first. That node stopped answering, missed heartbeats or restarted, so the run reverted the value."
       do: "Take the change out of `cluster.yaml`. If the node's log shows another cause, deploy again."
     E_SETTING_VALUE:
-      means: "A node refuses a setting's value, and would not start with it. It keeps the old one."
+      means: "A node rejects a setting's value, and would not start with it. The node keeps the old value."
       do: "Write another value into `cluster.yaml`."
     E_STORAGE:
       means: "A bucket cannot be written or read, or lacks an object."
@@ -463,8 +463,8 @@ runs:
       means: "StarRocks lacks a variable of `variables`, refuses its value, or shows it in another form. All variables keep their old values."
       do: "Correct the line as the message says."
     E_VERIFY:
-      means: "After the run, something is not as declared."
-      do: "Run `npm run repair -- diagnose`."
+      means: "After the run, the cluster still differs from `cluster.yaml`."
+      do: "Run `starrocks-ha diagnose`."
 
 repository:
   title: Command and repository codes
@@ -475,7 +475,7 @@ repository:
       do: "Check out the whole history (`fetch-depth: 0`), and give the full commit id."
     E_CLUSTER_FILE:
       means: "`init`, `migrate` or `update` found errors in `cluster.yaml`."
-      do: "Fix them, and run it again. After `update`, run `npm run compile`."
+      do: "Fix the errors, and run the command again. After `update`, run `starrocks-ha compile`."
     E_CLUSTER_FOLDER:
       means: "A folder in `clusters/` has an invalid name."
       do: "Use at most 40 lower-case letters, digits and hyphens. Begin with a letter, and do not end with `approval`."
@@ -484,13 +484,13 @@ repository:
       do: "Delete the wrong file, or rename the cluster that is not deployed yet."
     E_CONFLICT:
       means: "The workflow `compile` found a conflict outside `generated/`, or somebody's commit on its branch."
-      do: "Merge main in a clone, resolve that file, and run `npm run compile`. Or delete that branch."
+      do: "Merge main in a clone, resolve that file, and run `starrocks-ha compile`. Or delete that branch."
     E_FILE:
       means: "A file on this machine cannot be read or written."
       do: "Correct the path or its permissions."
     E_GENERATED_BROKEN:
       means: "`generated/cluster.json` cannot be used."
-      do: "Restore it from git, and run `npm run compile`."
+      do: "Restore it from git, and run `starrocks-ha compile`."
     E_GIT:
       means: "A git command failed."
       do: "In a terminal, run `git status`. In a workflow, give the job a checkout with `fetch-depth: 0`. For a push, it needs `contents: write`."
@@ -508,10 +508,10 @@ repository:
       do: "See the [inputs](action.md), or `--help`."
     E_INVALID_CLUSTER:
       means: "`cluster.yaml` does not compile."
-      do: "`npm run compile` shows every problem."
+      do: "`starrocks-ha compile` shows every problem."
     E_IN_THE_WAY:
       means: "`init` would overwrite files. Nothing was written."
-      do: "Choose an empty folder. For a newer version, run `npm run update`."
+      do: "Choose an empty folder. For a newer version, run `starrocks-ha update`."
     E_NOT_A_TEMPLATE:
       means: "`migrate` ran in a folder that was not made from the template."
       do: "Go to the top of that repository. For a new one, use `init`."
@@ -535,7 +535,7 @@ repository:
       do: "Run the command at the top of a whole checkout."
     E_NO_GENERATED:
       means: "`generated/` cannot be read."
-      do: "Run `npm run compile`, and commit the result."
+      do: "Run `starrocks-ha compile`, and commit the result."
     E_NO_MACHINE:
       means: "No machine matches the options of `exec`."
       do: "Check `--hosts` and `--service`. A machine in maintenance takes part only if `--hosts` names it."
@@ -544,7 +544,7 @@ repository:
       do: "[Migrate it](update.md) first."
     E_NO_REPOSITORY:
       means: "`init --cluster` ran outside a cluster's repository."
-      do: "Go there, or create one with `init`."
+      do: "Change to the repository's folder, or create a repository with `init`."
     E_OLDER_RELEASE:
       means: "`update` was given an older version than the repository has."
       do: "To roll back, revert the commit of the update."
@@ -562,7 +562,7 @@ repository:
       do: "Run the command in the message, and [keep hooks away from the file](git.md#commit-hooks)."
     E_RELEASE:
       means: "`update` cannot find, download or verify the new version."
-      do: "Name the source: `npm run update -- OWNER/REPOSITORY`."
+      do: "Name the source: `starrocks-ha update OWNER/REPOSITORY`."
     E_SEVERAL_CLUSTERS:
       means: "The repository has several clusters, and the command needs one."
       do: "Add `--cluster NAME`."
@@ -571,13 +571,13 @@ repository:
       do: "Run the command in the hint and commit the result, or [run the workflow `compile`](pull-requests.md#refresh-main)."
     E_UNKNOWN_CLUSTER:
       means: "The repository has no cluster of that name."
-      do: "Choose one from the hint."
+      do: "Choose a cluster that the hint lists."
     E_UNKNOWN_HOST:
       means: "An address is not in `cluster.yaml`."
-      do: "Choose one of its hosts. If StarRocks has that machine, run `npm run status`."
+      do: "Choose one of its hosts. If StarRocks has that machine, run `starrocks-ha status`."
     E_UNKNOWN_SERVICE:
       means: "No host has a service of that name."
-      do: "Choose one from the hint."
+      do: "Choose a service that the hint lists."
 
 cluster-yaml:
   title: Errors in cluster.yaml
@@ -618,7 +618,7 @@ cluster-yaml:
       do: "Use the key of `cluster.yaml` that the hint names."
     E_CONF_PATH:
       means: "A conf line names a path that the container lacks."
-      do: "Bring the file with `fe_files` or `be_files`."
+      do: "Add the file to the container with `fe_files` or `be_files`."
     E_CONF_SECRET:
       means: "A secret appears in the file."
       do: "Move it to a [variable](settings.md#secrets), and change it if others could read it."
@@ -651,7 +651,7 @@ cluster-yaml:
       do: "Choose the name that the hint shows, or another path."
     E_FILE_SIZE:
       means: "The file is larger than 1 MiB."
-      do: "Check what else is in it: 10,000 addresses need a fifth of that."
+      do: "Look for text that does not belong in the file. Even 10,000 addresses take only about 200 kB."
     E_FORMAT:
       means: "A value has the wrong form."
       do: "Write an [accepted form](values.md)."
@@ -666,7 +666,7 @@ cluster-yaml:
       do: "Add it."
     E_MONITORING_HOST:
       means: "`monitoring.host` is not one of `hosts`."
-      do: "Add it there, perhaps with `fe: none, be: none`."
+      do: "Add the machine to `hosts`. With `fe: none, be: none`, it runs only the monitoring."
     E_NO_BE:
       means: "No host can store data."
       do: "Remove `be: none` from a host or from `defaults`."
@@ -683,7 +683,7 @@ cluster-yaml:
       means: "An FE port is set for one host, but all FEs share it."
       do: "Write it under `defaults.ports`."
     E_PREVIOUS:
-      means: "`generated/cluster.json`, which holds the deployed ports, is broken, and the last commits have no sound one."
+      means: "`generated/cluster.json`, which holds the deployed ports, is broken, and the last commits have no valid copy."
       do: "Restore it from git. If nothing was ever deployed, delete `generated/`."
     E_RANGE:
       means: "A number is too small or too large."
@@ -758,7 +758,7 @@ warnings:
       do: "Correct its name, or delete it."
     W_CONF_PATH:
       means: "A setting names a file that the container may lack."
-      do: "Bring the file with `fe_files` or `be_files`."
+      do: "Add the file to the container with `fe_files` or `be_files`."
     W_CONF_SECRET:
       means: "A secret seems to be in the file."
       do: "Move it to a [variable](settings.md#secrets) or a file on the machine, and change it."
@@ -776,7 +776,7 @@ warnings:
       do: "Write `defaults: { fe: none }`, and `fe: follower` at three or five hosts."
     W_IMAGE_SERVICE:
       means: "The image looks like that of another service, such as a BE image for the FEs."
-      do: "Correct it. If it holds both, leave it."
+      do: "Correct the image name. If the image contains both services, ignore the warning."
     W_IMAGE_VERSION:
       means: "An image tag differs from `starrocks.version`."
       do: "Write the same release in both places."
@@ -791,13 +791,13 @@ warnings:
       do: "Leave `mem_limit` out, or set `resources.memory`."
     W_PASSWORD_NAME:
       means: "A variable name may be the password itself."
-      do: "If it is, move it into a variable, and change it. Otherwise end the name with `_PASSWORD`."
+      do: "If you wrote the password, move it into an environment variable, and change it. Otherwise end the variable's name with `_PASSWORD`."
     W_PORTS:
       means: "`ports` has no effect at a host without a BE."
       do: "Delete it, or move it to `cn.ports`."
     W_PORT_OF_CLIENTS:
       means: "Linux may give this port to an outgoing connection before the node starts."
-      do: "Choose a port below 32768 before the first deploy. Later, `npm run doctor` says how to reserve it."
+      do: "Choose a port below 32768 before the first deploy. Later, `starrocks-ha doctor` says how to reserve it."
     W_RENAMED_KEY:
       means: "The key has a new name."
       do: "Write the new one."
@@ -806,7 +806,7 @@ warnings:
       do: "Lower `default_replication_num`, or add hosts."
     W_SHARED_DATA:
       means: "With `shared_data`, a host gets a compute node despite `be: none`. Or `shared_data.location` has a folder that is `.`, `..` or empty."
-      do: "Write `cn: none`, or `cn: true` to keep it. Write the plain path before the first deploy; a running cluster must keep its location."
+      do: "Write `cn: none`, or `cn: true` to keep the compute node. Simplify the path only before the first deploy: a running cluster must keep its location."
     W_STORAGE_CAPACITY:
       means: "StarRocks ignores `capacity`, and uses the whole disk."
       do: "See [that key](keys-nodes.md) for other limits."
@@ -822,7 +822,7 @@ warnings:
 
 diagnoses:
   title: Causes that diagnose finds
-  about: "`npm run repair -- diagnose` names one of these for each unhealthy node."
+  about: "`starrocks-ha diagnose` reports one of these causes for each unhealthy node."
   codes:
     D_ADDRESS:
       means: "The node uses another address than the registered one."
@@ -837,7 +837,7 @@ diagnoses:
       means: "The FEs' clocks differ by more than 5 s."
       do: "Start an NTP client."
     D_CLUSTER_ID:
-      means: "Its data belongs to another cluster."
+      means: "The node's data belongs to another cluster."
       do: "If nobody needs that data, move aside what `diagnose` names."
     D_CONF:
       means: "The node does not understand a line of its conf."
@@ -847,16 +847,16 @@ diagnoses:
       do: "[Add it as an empty machine](machines.md#add-a-cloned-vm)."
     D_CRASHES:
       means: "The process exits again and again."
-      do: "Read `npm run logs` from the end."
+      do: "Read `starrocks-ha logs` from the end."
     D_DATA_LOST:
       means: "A data folder has become empty."
       do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
     D_DOCKER:
       means: "Docker cannot be used."
-      do: "Run `npm run doctor`."
+      do: "Run `starrocks-ha doctor`."
     D_DROPPED:
       means: "The FE was dropped, and still has its old metadata."
-      do: "Deploy: it joins again."
+      do: "Run a deploy, which makes the FE rejoin."
     D_ENGINE_DISK:
       means: "Docker's disk is full."
       do: "Free some space there."
@@ -874,13 +874,13 @@ diagnoses:
       do: "See [its entry](health-checks.md)."
     D_HOST_KEY:
       means: "The host key is unknown, has changed, or is revoked."
-      do: "Compare the fingerprint at the console, then run `npm run trust`."
+      do: "Compare the fingerprint at the console, then run `starrocks-ha trust`."
     D_IMAGE:
       means: "The image is not on the machine."
       do: "Deploy. If the pull fails, try `docker pull` there."
     D_JOURNAL_DAMAGED:
       means: "The FE's journal is damaged."
-      do: "Run [`repair rejoin`](repair.md)."
+      do: "Run [`starrocks-ha rejoin`](repair.md)."
     D_JVM:
       means: "The JVM refuses its options, or its heap is too small."
       do: "Correct `fe_java_options`, or raise `fe_heap`."
@@ -888,7 +888,7 @@ diagnoses:
       means: "None of the FEs that the node knows is ready."
       do: "Start one of them."
     D_LEADER_UNREACHABLE:
-      means: "The FE that it wants to join is not up."
+      means: "The node tries to join through an FE that is down."
       do: "Start that FE."
     D_LOGIN:
       means: "The machine refuses the login, or runs no command after it."
@@ -898,7 +898,7 @@ diagnoses:
       do: "Wait a minute. If it repeats, look for a slow metadata disk, JVM pauses or a bad network."
     D_MAJORITY_LOST:
       means: "Too few followers are left to elect a leader."
-      do: "Bring them back, or [recover](disaster-recovery.md)."
+      do: "Start the missing followers, or [recover the cluster](disaster-recovery.md)."
     D_META_DISK:
       means: "The metadata disk is full."
       do: "Free some space there."
@@ -907,7 +907,7 @@ diagnoses:
       do: "Deploy: the FE joins again."
     D_META_UNREADABLE:
       means: "The metadata is damaged, or another release wrote it."
-      do: "Roll back to the release that ran last, or `rejoin` it."
+      do: "Roll back to the release that ran last, or run `rejoin` for this FE."
     D_MISPLACED:
       means: "A data folder holds the data of another node, or its own data is on another disk."
       do: "Mount each disk where it was: see [disks that change places](disks.md#disks-that-change-places)."
@@ -916,13 +916,13 @@ diagnoses:
       do: "Return to the newer release, or set `metadata_ignore_unknown_operation_type` until all FEs run."
     D_NODE_TYPE:
       means: "A compute node is registered as a BE, or the reverse."
-      do: "Drop that row, and deploy."
+      do: "Drop the wrongly registered node, and deploy."
     D_NOT_DEPLOYED:
       means: "The node has no container."
       do: "Deploy."
     D_NOT_LISTENING:
       means: "The container runs, but its process does not listen."
-      do: "Wait a minute, then read `npm run logs`."
+      do: "Wait a minute, then read `starrocks-ha logs`."
     D_NOT_STARTED:
       means: "Docker could not start the container."
       do: "Fix the error that Docker reports, and deploy."
@@ -934,15 +934,15 @@ diagnoses:
       do: "Set `AllowTcpForwarding local` and `DisableForwarding no` in `sshd_config`. Check the key for `restrict`."
     D_NO_ROUTE:
       means: "The node answers, but the leader cannot reach it."
-      do: "Run `npm run doctor`."
+      do: "Run `starrocks-ha doctor`."
     D_OLD_ADDRESS:
       means: "The metadata belongs to an FE with another address."
       do: "If the machine has a new address, deploy."
     D_OLDER_COPY:
-      means: "A data folder holds an older copy than its node last ran with."
+      means: "A data folder holds an outdated copy of the node's data."
       do: "Mount the disk, or see [older copies](disks.md#older-copies)."
     D_OLD_EPOCH:
-      means: "A BE has obeyed a later leader than this one."
+      means: "A BE has received heartbeats from a leader with a newer epoch than the current leader's."
       do: "See [two leaders](disaster-recovery.md#two-leaders)."
     D_OOM:
       means: "The kernel killed the process for lack of memory."
@@ -964,19 +964,19 @@ diagnoses:
       do: "Stop that program."
     D_QUORUM_LOST:
       means: "No quorum of followers is up."
-      do: "Run `npm run repair -- start`, which starts all FEs together."
+      do: "Run `starrocks-ha start`, which starts all FEs together."
     D_RECOVERING:
-      means: "A recovery has begun and not ended."
-      do: "Run `npm run repair -- recover` again."
+      means: "A recovery is unfinished."
+      do: "Run `starrocks-ha recover` again."
     D_RENAMED:
       means: "The node is registered under another name."
       do: "Run the statement that `diagnose` shows."
     D_REVERSE_LOOKUP:
-      means: "The FE waits for the name of its own address."
-      do: "Write the machine into its `/etc/hosts`."
+      means: "The FE waits for a reverse DNS lookup of its own address."
+      do: "Add the machine's address and name to its `/etc/hosts`."
     D_ROLE_CONFLICT:
-      means: "The metadata has another role than the FE's row."
-      do: "Run [`repair rejoin`](repair.md)."
+      means: "The role in the FE's metadata differs from its role in `SHOW FRONTENDS`."
+      do: "Run [`starrocks-ha rejoin`](repair.md)."
     D_SECOND_CLUSTER:
       means: "An FE started empty, and bootstrapped a second cluster."
       do: "Stop that FE, move its metadata and both files `member` aside, and deploy."
@@ -991,7 +991,7 @@ diagnoses:
       do: "Look again in a minute."
     D_STOPPED:
       means: "Somebody has stopped the node."
-      do: "Run `npm run repair -- start`, or deploy."
+      do: "Run `starrocks-ha start`, or deploy."
     D_STOPPING:
       means: "The node is shutting down."
       do: "Look again in a minute."
@@ -1006,30 +1006,30 @@ diagnoses:
       do: "Set `NOPASSWD` and `!requiretty` in `/etc/sudoers.d`."
     D_TABLETS_DAMAGED:
       means: "The BE's tablet headers are damaged."
-      do: "Run [`repair rejoin`](repair.md)."
+      do: "Run [`starrocks-ha rejoin`](repair.md)."
     D_THREADS:
       means: "The kernel refuses the node another thread."
       do: "Raise `ulimits.nproc`, or the machine's thread limit."
     D_TOKEN:
-      means: "Its metadata or storage has the token of another cluster."
+      means: "The node's metadata or storage has the token of another cluster."
       do: "If nobody needs that data, move aside what `diagnose` names."
     D_ULIMIT:
       means: "Docker may not raise the container's limits."
       do: "Lower `ulimits`, or raise those of the Docker service."
     D_UNKNOWN:
       means: "No known cause matches."
-      do: "Read `npm run logs` from the end."
+      do: "Read `starrocks-ha logs` from the end."
     D_UNREACHABLE:
-      means: "The machine is silent, or its connection has ended."
-      do: "Look at its console. Write `maintenance: true` while it is away, or replace it."
+      means: "The machine does not answer, or the connection to it broke."
+      do: "Check the machine's console. Set `maintenance: true` while the machine is down, or replace it."
     D_WAITS_TO_BE_ADDED:
       means: "The node runs, but is not registered."
-      do: "Deploy, or run `npm run repair -- register`."
+      do: "Deploy, or run `starrocks-ha register`."
     D_WRONG_FE_HOST:
       means: "`starrocks-be.env` names no FE of this cluster."
       do: "Stop the node, and deploy."
     D_WRONG_HELPER:
-      means: "The FE's helper is down, or no FE of this cluster."
+      means: "The FE's helper is down, or is not an FE of this cluster."
       do: "Stop the node, and deploy."
     D_WRONG_MODE:
       means: "The FE started by IP address while its metadata has a name, or the reverse."

@@ -27,7 +27,7 @@ describe('generated/README.md', () => {
       'flowchart LR',
       '  clients(["clients"])',
       '  subgraph h0["192.168.1.10"]',
-      '    f0["FE follower, founds"]',
+      '    f0["FE follower, bootstrap"]',
       '    b0x0[("BE")]',
       '  end',
       '  subgraph h1["192.168.1.11"]',
@@ -61,7 +61,7 @@ describe('generated/README.md', () => {
       maintenance: true,
     }));
     expect(tableOf(section(renderReadme(two), 'Machines')).slice(0, 5)).toEqual([
-      ['192.168.1.10', '', 'starrocks-fe', 'follower, founds', '', '', '', '', ''],
+      ['192.168.1.10', '', 'starrocks-fe', 'follower, bootstrap', '', '', '', '', ''],
       ['192.168.1.10', '', 'starrocks-be', 'BE', '9060', '8040', '9050', '8060', '9070'],
       ['192.168.1.11 (in maintenance)', 'rack:r\\_1', 'starrocks-fe', 'follower', '', '', '', '', ''],
       ['192.168.1.11 (in maintenance)', 'rack:r\\_1', 'starrocks-be', 'BE', '9060', '8040', '9050', '8060', '9070'],

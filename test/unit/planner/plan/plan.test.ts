@@ -582,7 +582,7 @@ describe('an outage that cannot be avoided', () => {
     const { waves } = makePlan(desired, deployed(cluster(one, policy)), everything);
     expect(waves.flatMap(wave => wave.steps.map(step => [step.action, step.service, step.outage]))).toEqual([
       ['prepare', null, null],
-      ['restart', 'starrocks-be', 'the data on 10.0.0.1/starrocks-be: too few replicas of each tablet (1)'],
+      ['restart', 'starrocks-be', 'the data on 10.0.0.1/starrocks-be: each tablet has only 1 replica'],
       ['restart', 'starrocks-fe', 'the whole cluster: without this FE no quorum of followers remains'],
     ]);
   });

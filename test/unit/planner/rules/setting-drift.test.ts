@@ -108,6 +108,7 @@ describe('a setting that was changed at runtime and is not in cluster.yaml', () 
       {
         expected: 'max_routine_load_task_num_per_be at its default of 16',
         found: `64 on 3 FEs (${hosts.join(', ')})`,
+        message: `max_routine_load_task_num_per_be was changed from its default of 16 to 64 on 3 FEs (${hosts.join(', ')}), and is not in cluster.yaml.`,
         hint: `The next restart reverts it. ${toKeep}`,
       },
     ]);

@@ -161,7 +161,7 @@ const DESCRIPTIONS = {
     kind: 'observe',
     intent: 'converge',
     inputs: ['hosts'],
-    summary: 'say for each unhealthy node what is seen, the most likely cause, and what to do',
+    summary: 'show the symptoms of each unhealthy node, the most likely cause, and what to do',
   },
   logs: {
     kind: 'observe',
@@ -172,7 +172,7 @@ const DESCRIPTIONS = {
     ...byHand,
     intent: 'stop',
     skipsClusterVerification: true,
-    summary: 'stop the whole cluster, or hosts that can be spared, for a planned power-off',
+    summary: 'stop the whole cluster, or hosts that it can run without, for a planned power-off',
     confirmationQuestion: 'Stop them?',
     sentenceAfterChange:
       'The next deploy starts these nodes again, unless their host has `maintenance: true` in cluster.yaml.',
@@ -199,7 +199,7 @@ const DESCRIPTIONS = {
     intent: 'converge',
     inputs: ['hosts'],
     stopsNoServingNode: true,
-    summary: 'show who holds a lock, and free one whose holder is gone',
+    summary: 'show who holds the deploy lock, and release it if that run is gone',
     confirmationQuestion: 'Stop the processes that a run has left behind, and free its locks?',
   },
   backup: {

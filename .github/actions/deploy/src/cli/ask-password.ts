@@ -51,10 +51,7 @@ export async function askStarRocksPassword(
     // If the cluster has no password yet, a deploy sets the typed one. A typo would lock everybody out, so ask twice.
     const sets = VERB_DESCRIPTIONS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
     if (verdict === 'wrong') process.stderr.write('StarRocks rejected this password.\n');
-    else if (
-      sets &&
-      (await promptForSecret('The cluster does not know it yet. Type it again: ', variable)) !== password
-    )
+    else if (sets && (await promptForSecret('Confirm the new password: ', variable)) !== password)
       process.stderr.write('The passwords do not match.\n');
     else {
       typed.set(options.generated, password);
@@ -76,7 +73,7 @@ export async function askNewPassword(generated: string, name: string | undefined
   for (let left = TRIES; left > 0; left -= 1) {
     const password = await promptForSecret(`New StarRocks password of ${user} on ${cluster.cluster}: `, variable);
     if (!password) return null;
-    if ((await promptForSecret('Type it again: ', variable)) === password) {
+    if ((await promptForSecret('Confirm the new password: ', variable)) === password) {
       typed.set(`${generated}\0new`, password);
       return password;
     }

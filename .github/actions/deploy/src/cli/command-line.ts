@@ -38,7 +38,7 @@ export async function runCommandLine(): Promise<void> {
       versionCheck ??= definition && checkVersionForCommand(command, definition);
       return versionCheck;
     });
-  // Alerts and the manual say `npm run repair -- VERB`, so people also type `starrocks-ha repair VERB`.
+  // Alerts say `npm run repair -- VERB`, so people also type `starrocks-ha repair VERB`.
   const words = process.argv.slice(process.argv[2] === 'repair' ? 3 : 2);
   await runAndSetExitCode(() => runForClusters(program, COMMANDS, processArgsWithSwallowedNpmFlags(program, words)));
 }

@@ -16,7 +16,7 @@ export const SHARED_OPTIONS = {
   details: ['--details', 'everything, and not only one screen; a file or a pipe always gets it'],
   dryRun: ['--dry-run', 'show what would be done and change nothing'],
   yes: ['--yes', 'do not ask first; a script is never asked'],
-  reason: ['--reason <text>', 'why; kept in the record of the run'],
+  reason: ['--reason <text>', 'the reason for this run, which `history` shows'],
 } as const;
 
 export const timeoutsOption = (example: string) =>
@@ -38,8 +38,8 @@ export const withReportOptions = (command: Command): Command =>
   withClusterOptions(command)
     .option(...SHARED_OPTIONS.hosts)
     .option(...SHARED_OPTIONS.jsonReport)
-    .option('--details', 'every step, machine and row, and not only one screen; a file or a pipe always gets them')
-    .option('--wide', 'the same, with every column of SHOW FRONTENDS and SHOW BACKENDS');
+    .option('--details', 'show every step, machine and row instead of a summary; always on for a file or a pipe')
+    .option('--wide', 'like --details, with every column of SHOW FRONTENDS and SHOW BACKENDS');
 
 /** Hides options that have no effect on this command. They still parse, because scripts may pass them. */
 export function hideOptions(command: Command, names: readonly string[]): Command {

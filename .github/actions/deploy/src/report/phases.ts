@@ -155,6 +155,7 @@ function titleOf(waves: readonly WaveReport[]): string {
 /** A phase's title uses these phrases for the actions that one verb cannot describe. */
 const ACTION_PHRASES: Partial<Record<StepAction, string>> = {
   move: 'move the data of',
+  claim: 'write an owner file into the storage folders of',
   readmit: 'end the blacklisting of',
   undrain: 'cancel the drain of',
   convert: 'take out, to change the role,',

@@ -8,7 +8,7 @@ import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { isHealthTrouble } from '../planner/verify/deviation.ts';
 import { addressRangeText, indexOfAddress } from './addresses.ts';
 import { isLeaderUnknown, isMachineDown, nodeCounts, runsFrontend, type ShownNodeState } from './machine-table.ts';
-import { affectedHostsText, noteFromDeviation } from './note.ts';
+import { affectedHostsText, noteFromDeviation, splitNodeKey } from './note.ts';
 import type { HostOutcome, HostReport, RunOutcome, RunReport } from './run-report.ts';
 
 const HOST_OUTCOME_TEXTS: Record<HostOutcome, string> = {
@@ -246,6 +246,16 @@ function areChangedHostsDone(report: RunReport): boolean {
 
 const MAX_NAMED_HOSTS = 5;
 
+/** Counts the nodes and machines with a diagnosis. A diagnosis of the whole cluster is neither. */
+function unhealthyVerdict({ cluster, diagnoses }: RunReport): string {
+  const places = [...new Set(diagnoses.map(one => one.node))].filter(place => place !== 'cluster');
+  const nodes = places.filter(place => splitNodeKey(place).service !== null).length;
+  const counts = Object.entries({ node: nodes, machine: places.length - nodes })
+    .filter(([, count]) => count > 0)
+    .map(([noun, count]) => plural(count, `unhealthy ${noun}`));
+  return counts.length === 0 ? `${cluster} is unhealthy.` : `${cluster} has ${counts.join(' and ')}.`;
+}
+
 /**
  * Returns the one-sentence result of a single-task command, such as `logs` or `unlock`, which does not check the rest
  * of the cluster. Returns null for other commands, and for a failed run.
@@ -254,10 +264,9 @@ function handVerdict(report: RunReport): string | null {
   const { cluster, mode, outcome, hosts, diagnoses, findings, logs, dangers, steps, todo, headline } = report;
   if (isFailedOutcome(outcome)) return null;
   if (mode === 'diagnose') {
-    const sick = new Set(diagnoses.map(one => one.node)).size;
-    return sick === 0
+    return diagnoses.length === 0
       ? `${cluster} ${findings.length === 0 ? 'is healthy' : 'has no unhealthy node'}.`
-      : `${cluster} has ${plural(sick, 'unhealthy node or machine', 'unhealthy nodes or machines')}.`;
+      : unhealthyVerdict(report);
   }
   if (mode === 'logs') return `${plural(logs.length, 'log')} of ${cluster} read.`;
   if (mode === 'unlock') return dangers.join(' ');

@@ -16,7 +16,7 @@ export const BACKUP_COMMAND = defineClusterCommand('backup', {
   npmScriptDocs: [
     {
       description:
-        '[copies all data into a bucket](backup.md), with users, grants and views, and tests a restore every week; `-- --list` shows the backups',
+        '[copies all data into a bucket](backup.md), with users, grants and views, and tests a restore every week; `--list` shows the backups',
     },
   ],
   declareOptions: command =>

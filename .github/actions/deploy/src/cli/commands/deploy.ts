@@ -42,7 +42,7 @@ export const DEPLOY_COMMAND = defineClusterCommand('deploy', {
   npmScriptDocs: [
     {
       description:
-        'shows the plan, asks, and [deploys](deploy.md) with a live view; `-- --hosts A,B` deploys some machines, and `-- --dry-run` changes nothing',
+        'shows the plan, asks, and [deploys](deploy.md) with a live view; `--hosts A,B` deploys some machines, and `--dry-run` changes nothing',
     },
   ],
   run: deploy,

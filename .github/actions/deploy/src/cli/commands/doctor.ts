@@ -59,13 +59,13 @@ import { loadUserSshKeys } from '../user-keys.ts';
 
 export const DOCTOR_COMMAND: CommandDefinition = {
   name: 'doctor',
-  summary: 'what is missing for the first deploy, and the command that fixes it',
+  summary: 'list what is missing for the first deploy, and the command that fixes it',
   group: 'deploy',
   onlyReads: ({ fix }) => fix !== true,
   npmScriptDocs: [
     {
       description:
-        'lists what the first deploy still needs; `-- --fix` [prepares the machines](prepare-machines.md), and `-- --github` checks the [settings on GitHub](github.md#set-up-github)',
+        'lists what the first deploy still needs; `--fix` [prepares the machines](prepare-machines.md), and `--github` checks the [settings on GitHub](github.md#set-up-github)',
     },
   ],
   clusterSelection: 'each',

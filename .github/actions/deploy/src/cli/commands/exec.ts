@@ -29,7 +29,7 @@ export const EXEC_COMMAND: CommandDefinition = {
     {
       args: 'COMMAND',
       description:
-        'runs a command on all machines at once, and gives each what you pipe in; `-- --hosts A,B COMMAND` runs it on some, and `--service starrocks-fe` in their containers',
+        'runs a command on all machines at once, and gives each what you pipe in; `--hosts A,B COMMAND` runs it on some, and `--service starrocks-fe` in their containers',
     },
   ],
   declareOptions: command =>

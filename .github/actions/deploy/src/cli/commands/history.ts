@@ -13,13 +13,13 @@ import { runInputFromCliOptions, type TerminalOptions } from '../run-in-terminal
 
 export const HISTORY_COMMAND: CommandDefinition = {
   name: 'history',
-  summary: 'who has changed what, and which crashes, boots and edits came without a run',
+  summary: 'show who has changed what, and also crashes, reboots and manual edits',
   group: 'look',
   onlyReads: () => true,
   npmScriptDocs: [
     {
       description:
-        'shows [who has changed what](history.md), and what has happened without a run; `-- --since 2d` chooses the time',
+        'shows [who has changed what](history.md), and also crashes, reboots and manual edits; `--since 2d` chooses the time',
     },
   ],
   clusterSelection: 'each',

@@ -30,7 +30,10 @@ export const IMPORT_COMMAND: CommandDefinition = {
       args: '--from ADDRESS',
       description: '[writes `cluster.yaml`](import.md) from a running cluster, also one made by hand',
     },
-    { args: 'FILE …', description: 'writes it from `app.env` files, a StarGo topology or an Ansible inventory' },
+    {
+      args: 'FILE …',
+      description: 'writes `cluster.yaml` from `app.env` files, a StarGo topology or an Ansible inventory',
+    },
   ],
   clusterSelection: 'new',
   declareOptions: command =>

@@ -19,7 +19,7 @@ import { loadUserSshKeys } from '../user-keys.ts';
 
 export const LOOK_COMMAND: CommandDefinition = {
   name: 'look',
-  summary: 'one page about any StarRocks cluster, also one that somebody made by hand; changes nothing',
+  summary: 'describe any StarRocks cluster, even one that was set up by hand; changes nothing',
   group: 'look',
   takesAnyVersion: true,
   npmScriptDocs: [

@@ -14,7 +14,7 @@ import { terminalColour } from '../run-in-terminal.ts';
 
 export const REVIEW_COMMAND: CommandDefinition = {
   name: 'review',
-  summary: 'what a deploy of cluster.yaml would do, compared with a commit; contacts no machine',
+  summary: 'show what a deploy of cluster.yaml would do, compared with a commit; contacts no machine',
   group: 'describe',
   onlyReads: () => true,
   npmScriptDocs: [

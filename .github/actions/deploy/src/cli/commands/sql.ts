@@ -37,7 +37,7 @@ import { printNotice, writeWithBackpressure } from '../output.ts';
 
 export const SQL_COMMAND: CommandDefinition = {
   name: 'sql',
-  summary: 'a prompt on the leader, or statements from the command line or standard input',
+  summary: 'open a SQL prompt on the leader, or run statements from the command line or standard input',
   group: 'look',
   npmScriptDocs: [{ description: 'opens a [SQL prompt](#run-sql) on the leader' }],
   declareOptions: command =>

@@ -216,7 +216,7 @@ export const KERNEL_CONDITIONS: readonly MachineCondition[] = [
     findFault: ({ huge_pages: seen }, { host }) =>
       seen.includes('[always]') && `Transparent huge pages are set to always on ${host.address}.`,
     whyItMatters: 'They slow down how nodes get and free memory.',
-    fix: automaticFix('Let programs choose whether they use transparent huge pages', [
+    fix: automaticFix('Set transparent huge pages to madvise', [
       { kind: 'write', path: AT_BOOT, lines: [`w ${HUGE_PAGES_FILE} - - - - madvise`] },
       runCommandChange('systemd-tmpfiles', '--create', AT_BOOT),
     ]),

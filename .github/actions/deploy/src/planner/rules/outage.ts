@@ -1,5 +1,5 @@
 import { mapKnown } from '#compiler/contract/known-or-unknown.ts';
-import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
+import { abbreviateList, plural } from '#compiler/diagnostics/message-text.ts';
 import { type Advice, anyOf, DEPLOY, manualWay, singleWay, way, yamlLine } from '#compiler/health/way-out.ts';
 import {
   type BeNode,
@@ -50,7 +50,7 @@ export const describeOutageIfFollowerStops = (v: ClusterView): string | null =>
   canSpareOneOf(quorumOf(v).voters.length) ? null : OUTAGE_WITHOUT_MAJORITY;
 
 export const describeUnavailableData = (nodes: readonly BeNode[], replicas: number): string =>
-  `the data on ${nodes.map(node => node.key).join(', ')}: too few replicas of each tablet (${replicas})`;
+  `the data on ${nodes.map(node => node.key).join(', ')}: each tablet has only ${plural(replicas, 'replica')}`;
 
 /**
  * Names the single-replica tables that are unavailable while this BE's data moves; null if there are none. The BE stays

@@ -71,7 +71,7 @@ export const claimFoldersRule = (v: ClusterView): PlannerDecision | null =>
     v.backends
       .filter(node => node.isSelectedForRun && hasUnclaimedFolders(node) && isContainerUpToDate(node))
       .map(node =>
-        nodeStep(node, 'claim', 'they do not name their BE yet', [
+        nodeStep(node, 'claim', 'the folders do not record yet which BE they belong to', [
           { kind: 'claimFolders', ...placeOfNode(node), folders: dataPathsOf(node) },
         ]),
       ),

@@ -78,14 +78,19 @@ const keyOf = (nodes: readonly ClusterNode[]): string | null => (nodes.length ==
  * reset them, because somebody may depend on them.
  */
 export const manuallyChangedSettingWarnings = (v: ClusterView): Deviation[] =>
-  groupDrift(v, isSetByHand).map(({ name, running_value, expected_value, nodes, nodesText, howToKeepValue }) => ({
-    kind: 'set-by-hand',
-    severity: 'warning',
-    node: keyOf(nodes),
-    expected: `${name} at its default${expected_value === '' ? '' : ` of ${expected_value}`}`,
-    found: `${running_value || 'an empty value'}${nodes.length === 1 ? '' : ` on ${nodesText}`}`,
-    hint: `The next restart reverts it. ${howToKeepValue}`,
-  }));
+  groupDrift(v, isSetByHand).map(({ name, running_value, expected_value, nodes, nodesText, howToKeepValue }) => {
+    const found = `${running_value || 'an empty value'}${nodes.length === 1 ? '' : ` on ${nodesText}`}`;
+    const ofDefault = expected_value === '' ? '' : ` of ${expected_value}`;
+    return {
+      kind: 'set-by-hand',
+      severity: 'warning',
+      node: keyOf(nodes),
+      expected: `${name} at its default${ofDefault}`,
+      found,
+      message: `${name} was changed from its default${ofDefault} to ${found}, and is not in cluster.yaml.`,
+      hint: `The next restart reverts it. ${howToKeepValue}`,
+    };
+  });
 
 /** Returns a warning for running settings and global variables that could not be read, and so were not compared. */
 export const unreadableSettingDeviations = (v: ClusterView): Deviation[] => [

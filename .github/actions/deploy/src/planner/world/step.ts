@@ -49,7 +49,7 @@ const TITLES = {
   aside: 'move the metadata on HOST aside',
   refresh: 'refresh files on HOST',
   remember: 'save the list of FEs on HOST',
-  claim: 'mark the data folders of SERVICE on HOST',
+  claim: 'write an owner file into the storage folders of SERVICE on HOST',
   track: 'save the progress of the reboot on HOST',
   command: 'run your command on HOST',
   reboot: 'reboot HOST',
