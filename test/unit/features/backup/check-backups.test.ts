@@ -70,7 +70,10 @@ describe('the integrity check in each backup run', () => {
     const bringBack = s3.lose(inSales(spoilt, DATA));
     await run();
     const next = await run();
-    expect([next.problems, next.advice]).toEqual([[], [expect.stringContaining(`${spoilt.name} does not count`)]]);
+    expect([next.problems, next.advice]).toEqual([
+      [],
+      [expect.stringContaining(`${spoilt.name} is not counted as usable`)],
+    ]);
     expect(await manifests()).toHaveLength(4);
     bringBack();
     play.keep = 4;
@@ -266,7 +269,7 @@ describe('an incomplete backup', () => {
       expect(await findings()).toMatchObject([
         {
           found: expect.stringMatching(/, has no users, roles and grants$/),
-          hint: expect.stringMatching(/^It counts, /),
+          hint: expect.stringMatching(/^The backup is usable, /),
         },
       ]);
     }
@@ -278,7 +281,10 @@ describe('an incomplete backup', () => {
     await run();
     expect(backupListText(await manifests())).toMatch(/1 table\n {2}WITHOUT sales\n/);
     expect(await findings()).toMatchObject([
-      { found: expect.stringMatching(/, lacks sales$/), hint: expect.stringMatching(/^It does not count/) },
+      {
+        found: expect.stringMatching(/, lacks sales$/),
+        hint: expect.stringMatching(/^This backup is not counted as usable/),
+      },
     ]);
   });
 });

@@ -81,7 +81,7 @@ export async function checkBackupStatus(
 
 function flawWarning({ backup, flaw }: NonNullable<BackupHealth['flawedNewest']>, good: readonly Backup[]): Deviation {
   const warning = incompleteBackupWarning(backup.name, flaw);
-  const hint = `It counts, but replaces no backup without that gap. ${quoteCommand('backup')} makes another one.`;
+  const hint = `The backup is usable, but retention never deletes a complete backup for it. ${quoteCommand('backup')} makes another one.`;
   return good.includes(backup) ? { ...warning, hint } : warning;
 }
 

@@ -94,7 +94,7 @@ export async function checkBackupFiles(run: BackupOrRestoreRun, backup: Backup):
   // Report no damage if the manifest is gone: another run has deleted the backup during the check.
   if ((await bucket.manifestOf(name)).manifest === null) return { ...backup, damaged };
   if (why !== before?.why || before.by !== 'check') {
-    const hint = `It no longer counts, and older backups stay in its place. ${LIFECYCLE_HINT}`;
+    const hint = `Retention keeps older backups in place of the damaged backup. ${LIFECYCLE_HINT}`;
     const problem = makeProblem({ code: 'E_ROWS_LOST', step: 'check', message: damagedBackupText(name, why), hint });
     run.addResults([{ item: 'backup', name, kind: 'lost', problem }]);
     await writeDamageMark(run, name, damaged);

@@ -30,7 +30,7 @@ export async function checkAndPruneBackups(run: BackupOrRestoreRun, checked: str
     all[at] = now;
     const isTold = now.damaged !== undefined && now.damaged.why !== one.damaged?.why;
     if (describeBackupDefect(now) !== null && !isTold)
-      run.advice.push(`The backup ${now.name} does not count. It ${describeBackupDefect(now)}.`);
+      run.advice.push(`The backup ${now.name} is not counted as usable. It ${describeBackupDefect(now)}.`);
   }
   // Delete no old backup if this run found a damaged one. Marking it as damaged in the bucket may have failed, and it
   // would then count as a good replacement for an older backup.

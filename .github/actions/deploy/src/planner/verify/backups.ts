@@ -90,7 +90,7 @@ export const incompleteBackupWarning = (name: string, flaw: string): Deviation =
   node: null,
   expected: 'a complete backup',
   found: `that the newest, ${name}, ${flaw}`,
-  hint: `It does not count. ${quoteCommand('backup')} makes another one.`,
+  hint: `This backup is not counted as usable. ${quoteCommand('backup')} makes another one.`,
 });
 
 /** Returns the warning that the bucket with the backups could not be read. @param why a sentence */
