@@ -28,6 +28,7 @@ import figures from '../../../docs/figures.md';
 import git from '../../../docs/git.md';
 import github from '../../../docs/github.md';
 import healthChecks from '../../../docs/health-checks.md';
+import healthChecksData from '../../../docs/health-checks-data.md';
 import history from '../../../docs/history.md';
 import importPage from '../../../docs/import.md';
 import json from '../../../docs/json.md';
@@ -98,6 +99,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'figures.md': figures,
   'git.md': git,
   'github.md': github,
+  'health-checks-data.md': healthChecksData,
   'health-checks.md': healthChecks,
   'history.md': history,
   'import.md': importPage,
