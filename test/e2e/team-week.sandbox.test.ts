@@ -12,6 +12,7 @@ import { describeUnless } from '../left-out.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
 import { installCommand } from '../unit/cli/installed.ts';
 import { dialogue } from './dialogue.ts';
+import { epilogue } from './epilogue.ts';
 
 const FIXERS = [
   ...['trailing-whitespace-fixer', 'end-of-file-fixer', 'mixed-line-ending --fix=lf', 'fix-byte-order-marker'],
@@ -184,4 +185,14 @@ describeUnless(missing === undefined ? null : `${missing} is missing`, "a team's
     const { code, text, questions } = await answer('y');
     expect([code, questions, await type('bob', 'git status --porcelain')], text).toEqual([0, ['Commit it?'], '']);
   });
+
+  it('the week ends without the second cluster, and with all machines in service', async () => {
+    await type('bob', 'git revert --no-edit HEAD; git rm -rq clusters; rm -rf clusters; npm run compile');
+    await commit('bob', 'No staging');
+    const before = nodes();
+    await type('bob', 'starrocks-ha deploy');
+    expect(nodes()).toEqual(before);
+  });
+
+  epilogue(() => ({ hosts: sandbox.hosts, project: { folder: folderOf('bob'), env } }));
 });
