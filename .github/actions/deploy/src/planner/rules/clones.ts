@@ -1,7 +1,7 @@
 import { joinWithAnd } from '#compiler/diagnostics/message-text.ts';
 import { shellLine } from '#compiler/diagnostics/shell-words.ts';
 import { anyOf, byHand, DEPLOY, RUN_AGAIN, way, worded } from '#compiler/health/way-out.ts';
-import { type ClonedMachine, clonedMachines } from '../world/cloned-machines.ts';
+import { type ClonedMachine, clonedMachines, hasAnyFeMetadata } from '../world/cloned-machines.ts';
 import { type ClusterView, requestIncludesHost } from '../world/cluster-view.ts';
 import { movedNodes } from '../world/moved-machines.ts';
 import { hasEmptyFolders } from '../world/node-state.ts';
@@ -63,7 +63,7 @@ function commandsToEmpty(clone: ClonedMachine): string[] {
   const frontends = isCopied('starrocks-fe') ? [frontendFoldersOf(host)] : [];
   const backends = host.be.filter(({ name }) => isCopied(name));
   const containers = [...machine.containers, ...machine.hand_made_containers].map(one => one.service).filter(isCopied);
-  const metadata = machine.fe.metadata === 'empty' ? [] : remaining(frontends.map(({ meta }) => meta));
+  const metadata = hasAnyFeMetadata(clone) ? remaining(frontends.map(({ meta }) => meta)) : [];
   const storage = remaining(
     backends.flatMap(service => (hasEmptyFolders({ machine, service }) ? [] : dataPathsOf({ service }))),
   );

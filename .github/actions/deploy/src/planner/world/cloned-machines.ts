@@ -37,6 +37,10 @@ export const clonedMachines = memoize((v: ClusterView): readonly ClonedMachine[]
 export const findClone = (v: ClusterView, { address }: CompiledHost): ClonedMachine | undefined =>
   clonedMachines(v).find(({ host }) => host.address === address);
 
+/** A clone may have an FE's metadata although it declares no FE, so no node of the view tells this. */
+export const hasAnyFeMetadata = ({ machine }: Pick<ReachedMachine, 'machine'>): boolean =>
+  machine.fe.metadata !== 'empty';
+
 const isOwnNode = (v: ClusterView, node: ClusterNode): boolean =>
   (node.container !== null || !hasEmptyFolders(node)) &&
   (formerAddress(node) === null || (node.row !== null && findOriginal(v, node) === null));
@@ -55,7 +59,7 @@ function originalOfUndeclaredNodes(
 ): CompiledHost | undefined {
   const paths = [
     ...machine.containers.map(one => one.service),
-    ...(machine.fe.metadata === 'empty' ? [] : ['starrocks-fe']),
+    ...(hasAnyFeMetadata({ machine }) ? ['starrocks-fe'] : []),
   ]
     .filter(name => !isProxyOrMonitoringService(name) && declared.every(({ service }) => service.name !== name))
     .map(name => `${name}.env`)
