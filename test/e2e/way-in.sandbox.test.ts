@@ -41,7 +41,11 @@ describeWithSshd('machines that only ~/.ssh/config leads to', () => {
   const inHome = (...path: string[]) => join(sshds.folder, ...path);
   const keysFile = ({ folder }: SandboxHost) => join(folder, '.ssh/authorized_keys');
   const logins = () => ['gate', 'inner'].map(name => sshds.log(name, /^Accepted/).length);
-  const byJumpHosts = () => codeOf(manualPage('ssh.md'), 'sshconfig').join('').replace('192.168.1', NETWORK);
+  const byJumpHosts = () =>
+    codeOf(manualPage('ssh.md'), 'sshconfig')
+      .filter(block => block.includes('ProxyJump'))
+      .join('')
+      .replace('192.168.1', NETWORK);
   const byCommand = () => byJumpHosts().replace(/ProxyJump.*/, 'ProxyCommand ssh -F ~/.ssh/config -W %h:%p gate');
   const configure = (entry: string) => writeFileSync(inHome('.ssh/config'), `${entry}HostName 127.0.0.1\n${jumpHosts}`);
 
