@@ -128,3 +128,13 @@ it('the health check names inactive views and failed refreshes, unless cluster.y
   ]);
   expect(judgeViews(views, ['materialized-view-stale/d.m'])).toHaveLength(1);
 });
+
+it('a real view that a person has deactivated counts as halted by hand, and the health check names it', () => {
+  const rows = recordedJobs('new-cluster', 'SELECT TABLE_SCHEMA');
+  expect(rows.map(row => LOAD_LISTINGS['materialized view'].parse(row).state)).toEqual([
+    'by-hand',
+    'running',
+    'running',
+  ]);
+  expect(parseStoppedViews(rows)).toContainEqual(expect.objectContaining({ name: 'shop.by_hand', state: 'inactive' }));
+});
