@@ -13,10 +13,6 @@ const UNRECORDED: Readonly<Record<string, string>> = {
   'ALTER STORAGE VOLUME … COMMENT = …, SET (…)': OBJECT_STORAGE,
   'ALTER STORAGE VOLUME … SET (…)': OBJECT_STORAGE,
   'ALTER PIPE … RETRY ALL': 'no real cluster has had a pipe',
-  'SELECT *, @@system_time_zone AS FE_TIME_ZONE FROM information_schema.routine_load_jobs':
-    'the table and the variable are recorded, but not in one statement',
-  "SELECT TABLE_SCHEMA, TABLE_NAME, IS_ACTIVE, INACTIVE_REASON, LAST_REFRESH_STATE, LAST_REFRESH_ERROR_MESSAGE FROM information_schema.materialized_views WHERE REFRESH_TYPE NOT IN ('ROLLUP', 'SYNC')":
-    'it is recorded only without the two columns of the last refresh',
   'ALTER TABLE … AUTO_INCREMENT = …': RECOVERY,
   'SELECT COALESCE(MAX(…), 0) AS highest FROM …': RECOVERY,
   'CREATE STORAGE VOLUME IF NOT EXISTS … …': OBJECT_STORAGE,
