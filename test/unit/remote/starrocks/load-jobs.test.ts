@@ -136,5 +136,7 @@ it('a real view that a person has deactivated counts as halted by hand, and the 
     'running',
     'running',
   ]);
-  expect(parseStoppedViews(rows)).toContainEqual(expect.objectContaining({ name: 'shop.by_hand', state: 'inactive' }));
+  expect(judgeViews(knownValue(parseStoppedViews(rows)), [])).toMatchObject([
+    { check: { name: 'materialized-view-stale' }, message: expect.stringContaining('shop.by_hand is inactive') },
+  ]);
 });

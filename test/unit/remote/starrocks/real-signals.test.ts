@@ -120,6 +120,10 @@ const CHECKS_SEEN_ELSEWHERE: Readonly<Record<string, Test>> = {
   'recovery-setting': story('recover', 'fail recovery-setting'),
   'no-authentication': story('recover', 'warn no-authentication'),
   'routine-load-paused': story('kafka', 'shop.totals is paused'),
+  'materialized-view-stale': [
+    'test/unit/remote/starrocks/load-jobs.test.ts',
+    'a real view that a person has deactivated',
+  ],
   'wrong-clock': story('diagnose', 'D_CLOCK'),
   // The story reads the same stamps, but of nodes that are down.
   'older-copy': story('missing-disks', 'a stale copy of its data'),
