@@ -84,7 +84,7 @@ describe('update in a terminal', () => {
     const { code, said } = await installed(['update', newer]);
     expect(code, said).toBe(0);
     expect(said).toContain(`starrocks-ha ${VERSION} → ${NEXT} (SHA-256 ${sha256(newer)}`);
-    expect(said).toContain(`## ${NEXT}`);
+    expect(said).toContain(`Before you update (${NEXT}):`);
     expect(said).toContain("+    - cron: '18 */6 * * *'");
     expect(said).toContain('restarts no node');
     expect(read('.github/workflows/drift.yml')).toContain('# ours');
