@@ -3,6 +3,8 @@ export interface MachineLine {
   readonly machine: string;
   /** The column FE. */
   readonly role: string;
+  /** Whether the column BE has an entry. */
+  readonly hasBackend: boolean;
   /** The column IF IT FAILS. */
   readonly prediction: string;
 }
@@ -30,8 +32,19 @@ function machineLines(screen: string): MachineLine[] {
     .map(row => ({
       machine: row.slice(0, role).trim(),
       role: row.slice(role, next).trim(),
+      hasBackend: /^\S/.test(row.slice(next)),
       prediction: row.slice(prediction).replace(/\s+/g, ' ').trim(),
     }));
+}
+
+/** Returns a machine that is not among the lost ones, and differs from each in its FE, in having a BE, or in its prediction. */
+export function machineOfAnotherRole(
+  lines: readonly MachineLine[],
+  lost: readonly MachineLine[],
+): MachineLine | undefined {
+  const roleOf = ({ role, hasBackend, prediction }: MachineLine): string =>
+    `${role} ${hasBackend} ${meaningOf(prediction).kind}`;
+  return lines.find(line => lost.every(one => one.machine !== line.machine && roleOf(one) !== roleOf(line)));
 }
 
 /** Tables that may fail: those with these names, and so many others. */

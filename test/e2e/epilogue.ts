@@ -4,7 +4,15 @@ import { afterAll, describe, expect, it, TestRunner, vi } from 'vitest';
 import { query } from '../faults/ask.ts';
 import { isReal, patience } from '../lab/real-images.ts';
 import { type Clone, runIn } from './command-line.ts';
-import { goesOn, type MachineLine, type Meaning, meaningOf, predictionsOn, surprises } from './epilogue-predictions.ts';
+import {
+  goesOn,
+  type MachineLine,
+  type Meaning,
+  machineOfAnotherRole,
+  meaningOf,
+  predictionsOn,
+  surprises,
+} from './epilogue-predictions.ts';
 import { contentsOf, failuresIn, type Sql, type UserTable, userTables } from './epilogue-tables.ts';
 import { CLIENT_DATABASE, type Reachable, WritingClient } from './writing-client.ts';
 
@@ -24,8 +32,8 @@ interface Ending {
 
 /** The names of the stories that get their epilogue; all if it is not set. */
 const chosenStories = process.env['EPILOGUE_STORIES']?.split(' ');
-/** How many machines are switched off one after the other. */
-const machineCount = Number(process.env['EPILOGUE_MACHINES'] ?? Infinity);
+/** How many machines are switched off one after the other, or `roles` for one machine of each role. */
+const chosenMachines = process.env['EPILOGUE_MACHINES'] ?? 'Infinity';
 
 /** Real nodes need three heartbeats to miss a machine, an election, and a moment to take a BE off their blacklists. */
 const AFTER_A_FAILURE = { timeout: patience(60_000), interval: patience(500) };
@@ -99,7 +107,16 @@ class Outside {
   }
 
   async losesEachMachine(): Promise<void> {
-    for (const machine of this.machines.slice(0, machineCount)) await this.#losesAndRegains(machine);
+    if (chosenMachines === 'roles') return this.#losesOneOfEachRole();
+    for (const machine of this.machines.slice(0, Number(chosenMachines))) await this.#losesAndRegains(machine);
+  }
+
+  /** An election changes the roles, so each machine is chosen from the newest table. */
+  async #losesOneOfEachRole(lost: readonly MachineLine[] = []): Promise<void> {
+    const next = machineOfAnotherRole(this.#lines, lost);
+    if (next === undefined) return;
+    await this.#losesAndRegains(next.machine);
+    await this.#losesOneOfEachRole([...lost, next]);
   }
 
   async #losesAndRegains(machine: string): Promise<void> {

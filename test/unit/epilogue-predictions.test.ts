@@ -1,5 +1,12 @@
 import { expect, it } from 'vitest';
-import { meaningOf, predictionsOn, SURVIVES, surprises } from '../e2e/epilogue-predictions.ts';
+import {
+  type MachineLine,
+  machineOfAnotherRole,
+  meaningOf,
+  predictionsOn,
+  SURVIVES,
+  surprises,
+} from '../e2e/epilogue-predictions.ts';
 
 it('the epilogue reads each machine from the screen, also a prediction that takes two lines', () => {
   const screen = `lab is as declared.
@@ -12,8 +19,8 @@ ${SURVIVES}
 
 ! A warning.`;
   expect(predictionsOn(screen)).toEqual([
-    { machine: '10.0.0.11', role: 'leader', prediction: '2 to 3 s without a leader' },
-    { machine: '10.0.0.12', role: '', prediction: 'nothing stops' },
+    { machine: '10.0.0.11', role: 'leader', hasBackend: true, prediction: '2 to 3 s without a leader' },
+    { machine: '10.0.0.12', role: '', hasBackend: true, prediction: 'nothing stops' },
   ]);
 });
 
@@ -55,3 +62,17 @@ it.each<[prediction: string, queries: string[], loads: string[], holds: boolean]
     expect(found.length === 0).toBe(holds);
   },
 );
+
+it('one machine of each role leaves out only those whose FE, BE and prediction another machine has too', () => {
+  const lines = predictionsOn(`MACHINE  FE        BE  IF IT FAILS
+a        leader    1   about 2 s without a leader
+b        follower  1   nothing stops
+c        follower  1   nothing stops
+d        follower      nothing stops
+e                  1   nothing stops
+f                  1   nothing stops
+g                  1   outage possible: sales.orders`);
+  const lost: MachineLine[] = [];
+  for (let next = machineOfAnotherRole(lines, lost); next; next = machineOfAnotherRole(lines, lost)) lost.push(next);
+  expect(lost.map(({ machine }) => machine).join('')).toBe('abdeg');
+});
