@@ -14,14 +14,14 @@ const CREATION_MS = 35_000;
  * A new cluster makes its own tables after a minute, within a few seconds. Some begin with one replica, and get the others
  * three minutes later. A restart would wait for that.
  */
-export async function waitForOwnTables(lab: Lab): Promise<void> {
+export async function waitForOwnTables(lab: Pick<Lab, 'host'>): Promise<void> {
   const areCopied = () => until(() => hasCopiedOwnTables(lab), OWN_TABLES_MS);
   await areCopied();
   await sleep(CREATION_MS);
   if (!(await areCopied())) throw new Error("StarRocks' own tables do not get three replicas.");
 }
 
-async function hasCopiedOwnTables(lab: Lab): Promise<boolean> {
+async function hasCopiedOwnTables(lab: Pick<Lab, 'host'>): Promise<boolean> {
   const own = (await ask(lab.host(0).address, "SHOW PROC '/statistic'"))?.find(
     row => row['DbName'] === STATISTICS_DATABASE,
   );

@@ -1,10 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
+import { waitForOwnTables } from '../bench/waits.ts';
 import { observed } from '../faults/lab-sample.ts';
 import { describeInLab, describeSideBySide } from '../lab/describe-in-lab.ts';
 import { setAhead } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { isReal, patience, storyRelease } from '../lab/real-images.ts';
 import { silentWay, slowWay } from '../lab/way.ts';
 import { independentTests } from '../story-runner.ts';
 import {
@@ -21,7 +22,7 @@ import {
 import type { ClusterOptions, Named } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { killedAt } from './killed-runner.ts';
-import { inOwnLab, type LabCluster } from './lab-cluster.ts';
+import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
 
 const version = storyRelease('3.5.6');
 const there = '/opt/starrocks-ha';
@@ -250,8 +251,7 @@ describeInLab('a cluster of several machines', () => {
       const declare = (entry: object, more: object = {}, hosts = shaped.hosts) =>
         shaped.declare({
           hosts,
-          // By default, the replicas of a dead BE count for 15 minutes.
-          defaults: { fe_conf: { tablet_sched_be_down_tolerate_time_s: '60' } },
+          defaults: { fe_conf: { ...QUICK_TABLET_REPAIR, tablet_sched_be_down_tolerate_time_s: '60' } },
           host: host => ({
             labels: { location: rack(host) },
             ...(host === last() ? { be: disks('disk1'), ...entry } : {}),
@@ -285,6 +285,8 @@ describeInLab('a cluster of several machines', () => {
 
       it('gives one BE a second disk and restarts that one only', async () => {
         const before = await shaped.containers();
+        // A new cluster creates tables of its own in its first minutes, and would put tablets of them on the new disk.
+        if (isReal) await waitForOwnTables(shaped);
         await balance(false);
         declare({ be: disks('disk1', 'disk2') });
         await shaped.deploy();
@@ -316,6 +318,8 @@ describeInLab('a cluster of several machines', () => {
           return [row?.['Alive'], row?.['TabletNum']];
         };
         await becomes(seen, ['false', '0']);
+        // The leader can show 0 minutes before it has copied the replicas. Until then, E_STORAGE_LOST says to wait.
+        await becomes(async () => codesOf(await shaped.run('deploy', { dryRun: true })), []);
         const report = await shaped.deploy();
         expect(titlesOf(report)).toEqual([
           `remove starrocks-be on ${last().address}`,
