@@ -8,6 +8,7 @@ export interface TestedFile {
   readonly name: string;
   readonly seconds: number;
   readonly passed: number;
+  readonly tests: readonly { readonly title: string; readonly state: string; readonly seconds: number }[];
   /** Tests that failed or were skipped, and errors outside of tests, each on one line. */
   readonly complaints: readonly string[];
 }
@@ -52,7 +53,7 @@ export class Reporter extends DefaultReporter {
     super.onTestCaseResult(test);
     const { state } = test.result();
     if (state === 'failed') this.log(` ${complaintOf(test)}`);
-    else if (isReal) this.log(` ${state} in ${Math.round((test.diagnostic()?.duration ?? 0) / 1000)} s: ${test.name}`);
+    else if (isReal) this.log(` ${state} in ${Math.round(secondsOf(test))} s: ${test.name}`);
   }
 
   override printTestModule(module: TestModule): void {
@@ -70,7 +71,7 @@ export class Reporter extends DefaultReporter {
     const report = process.env['TEST_REPORT'];
     if (report === undefined) return;
     const files: TestedFile[] = modules.map(tested);
-    if (errors.length > 0) files.push({ name: '', seconds: 0, passed: 0, complaints: errors.map(line) });
+    if (errors.length > 0) files.push({ name: '', seconds: 0, passed: 0, tests: [], complaints: errors.map(line) });
     writeFileSync(report, JSON.stringify(files));
   }
 
@@ -102,12 +103,15 @@ function tested(module: TestModule): TestedFile {
     name: module.relativeModuleId,
     seconds: module.diagnostic().duration / 1000,
     passed: tests.filter(test => test.result().state === 'passed').length,
+    tests: tests.map(test => ({ title: test.name, state: test.result().state, seconds: secondsOf(test) })),
     complaints: [
       ...suites.flatMap(suite => suite.errors().map(error => `failed: ${module.relativeModuleId}: ${line(error)}`)),
       ...tests.filter(test => test.result().state !== 'passed').map(complaintOf),
     ],
   };
 }
+
+const secondsOf = (test: TestCase): number => (test.diagnostic()?.duration ?? 0) / 1000;
 
 function complaintOf(test: TestCase): string {
   const { state, errors = [] } = test.result();

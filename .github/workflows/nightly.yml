@@ -63,7 +63,8 @@ jobs:
           - { release: 4.0.18, next: 4.1.8 }
           - { release: 4.1.8, next: 4.2.0 }
           - { release: 4.2.0, next: '' }
-        shard: [1/3, 2/3, 3/3]
+        # Balanced by test/real/story-minutes.json. A test checks that each needs at most half of its time limit.
+        shard: [1/11, 2/11, 3/11, 4/11, 5/11, 6/11, 7/11, 8/11, 9/11, 10/11, 11/11]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:

@@ -84,7 +84,10 @@ interface Wanted extends Pick<Options<LabHost>, 'limits' | 'watch'> {
 }
 
 /** Gives the suite that calls it a lab of its own. `ready` gets the cluster before the first test; nothing is deployed yet. */
-export function inOwnLab({ machines, next, ...options }: Wanted, ready: (cluster: LabCluster) => unknown): void {
+export function inOwnLab(
+  { machines, next, ...options }: Wanted,
+  ready: (cluster: LabCluster, lab: Lab) => unknown,
+): void {
   let lab: Lab | undefined;
   let cluster: LabCluster | undefined;
 
@@ -92,7 +95,7 @@ export function inOwnLab({ machines, next, ...options }: Wanted, ready: (cluster
     lab = await startLab({ hosts: machines, docker: true });
     await (next === undefined ? importStarRocks(lab, options.version) : importReleases(lab, [options.version, next]));
     cluster = new LabCluster(lab, options);
-    await ready(cluster);
+    await ready(cluster, lab);
   });
 
   afterAll(async () => {

@@ -10,15 +10,36 @@ export type Availability = { readonly ok: true } | { readonly ok: false; readonl
  */
 export const labRoot = process.env['LAB_ROOT'] ?? '/var/tmp/starrocks-lab';
 
-const programs = 'ip nft nsenter unshare setpriv flock pivot_root ssh ssh-keygen sshd dockerd docker sudo';
+/** The programs that a lab needs, by their package in Debian and Ubuntu. */
+const PROGRAMS: Readonly<Record<string, string>> = {
+  'docker.io': 'dockerd docker',
+  git: 'git',
+  iproute2: 'ip',
+  nftables: 'nft',
+  'openssh-client': 'ssh ssh-keygen',
+  'openssh-server': 'sshd',
+  sudo: 'sudo',
+  'util-linux': 'nsenter unshare setpriv flock pivot_root',
+};
+
+async function missingPackages(): Promise<string[]> {
+  const programs = Object.values(PROGRAMS).flatMap(names => names.split(' '));
+  const missing = await shell`for p in ${programs}; do type -p $p >/dev/null || echo $p; done`.lines();
+  return Object.entries(PROGRAMS).flatMap(([name, own]) =>
+    own.split(' ').some(program => missing.includes(program)) ? name : [],
+  );
+}
 
 /** Checks whether this machine can run a lab. Installs nothing (`.ci/run` does). */
 export async function labAvailable(): Promise<Availability> {
   if (process.platform !== 'linux') return no('it needs Linux');
   if (process.getuid?.() !== 0) return no('it needs root');
-  const missing = await shell`for p in ${programs.split(' ')}; do type -p $p >/dev/null || echo $p; done`.lines();
-  if (missing.length > 0) return no(`these programs are missing: ${missing.join(' ')}`);
-  if ((await shell`docker compose version`.nothrow()).exitCode !== 0) return no('docker has no Compose plugin (v2)');
+  const packages = await missingPackages();
+  const missing = [
+    ...(packages.length > 0 ? [`these packages of Debian or Ubuntu: ${packages.join(' ')}`] : []),
+    ...((await shell`docker compose version`.nothrow()).ok ? [] : ["Docker's Compose plugin (v2)"]),
+  ];
+  if (missing.length > 0) return no(`it needs ${missing.join(', and ')}`);
   const trial = await tryNamespaces();
   return trial === '' ? { ok: true } : no(trial);
 }

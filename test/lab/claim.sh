@@ -3,25 +3,9 @@
 # flock on LAB_ROOT, because two runs at once would remove each other's labs.
 set -eu
 root=$1 owner=$2
-here=$(dirname "$0")
 
-# A process needs its number and its start time as identity, because numbers are used again.
-identity() {
-  [[ -r /proc/$1/stat ]] || return 0
-  local stat
-  stat=$(<"/proc/$1/stat")
-  # The name of a process may contain blanks and brackets, so read the fields after the last bracket.
-  read -r -a fields <<<"${stat##*) }"
-  echo "$1 ${fields[19]}"
-}
-
-for lab in "$root"/srlab*; do
-  [[ -d $lab ]] || continue
-  # Its owner may be removing it at this moment.
-  pid='' started=''
-  { read -r pid started <"$lab/owner" || true; } 2>/dev/null
-  if [[ "$pid $started" != "$(identity "$pid")" ]]; then bash "$here/remove.sh" "$lab"; fi
-done
+# shellcheck source=test/lab/sweep.sh
+. "$(dirname "$0")/sweep.sh" "$root"
 
 is_free() {
   local network=10.213.$1

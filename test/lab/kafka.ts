@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import type { Variables } from './host.ts';
 import { isReal } from './real-images.ts';
 
 export interface Kafka {
@@ -59,11 +60,24 @@ offsets.topic.replication.factor=1
 broker.session.timeout.ms=120000
 `;
 
-/** Needs Java, and Maven unless KAFKA_LIBS names a folder with the jars. */
+const KAFKA_LIBS = 'KAFKA_LIBS';
+
+/**
+ * Has Maven download the broker's jars, unless KAFKA_LIBS names a folder with them: a story has no network.
+ * @returns the variable that a story with a real broker needs
+ */
+export async function fetchKafka(folder: string, signal: AbortSignal): Promise<Variables> {
+  if (process.env[KAFKA_LIBS] !== undefined) return {};
+  const pom = join(import.meta.dirname, 'kafka.pom.xml');
+  await run('mvn', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${folder}`], { signal });
+  return { [KAFKA_LIBS]: folder };
+}
+
+/** Needs Java, and the variable from `fetchKafka`. */
 async function startRealKafka(address: string, topics: readonly string[]): Promise<Kafka> {
   const folder = await mkdtemp(join(tmpdir(), 'lab-kafka-'));
-  const [broker, settings, libs] = [`${address}:9092`, join(folder, 'server.properties'), process.env['KAFKA_LIBS']];
-  const java = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', `${libs ?? folder}/*`];
+  const [broker, settings, libs] = [`${address}:9092`, join(folder, 'server.properties'), process.env[KAFKA_LIBS]];
+  const java = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', `${libs}/*`];
   const children = new Map<string, ChildProcess>();
   const start = (name: string, words: readonly string[]) =>
     children.set(name, spawn('java', [...java, ...words], { stdio: ['pipe', 'ignore', 'inherit'] }));
@@ -72,9 +86,6 @@ async function startRealKafka(address: string, topics: readonly string[]): Promi
     await rm(folder, { recursive: true, force: true });
   };
   try {
-    const pom = join(import.meta.dirname, 'kafka.pom.xml');
-    if (libs === undefined)
-      await run('mvn', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${folder}`]);
     await writeFile(settings, brokerSettings(address, folder));
     await run('java', [...java, 'kafka.tools.StorageTool', 'format', '-t', 'c3RhcnJvY2tzLWhhLWxhYg', '-c', settings]);
     start('the broker', ['kafka.Kafka', settings]);

@@ -61,6 +61,11 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   }
 }
 
+/** Removes what killed runs have left. */
+export async function removeAbandonedLabs(): Promise<void> {
+  await shell`flock ${labRoot} bash ${join(import.meta.dirname, 'sweep.sh')} ${labRoot}`;
+}
+
 async function build(site: Site, options: LabOptions): Promise<Lab> {
   await ip(...bridges(site));
   if (options.docker) await copyFile(process.execPath, nodeOf(site));

@@ -1,12 +1,13 @@
 /**
  * `npm run test:real -- --release 4.1.8 [--next 4.2.0] [--images FOLDER] [--shard 1/3] [--record] [STORY …]`: the stories of the
- * lab on real StarRocks. With `--one-machine`, their epilogues switch off only the first machine, instead of each in turn.
+ * lab on real StarRocks. With `--one-machine`, their epilogues switch off only the first machine, instead of one of each role.
  * With `--bench NAME`, which may be repeated, it runs these benchmarks instead. `--report FOLDER` is for
  * the nightly run, and writes what `.ci/story-results.mjs` reads. test/docs/real-starrocks.md has the details.
  * `npm run test:real -- days --seed N --runs M` plays random bad days instead: see test/docs/real-days.md.
+ * `npm run test:real -- trial` plays one short story, and prints a result for an issue.
  */
-import { spawnSync } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { existsSync, readdirSync, rmdirSync } from 'node:fs';
+import { mkdir, mkdtemp, readFile, rm, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -22,10 +23,18 @@ import {
   type WantedDays,
 } from '../days/wanted-days.ts';
 import { labAvailable, labRoot } from '../lab/available.ts';
+import type { Variables } from '../lab/host.ts';
+import { fetchKafka } from '../lab/kafka.ts';
 import { REAL_RUN_VARIABLE, type RealRun } from '../lab/real-images.ts';
-import { KINDS } from '../lab/starrocks-images.ts';
+import { imageOf, KINDS } from '../lab/starrocks-images.ts';
+import { runConfined } from './confined-run.ts';
+import { playStories } from './play-stories.ts';
+import { storiesOfShard } from './shards.ts';
 import { CHANGE_THE_RELEASE, fileOf, stories } from './stories.ts';
-import { isPublished, unpack } from './unpack.ts';
+import { previousPatchOf, resultLines, TRIAL_STORY, versionLines } from './trial.ts';
+import { type ImageOrigin, isPublished, unpack } from './unpack.ts';
+
+const RESULTS_FILE = 'tested.json';
 
 const text = { type: 'string' } as const;
 const { values, positionals } = parseArgs({
@@ -48,6 +57,11 @@ const { values, positionals } = parseArgs({
   },
   allowPositionals: true,
 });
+const isTrial = positionals.join() === 'trial';
+if (isTrial && values.release === undefined) {
+  values.next ??= RECOMMENDED_RELEASE;
+  values.release = previousPatchOf(values.next);
+}
 const release = values.release ?? RECOMMENDED_RELEASE;
 const source = values.images === undefined ? null : resolve(values.images);
 
@@ -81,7 +95,10 @@ async function writeAbout(leftOut: Iterable<string>, why: string): Promise<void>
 
 /** StarRocks announces a release before its images are there. The nightly run goes on without, unless people get it by default. */
 const isAwaited = (one: string): boolean =>
-  report !== null && source === null && one !== RECOMMENDED_RELEASE && !isPublished(one);
+  report !== null &&
+  source === null &&
+  one !== RECOMMENDED_RELEASE &&
+  !KINDS.every(kind => isPublished(imageOf(kind, one)));
 
 await writeAbout([], '');
 if (isAwaited(release)) {
@@ -94,23 +111,25 @@ if (next === null)
   await writeAbout(CHANGE_THE_RELEASE, values.next ? `no image of ${values.next} yet` : 'no next release');
 
 function chosenStories(): readonly string[] {
-  const unknown = positionals.find(name => !stories().includes(name));
+  const named = isTrial ? [TRIAL_STORY] : positionals;
+  const unknown = named.find(name => !stories().includes(name));
   if (unknown !== undefined) refuse(`No story is called ${unknown}. There are: ${stories().join(', ')}.`);
-  const wanted = positionals.length > 0 ? positionals : stories();
+  const wanted = named.length > 0 ? named : stories();
   const leftOut = next === null ? wanted.filter(name => CHANGE_THE_RELEASE.has(name)) : [];
   if (leftOut.length > 0) {
     const why = `These stories need a second release in --next: ${leftOut.join(', ')}.`;
-    if (positionals.length > 0) refuse(why);
+    if (named.length > 0) refuse(why);
     process.stdout.write(`${why} They are left out.\n`);
   }
-  return wanted.filter(name => !leftOut.includes(name));
+  // The jobs of a night may disagree on whether the next release is published, and must still divide the stories alike.
+  const own = storiesOfShard(wanted, values.shard ?? '1/1') ?? refuse('--shard takes a part of a whole, such as 2/3.');
+  return own.filter(name => !leftOut.includes(name));
 }
 
 if (values.record && seriesOf(release) !== seriesOf(RECORDED_RELEASE))
   refuse(
     `The recorded answers are those of ${seriesOf(RECORDED_RELEASE)}, so --record needs a release of that series.`,
   );
-const shard = values.shard === undefined ? [] : [`--shard=${values.shard}`];
 
 async function wantedDays(): Promise<WantedDays> {
   const [seed, runs] = [Number(values.seed ?? Date.now() % 2 ** 31), Number(values.runs ?? 1)];
@@ -132,35 +151,88 @@ function dayFrom(nameOrJson: string): string {
 }
 
 const days = playsDays ? await wantedDays() : null;
-const daysFile = values.ordinary || values.lives ? ORDINARY_DAYS_FILE : DAYS_FILE;
-const script =
-  values.bench === undefined
-    ? ['test:lab', '--', ...(days === null ? [...shard, ...chosenStories().map(fileOf)] : [daysFile])]
-    : ['bench', '--', ...values.bench];
+const chosen = playsDays || values.bench !== undefined ? [] : chosenStories();
+
+if (!existsSync(labRoot))
+  process.once('exit', () => {
+    if (existsSync(labRoot) && readdirSync(labRoot).length === 0) rmdirSync(labRoot);
+  });
 const lab = await labAvailable();
 if (!lab.ok) refuse(`No lab can run here: ${lab.why}.`);
 
+const interruption = new AbortController();
+for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+  process.on(name, () => interruption.abort(new Error('Interrupted.')));
+const { signal } = interruption;
+
 const run: RealRun = { folder: await mkdtemp(join(labRoot, 'images-')), release, next, record: values.record };
-// These end vitest too, and this process then removes the images.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);
-try {
+const env: Variables = {
+  // One cluster at a time.
+  TEST_WORKERS: '1',
+  EPILOGUE_MACHINES: values['one-machine'] ? '1' : (process.env['EPILOGUE_MACHINES'] ?? 'roles'),
+  ...(isTrial && { EPILOGUE_STORIES: 'none' }),
+  ...(!values['stand-in'] && { [REAL_RUN_VARIABLE]: JSON.stringify(run) }),
+};
+
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+
+/** Root would leave caches in the clone that its owner cannot change. */
+const WITHOUT_CACHES = ['--no-cache', '--experimental.fsModuleCache=false', '--configLoader=runner'];
+const npmRun = (script: string, words: readonly string[]): string[] => [
+  'npm',
+  'run',
+  '--silent',
+  script,
+  '--',
+  ...words,
+];
+const vitestOn = (file: string): string[] => npmRun('test:lab', [...WITHOUT_CACHES, file]);
+
+async function unpackImages(): Promise<ImageOrigin[]> {
+  const images: ImageOrigin[] = [];
   for (const one of values['stand-in'] ? [] : next === null ? [release] : [release, next])
-    for (const kind of KINDS) await unpack({ kind, release: one, source }, run.folder);
-  spawnSync('df', ['-h', run.folder], { stdio: 'inherit' });
-  const { status } = spawnSync('npm', ['run', '--silent', ...script], {
-    stdio: 'inherit',
-    // One cluster at a time.
-    env: {
-      ...process.env,
-      ...(report !== null && { TEST_REPORT: join(report, 'tested.json') }),
-      ...(values['one-machine'] && { EPILOGUE_MACHINES: '1' }),
-      TEST_WORKERS: '1',
-      ...(!values['stand-in'] && { [REAL_RUN_VARIABLE]: JSON.stringify(run) }),
-      ...(days !== null && { [DAYS_VARIABLE]: JSON.stringify(days) }),
-    },
-  });
-  process.exitCode = status ?? 1;
-  if (days !== null) process.stdout.write(await readFile(join(days.folder, SUMMARY_FILE), 'utf8'));
+    for (const kind of KINDS) {
+      signal.throwIfAborted();
+      const { bavail, bsize } = await statfs(run.folder);
+      print(`Getting ${imageOf(kind, one)}. ${labRoot} has ${Math.floor((bavail * bsize) / 2 ** 30)} GiB free.`);
+      images.push(await unpack({ kind, release: one, source }, run.folder));
+    }
+  return images;
+}
+
+async function playDays(wanted: WantedDays): Promise<boolean> {
+  const file = values.ordinary || values.lives ? ORDINARY_DAYS_FILE : DAYS_FILE;
+  const own = { [DAYS_VARIABLE]: JSON.stringify(wanted), TEST_REPORT: join(wanted.folder, RESULTS_FILE) };
+  const succeeded = await runConfined(vitestOn(file), { ...env, ...own }, signal);
+  process.stdout.write(await readFile(join(wanted.folder, SUMMARY_FILE), 'utf8'));
+  return succeeded;
+}
+
+async function runStory(file: string, ownReport: string, ending: AbortSignal): Promise<boolean> {
+  const kafka = file === fileOf('kafka') ? await fetchKafka(join(run.folder, 'kafka'), ending) : {};
+  return runConfined(vitestOn(file), { ...env, ...kafka, TEST_REPORT: ownReport }, ending);
+}
+
+/** Returns whether all has passed. */
+async function play(): Promise<boolean> {
+  const images = await unpackImages();
+  if (values.bench !== undefined) return runConfined(npmRun('bench', values.bench), env, signal);
+  if (days !== null) return playDays(days);
+  const resultsFile = join(report ?? run.folder, RESULTS_FILE);
+  const results = await playStories(chosen, { run: runStory, resultsFile, signal, print });
+  const passed = results.filter(({ complaints }) => complaints.length === 0).length;
+  if (isTrial) {
+    const lines = [...versionLines(), ...results.flatMap(result => resultLines(images, result))];
+    print(['', 'Please paste these lines into an issue:', '', '```text', ...lines, '```'].join('\n'));
+  } else print(`Stories that passed: ${passed} of ${chosen.length}.`);
+  return passed === chosen.length;
+}
+
+try {
+  process.exitCode = (await play()) ? 0 : 1;
+} catch (error) {
+  process.stderr.write(`${(error as Error).message}\n`);
+  process.exitCode = 1;
 } finally {
   await rm(run.folder, { recursive: true });
 }

@@ -4,7 +4,7 @@ const FOLDER = 'test/e2e';
 const ENDING = '.lab.test.ts';
 
 /** Files of the lab that start no StarRocks. */
-const WITHOUT_STARROCKS: ReadonlySet<string> = new Set(['as-user', 'docker', 'lab']);
+const WITHOUT_STARROCKS: ReadonlySet<string> = new Set(['as-user', 'docker', 'lab', 'real-run']);
 
 /** Stories that change the release, and so need the images of two. */
 export const CHANGE_THE_RELEASE: ReadonlySet<string> = new Set([
@@ -12,6 +12,7 @@ export const CHANGE_THE_RELEASE: ReadonlySet<string> = new Set([
   'death-in-upgrade',
   'kafka',
   'release',
+  'short-life',
   'slow-since-yesterday',
   'there-and-back',
 ]);

@@ -23,6 +23,7 @@ function reported(job: string, release: string, tested: Readonly<Record<string, 
       name: story && `test/e2e/${story}.lab.test.ts`,
       seconds: 100,
       passed: 1,
+      tests: [],
       complaints,
     }),
   );
