@@ -7,6 +7,8 @@ const { releases } = released;
 
 export type OldRelease = keyof typeof releases;
 
+export const PREVIOUS_VERSION = Object.keys(releases).at(-1) as OldRelease;
+
 /** Returns false in a shallow clone, and says what to do about it. Tests that need the release are skipped there. */
 export function hasRelease(version: OldRelease): boolean {
   const there = spawnSync('git', ['cat-file', '-e', `${releases[version]}^{commit}`]).status === 0;

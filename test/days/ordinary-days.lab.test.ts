@@ -6,10 +6,11 @@ import { describeWith } from '../e2e/with-programs.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { isReal, patience, releasesOfRun } from '../lab/real-images.ts';
 import { PROXY_PROGRAMS } from '../lab/tool-images.ts';
+import { PREVIOUS_VERSION } from '../old-release.ts';
 import type { Life } from './life.ts';
 import { drawLives } from './lives.ts';
 import { drawOrdinaryDays, lifeOfDay } from './ordinary-days.ts';
-import { PREVIOUS_VERSION, Round } from './round.ts';
+import { Round } from './round.ts';
 import { DAYS_VARIABLE, type WantedDays } from './wanted-days.ts';
 
 /** Each wait has its own limit. This one is for a command that hangs. */

@@ -17,8 +17,6 @@ import {
 import { playLife } from './play-life.ts';
 import { SUMMARY_FILE } from './wanted-days.ts';
 
-export const PREVIOUS_VERSION = Object.keys(released.releases).at(-1) as OldRelease;
-
 const BUNDLE = '.github/actions/deploy/dist/index.cjs';
 const CHANGES = '.github/actions/deploy/CHANGELOG.md';
 
