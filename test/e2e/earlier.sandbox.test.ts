@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hasRelease, unpackRelease } from '../old-release.ts';
+import { hasRelease, PREVIOUS_VERSION, unpackRelease } from '../old-release.ts';
 import { program } from '../program.ts';
 import { Sandbox } from '../sandbox/sandbox.ts';
 import { independentTests } from '../story-runner.ts';
@@ -66,6 +66,27 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that starrocks-h
     rmSync(earlier, { recursive: true, force: true });
   });
 
+  /** Returns the statements that the FEs' audit logs get during `work`, without the one that begins each session. */
+  async function statementsOf(work: () => Promise<unknown>): Promise<string[]> {
+    const onEach = (command: string) =>
+      Promise.all(sandbox.hosts.map(host => host.run(`${command} ${host.deployDir}/log/fe/fe.audit.log`)));
+    await onEach(': >');
+    await work();
+    return (await onEach('cat'))
+      .flatMap(({ stdout }) => stdout.match(/(?<=\|Stmt=)(?!SET sql_dialect)[^|]*/g) ?? [])
+      .sort();
+  }
+
+  let idleStatements: readonly string[] = [];
+
+  if (old.release === PREVIOUS_VERSION)
+    it('is deployed again by that version, with nothing to do', async () => {
+      idleStatements = await statementsOf(() =>
+        node(earlier, ...old.deployer, 'deploy', '--identity', project.keepKey()),
+      );
+      expect(idleStatements).toContain('SHOW BACKENDS');
+    });
+
   it('keeps every container, every process and its history after an update of starrocks-ha', async () => {
     const before = containers();
     for (const name of ['cluster.yaml', 'generated'])
@@ -76,6 +97,13 @@ describe.skipIf(!hasRelease('0.1.0')).each(RELEASES)('a cluster that starrocks-h
     const history = await node(project.folder, ...program(), 'history', '--json', '--identity', project.keepKey());
     expect(history).toMatch(/(bootstrap|found) the cluster/);
   });
+
+  if (old.release === PREVIOUS_VERSION)
+    it('gets no more statements from a deploy with nothing to do than before the update', async () => {
+      const sent = await statementsOf(() => project.run('deploy'));
+      expect(sent).toContain('SHOW BACKENDS');
+      expect(sent.length, sent.join('\n')).toBeLessThanOrEqual(idleStatements.length);
+    });
 
   // 0.2.0 wrote the same files for this cluster as this release.
   if (old.release !== '0.1.0') return;
