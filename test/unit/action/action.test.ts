@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import type { RunOutcome } from '#deploy/report/run-report.ts';
 import { program } from '../../program.ts';
@@ -36,30 +36,41 @@ describe('the GitHub Action', () => {
   });
 
   it('checks every cluster of a repository, and names both clusters if two claim the same machine', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-action-'));
-    mkdirSync(join(folder, '.git'));
-    try {
-      for (const name of ['production', 'staging']) {
-        mkdirSync(join(folder, 'clusters', name), { recursive: true });
-        writeFileSync(
-          join(folder, 'clusters', name, 'cluster.yaml'),
-          `cluster: ${name}\nstarrocks: { version: 4.1.8 }\nmaster_host: 192.0.2.1\ndefault_replication_num: 1\nhosts: [192.0.2.1]\n`,
-        );
-      }
-      const { code, said } = action({ mode: 'check' }, folder);
-      expect(code, said).toBe(1);
-      for (const [one, other] of [
-        ['production', 'staging'],
-        ['staging', 'production'],
-      ])
-        expect(said).toMatch(
-          new RegExp(`^::error.*file=clusters/${one}/cluster.yaml,line=5.* ${one} \\(.* and ${other} \\(`, 'm'),
-        );
-    } finally {
-      rmSync(folder, { recursive: true });
-    }
+    const { code, said } = action({ mode: 'check' }, repositoryWith({ production: '192.0.2.1', staging: '192.0.2.1' }));
+    expect(code, said).toBe(1);
+    for (const [one, other] of [
+      ['production', 'staging'],
+      ['staging', 'production'],
+    ])
+      expect(said).toMatch(
+        new RegExp(`^::error.*file=clusters/${one}/cluster.yaml,line=5.* ${one} \\(.* and ${other} \\(`, 'm'),
+      );
+  });
+
+  it('names the cluster in a command of its hint only if the repository has several', () => {
+    const inputs = { mode: 'deploy', 'ssh-key': 'no key at all', 'cluster-name': 'staging' };
+    const [alone, beside] = [{}, { production: '192.0.2.2' }].map(
+      other => action(inputs, repositoryWith({ staging: '192.0.2.1', ...other })).said,
+    );
+    expect(alone).toMatch(/E_NO_GENERATED.*`npm run compile`/);
+    expect(beside).toMatch(/E_NO_GENERATED.*`npm run compile -- --cluster staging`/);
   });
 });
+
+/** Returns a folder with clusters of one machine each, none of them compiled. */
+function repositoryWith(addressesByName: Readonly<Record<string, string>>): string {
+  const folder = mkdtempSync(join(tmpdir(), 'starrocks-ha-action-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  mkdirSync(join(folder, '.git'));
+  for (const [name, address] of Object.entries(addressesByName)) {
+    mkdirSync(join(folder, 'clusters', name), { recursive: true });
+    writeFileSync(
+      join(folder, 'clusters', name, 'cluster.yaml'),
+      `cluster: ${name}\nstarrocks: { version: 4.1.8 }\nmaster_host: ${address}\ndefault_replication_num: 1\nhosts: [${address}]\n`,
+    );
+  }
+  return folder;
+}
 
 /** Complete, or this does not compile. */
 const outcomes: Readonly<Record<RunOutcome, true>> = {
