@@ -320,3 +320,31 @@ describe('a plan review', () => {
     expect(waves.filter(wave => wave.title === 'restart BEs').length).toBe(30);
   });
 });
+
+describe('the review of a follower that leaves', () => {
+  const [first = '', second = ''] = three;
+  function reviewOf(before: readonly string[], after: readonly string[], version = '4.1.8', more = '') {
+    const file = (hosts: readonly string[]) =>
+      `cluster: lab\nstarrocks: { version: ${version} }\nmaster_host: ${hosts[0]}\ndefault_replication_num: 1\nhosts: [${hosts}]\n${more}`;
+    const { dangers, waves } = reviewChange(sides(file(before), file(after)));
+    return [...dangers, ...waves.map(({ impact }) => impact?.next_failure)].join('\n');
+  }
+
+  it('says that one of two needs an outage only if it is the leader', () => {
+    const told = reviewOf([first, second], [first]);
+    expect(told).toMatch(/If the FE on 192.168.1.11 is the leader, .* unless you set `allow_outage: true`/);
+    expect(told).not.toContain('There is no leader');
+  });
+
+  it('still announces the outage if the leader of two leaves', () => {
+    expect(reviewOf([first, second], [second], '4.1.8', 'allow_outage: true')).toContain('There is no leader');
+  });
+
+  it.each([
+    ['a third follower votes during the handover', three, [first], '4.1.8'],
+    ['the leader hands over without a restart', [first, second], [first], '4.2.0'],
+    ['the leader itself leaves without a restart', [first, second], [second], '4.2.0'],
+  ])('announces no outage if %s', (_, before, after, version) => {
+    expect(reviewOf(before, after, version)).not.toMatch(/is the leader|There is no leader/);
+  });
+});

@@ -17,7 +17,7 @@ import { tabletsLosingQuorum } from '../world/gates/needed-replicas.ts';
 import { maxBackendsDown, maxBackendsUnavailable } from '../world/gates/stopping-backends.ts';
 import { isDown, isDownOrDead, isServing } from '../world/node-state.ts';
 import { type Operation, runsReleaseAtLeast } from '../world/operation.ts';
-import { quorumOf } from '../world/quorum.ts';
+import { type Quorum, quorumOf } from '../world/quorum.ts';
 import { tablesBelowDefaultReplicas } from '../world/replica-counts.ts';
 import { replicasToKeepUp, tablesWithAtMostReplicas } from '../world/replica-map.ts';
 import { stoppedNodes } from '../world/step.ts';
@@ -70,6 +70,16 @@ const nodesAway = (v: ClusterView, stops: ReadonlySet<string>): string[] =>
     .filter(node => node.row !== null && (stops.has(node.key) || isDownOrDead(node) || !node.row.alive))
     .map(node => node.key);
 
+/** A follower that is dropped before it stops takes no vote with it. `transferLeader` before the drop stops nothing. */
+function quorumAfterFirstDrops(v: ClusterView, { steps }: ParallelStepWave): Quorum {
+  const dropped = steps.flatMap(({ operations }) => {
+    if (stoppedNodes(operations).size === 0) return [];
+    const first = operations.find(one => one.kind !== 'sql' || one.statement.kind !== 'transferLeader');
+    return first?.kind === 'sql' && first.statement.kind === 'dropFollower' ? first.statement.host : [];
+  });
+  return quorumOf(v).afterDropOf(dropped);
+}
+
 /** @param wasDown the nodes that were down before the plan began */
 function impactOfWave(v: ClusterView, wave: ParallelStepWave, wasDown: ReadonlySet<string>): WaveAvailabilityImpact {
   const operations = wave.steps.flatMap(step => step.operations);
@@ -78,7 +88,7 @@ function impactOfWave(v: ClusterView, wave: ParallelStepWave, wasDown: ReadonlyS
   const gone = new Set(nodesAway(v, stops));
   const clients = clientEffects(v, operations);
   if (v.rows === null) return { down: [...gone], quorum: null, replicas: null, next_failure: null, clients };
-  const rest = quorumOf(v).without(...allFrontends(v).filter(node => stops.has(node.key)));
+  const rest = quorumAfterFirstDrops(v, wave).without(...allFrontends(v).filter(node => stops.has(node.key)));
   const quorum = { up: rest.votersWith('serving').length, needed: rest.needed, all: rest.voters.length };
   const { all, ...named } = fewestReplicas(v);
   const absent = allBackends(v).filter(node => gone.has(node.key));

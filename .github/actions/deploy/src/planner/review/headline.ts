@@ -154,7 +154,7 @@ export function rolloutDangers(
 }
 
 /** Only the last two followers have no quorum while the old leader restarts. */
-const leaderReplacements = (steps: readonly Step[]): string[] =>
+export const leaderReplacements = (steps: readonly Step[]): string[] =>
   steps.flatMap(({ host, operations, gates }) =>
     (gates.some(({ kind }) => kind === 'both-vote') ? operations : []).flatMap(one =>
       one.kind === 'sql' && one.statement.kind === 'replaceLeader'

@@ -29,6 +29,7 @@ import {
 } from './config-changes.ts';
 import { describeRemovedHosts, planHeadline, rolloutDangers } from './headline.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
+import { otherLeaderWarning } from './other-leader.ts';
 import { removedDisksWarning, withRemovedDisksEmpty } from './removed-disks.ts';
 
 /** The healthy cluster that `base` declares, with the founding FE as leader. */
@@ -214,7 +215,7 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
       ...booleanSpellingWarnings(sides),
       ...settings.flatMap(setting => setting.dangerWarning ?? []),
       ...raisedDefaultWarning(base, head),
-      ...(problems.length === 0 ? removedDisksWarning(world, head) : []),
+      ...(problems.length === 0 ? [...removedDisksWarning(world, head), ...otherLeaderWarning(head, world)] : []),
       ...dangers(waves, hosts),
       ...rolloutDangers(head, world, plan.waves),
     ],

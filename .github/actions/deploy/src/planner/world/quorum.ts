@@ -65,6 +65,14 @@ export class Quorum {
     );
   }
 
+  /** Returns the quorum once the followers at these addresses are no members any more. */
+  afterDropOf(addresses: readonly string[]): Quorum {
+    return new Quorum(
+      this.source,
+      this.voters.filter(({ address }) => !addresses.includes(address)),
+    );
+  }
+
   /** Returns the voters whose vote is at least so reliable. */
   votersWith(least: Vote): Voter[] {
     return this.voters.filter(({ vote }) => VOTES.indexOf(vote) <= VOTES.indexOf(least));
