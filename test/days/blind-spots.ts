@@ -1,4 +1,4 @@
-import { backendPlacesIn, type ClusterFile } from './cluster-file.ts';
+import { backendPlacesIn, type ClusterFile, placesIn } from './cluster-file.ts';
 import { isClone, type Transition } from './life.ts';
 import type { BlindSpot } from './ordinary-judge.ts';
 import { replicasOf } from './ordinary-yaml.ts';
@@ -17,11 +17,17 @@ export function blindSpotsOf(
   const at = (place: number): BlindSpot => ({ host: addresses[place] ?? '' });
   const losingDisks = backendPlacesIn(now).filter(one => was.hosts[one]?.disks === 2 && now.hosts[one]?.disks !== 2);
   const isNodeDown = mishap?.kind === 'pruned container' || mishap?.kind === 'clone of a stopped BE';
+  const followersIn = (file: ClusterFile): number[] => placesIn(file, ({ fe }) => fe === 'follower');
+  const leavingOfTwo =
+    followersIn(was).length === 2 ? followersIn(was).filter(one => !followersIn(now).includes(one)) : [];
+  const losesOneOfTwo = leavingOfTwo.length === 1 && followersIn(now).length === 1;
   return [
     ...(isClone(mishap) ? [at(now.hosts.length - 1)] : []),
     ...(mishap?.kind === 'loaded hand edit' ? [at(mishap.machine)] : []),
     // A node that is down starts with its new definition, so no restart has to wait.
     ...(isNodeDown ? [{ ...at(mishap.machine), code: 'E_OUTAGE' }] : []),
+    // One of two followers leaves with an outage only if it is the leader.
+    ...(losesOneOfTwo ? leavingOfTwo.map(place => ({ ...at(place), code: 'E_OUTAGE' })) : []),
     // The disk may hold tablets.
     ...losingDisks.map(place => ({ ...at(place), code: 'E_DATA_MOVED' })),
     // The review assumes that tables have the default number of replicas.

@@ -83,6 +83,8 @@ describe('the commits of a life', () => {
     expect(spotsOf({ changes: [], mishap: { kind: 'hand edit', machine: 0, node: 'fe' } })).toEqual([]);
     expect(spotsOf({ changes: [], mishap: { kind: 'clone', machine: 0 } })).toEqual([{ host: 'd' }]);
     expect(spotsOf(edit({ kind: 'disk-added', at: 1 }), revert(1))).toEqual([{ host: 'b', code: 'E_DATA_MOVED' }]);
+    const leaves = edit({ kind: 'host-removed', at: 1 });
+    expect([spotsOf(leaves), spotsOf(leaves, leaves)]).toEqual([[], [{ host: 'b', code: 'E_OUTAGE' }]]);
   });
 });
 
