@@ -85,8 +85,10 @@ describe("each operation changes the machines and the node list as the planner's
     expect(trace.flatMap(one => one.deviations)).toEqual([]);
     expect(trace.filter(one => !one.answered).map(one => one.operation)).toMatchObject([
       { kind: 'activate', host: host(1).address, service: 'starrocks-be' },
+      // The run still holds two locks, so it takes the BE off the blacklist. The note on the machine needs the third.
+      { kind: 'writeBlacklisted', host: host(1).address, frontends: [] },
     ]);
-    expect(await deployed()).toContain('activate');
+    expect(await deployed()).toEqual(expect.arrayContaining(['activate', 'writeBlacklisted']));
   });
 
   it('when the cluster grows by a machine', async () => {

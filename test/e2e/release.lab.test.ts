@@ -4,7 +4,7 @@ import { describeInLab, describeSideBySide } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
 import { storyReleases } from '../lab/real-images.ts';
 import { independentTests } from '../story-runner.ts';
-import { BE_PORT, outcomesOf, problemsOf, QUERY_PORT, titlesOf, watched } from './cluster.ts';
+import { BE_PORT, opens, outcomesOf, problemsOf, QUERY_PORT, titlesOf, watched } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { expectRelease, releaseOf, switches } from './release.ts';
@@ -166,15 +166,20 @@ describeInLab('a StarRocks upgrade on real machines', () => {
         const cluster = own();
         cluster.declare({ version: newer, defaults: { fe_conf: { qe_max_connection: '4000' } } });
         const leader = await cluster.leader();
+        let backAtMs = Number.POSITIVE_INFINITY;
         const report = await cluster.deployWith(/^restart starrocks-fe on/, async () => {
           await leader.kill();
           await leader.boot();
+          await opens(leader, QUERY_PORT);
+          backAtMs = Date.now();
         });
         expect(report.outcome).toBe('failed');
         expect(report.hosts.find(one => one.address === leader.address)?.outcome).not.toBe('applied');
-        // Without that machine, no other FE may stop.
+        // The run still holds two locks, and may go on. But no other FE may stop until the FE of that machine is back.
         const restarts = report.steps.filter(({ title }) => title.startsWith('restart starrocks-fe'));
-        expect(restarts.map(step => step.outcome)).toEqual(['done', 'not-begun', 'not-begun']);
+        const early = restarts.filter(({ started }) => started !== null && Date.parse(started) < backAtMs);
+        expect(early.map(step => step.outcome)).toEqual(['done']);
+        expect(restarts.find(({ host }) => host === leader.address)?.outcome).toMatch(/^(failed|not-begun)$/);
         await cluster.answers();
         await cluster.deploy();
         expect((await cluster.deploy()).outcome).toBe('unchanged');
