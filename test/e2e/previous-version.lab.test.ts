@@ -73,7 +73,8 @@ function story(): void {
   });
 
   it('the history shows the first deploy', async () => {
-    expect(await succeeds(['history'])).toContain('bootstrap');
+    expect((await succeeds(['history'])).match(/deploy: changed/g)).toHaveLength(2);
+    expect(await succeeds(['history', '--details'])).toContain('bootstrap the cluster');
   });
 
   it('the backup gives back its row', async () => {
