@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { NOT_READ } from '#compiler/contract/known-or-unknown.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
 import type { PossiblyOlderFolder } from '#deploy/planner/world/node-data.ts';
+import { findOlderCopy } from '#deploy/planner/world/older-copies.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
@@ -91,4 +94,15 @@ describe.each([
     );
     expect(violations).toEqual([expect.stringContaining('older copy')]);
   });
+});
+
+it('the hint for an older copy at the only FE offers `recover` before it offers to accept that copy', () => {
+  const one = cluster([{}]);
+  const possibly_older_folders = [{ path: '/data1/meta/image', evidence: 'stamp', epoch_seconds: 100 }] as const;
+  const world = withMachine(stopped(deployed(one), '10.0.0.1', 'starrocks-fe'), '10.0.0.1', machine => ({
+    ...machine,
+    fe: { ...machine.fe, possibly_older_folders },
+  }));
+  const [node = expect.unreachable()] = readOnlyView(one, { ...world, cluster: NOT_READ }).frontends;
+  expect(JSON.stringify(findOlderCopy(node)?.advice)).toMatch(/recover --lost.*Only if no client has written/);
 });
