@@ -129,7 +129,7 @@ function adviceForBlockedFounding(v: ClusterView): Advice {
   if (former.length > 0)
     return anyOf(
       way`To move the cluster to new machines, ${revertKey('hosts', 'put the old machines back')} beside them as they were, and ${DEPLOY}. That commit has the hosts ${hostsOfFirstCommit(v)}. Then remove the old ones, and deploy again.`,
-      'If the machines have only changed their addresses, or have copies of the old disks, this commit needs `recover`: see "All machines have new addresses" in the manual’s page "Disaster recovery".',
+      'If the machines have only changed their addresses, or have copies of the old disks, this commit needs `recover`: see "All machines have new addresses" in the manual’s page "Recover a cluster at new addresses".',
       way`To begin an empty cluster, ${setAside}, and ${DEPLOY}.`,
     );
   return anyOf(

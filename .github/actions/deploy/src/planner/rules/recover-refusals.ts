@@ -118,7 +118,7 @@ function outsiderProblems(v: ClusterView): Refusal[] {
     `its nodes still run on ${hosts}, outside this run, and a recovered FE would take the BEs away from their leader`,
     anyOf(
       adviceForSecondAddresses(v, living),
-      way`If the machines of cluster.yaml are copies, ${byHand('other', 'cut them off from the real cluster', { host: asked_from })}, and ${RUN_AGAIN}: see "Rehearse on a copy" in the manual’s page "Disaster recovery".`,
+      way`If the machines of cluster.yaml are copies, ${byHand('other', 'cut them off from the real cluster', { host: asked_from })}, and ${RUN_AGAIN}: see "Rehearse on a copy" in the manual’s page "Recover a cluster at new addresses".`,
       way`If those nodes are left over, ${byHand('other', 'switch their machines off', { host })}, and ${RUN_AGAIN}.`,
     ),
   );
