@@ -38,7 +38,8 @@ const LINTERS = 'test/workflows/linters.test.ts';
 export default defineConfig({
   plugins: [textFiles],
   test: {
-    experimental: { fsModuleCache: true },
+    // The projects below would not hear of --experimental.fsModuleCache=false.
+    experimental: { fsModuleCache: !process.argv.includes('--no-cache') },
     // End-to-end tests wait more than they compute, and each file has machines at addresses of its own.
     // The projects below would not hear of --maxWorkers.
     maxWorkers: Number(process.env['TEST_WORKERS'] ?? Math.min(4, Math.max(3, availableParallelism()))),

@@ -177,7 +177,7 @@ const env: Variables = {
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 /** Root would leave caches in the clone that its owner cannot change. */
-const WITHOUT_CACHES = ['--no-cache', '--experimental.fsModuleCache=false', '--configLoader=runner'];
+const WITHOUT_CACHES = ['--no-cache', '--configLoader=runner'];
 const npmRun = (script: string, words: readonly string[]): string[] => [
   'npm',
   'run',
