@@ -20,6 +20,7 @@ import { rollouts } from './rollouts.ts';
 import { doctorBesideOlder, statusBesideOlder } from './status-beside-older.ts';
 import { supportLogs } from './support-logs.ts';
 import { changeOfRelease, restartsByRack, restartsOfBackends } from './under-writes.ts';
+import { withData } from './with-data.ts';
 
 const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<string>>> = {
   compile: compileMany,
@@ -44,6 +45,7 @@ const benches: Readonly<Record<string, () => Promise<string[]> | AsyncIterable<s
   'backup-check': checkBackup,
   'backup-tables': backUpManyTables,
   backup: aroundBackup,
+  'with-data': withData,
   'bootstrap-lab': bootstrapLab,
   'bootstrap-sandbox': bootstrapSandbox,
 };
