@@ -16,6 +16,7 @@ export function otherLeaderWarning(head: ClusterJson, world: World): string[] {
   const rows = world.cluster.value;
   const [other, ...more] = rows.frontends.filter(({ role }) => role === 'FOLLOWER');
   if (other === undefined || more.length > 0) return [];
+  if (head.hosts.some(({ address, fe }) => address === other.host && fe?.role === 'follower')) return [];
   const frontends = rows.frontends.map(
     (row): FrontendRow => (isVoter(row) ? { ...row, role: row === other ? 'LEADER' : 'FOLLOWER' } : row),
   );
