@@ -96,7 +96,7 @@ describe.skipIf(!hasTools)("this repository's own tests, under a real runner", (
     expect(repository.said()).toEqual(
       expect.arrayContaining([
         expect.stringMatching(/^docker run .* --all$/),
-        expect.stringMatching(/ npm run test:real -- --release 4.1.8 --next 4.2.0 --shard 2\/\d+ --report report$/),
+        expect.stringMatching(/ npm run test:real -- --release 4.1.8 --next 4.2.0 --shard 2\/11 --report report$/),
         expect.stringMatching(/ npm run test:real -- days --runs 3 /),
         'docker pull haproxy:3.4.8',
       ]),
