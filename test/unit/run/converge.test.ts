@@ -422,6 +422,19 @@ describe('the deploy loop', () => {
     expect(world.cluster.known && world.cluster.value.backends.length).toBe(3);
   });
 
+  it('reports only the broken connection if a monitoring step loses the only machine', async () => {
+    const alone = (host: HostSketch) => cluster([host], { default_replication_num: 1 });
+    const now = alone({ tools: '' });
+    const fleet = new ModelFleet(now, becomes(now, alone({})));
+    const lost = unknownWithReason('the connection was lost');
+    fleet.before = ({ kind }) => {
+      if (kind !== 'activate') return 'do';
+      fleet.observe = async () => ({ ...fleet.world, hosts: { '10.0.0.1': lost }, cluster: lost, node_answers: {} });
+      return 'cut off';
+    };
+    expect((await go(now, fleet)).problems.map(({ code }) => code)).toEqual(['E_CONNECTION_LOST']);
+  });
+
   it('fails with E_NO_EFFECT and names the step when its operations change nothing', async () => {
     const fleet = new ModelFleet(three, emptyWorld(three));
     fleet.run = async operation => {

@@ -20,6 +20,7 @@ import { type PlannerDecision, type PostponedChange, type Step, stepTitle } from
 import { nodeKey, type World } from '../planner/world/world.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod, runCancelledProblem } from './cancellation.ts';
 import type { ConvergeOptions, FleetOperations, ObservationScope, StepRecord } from './converge-types.ts';
+import { omitSideEffectsOfUnreachableHosts } from './unreached-problems.ts';
 import {
   addNodeDiagnosisToProblem,
   CrashLoopDetector,
@@ -141,7 +142,10 @@ class ConvergeLoop {
       await this.#look({ machines: silent, probedHosts: silent });
       return null;
     }
-    if (decision.kind === 'blocked') return this.#ended(decision.problems);
+    if (decision.kind === 'blocked') {
+      const unreached = this.#optionalStepProblems.filter(({ host }) => host !== null && !v.machines.has(host));
+      return this.#ended(omitSideEffectsOfUnreachableHosts(decision.problems, unreached));
+    }
     return { ...this.#ended(this.#lastSeenMachines.silentMachineProblems(v), decision.postponed ?? []), isDone: true };
   }
 
