@@ -348,3 +348,31 @@ describe('the review of a follower that leaves', () => {
     expect(reviewOf(before, after, version)).not.toMatch(/is the leader|There is no leader/);
   });
 });
+
+describe('the review of an FE that restarts', () => {
+  const MOVED = ', folders: { fe_meta: /data1/fe }';
+  const RESTARTED = ', fe_conf: { sys_log_roll_num: 7 }';
+
+  /** @param edits for each follower, of which the first has bootstrapped the cluster */
+  function warningsOf(edits: readonly string[], allowsOutage = true) {
+    const file = (own: readonly string[]) =>
+      `cluster: lab\nstarrocks: { version: 4.1.8 }\nmaster_host: ${three[0]}\ndefault_replication_num: 1\nallow_outage: ${allowsOutage}\nhosts: [${own.map((edit, at) => `{ address: ${three[at]}${edit} }`)}]\n`;
+    const { dangers } = reviewChange(sides(file(edits.map(() => '')), file(edits)));
+    return dangers.filter(one => one.includes('is the leader'));
+  }
+
+  it.each([MOVED, RESTARTED])('says that the other of two followers restarts too if it leads%s', edit => {
+    expect(warningsOf([edit, ''])).toEqual([
+      expect.stringContaining('192.168.1.11 is the leader, it must restart too'),
+    ]);
+  });
+
+  it.each([
+    ['both restart anyway', [RESTARTED, RESTARTED], true],
+    ['its steps already stop the leader first', ['', RESTARTED], true],
+    ['there are three followers', [RESTARTED, '', ''], true],
+    ['the restart is left for later', [RESTARTED, ''], false],
+  ])('does not say so if %s', (_, edits, allowsOutage) => {
+    expect(warningsOf(edits, allowsOutage)).toEqual([]);
+  });
+});

@@ -4,28 +4,38 @@ import { makeLockablePlan } from '../plan/lockable-plan.ts';
 import { FULL_DEPLOY } from '../world/cluster-view.ts';
 import { isVoter } from '../world/member-rows.ts';
 import type { FrontendRow } from '../world/status-rows.ts';
-import type { World } from '../world/world.ts';
+import { type Step, stoppedNodes } from '../world/step.ts';
+import { nodeKey, type World } from '../world/world.ts';
 import { leaderReplacements } from './headline.ts';
 
 /**
  * A review cannot see which FE leads, and takes the one that has bootstrapped the cluster. That matters only with two
- * followers, which have no quorum while a leader restarts to hand its role over. Warns if the other one would have to.
+ * followers, which have no quorum while one is down. Warns of a restart that the other one would need as the leader.
+ * @param shown the steps of the review
  */
-export function otherLeaderWarning(head: ClusterJson, world: World): string[] {
+export function otherLeaderWarning(head: ClusterJson, world: World, shown: readonly Step[]): string[] {
   if (!world.cluster.known) return [];
   const rows = world.cluster.value;
   const [other, ...more] = rows.frontends.filter(({ role }) => role === 'FOLLOWER');
-  if (other === undefined || more.length > 0) return [];
-  if (head.hosts.some(({ address, fe }) => address === other.host && fe?.role === 'follower')) return [];
+  if (rows.leader === null || other === undefined || more.length > 0) return [];
+  const stays = head.hosts.some(({ address, fe }) => address === other.host && fe?.role === 'follower');
+  if (stays && (stopsFrontend(shown, other.host) || !stopsFrontend(shown, rows.leader))) return [];
+
   const frontends = rows.frontends.map(
     (row): FrontendRow => (isVoter(row) ? { ...row, role: row === other ? 'LEADER' : 'FOLLOWER' } : row),
   );
   const cluster = knownValue({ ...rows, frontends, leader: other.host });
   const { waves } = makeLockablePlan({ ...head, allow_outage: true }, { ...world, cluster }, FULL_DEPLOY);
   const ownSteps = waves.flatMap(({ steps }) => steps).filter(({ host }) => host === other.host);
+  const restart = `If the FE on ${other.host} is the leader, it must restart`;
+  if (stays)
+    return stopsFrontend(ownSteps, other.host)
+      ? [`${restart} too: the deploy stops it first, so that no write is lost while the other follower is down.`]
+      : [];
   if (leaderReplacements(ownSteps).length === 0) return [];
   const consent = head.allow_outage ? '' : ' The deploy then keeps this FE, unless you set `allow_outage: true`.';
-  return [
-    `If the FE on ${other.host} is the leader, it must restart to hand that role over, and the cluster does not answer meanwhile.${consent}`,
-  ];
+  return [`${restart} to hand that role over, and the cluster does not answer meanwhile.${consent}`];
 }
+
+const stopsFrontend = (steps: readonly Step[], address: string): boolean =>
+  stoppedNodes(steps.flatMap(({ operations }) => operations)).has(nodeKey(address, 'starrocks-fe'));

@@ -215,7 +215,9 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
       ...booleanSpellingWarnings(sides),
       ...settings.flatMap(setting => setting.dangerWarning ?? []),
       ...raisedDefaultWarning(base, head),
-      ...(problems.length === 0 ? [...removedDisksWarning(world, head), ...otherLeaderWarning(head, world)] : []),
+      ...(problems.length === 0
+        ? [...removedDisksWarning(world, head), ...otherLeaderWarning(head, world, steps)]
+        : []),
       ...dangers(waves, hosts),
       ...rolloutDangers(head, world, plan.waves),
     ],
