@@ -14,6 +14,7 @@ import type { ClusterFile } from './cluster-file.ts';
 import type { Answer } from './ordinary-judge.ts';
 import { LIMIT_SECONDS, ordinaryClusterYaml, type Stage } from './ordinary-yaml.ts';
 import type { Printed } from './printed-ways.ts';
+import { codesAfterBase, possibleLeadersThatRestart } from './review-screen.ts';
 
 export interface RunAnswer extends Answer {
   readonly objections: readonly Printed[];
@@ -85,11 +86,12 @@ export class LifeRepository {
     // The headline of a refusal may be about an earlier commit instead.
     const shown = problems[0]?.code ?? headline.replace(/\s+/g, '').slice(0, HEADLINE_START);
     expect(stdout.replace(/\s+/g, '')).toContain(shown);
-    const objections = [...new Set(stdout.match(/\bE_[A-Z_]+/g))].flatMap((code): Answer['objections'] => {
+    const objections = codesAfterBase(stdout).flatMap((code): Answer['objections'] => {
       const placed = [...problems, ...postponed].filter(one => one.code === code);
       return placed.length > 0 ? placed : [{ code, host: null }];
     });
-    return { exitCode, objections, nodes: waves.flatMap(({ steps }) => steps.map(nodeOfStep)) };
+    const nodes = [...waves.flatMap(({ steps }) => steps.map(nodeOfStep)), ...possibleLeadersThatRestart(stdout)];
+    return { exitCode, objections, nodes };
   }
 
   /** @param words a command with `--json` */
