@@ -589,6 +589,12 @@ describe('a change of the version is refused', () => {
     expect(codes(turned, meets(turned, deployed(three)))).toEqual(['E_VERSION_AND_MORE']);
   });
 
+  it('together with a new machine and a changed FE role, and both hints begin with the same way', () => {
+    const both = cluster([{}, {}, { fe: 'observer' }, { fe: null }], { version: '3.4.10' });
+    const editFirst = { hint: expect.stringMatching(/^Set `starrocks.version`/) };
+    expect(makePlan(both, meets(both, deployed(three)), everything).problems).toMatchObject([editFirst, editFirst]);
+  });
+
   it('if the run selects only some of the machines', () => {
     const part = { ...everything, hosts: new Set(['10.0.0.2']) };
     expect(makePlan(newer, running, part).problems.map(one => one.code)).toEqual(['E_VERSION_PART']);

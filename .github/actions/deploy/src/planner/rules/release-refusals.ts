@@ -83,16 +83,19 @@ export function versionProblems(v: ClusterView): Refusal[] {
         anyOf(adviceForAbsentMachine(host, v), adviceForNodesLeftStopped(v)),
       ),
     );
+  const others = otherPendingChanges(v);
+  // One order for all: a person who follows two opposite hints deploys neither change.
+  const isReleaseFirst = hasBegun(v) || others.every(({ kind }) => kind === 'role');
   return [
     ...path,
     ...part,
     ...away,
-    ...otherPendingChanges(v).map(what =>
+    ...others.map(what =>
       planProblem(
         'E_VERSION_AND_MORE',
         what.node.host.address,
         `The release changes from ${change.fromRelease} to ${version}, and at the same time ${what.node.key} ${OTHER_CHANGE_TEXTS[what.kind]}.`,
-        oneAfterTheOther(v, change, what),
+        oneAfterTheOther(change, what, isReleaseFirst),
       ),
     ),
   ];
@@ -110,12 +113,15 @@ function adviceForNodesLeftStopped(v: ClusterView): Advice | null {
 const hasBegun = (v: ClusterView): boolean =>
   [...v.frontends, ...v.backends].some(node => releaseAt(node) === v.desired.version);
 
-function oneAfterTheOther(v: ClusterView, { fromRelease }: VersionChange, { node, kind }: OtherChange): Advice {
-  const changesRole = kind === 'role';
-  const undo = changesRole ? keepRole(node) : REVERT_EDIT;
+function oneAfterTheOther(
+  { fromRelease }: VersionChange,
+  { node, kind }: OtherChange,
+  isReleaseFirst: boolean,
+): Advice {
+  const undo = kind === 'role' ? keepRole(node) : REVERT_EDIT;
   const releaseFirst = phrase`${undo}, and ${DEPLOY} the release first`;
   const editFirst = phrase`${setRelease(fromRelease)}, and ${DEPLOY} that edit first`;
-  return hasBegun(v) || changesRole
+  return isReleaseFirst
     ? anyOf(way`${releaseFirst}.`, way`Or ${editFirst}.`)
     : anyOf(way`${editFirst}.`, way`Or ${releaseFirst}.`);
 }
