@@ -70,6 +70,15 @@ it('a deploy with the password of root creates a new deploy user on a running cl
   expect(await cluster.touchedSince(before)).toEqual([]);
 });
 
+it('root gets a password again although the deploy user exists already', async () => {
+  await sql('root', OF_ROOT, "ALTER USER root IDENTIFIED BY ''");
+  const report = await cluster.deploy();
+  expect(titlesOf(report)).toEqual(["set root's password"]);
+  expect(report.dangers).toContainEqual(expect.stringContaining('another and root have the same password'));
+  await expect(sql('root', '', 'SELECT 1')).rejects.toThrow('Access denied');
+  expect(titlesOf(await cluster.deploy())).toEqual([]);
+});
+
 it('switching from the deploy user back to root needs no step and restarts nothing', async () => {
   declare(null);
   const before = await cluster.containers();

@@ -94,11 +94,12 @@ export async function cleanUpAfterEarlyEnd(
 }
 
 /**
- * Returns a warning if this run created the deploy user, who then shares root's password. The run knows no other
+ * Returns a warning if this run has given the deploy user and root the same password. The run knows no other
  * password, so a person has to change it.
  */
 const samePasswordNotes = ({ user }: ClusterJson, records: readonly StepRecord[]): string[] =>
-  records.some(({ step, outcome }) => step.action === 'user' && outcome === 'done')
+  user !== undefined &&
+  records.some(({ step, outcome }) => ['user', 'password'].includes(step.action) && outcome === 'done')
     ? [`${user} and root have the same password. Give ${user} one of its own: ${quoteCommand('password')}.`]
     : [];
 

@@ -3,6 +3,7 @@ import { addressKind } from '#compiler/rules/addresses.ts';
 import { DeployError } from '../../base/error.ts';
 import { renameHostSql } from '../../planner/world/member-rows.ts';
 import { operationText } from '../../planner/world/operation.ts';
+import { ROOT_USER } from '../../planner/world/placement.ts';
 import type { BlacklistStatement, SqlStatement } from '../../planner/world/sql-operations.ts';
 import { IPV4_MAPPED_PREFIX, isBackendAt } from '../../planner/world/status-rows.ts';
 import { areUpgradeSettingsEqual } from '../../planner/world/upgrade-overrides.ts';
@@ -42,10 +43,12 @@ const HANDOVER_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
  * @throws DeployError if SHOW contradicts the statement, StarRocks refuses it, or the time limit ends
  */
 export async function applyStatement(
-  access: FeConnectionSettings,
+  ownAccess: FeConnectionSettings,
   statement: PersistentStatement,
   patience = LEADER_ELECTION_RETRY_POLICY,
 ): Promise<'done' | 'already'> {
+  // Only root may change root's password.
+  const access = statement.kind === 'setRootPassword' ? { ...ownAccess, user: ROOT_USER } : ownAccess;
   let sent = false;
   let accepted = false;
   return withRetries(patience, async isLate => {

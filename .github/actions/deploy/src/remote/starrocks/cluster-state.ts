@@ -13,7 +13,14 @@ import type { NodeAnswer } from '../../planner/world/world.ts';
 import { isPortClosed } from '../ssh/tcp.ts';
 import type { SqlConnection } from './client.ts';
 import { checkDeployRights } from './deploy-user.ts';
-import { authenticateAtFe, type FeConnectionSettings, isPasswordError, logInToFe, type SqlAccount } from './login.ts';
+import {
+  admitsRootWithoutPassword,
+  authenticateAtFe,
+  type FeConnectionSettings,
+  isPasswordError,
+  logInToFe,
+  type SqlAccount,
+} from './login.ts';
 import { readVolumeAndGlobalVariables, type VolumeAndVariablesToRead } from './metadata-statements.ts';
 import { httpGet } from './node-http.ts';
 import { FORWARD_TO_LEADER } from './probe-statements.ts';
@@ -34,6 +41,8 @@ export interface MachineRoute {
 export interface NodeQueryOptions extends SqlAccount, SessionSettings, VolumeAndVariablesToRead {
   /** Time limit for all requests to one node together, in milliseconds. */
   readonly timeoutMs: number;
+  /** Whether `observeCluster` tries root without a password, although the deploy user has logged in. */
+  readonly triesRoot?: boolean;
 }
 
 export interface FeQueryOptions extends NodeQueryOptions {
@@ -257,8 +266,9 @@ async function readClusterRows(
   options: NodeQueryOptions,
 ): Promise<ClusterStatusRows> {
   const session = await logInToFe({ connect, ...options });
-  const { sql, root_lacks_password, deploy_user_missing } = session;
-  if (options.user !== ROOT_USER && !deploy_user_missing) await checkDeployRights(sql, options.user);
+  const { sql, deploy_user_missing } = session;
+  const isDeployUser = options.user !== ROOT_USER && !deploy_user_missing;
+  if (isDeployUser) await checkDeployRights(sql, options.user);
   const fes = await sql.query('SHOW FRONTENDS');
   // During an election the answer may be empty instead of an error (seen).
   if (fes.length === 0) throw new SqlFailure('no-leader', 'SHOW FRONTENDS returned no rows');
@@ -276,7 +286,10 @@ async function readClusterRows(
     frontends,
     backends,
     has_tablets,
-    root_lacks_password,
+    root_lacks_password:
+      isDeployUser && options.triesRoot
+        ? await admitsRootWithoutPassword({ connect, ...options })
+        : session.root_lacks_password,
     deploy_user_missing,
     ...(await readVolumeAndGlobalVariables(session, options)),
   };

@@ -81,6 +81,16 @@ export async function withFeLogin<T>(
   }
 }
 
+/**
+ * Whether root gets in without a password, which the deploy user's login does not show. Any failure counts as no, because
+ * root's way of logging in must not keep the deploy user from working.
+ */
+export async function admitsRootWithoutPassword(access: FeConnectionSettings): Promise<boolean> {
+  const sql = await tryLogin(access, { user: ROOT_USER, password: null }).catch(() => null);
+  sql?.close();
+  return sql !== null;
+}
+
 /** Returns null if the FE denies access. */
 async function tryLogin(
   { connect, timeoutMs }: FeConnectionSettings,

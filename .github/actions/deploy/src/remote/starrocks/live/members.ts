@@ -20,6 +20,8 @@ export class LiveMembers {
   readonly #leadersDuringRun = new Set<string>();
   /** The address of each host name under which a node is registered; null for a name that could not be resolved. */
   readonly #addressByHostName = new Map<string, string | null>();
+  /** An FE logs each refused login, so a run tries root only until the first one. */
+  #mayRootLackPassword = true;
 
   constructor(access: ClusterAccess) {
     this.#access = access;
@@ -34,8 +36,10 @@ export class LiveMembers {
     const rows = await observeCluster(asks, {
       ...this.#access.options,
       variableNames: variablesToRead(this.#access.desired, before),
+      triesRoot: this.#mayRootLackPassword,
     });
     if (!rows.known) return rows;
+    this.#mayRootLackPassword = rows.value.root_lacks_password;
     this.#access.roster.noteMembers(rows.value);
     if (rows.value.leader === null) return rows;
     this.#leadersDuringRun.add(rows.value.leader);
