@@ -22,6 +22,10 @@ export interface FakeFe {
   password: string;
   /** A user that does not exist. */
   missing: string;
+  /** The passwords with which root gets in instead. */
+  rootPasswords?: readonly string[];
+  /** The user of every login, also of a refused one. */
+  readonly logins: string[];
   answer: (sql: string) => Answer;
   /** The answer to the statement with which the program sets the variables of its session. */
   answerSession: (sql: string) => Answer;
@@ -70,7 +74,15 @@ function nativeToken(password: string, scramble: Buffer): Buffer {
 export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Promise<FakeFe> {
   const sockets = new Set<Socket>();
   const answerSession: FakeFe['answerSession'] = () => 'ok';
-  const fe = { password: '', missing: '', answer, answerSession, sessions: [] as string[], statements: [] as string[] };
+  const fe: Omit<FakeFe, 'port' | 'roundTrips' | 'open' | 'connect' | 'close'> = {
+    password: '',
+    missing: '',
+    answer,
+    answerSession,
+    sessions: [],
+    statements: [],
+    logins: [],
+  };
   let [id, packets] = [0, 0];
   const server = createServer(connection => {
     const side = connection as unknown as ServerSide;
@@ -95,7 +107,10 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
       capabilityFlags: capabilities,
       authCallback(request: AuthRequest, reply: (error: null, refusal?: { message: string; code: number }) => void) {
         const scramble = Buffer.concat([request.authPluginData1, request.authPluginData2]).subarray(0, 20);
-        authenticated = request.user !== fe.missing && nativeToken(fe.password, scramble).equals(request.authToken);
+        fe.logins.push(request.user);
+        const passwords = (request.user === 'root' && fe.rootPasswords) || [fe.password];
+        authenticated =
+          request.user !== fe.missing && passwords.some(one => nativeToken(one, scramble).equals(request.authToken));
         const using = request.authToken.length > 0 ? 'YES' : 'NO';
         const message = `Access denied for user 'root' (using password: ${using})`;
         if (authenticated) reply(null);

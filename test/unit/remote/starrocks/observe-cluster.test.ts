@@ -285,6 +285,22 @@ test.each([
   expect(answers['10.0.0.1/starrocks-fe']?.error).toEqual({ kind: 'connection-limit', text: FULL, role });
 });
 
+test.each([
+  ['has a password', ['of root'], false],
+  ['has no password', [''], true],
+  ['gets in with any password', ['', 'of deploys'], false],
+])('a run as the deploy user asks again only while root lacks a password: root %s', async (_, rootPasswords, lacks) => {
+  const one = await fe(sql => (sql.includes('is_role_in_session') ? [{ role: '1' }] : leaderRows(sql)));
+  Object.assign(one, { password: 'of deploys', rootPasswords });
+  const desired = cluster([{}]);
+  const ways = { ask: (at: string) => ask(at, one), lookUp: async () => undefined };
+  const live = new LiveCluster(desired, ways, { ...options, user: 'deployer', password: one.password }, undefined);
+  for (const triesRoot of [true, lacks]) {
+    expect(await live.members.readRows(deployed(desired))).toMatchObject({ value: { root_lacks_password: lacks } });
+    expect(one.logins.splice(0).includes('root')).toBe(triesRoot);
+  }
+});
+
 test('the probe of an FE or BE reports it as down if its port is closed', async () => {
   expect(await probeNode('fe', refused, 9030, options)).toEqual({ known: true, value: false });
   expect(await probeNode('be', refused, 8040, options)).toEqual({ known: true, value: false });

@@ -14,10 +14,10 @@ import { isPortClosed } from '../ssh/tcp.ts';
 import type { SqlConnection } from './client.ts';
 import { checkDeployRights } from './deploy-user.ts';
 import {
-  admitsRootWithoutPassword,
   authenticateAtFe,
   type FeConnectionSettings,
   isPasswordError,
+  isRootWithoutPassword,
   logInToFe,
   type SqlAccount,
 } from './login.ts';
@@ -288,7 +288,7 @@ async function readClusterRows(
     has_tablets,
     root_lacks_password:
       isDeployUser && options.triesRoot
-        ? await admitsRootWithoutPassword({ connect, ...options })
+        ? await isRootWithoutPassword({ connect, ...options })
         : session.root_lacks_password,
     deploy_user_missing,
     ...(await readVolumeAndGlobalVariables(session, options)),

@@ -82,13 +82,17 @@ export async function withFeLogin<T>(
 }
 
 /**
- * Whether root gets in without a password, which the deploy user's login does not show. Any failure counts as no, because
+ * Whether root has no password, which the deploy user's login does not show. Any failure counts as a refused login, because
  * root's way of logging in must not keep the deploy user from working.
  */
-export async function admitsRootWithoutPassword(access: FeConnectionSettings): Promise<boolean> {
-  const sql = await tryLogin(access, { user: ROOT_USER, password: null }).catch(() => null);
-  sql?.close();
-  return sql !== null;
+export async function isRootWithoutPassword(access: FeConnectionSettings): Promise<boolean> {
+  const admits = async (password: string | null): Promise<boolean> => {
+    const sql = await tryLogin(access, { user: ROOT_USER, password }).catch(() => null);
+    sql?.close();
+    return sql !== null;
+  };
+  // With `enable_auth_check = false`, an FE takes any password, and no statement would change that.
+  return (await admits(null)) && !(await admits(access.password));
 }
 
 /** Returns null if the FE denies access. */

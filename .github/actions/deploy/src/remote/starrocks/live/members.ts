@@ -20,7 +20,7 @@ export class LiveMembers {
   readonly #leadersDuringRun = new Set<string>();
   /** The address of each host name under which a node is registered; null for a name that could not be resolved. */
   readonly #addressByHostName = new Map<string, string | null>();
-  /** An FE logs each refused login, so a run tries root only until the first one. */
+  /** An audit log may record each refused login, so a run tries root only until the first one. */
   #mayRootLackPassword = true;
 
   constructor(access: ClusterAccess) {
