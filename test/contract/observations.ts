@@ -5,6 +5,7 @@ import { CLIENT_DATABASE } from '../e2e/writing-client.ts';
 import type { Row } from '../faults/ask.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
+import { patience } from '../lab/real-images.ts';
 import { DEPLOYER, ORDERS } from './questions.ts';
 
 interface Hosts {
@@ -18,6 +19,8 @@ type Seen = readonly [question: string, answer: string, read?: RegExp | undefine
 
 const FE_PORT = 8030;
 
+const timeLimit = (): AbortSignal => AbortSignal.timeout(patience(30_000));
+
 /** The part of the contract that is not SQL: HTTP paths, signals and lines of logs. */
 export async function* observations(cluster: LabCluster, hosts: Hosts): AsyncGenerator<Seen> {
   yield* httpPaths(hosts);
@@ -28,7 +31,7 @@ export async function* observations(cluster: LabCluster, hosts: Hosts): AsyncGen
 }
 
 async function get({ address }: LabHost, port: number, path: string): Promise<{ status: number; body: string }> {
-  const answer = await fetch(`http://${address}:${port}${path}`);
+  const answer = await fetch(`http://${address}:${port}${path}`, { signal: timeLimit() });
   return { status: answer.status, body: await answer.text() };
 }
 
@@ -51,7 +54,7 @@ async function* settingOfOneFe(cluster: LabCluster, { leader, follower }: Hosts)
   const path = '/api/_set_config?qe_slow_log_ms=4000&max_query_retry_time=many';
   for (const { user, password } of [DEPLOYER, { user: 'root', password: '' }]) {
     const headers = { authorization: `Basic ${btoa(`${user}:${password}`)}` };
-    await (await fetch(`http://${leader.address}:${FE_PORT}${path}`, { headers })).text();
+    await (await fetch(`http://${leader.address}:${FE_PORT}${path}`, { headers, signal: timeLimit() })).text();
     const values = [leader, follower].map(async host => {
       const [row] = await cluster.sql(host, "ADMIN SHOW FRONTEND CONFIG LIKE 'qe_slow_log_ms'");
       return row?.['Value'];
@@ -128,7 +131,8 @@ async function* frontendStops(host: LabHost): AsyncGenerator<Seen> {
   const signal = "docker exec starrocks-fe sh -c 'kill -USR1 $(cat /opt/starrocks/fe/bin/fe.pid)'";
   await must(host, `docker update --restart no starrocks-fe && ${signal}`);
   let status = 200;
-  while (status === 200) ({ status } = await get(host, FE_PORT, '/api/health'));
+  const limit = timeLimit();
+  while (status === 200 && !limit.aborted) ({ status } = await get(host, FE_PORT, '/api/health'));
   yield ['SIGUSR1 to a follower: GET /api/health', String(status)];
   yield ['SIGUSR1 to a follower: its end', await exitCode(host, 'starrocks-fe')];
 }
