@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
+import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { newBackendRow } from '#deploy/planner/world/build-world.ts';
 import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-view.ts';
 import { whyGateFails } from '#deploy/planner/world/gates/gates.ts';
@@ -66,6 +67,41 @@ it('the planner restarts no compute node while too many others are down', () => 
     whyGateFails({ kind: 'compute-without', nodes: [`10.0.0.${host}/starrocks-cn`] }, v);
   expect(without(4)).toContain('2 of 2 compute nodes would be down');
   expect(without(5)).toBeNull();
+});
+
+describe('on object storage, the only compute node that has joined', () => {
+  const shared_data = { location: 's3://lake', properties: {}, secrets: {} };
+  const declared = (nodes: readonly HostSketch[], policy = {}) =>
+    cluster([{ be: 0 }, ...nodes.map(node => ({ fe: null, be: 0, ...node }))], {
+      default_replication_num: 1,
+      shared_data,
+      ...policy,
+    });
+  const was = declared([{ cn: 'a' }]);
+  const desired = declared([{ cn: 'b' }, { cn: 'b' }]);
+  const world = meets(desired, deployed(was));
+  const withoutNewMachine = {
+    ...world,
+    hosts: { ...world.hosts, '10.0.0.3': { known: false, reason: 'off' } as const },
+  };
+
+  it('restarts after a new one has joined, and the proof accepts that plan', () => {
+    expect(story(desired, world).slice(1)).toEqual([[`add ${cnOn(3)}`], [`restart ${cnOn(2)}`]]);
+    expect(provePlan(desired, world, everything, makePlan(desired, world, everything)).problem).toBeNull();
+  });
+
+  it('keeps running while the new machine is away, and the hint names that machine', () => {
+    const { waves, postponed } = makePlan(desired, withoutNewMachine, everything);
+    expect(waves.flatMap(({ steps }) => steps).filter(({ action }) => action === 'restart')).toEqual([]);
+    expect(postponed).toMatchObject([{ code: 'E_GATE', host: '10.0.0.2' }]);
+    expect(postponed[0]?.ways_out[0]).toEqual([{ fix: 'reconnect', host: '10.0.0.3' }, { run: 'again' }]);
+  });
+
+  it('restarts with an allowed outage if the new machine is in maintenance', () => {
+    const resting = [{ cn: 'b' }, { cn: 'b', maintenance: true }];
+    expect(story(declared(resting), withoutNewMachine).at(-1)).toEqual(['later: E_OUTAGE 10.0.0.2']);
+    expect(story(declared(resting, { allow_outage: true }), withoutNewMachine).at(-1)).toEqual([`restart ${cnOn(2)}`]);
+  });
 });
 
 it('the planner restarts BEs before compute nodes, and even while a compute node is down', () => {

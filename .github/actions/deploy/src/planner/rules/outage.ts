@@ -11,7 +11,7 @@ import {
   isFrontend,
 } from '../world/cluster-view.ts';
 import { pendingDataMoves } from '../world/data-moves.ts';
-import { maxBackendsDown } from '../world/gates/stopping-backends.ts';
+import { isOnlyComputeNode, maxBackendsDown } from '../world/gates/stopping-backends.ts';
 import { memoize } from '../world/memoize.ts';
 import { isDown } from '../world/node-state.ts';
 import { canSpareOneOf, quorumOf } from '../world/quorum.ts';
@@ -27,11 +27,7 @@ import { postponeChanges, type Rule } from './rule.ts';
 /** Describes what is unavailable while the node is down; null if other nodes take over. */
 export function describeOutageOfRestart(v: ClusterView, node: FeNode | BeNode): string | null {
   if (isFrontend(node)) return node.service.role === 'follower' ? describeOutageIfFollowerStops(v) : null;
-  if (isComputeNode(node)) {
-    const hasLeft = ({ host, row }: BeNode): boolean => host.maintenance && row === null;
-    const alone = v.desired.shared_data !== undefined && v.backends.every(one => one === node || hasLeft(one));
-    return alone ? 'all data: no other compute node can read it' : null;
-  }
+  if (isComputeNode(node)) return isOnlyComputeNode(v, node) ? 'all data: no other compute node can read it' : null;
   const replicas = v.desired.default_replication_num;
   return maxBackendsDown(replicas) === 0 && !holdsNoTablets(node) ? describeUnavailableData([node], replicas) : null;
 }

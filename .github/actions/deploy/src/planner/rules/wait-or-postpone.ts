@@ -1,5 +1,5 @@
 import { abbreviateList } from '#compiler/diagnostics/message-text.ts';
-import { DEPLOY, way, worded } from '#compiler/health/way-out.ts';
+import { type Advice, DEPLOY, way, worded } from '#compiler/health/way-out.ts';
 import { blacklistEntriesForBackend, frontendsWithUnknownBlacklist } from '../world/blacklists.ts';
 import {
   allBackends,
@@ -14,7 +14,7 @@ import {
 import type { GateNodes } from '../world/gates/gate-subjects.ts';
 import { findStopObstacle } from '../world/gates/stopping-backends.ts';
 import { whyNodeDoesNotCount } from '../world/health/cluster-health.ts';
-import { adviceForUnhealthyMember, DIAGNOSE } from '../world/node-advice.ts';
+import { adviceForAbsentMachine, adviceForUnhealthyMember, DIAGNOSE } from '../world/node-advice.ts';
 import { isContainerRunning, isServing, lacksData } from '../world/node-state.ts';
 import { awaitsTabletReport } from '../world/other-replicas.ts';
 import { type Refusal, stopProblem } from '../world/refusal.ts';
@@ -105,9 +105,17 @@ function closedGateProblem(v: ClusterView, node: ClusterNode, reason: string, wh
   const others = (node.service.kind === 'fe' ? [...frontends, ...backends] : [...backends, ...frontends]).filter(
     other => other !== node,
   );
-  const advice = adviceForUnhealthyMember(v, others) ?? (v.rows === null ? DIAGNOSE : TOO_FEW_NODES);
+  const advice = adviceForUnhealthyMember(v, others) ?? (v.rows === null ? DIAGNOSE : adviceForTooFewNodes(v, node));
   const message = `${node.service.name} on ${node.host.address} cannot be ${what} now: ${reason}.`;
   return stopProblem(node, 'E_GATE', message, advice);
+}
+
+/** If a declared node of the same kind cannot join because its machine is away, no further machine is needed. */
+function adviceForTooFewNodes(v: ClusterView, { service }: ClusterNode): Advice {
+  const awaited = (service.kind === 'fe' ? v.frontends : v.backends).find(
+    ({ row, machine, host }) => row === null && machine === null && !host.maintenance,
+  );
+  return awaited === undefined ? TOO_FEW_NODES : adviceForAbsentMachine(awaited.host, v);
 }
 
 const TOO_FEW_NODES = way`The cluster cannot do without it. ${worded({ edit: 'add-host' }, 'add a machine')} first, and ${DEPLOY}.`;

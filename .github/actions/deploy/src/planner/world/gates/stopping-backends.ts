@@ -108,9 +108,22 @@ function unreadBlacklist(v: ClusterView): string | null {
 /** How many compute nodes may be down together: a third of them, or one. */
 export const maxComputeNodesDown = (all: number): number => Math.max(1, Math.floor(all / 3));
 
+/**
+ * Whether cluster.yaml declares no other node that could read the data on object storage. A node in maintenance that is
+ * not registered does not count, because no run adds it.
+ */
+export const isOnlyComputeNode = ({ desired, backends }: ClusterView, node: BeNode): boolean =>
+  desired.shared_data !== undefined &&
+  backends.every(one => one === node || (one.host.maintenance && one.row === null));
+
 export function whyQueriesNeedComputeNodes(v: ClusterView, { nodes: keys }: GateNodes): string | null {
   const all = v.backends.filter(node => isComputeNode(node) && node.row !== null);
   if (all.every(node => !keys.includes(node.key) || isDown(node))) return null;
+
+  // The restart of the only declared node is an outage, which has its own rule.
+  const last = all.length === 1 ? all[0] : undefined;
+  if (last !== undefined && v.desired.shared_data !== undefined && !isOnlyComputeNode(v, last))
+    return 'no other compute node has joined, so no query could read data';
 
   const away = all.filter(node => keys.includes(node.key) || !standInBackends(v).has(node));
   const allowed = maxComputeNodesDown(all.length);
