@@ -86,6 +86,18 @@ describe('the commits of a life', () => {
     const leaves = edit({ kind: 'host-removed', at: 1 });
     expect([spotsOf(leaves), spotsOf(leaves, leaves)]).toEqual([[], [{ host: 'b', code: 'E_OUTAGE' }]]);
   });
+
+  it('excuse a refused bootstrap only if the only FE is pruned and leaves', () => {
+    const isExcused = (...commits: Commit[]) =>
+      blindSpotsOf(last(...commits), first, addresses).some(({ code }) => code === 'E_FOUNDING_REFUSED');
+    const shrink = edit({ kind: 'host-removed', at: 1 }, { kind: 'host-removed', at: 1 });
+    const replace = edit({ kind: 'master-replaced' });
+    const mishap = { kind: 'pruned container', machine: 0, node: 'fe' } as const;
+    expect(isExcused(shrink, { ...replace, mishap })).toBe(true);
+    expect(isExcused(shrink, replace)).toBe(false);
+    expect(isExcused(shrink, { ...edit(), mishap })).toBe(false);
+    expect(isExcused({ ...replace, mishap })).toBe(false);
+  });
 });
 
 describe('the person who reads a refusal', () => {
