@@ -8,6 +8,7 @@ import {
   cluster,
   deployed,
   everything,
+  machineOf,
   meets,
   rowsOf,
   skippedBy,
@@ -464,5 +465,42 @@ describe('followers that have lost their metadata', () => {
       [],
       [['E_MAJORITY_LOST', true]],
     ]);
+  });
+
+  describe('while the only other FE is stopped', () => {
+    const [one, two] = [cluster([{}, { fe: null }]), cluster([{}, {}])];
+    const withoutLeader = (world: World): World => ({
+      ...stopped(world, '10.0.0.1', 'starrocks-fe'),
+      cluster: unknownWithReason('no leader'),
+    });
+    const pruned = (world: World): World =>
+      withMachine(world, '10.0.0.2', machine => ({
+        ...machine,
+        containers: machine.containers.filter(({ service }) => service !== 'starrocks-fe'),
+      }));
+    const unlisted = (world: World): World =>
+      withMachine(world, '10.0.0.1', machine => ({
+        ...machine,
+        fe: { ...machine.fe, state: { ...machine.fe.state, peers: [] } },
+      }));
+
+    it('do not count as voters if a deploy has removed them: the other FE starts, and they join again', () => {
+      const removal = { ...one, allow_outage: true };
+      const { worldAfter } = simulateRun(removal, becomes(removal, two), everything);
+      expect(machineOf(worldAfter, '10.0.0.2').fe.state.joined_cluster_id).not.toBeNull();
+      const titles = story(two, withoutLeader({ ...meets(two, worldAfter), leaving_hosts: [] })).flat();
+      expect(titles.filter(title => !/^(prepare|refresh|save)/.test(title))).toEqual([
+        'start starrocks-fe on 10.0.0.1',
+        'join starrocks-fe on 10.0.0.2',
+      ]);
+    });
+
+    it.each([
+      ['the other FE lists them', pruned],
+      ['they still have a container', unlisted],
+    ])('count as voters if %s (E_MAJORITY_LOST)', (_, change) => {
+      const world = withoutLeader(change(wiped(deployed(two), '10.0.0.2')));
+      expect(story(two, world).at(-1)).toEqual(['E_MAJORITY_LOST']);
+    });
   });
 });

@@ -4,7 +4,7 @@ import { whyNodeDoesNotCount } from './health/cluster-health.ts';
 import { isVoter, majority } from './member-rows.ts';
 import { memoize } from './memoize.ts';
 import { findOriginal, formerAddress, movedFrom } from './moved-machines.ts';
-import { hasMembershipRecord, isDownOrDead, isServing } from './node-state.ts';
+import { hasEmptyFolders, hasMembershipRecord, isDownOrDead, isServing } from './node-state.ts';
 import type { FrontendRow } from './status-rows.ts';
 import {
   frontendsWithCurrentMetadata,
@@ -146,7 +146,9 @@ export function quorumByMachines(v: ClusterView, calledLost = NOBODY): Quorum {
     if (node.service.role === 'observer' && isOutnumberedByOtherCluster(v, node)) return false;
     // A deploy has removed this FE, and has yet to update the lists.
     if (v.leavingFrontends.includes(node) && node.container === null) return false;
-    return hasMembershipRecord(node) || listed.has(node.host.address);
+    // An FE that was removed earlier has kept only its record. If it has joined again, the others list it.
+    const seemsRemoved = current.length > 0 && node.container === null && hasEmptyFolders(node);
+    return listed.has(node.host.address) || (hasMembershipRecord(node) && !seemsRemoved);
   };
   const hasMovedAway = ({ host }: FeNode): boolean => all.some(node => movedFrom(v, node) === host.address);
   const ready = survivorsOf(v, calledLost).filter(node => current.includes(node) && formerAddress(node) === null);
