@@ -16,6 +16,9 @@ export type Answer =
   /** Rows as they are sent, also with fewer values than columns. */
   | { readonly columns: readonly string[]; readonly sent: readonly (readonly string[])[] };
 
+/** The connection ends, the FE sends an error, or it asks the client for another authentication plugin. */
+type LoginEnd = 'cut' | { readonly error: string } | { readonly plugin: string };
+
 export interface FakeFe {
   readonly port: number;
   /** The password of all users, '' for none. */
@@ -24,6 +27,8 @@ export interface FakeFe {
   missing: string;
   /** The passwords with which root gets in instead. */
   rootPasswords?: readonly string[];
+  /** Ends each login of root in this way, whatever the password. */
+  rootLogin?: LoginEnd;
   /** The user of every login, also of a refused one. */
   readonly logins: string[];
   answer: (sql: string) => Answer;
@@ -108,6 +113,7 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
       authCallback(request: AuthRequest, reply: (error: null, refusal?: { message: string; code: number }) => void) {
         const scramble = Buffer.concat([request.authPluginData1, request.authPluginData2]).subarray(0, 20);
         fe.logins.push(request.user);
+        if (request.user === 'root' && fe.rootLogin !== undefined) return endLogin(side, fe.rootLogin);
         const passwords = (request.user === 'root' && fe.rootPasswords) || [fe.password];
         authenticated =
           request.user !== fe.missing && passwords.some(one => nativeToken(one, scramble).equals(request.authToken));
@@ -150,6 +156,14 @@ export async function fakeFe(answer: (sql: string) => Answer = () => 'ok'): Prom
       await new Promise(resolve => net.close(resolve));
     },
   });
+}
+
+function endLogin(side: ServerSide, end: LoginEnd): void {
+  if (end === 'cut' || 'error' in end) respond(side, end);
+  else {
+    const authSwitchRequest = Buffer.from(`\xfe${end.plugin}\0`, 'latin1');
+    side.stream.write(Buffer.from([authSwitchRequest.length, 0, 0, side.sequenceId, ...authSwitchRequest]));
+  }
 }
 
 function respond(side: ServerSide, answer: Answer, status = 0): void {

@@ -285,21 +285,41 @@ test.each([
   expect(answers['10.0.0.1/starrocks-fe']?.error).toEqual({ kind: 'connection-limit', text: FULL, role });
 });
 
+async function asDeployUser(root: Pick<FakeFe, 'rootPasswords' | 'rootLogin'>) {
+  const one = await fe(sql => (sql.includes('is_role_in_session') ? [{ role: '1' }] : leaderRows(sql)));
+  Object.assign(one, { password: 'of deploys', ...root });
+  const desired = cluster([{}]);
+  const ways = { ask: (at: string) => ask(at, one), lookUp: async () => undefined };
+  const live = new LiveCluster(desired, ways, { ...options, user: 'deployer', password: one.password }, undefined);
+  return { one, readRows: () => live.members.readRows(deployed(desired)) };
+}
+
 test.each([
   ['has a password', ['of root'], false],
   ['has no password', [''], true],
   ['gets in with any password', ['', 'of deploys'], false],
 ])('a run as the deploy user asks again only while root lacks a password: root %s', async (_, rootPasswords, lacks) => {
-  const one = await fe(sql => (sql.includes('is_role_in_session') ? [{ role: '1' }] : leaderRows(sql)));
-  Object.assign(one, { password: 'of deploys', rootPasswords });
-  const desired = cluster([{}]);
-  const ways = { ask: (at: string) => ask(at, one), lookUp: async () => undefined };
-  const live = new LiveCluster(desired, ways, { ...options, user: 'deployer', password: one.password }, undefined);
+  const { one, readRows } = await asDeployUser({ rootPasswords });
   for (const triesRoot of [true, lacks]) {
-    expect(await live.members.readRows(deployed(desired))).toMatchObject({ value: { root_lacks_password: lacks } });
+    expect(await readRows()).toMatchObject({ value: { root_lacks_password: lacks } });
     expect(one.logins.splice(0).includes('root')).toBe(triesRoot);
   }
 });
+
+test('a connection that breaks during the login of root does not hide that root has no password', async () => {
+  const { one, readRows } = await asDeployUser({ rootPasswords: [''], rootLogin: 'cut' });
+  expect(await readRows()).toMatchObject({ known: false, reason: expect.stringContaining('connection to the FE') });
+  delete one.rootLogin;
+  expect(await readRows()).toMatchObject({ value: { root_lacks_password: true } });
+});
+
+test.each([{ plugin: 'mysql_clear_password' }, { plugin: 'authentication_openid_connect_client' }, { error: FULL }])(
+  'the deploy user works although the FE answers a login of root with %j',
+  async rootLogin => {
+    const { readRows } = await asDeployUser({ rootLogin });
+    expect(await readRows()).toMatchObject({ value: { root_lacks_password: false } });
+  },
+);
 
 test('the probe of an FE or BE reports it as down if its port is closed', async () => {
   expect(await probeNode('fe', refused, 9030, options)).toEqual({ known: true, value: false });

@@ -47,10 +47,15 @@ interface ErrorContext {
   readonly secrets: readonly string[];
 }
 
+/** mysql2 ends a login with one of these codes if the FE asks for an authentication plugin that mysql2 does not use. */
+const LOGIN_METHOD_CODES: readonly unknown[] = ['AUTH_SWITCH_PLUGIN_ERROR', 'MYSQL_CLEAR_PASSWORD_NOT_ENABLED'];
+
 /**
  * Converts a mysql2 error and masks its secrets. Errors with `sqlMessage` come from the FE, others from the connection.
  */
 function toSqlFailure(error: Error, { secrets, user }: ErrorContext): SqlFailure {
+  if ('code' in error && LOGIN_METHOD_CODES.includes(error.code))
+    return new SqlFailure('login-method', `The FE asks ${user} for a login method that this program does not support.`);
   const message = redactText(error.message, secrets);
   return 'sqlMessage' in error
     ? new SqlFailure(classifySqlError(error.message), `${STARROCKS_ANSWERS}${message}`, user)

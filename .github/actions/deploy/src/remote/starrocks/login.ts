@@ -7,6 +7,7 @@ import { isPortClosed } from '../ssh/tcp.ts';
 import { connectSql, type SqlConnection } from './client.ts';
 import { type SessionSettings, withOwnVariables } from './session-variables.ts';
 import { SqlFailure } from './sql-failure.ts';
+import { isUnanswered } from './sql-session.ts';
 import type { VolumeSettings } from './storage-volume.ts';
 
 /** The StarRocks user as which a run logs in. */
@@ -82,12 +83,16 @@ export async function withFeLogin<T>(
 }
 
 /**
- * Whether root has no password, which the deploy user's login does not show. Any failure counts as a refused login, because
- * root's way of logging in must not keep the deploy user from working.
+ * Whether root has no password, which the deploy user's login does not show. Every refusal by the FE counts as no,
+ * because root's way of logging in must not keep the deploy user from working.
+ * @throws if the FE does not answer the login
  */
 export async function isRootWithoutPassword(access: FeConnectionSettings): Promise<boolean> {
   const admits = async (password: string | null): Promise<boolean> => {
-    const sql = await tryLogin(access, { user: ROOT_USER, password }).catch(() => null);
+    const sql = await tryLogin(access, { user: ROOT_USER, password }).catch(error => {
+      if (isUnanswered(error)) throw error;
+      return null;
+    });
     sql?.close();
     return sql !== null;
   };

@@ -5,6 +5,8 @@ import { redactText } from '../../base/safe-text/redact.ts';
 /** The kind of a failure, as read from an error of StarRocks or of the connection to it. */
 export type SqlFailureKind =
   | 'access-denied'
+  /** The user logs in by another method than a password, such as LDAP or JWT. */
+  | 'login-method'
   /** The FE takes TLS only. */
   | 'plain-text'
   /** The FE has `qe_max_connection` connections, or the user has `max_user_connections` there. Root is not exempt. */
@@ -64,6 +66,10 @@ const ADVICE_BY_FAULT: Record<SqlFailureKind, Pick<Problem, 'code' | 'hint'>> = 
   'access-denied': {
     code: 'E_SQL_LOGIN',
     hint: 'Check the StarRocks password that this run was given.',
+  },
+  'login-method': {
+    code: 'E_SQL_LOGIN',
+    hint: 'Use a StarRocks user that is identified by a password, not by LDAP, JWT or OAuth.',
   },
   'plain-text': { code: 'E_SQL_REFUSED', hint: 'Check `ssl_force_secure_transport` in fe.conf.' },
   'connection-limit': {
