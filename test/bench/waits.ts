@@ -13,6 +13,7 @@ const CREATION_MS = 35_000;
 /**
  * A new cluster makes its own tables after a minute, within a few seconds. Some begin with one replica, and get the others
  * three minutes later. A restart would wait for that.
+ * Call this before a BE dies for good: if StarRocks creates a table before it misses that BE, tablets of no table hold the drain.
  */
 export async function waitForOwnTables(lab: Pick<Lab, 'host'>): Promise<void> {
   const areCopied = () => until(() => hasCopiedOwnTables(lab), OWN_TABLES_MS);

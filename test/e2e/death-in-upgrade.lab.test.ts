@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 import type { RunReport } from '#deploy/report/run-report.ts';
+import { waitForOwnTables } from '../bench/waits.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyReleases } from '../lab/real-images.ts';
+import { isReal, patience, storyReleases } from '../lab/real-images.ts';
 import { becomes, column, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
@@ -23,11 +24,12 @@ describeInLab('one of three machines dies for good in an upgrade', () => {
       more: { master_host: hosts.at(-1)?.address, timeouts: { drain: patience(120_000) / 1000 } },
     });
 
-  inOwnLab({ machines: 5, version: older, next: newer, limits: { ssh: 10 } }, made => {
+  inOwnLab({ machines: 5, version: older, next: newer, limits: { ssh: 10 } }, async made => {
     cluster = made;
     hosts = cluster.hosts.slice(0, 3);
     declare(older);
-    return cluster.deploy();
+    await cluster.deploy();
+    if (isReal) await waitForOwnTables(cluster);
   });
 
   /** Begins the upgrade, and switches the machine off when its BE, the second one, is next. */

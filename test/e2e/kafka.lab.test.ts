@@ -188,7 +188,6 @@ describeInLab('loads from Kafka while a dead machine is replaced', () => {
     declare(0, 1, 2);
     await bootstrap();
     await shop.create(3);
-    // If a BE dies while StarRocks creates one of them, tablets of no table hold the drain for good.
     if (isReal) await waitForOwnTables(lab);
     await shop.expectEachMessageOnce();
   });

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
+import { waitForOwnTables } from '../bench/waits.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { patience, storyRelease } from '../lab/real-images.ts';
+import { isReal, patience, storyRelease } from '../lab/real-images.ts';
 import { becomes, column } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster, QUICK_TABLET_REPAIR } from './lab-cluster.ts';
@@ -22,11 +23,12 @@ describeInLab('tablets that are down to their last replica', () => {
   const sql = (statement: string) => cluster.sql(cluster.host(0), statement);
   const deadBackends = async () => (await sql('SHOW BACKENDS')).filter(row => row['Alive'] === 'false').length;
 
-  inOwnLab({ machines: 5, version: storyRelease('4.1.8'), limits: { ssh: 8 } }, made => {
+  inOwnLab({ machines: 5, version: storyRelease('4.1.8'), limits: { ssh: 8 } }, async made => {
     cluster = made;
     hosts = cluster.hosts;
     declare(1);
-    return cluster.deploy();
+    await cluster.deploy();
+    if (isReal) await waitForOwnTables(cluster);
   });
 
   it('a deploy that drains a dead BE names the table that no other BE has, and the restore', async () => {
