@@ -202,8 +202,20 @@ end_reset() {
 # Docker can put a proxy into every container, and that proxy cannot reach the cluster's own addresses.
 ready() { curl --noproxy '*' -f -s -m 3 "http://$1:$HTTP_PORT/api/bootstrap" 2>/dev/null | grep -q '"status":"OK"'; }
 
-# get HOST PATH: prints the answer of an FE. The path may hold the cluster's token, so it is no argument of curl.
-get() { printf 'url = "%s"\n' "http://$1:$HTTP_PORT$2" | curl --noproxy '*' -g -s -m 2 -K - 2>/dev/null || true; }
+# get HOST PATH [SECONDS]: prints an FE's answer. The path may hold the cluster's token, so it is no argument of curl.
+get() {
+  printf 'url = "%s"\n' "http://$1:$HTTP_PORT$2" |
+    curl --noproxy '*' -g -s --connect-timeout 2 -m "${3:-2}" -K - 2>/dev/null || true
+}
+
+# Reads addresses of FEs, and prints them with the leader first. SHOW_HA would hang while a follower's machine is off.
+leader_first() {
+  local fe others=''
+  while read -r fe; do
+    if [[ $(get "$fe" /metrics 10) == *'node_info{type="is_master"} 1'* ]]; then echo "$fe"; else others+=$fe$'\n'; fi
+  done
+  printf '%s' "$others"
+}
 
 # has_left HOST: succeeds if that FE leads this very cluster, and neither it nor its journal knows this machine. An FE
 # from before a recovery must not reach that journal: it would count as a voter, and the leader would lose its majority.
@@ -232,9 +244,10 @@ columns() { # columns NAME... < rows
     { line = ""; for (i = 1; i <= n; i++) line = line (i > 1 ? " " : "") $(at[name[i]]); print line }'
 }
 
-# Reads rows of SHOW FRONTENDS and prints the helpers as host:port: every other leader or follower that is alive.
+# Reads rows of SHOW FRONTENDS and prints the helpers as host:port: the leader, then each follower that is alive.
 helpers_of() {
-  columns IP EditLogPort Role Alive | awk -v self="$HOST_IP" '$1 != self && $3 != "OBSERVER" && $4 == "true" { print $1 ":" $2 }'
+  columns IP EditLogPort Role Alive | sort -s -r -k 3,3 |
+    awk -v self="$HOST_IP" '$1 != self && $3 != "OBSERVER" && $4 == "true" { print $1 ":" $2 }'
 }
 
 registered() { columns IP EditLogPort | grep -qxF "$HOST_IP $EDIT_LOG_PORT"; }
@@ -283,11 +296,14 @@ try_join() { # try_join HOST
 }
 
 # Sets `helpers`, or exits after WAIT_SECONDS; the container's restart policy then tries again.
+#
+# A new FE copies the image of its first helper, so that should be the leader. A follower may still have the image before
+# the newest. The leader would then delete the journal between the two, and the new FE could not start a second time.
 await_cluster() {
   local fe start=$SECONDS reported=-1 known
   doing='no other FE is known'
   while ((SECONDS - start < WAIT_SECONDS)); do
-    known=$({ echo "$MASTER_FE_HOST"; peers; } | grep -vxF "$HOST_IP" | sort -u || true)
+    known=$({ echo "$MASTER_FE_HOST"; peers; } | grep -vxF "$HOST_IP" | sort -u | leader_first || true)
     for fe in $known; do
       try_join "$fe" && return 0
     done

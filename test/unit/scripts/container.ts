@@ -168,8 +168,9 @@ cat "${this.path('answers')}/$file"
 # Docker has given this container a proxy, which knows no way to the cluster.
 [ "$1 $2" = '--noproxy *' ] || exit 56
 for word; do url=$word; done
-if [ "$url" = - ]; then IFS='"?' read -r _ url _; exec cat "${this.path('answers')}/\${url##*/}"; fi
+if [ "$url" = - ]; then IFS='"?' read -r _ url _; file="${this.path('answers')}/\${url##*/}"; fi
 host=\${url#http://}; host=\${host%%:*}
+if [ -n "$file" ]; then cat "$file-of-$host" || cat "$file"; exit; fi
 if [ "$host" = "${SELF}" ] && [ -e "${this.path('ready')}" ]; then echo '{"status":"OK"}'; exit 0; fi
 if grep -qx "$host" "${this.path('answers/up')}" 2>/dev/null; then echo '{"status":"OK"}'; exit 0; fi
 exit 7

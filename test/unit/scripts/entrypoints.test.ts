@@ -162,6 +162,41 @@ describe.each([process.env['SHELLS'] === 'others' ? 'uutils' : 'GNU coreutils'])
       });
     });
 
+    describe('the FE from which a new FE copies the image of the metadata', () => {
+      const LEADER = '10.0.0.3';
+
+      beforeEach(() => {
+        c.write('run/state/fe/peers', `${MASTER}\n${LEADER}\n`);
+        c.write('answers/up', `${MASTER}\n${LEADER}\n`);
+        c.write('answers/metrics', 'node_info{type="fe_node_num", state="total"} 3\n');
+      });
+
+      it('is the leader, although SHOW FRONTENDS has a follower first', async () => {
+        c.write(
+          'answers/frontends',
+          frontends([
+            [MASTER, 'FOLLOWER', 'true'],
+            [SELF, 'FOLLOWER', 'false'],
+            [LEADER, 'LEADER', 'true'],
+          ]),
+        );
+        c.start('fe-entrypoint.sh');
+        await started();
+        expect(c.starts).toEqual([joins(LEADER, MASTER)]);
+      });
+
+      it.each([
+        ['is the leader if root has a password', 'node_info{type="is_master"} 1\n', LEADER],
+        ['is a follower if root has a password and no known FE says that it leads', '', MASTER],
+      ])('%s', async (_, metrics, helper) => {
+        c.write('answers/denied', '');
+        c.write(`answers/metrics-of-${LEADER}`, metrics);
+        c.start('fe-entrypoint.sh');
+        await started();
+        expect(c.starts).toEqual([joins(helper)]);
+      });
+    });
+
     describe('an FE that runs', () => {
       /** It writes a line into its log, and another one when it is told to stop. */
       const writing = (last: string) => `#!/bin/bash
