@@ -238,6 +238,13 @@ const table: readonly (readonly [string, string, Sickness, string, RegExp])[] = 
     'D_JOURNAL_DAMAGED',
     /Checksum invalid on read/,
   ],
+  [
+    'a gap between image and journal',
+    FE,
+    cursed('com.starrocks.journal.JournalException: Can not find the key[185] in [197]: key too small'),
+    'D_JOURNAL_DAMAGED',
+    /key\[185\] in \[197\]/,
+  ],
   ['damaged headers of tablets', BE, cursed(DAMAGED_HEADERS), 'D_TABLETS_DAMAGED', /file is too short .*000012\.sst/],
   [
     'a journal that a newer release has written',

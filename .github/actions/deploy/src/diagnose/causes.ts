@@ -389,6 +389,12 @@ export const KNOWN_CAUSES: readonly KnownCause[] = [
   },
   {
     code: 'D_JOURNAL_DAMAGED',
+    symptom: symptomOnlyForNodeKind('fe', logLineSymptom(/Can not find the key\[\d+\] in .*: key too small/)),
+    cause: 'Its journal begins later than its image of the metadata ends, so the changes in between are missing.',
+    advice: rejoinAdvice,
+  },
+  {
+    code: 'D_JOURNAL_DAMAGED',
     symptom: symptomOnlyForNodeKind(
       'fe',
       anySymptom(
