@@ -8,6 +8,8 @@ export interface Partition {
   readonly id: number;
   /** 1 when it is made, and one more with each load. */
   readonly version: number;
+  /** The number of loads that are committed, but not yet visible. A restore keeps the number, without the loads. */
+  readonly unpublished?: number;
   /** When it got this version, in ms. */
   readonly written: number;
   readonly rows: readonly Row[];

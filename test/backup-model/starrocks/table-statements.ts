@@ -51,6 +51,15 @@ export const TABLE_STATEMENTS: readonly Statement[] = [
     /^SELECT [\w, ]+ FROM information_schema\.partitions_meta WHERE DB_NAME = '(\w+)'$/,
     ({ catalog }, database) => (catalog.databases.get(database)?.tables ?? []).flatMap(partitionRows),
   ],
+  [
+    /^ADMIN SET TABLE (\w+)\.(\S+) PARTITION \((\d+)\) VERSION TO (\d+);?$/,
+    ({ catalog, clock }, database, name, id, version) => {
+      const table = catalog.table(database, name);
+      table.partitions = table.partitions.map(one =>
+        one.id === Number(id) ? { ...one, version: Number(version), unpublished: 0, written: clock.now } : one,
+      );
+    },
+  ],
   [/^(SELECT \d+ AS part, COUNT\(\*\) AS found FROM .*)$/, ({ catalog }, selects) => countRows(catalog, selects)],
   [
     /^SELECT COUNT\(\*\) AS found, SUM\(CAST\(xx_hash3_64\((.*)\) AS LARGEINT\)\) AS hash FROM (.*)$/,
@@ -134,16 +143,19 @@ function normalTable(catalog: Catalog, database: string, name: string): Table {
 }
 
 const partitionRows = (table: Table): Rows =>
-  table.partitions.concat(table.temporaryPartition ?? []).map(({ name, id, version, written, rows }) => ({
-    TABLE_NAME: table.name,
-    PARTITION_NAME: name,
-    PARTITION_ID: String(id),
-    VISIBLE_VERSION: String(version),
-    VISIBLE_VERSION_TIME: timeText(written),
-    DATA_SIZE: String(100 * rows.length),
-    REPLICATION_NUM: '1',
-    IS_TEMP: id === table.temporaryPartition?.id ? '1' : '0',
-  }));
+  table.partitions
+    .concat(table.temporaryPartition ?? [])
+    .map(({ name, id, version, unpublished = 0, written, rows }) => ({
+      TABLE_NAME: table.name,
+      PARTITION_NAME: name,
+      PARTITION_ID: String(id),
+      VISIBLE_VERSION: String(version),
+      VISIBLE_VERSION_TIME: timeText(written),
+      NEXT_VERSION: String(version + unpublished + 1),
+      DATA_SIZE: String(100 * rows.length),
+      REPLICATION_NUM: '1',
+      IS_TEMP: id === table.temporaryPartition?.id ? '1' : '0',
+    }));
 
 function countRows(catalog: Catalog, selects: string): Rows {
   return selects.split(' UNION ALL ').map(select => {

@@ -40,6 +40,7 @@ export function partitionRows(
         PARTITION_ID: id,
         VISIBLE_VERSION: version,
         VISIBLE_VERSION_TIME: timeIn(zone, time),
+        NEXT_VERSION: version + 1,
         DATA_SIZE: `${8 * one.replicas * rowsOf(state, one).length}${isAtLeast(release, '4.1.0') ? '' : 'B'}`,
         REPLICATION_NUM: one.replicas,
         IS_TEMP: 0,

@@ -24,6 +24,7 @@ import { reenablePartitionExpiryHints } from './definitions/tables-and-views.ts'
 import { type CountedBackup, type ExaminedTables, examineRestoredTables } from './examine-tables.ts';
 import type { BackupOrRestoreJobContext } from './starrocks/copy-database.ts';
 import { beginRestore, readRestoreJob, waitForRestore } from './starrocks/restore-job.ts';
+import { resultsOfVersionGaps, versionGapCloser } from './version-gaps.ts';
 
 export const readRestoreRecord = async (connected: BackupAccess): Promise<RestoreRecord> =>
   newestRestoreRecord(await connected.readRestores(), connected.cluster.identity.id ?? '');
@@ -111,7 +112,7 @@ export class DataRestorer {
       resumes &&
       jobOfRecordedRestore(resumes, plan.snapshot, await readRestoreJob(this.#jobContext.sql, plan.targetDatabase));
     if (job?.state === 'finished') return { kind: 'job', job };
-    await waitForRestore(plan, this.#jobContext);
+    await waitForRestore(plan, this.#jobContext, versionGapCloser(this.#jobContext.sql, plan));
     return { kind: 'watched' };
   }
 
@@ -139,14 +140,15 @@ export class DataRestorer {
         notComparedHint: mayCompareLater ? 'Fix that, and run this again to compare it.' : '',
       },
     );
-    run.addResults([...results, ...this.#sideEffects(plan, examined)]);
+    const gaps = digests === null ? [] : await resultsOfVersionGaps(plan, this.#jobContext);
+    run.addResults([...results, ...gaps, ...this.#sideEffects(plan, examined)]);
     const todo = entry.todo.filter(work => work !== 'rows' || mayCompareLater);
     const loads = this.#loadsOfCopy(plan);
     const done = {
       ...entry,
       ...(loads.length > 0 && { loads }),
       ...(digests && { digests }),
-      isVerified: results.every(isGoodResult),
+      isVerified: [...results, ...gaps].every(isGoodResult),
     };
     await this.#recordProgress([done]);
     this.#restoredEntries.push({ ...done, todo });

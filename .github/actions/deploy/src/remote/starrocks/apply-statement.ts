@@ -22,7 +22,7 @@ import { readUpgradeSettings } from './read-settings.ts';
 import { LEADER_ELECTION_RETRY_POLICY, RETRY_SENTINEL, type RetryPolicy, withRetries } from './retry.ts';
 import { parseBackendRows, parseComputeNodeRows, parseFrontendRows } from './rows.ts';
 import { SqlFailure, type SqlFailureKind } from './sql-failure.ts';
-import { raiseVersionStatement } from './tablets/metadata-gap.ts';
+import { setVersionStatement } from './tablets/metadata-gap.ts';
 
 /** Statements whose effect a SHOW statement can confirm. The others change only a node's memory, or nothing. */
 type PersistentStatement = Exclude<
@@ -100,7 +100,8 @@ async function sendStatement(
       await sql.query('ALTER SYSTEM CREATE IMAGE');
       return;
     case 'raiseVersions':
-      for (const partition of statement.partitions) await sql.query(raiseVersionStatement(partition));
+      for (const partition of statement.partitions)
+        await sql.query(setVersionStatement(partition, partition.be_version));
       return;
     case 'raiseCounters':
       for (const counter of statement.counters) await raiseCounter(sql, counter);

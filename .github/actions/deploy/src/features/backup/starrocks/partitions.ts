@@ -20,6 +20,11 @@ interface SubPartition {
   readonly version: number;
 }
 
+const subPartitionOf = (row: SqlRow): SubPartition => ({
+  id: Number(row['PARTITION_ID']),
+  version: Number(row['VISIBLE_VERSION']),
+});
+
 /** Combines the versions of a partition's sub-partitions. A growing partition gets several of them. */
 export const combineSubPartitionVersions = (parts: readonly SubPartition[]): PartitionVersion => ({
   version: parts.reduce((sum, { version }) => sum + version - 1, 1),
@@ -33,13 +38,25 @@ export const combineSubPartitionVersions = (parts: readonly SubPartition[]): Par
 const readPartitionRows = (sql: BackupSql, database: string): Promise<SqlRow[]> =>
   scan(
     sql,
-    `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, VISIBLE_VERSION_TIME, DATA_SIZE, REPLICATION_NUM, IS_TEMP FROM information_schema.partitions_meta WHERE DB_NAME = ${sqlLiteral(database)}`,
+    `SELECT TABLE_NAME, PARTITION_NAME, PARTITION_ID, VISIBLE_VERSION, VISIBLE_VERSION_TIME, NEXT_VERSION, DATA_SIZE, REPLICATION_NUM, IS_TEMP FROM information_schema.partitions_meta WHERE DB_NAME = ${sqlLiteral(database)}`,
     0,
   );
 
 /** Returns the tables that have a temporary partition, as during an INSERT OVERWRITE. @throws SqlFailure */
 export const readTablesWithTemporaryPartitions = async (sql: BackupSql, database: string): Promise<string[]> =>
   (await readPartitionRows(sql, database)).filter(row => row['IS_TEMP'] === '1').map(row => row['TABLE_NAME'] ?? '');
+
+/** A sub-partition with a load that is committed, but not yet visible. */
+export interface UnpublishedPartition extends SubPartition {
+  readonly database: string;
+  readonly table: string;
+}
+
+/** Returns each with its visible version. @throws SqlFailure */
+export const readUnpublishedPartitions = async (sql: BackupSql, database: string): Promise<UnpublishedPartition[]> =>
+  (await readPartitionRows(sql, database))
+    .filter(row => Number(row['NEXT_VERSION']) > Number(row['VISIBLE_VERSION']) + 1)
+    .map(row => ({ database, table: row['TABLE_NAME'] ?? '', ...subPartitionOf(row) }));
 
 /** Returns the partitions of a database by table, without temporary ones. @throws SqlFailure */
 export async function readPartitions(sql: BackupSql, database: string): Promise<ReadonlyMap<string, Partitions>> {
@@ -57,7 +74,7 @@ const sizeOf = ({ DATA_SIZE: size = '' }: SqlRow): number => parseStarRocksByteS
 const partitionsIn = (rows: readonly SqlRow[]): Partitions =>
   new Map(
     [...groupBy(rows, row => row['PARTITION_NAME'] ?? '')].map(([name, own]) => {
-      const parts = own.map(row => ({ id: Number(row['PARTITION_ID']), version: Number(row['VISIBLE_VERSION']) }));
+      const parts = own.map(subPartitionOf);
       const times = own.map(row => row['VISIBLE_VERSION_TIME'] ?? '');
       const bytes = own.reduce((sum, row) => sum + sizeOf(row), 0);
       return [name, { ...combineSubPartitionVersions(parts), bytes, writtenAt: times.toSorted().at(-1) ?? '' }];

@@ -111,6 +111,16 @@ const PENDING_FACTOR = 6;
 const lastRestoreJob = async (sql: BackupSql, database: string): Promise<SqlRow | undefined> =>
   (await sql.ofLeader(`SHOW RESTORE FROM ${sqlName(database)}`))[0];
 
+const showsDownload = (row: SqlRow | undefined, { snapshot }: RestorePlan): boolean =>
+  row?.['Label'] === snapshot && /^(DOWNLOAD|DOWNLOADING|COMMIT)$/.test(row['State'] ?? '');
+
+/**
+ * Whether every FE has the job's tables in its journal, and they will refuse loads for some seconds at least: the job
+ * has still to go through COMMITTING.
+ */
+export const isDownloading = async (sql: BackupSql, plan: RestorePlan): Promise<boolean> =>
+  showsDownload(await lastRestoreJob(sql, plan.targetDatabase), plan);
+
 /** Returns a database's last restore job; undefined if there was none, or a backup has taken its place. */
 export async function readRestoreJob(sql: BackupSql, database: string): Promise<RestoreJob | undefined> {
   const row = await lastRestoreJob(sql, database);
@@ -122,6 +132,7 @@ export async function readRestoreJob(sql: BackupSql, database: string): Promise<
 
 /**
  * Waits until StarRocks has finished a restore, and cancels it if it cannot succeed.
+ * @param whileDownloading runs at each poll at which `isDownloading` holds
  * @throws DeployError E_ROWS_LOST if the bucket lacks a file; E_RESTORE; E_CANCELLED, and StarRocks then goes on
  */
 export async function waitForRestore(
@@ -132,6 +143,7 @@ export async function waitForRestore(
     signal,
     reportActivity,
   }: Pick<BackupOrRestoreJobContext, 'sql' | 'polling' | 'signal' | 'reportActivity'>,
+  whileDownloading?: () => Promise<void>,
 ): Promise<void> {
   const { targetDatabase: database, snapshot } = plan;
   let [sign, since, tasks] = ['', 0, 0];
@@ -157,6 +169,7 @@ export async function waitForRestore(
     reportActivity(
       `restoring ${database}: ${now.error === null ? `${state.toLowerCase()}${share}` : `trying again: ${now.error}`}`,
     );
+    if (showsDownload(row, plan)) await whileDownloading?.();
     await waitForNextPoll(polling, signal, RESTORE_INTERRUPTED_PROBLEM);
   }
 }

@@ -150,5 +150,9 @@ async function describeUnknownTablets(
   }));
 }
 
-export const raiseVersionStatement = ({ database, table, id, be_version }: LaggingPartition): string =>
-  `ADMIN SET TABLE ${sqlName(database, table)} PARTITION (${sanitizeNumericId(id)}) VERSION TO ${be_version}`;
+/** Returns the statement that sets a partition's visible version. The next load then gets the version after it. */
+export const setVersionStatement = (
+  { database, table, id }: { readonly database: string; readonly table: string; readonly id: string | number },
+  version: number,
+): string =>
+  `ADMIN SET TABLE ${sqlName(database, table)} PARTITION (${sanitizeNumericId(String(id))}) VERSION TO ${version}`;
