@@ -29,7 +29,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'planner/plan/ways-out',
   // They play whole backups and restores.
   'features/backup/{back-up,backup-status,busy-warehouse,check-backups,delete-left,delete-old,long-backup}',
-  'features/backup/{metadata,other-clusters,prove,restore,restore-expiry,swap}',
+  'features/backup/{metadata,other-clusters,prove,restore,restore-expiry,swap,version-gaps}',
   // They try thousands of inputs or steps.
   'compiler/back/short-hosts',
   'days/{lives,ordinary-days}',
