@@ -1,8 +1,8 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { installStandIn } from './install.ts';
 
@@ -114,5 +114,28 @@ until grep -q ':0035 ' /proc/net/udp; do sleep 0.02; done`;
     expect(said).toContain(options === 'bind' ? 'conf is writable' : 'conf is fixed');
     const files = [...said.matchAll(/^conf: (.*)$/gm)].map(([, name]) => name);
     expect(files).toEqual(seen ?? readdirSync(at('starrocks/fe/conf')));
+  });
+});
+
+describeInLab('the pid file of a simulated node whose container starts again', () => {
+  it('stops no start, although a process of the check itself has the old number', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'stand-in-pid-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const script = `source "$1"
+STARROCKS_HOME=/opt/starrocks/be
+for ahead in {1..8}; do
+  for _ in {1..20}; do
+    read -r last </proc/sys/kernel/ns_last_pid
+    echo $((last + ahead)) >be.pid
+    (refuse_second_start Backend be.pid && echo starts) || true
+  done
+done`;
+    const namespace = ['--pid', '--fork', '--mount-proc'];
+    const said = execFileSync('unshare', [...namespace, 'bash', '-s', join(import.meta.dirname, 'layout/common.sh')], {
+      cwd: folder,
+      input: script,
+      encoding: 'utf8',
+    });
+    expect(said).toBe('starts\n'.repeat(160));
   });
 });
