@@ -257,13 +257,18 @@ export interface Fewest {
 }
 
 /** Resolves as soon as the port closes, which means that the step has begun. */
-export async function closes(host: Machine, port: number): Promise<void> {
-  while (await isOpen(host.address, port)) await sleep(20);
-}
+export const closes = (host: Machine, port: number): Promise<void> => portBecomes(host, port, 'closed');
 
 /** Resolves as soon as the port is open. */
-export async function opens(host: Machine, port: number): Promise<void> {
-  while (!(await isOpen(host.address, port))) await sleep(20);
+export const opens = (host: Machine, port: number): Promise<void> => portBecomes(host, port, 'open');
+
+async function portBecomes({ address }: Machine, port: number, wanted: 'open' | 'closed'): Promise<void> {
+  const limitMs = patience(150_000);
+  const late = performance.now() + limitMs;
+  while ((await isOpen(address, port)) !== (wanted === 'open')) {
+    if (performance.now() > late) throw new Error(`${address}:${port} is not ${wanted} after ${limitMs / 1000} s`);
+    await sleep(20);
+  }
 }
 
 const PATIENCE_MS = 400;
