@@ -5,6 +5,7 @@ import { type Lab, type LabHost, startLab } from '../lab/lab.ts';
 import { storyRelease } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { importProxies, PROXY_PROGRAMS } from '../lab/tool-images.ts';
+import { PATIENT_PLANNER } from './backup-commands.ts';
 import { isServed, type Place, withClients } from './client-stream.ts';
 import { becomes, codesOf, titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
@@ -68,6 +69,7 @@ function story(): void {
   it('the proxies start after the cluster, forward HTTP, and are listed in the report with their URLs', async () => {
     declare({});
     const report = await cluster.deploy();
+    await cluster.sql(first, PATIENT_PLANNER);
     expect(titlesOf(report).slice(-2)).toEqual([first, second].map(one => `start starrocks-haproxy on ${one.address}`));
     expect(report.proxies).toEqual(
       [first, second].map(one => ({ 'For clients': 'haproxy', URL: `mysql://${one.address}:3306`, State: 'answers' })),
