@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
+import { waitForOwnTables } from '../bench/waits.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
 import type { LabHost } from '../lab/lab.ts';
-import { storyRelease } from '../lab/real-images.ts';
+import { isReal, storyRelease } from '../lab/real-images.ts';
 import { becomes, codesOf, titlesOf } from './cluster.ts';
 import { LAB_DEFAULTS } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
@@ -19,12 +20,8 @@ describeInLab('in an emergency', () => {
     return cluster.deploy();
   });
 
-  /** For its first minutes, StarRocks' own tables have too few replicas, and a deploy rightly gives up no disk. */
-  const hasAllReplicas = async (leader: LabHost): Promise<boolean> => {
-    const rows = await cluster.sql(leader, "SHOW PROC '/statistic'");
-    const own = rows.find(row => row['DbName'] === '_statistics_');
-    return Number(own?.['TableNum']) > 0 && rows.every(row => row['UnhealthyTabletNum'] === '0');
-  };
+  const hasAllReplicas = async (leader: LabHost): Promise<boolean> =>
+    (await cluster.sql(leader, "SHOW PROC '/statistic'")).every(row => row['UnhealthyTabletNum'] === '0');
   const isWell = () => becomes(async () => (await cluster.run('diagnose')).diagnoses, []);
 
   it('a BE that cannot start fails the deploy with the line that says why, and keeps its earlier log', async () => {
@@ -48,6 +45,8 @@ describeInLab('in an emergency', () => {
   it('a running BE with an emptied disk is reported as unhealthy, and a deploy stops it first', async () => {
     const host = cluster.host(2);
     const leader = await cluster.leader();
+    // For its first minutes, StarRocks' own tables have too few replicas, and a deploy rightly gives up no disk.
+    if (isReal) await waitForOwnTables(cluster);
     await becomes(() => hasAllReplicas(leader), true);
     await must(host, 'find /data/disk2 -mindepth 1 -delete');
     expect((await cluster.run('status')).outcome).toBe('failed');
