@@ -14,10 +14,12 @@ const TWO_DISKS = { be: { storage: [{ path: '/data/disk1' }, { path: '/data/disk
 /** People act on what they read at such a moment, so a false alarm harms as much as a false all-clear. */
 describeInLab('in an emergency', () => {
   let cluster: LabCluster;
-  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, made => {
+  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, async made => {
     cluster = made;
     cluster.declare({ defaults: TWO_DISKS });
-    return cluster.deploy();
+    await cluster.deploy();
+    // For its first minutes, StarRocks' own tables have too few replicas, and a deploy rightly gives up no disk.
+    if (isReal) await waitForOwnTables(cluster);
   });
 
   const hasAllReplicas = async (leader: LabHost): Promise<boolean> =>
@@ -45,8 +47,6 @@ describeInLab('in an emergency', () => {
   it('a running BE with an emptied disk is reported as unhealthy, and a deploy stops it first', async () => {
     const host = cluster.host(2);
     const leader = await cluster.leader();
-    // For its first minutes, StarRocks' own tables have too few replicas, and a deploy rightly gives up no disk.
-    if (isReal) await waitForOwnTables(cluster);
     await becomes(() => hasAllReplicas(leader), true);
     await must(host, 'find /data/disk2 -mindepth 1 -delete');
     expect((await cluster.run('status')).outcome).toBe('failed');
