@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { isAtLeast } from '#compiler/releases/release-table.ts';
 import { waitForOwnTables } from '../bench/waits.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import { must } from '../lab/hardship.ts';
@@ -10,20 +9,14 @@ import { LAB_DEFAULTS } from './cluster-yaml.ts';
 import { epilogue } from './epilogue.ts';
 import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 
-const version = storyRelease('4.1.8');
-
-const DEFAULTS = {
-  be: { storage: [{ path: '/data/disk1' }, { path: '/data/disk2' }] },
-  // StarRocks' own INSERT of this job can hang. A BE with such a query is killed at its stop, and logs no orderly exit.
-  ...(isAtLeast(version, '4.1.0') && { fe_conf: { tablet_write_log_history_sync_interval_sec: 86_400 } }),
-};
+const TWO_DISKS = { be: { storage: [{ path: '/data/disk1' }, { path: '/data/disk2' }] } };
 
 /** People act on what they read at such a moment, so a false alarm harms as much as a false all-clear. */
 describeInLab('in an emergency', () => {
   let cluster: LabCluster;
-  inOwnLab({ machines: 3, version }, async made => {
+  inOwnLab({ machines: 3, version: storyRelease('4.1.8') }, async made => {
     cluster = made;
-    cluster.declare({ defaults: DEFAULTS });
+    cluster.declare({ defaults: TWO_DISKS });
     await cluster.deploy();
     // For its first minutes, StarRocks' own tables have too few replicas, and a deploy rightly gives up no disk.
     if (isReal) await waitForOwnTables(cluster);
@@ -37,7 +30,7 @@ describeInLab('in an emergency', () => {
     const host = cluster.host(1);
     // The compiler would refuse this number, but cannot see it in a variable of the run.
     cluster.project.env = { LEAST_FILES: '8192' };
-    const { be_conf, ...defaults } = { ...LAB_DEFAULTS, ...DEFAULTS };
+    const { be_conf, ...defaults } = { ...LAB_DEFAULTS, ...TWO_DISKS };
     const hidden = { be_secrets: { min_file_descriptor_number: 'LEAST_FILES' } };
     cluster.declare({ more: { defaults }, host: one => (one === host ? hidden : { be_conf }) });
     const report = await cluster.run('deploy');
@@ -45,7 +38,7 @@ describeInLab('in an emergency', () => {
     expect(report.problems[0]?.detail?.join('\n')).toMatch(/File descriptor number is less than \S+ Please use/);
     expect(report.diagnoses[0]).toMatchObject({ node: `${host.address}/starrocks-be`, code: 'D_OPEN_FILES' });
 
-    cluster.declare({ defaults: DEFAULTS });
+    cluster.declare({ defaults: TWO_DISKS });
     await cluster.deploy();
     const starts = await must(host, `cat ${host.deployDir}/log/be/be.INFO* | grep -c 'BE exited successfully'`);
     expect(Number(starts)).toBeGreaterThan(0);
