@@ -22,8 +22,10 @@ describeInLab('in an emergency', () => {
     if (isReal) await waitForOwnTables(cluster);
   });
 
-  const hasAllReplicas = async (leader: LabHost): Promise<boolean> =>
-    (await cluster.sql(leader, "SHOW PROC '/statistic'")).every(row => row['UnhealthyTabletNum'] === '0');
+  const hasAllReplicas = async (leader: LabHost): Promise<boolean> => {
+    const total = (await cluster.sql(leader, "SHOW PROC '/statistic'")).find(row => row['DbId'] === 'Total');
+    return Number(total?.['TabletNum']) > 0 && total?.['UnhealthyTabletNum'] === '0';
+  };
   const isWell = () => becomes(async () => (await cluster.run('diagnose')).diagnoses, []);
 
   it('a BE that cannot start fails the deploy with the line that says why, and keeps its earlier log', async () => {
