@@ -23,8 +23,9 @@ describeInLab('in an emergency', () => {
   });
 
   const hasAllReplicas = async (leader: LabHost): Promise<boolean> => {
-    const total = (await cluster.sql(leader, "SHOW PROC '/statistic'")).find(row => row['DbId'] === 'Total');
-    return Number(total?.['TabletNum']) > 0 && total?.['UnhealthyTabletNum'] === '0';
+    const rows = await cluster.sql(leader, "SHOW PROC '/statistic'");
+    const total = rows.find(row => row['DbId'] === 'Total');
+    return Number(total?.['TabletNum']) > 0 && rows.every(row => row['UnhealthyTabletNum'] === '0');
   };
   const isWell = () => becomes(async () => (await cluster.run('diagnose')).diagnoses, []);
 
