@@ -33,7 +33,7 @@ jobs:
     needs: scope
     if: needs.scope.outputs.all == 'true' && inputs.part != 'stories'
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 350
     permissions:
       contents: read
     steps:
