@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { Operation } from '#deploy/planner/world/operation.ts';
 import { BACKEND_PROBE_SQL } from '#deploy/remote/starrocks/probe-statements.ts';
 import { ClientProbes } from '#deploy/run/client-probes.ts';
@@ -139,4 +139,26 @@ it('client probes count a new connection through the proxies as failed only if n
   await isAsked(second, 30);
   const { tried = 0, failed = 0 } = probes.end()?.connections ?? {};
   expect([failed > 0, tried > failed]).toEqual([true, true]);
+  expect(probes.end()?.last_error).toBe('refused');
+});
+
+async function feBehindProxy(): Promise<FakeFe> {
+  const fe = await fakeFe(answers);
+  onTestFinished(() => fe.close());
+  proxies.push({ connect: fe.connect });
+  await restart('starrocks-be');
+  await isAsked(fe, 2);
+  return fe;
+}
+
+it("a new connection through the proxies keeps the cluster's variables, as an application does", async () => {
+  expect((await feBehindProxy()).sessions).toEqual([]);
+});
+
+it('a new connection through the proxies has not failed while a slow FE takes 4 s for its query', async () => {
+  const fe = await feBehindProxy();
+  fe.answer = () => 'hang';
+  // A new one comes every 500 ms.
+  await expect.poll(fe.open).toBeGreaterThanOrEqual(9);
+  expect(probes.end()?.connections?.failed).toBe(0);
 });

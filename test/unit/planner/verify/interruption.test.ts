@@ -189,3 +189,13 @@ it('the downtime meter treats an FE as away from its stop until it answers again
   probes.pass(100);
   expect(away()).toEqual([]);
 });
+
+it('the downtime meter keeps the error of a failed connection, but only of one that it counts', () => {
+  const probes = new Probes(A);
+  const connect = (error: string | null) =>
+    probes.meter.connected(error, { beginMs: probes.now, endMs: probes.pass(100).now });
+  connect('no proxy runs yet');
+  expect(probes.result.last_error).toBeUndefined();
+  for (const error of [null, 'refused', null]) connect(error);
+  expect(probes.result).toMatchObject({ connections: { tried: 3, failed: 1 }, last_error: 'refused' });
+});

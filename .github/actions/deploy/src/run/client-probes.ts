@@ -8,7 +8,7 @@ import { type Operation, serviceStoppedBy } from '../planner/world/operation.ts'
 import { isProxyOrMonitoringService } from '../planner/world/placement.ts';
 import type { MachineRoute } from '../remote/starrocks/cluster-state.ts';
 import type { ClientEndpoint } from '../remote/starrocks/live/probes.ts';
-import { isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
+import { authenticateAtFe, isPasswordError, logInToFe } from '../remote/starrocks/login.ts';
 import { BACKEND_PROBE_SQL, FE_PROBE_SQL, LEADER_PROBE_SQL } from '../remote/starrocks/probe-statements.ts';
 import { ANSWERED_BY_LEADER } from '../remote/starrocks/session-variables.ts';
 import { errorHeadline } from '../remote/starrocks/sql-failure.ts';
@@ -33,6 +33,11 @@ const ANSWER_MS = 3000;
  * The interval between test connections through a proxy. It is longer than that of the probes: FEs log each connection.
  */
 const CONNECT_MS = 500;
+/**
+ * How long a test connection waits for each answer. A busy FE that has just started needs more than `ANSWER_MS` for its
+ * first query (observed). A much longer wait would pile up connections on an FE that hangs.
+ */
+const NEW_CLIENT_ANSWER_MS = 10_000;
 
 /**
  * Simulates clients while a run changes nodes, and measures the interruptions that they see. Starts with the first
@@ -143,8 +148,8 @@ export class ClientProbes {
 
   async #connect(meter: InterruptionMeter): Promise<void> {
     const begin = performance.now();
-    const isAnswered = await isServed(this.#options);
-    if (this.#result === null) meter.connected(isAnswered, { beginMs: begin, endMs: performance.now() });
+    const error = await tryAsNewClient(this.#options);
+    if (this.#result === null) meter.connected(error, { beginMs: begin, endMs: performance.now() });
   }
 
   async #ask(client: ProbeClient, meter: InterruptionMeter): Promise<void> {
@@ -159,22 +164,28 @@ export class ClientProbes {
   }
 }
 
-/** Whether a new client gets an answer through any of the proxies: it connects, sends one query and disconnects. */
-async function isServed({ proxies, user, password }: ProbesOptions): Promise<boolean> {
+/**
+ * Connects through one proxy after the other, until a query is answered. Like an application, it keeps the cluster's
+ * global variables, because their time limits decide whether a slow FE fails the query.
+ * @returns the error at the last proxy; null if one has answered
+ */
+async function tryAsNewClient({ proxies, user, password }: ProbesOptions): Promise<string | null> {
+  let lastError: unknown;
   for (const { connect } of proxies) {
     try {
-      const { sql } = await logInToFe({ connect, user, password, timeoutMs: ANSWER_MS });
+      const { sql } = await authenticateAtFe({ connect, user, password, timeoutMs: NEW_CLIENT_ANSWER_MS });
       try {
         await sql.query(FE_PROBE_SQL);
-        return true;
+        return null;
       } finally {
         sql.close();
       }
     } catch (error) {
-      if (isPasswordError(error)) return true;
+      if (isPasswordError(error)) return null;
+      lastError = error;
     }
   }
-  return false;
+  return errorHeadline(lastError);
 }
 
 /** Sends the same test query to one FE again and again over one connection, and logs in again after a failure. */

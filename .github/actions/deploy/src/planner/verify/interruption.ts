@@ -19,7 +19,7 @@ export interface ClientInterruption extends Readonly<Partial<Record<ProbeStateme
   readonly connections?: ConnectionStats;
   /** The test rows that were written and lost; absent unless the run was asked to check writes. */
   readonly rows?: WriteProbeRowCounts;
-  /** Why the last of the failed statements failed, as a clause; absent if none did. */
+  /** Why the last of the failed statements or connections failed, as a clause; absent if none did. */
   readonly last_error?: string;
 }
 
@@ -141,12 +141,13 @@ export class InterruptionMeter {
     };
   }
 
-  /** Counts a new connection through the proxies. Failures before the first successful one are ignored. */
-  connected(isAnswered: boolean, { beginMs, endMs }: Span): void {
+  /** Counts a new connection through the proxies, with its error or null. Ignores failures before the first success. */
+  connected(error: string | null, { beginMs, endMs }: Span): void {
     this.tick(endMs);
-    if (!isAnswered && (this.#connectionStats === null || this.#lastBusyAtMs >= beginMs)) return;
+    if (error !== null && (this.#connectionStats === null || this.#lastBusyAtMs >= beginMs)) return;
     const { tried, failed } = this.#connectionStats ?? { tried: 0, failed: 0 };
-    this.#connectionStats = { tried: tried + 1, failed: failed + (isAnswered ? 0 : 1) };
+    this.#connectionStats = { tried: tried + 1, failed: failed + (error === null ? 0 : 1) };
+    this.#lastError = error ?? this.#lastError;
   }
 
   /** Records that the run begins to stop this FE. Its failed probes do not count until it has answered again. */
