@@ -128,7 +128,7 @@ function story(): void {
       const report = await cluster.deploy();
       expect(about('restart starrocks-fe', titlesOf(report))).toHaveLength(3);
       expect(report.interruption?.connections?.tried).toBeGreaterThan(10);
-      expect(report.interruption?.connections?.failed).toBe(0);
+      expect(report.interruption?.connections?.failed, report.interruption?.last_error).toBe(0);
     });
     expect(failures).toEqual([]);
     expect(answered).toBeGreaterThan(100);
